@@ -225,6 +225,15 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: ['api/test/volume-access.test.ts'],
     },
     {
+      name: 'state of a standby copy',
+      code: { 'api/src/core/v1/standby-state.ts': {} },
+      tests: [
+        'api/test/standby-state.test.ts',
+        'controllers/test/recovered-standby.test.ts',
+        'controllers/test/restore-with-copies.test.ts',
+      ],
+    },
+    {
       name: 'conflicts with the records of nodes',
       code: {
         'api/src/storage/v1/directory-reports.ts': {

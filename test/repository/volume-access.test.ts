@@ -36,6 +36,13 @@ test('only volumeAccess, and the controller of moves, asks whether a move has lo
   ]);
 });
 
-test('the functions that release 0.3.0 exported for locks are not used', () => {
-  expect(filesWith(/\b(?:volumeLock|historyLock)\(/)).toEqual([]);
+test('one file reads and writes the stored form of a standby copy', () => {
+  expect(filesWith(/\b(?:volumeCopiesOf|withVolumeCopies)\(|\.isFailingOver\b/)).toEqual([
+    'api/src/core/v1/standby-state.ts',
+    'api/src/core/v1/volume-copies.ts',
+  ]);
+});
+
+test('the functions that only remain for users of release 0.3.0 are not called', () => {
+  expect(filesWith(/\b(?:volumeLock|historyLock|afterRestore|refreshTarget|withRefreshAttempt)\(/)).toEqual([]);
 });

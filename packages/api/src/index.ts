@@ -485,6 +485,21 @@ export {
   staticAddressesAnnotation,
   staticAddressesOf,
 } from './core/v1/stack-names.ts';
+export {
+  type CopyState,
+  copyStateOf,
+  isSameStandby,
+  olderThanRestore,
+  refreshLocation,
+  type Standby,
+  withAttempt,
+  withChecks,
+  withCopyState,
+  withFailover,
+  withInventory,
+  withoutFailover,
+  withStandbyInventory,
+} from './core/v1/standby-state.ts';
 export { type Taint, type Toleration, tolerates } from './core/v1/taint.ts';
 export {
   agentLabelsAnnotation,
@@ -513,12 +528,10 @@ export type * from './core/v1/volume-claim.ts';
 export type * from './core/v1/volume-cloud.ts';
 export type * from './core/v1/volume-configuration.ts';
 export {
-  afterRestore,
   type CopyAttempt,
   copyLocations,
   type FoundCopy,
   hasSucceeded,
-  refreshTarget,
   standbyLocations,
   type VolumeCheck,
   type VolumeCopies,
@@ -526,8 +539,6 @@ export {
   type VolumeStandby,
   volumeCopiesAnnotation,
   volumeCopiesOf,
-  withRefreshAttempt,
-  withStandbyInventory,
   withVolumeCopies,
 } from './core/v1/volume-copies.ts';
 export {
@@ -558,6 +569,7 @@ export {
   weightsVersionAnnotation,
 } from './earlier-releases/node-annotations.ts';
 export { earlierRestoreWarning, lacksObjectRestores } from './earlier-releases/object-restores.ts';
+export { afterRestore, refreshTarget, withRefreshAttempt } from './earlier-releases/stored-standbys.ts';
 export { historyLock, volumeLock } from './earlier-releases/volume-locks.ts';
 export { ApiError, isClientError } from './errors/api-error.ts';
 export { type FieldError, type FieldErrorKind, fieldErrorText, invalid } from './errors/field-error.ts';

@@ -1,6 +1,7 @@
 import {
   ApiFailure,
   awaitedCopy,
+  copyStateOf,
   formatTime,
   found,
   hostnameLabel,
@@ -14,7 +15,6 @@ import {
   snapshotsOn,
   snapshotText,
   type VolumeSnapshotContent,
-  volumeCopiesOf,
 } from '@berth/api';
 
 /** The persistent volumes that only this node can reach, each as a line that names its claim and size. */
@@ -30,7 +30,7 @@ export async function volumesOnlyOn(client: JsonClient, nodeName: string): Promi
     .map(({ metadata, spec }) => {
       const { name, namespace } = spec?.claimRef ?? {};
       const claim = name === undefined ? 'no claim' : `claim ${namespace}/${name}`;
-      const { complete, lastError, nodeName: standbyNode } = volumeCopiesOf({ metadata }).standby ?? {};
+      const { complete, lastError, nodeName: standbyNode } = copyStateOf({ metadata }).standby ?? {};
       const outdated = complete?.predatesRestore === true ? ', older than a restore' : '';
       const failure = lastError === undefined ? '' : ', whose last refresh failed';
       const standby =

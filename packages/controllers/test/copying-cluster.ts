@@ -12,6 +12,7 @@ import {
   volumeLock,
   volumeTasks,
   withTaskReports,
+  withVolumeCopies,
 } from '@berth/api';
 import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
 import { Loops } from '../../../test/support/controllers/loops.ts';
@@ -101,6 +102,12 @@ export class CopyingCluster extends FakeCluster {
 
   volume(name = 'data'): Volume {
     return this.at('persistentvolumes', `pv-${name}`) as Volume;
+  }
+
+  /** Replaces parts of the volume's record, in their stored form. */
+  record(changes: object, name = 'data'): void {
+    const object = withVolumeCopies(this.volume(name), { ...volumeCopiesOf(this.volume(name)), ...changes });
+    this.apply({ writes: [{ kind: 'update', resource: 'persistentvolumes', object }] });
   }
 
   nodeOf(name = 'data'): string {

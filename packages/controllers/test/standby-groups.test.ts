@@ -1,6 +1,5 @@
 import { inspectStandbys, type Kind, restoringAnnotation, volumeCopiesOf, volumeLock } from '@berth/api';
 import { describe, expect, test } from 'vitest';
-import { type CopyChanges, copiesWrite } from '../src/volume-copy/claimed-volume.ts';
 import { CopyingCluster } from './copying-cluster.ts';
 
 type Annotations = Readonly<Record<string, string>>;
@@ -124,7 +123,7 @@ describe('the claims of a pod', () => {
   test('do not fail over to copies on different nodes', () => {
     const cluster = database(manual);
     const elsewhere = { standby: { spare: '', ...standby(cluster, 'wal'), nodeName: 'c1' } };
-    cluster.apply({ writes: [copiesWrite(cluster.volume('wal'), elsewhere)] });
+    cluster.record(elsewhere, 'wal');
     failOver(cluster);
     expect(cluster.condition('Moving')).toMatch(/^Rejected: the standby copies are on different nodes: b1, c1/);
   });
@@ -144,7 +143,7 @@ describe('the claims of a pod', () => {
     for (const name of cluster.claims) {
       const { complete, nodeName, spare } = standby(cluster, name) ?? {};
       const old: object = { standby: { nodeName, spare, complete: { ...complete, generation: undefined } } };
-      cluster.apply({ writes: [copiesWrite(cluster.volume(name), old as CopyChanges)] });
+      cluster.record(old, name);
     }
     cluster.run(1);
     expect(cluster.condition('Standby')).toMatch(/^FilesChanged: .* not copied at the same instant/);

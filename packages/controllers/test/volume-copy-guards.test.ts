@@ -1,6 +1,5 @@
 import { resources, volumeCopiesOf, volumeLock } from '@berth/api';
 import { describe, expect, test } from 'vitest';
-import { type CopyChanges, copiesWrite } from '../src/volume-copy/claimed-volume.ts';
 import { CopyingCluster } from './copying-cluster.ts';
 
 const copies = (cluster: CopyingCluster, name = 'data') => volumeCopiesOf(cluster.volume(name));
@@ -12,10 +11,6 @@ function withStandby(annotations: Readonly<Record<string, string>> = {}): Copyin
   cluster.annotate({ 'standby-interval': '10m', ...annotations });
   cluster.run(10);
   return cluster;
-}
-
-function record(cluster: CopyingCluster, changes: object): void {
-  cluster.apply({ writes: [copiesWrite(cluster.volume(), changes as CopyChanges)] });
 }
 
 describe('a failover does not start', () => {
@@ -82,7 +77,7 @@ describe('a failover does not start', () => {
     const move = { claim: 'data', target: { nodeName: 'c1', directory: 'moved' }, phase: 'Committing', attempt };
     cluster.switchOff('a1');
     cluster.advance(60_000);
-    record(cluster, { move });
+    cluster.record({ move });
     for (let round = 0; round < 3; round += 1) cluster.reconcileStandby();
     expect(state(cluster)).toBe('is moving to node c1');
   });
@@ -90,7 +85,7 @@ describe('a failover does not start', () => {
 
 test('a node that returns during a failover stops its pod before the volume is switched', () => {
   const cluster = withStandby();
-  record(cluster, { standby: { ...copies(cluster).standby, isFailingOver: true } });
+  cluster.record({ standby: { ...copies(cluster).standby, isFailingOver: true } });
   cluster.loops.settle();
   expect([state(cluster), pod(cluster)?.spec.nodeName]).toEqual(['is failing over to node b1', 'a1']);
   cluster.run(4);
@@ -134,7 +129,7 @@ describe('a move', () => {
     cluster.annotate({ 'move-to': 'b1' });
     for (let second = 0; second < 20 && copies(cluster).move?.phase !== 'Verifying'; second += 1) cluster.run(1);
     const { move } = copies(cluster);
-    record(cluster, { move: { ...move, attempt: { ...move?.attempt, endedMs: cluster.now.wallMs } } });
+    cluster.record({ move: { ...move, attempt: { ...move?.attempt, endedMs: cluster.now.wallMs } } });
     return cluster;
   }
 

@@ -1,6 +1,7 @@
 import {
   conflictOf,
   copyLocations,
+  copyStateOf,
   isSameLocation,
   localVolumeLocation,
   type PersistentVolume,
@@ -8,7 +9,6 @@ import {
   provisionedName,
   type VolumeDirectory,
   volumeAccess,
-  volumeCopiesOf,
 } from '@berth/api';
 import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
@@ -50,7 +50,7 @@ export function knownDirectories(volumes: readonly PersistentVolume[]): Readonly
   const locations = volumes.flatMap((volume) =>
     [
       localVolumeLocation(volume) ?? [],
-      copyLocations(volumeCopiesOf(volume)).filter(
+      copyLocations(copyStateOf(volume)).filter(
         (each) => !isSameLocation(each, conflictOf(volumeAccess(volume))?.newer),
       ),
     ].flat(),

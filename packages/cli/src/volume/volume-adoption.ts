@@ -2,6 +2,7 @@ import {
   adoptionOf,
   agentVersion,
   conflictOf,
+  copyStateOf,
   directoryCreatedAnnotation,
   isSameLocation,
   localVolumeAffinity,
@@ -14,7 +15,6 @@ import {
   supports,
   type VolumeDirectory,
   volumeAccess,
-  volumeCopiesOf,
   volumeHistoryOf,
   withVolumeHistory,
 } from '@berth/api';
@@ -110,7 +110,7 @@ async function switchVolume(
   terminal.line(
     `stopping the pods of volume ${name} on ${before.nodeName}; if that node is lost, run "berth node remove ${before.nodeName}"`,
   );
-  const { complete, nodeName = '' } = volumeCopiesOf(current).standby ?? {};
+  const { complete, nodeName = '' } = copyStateOf(current).standby ?? {};
   for (let waitedMs = 0; adoptionOf(volumeAccess(current)) !== undefined; waitedMs += pollMs) {
     if (waitedMs >= switchTimeoutMs)
       throw new Error(

@@ -1,4 +1,5 @@
 import {
+  copyStateOf,
   formatAge,
   formatBytes,
   formatTime,
@@ -15,7 +16,6 @@ import {
   standbyRequestOf,
   standbyTimeMs,
   type VolumeDirectory,
-  volumeCopiesOf,
   volumeFaultOf,
 } from '@berth/api';
 import { messageOf } from '@berth/world';
@@ -119,7 +119,7 @@ function rowOf(
   const copyMs = claim && standbyTimeMs(claim);
   const activity = claim?.status?.conditions?.find(({ status, type }) => type === movingCondition && status === 'True');
   const standby = {
-    node: volume && volumeCopiesOf(volume).standby?.nodeName,
+    node: volume && copyStateOf(volume).standby?.nodeName,
     time: copyMs === undefined ? undefined : formatTime(copyMs),
     warning: claim && standbyWarning(claim),
   };

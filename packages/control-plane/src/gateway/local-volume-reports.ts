@@ -2,6 +2,7 @@ import {
   adoptionOf,
   awaitsClone,
   copyLocations,
+  copyStateOf,
   directoryCreatedAnnotation,
   formatTime,
   localVolumeFinalizer,
@@ -10,7 +11,6 @@ import {
   resources,
   type Stored,
   volumeAccess,
-  volumeCopiesOf,
 } from '@berth/api';
 import type { ObjectCache, Registry } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
@@ -54,7 +54,7 @@ export function nodeCopies(cache: Pick<ObjectCache, 'of'>, nodeName: string): ag
     .flatMap((volume) => {
       const { name: claimName = '', namespace: claimNamespace = '' } = volume.spec?.claimRef ?? {};
       const fields = { name: volume.metadata.name, uid: '', claimNamespace, claimName, made: false, removing: false };
-      const own = [copyLocations(volumeCopiesOf(volume)), adoptionOf(volumeAccess(volume)) ?? []]
+      const own = [copyLocations(copyStateOf(volume)), adoptionOf(volumeAccess(volume)) ?? []]
         .flat()
         .filter((copy) => copy.nodeName === nodeName);
       return own.map(({ directory }) => ({ ...fields, folder: directory }));

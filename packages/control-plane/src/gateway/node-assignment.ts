@@ -5,6 +5,7 @@ import {
   type ConfigReference,
   configKey,
   copyLocations,
+  copyStateOf,
   localVolumeLocation,
   mayAffectPod,
   type Node,
@@ -17,7 +18,6 @@ import {
   resources,
   type Stored,
   volumeAccess,
-  volumeCopiesOf,
   volumeReferences,
 } from '@berth/api';
 import { type ObjectCache, objectKey } from '@berth/registry';
@@ -56,7 +56,7 @@ export function nodesOfVolume(volume: Stored<PersistentVolume> | undefined): rea
   const locations = [
     localVolumeLocation(volume),
     adoptionOf(volumeAccess(volume)),
-    ...copyLocations(volumeCopiesOf(volume)),
+    ...copyLocations(copyStateOf(volume)),
   ];
   return locations.flatMap((location) => location?.nodeName ?? []);
 }

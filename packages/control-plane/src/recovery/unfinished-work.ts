@@ -1,6 +1,7 @@
 import {
   awaitsClone,
   cloneRecordOf,
+  copyStateOf,
   formatTime,
   isBackupFinished,
   isRestoreFinished,
@@ -12,10 +13,9 @@ import {
   restoreSourceOf,
   snapshotResources,
   type VolumeSnapshotContent,
-  volumeCopiesOf,
   withCloneRecord,
+  withCopyState,
   withStandbyInventory,
-  withVolumeCopies,
 } from '@berth/api';
 import { objectKey } from '@berth/registry';
 import { PendingDeletions } from './pending-deletions.ts';
@@ -38,9 +38,9 @@ export function stopUnfinishedWork(state: StateChanges, nowMs: number): readonly
 function* keepVolumes(state: StateChanges, deletions: PendingDeletions, nowMs: number): Generator<string> {
   for (const stored of state.list(resources.persistentVolumes)) {
     let volume = withStandbyInventory(stored, nowMs);
-    const { move, ...copies } = volumeCopiesOf(volume);
+    const { move } = copyStateOf(volume);
     if (move?.phase === 'Verifying' || move?.phase === 'Committing')
-      volume = withVolumeCopies(volume, { ...copies, move: { ...move, keepsSource: true } });
+      volume = withCopyState(volume, { move: { ...move, keepsSource: true } });
     const { metadata, spec } = volume;
     if (spec?.persistentVolumeReclaimPolicy === 'Delete' && !awaitsClone(volume) && deletions.includesVolume(volume)) {
       volume = { ...volume, spec: { ...spec, persistentVolumeReclaimPolicy: 'Retain' } };

@@ -1,4 +1,5 @@
 import {
+  copyStateOf,
   hostnameLabel,
   isOnlyCopy,
   isPinnedTo,
@@ -9,7 +10,6 @@ import {
   snapshotResources,
   snapshotsOn,
   snapshotText,
-  volumeCopiesOf,
 } from '@berth/api';
 import { findCondition } from '../conditions.ts';
 import type { View } from '../controller.ts';
@@ -63,7 +63,7 @@ function dataOn({ metadata: { labels, name }, status }: Stored<Node>, view: View
     .filter((volume) => !awaitsErasure(volume))
     .flatMap((volume) => {
       if (isPinnedTo(volume, name, host)) return `volume ${volume.metadata.name}`;
-      const { move, standby } = volumeCopiesOf(volume);
+      const { move, standby } = copyStateOf(volume);
       const hasCopy = [move?.target, standby, standby?.replacement].some((copy) => copy?.nodeName === name);
       return hasCopy ? `a copy of volume ${volume.metadata.name}` : [];
     });

@@ -1,8 +1,9 @@
 import {
-  afterRestore,
   awaitsRestore,
   directoryCreatedAnnotation,
   formatTime,
+  isSameStandby,
+  olderThanRestore,
   parseTime,
   type Restore,
   type RestoreClaimStatus,
@@ -15,7 +16,6 @@ import {
   restoreWarnings,
   restoringAnnotation,
   type Stored,
-  sameValue,
   switchReason,
   volumeAccess,
   volumeHistoryOf,
@@ -224,8 +224,8 @@ function finish(run: Run): readonly Write[] {
   // After a failover that has begun, the restore is repeated on the standby's node.
   if (run.pending.some((member) => companionsOf(member, run.view).some(isFailingOver))) return report(run, {});
   const marks = run.pending.flatMap(({ copies: { standby }, volume }) => {
-    const marked = standby && afterRestore(standby);
-    return sameValue(marked, standby) ? [] : [copiesWrite(volume, { standby: marked })];
+    const marked = standby && olderThanRestore(standby);
+    return isSameStandby(marked, standby) ? [] : [copiesWrite(volume, { standby: marked })];
   });
   return marks.length > 0 ? marks : release(run);
 }

@@ -1,6 +1,8 @@
 import {
   agentVersion,
   type CopyAttempt,
+  type CopyState,
+  copyStateOf,
   directoryCreatedAnnotation,
   formatTime,
   isNodeReady,
@@ -20,12 +22,10 @@ import {
   type Stored,
   standbyRequestOf,
   supports,
-  type VolumeCopies,
   volumeAccess,
-  volumeCopiesOf,
   volumeHistoryOf,
   volumePlacementOf,
-  withVolumeCopies,
+  withCopyState,
   withVolumeHistory,
 } from '@berth/api';
 import { withCondition, withoutCondition } from '../conditions.ts';
@@ -42,7 +42,6 @@ const { nodes, persistentVolumeClaims, persistentVolumes, pods } = resources;
 
 export type Claim = Stored<PersistentVolumeClaim>;
 export type Volume = Stored<PersistentVolume>;
-export type CopyChanges = Parameters<typeof withVolumeCopies>[1];
 
 /** A local volume with the claim that is bound to it. */
 export interface ClaimedVolume {
@@ -50,7 +49,7 @@ export interface ClaimedVolume {
   readonly volume: Volume;
   /** The valid copy. */
   readonly location: LocalVolumeLocation;
-  readonly copies: VolumeCopies;
+  readonly copies: CopyState;
 }
 
 /** Undefined unless the claim is bound to a local volume. */
@@ -59,7 +58,7 @@ export function claimedVolume(claim: Claim | undefined, view: View): ClaimedVolu
   const location = volume && localVolumeLocation(volume);
   if (claim === undefined || volume === undefined || location === undefined || !isReservedFor(volume, claim))
     return undefined;
-  return { claim, volume, location, copies: volumeCopiesOf(volume) };
+  return { claim, volume, location, copies: copyStateOf(volume) };
 }
 
 export function claimKeyOf({ spec }: PersistentVolume): string {
@@ -197,8 +196,8 @@ export function newAttempt(volume: Volume, purpose: string, now: Now): CopyAttem
   return { id: `${purpose}-${uniqueSuffix(volume, now)}`, startedMs: Math.floor(now.wallMs) };
 }
 
-export function copiesWrite(volume: Volume, changes: CopyChanges, event?: EventDraft): Write {
-  const object = withVolumeCopies(volume, { ...volumeCopiesOf(volume), ...changes });
+export function copiesWrite(volume: Volume, changes: CopyState, event?: EventDraft): Write {
+  const object = withCopyState(volume, changes);
   return { kind: 'update', resource: persistentVolumes.resource, object, ...(event && { event }) };
 }
 

@@ -1,4 +1,4 @@
-import { copyLocations, resources, volumeCopiesAnnotation, volumeCopiesOf } from '@berth/api';
+import { copyLocations, copyStateOf, resources, volumeCopiesAnnotation } from '@berth/api';
 import type { Controller, Plan } from '../controller.ts';
 import { claimedVolume, claimKeyOf, copiesWrite, type Volume } from './claimed-volume.ts';
 import { removableCopies } from './last-copies.ts';
@@ -29,7 +29,7 @@ export const copyCleanupController: Controller = {
   reconcile(view, key): Plan {
     const volume = view.of(persistentVolumes).get(key);
     if (volume === undefined || !hasCopies(volume)) return { writes: [] };
-    const copies = volumeCopiesOf(volume);
+    const copies = copyStateOf(volume);
     const { move, obsolete = [], standby } = copies;
     const isClaimed = claimedVolume(view.of(persistentVolumeClaims).get(claimKeyOf(volume)), view)?.volume === volume;
     if (!isClaimed && (move ?? standby) !== undefined) {

@@ -1,6 +1,7 @@
 import {
   agentVersion,
   copyLocations,
+  copyStateOf,
   hostPorts,
   imageObstacle,
   imageOrigins,
@@ -19,7 +20,6 @@ import {
   selectsNode,
   supports,
   tolerates,
-  volumeCopiesOf,
   zoneOfNode,
 } from '@berth/api';
 import type { View } from '../controller.ts';
@@ -199,7 +199,7 @@ export function chooseNode(
     const valid = localVolumeLocation(volume);
     if (valid === undefined) continue;
     const bytes = resourceAmount('storage', volume.spec?.capacity?.['storage'] ?? '0');
-    for (const { nodeName } of [valid, ...copyLocations(volumeCopiesOf(volume))])
+    for (const { nodeName } of [valid, ...copyLocations(copyStateOf(volume))])
       load.set(nodeName, (load.get(nodeName) ?? 0) + bytes);
   }
   const owners = usersOf(members, view).flatMap(({ metadata }) => metadata.ownerReferences ?? []);

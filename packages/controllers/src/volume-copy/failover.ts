@@ -1,4 +1,4 @@
-import { formatTime, resources, standbyLocations, volumeAccess, withRefreshAttempt } from '@berth/api';
+import { formatTime, resources, standbyLocations, volumeAccess, withFailover, withoutFailover } from '@berth/api';
 import type { Now, View, Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
@@ -8,7 +8,6 @@ import {
   isConnected,
   isReady,
   keepsRecords,
-  newAttempt,
   relocated,
   uniqueSuffix,
   usersOf,
@@ -22,9 +21,8 @@ import {
   missingCopy,
   predatesRestore,
   type StandbyGroup,
-  standbyWrites,
 } from './standby-group.ts';
-import { isExpired, isFailoverRequested, recentChecks } from './volume-checks.ts';
+import { checkWrites, isFailoverRequested, recentChecks, targetCheckWrites } from './volume-checks.ts';
 
 const { nodes, pods } = resources;
 
@@ -66,7 +64,7 @@ function isGivenUp(group: StandbyGroup, view: View, now: Now): boolean {
 }
 
 export function isFailingOver({ copies }: ClaimedVolume): boolean {
-  return copies.standby?.isFailingOver === true;
+  return copies.standby?.activity === 'failingOver';
 }
 
 /** A failover that is due begins when the standby's node has confirmed its copies. */
@@ -80,16 +78,11 @@ export function failoverDecision(group: StandbyGroup, view: View, now: Now): Fai
   return checks.length === group.members.length ? start : wait(`waiting for node ${target} to check the standby copy`);
 }
 
-/** Has the standby's node check its copies for as long as a failover is due. */
-export function targetCheckWrites(group: StandbyGroup, view: View, now: Now): readonly Write[] {
-  const isDue = storedDecision(group, view, now).kind === 'start';
-  return standbyWrites(group.members, ({ standby: { targetCheck, ...rest }, volume }) => {
-    if (!isDue) return rest;
-    return {
-      ...rest,
-      targetCheck: targetCheck && !isExpired(targetCheck, now) ? targetCheck : newAttempt(volume, 'target', now),
-    };
-  });
+/** Begins a failover that is due and confirmed. Until then, it keeps the checks on which that decision rests. */
+export function failoverStep(group: StandbyGroup, view: View, now: Now): readonly Write[] {
+  if (failoverDecision(group, view, now).kind === 'start') return failoverStart(group, view, now);
+  const writes = targetCheckWrites(group, { isDue: storedDecision(group, view, now).kind === 'start' }, now);
+  return writes.length > 0 ? writes : checkWrites(group, view, now);
 }
 
 function targetOf({ members }: StandbyGroup): string {
@@ -149,22 +142,21 @@ function connectedDecision(group: StandbyGroup, view: View, now: Now): FailoverD
 }
 
 /** Locks the volumes, and withdraws every task that would read them. The first write decides for the whole group. */
-export function failoverStart({ nodeName, volumes }: StandbyGroup, view: View, now: Now): readonly Write[] {
+function failoverStart({ nodeName, volumes }: StandbyGroup, view: View, now: Now): readonly Write[] {
   const first = volumes.find(isFailingOver)?.copies.standby;
   const needsRelease = first === undefined ? isConnected(nodeName, view) : first.release !== undefined;
   return volumes.flatMap(({ copies: { standby }, volume }) => {
     if (
       standby?.complete === undefined ||
-      standby.isFailingOver === true ||
+      standby.activity === 'failingOver' ||
       standby.nodeName !== (first ?? standby).nodeName
     )
       return [];
-    const { check: _check, release: _release, targetCheck: _target, ...idle } = withRefreshAttempt(standby, undefined);
     const release = { id: `release-${uniqueSuffix(volume, now)}`, isConfirmed: false };
     return copiesWrite(volume, {
       // Its target stays as an orphan, because it may be newer than the standby copy.
       move: undefined,
-      standby: { ...idle, isFailingOver: true, ...(needsRelease && { release }) },
+      standby: withFailover(standby, needsRelease ? release : undefined),
     });
   });
 }
@@ -176,7 +168,7 @@ export function failoverWrites(group: StandbyGroup, view: View, now: Now): reado
   if (view.of(nodes).get(target) === undefined) return locked.flatMap((each) => endWrites(each, view, now));
   if (locked.some(({ copies }) => copies.standby?.complete?.isLost) && !hasSwitched(group))
     return locked.map(({ copies: { standby }, volume }) =>
-      copiesWrite(volume, { standby: standby && { ...standby, isFailingOver: false } }),
+      copiesWrite(volume, { standby: standby && withoutFailover(standby) }),
     );
   const locks = failoverStart(group, view, now);
   if (locks.length > 0) return locks;
@@ -209,7 +201,7 @@ function hasSwitched({ members, volumes }: StandbyGroup): boolean {
 /** Switches to the standby copy, or unlocks the volume if that is gone. The old directory is kept: it has newer data. */
 function endWrites({ claim, copies, location, volume }: ClaimedVolume, view: View, now: Now): readonly Write[] {
   if (copies.standby === undefined) return [];
-  const { isFailingOver: _lock, release: _release, ...standby } = copies.standby;
+  const standby = withoutFailover(copies.standby);
   const { complete, nodeName } = standby;
   const node = view.of(nodes).get(nodeName);
   if (node === undefined || complete === undefined) return [copiesWrite(volume, { standby })];

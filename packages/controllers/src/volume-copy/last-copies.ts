@@ -1,12 +1,12 @@
 import {
   type CopyLocation,
+  copyStateOf,
   isSameLocation,
   localVolumeLocation,
   resources,
   volumeAccess,
-  volumeCopiesOf,
   volumeFaultOn,
-  withVolumeCopies,
+  withCopyState,
 } from '@berth/api';
 import type { View } from '../controller.ts';
 import { isConnected, isReady, type Volume } from './claimed-volume.ts';
@@ -21,7 +21,7 @@ function hasDirectory(volume: Volume, view: View): boolean {
 
 /** The unused copies that nodes may remove. One that may be the last with the latest data stays as an orphan. */
 export function removableCopies(volume: Volume, unused: readonly CopyLocation[], view: View): readonly CopyLocation[] {
-  const { move, standby } = volumeCopiesOf(volume);
+  const { move, standby } = copyStateOf(volume);
   const { complete, nodeName = '' } = standby ?? {};
   const mayBeLost = !hasDirectory(volume, view);
   const kept = [
@@ -35,10 +35,9 @@ export function removableCopies(volume: Volume, unused: readonly CopyLocation[],
 
 /** A restore keeps the data that it replaces. If the volume's directory is lost, that data is in the standby copy. */
 export function withKeptStandby(volume: Volume, view: View): Volume {
-  const { standby, ...copies } = volumeCopiesOf(volume);
+  const { standby } = copyStateOf(volume);
   if (standby?.complete === undefined || hasDirectory(volume, view)) return volume;
-  return withVolumeCopies(volume, {
-    ...copies,
+  return withCopyState(volume, {
     standby: { ...standby, complete: { ...standby.complete, isKept: true } },
   });
 }

@@ -1,4 +1,5 @@
 import {
+  copyStateOf,
   failoverFromAnnotation,
   moveFromAnnotation,
   moveToAnnotation,
@@ -9,7 +10,6 @@ import {
   resources,
   type Stored,
   volumeAccess,
-  volumeCopiesOf,
   zoneOfNode,
 } from '@berth/api';
 import { findCondition } from '../conditions.ts';
@@ -102,7 +102,7 @@ function isConcerned(claim: Claim): boolean {
 }
 
 function requesterOf(volume: Volume | undefined): readonly ObjectKey[] {
-  const move = volume && volumeCopiesOf(volume).move;
+  const move = volume && copyStateOf(volume).move;
   return move === undefined ? [] : [keyOf(volume?.spec?.claimRef?.namespace, move.claim)];
 }
 

@@ -1,11 +1,11 @@
 import {
   formatBytes,
   hasSucceeded,
-  refreshTarget,
   resources,
+  type Standby,
   type VolumeMove,
-  type VolumeStandby,
-  withRefreshAttempt,
+  withAttempt,
+  withChecks,
 } from '@berth/api';
 import type { Now, View, Write } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';
@@ -133,9 +133,9 @@ export function commitWrites(members: readonly MovingVolume[], view: View, now: 
 }
 
 /** Drops what concerns the old node. A finished refresh stays, because other volumes may already use its generation. */
-export function afterMove({ check: _check, fence: _fence, ...standby }: VolumeStandby): VolumeStandby {
-  const { attempt } = refreshTarget(standby);
-  return attempt !== undefined && hasSucceeded(attempt) ? standby : withRefreshAttempt(standby, undefined);
+export function afterMove(before: Standby): Standby {
+  const standby = { ...withChecks(before, { check: undefined }), fence: undefined };
+  return standby.attempt && hasSucceeded(standby.attempt) ? standby : withAttempt(standby, undefined);
 }
 
 function unreachableNode(members: readonly MovingVolume[], targetName: string, view: View): string | undefined {

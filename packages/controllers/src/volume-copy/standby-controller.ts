@@ -1,12 +1,13 @@
 import {
+  copyStateOf,
   failoverFromAnnotation,
   movingCondition,
   resources,
+  type Standby,
   standbyCondition,
   standbyGroupCondition,
   standbyRequestOf,
-  type VolumeStandby,
-  volumeCopiesOf,
+  unreachable,
 } from '@berth/api';
 import { findCondition } from '../conditions.ts';
 import type { Controller, Now, Plan, View, Write } from '../controller.ts';
@@ -26,9 +27,10 @@ import {
   uniqueSuffix,
   type Volume,
 } from './claimed-volume.ts';
-import { failoverDecision, failoverStart, failoverWrites, isFailingOver, targetCheckWrites } from './failover.ts';
+import { failoverDecision, failoverStep, failoverWrites, isFailingOver } from './failover.ts';
 import { type ConditionState, groupState, standbyState, unavailable } from './standby-conditions.ts';
 import {
+  activityOf,
   claimNameOf,
   missingCopy,
   type StandbyGroup,
@@ -45,7 +47,6 @@ import {
   refreshWrites,
   resultWrites,
 } from './standby-refresh.ts';
-import { checkWrites } from './volume-checks.ts';
 
 const { persistentVolumeClaims, persistentVolumes } = resources;
 
@@ -85,12 +86,17 @@ export const standbyController: Controller = {
         ),
       };
     const group = standbyGroupOf(own, view);
+    const activity = activityOf(group);
     const answer = () => requestWrites(claim, own, view, now);
-    if (group.volumes.some(isFailingOver))
+    if (activity === 'failingOver')
       return { writes: firstOf(() => failoverWrites(group, view, now), answer), requeueAfterMs: failoverRecheckMs };
     if (!isWanted) return { writes: firstOf(answer, () => removalWrites(own, view)), requeueAfterMs: recheckMs };
     const isPlanner = plansFor(own, group, view);
-    const changes = groupWrites(group, view, now);
+    const changes = firstOf(
+      () => outcomeWrites(activity, group, now),
+      () => adjustmentWrites(group, view, now),
+      () => failoverStep(group, view, now),
+    );
     // Conditions wait for these writes, so that they never describe a group of which only a part is updated.
     if (changes.length > 0) return { writes: isPlanner ? changes : [], requeueAfterMs: recheckMs };
     const writes = firstOf(
@@ -103,7 +109,7 @@ export const standbyController: Controller = {
 };
 
 function groupKeys(volume: Volume | undefined): readonly string[] {
-  const names = (volume && volumeCopiesOf(volume).standby?.group) ?? [];
+  const names = (volume && copyStateOf(volume).standby?.group) ?? [];
   return names.map((name) => keyOf(volume?.spec?.claimRef?.namespace, name));
 }
 
@@ -126,16 +132,39 @@ function plansFor(
   return first.claim === own.claim || !companionsOf(first, view).some(({ claim }) => claim === own.claim);
 }
 
-function groupWrites(group: StandbyGroup, view: View, now: Now): readonly Write[] {
+/** Ends the activity if the nodes have reported its outcome. This comes first, because it can change the complete copy. */
+function outcomeWrites(
+  activity: Exclude<Standby['activity'], 'failingOver'>,
+  group: StandbyGroup,
+  now: Now,
+): readonly Write[] {
+  switch (activity) {
+    case 'idle':
+      return [];
+    case 'refreshing':
+      return resultWrites(group, now);
+    case 'listing':
+      return firstOf(
+        () => inventoryWrites(group, now),
+        () => resultWrites(group, now),
+      );
+    default:
+      return unreachable(activity);
+  }
+}
+
+/** Follows the claims, the pods and the nodes, in any activity but a failover. */
+function adjustmentWrites(group: StandbyGroup, view: View, now: Now): readonly Write[] {
   return firstOf(
-    () => inventoryWrites(group, now),
-    () => resultWrites(group, now),
     () => drainEndWrites(group, view),
     () => placementWrites(group, view, now),
-    () => standbyWrites(group.members, (member) => withSettings(member, group, view, now)),
-    () => (failoverDecision(group, view, now).kind === 'start' ? failoverStart(group, view, now) : []),
-    () => targetCheckWrites(group, view, now),
-    () => checkWrites(group, view, now),
+    () =>
+      standbyWrites(group.members, (member) => ({
+        ...member.standby,
+        pauseSeconds: pauseSecondsOf(group),
+        group: group.volumes.length > 1 ? group.volumes.map(claimNameOf) : undefined,
+        fence: fenceOf(member, group, view, now),
+      })),
   );
 }
 
@@ -191,26 +220,18 @@ function stateWrites(
   return firstOf(set(standbyGroupCondition, group), set(standbyCondition, standby));
 }
 
-function withSettings(
-  { request, standby, volume }: StandbyMember,
+function fenceOf(
+  { request, standby: { fence }, volume }: StandbyMember,
   group: StandbyGroup,
   view: View,
   now: Now,
-): VolumeStandby {
-  const { fence, group: _group, pauseSeconds: _pause, ...rest } = standby;
-  const pauseSeconds = pauseSecondsOf(group);
-  const settled = {
-    ...rest,
-    ...(pauseSeconds !== undefined && { pauseSeconds }),
-    ...(group.volumes.length > 1 && { group: group.volumes.map(claimNameOf) }),
-  };
-  if (request.failoverSeconds === undefined) return settled;
+): Standby['fence'] {
+  if (request.failoverSeconds === undefined) return undefined;
   // A node that is away cannot learn another time, so the one that it has confirmed applies.
-  if (fence !== undefined && !isReady(group.nodeName, view)) return { ...settled, fence };
+  if (fence !== undefined && !isReady(group.nodeName, view)) return fence;
   const times = group.requesters.flatMap((each) => each.request.failoverSeconds ?? []);
   // Unless the whole group can fail over, stopping the pods would gain nothing.
-  if (times.length < group.volumes.length || missingCopy(group) !== undefined) return settled;
+  if (times.length < group.volumes.length || missingCopy(group) !== undefined) return undefined;
   const seconds = Math.max(...times) / 2;
-  if (fence?.seconds === seconds) return { ...settled, fence };
-  return { ...settled, fence: { id: `fence-${uniqueSuffix(volume, now)}`, seconds, isConfirmed: false } };
+  return fence?.seconds === seconds ? fence : { id: `fence-${uniqueSuffix(volume, now)}`, seconds, isConfirmed: false };
 }

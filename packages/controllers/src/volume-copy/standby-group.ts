@@ -1,10 +1,10 @@
-import { type StandbyRequest, sameValue, standbyRequestOf, type VolumeStandby } from '@berth/api';
+import { isSameStandby, type Standby, type StandbyRequest, standbyRequestOf } from '@berth/api';
 import type { View, Write } from '../controller.ts';
 import { type ClaimedVolume, companionsOf, copiesWrite } from './claimed-volume.ts';
 
 export interface StandbyMember extends ClaimedVolume {
   readonly request: StandbyRequest;
-  readonly standby: VolumeStandby;
+  readonly standby: Standby;
 }
 
 /** Volumes that pods use together. They are copied together, and fail over together or not at all. */
@@ -31,6 +31,13 @@ export function standbyGroupOf(own: ClaimedVolume, view: View): StandbyGroup {
   return { nodeName: own.location.nodeName, volumes, requesters, members };
 }
 
+const precedence: readonly Standby['activity'][] = ['failingOver', 'listing', 'refreshing'];
+
+/** The volumes of a group are written one after another, so the group has the foremost activity of any of them. */
+export function activityOf({ volumes }: StandbyGroup): Standby['activity'] {
+  return precedence.find((activity) => volumes.some(({ copies }) => copies.standby?.activity === activity)) ?? 'idle';
+}
+
 export function claimNameOf({ claim }: ClaimedVolume): string {
   return claim.metadata.name;
 }
@@ -38,11 +45,11 @@ export function claimNameOf({ claim }: ClaimedVolume): string {
 /** Writes the records that `change` changes. */
 export function standbyWrites(
   members: readonly StandbyMember[],
-  change: (member: StandbyMember) => VolumeStandby,
+  change: (member: StandbyMember) => Standby,
 ): readonly Write[] {
   return members.flatMap((member) => {
     const standby = change(member);
-    return sameValue(standby, member.standby) ? [] : [copiesWrite(member.volume, { standby })];
+    return isSameStandby(standby, member.standby) ? [] : [copiesWrite(member.volume, { standby })];
   });
 }
 

@@ -1,4 +1,4 @@
-import { resources, standbyLocations, type VolumeStandby, zoneOfNode } from '@berth/api';
+import { resources, type Standby, standbyLocations, withAttempt, zoneOfNode } from '@berth/api';
 import type { Now, View, Write } from '../controller.ts';
 import { type ClaimedVolume, copiesWrite, isConnected, isReady, newDirectory } from './claimed-volume.ts';
 import { chooseNode, type NodeChoice, supportsCaptures } from './copy-placement.ts';
@@ -44,8 +44,11 @@ export function placementWrites(group: StandbyGroup, view: View, now: Now): read
     const { copies, volume } = member;
     const directory = newDirectory(volume, 'standby', now);
     if (copies.standby === undefined)
-      return wanted === undefined ? [] : copiesWrite(volume, { standby: { nodeName: wanted, spare: directory } });
-    const { attempt: _, replacement, ...standby } = copies.standby;
+      return wanted === undefined
+        ? []
+        : copiesWrite(volume, { standby: { activity: 'idle', nodeName: wanted, spare: directory } });
+    const { replacement } = copies.standby;
+    const standby = { ...withAttempt(copies.standby, undefined), replacement: undefined };
     if (view.of(nodes).get(standby.nodeName) === undefined && !isConnected(standby.nodeName, view))
       return discarding(member, copies.standby, view);
     const nodeName = wanted ?? standby.nodeName;
@@ -58,7 +61,7 @@ export function placementWrites(group: StandbyGroup, view: View, now: Now): read
   });
 }
 
-export function discarding({ copies, volume }: ClaimedVolume, standby: VolumeStandby, view: View): Write {
+export function discarding({ copies, volume }: ClaimedVolume, standby: Standby, view: View): Write {
   return copiesWrite(volume, {
     standby: undefined,
     obsolete: [...(copies.obsolete ?? []), ...removableCopies(volume, standbyLocations(standby), view)],

@@ -4,13 +4,14 @@ import {
   drainingSince,
   type FoundCopy,
   hasSucceeded,
-  refreshTarget,
+  refreshLocation,
   resources,
   sameValue,
   standbyLocations,
   switchReason,
   volumeAccess,
-  withRefreshAttempt,
+  withAttempt,
+  withInventory,
 } from '@berth/api';
 import type { Now, View, Write } from '../controller.ts';
 import { remainingDelayMs } from '../stored-time.ts';
@@ -54,7 +55,7 @@ export function pauseSecondsOf({ requesters }: StandbyGroup): number | undefined
 
 /** Empty unless all members take part in one refresh, which includes exactly their volumes and their present data. */
 function attemptsOf(members: readonly StandbyMember[]): readonly CopyAttempt[] {
-  const attempts = members.flatMap(({ standby }) => refreshTarget(standby).attempt ?? []);
+  const attempts = members.flatMap(({ standby }) => standby.attempt ?? []);
   const expected = { id: attempts[0]?.refresh?.id, directories: members.map(({ location }) => location.directory) };
   return attempts.length === members.length &&
     attempts.every((each) => sameValue(each.refresh, expected) && each.predatesRestore !== true)
@@ -69,7 +70,7 @@ function attemptsOf(members: readonly StandbyMember[]): readonly CopyAttempt[] {
 export function resultWrites(group: StandbyGroup, now: Now): readonly Write[] {
   const members = refreshedMembers(group);
   const remaining = members.flatMap((member) => {
-    const id = refreshTarget(member.standby).attempt?.refresh?.id;
+    const id = member.standby.attempt?.refresh?.id;
     const decided = members.find(({ standby }) => standby.complete?.generation === id)?.standby.complete;
     return id === undefined || decided === undefined ? [] : promotion(member, decided, now);
   });
@@ -118,9 +119,9 @@ function promotion(
   { inconsistency, isConsistent }: Consistency,
   now: Now,
 ): readonly Write[] {
-  const { attempt, directory, nodeName } = refreshTarget(standby);
+  const { attempt, replacement } = standby;
+  const { directory, nodeName } = refreshLocation(standby);
   if (attempt?.refresh === undefined || !hasSucceeded(attempt)) return [];
-  const { attempt: _attempt, inventory: _inventory, lastError: _error, replacement, ...rest } = standby;
   const complete = {
     directory,
     asOfMs: attempt.startedMs,
@@ -136,7 +137,12 @@ function promotion(
   const spare = reused ?? newDirectory(volume, 'standby', now);
   const unused = standbyLocations(standby).filter((each) => ![directory, spare, kept].includes(each.directory));
   const obsolete = [...(copies.obsolete ?? []), ...unused];
-  return [copiesWrite(volume, { standby: { ...rest, nodeName, complete, spare }, obsolete })];
+  const idle = {
+    ...withInventory(withAttempt(standby, undefined), undefined),
+    lastError: undefined,
+    replacement: undefined,
+  };
+  return [copiesWrite(volume, { standby: { ...idle, nodeName, complete, spare }, obsolete })];
 }
 
 /**
@@ -150,7 +156,8 @@ export function inventoryWrites(group: StandbyGroup, now: Now): readonly Write[]
   const decided = members.find((member) => !asked.includes(member))?.standby.complete;
   const chosen = decided ?? latestRefresh(members, group);
   return standbyWrites(asked, (member) => {
-    const { complete: stored, inventory: _, ...standby } = withRefreshAttempt(member.standby, undefined);
+    const standby = withInventory(withAttempt(member.standby, undefined), undefined);
+    const stored = standby.complete;
     const copies = usableCopies(member);
     const { directory } = copies.find(({ startedMs }) => startedMs === chosen?.asOfMs) ?? {};
     const { durationMs = 0, isKept, predatesRestore } = stored ?? {};
@@ -159,7 +166,7 @@ export function inventoryWrites(group: StandbyGroup, now: Now): readonly Write[]
     const orphans = copies.flatMap((each) => (each.startedMs > (complete?.asOfMs ?? 0) ? each.directory : []));
     const other = directory === standby.spare ? stored?.directory : standby.spare;
     const spare = other === undefined || orphans.includes(other) ? newDirectory(member.volume, 'standby', now) : other;
-    return { ...standby, spare, ...(complete && !orphans.includes(complete.directory) && { complete }) };
+    return { ...standby, spare, complete: complete && !orphans.includes(complete.directory) ? complete : undefined };
   });
 }
 
@@ -179,7 +186,7 @@ function latestRefresh(members: readonly StandbyMember[], group: StandbyGroup) {
 /** Why no refresh of these volumes can start now. */
 export function refreshObstacle(members: readonly StandbyMember[], view: View): string | undefined {
   for (const member of members) {
-    const { nodeName } = refreshTarget(member.standby);
+    const { nodeName } = refreshLocation(member.standby);
     const obstacle =
       sourceObstacle(member, view) ?? (isReady(nodeName, view) ? undefined : `node ${nodeName} is not ready`);
     if (obstacle !== undefined) return obstacle;
@@ -199,10 +206,10 @@ export function drainEndWrites(group: StandbyGroup, view: View): readonly Write[
   if (stoppingDrain(group, view) !== undefined) return [];
   const unmarked = <T extends { readonly afterDrain?: string }>({ afterDrain: _, ...copy }: T) => copy;
   return standbyWrites(group.members, ({ standby }) => {
-    const [{ attempt }, { complete }] = [refreshTarget(standby), standby];
+    const { attempt, complete } = standby;
     return {
-      ...withRefreshAttempt(standby, attempt && unmarked(attempt)),
-      ...(complete && { complete: unmarked(complete) }),
+      ...withAttempt(standby, attempt && unmarked(attempt)),
+      complete: complete && unmarked(complete),
     };
   });
 }
@@ -256,6 +263,6 @@ export function refreshWrites(group: StandbyGroup, view: View, now: Now): readon
   };
   const afterDrain = stoppingDrain(group, view);
   return standbyWrites(members, ({ standby, volume }) =>
-    withRefreshAttempt(standby, { ...newAttempt(volume, 'standby', now), refresh, ...(afterDrain && { afterDrain }) }),
+    withAttempt(standby, { ...newAttempt(volume, 'standby', now), refresh, ...(afterDrain && { afterDrain }) }),
   );
 }

@@ -1,8 +1,8 @@
-import { failoverFromAnnotation, type VolumeCheck } from '@berth/api';
+import { failoverFromAnnotation, type VolumeCheck, withChecks } from '@berth/api';
 import type { Now, View, Write } from '../controller.ts';
 import { remainingDelayMs } from '../stored-time.ts';
 import { isConnected, newAttempt, servesVolumes } from './claimed-volume.ts';
-import { type StandbyGroup, standbyWrites } from './standby-group.ts';
+import { type StandbyGroup, type StandbyMember, standbyWrites } from './standby-group.ts';
 
 /** No decision is based on a result that is older than this. */
 const validMs = 10_000;
@@ -26,7 +26,7 @@ export function recentChecks(
   );
 }
 
-export function isExpired({ endedMs }: VolumeCheck, now: Now): boolean {
+function isExpired({ endedMs }: VolumeCheck, now: Now): boolean {
   return endedMs !== undefined && remainingDelayMs(endedMs, validMs, now) <= 0;
 }
 
@@ -34,18 +34,39 @@ export function isExpired({ endedMs }: VolumeCheck, now: Now): boolean {
 export function checkWrites(group: StandbyGroup, view: View, now: Now): readonly Write[] {
   const isRequested = isFailoverRequested(group);
   const isNeeded = isConnected(group.nodeName, view) && (isRequested || !servesVolumes(group.nodeName, view));
+  return standbyWrites(group.members, (member) => {
+    const { complete } = member.standby;
+    return withChecks(member.standby, {
+      check: isNeeded && complete ? nextCheck(member, { isRequested }, now) : undefined,
+    });
+  });
+}
+
+function nextCheck(
+  { standby: { check }, volume }: StandbyMember,
+  { isRequested }: { readonly isRequested: boolean },
+  now: Now,
+): VolumeCheck {
+  const next = newAttempt(volume, 'check', now);
+  if (check === undefined) return next;
+  const { endedMs, fault, startedMs, faultSinceMs = startedMs } = check;
+  if (endedMs === undefined) {
+    const expired = { ...check, endedMs: next.startedMs, error: 'it did not respond' };
+    return remainingDelayMs(startedMs, timeoutMs, now) > 0 ? check : expired;
+  }
+  if (remainingDelayMs(endedMs, isRequested || fault !== undefined ? validMs : intactIntervalMs, now) > 0) return check;
+  return { ...next, ...(fault !== undefined && { faultSinceMs }) };
+}
+
+/** Has the standby's node check its copies for as long as a failover is due. */
+export function targetCheckWrites(
+  group: StandbyGroup,
+  { isDue }: { readonly isDue: boolean },
+  now: Now,
+): readonly Write[] {
   return standbyWrites(group.members, ({ standby, volume }) => {
-    const { check, ...rest } = standby;
-    if (!isNeeded || standby.complete === undefined) return rest;
-    const next = newAttempt(volume, 'check', now);
-    if (check === undefined) return { ...rest, check: next };
-    const { endedMs, fault, startedMs, faultSinceMs = startedMs } = check;
-    if (endedMs === undefined) {
-      const expired = { ...check, endedMs: next.startedMs, error: 'it did not respond' };
-      return remainingDelayMs(startedMs, timeoutMs, now) > 0 ? standby : { ...rest, check: expired };
-    }
-    if (remainingDelayMs(endedMs, isRequested || fault !== undefined ? validMs : intactIntervalMs, now) > 0)
-      return standby;
-    return { ...rest, check: { ...next, ...(fault !== undefined && { faultSinceMs }) } };
+    const { targetCheck: last } = standby;
+    const next = last && !isExpired(last, now) ? last : newAttempt(volume, 'target', now);
+    return withChecks(standby, { targetCheck: isDue ? next : undefined });
   });
 }

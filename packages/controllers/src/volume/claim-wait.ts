@@ -1,6 +1,7 @@
 import {
   awaitsClone,
   type CopyLocation,
+  copyStateOf,
   directoryCreatedAnnotation,
   formatTime,
   localVolumeLocation,
@@ -12,7 +13,6 @@ import {
   resources,
   type Stored,
   volumeAccess,
-  volumeCopiesOf,
   volumeFaultOn,
   volumeHistoryOf,
 } from '@berth/api';
@@ -108,7 +108,7 @@ export function waitForPodTermination({ metadata }: Stored<Pod>, volume: Stored<
 function waitForVolumeNode(nodeName: string, volume: PersistentVolume, view: View): Wait | undefined {
   const node = view.of(resources.nodes).get(nodeName);
   const what = `for node ${nodeName}, which stores the volume's data`;
-  const copy = volumeCopiesOf(volume).standby?.complete;
+  const copy = copyStateOf(volume).standby?.complete;
   if (copy !== undefined && !copy.isLost && (node === undefined || isUnreachable(node)))
     return {
       reason: 'NodeSilent',

@@ -10,7 +10,7 @@ import {
   type Stored,
   volumeFinalizer,
   withCloneRecord,
-  withVolumeCopies,
+  withCopyState,
 } from '@berth/api';
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
@@ -146,7 +146,11 @@ function discardedClone(volume: Stored<PersistentVolume>, failedAtMs: number): S
     outcome: { state: 'failed', error: 'the claim was deleted', failedAtMs },
   });
   // The node runs this removal after the copy has stopped, so the copy cannot create the directory afterwards.
-  return withVolumeCopies(stopped, { obsolete: [{ nodeName, directory: task.directory, wasValid: true }] });
+  return withCopyState(stopped, {
+    move: undefined,
+    standby: undefined,
+    obsolete: [{ nodeName, directory: task.directory, wasValid: true }],
+  });
 }
 
 const neverBound =

@@ -1,4 +1,5 @@
 import {
+  copyStateOf,
   isFinalPhase,
   localVolumeLocation,
   type PersistentVolume,
@@ -10,7 +11,6 @@ import {
   standbyRequestOf,
   tolerates,
   volumeAccess,
-  volumeCopiesOf,
 } from '@berth/api';
 import { configKey } from '../pod-spec/config-store.ts';
 import type { Generation, PodRecord } from './generation.ts';
@@ -86,7 +86,7 @@ function claimOmission({ claim, volume }: Claimed, nodeName: string): Omission |
   const location = localVolumeLocation(volume);
   if (location === undefined) return (volume.spec?.local ?? volume.spec?.hostPath) ? undefined : 'SharedVolume';
   if (location.nodeName !== nodeName) return 'UnknownVolume';
-  const { move, standby } = volumeCopiesOf(volume);
+  const { move, standby } = copyStateOf(volume);
   if (standby !== undefined || standbyRequestOf(claim) !== undefined) return 'StandbyCopy';
   if (move !== undefined) return 'VolumeCopied';
   return volumeAccess(volume).restore === undefined ? undefined : 'VolumeRestore';

@@ -82,7 +82,7 @@ const operationBugs: readonly Mutant[] = [
   ]),
   mutant('O10', 'a standby copy from before a restore counts as current', [
     'controllers/src/restore/restore-steps.ts',
-    'standby && afterRestore(standby)',
+    'standby && olderThanRestore(standby)',
     'standby',
   ]),
 ].map((each) => ({ ...each, needsOperations: true }));

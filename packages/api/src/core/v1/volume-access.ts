@@ -1,6 +1,7 @@
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 import { restoringAnnotation } from './backup-annotations.ts';
-import { hasSucceeded, volumeCopiesOf } from './volume-copies.ts';
+import { copyStateOf } from './standby-state.ts';
+import { hasSucceeded } from './volume-copies.ts';
 import { type CopyLocation, type VolumeConflict, volumeHistoryOf } from './volume-history.ts';
 
 interface Lock {
@@ -33,8 +34,8 @@ export function volumeAccess(volume: { readonly metadata: ObjectMeta }): VolumeA
       : 'names a directory that may not have its latest data (see "berth status")';
     return { state: 'outdated', reason, restore, adoption, conflict };
   }
-  const { move, standby } = volumeCopiesOf(volume);
-  if (standby?.isFailingOver === true) {
+  const { move, standby } = copyStateOf(volume);
+  if (standby?.activity === 'failingOver') {
     const { complete, nodeName } = standby;
     const successor = complete && { nodeName, directory: complete.directory };
     return { state: 'failingOver', reason: `is failing over to node ${nodeName}`, restore, successor };

@@ -101,7 +101,10 @@ export interface VolumeCheck {
 /** A directory of a standby, and the attempt that has completed it. */
 export type FoundCopy = CopyAttempt & { readonly directory: string };
 
-/** A standby has two directories, and a refresh writes only into the one that is not the complete copy. */
+/**
+ * The stored form of a `Standby`. It has two directories, and a refresh writes only into the one that is not the
+ * complete copy.
+ */
 export interface VolumeStandby {
   readonly nodeName: string;
   readonly spare: string;
@@ -148,6 +151,7 @@ export interface VolumeCopies {
 
 type Annotated = { readonly metadata: ObjectMeta };
 
+/** The stored form. Use `copyStateOf`. */
 export function volumeCopiesOf({ metadata }: Annotated): VolumeCopies {
   return recordedState(metadata.annotations?.[volumeCopiesAnnotation], isCopies) ?? {};
 }
@@ -174,12 +178,17 @@ export function hasSucceeded({ endedMs, error }: CopyAttempt): boolean {
   return endedMs !== undefined && error === undefined;
 }
 
+/** The fields that name a standby's directories, in its stored or its parsed form. */
+type StandbyDirectories = Pick<VolumeStandby, 'nodeName' | 'spare'> & {
+  readonly [Key in 'complete' | 'inventory' | 'replacement']?: VolumeStandby[Key] | undefined;
+};
+
 /** Until the node has listed its copies, both of its directories may have later ones. */
-export function knownCopies({ complete, inventory }: VolumeStandby): KnownCopies {
+export function knownCopies({ complete, inventory }: StandbyDirectories): KnownCopies {
   return inventory === undefined ? {} : { knownMs: complete?.asOfMs ?? 0 };
 }
 
-export function standbyLocations(standby: VolumeStandby): readonly ObsoleteCopy[] {
+export function standbyLocations(standby: StandbyDirectories): readonly ObsoleteCopy[] {
   const { complete, nodeName, replacement, spare } = standby;
   return [
     { nodeName, directory: spare, ...knownCopies(standby) },
@@ -188,41 +197,16 @@ export function standbyLocations(standby: VolumeStandby): readonly ObsoleteCopy[
   ];
 }
 
-/** The directory that refreshes write into, with the current attempt. */
-export function refreshTarget(standby: VolumeStandby): NonNullable<VolumeStandby['replacement']> {
-  const { attempt, nodeName, replacement, spare } = standby;
-  return replacement ?? { nodeName, directory: spare, ...(attempt && { attempt }) };
-}
-
-export function withRefreshAttempt(standby: VolumeStandby, attempt: CopyAttempt | undefined): VolumeStandby {
-  const { attempt: _, replacement, ...rest } = standby;
-  const current = attempt && { attempt };
-  if (replacement === undefined) return { ...rest, ...current };
-  return { ...rest, replacement: { nodeName: replacement.nodeName, directory: replacement.directory, ...current } };
-}
-
-/** The standby of a volume whose data a restore has replaced. */
-export function afterRestore(standby: VolumeStandby): VolumeStandby {
-  const { attempt } = refreshTarget(standby);
-  const { complete } = standby;
-  return {
-    ...withRefreshAttempt(standby, attempt && { ...attempt, predatesRestore: true }),
-    ...(complete && { complete: { ...complete, predatesRestore: true } }),
-  };
-}
-
-/** The two directories may have changed roles since a recovered state was written, and a replacement may be complete. */
-export function withStandbyInventory<T extends Annotated>(volume: T, nowMs: number): T {
-  const { move, obsolete = [], standby } = volumeCopiesOf(volume);
-  if (standby === undefined) return volume;
-  const { replacement, targetCheck: _, ...idle } = withRefreshAttempt(standby, undefined);
-  const inventory = { id: `inventory-${Math.floor(nowMs).toString(36)}-${volume.metadata.uid}` };
-  const left = replacement ? [{ ...replacement, knownMs: 0 }] : [];
-  return withVolumeCopies(volume, { move, standby: { ...idle, inventory }, obsolete: [...obsolete, ...left] });
-}
-
 /** Every directory in the record. */
-export function copyLocations({ move, obsolete = [], standby }: VolumeCopies): readonly CopyLocation[] {
+export function copyLocations({
+  move,
+  obsolete = [],
+  standby,
+}: {
+  readonly move?: VolumeMove | undefined;
+  readonly obsolete?: VolumeCopies['obsolete'];
+  readonly standby?: StandbyDirectories | undefined;
+}): readonly CopyLocation[] {
   return [...(move ? [move.target] : []), ...(standby ? standbyLocations(standby) : []), ...obsolete];
 }
 

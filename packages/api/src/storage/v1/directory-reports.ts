@@ -1,7 +1,7 @@
 import { isFields, isText } from '../../core/v1/json-annotation.ts';
 import type { PersistentVolume } from '../../core/v1/persistent-volume.ts';
+import { copyStateOf, withAttempt, withCopyState, withoutFailover } from '../../core/v1/standby-state.ts';
 import { conflictOf, volumeAccess } from '../../core/v1/volume-access.ts';
-import { volumeCopiesOf, withRefreshAttempt, withVolumeCopies } from '../../core/v1/volume-copies.ts';
 import {
   type CopyLocation,
   isSameLocation,
@@ -75,7 +75,7 @@ export function directoryRoles(stored: PersistentVolume): readonly (CopyLocation
   if (valid === undefined) return [];
   const { uid: volume = '' } = stored.metadata;
   const { former = [] } = volumeHistoryOf(stored);
-  const { complete, nodeName = '' } = volumeCopiesOf(stored).standby ?? {};
+  const { complete, nodeName = '' } = copyStateOf(stored).standby ?? {};
   // Replaced data starts to expire only when its replacement is in place.
   const access = volumeAccess(stored);
   const isSettled = access.restore === undefined && conflictOf(access) === undefined;
@@ -149,11 +149,11 @@ export function withDirectoryFinding<T extends PersistentVolume>(
   if (!isOwn && !(isElsewhere && isOriginal(volume) && provisionedName(finding.directory) === volume.metadata.name))
     return volume;
   if ('asOfMs' in finding) {
-    const { standby, ...copies } = volumeCopiesOf(volume);
+    const { standby } = copyStateOf(volume);
     if (standby?.nodeName !== nodeName || standby.complete?.asOfMs !== finding.asOfMs) return volume;
     const isLost = finding.state === 'lost';
     if (isLost === (standby.complete.isLost ?? false)) return volume;
-    return withVolumeCopies(volume, { ...copies, standby: { ...standby, complete: { ...standby.complete, isLost } } });
+    return withCopyState(volume, { standby: { ...standby, complete: { ...standby.complete, isLost } } });
   }
   const { conflict, former = [], generation: stored, settled = 0 } = volumeHistoryOf(volume);
   const { generation, state } = finding;
@@ -174,9 +174,10 @@ export function withDirectoryFinding<T extends PersistentVolume>(
 
 /** The same write ends a move, a failover and a refresh, which all rely on the stored state. */
 function withConflict<T extends PersistentVolume>(volume: T, conflict: VolumeConflict): T {
-  const { move, obsolete = [], standby } = volumeCopiesOf(volume);
-  return withVolumeCopies(withVolumeHistory(volume, { ...volumeHistoryOf(volume), conflict }), {
-    standby: standby && { ...withRefreshAttempt(standby, undefined), isFailingOver: false },
+  const { move, obsolete = [], standby } = copyStateOf(volume);
+  return withCopyState(withVolumeHistory(volume, { ...volumeHistoryOf(volume), conflict }), {
+    move: undefined,
+    standby: standby && withAttempt(withoutFailover(standby), undefined),
     obsolete: [...obsolete, ...(move ? [move.target] : [])],
   });
 }

@@ -2,18 +2,24 @@ import type { TaskReport } from '../../berth/v1/task-report.ts';
 import { isFields, isText } from '../../core/v1/json-annotation.ts';
 import type { PersistentVolume } from '../../core/v1/persistent-volume.ts';
 import {
+  copyStateOf,
+  isSameStandby,
+  refreshLocation,
+  type Standby,
+  withAttempt,
+  withChecks,
+  withCopyState,
+  withFailover,
+  withInventory,
+} from '../../core/v1/standby-state.ts';
+import {
   type CopyAttempt,
   type FoundCopy,
   type GroupRefresh,
   type KnownCopies,
   knownCopies,
   type ObsoleteCopy,
-  refreshTarget,
   type VolumeCheck,
-  type VolumeStandby,
-  volumeCopiesOf,
-  withRefreshAttempt,
-  withVolumeCopies,
 } from '../../core/v1/volume-copies.ts';
 import type { CopyLocation } from '../../core/v1/volume-history.ts';
 import { resourceAmount } from '../../quantity/resource-amount.ts';
@@ -87,7 +93,7 @@ export interface AssignedVolumeTask {
 
 /** What nodes have to do for a volume now. */
 export function volumeTasks(volume: PersistentVolume): readonly AssignedVolumeTask[] {
-  const { move, obsolete = [], standby } = volumeCopiesOf(volume);
+  const { move, obsolete = [], standby } = copyStateOf(volume);
   const tasks: AssignedVolumeTask[] = obsolete.map((copy) => ({
     id: removalId(copy),
     nodeName: copy.nodeName,
@@ -118,16 +124,15 @@ export function volumeTasks(volume: PersistentVolume): readonly AssignedVolumeTa
     const { asOfMs, directory } = complete;
     tasks.push({ id: targetCheck.id, nodeName: standby.nodeName, task: { kind: 'check', directory, asOfMs } });
   }
-  const target = refreshTarget(standby);
   const known = standby.replacement === undefined && knownCopies(standby);
-  copy(target.attempt, target, { mode: 'standby', ...known, ...(pauseSeconds && { pauseSeconds }) });
+  copy(standby.attempt, refreshLocation(standby), { mode: 'standby', ...known, ...(pauseSeconds && { pauseSeconds }) });
   const valid = localVolumeLocation(volume);
   if (valid === undefined) return tasks;
   const { directory, nodeName } = valid;
   const claim = `${volume.spec?.claimRef?.namespace}/${volume.spec?.claimRef?.name}`;
   if (fence) tasks.push({ id: fence.id, nodeName, task: { kind: 'fence', directory, claim, seconds: fence.seconds } });
   if (check && check.endedMs === undefined) tasks.push({ id: check.id, nodeName, task: { kind: 'check', directory } });
-  if (standby.isFailingOver === true && release?.isConfirmed === false)
+  if (release?.isConfirmed === false)
     tasks.push({ id: release.id, nodeName, task: { kind: 'release', directory, claim } });
   return tasks;
 }
@@ -142,28 +147,41 @@ export function withTaskReports<T extends PersistentVolume>(
   const own = volumeTasks(volume).filter((assigned) => assigned.nodeName === nodeName && reports.has(assigned.id));
   if (own.length === 0) return undefined;
   const reportOf = (id: string | undefined) => (own.some((each) => each.id === id) ? reports.get(id ?? '') : undefined);
-  const before = volumeCopiesOf(volume);
-  let { move, standby } = before;
-  if (move !== undefined) move = { ...move, attempt: withReport(move.attempt, reportOf(move.attempt.id), nowMs) };
-  const attempt = standby && refreshTarget(standby).attempt;
+  const before = copyStateOf(volume);
+  const after = {
+    move: before.move && {
+      ...before.move,
+      attempt: withReport(before.move.attempt, reportOf(before.move.attempt.id), nowMs),
+    },
+    obsolete: before.obsolete?.filter((copy) => reportOf(removalId(copy))?.state !== 'done'),
+  };
+  const standby = before.standby && withStandbyReports(before.standby, reportOf, nowMs);
+  const isSame = JSON.stringify(after) === JSON.stringify({ move: before.move, obsolete: before.obsolete });
+  return isSame && isSameStandby(standby, before.standby) ? undefined : withCopyState(volume, { ...after, standby });
+}
+
+function withStandbyReports(
+  before: Standby,
+  reportOf: (id: string | undefined) => TaskReport | undefined,
+  nowMs: number,
+): Standby {
+  const { attempt, check, fence, inventory, release, targetCheck } = before;
+  let standby = withChecks(before, {
+    check: check && withCheckReport(check, reportOf(check.id), nowMs),
+    targetCheck: targetCheck && withCheckReport(targetCheck, reportOf(targetCheck.id), nowMs),
+  });
   const refresh = reportOf(attempt?.id);
   // Nobody waits for a refresh, so its progress is not worth a write.
-  if (standby && attempt && refresh && refresh.state !== 'running')
-    standby = withRefreshAttempt(standby, withReport(attempt, refresh, nowMs));
-  for (const field of ['check', 'targetCheck'] as const) {
-    const check: VolumeCheck | undefined = standby?.[field];
-    if (standby && check) standby = { ...standby, [field]: withCheckReport(check, reportOf(check.id), nowMs) };
-  }
-  const found = reportOf(standby?.inventory?.id);
-  if (standby?.inventory && found && found.state !== 'running')
-    standby = { ...standby, inventory: { ...standby.inventory, copies: foundCopies(standby, found) } };
-  if (standby?.release !== undefined && reportOf(standby.release.id)?.state === 'done')
-    standby = { ...standby, release: { ...standby.release, isConfirmed: true } };
-  if (standby?.fence !== undefined && reportOf(standby.fence.id)?.state === 'done')
-    standby = { ...standby, fence: { ...standby.fence, isConfirmed: true } };
-  const obsolete = before.obsolete?.filter((copy) => reportOf(removalId(copy))?.state !== 'done');
-  const after = { move, standby, obsolete };
-  return JSON.stringify(after) === JSON.stringify(before) ? undefined : withVolumeCopies(volume, after);
+  if (attempt && refresh && refresh.state !== 'running')
+    standby = withAttempt(standby, withReport(attempt, refresh, nowMs));
+  const found = reportOf(inventory?.id);
+  if (inventory && found && found.state !== 'running')
+    standby = withInventory(standby, { ...inventory, copies: foundCopies(standby, found) });
+  if (release && reportOf(release.id)?.state === 'done')
+    standby = withFailover(standby, { ...release, isConfirmed: true });
+  return fence && reportOf(fence.id)?.state === 'done'
+    ? { ...standby, fence: { ...fence, isConfirmed: true } }
+    : standby;
 }
 
 function withReport(attempt: CopyAttempt, report: TaskReport | undefined, nowMs: number): CopyAttempt {
@@ -180,7 +198,7 @@ function withReport(attempt: CopyAttempt, report: TaskReport | undefined, nowMs:
   };
 }
 
-function directoriesOf({ complete, spare }: VolumeStandby): readonly string[] {
+function directoriesOf({ complete, spare }: Standby): readonly string[] {
   return complete === undefined ? [spare] : [spare, complete.directory];
 }
 
@@ -188,7 +206,7 @@ function directoriesOf({ complete, spare }: VolumeStandby): readonly string[] {
 const startMsMax = 2 ** 47;
 
 /** Empty for an agent of 0.2.0. */
-function foundCopies(standby: VolumeStandby, report: TaskReport): readonly FoundCopy[] {
+function foundCopies(standby: Standby, report: TaskReport): readonly FoundCopy[] {
   const { copies } = report.state === 'done' && isFields(report.result) ? report.result : {};
   return directoriesOf(standby).flatMap((directory) => {
     const copy = isFields(copies) && copies[directory];
