@@ -259,16 +259,24 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'controllers/src/volume-copy/standby-group.ts': {
           only: ['missingCopy', 'predatesRestore', 'automaticSeconds', 'fencedAfterSeconds'],
         },
-        'controllers/src/volume-copy/volume-checks.ts': { only: ['isFailoverRequested', 'recentChecks'] },
+        'controllers/src/volume-copy/volume-checks.ts': { only: ['recentChecks'] },
+        'controllers/src/volume-copy/failover-consent.ts': {},
+        'api/src/storage/v1/local-volume.ts': { only: ['withRemovedNode'] },
       },
       tests: [
         'controllers/test/guards/failover.test.ts',
+        'controllers/test/failover-consent.test.ts',
         'controllers/test/recovered-standby.test.ts',
         'controllers/test/volume-copy-guards.test.ts',
         'controllers/test/directory-findings.test.ts',
         'controllers/test/standby-groups.test.ts',
         'controllers/test/volume-copies.test.ts',
       ],
+    },
+    {
+      name: 'revisions that a failover judges',
+      code: { 'controllers/src/volume-copy/serving-users.ts': {} },
+      tests: ['controllers/test/guards/serving-users.test.ts'],
     },
     {
       name: 'workloads without pods',

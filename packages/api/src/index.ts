@@ -281,6 +281,8 @@ export type { Binding } from './core/v1/binding.ts';
 export { bindingMessage, bindingResource } from './core/v1/binding.ts';
 export { pendingNodeSize } from './core/v1/claim-expansion.ts';
 export {
+  failoverBlockedCondition,
+  failoverForceAnnotation,
   failoverFromAnnotation,
   isStandbyOlderThanRestore,
   moveFromAnnotation,
@@ -1245,6 +1247,7 @@ export {
   localVolumeDriver,
   localVolumeFinalizer,
   localVolumeLocation,
+  withRemovedNode,
 } from './storage/v1/local-volume.ts';
 export type * from './storage/v1/storage-class.ts';
 export {

@@ -49,6 +49,7 @@ const common = extended(place, {
   group: fc.array(text, { maxLength: 2 }),
   lastError: text,
   pauseSeconds: fc.nat(),
+  removedNode: text,
 });
 /** The combinations that the controllers of any release write. */
 const activities = fc.oneof(

@@ -459,7 +459,7 @@ const provocations = {
       ),
   ],
   VolumeUnavailable: [
-    /^! Critical persistentvolumeclaim default\/wal: it waits for node n1, .* the node was removed/,
+    /^! Critical persistentvolumeclaim default\/wal: it waits for node n1, .* the node was deleted or removed/,
     async (fixture) => {
       await claimsWithOneStandby(fixture, ['data', 'wal']);
       await fixture.client.json({ method: 'DELETE', path: '/api/v1/nodes/n1' });
@@ -495,6 +495,16 @@ const provocations = {
   StandbyIncomplete: [
     /^! Warning persistentvolumeclaim default\/data.*cannot fail over: claim wal lacks/,
     (fixture) => claimsWithOneStandby(fixture, ['data', 'wal']),
+  ],
+  FailoverBlocked: [
+    /^! Warning persistentvolumeclaim default\/data.*no failover is possible now: node n2 has too little free memory/,
+    async (fixture) => {
+      await claimsWithOneStandby(fixture, ['data']);
+      await fixture.setStatus('/api/v1/nodes/n2', { conditions: [{ type: 'Ready', status: 'True' }] });
+      const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
+      const large = containers.map((each) => ({ ...each, resources: { requests: { memory: '1Gi' } } }));
+      await fixture.create(`${core}/pods`, { metadata: { name: 'large' }, spec: { containers: large, volumes } });
+    },
   ],
   StandbyStale: [
     /^! Warning persistentvolumeclaim default\/data.*has no standby copy/,

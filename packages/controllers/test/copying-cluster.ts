@@ -11,6 +11,7 @@ import {
   volumeCopiesOf,
   volumeLock,
   volumeTasks,
+  withRemovedNode,
   withTaskReports,
   withVolumeCopies,
 } from '@berth/api';
@@ -158,6 +159,15 @@ export class CopyingCluster extends FakeCluster {
   switchOff(name: string): void {
     this.setReachable(name, false);
     this.#node(name).writers.clear();
+  }
+
+  /** What `berth node remove` writes. */
+  removeNode(name: string): void {
+    if (this.get('nodes', name) !== undefined) this.delete('nodes', name);
+    for (const volume of this.of(resources.persistentVolumes).list()) {
+      const object = withRemovedNode(volume, name);
+      if (object !== undefined) this.apply({ writes: [{ kind: 'update', resource: 'persistentvolumes', object }] });
+    }
   }
 
   /** One plan of the standby controller, which is interrupted after `writesMax` writes. */

@@ -156,7 +156,7 @@ test.each([
   cluster.failing = undefined;
   cluster.pass(30);
   cluster.switchOff('a1');
-  cluster.delete('nodes', 'a1');
+  cluster.removeNode('a1');
   cluster.expectFailoverWithoutLoss();
 });
 

@@ -247,7 +247,9 @@ describe('a bound claim reports what it waits for, since when, until when, and w
     expect(waits()).toBeUndefined();
     cluster.delete('nodes', 'n1');
     cluster.settle();
-    expect(waits()).toContain('the node was removed: if its data is lost, run `berth backup restore --replace`');
+    expect(waits()).toMatch(
+      /was deleted or removed.*`berth token create --role agent`.*`berth backup restore --replace`/,
+    );
   });
 
   test('while an unreachable node may still be writing to a volume that other nodes could use', () => {

@@ -52,9 +52,9 @@ class RestoredDatabase extends CopyingCluster {
     this.create(restores, { metadata: { namespace: 'default', name: id }, spec: { claims } });
   }
 
-  removeNode(name: string): void {
+  override removeNode(name: string): void {
     this.switchOff(name);
-    this.delete('nodes', name);
+    super.removeNode(name);
     if (this.get('pods', 'default/db') !== undefined) this.delete('pods', 'default/db', { gracePeriodSeconds: 0 });
   }
 

@@ -249,6 +249,9 @@ describe('with a connected agent', () => {
     expect(places(cluster)).toBe('a1,a1');
     cluster.switchOff('a1');
     cluster.delete('nodes', 'a1');
+    cluster.run(20);
+    expect(places(cluster)).toBe('a1,a1');
+    cluster.removeNode('a1');
     cluster.run(3);
     expect(places(cluster)).toBe('b1,b1');
   });

@@ -50,10 +50,10 @@ describe('a failover does not start', () => {
     expect(state(cluster)).toBe('is on a1');
   });
 
-  test('before the agent of a deleted Node could register again', () => {
+  test('before the agent of a removed node could stop its pods', () => {
     const cluster = withStandby();
     cluster.switchOff('a1');
-    cluster.delete('nodes', 'a1');
+    cluster.removeNode('a1');
     cluster.run(9);
     expect(state(cluster)).toBe('is on a1');
     cluster.run(4);

@@ -214,6 +214,7 @@ const volumeCopyRules: readonly AnnotationRule[] = [
   checked('berth.dev/move-to', claim, nodeNameSchema, '[Moves the volume](volume-moves.md) to this node.'),
   checked('berth.dev/move-from', claim, nodeNameSchema, 'Moves the volume from this node to any suitable one.'),
   checked('berth.dev/failover-from', claim, nodeNameSchema, 'Gives up this node, and switches to the standby copy.'),
+  checked('berth.dev/failover-force', claim, nodeNameSchema, 'Lets the failover from this node ignore placement.'),
   option('berth.dev/standby-zone', claim, anyText('a zone'), 'The zone of the standby copy.'),
   ...(
     [

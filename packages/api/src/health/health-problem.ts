@@ -93,6 +93,7 @@ export type ProblemCode =
   | 'StandbyStale'
   | 'StandbyInconsistent'
   | 'StandbyIncomplete'
+  | 'FailoverBlocked'
   | 'Reported'
   | 'ReportExpired';
 
@@ -261,7 +262,7 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
     'Restore the volume, or delete the claim and create it again for an empty volume.',
   ),
   VolumeUnavailable: critical(
-    'The directory or the disk of a local volume is missing, or its node was removed.',
+    'The directory or the disk of a local volume is missing, or its node was deleted or removed.',
     'Ask an administrator to check the node, and to look for the data with "berth volume list". If the data is lost, fail over to a standby copy, run "berth backup restore --replace", or delete the claim.',
   ),
   VolumeOutdated: critical(
@@ -315,6 +316,10 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   StandbyIncomplete: warning(
     'A claim cannot fail over as requested, because another claim of its pods cannot.',
     'Give all claims of a pod the same standby annotations, and wait for their copies.',
+  ),
+  FailoverBlocked: warning(
+    'The pods of a claim could not start on the node of its standby copy, so the claim would not fail over.',
+    'Remove the obstacle in the message. If the volume\'s node is lost, "berth volume failover --force" overrides it.',
   ),
   Reported: warning(
     'A HealthReport states a problem. The report chooses the severity.',

@@ -1,4 +1,5 @@
 import {
+  failoverBlockedCondition,
   isStandbyOlderThanRestore,
   standbyCondition,
   standbyGroupCondition,
@@ -37,6 +38,11 @@ export function inspectStandbys(
     const group = claim.status.conditions?.find(({ type }) => type === standbyGroupCondition);
     if (group?.reason === 'Incomplete')
       problems.push(healthProblem('StandbyIncomplete', subject, group.message ?? '', group.lastTransitionTime));
+    const blocked = claim.status.conditions?.find(({ type }) => type === failoverBlockedCondition);
+    if (blocked !== undefined) {
+      const message = `no failover is possible now: ${blocked.message}`;
+      problems.push(healthProblem('FailoverBlocked', subject, message, blocked.lastTransitionTime));
+    }
     if (pauseSeconds !== undefined && condition?.reason === 'FilesChanged') {
       const message = `the claim has no consistent standby copy: ${condition.message}`;
       problems.push(healthProblem('StandbyInconsistent', subject, message, condition.lastTransitionTime));

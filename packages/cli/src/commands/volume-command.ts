@@ -37,6 +37,10 @@ export function volumeCommand(volume: Command, { terminal, withClient, world }: 
     .description("give up a volume's node, and start its pods on the standby copy")
     .option(...namespace)
     .requiredOption('--from <node>', 'the node that is lost')
+    .option(
+      '--force',
+      "fail over although the pods cannot start on the standby's node now, as when it is cordoned or full",
+    )
     .option('--yes', 'do not ask for confirmation')
     .action(async (claim: string, flags: FailoverFlags) =>
       withClient(async (client) =>

@@ -1,4 +1,6 @@
 import {
+  failoverBlockedCondition,
+  failoverForceAnnotation,
   failoverFromAnnotation,
   formatDuration,
   isFinalPhase,
@@ -26,6 +28,7 @@ export interface MoveFlags {
 export interface FailoverFlags {
   readonly namespace?: string;
   readonly from: string;
+  readonly force?: boolean;
   readonly yes?: boolean;
 }
 
@@ -64,12 +67,28 @@ export async function failOver(context: VolumeContext, name: string, flags: Fail
     ? 'The standby copy is older than the last restore: a failover brings back the data that the restore has replaced'
     : `The standby copy lacks the changes of the last ${formatDuration(world.clock.wallMs() - copyMs)}`;
   const warning = `${loss}. Unless its agent is connected, make sure that ${flags.from} is switched off: if it is only cut off, its pods may still be running.`;
+  const overridden = flags.force === true ? overriddenObstacle(context, stored) : undefined;
   if (!(await confirmed(terminal, warning, flags.yes === true))) return 1;
   const hadPods = (await podsOf(context, claim)).length > 0;
-  await annotate(context, claim, { [failoverFromAnnotation]: flags.from });
+  await annotate(context, claim, {
+    [failoverFromAnnotation]: flags.from,
+    [failoverForceAnnotation]: overridden === undefined ? null : flags.from,
+  });
   await followRequest(context, claim, failoverFromAnnotation);
-  if (hadPods) await untilPodsReady(context, claim);
+  if (overridden !== undefined) terminal.line(`${titleOf(claim)}: its pods may stay Pending while ${overridden}`);
+  else if (hadPods) await untilPodsReady(context, claim);
   return 0;
+}
+
+/** `--force` applies only if the user has seen the obstacle. */
+function overriddenObstacle({ terminal }: VolumeContext, { status }: PersistentVolumeClaim): string | undefined {
+  const obstacle = status?.conditions?.find(({ type }) => type === failoverBlockedCondition)?.message;
+  terminal.error(
+    obstacle === undefined
+      ? 'Warning: --force has no effect, because the servers report no obstacle of placement. Those before 0.4.0 never do.'
+      : `Warning: --force overrides this obstacle: ${obstacle}`,
+  );
+  return obstacle;
 }
 
 /** Moves the claim's volume to any suitable node. After `timeoutMs` it throws, and the move continues. */

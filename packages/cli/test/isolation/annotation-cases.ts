@@ -36,7 +36,7 @@ export const annotationValues: Annotations = {
   ...each('*', 'berth.dev/share-hosts berth.dev/allow-auth-from'),
   ...each('deployment/web', 'berth.dev/depends-on berth.dev/depends-on-optional'),
   ...each('kubernetes.io/hostname', 'berth.dev/gang-topology berth.dev/upgrade-domains'),
-  ...each('n1', 'berth.dev/move-to berth.dev/move-from berth.dev/failover-from'),
+  ...each('n1', 'berth.dev/move-to berth.dev/move-from berth.dev/failover-from berth.dev/failover-force'),
   ...each('5m', 'berth.dev/standby-interval berth.dev/failover-after'),
   ...each('["false"]', 'pre-backup.berth.dev/ post-backup.berth.dev/'),
   ...each('Auto', 'service.kubernetes.io/topology-mode service.kubernetes.io/topology-aware-hints'),

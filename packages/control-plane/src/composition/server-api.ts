@@ -150,7 +150,7 @@ function serverOnlyRoutes(
       });
       secretKeyRoutes(app, secrets);
       notificationRoutes(app, registry, store.clusterId, world);
-      nodeRemovalRoutes(app, { registry, ...identities });
+      nodeRemovalRoutes(app, { cache: state.cache, registry, ...identities });
       memberRoutes(app, { group, self, store, ...identities });
       snapshotRoutes(app, { group });
       upgradeRoutes(app, upgrades);

@@ -68,7 +68,7 @@ export const clusterEndpoints: EndpointGroup = {
       id: 'removeNode',
       method: 'POST',
       path: '/nodes/{name}/remove',
-      summary: 'Revokes a node and deletes its object.',
+      summary: 'Revokes a node, deletes its object, and lets its volumes fail over.',
       parameters: { name: { description: 'The name of the node.' } },
       response: json('Status'),
       failures: { 404: 'The node is unknown.' },

@@ -27,6 +27,7 @@ const consequences: ReadonlySet<string> = new Set([
   'RolloutStalled',
   'RouteDegraded',
   'StandbyIncomplete',
+  'FailoverBlocked',
   'StandbyStale',
 ]);
 const consequencesWithinMs = 15 * 60_000;

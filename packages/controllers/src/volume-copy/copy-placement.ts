@@ -29,6 +29,7 @@ import { isFinished } from '../pod-state.ts';
 import type { TemplatePod } from '../template-pods.ts';
 import { classOf } from '../volume/volume-matching.ts';
 import { type ClaimedVolume, laterUsersOf, usersOf } from './claimed-volume.ts';
+import { servingUsersOf } from './serving-users.ts';
 
 const { loadedImages, nodes, persistentVolumes, pods, storageClasses } = resources;
 
@@ -52,10 +53,11 @@ export function placementObstacle(
     if (terms.length > 0 && !isAllowed) return `storage class ${classOf(claim)} allows no volumes on node ${name}`;
   }
   // The later pods need not run at the same time.
-  const [shortage] = [usersOf(members, view), ...later.map((pod) => [pod])].flatMap(
+  const serving = servingUsersOf(members, view);
+  const [shortage] = [serving, ...later.map((pod) => [pod])].flatMap(
     (users) => capacityObstacle(users, node, view) ?? [],
   );
-  return podObstacle(node, members, later, view) ?? shortage;
+  return podObstacle(node, members, [...serving, ...later], view) ?? shortage;
 }
 
 /** A workload that has a pod is judged by that pod, which also has what policies and webhooks add to its template. */
@@ -69,7 +71,7 @@ function idleUsersOf(members: readonly ClaimedVolume[], view: View): readonly Te
 /** Why the pods of the volumes could not start on the node of their standby copies. */
 export function failoverObstacle(nodeName: string, members: readonly ClaimedVolume[], view: View): string | undefined {
   const node = view.of(nodes).get(nodeName);
-  const users = usersOf(members, view);
+  const users = servingUsersOf(members, view);
   if (node === undefined || users.length === 0) return undefined;
   // A pod and its waiting replacement need the capacity only once.
   const waiting = users.filter(({ spec }) => spec.nodeName === undefined);
@@ -78,7 +80,7 @@ export function failoverObstacle(nodeName: string, members: readonly ClaimedVolu
     starting.every(
       ({ spec }) => spec.preemptionPolicy !== 'Never' && (spec.priority ?? 0) > (other.spec.priority ?? 0),
     );
-  return podObstacle(node, members, [], view) ?? capacityObstacle(starting, node, view, mayPreempt);
+  return podObstacle(node, members, users, view) ?? capacityObstacle(starting, node, view, mayPreempt);
 }
 
 function titleOf(pod: Pod | TemplatePod): string {
@@ -88,11 +90,10 @@ function titleOf(pod: Pod | TemplatePod): string {
 function podObstacle(
   node: Stored<Node>,
   members: readonly ClaimedVolume[],
-  later: readonly TemplatePod[],
+  users: readonly Pod[],
   view: View,
 ): string | undefined {
   const { name } = node.metadata;
-  const users = [...usersOf(members, view), ...later];
   if (node.spec?.unschedulable === true) return `node ${name} is cordoned`;
   const taint = node.spec?.taints?.find(
     (each) =>
@@ -103,7 +104,7 @@ function podObstacle(
   for (const pod of users) {
     const obstacle =
       selectorObstacle(pod, node) ??
-      antiAffinityObstacle(pod, users, node, view) ??
+      antiAffinityObstacle(pod, usersOf(members, view), node, view) ??
       missingImage(pod, node, members, view);
     if (obstacle !== undefined) return `${titleOf(pod)} cannot run on node ${name}: ${obstacle}`;
   }

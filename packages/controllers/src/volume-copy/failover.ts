@@ -13,6 +13,7 @@ import {
   usersOf,
 } from './claimed-volume.ts';
 import { failoverObstacle } from './copy-placement.ts';
+import { isFailoverForced, isFailoverRequested, isNodeGivenUp, mayGiveUpWrites } from './failover-consent.ts';
 import { podDeletion } from './pod-stopping.ts';
 import {
   automaticSeconds,
@@ -22,12 +23,12 @@ import {
   predatesRestore,
   type StandbyGroup,
 } from './standby-group.ts';
-import { checkWrites, isFailoverRequested, recentChecks, targetCheckWrites } from './volume-checks.ts';
+import { checkWrites, recentChecks, targetCheckWrites } from './volume-checks.ts';
 
 const { nodes, pods } = resources;
 
-/** The agent of a Node that was deleted by mistake registers again within this time. */
-const nodeReturnMs = 10_000;
+/** The agent of a deleted Node gets this long to learn of its revocation and stop its pods. */
+const revocationMs = 10_000;
 
 /** The messages are for a user who has asked for the failover. */
 export type FailoverDecision =
@@ -49,17 +50,9 @@ function silenceMs(nodeName: string, view: View, now: Now): number {
 
 /** Whether the node is silent for long enough that its confirmed fences have stopped their pods. */
 function isSilent({ nodeName, volumes }: StandbyGroup, view: View, now: Now): boolean {
-  const leastMs = view.of(nodes).get(nodeName) === undefined ? nodeReturnMs : 1;
+  const leastMs = view.of(nodes).get(nodeName) === undefined ? revocationMs : 1;
   return (
     !isReady(nodeName, view) && silenceMs(nodeName, view, now) >= Math.max(leastMs, 1_000 * fencedAfterSeconds(volumes))
-  );
-}
-
-/** Whether a silent node is given up without a request. */
-function isGivenUp(group: StandbyGroup, view: View, now: Now): boolean {
-  return (
-    isSilent(group, view, now) &&
-    (automaticSeconds(group) !== undefined || view.of(nodes).get(group.nodeName) === undefined)
   );
 }
 
@@ -91,6 +84,7 @@ function targetOf({ members }: StandbyGroup): string {
 
 function storedDecision(group: StandbyGroup, view: View, now: Now): FailoverDecision {
   const { nodeName, volumes } = group;
+  if (!mayGiveUpWrites(group, view)) return reject('no failover was requested');
   const outdated = volumes.map(({ volume }) => volumeAccess(volume)).find(({ state }) => state === 'outdated');
   if (outdated !== undefined) return reject(`the volume ${outdated.reason}`);
   const target = targetOf(group);
@@ -103,13 +97,16 @@ function storedDecision(group: StandbyGroup, view: View, now: Now): FailoverDeci
   }
   if (predatesRestore(group) && !isFailoverRequested(group)) return reject('the standby copy is older than a restore');
   if (!isReady(target, view)) return reject(`node ${target}, which has the standby copy, is not ready`);
-  const obstacle = failoverObstacle(target, volumes, view);
-  if (obstacle !== undefined) return reject(`the pods could not start on the standby copy: ${obstacle}`);
+  const obstacle = isFailoverForced(group) ? undefined : failoverObstacle(target, volumes, view);
+  if (obstacle !== undefined)
+    return reject(
+      `the pods could not start on the standby copy: ${obstacle}. Remove the obstacle, or override it with "berth volume failover --force"`,
+    );
   if (volumes.some(({ copies }) => copies.move?.phase === 'Committing')) return wait('waiting for a move to finish');
   if (isConnected(nodeName, view)) return connectedDecision(group, view, now);
   if (isReady(nodeName, view)) return reject(movable(nodeName));
-  if (isGivenUp(group, view, now) || (isFailoverRequested(group) && isSilent(group, view, now))) return start;
-  const seconds = fencedAfterSeconds(volumes) || nodeReturnMs / 1_000;
+  if (isSilent(group, view, now)) return start;
+  const seconds = fencedAfterSeconds(volumes) || revocationMs / 1_000;
   return wait(`waiting until node ${nodeName} has had no contact to the leader for ${seconds}s`);
 }
 
@@ -180,7 +177,7 @@ export function failoverWrites(group: StandbyGroup, view: View, now: Now): reado
   const mayWrite =
     releases.length === 0
       ? users.length > 0 && isConnected(group.nodeName, view)
-      : releases.some(({ isConfirmed }) => !isConfirmed) && !isGivenUp(group, view, now);
+      : releases.some(({ isConfirmed }) => !isConfirmed) && !(isSilent(group, view, now) && isNodeGivenUp(group, view));
   if (mayWrite) return users.filter((pod) => !isDeleting(pod)).map(stop);
   // An evicted pod has finished, but without an engine its node cannot remove it, and a StatefulSet waits for its name.
   const terminating = locked

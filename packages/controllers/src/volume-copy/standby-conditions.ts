@@ -58,6 +58,14 @@ export function standbyState(own: ClaimedVolume, group: StandbyGroup, view: View
   return { status: 'True', reason: isMisplaced ? 'Unavailable' : reason, message, lastProbeTime };
 }
 
+/** The condition `berth.dev/FailoverBlocked`. A missing copy and a node that is not ready have their own reports. */
+export function blockedState(group: StandbyGroup, view: View): ConditionState | undefined {
+  const target = group.members[0]?.standby.nodeName ?? '';
+  if (missingCopy(group) !== undefined || !isReady(target, view)) return undefined;
+  const message = failoverObstacle(target, group.volumes, view);
+  return message === undefined ? undefined : { status: 'True', reason: 'Placement', message };
+}
+
 /** The condition `berth.dev/StandbyGroup`. */
 export function groupState(group: StandbyGroup): ConditionState | undefined {
   const { members, requesters, volumes } = group;

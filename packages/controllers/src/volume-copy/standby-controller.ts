@@ -1,5 +1,7 @@
 import {
   copyStateOf,
+  failoverBlockedCondition,
+  failoverForceAnnotation,
   failoverFromAnnotation,
   movingCondition,
   resources,
@@ -28,7 +30,8 @@ import {
   type Volume,
 } from './claimed-volume.ts';
 import { failoverDecision, failoverStep, failoverWrites, isFailingOver } from './failover.ts';
-import { type ConditionState, groupState, standbyState, unavailable } from './standby-conditions.ts';
+import { removedNodeOf } from './failover-consent.ts';
+import { blockedState, type ConditionState, groupState, standbyState, unavailable } from './standby-conditions.ts';
 import {
   activityOf,
   claimNameOf,
@@ -101,7 +104,12 @@ export const standbyController: Controller = {
     if (changes.length > 0) return { writes: isPlanner ? changes : [], requeueAfterMs: recheckMs };
     const writes = firstOf(
       answer,
-      () => stateWrites(claim, standbyState(own, group, view), groupState(group), now),
+      () =>
+        stateWrites(
+          claim,
+          { standby: standbyState(own, group, view), group: groupState(group), blocked: blockedState(group, view) },
+          now,
+        ),
       () => (isPlanner ? refreshWrites(group, view, now) : []),
     );
     return { writes, requeueAfterMs: Math.min(refreshInMs(group, view, now) || recheckMs, recheckMs) };
@@ -164,6 +172,7 @@ function adjustmentWrites(group: StandbyGroup, view: View, now: Now): readonly W
         pauseSeconds: pauseSecondsOf(group),
         group: group.volumes.length > 1 ? group.volumes.map(claimNameOf) : undefined,
         fence: fenceOf(member, group, view, now),
+        removedNode: removedNodeOf(group, view),
       })),
   );
 }
@@ -174,7 +183,7 @@ function requestWrites(claim: Claim, own: ClaimedVolume | undefined, view: View,
   if (from === undefined) return [];
   const end = (reason: string, message: string): readonly Write[] => [
     ...resultConditionWrites(claim, reason, message, now),
-    requestRemoval(claim, [failoverFromAnnotation]),
+    requestRemoval(claim, [failoverFromAnnotation, failoverForceAnnotation]),
   ];
   const show = (reason: string, message: string) =>
     conditionWrites(claim, movingCondition, { status: 'True', reason, message }, now);
@@ -201,23 +210,26 @@ function withoutStandby(claim: Claim, own: ClaimedVolume | undefined, now: Now):
   const isForeign = own === undefined && standbyRequestOf(claim) !== undefined && claim.status?.phase === 'Bound';
   return stateWrites(
     claim,
-    isForeign ? unavailable('only local volumes can have a standby copy') : undefined,
-    undefined,
+    isForeign ? { standby: unavailable('only local volumes can have a standby copy') } : {},
     now,
   );
 }
 
+/** A condition without a state is removed. */
 function stateWrites(
   claim: Claim,
-  standby: ConditionState | undefined,
-  group: ConditionState | undefined,
+  { blocked, group, standby }: { readonly [Key in 'blocked' | 'group' | 'standby']?: ConditionState | undefined },
   now: Now,
 ): readonly Write[] {
   const set = (type: string, state: ConditionState | undefined) => () =>
     (state ?? findCondition(claim.status?.conditions, type)) === undefined
       ? []
       : conditionWrites(claim, type, state, now);
-  return firstOf(set(standbyGroupCondition, group), set(standbyCondition, standby));
+  return firstOf(
+    set(standbyGroupCondition, group),
+    set(failoverBlockedCondition, blocked),
+    set(standbyCondition, standby),
+  );
 }
 
 function fenceOf(

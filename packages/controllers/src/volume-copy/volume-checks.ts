@@ -1,7 +1,8 @@
-import { failoverFromAnnotation, type VolumeCheck, withChecks } from '@berth/api';
+import { type VolumeCheck, withChecks } from '@berth/api';
 import type { Now, View, Write } from '../controller.ts';
 import { remainingDelayMs } from '../stored-time.ts';
 import { isConnected, newAttempt, servesVolumes } from './claimed-volume.ts';
+import { isFailoverRequested } from './failover-consent.ts';
 import { type StandbyGroup, type StandbyMember, standbyWrites } from './standby-group.ts';
 
 /** No decision is based on a result that is older than this. */
@@ -10,10 +11,6 @@ const validMs = 10_000;
 const intactIntervalMs = 30_000;
 /** A check without a result fails after this time. An agent waits 30 s for a file system. */
 const timeoutMs = 75_000;
-
-export function isFailoverRequested({ nodeName, volumes }: StandbyGroup): boolean {
-  return volumes.some(({ claim }) => claim.metadata.annotations?.[failoverFromAnnotation] === nodeName);
-}
 
 /** The checks that have a recent result. */
 export function recentChecks(

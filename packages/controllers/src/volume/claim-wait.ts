@@ -108,20 +108,25 @@ export function waitForPodTermination({ metadata }: Stored<Pod>, volume: Stored<
 function waitForVolumeNode(nodeName: string, volume: PersistentVolume, view: View): Wait | undefined {
   const node = view.of(resources.nodes).get(nodeName);
   const what = `for node ${nodeName}, which stores the volume's data`;
-  const copy = copyStateOf(volume).standby?.complete;
-  if (copy !== undefined && !copy.isLost && (node === undefined || isUnreachable(node)))
+  const { complete, fence, removedNode } = copyStateOf(volume).standby ?? {};
+  const hasCopy = complete !== undefined && complete.isLost !== true;
+  const { name, namespace } = volume.spec?.claimRef ?? {};
+  const failover = `\`berth volume failover ${name} --from ${nodeName} -n ${namespace}\``;
+  if (hasCopy && (node === undefined ? removedNode === nodeName : isUnreachable(node)))
     return {
       reason: 'NodeSilent',
       what,
-      outlook: `if the node is permanently lost, \`berth volume failover ${volume.spec?.claimRef?.name} --from ${nodeName}\` switches to the standby copy`,
+      outlook: `if the node is permanently lost, ${failover} switches to the standby copy`,
     };
-  if (node === undefined)
-    return {
-      reason: 'NodeRemoved',
-      what,
-      outlook:
-        'the node was removed: if its data is lost, run `berth backup restore --replace`, or delete the claim; a StatefulSet creates a new, empty one',
-    };
+  if (node === undefined) {
+    const rejoin =
+      'an administrator creates a token with `berth token create --role agent`, and restarts the agent on that machine with `--token`';
+    const automatic = fence?.isConfirmed ? `, or wait for the automatic failover after ${2 * fence.seconds}s` : '';
+    const outlook = hasCopy
+      ? `the Node object was deleted, but the data is still on that machine. To bring the node back with its data, ${rejoin}. To continue on the standby copy without the latest writes, run ${failover}${automatic}`
+      : `the node was deleted or removed, which leaves the data on its machine. To bring the node back with its data, ${rejoin}. If the data is lost, run \`berth backup restore --replace\`, or delete the claim; a StatefulSet creates a new, empty one`;
+    return { reason: 'NodeRemoved', what, outlook };
+  }
   if (!isUnreachable(node)) return waitForDirectory(node, volume);
   return {
     reason: 'NodeSilent',

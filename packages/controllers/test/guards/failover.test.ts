@@ -53,7 +53,7 @@ const outdated = { complete: { ...complete, predatesRestore: true } };
 test.each<[string, string, Given]>([
   ['the fences have just expired', 'start', {}],
   ['the fences are about to expire', 'wait', { silenceMs: 19_999 }],
-  ['the fence of one volume is not confirmed', 'wait', { wal: { fence: undefined } }],
+  ['the fence of one volume is not confirmed', 'reject', { wal: { fence: undefined } }],
   [
     'the node has just found a fault',
     'start',

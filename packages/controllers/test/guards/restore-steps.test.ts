@@ -95,7 +95,7 @@ const aborts = (why: string) => ({ phase: 'Aborting', message: expect.stringCont
 
 describe('a new restore', () => {
   const metadata = { generateName: 'annotated-' };
-  const standby = { nodeName: 'b', spare: 'spare', complete: { directory: 'copy' } };
+  const standby = { nodeName: 'b', spare: 'spare', removedNode: 'removed', complete: { directory: 'copy' } };
   const failingOver = {
     nodeName: 'removed',
     copies: { standby },
@@ -120,6 +120,11 @@ describe('a new restore', () => {
     ],
     ['cannot be cancelled if all volumes wait for it', { ...bothLocked, metadata: deleted }, { phase: 'Committing' }],
     ['waits for a failover', { data: failingOver }, { steps: undefined, requeueAfterMs: 2_000 }],
+    [
+      'does not wait for a failover that nobody has requested',
+      { data: { ...failingOver, copies: { standby: { ...standby, removedNode: undefined } } } },
+      { phase: 'Staging', steps: ['Staging', 'Staging'] },
+    ],
     [
       'does not wait for a failover if all volumes wait for it',
       { data: { ...failingOver, ...locked }, wal: locked },

@@ -149,7 +149,7 @@ export function awaitsRestore({ metadata: { annotations } }: Annotated): boolean
 
 /** Describes the binding, the node or the backups of a claim's present volume. */
 const volumeState =
-  /^(?:(?:pv|volume(?:\.beta)?)\.kubernetes\.io\/(?!storage-class$)|berth\.dev\/(?:last-backup|restore-|move-|failover-from))/;
+  /^(?:(?:pv|volume(?:\.beta)?)\.kubernetes\.io\/(?!storage-class$)|berth\.dev\/(?:last-backup|restore-|move-|failover-(?:from|force)))/;
 
 /** The annotations for a claim that gets a new volume, possibly on other machines. */
 export function withoutVolumeState(annotations: ObjectMeta['annotations'] = {}): Readonly<Record<string, string>> {

@@ -8,6 +8,8 @@ import type { PersistentVolumeClaim } from './persistent-volume-claim.ts';
 export const moveToAnnotation = 'berth.dev/move-to';
 export const moveFromAnnotation = 'berth.dev/move-from';
 export const failoverFromAnnotation = 'berth.dev/failover-from';
+/** With the same value as `failover-from`, the request overrides an obstacle of placement. */
+export const failoverForceAnnotation = 'berth.dev/failover-force';
 
 const standbyIntervalAnnotation = 'berth.dev/standby-interval';
 const standbyZoneAnnotation = 'berth.dev/standby-zone';
@@ -20,6 +22,8 @@ export const movingCondition = 'berth.dev/Moving';
 export const standbyCondition = 'berth.dev/Standby';
 /** Present if the claim can fail over only together with others. False while one of them prevents that. */
 export const standbyGroupCondition = 'berth.dev/StandbyGroup';
+/** Present while the claim's pods could not start on its complete standby copy. The message names the obstacle. */
+export const failoverBlockedCondition = 'berth.dev/FailoverBlocked';
 
 const day = 86_400;
 /** The least and the greatest value of each duration, in seconds. */

@@ -19,7 +19,7 @@ type Release = NonNullable<VolumeStandby['release']>;
 
 /** What a standby has in every activity. `VolumeStandby` describes the fields. */
 type StandbyBase = Pick<VolumeStandby, 'nodeName' | 'spare'> &
-  Optional<Pick<VolumeStandby, 'complete' | 'fence' | 'group' | 'lastError' | 'pauseSeconds'>> & {
+  Optional<Pick<VolumeStandby, 'complete' | 'fence' | 'group' | 'lastError' | 'pauseSeconds' | 'removedNode'>> & {
     readonly replacement?: CopyLocation | undefined;
     /** The fields of later releases. */
     readonly unknownFields?: object;
@@ -69,7 +69,7 @@ export function withCopyState<T extends Annotated>(volume: T, changes: CopyState
 /** Drops the fields that have no effect in the stored activity, such as the release of an abandoned failover. */
 export function parseStandby(stored: VolumeStandby): Standby {
   const { attempt: onSpare, check, inventory, isFailingOver, release, replacement, targetCheck, ...rest } = stored;
-  const { complete, fence, group, lastError, nodeName, pauseSeconds, spare, ...unknownFields } = rest;
+  const { complete, fence, group, lastError, nodeName, pauseSeconds, removedNode, spare, ...unknownFields } = rest;
   const attempt = replacement ? replacement.attempt : onSpare;
   const location = replacement && withoutAttempt(replacement);
   const base = {
@@ -81,6 +81,7 @@ export function parseStandby(stored: VolumeStandby): Standby {
     pauseSeconds,
     fence,
     lastError,
+    removedNode,
     unknownFields,
   };
   if (isFailingOver === true) return { ...base, activity: 'failingOver', release, inventory };
@@ -158,13 +159,20 @@ export function olderThanRestore(standby: Standby): Standby {
   };
 }
 
-/** The two directories may have changed roles since a recovered state was written, and a replacement may be complete. */
+/**
+ * Since a recovered state was written, the two directories may have changed roles, a replacement may have become
+ * complete, and a removed node may have rejoined.
+ */
 export function withStandbyInventory<T extends Annotated>(volume: T, nowMs: number): T {
   const { obsolete = [], standby } = copyStateOf(volume);
   if (standby === undefined) return volume;
   const id = `inventory-${Math.floor(nowMs).toString(36)}-${volume.metadata.uid}`;
   return withCopyState(volume, {
-    standby: { ...withInventory(withAttempt(standby, undefined), { id }), replacement: undefined },
+    standby: {
+      ...withInventory(withAttempt(standby, undefined), { id }),
+      replacement: undefined,
+      removedNode: undefined,
+    },
     obsolete: [...obsolete, ...(standby.replacement ? [{ ...standby.replacement, knownMs: 0 }] : [])],
   });
 }

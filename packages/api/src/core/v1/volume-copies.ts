@@ -127,6 +127,8 @@ export interface VolumeStandby {
   readonly pauseSeconds?: number;
   /** The volume's node stops its pods after this time without contact to the servers. */
   readonly fence?: { readonly id: string; readonly seconds: number; readonly isConfirmed: boolean };
+  /** `berth node remove` has given up this node while it had the volume. Releases before 0.4.0 ignore it. */
+  readonly removedNode?: string;
   /** The volume's node was given up. This is final: the complete copy becomes the valid one. */
   readonly isFailingOver?: boolean;
 }

@@ -1,6 +1,7 @@
 import type { Node } from '../../core/v1/node.ts';
 import type { NodeSelector } from '../../core/v1/node-affinity.ts';
 import type { PersistentVolume } from '../../core/v1/persistent-volume.ts';
+import { copyStateOf, withCopyState } from '../../core/v1/standby-state.ts';
 import { hostnameLabel } from '../../core/v1/topology-labels.ts';
 
 /** The provisioner and driver name for local volumes, which are directories in the data directory of a node's agent. */
@@ -22,6 +23,13 @@ export function localVolumeLocation({ spec }: PersistentVolume): LocalVolumeLoca
   const { driver, volumeAttributes, volumeHandle } = spec?.csi ?? {};
   if (driver !== localVolumeDriver || volumeHandle === undefined) return undefined;
   return { nodeName: volumeAttributes?.['node'] ?? '', directory: volumeHandle };
+}
+
+/** Records that a user has removed the volume's node, which permits a failover. Undefined if nothing changes. */
+export function withRemovedNode<T extends PersistentVolume>(volume: T, removedNode: string): T | undefined {
+  const { standby } = copyStateOf(volume);
+  if (standby === undefined || localVolumeLocation(volume)?.nodeName !== removedNode) return undefined;
+  return withCopyState(volume, { standby: { ...standby, removedNode } });
 }
 
 /** The `nodeAffinity` of a local volume on this node. */
