@@ -335,7 +335,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       name: 'serving revisions',
       code: {
         'api/src/rollout/serving-revisions.ts': {},
-        'api/src/rollout/workload-revision.ts': { only: ['isAborted', 'isLastProven', 'isProven'] },
+        'api/src/rollout/revision-marks.ts': { only: ['isAborted', 'isLastProven', 'isProven'] },
       },
       tests: ['api/test/serving-revisions.test.ts', 'controllers/test/guards/canary.test.ts'],
     },
@@ -343,7 +343,8 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       name: 'rollout verdicts',
       code: {
         'controllers/src/rollout/rollout-verdict.ts': { only: ['evaluateRollout'] },
-        'controllers/src/deployment/auto-rollback.ts': { only: ['markWrites', 'rolloutTargetOf'] },
+        'controllers/src/rollout/revision-writes.ts': { only: ['proofWrites'] },
+        'controllers/src/deployment/deployment-state.ts': { only: ['targetOf'] },
         'controllers/src/config-rollout.ts': { only: ['followed', 'servedInstead'] },
       },
       tests: [
@@ -360,7 +361,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       code: {
         'controllers/src/deployment/canary.ts': {},
         'controllers/src/endpoints/canary-endpoints.ts': { except: ['canaryWatches'] },
-        'api/src/rollout/canary-state.ts': { only: ['canaryWeight'] },
+        'api/src/rollout/revision-marks.ts': { only: ['canaryWeight'] },
       },
       tests: ['controllers/test/guards/canary.test.ts', 'controllers/test/guards/unanswered-requests.test.ts'],
     },

@@ -14,6 +14,7 @@ const acting = sources.filter(({ file }) => !/^packages\/(?:cli|compose|dashboar
 const computedKeys: Readonly<Record<string, string>> = {
   'packages/api/src/annotation/annotation-changes.ts': 'applies the table',
   'packages/api/src/pod-security/baseline-checks.ts': 'rejects seccomp annotations, which have no effect',
+  'packages/api/src/rollout/workload-marks.ts': 'compares the marks that it is about to write',
   'packages/api/src/autoscaling/v1/autoscaler-conversion.ts': 'loops over the autoscaling.alpha.kubernetes.io keys',
   'packages/controllers/src/routes/traefik/traefik-options.ts': 'reads the applied keys of traefikRows',
   'packages/controllers/src/volume/pending-claim.ts': 'compares the annotations that it is about to write',

@@ -3,9 +3,9 @@ import {
   isCustomResource,
   type LabelSelector,
   labelSelectorTerms,
+  marksOf,
   matchesLabels,
   middlewareObjectName,
-  provenAnnotation,
 } from '@berth/api';
 import { podOf, qualifiedKind, referencesOf, valuesAt } from './object-references.ts';
 import type { Target } from './resources.ts';
@@ -158,7 +158,7 @@ function mayServe(object: ApiObject): boolean {
     valuesAt(object, 'status.phase').includes('Running') ||
     ['status.readyReplicas', 'status.numberReady'].some((path) => valuesAt(object, path).some(Boolean)) ||
     valuesAt(object, 'spec.minReplicas').includes(0) ||
-    object.metadata.annotations?.[provenAnnotation] !== undefined
+    marksOf(object).proof !== undefined
   );
 }
 

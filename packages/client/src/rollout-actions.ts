@@ -1,12 +1,13 @@
 import {
   ApiFailure,
-  canaryPromotedAnnotation,
+  abortVerdict,
   conflictAttemptsMax,
   type Deployment,
   type JsonClient,
   type ReplicaSet,
+  type RevisionMarks,
   type RolloutStatus,
-  rolledBackAnnotation,
+  revisionMarksPatch,
   rolloutStatusOf,
 } from '@berth/api';
 
@@ -53,7 +54,7 @@ export async function actOnRollout(
         method: 'PATCH',
         path: appsPath(deployment.namespace, 'replicasets', name),
         contentType: 'application/merge-patch+json',
-        body: { metadata: { resourceVersion, annotations: annotationsOf(status, action) } },
+        body: { metadata: { resourceVersion, annotations: revisionMarksPatch(marksFor(status, action)) } },
       });
       return;
     } catch (error) {
@@ -62,9 +63,9 @@ export async function actOnRollout(
   }
 }
 
-function annotationsOf({ canary, revision }: RolloutStatus, action: RolloutAction): Readonly<Record<string, string>> {
-  if (action === 'abort') return { [rolledBackAnnotation]: `Aborted: a user aborted revision ${revision}` };
-  return { [canaryPromotedAnnotation]: action === 'promoteAll' ? 'all' : String(canary?.state.step) };
+function marksFor({ canary, revision }: RolloutStatus, action: RolloutAction): Partial<RevisionMarks> {
+  if (action === 'abort') return { verdict: abortVerdict(revision) };
+  return { promoted: action === 'promoteAll' ? 'all' : canary?.state.step };
 }
 
 function changeSince(seen: RolloutStatus, now: RolloutStatus, action: RolloutAction): string | undefined {

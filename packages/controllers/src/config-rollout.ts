@@ -3,10 +3,7 @@ import {
   type ConfigReference,
   configHashAnnotation,
   configKey,
-  configSeenAnnotation,
-  configSourcesAnnotation,
   followsConfig,
-  given,
   isAborted,
   type PodTemplateSpec,
   podReferences,
@@ -18,15 +15,15 @@ import {
   type Stored,
   sameTemplate,
   sameValue,
-  stableHashAnnotation,
-  stableSeenAnnotation,
   type WorkloadRevision,
   withConfigHash,
+  withWorkloadMarks,
+  workloadMarksOf,
 } from '@berth/api';
 import type { AnyObject, Controller, Plan, View } from './controller.ts';
 import { keyOf, objectKey } from './object-key.ts';
 import { isDeleting } from './ownership.ts';
-import { awaitsRevisions, revisionsOf } from './revision-history.ts';
+import { revisionsOf } from './revision-history.ts';
 
 interface Workload extends Stored<ApiObject> {
   readonly spec: { readonly template: PodTemplateSpec };
@@ -52,12 +49,12 @@ export const configRolloutController: Controller = {
   reconcile(view, key): Plan {
     const [resource = '', objectKeyText = ''] = key.split(' ');
     const found = view.of(resource).get(objectKeyText);
-    if (found === undefined || isDeleting(found) || !followsConfig(found) || awaitsRevisions(found))
+    if (found === undefined || isDeleting(found) || !followsConfig(found) || workloadMarksOf(found).isRestoring)
       return { writes: [] };
     const workload = found as Workload;
     const object = followed(workload, view);
     if (sameValue(object, workload)) return { writes: [] };
-    const [restart, before] = [object, workload].map(({ metadata }) => metadata.annotations?.[stableHashAnnotation]);
+    const [restart, before] = [object, workload].map((each) => workloadMarksOf(each).stableHash);
     const hasChanged = object.spec !== workload.spec || (restart ?? before) !== before;
     const message = 'Started a rollout because a referenced ConfigMap or Secret changed';
     const event = { about: workload, type: 'Normal', reason: 'ConfigurationChanged', message } as const;
@@ -67,25 +64,16 @@ export const configRolloutController: Controller = {
 
 /** The workload with the present configuration recorded, and with a restart if that has changed. */
 function followed(workload: Workload, view: View): Workload {
-  const { metadata, spec } = workload;
-  const {
-    [stableSeenAnnotation]: stableSeen,
-    [stableHashAnnotation]: stableHash,
-    ...others
-  } = metadata.annotations ?? {};
-  const recorded = (state: Readonly<Record<string, string | undefined>>): Workload => ({
-    ...workload,
-    metadata: { ...metadata, annotations: { ...others, ...(given(state) as Record<string, string>) } },
-  });
+  const { spec } = workload;
+  const { configSeen, configSources, stableHash, stableSeen } = workloadMarksOf(workload);
   // The initial configuration needs no restart. Neither does a template that refers to different objects: that change
   // causes its own rollout.
-  const seenBy = (each: Workload) =>
-    (others[configSourcesAnnotation] ?? sourcesOf(each)) === sourcesOf(each) ? others[configSeenAnnotation] : undefined;
+  const seenBy = (each: Workload) => ((configSources ?? sourcesOf(each)) === sourcesOf(each) ? configSeen : undefined);
   const now = configurationHash(workload, view);
-  const own = now === undefined ? {} : { [configSeenAnnotation]: now, [configSourcesAnnotation]: sourcesOf(workload) };
+  const own = now === undefined ? {} : { configSeen: now, configSources: sourcesOf(workload) };
   const hasChanged = now !== undefined && (seenBy(workload) ?? now) !== now;
   const rolledOut = {
-    ...recorded(own),
+    ...withWorkloadMarks(workload, { ...own, stableSeen: undefined, stableHash: undefined }),
     spec: hasChanged ? { ...spec, template: withConfigHash(spec.template, now) } : spec,
   };
   const serving = revisionsOf(workload, view);
@@ -101,10 +89,10 @@ function followed(workload: Workload, view: View): Workload {
   // The change may correct a configuration that came with the failed template, or that only this template reads.
   const mayCorrect = !isRestarted || (serving.isConfigRejected && stableHash === undefined);
   if (hasChanged && mayCorrect && !isAborted(serving.rejected)) return rolledOut;
-  return recorded({
+  return withWorkloadMarks(workload, {
     ...own,
-    [stableSeenAnnotation]: stableNow,
-    [stableHashAnnotation]: isRestarted ? stableNow : stableHash,
+    stableSeen: stableNow,
+    stableHash: isRestarted ? stableNow : stableHash,
   });
 }
 
@@ -129,15 +117,14 @@ function sourcesOf(workload: Workload): string {
 
 /** The workload as if it had rolled out the configuration in `view`. For a fork, whose Secrets have no values. */
 export function withCurrentConfiguration(workload: AnyObject, view: Pick<View, 'of'>): AnyObject {
-  const { annotations } = workload.metadata;
-  if (annotations?.[configSeenAnnotation] === undefined) return workload;
+  const { configSeen, stableSeen } = workloadMarksOf(workload);
+  if (configSeen === undefined) return workload;
   const own = workload as Workload;
-  const stable = stableSeenAnnotation in annotations ? servedInstead(own, revisionsOf(own, view)) : undefined;
-  const hashes = given({
-    [configSeenAnnotation]: configurationHash(own, view),
-    [stableSeenAnnotation]: stable && configurationHash(stable, view, { withCopies: true }),
+  const stable = stableSeen === undefined ? undefined : servedInstead(own, revisionsOf(own, view));
+  return withWorkloadMarks(workload, {
+    configSeen: configurationHash(own, view) ?? configSeen,
+    stableSeen: (stable && configurationHash(stable, view, { withCopies: true })) ?? stableSeen,
   });
-  return { ...workload, metadata: { ...workload.metadata, annotations: { ...annotations, ...hashes } } };
 }
 
 function workloadsUsing({ metadata }: AnyObject, kind: ConfigReference['kind'], view: View): readonly string[] {
@@ -149,7 +136,7 @@ function workloadsUsing({ metadata }: AnyObject, kind: ConfigReference['kind'], 
       .filter(
         (workload) =>
           // The stable revision may refer to other objects than the spec.
-          workload.metadata.annotations?.[stableSeenAnnotation] !== undefined ||
+          workloadMarksOf(workload).stableSeen !== undefined ||
           referencesOf(workload as Workload).some((each) => each.kind === kind && each.name === metadata.name),
       )
       .map((workload) => `${resource} ${objectKey(workload)}`),

@@ -1,4 +1,4 @@
-import { type ReplicaSet, resources, revisionAnnotation, type Stored } from '@berth/api';
+import { type ReplicaSet, resources, revisionAnnotation, revisionNumber, type Stored } from '@berth/api';
 import type { AnyObject, View } from './controller.ts';
 import { keyOf } from './object-key.ts';
 import { controllerOf } from './ownership.ts';
@@ -11,6 +11,11 @@ export type Annotations = Readonly<Record<string, string>>;
 export function revisionIn(annotations: Annotations | undefined): bigint | undefined {
   const text = annotations?.[revisionAnnotation] ?? '';
   return /^[0-9]{1,19}$/.test(text) ? BigInt(text) : undefined;
+}
+
+export function highestRevision(revisions: readonly AnyObject[]): bigint {
+  const numbers = revisions.map(revisionNumber).sort((left, right) => (left < right ? -1 : 1));
+  return numbers.at(-1) ?? 0n;
 }
 
 export function replicaSetOf(pod: AnyObject, view: View): Stored<ReplicaSet> | undefined {

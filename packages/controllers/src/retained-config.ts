@@ -11,10 +11,10 @@ import {
   revisionNeeds,
   servingRevisions,
   type WorkloadRevision,
+  workloadMarksOf,
 } from '@berth/api';
 import type { AnyObject, Controller, Plan, View } from './controller.ts';
 import { keyOf, objectKey } from './object-key.ts';
-import { awaitsRevisions } from './revision-history.ts';
 
 const { configMaps, controllerRevisions, daemonSets, deployments, pods } = resources;
 const { replicaSets, secrets, serviceAccounts, statefulSets } = resources;
@@ -76,7 +76,7 @@ function neededBy(copy: AnyObject, name: string, view: View): readonly WorkloadR
     ...view.of(statefulSets).list(namespace),
     ...view.of(daemonSets).list(namespace),
   ].filter((workload) => revisionsOf(workload.metadata.uid, view).some(isListed));
-  if (workloads.length === 0 || workloads.some(awaitsRevisions)) return undefined;
+  if (workloads.length === 0 || workloads.some((each) => workloadMarksOf(each).isRestoring)) return undefined;
   return workloads.filter(hasAutoRollback).flatMap((workload) => {
     const { uid } = workload.metadata;
     const { candidate, restart, stable } = servingRevisions(

@@ -8,7 +8,6 @@ import {
   type PodTemplateSpec,
   podTemplateHash,
   resources,
-  restoreRevisionsAnnotation,
   revisionLabelOf,
   type ServingRevisions,
   type Stored,
@@ -83,11 +82,6 @@ export function revisionsOf(
 ): ServingRevisions<WorkloadRevision> {
   const revisions = workload.kind === 'Deployment' ? view.of(resources.replicaSets) : view.of(controllerRevisions);
   return servingRevisions<WorkloadRevision>(workload, revisions.ownedBy(workload.metadata.uid), pods);
-}
-
-/** Until a restore has written the revisions of a workload, nothing says which of them serves. */
-export function awaitsRevisions({ metadata }: AnyObject): boolean {
-  return metadata.annotations?.[restoreRevisionsAnnotation] !== undefined;
 }
 
 /** `live` holds the labels of the revisions that pods use. They are kept regardless of the history limit. */

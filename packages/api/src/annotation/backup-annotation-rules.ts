@@ -19,7 +19,6 @@ import {
   restoreIncompleteAnnotation,
   restoreOwnersAnnotation,
   restoreProgressAnnotation,
-  restoreRevisionsAnnotation,
   restoringAnnotation,
 } from '../core/v1/backup-annotations.ts';
 import { type AnnotationRule, integer, kept, oneOf, state } from './annotation-rule.ts';
@@ -81,7 +80,7 @@ export const backupRules: readonly AnnotationRule[] = [
     'Owners that a restore has yet to create. Their absence deletes nothing.',
   ),
   state(
-    restoreRevisionsAnnotation,
+    'berth.dev/restore-revisions',
     ['Deployment', 'StatefulSet', 'DaemonSet'],
     'Its controller waits until a restore has written its revisions.',
   ),

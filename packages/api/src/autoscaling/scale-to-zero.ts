@@ -18,9 +18,6 @@ export const scaledToZeroCondition = 'ScaledToZero';
 /** The reason of that condition for a workload that should run and has no ready pod. */
 export const wakeFailedReason = 'WakeFailed';
 
-/** Marks a workload that its autoscaler has scaled to zero. */
-export const sleepingAnnotation = 'berth.dev/sleeping';
-
 export type WakeableWorkload = Deployment | StatefulSet;
 
 /** An autoscaler that scales its workload to zero, and wakes it for a request. */

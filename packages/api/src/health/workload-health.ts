@@ -4,12 +4,11 @@ import type { StatefulSet } from '../apps/v1/stateful-set.ts';
 import { sleepStateOf, type WakeableWorkload, wakingAutoscaler } from '../autoscaling/scale-to-zero.ts';
 import type { Job } from '../batch/v1/job.ts';
 import { logsCommand } from '../core/ended-runs.ts';
-import { restoreRevisionsAnnotation } from '../core/v1/backup-annotations.ts';
 import { waitsForWorkloads } from '../core/v1/pod-dependencies.ts';
 import type { ApiObject } from '../kind/api-object.ts';
 import * as resources from '../resources.ts';
 import { servingPods } from '../rollout/serving-revisions.ts';
-import { hasDeferred } from '../rollout/workload-revision.ts';
+import { hasDeferred, workloadMarksOf } from '../rollout/workload-marks.ts';
 import { parseTime } from '../text/time.ts';
 import {
   type HealthProblem,
@@ -132,7 +131,7 @@ function conditionProblems(subject: ProblemSubject, workload: Workload): readonl
     const found = conditionOf(workload, type, status);
     return found === undefined ? [] : [healthProblem(code, subject, found.message ?? type, found.lastTransitionTime)];
   });
-  if (workload.metadata.annotations?.[restoreRevisionsAnnotation] !== undefined)
+  if (workloadMarksOf(workload).isRestoring)
     return [healthProblem('RolloutStalled', subject, 'it waits for its revisions: repeat an interrupted restore')];
   // The rollback has already dealt with the stalled rollout.
   const isRolledBack = problems.some(({ code }) => code === 'RolledBack');

@@ -1,24 +1,15 @@
-import { restoreRevisionsAnnotation } from '../core/v1/backup-annotations.ts';
 import { readableDependencies } from '../core/v1/pod-dependencies.ts';
 import { ApiFailure, conflictAttemptsMax, noneIfForbidden } from '../json-client.ts';
-import {
-  atStepStart,
-  canaryPromotedAnnotation,
-  canaryStateAnnotation,
-  canaryStateOf,
-  provenAnnotation,
-  rolledBackAnnotation,
-} from '../rollout/canary-state.ts';
+import { atStepStart } from '../rollout/canary-state.ts';
 import { requiredConfig, retainedName } from '../rollout/retained-config.ts';
+import { canaryStateOf, isAborted, isProven, marksOf, withMarks } from '../rollout/revision-marks.ts';
 import { hasAutoRollback, type ServingRevisions, servingRevisions } from '../rollout/serving-revisions.ts';
+import { withWorkloadMarks, workloadMarksOf, workloadMarksPatch } from '../rollout/workload-marks.ts';
 import {
-  isAborted,
-  isProven,
   type RevisionedWorkload,
   revisionAnnotation,
   revisionNumber,
   revisionTemplate,
-  verdictOf,
   type WorkloadRevision,
 } from '../rollout/workload-revision.ts';
 import {
@@ -79,18 +70,18 @@ export async function revisionRestoration(
         : (from as readonly Revision[]).filter((each) => kindOf(each) === kind);
     return servingRevisions(workload as Workload, revisions);
   };
-  const { [restoreRevisionsAnnotation]: interrupted, ...annotations } = annotationsOf(desired);
-  const unmarked = { ...plain, desired: withMetadata(desired, { annotations }) };
+  const wasInterrupted = workloadMarksOf(desired).isRestoring;
+  const unmarked = { ...plain, desired: withWorkloadMarks(desired, { isRestoring: false }) };
   const roles = await rolesIn(source, past);
   const { barred, current, stable } = roles;
   const isAsInSpec = stable === current && barred.length === 0;
   // Without pods, a revision would not be proven again, and the next one would have no steps and no rollback.
   const isIdle = specOf(past)['replicas'] === 0;
   // A new revision would wait for a Job that this one has passed, and that may be gone or have failed since.
-  const isNew = present === undefined || interrupted !== undefined;
+  const isNew = present === undefined || wasInterrupted;
   const needsProof = stable !== undefined && isProven(stable) && (isIdle || (isNew && dependsOnJob(stable)));
   if (stable === undefined || (isAsInSpec && !needsProof)) return unmarked;
-  const now = present && interrupted === undefined ? await rolesIn(client, present) : undefined;
+  const now = present && !wasInterrupted ? await rolesIn(client, present) : undefined;
   if (now !== undefined && summary(now) === summary(roles)) return unmarked;
   if (!(await mayCreate(client, { group: 'apps', resource, namespace: desired.metadata['namespace'] }))) {
     const wait = `${earlierNote}its pods wait until the Jobs that they depend on exist and are complete, because you may not create ${resource}`;
@@ -106,7 +97,7 @@ export async function revisionRestoration(
   return {
     ...plain,
     ...(stable !== current && { note }),
-    desired: withMetadata(desired, { annotations: { ...annotations, [restoreRevisionsAnnotation]: 'true' } }),
+    desired: withWorkloadMarks(desired, { isRestoring: true }),
     async complete(written) {
       const denial = await writeRevisions(client, collection, written, roles).catch((error: unknown) => {
         if (error instanceof ApiFailure && error.code === 403) return error.message;
@@ -123,7 +114,7 @@ export async function revisionRestoration(
           body,
         });
       else await writeRetainedConfig(client, source, written, stable);
-      await patchForRestore(client, path, { metadata: { annotations: { [restoreRevisionsAnnotation]: null } } });
+      await patchForRestore(client, path, { metadata: { annotations: workloadMarksPatch({ isRestoring: false }) } });
       if (isAsInSpec) return undefined;
       return denial && `it has the template that served, without its other revisions: ${denial}`;
     },
@@ -211,13 +202,14 @@ function restoredRevision(
   const isPromoted = present !== undefined && (isProven(present) || canaryStateOf(present)?.phase === 'done');
   const weight = isPromoted && specOf(present)['replicas'] !== 0 ? undefined : 0;
   const isStable = past === roles.stable;
-  const annotations = {
-    ...annotationsOf(past),
-    [provenAnnotation]: isStable && isMonitored ? 'true' : isProven(past) ? 'superseded' : undefined,
-    [rolledBackAnnotation]: verdictOf(isAborted(present) && !isStable ? present : past),
-    [canaryStateAnnotation]: canary && JSON.stringify({ ...atStepStart(canary), weight }),
-    [canaryPromotedAnnotation]: undefined,
-  };
+  const annotations = annotationsOf(
+    withMarks(past, {
+      proof: isStable && isMonitored ? 'last' : isProven(past) ? 'superseded' : undefined,
+      verdict: marksOf(isAborted(present) && !isStable ? present : past).verdict,
+      canary: canary && { ...atStepStart(canary), weight },
+      promoted: undefined,
+    }),
+  );
   if ('revision' in past)
     return withMetadata({ ...(present ?? desiredState(past)), revision: number }, { annotations });
   // Without automatic rollback, only its replicas make a revision stable. Otherwise its controller scales it.

@@ -1,15 +1,5 @@
-import type { ObjectMeta } from '../meta/v1/object-meta.ts';
-import { isAmount, isText, recordedState } from '../text/recorded-state.ts';
+import { isAmount, isText } from '../text/recorded-state.ts';
 import type { PathTraffic } from './step-traffic.ts';
-
-/** On the new ReplicaSet: a `CanaryState`. */
-export const canaryStateAnnotation = 'berth.dev/canary-state';
-/** On the new ReplicaSet: the number of the step that a user has promoted, or `all`. */
-export const canaryPromotedAnnotation = 'berth.dev/canary-promoted';
-/** On the ReplicaSet or ControllerRevision of a revision that was rolled back: `SIGNAL: why`. */
-export const rolledBackAnnotation = 'berth.dev/undone';
-/** On a revision that was rolled out completely: `true`, or `superseded` once another one has completed. */
-export const provenAnnotation = 'berth.dev/proven';
 
 export interface CanaryState {
   /** After `done`, the ordinary rollout runs. A `stopped` revision has failed, or a later one has replaced it. */
@@ -32,39 +22,24 @@ export interface CanaryState {
   readonly countedUntilMs: number;
 }
 
-type Revision = { readonly metadata: ObjectMeta } | undefined;
-
-export function canaryStateOf(replicaSet: Revision): CanaryState | undefined {
-  return recordedState<CanaryState>(replicaSet?.metadata.annotations?.[canaryStateAnnotation], (state) => {
-    const { beganMs, countedUntilMs, percent, pods, step, timer = { elapsedMs: 0 }, traffic, weight = 0 } = state;
-    const counts = traffic
-      .flatMap(({ fresh, old }) => [fresh, old])
-      .flatMap(({ requests, errors, responseMs, sent = 0, retried = 0 }) => [
-        requests,
-        errors,
-        responseMs,
-        sent,
-        retried,
-      ]);
-    const times = [beganMs, countedUntilMs, timer.elapsedMs, timer.sinceMs ?? 0];
-    return (
-      ['steps', 'done', 'stopped'].includes(state.phase) &&
-      [state.stable, ...traffic.map(({ path }) => path)].every(isText) &&
-      Number.isInteger(step) &&
-      [step - 1, percent, 100 - percent, weight, 100 - weight, pods, ...times, ...counts].every(isAmount)
-    );
-  });
-}
-
-/**
- * The revision's share of its Deployment's traffic, in percent. Undefined if traffic follows the number of pods. The
- * rollback mark alone takes the traffic away, except after the steps, when the stable revision may be too small for it.
- */
-export function canaryWeight(replicaSet: Revision): number | undefined {
-  const state = canaryStateOf(replicaSet);
-  if (state === undefined) return undefined;
-  if (replicaSet?.metadata.annotations?.[rolledBackAnnotation] === undefined) return state.weight;
-  return state.phase === 'done' ? undefined : 0;
+export function isCanaryState(state: CanaryState): boolean {
+  const { beganMs, countedUntilMs, percent, pods, step, timer = { elapsedMs: 0 }, traffic, weight = 0 } = state;
+  const counts = traffic
+    .flatMap(({ fresh, old }) => [fresh, old])
+    .flatMap(({ requests, errors, responseMs, sent = 0, retried = 0 }) => [
+      requests,
+      errors,
+      responseMs,
+      sent,
+      retried,
+    ]);
+  const times = [beganMs, countedUntilMs, timer.elapsedMs, timer.sinceMs ?? 0];
+  return (
+    ['steps', 'done', 'stopped'].includes(state.phase) &&
+    [state.stable, ...traffic.map(({ path }) => path)].every(isText) &&
+    Number.isInteger(step) &&
+    [step - 1, percent, 100 - percent, weight, 100 - weight, pods, ...times, ...counts].every(isAmount)
+  );
 }
 
 /** The time for which the current step has had its full share. */

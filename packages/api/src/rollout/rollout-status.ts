@@ -2,13 +2,13 @@ import { monitorSeconds } from '../annotation/auto-rollback.ts';
 import { type CanaryStep, canarySteps } from '../annotation/canary.ts';
 import type { Deployment } from '../apps/v1/deployment.ts';
 import type { ReplicaSet } from '../apps/v1/replica-set.ts';
-import { type DomainStep, domainStepOf } from '../apps/v1/upgrade-domains.ts';
+import type { DomainStep } from '../apps/v1/upgrade-domains.ts';
 import type { ApiObject } from '../kind/api-object.ts';
 import { formatDuration } from '../text/age.ts';
-import { type CanaryState, canaryPromotedAnnotation, canaryStateOf, canaryWeight } from './canary-state.ts';
+import type { CanaryState } from './canary-state.ts';
+import { canaryStateOf, canaryWeight, domainStepOf, isLastProven, isPromoted } from './revision-marks.ts';
 import { type ServingRevisions, servingRevisions } from './serving-revisions.ts';
 import { type RequestCounts, sumOfPaths, trafficShortage } from './step-traffic.ts';
-import { isLastProven } from './workload-revision.ts';
 
 /** The reasons of the condition `Waiting` while a step runs for its time, and while it waits for a promotion. */
 export const canaryWaitReasons = { timed: 'CanaryStep', manual: 'Promotion' } as const;
@@ -83,10 +83,6 @@ function phaseOf(deployment: Deployment, replicaSet: ReplicaSet): RolloutStatus[
   if (state?.phase !== 'steps' || state.timer === undefined || isPromoted(replicaSet, state.step)) return 'progressing';
   const isManual = canarySteps(deployment.metadata)[state.step - 1]?.durationMs === undefined;
   return isManual && waitsForPromotion(deployment) ? 'manual' : 'progressing';
-}
-
-export function isPromoted({ metadata }: ApiObject, step: number): boolean {
-  return ['all', String(step)].includes(metadata.annotations?.[canaryPromotedAnnotation] ?? '');
 }
 
 /** Whether the latest spec has reached a manual step. */

@@ -3,21 +3,26 @@ import type { ReplicaSet } from '../apps/v1/replica-set.ts';
 import { startDependencies } from '../core/v1/dependency-conditions.ts';
 import type { Pod } from '../core/v1/pod.ts';
 import type { PodTemplateSpec } from '../core/v1/pod-template.ts';
-import { canaryStateOf, canaryWeight } from './canary-state.ts';
 import {
-  configHashAnnotation,
-  configSeenAnnotation,
-  followsConfig,
+  canaryStateOf,
+  canaryWeight,
   isAborted,
   isLastProven,
   isProven,
+  marksOf,
+  renumberedVerdict,
+  verdictOf,
+  verdictText,
+} from './revision-marks.ts';
+import { workloadMarksOf } from './workload-marks.ts';
+import {
+  configHashAnnotation,
+  followsConfig,
   type RevisionedWorkload,
   revisionLabelOf,
   revisionNumber,
   revisionTemplate,
   sameTemplate,
-  stableHashAnnotation,
-  verdictOf,
   type WorkloadRevision,
   withConfigHash,
 } from './workload-revision.ts';
@@ -182,7 +187,7 @@ function isPodOf(revision: WorkloadRevision, { metadata }: Pod): boolean {
 }
 
 function restartTemplate(workload: RevisionedWorkload, good: WorkloadRevision): PodTemplateSpec | undefined {
-  const wanted = workload.metadata.annotations?.[stableHashAnnotation];
+  const wanted = workloadMarksOf(workload).stableHash;
   return wanted !== undefined && followsConfig(workload) ? withConfigHash(revisionTemplate(good), wanted) : undefined;
 }
 
@@ -194,19 +199,15 @@ function hasRejectedConfig(revision: WorkloadRevision, workload: RevisionedWorkl
   );
   return (
     own !== good &&
-    own === workload.metadata.annotations?.[configSeenAnnotation] &&
+    own === workloadMarksOf(workload).configSeen &&
     holds(revision, workload.spec.template, [configHashAnnotation])
   );
 }
 
-/** Revisions are renumbered after a verdict. Earlier releases wrote that the stable one "goes on". */
 function numberedVerdict(rejected: WorkloadRevision, stable: WorkloadRevision): string | undefined {
-  return verdictOf(rejected)
-    ?.replace(/(?<=^\w+: (?:a user aborted )?revision )\d+/, String(revisionNumber(rejected)))
-    .replace(
-      /; (?:revision \d+ goes on|rolling back to revision \d+)$/,
-      `; rolling back to revision ${revisionNumber(stable)}`,
-    );
+  const { verdict } = marksOf(rejected);
+  const numbers = { rejected: revisionNumber(rejected), stable: revisionNumber(stable) };
+  return verdict && verdictText(renumberedVerdict(verdict, numbers));
 }
 
 function isUp(pod: Pod): boolean {

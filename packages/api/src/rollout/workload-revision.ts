@@ -3,7 +3,7 @@ import type { ReplicaSet } from '../apps/v1/replica-set.ts';
 import type { PodTemplateSpec } from '../core/v1/pod-template.ts';
 import type { ObjectMeta } from '../meta/v1/object-meta.ts';
 import { sameValue } from '../schema/semantic-equality.ts';
-import { canaryStateOf, provenAnnotation, rolledBackAnnotation } from './canary-state.ts';
+import type { Annotated } from './workload-marks.ts';
 
 /** One pod template of a workload, with the results of its rollout. */
 export type WorkloadRevision = ReplicaSet | ControllerRevision;
@@ -16,24 +16,7 @@ export interface RevisionedWorkload {
 
 /** On the pod template, where a new value creates a new revision. */
 export const configHashAnnotation = 'berth.dev/config-hash';
-/** On the workload: hashes of the configuration that was last seen, and of the names of its objects. */
-export const configSeenAnnotation = 'berth.dev/config-seen';
-export const configSourcesAnnotation = 'berth.dev/config-sources';
-/** On a workload whose template is rejected: the same as the first two, for its stable revision. */
-export const stableHashAnnotation = 'berth.dev/stable-config-hash';
-export const stableSeenAnnotation = 'berth.dev/stable-config-seen';
-
 export const revisionAnnotation = 'deployment.kubernetes.io/revision';
-
-type Annotated = { readonly metadata: ObjectMeta };
-
-/** On a workload of a stack: the changes that a deploy makes only after it has seen the rollout succeed. */
-export const deferredAnnotation = 'berth.dev/deferred';
-
-/** `routes`: its requests get another backend or rewriting. */
-export function hasDeferred({ metadata }: Annotated, change: 'routes'): boolean {
-  return metadata.annotations?.[deferredAnnotation]?.split(',').includes(change) === true;
-}
 
 export function followsConfig({ metadata }: Annotated): boolean {
   return metadata.annotations?.['berth.dev/follow-config'] === 'true';
@@ -77,32 +60,4 @@ export function sameTemplate(left: PodTemplateSpec, right: PodTemplateSpec, igno
 export function withConfigHash(template: PodTemplateSpec, hash: string): PodTemplateSpec {
   const annotations = { ...template.metadata?.annotations, [configHashAnnotation]: hash };
   return { ...template, metadata: { ...template.metadata, annotations } };
-}
-
-/** Whether the revision was rolled out completely. Release 0.2.0 could set the mark before the last canary step. */
-export function isProven(revision: Annotated | undefined): boolean {
-  const isMarked = revision?.metadata.annotations?.[provenAnnotation] !== undefined;
-  return isMarked && (canaryStateOf(revision)?.phase ?? 'done') === 'done';
-}
-
-/** Whether no other revision has completed since. Release 0.2.0 supersedes no mark, so this can hold for several. */
-export function isLastProven(revision: Annotated | undefined): boolean {
-  return isProven(revision) && revision?.metadata.annotations?.[provenAnnotation] !== 'superseded';
-}
-
-/** The mark that a revision should have once `last` is recorded as the last one to complete. */
-export function proofBeside(revision: Annotated, last: Annotated | undefined): Readonly<Record<string, string>> {
-  const mark = revision.metadata.annotations?.[provenAnnotation];
-  return mark === undefined
-    ? {}
-    : { [provenAnnotation]: last === undefined || last === revision ? mark : 'superseded' };
-}
-
-/** Why the revision was rejected, as `SIGNAL: why`. */
-export function verdictOf(revision: Annotated | undefined): string | undefined {
-  return revision?.metadata.annotations?.[rolledBackAnnotation];
-}
-
-export function isAborted(revision: Annotated | undefined): boolean {
-  return verdictOf(revision)?.startsWith('Aborted') === true;
 }

@@ -86,7 +86,7 @@ export function interimObjects({ shared }: StackPlan, held: ReadonlyMap<ApiObjec
   return shared.flatMap((object) => (held.has(object) ? (held.get(object)?.interim ?? []) : object));
 }
 
-/** The value of `deferredAnnotation` for a service. */
+/** The mark `deferred` of a service. */
 export function deferredChanges(name: string, held: readonly HeldRoute[]): string {
   return held.some(({ services }) => services.includes(name)) ? 'routes' : '';
 }

@@ -1,9 +1,10 @@
 import {
   type ApiObject,
   autoRollbackAnnotation,
-  deferredAnnotation,
   hasAutoRollback,
   volumeHandoverAnnotation,
+  workloadMarksOf,
+  workloadMarksPatch,
 } from '@berth/api';
 import { pathOf } from '@berth/client';
 import type { StackService } from '../convert/stack.ts';
@@ -84,10 +85,9 @@ export async function recordDeferred(
   changesOf: (service: string) => string,
 ): Promise<void> {
   for (const workload of stored.filter(({ kind }) => kind === 'Deployment' || kind === 'DaemonSet')) {
-    const { annotations, name = '' } = workload.metadata;
-    const changes = changesOf(name);
-    if (changes === (annotations?.[deferredAnnotation] ?? '')) continue;
-    const metadata = { annotations: { [deferredAnnotation]: changes || null } };
+    const changes = changesOf(workload.metadata.name ?? '');
+    if (changes === (workloadMarksOf(workload).deferred ?? '')) continue;
+    const metadata = { annotations: workloadMarksPatch({ deferred: changes }) };
     await patchWorkload(context, workload as Workload, '', { metadata });
   }
 }

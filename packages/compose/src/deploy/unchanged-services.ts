@@ -23,9 +23,9 @@ export function restartReason(
   const live = plan.live.get(workload.metadata.name ?? '');
   if (live === undefined) return undefined;
   if (plan.forceRecreate) return 'is unchanged: it is recreated because of --force-recreate';
-  const { isCompleted, isRolledBack, isStarting, phase, rollbackReason } = serviceState(live.workload, live.pods);
+  const { isCompleted, isRolledBack, isStarting, phase } = serviceState(live.workload, live.pods);
   // A repeated deploy must not overrule the user who aborted the revision.
-  if (rollbackReason?.startsWith('Aborted') === true) return undefined;
+  if (isRolledBack && live.workload.status?.conditions?.some(({ reason }) => reason === 'Aborted')) return undefined;
   const isCompletedJob = isCompleted && workload.kind === 'Job';
   if ((phase === 'failed' && !isStarting) || isRolledBack || (isServer && isCompletedJob))
     return 'is unchanged but was not running: it is started again';

@@ -10,6 +10,7 @@ import {
   type WakeableWorkload,
   wakeFailedReason,
   wakesOnRequest,
+  withWorkloadMarks,
 } from '@berth/api';
 import { findCondition } from '../conditions.ts';
 import type { AnyObject, Controller, Now, Plan, View, Write } from '../controller.ts';
@@ -30,7 +31,6 @@ import {
 } from './scaling-history.ts';
 import { limited, stabilized } from './scaling-limits.ts';
 import { type AwakeReason, needOf, sleepCondition, sleepObstacle } from './sleep-rules.ts';
-import { withSleepingMark } from './sleeping-workload-controller.ts';
 
 type Autoscaler = Stored<HorizontalPodAutoscaler>;
 
@@ -330,7 +330,7 @@ function rescale({
     {
       kind: 'update',
       resource,
-      object: withSleepingMark(target.resized(to), to === 0 && wakesOnRequest(autoscaler)),
+      object: withWorkloadMarks(target.resized(to), { isSleeping: to === 0 && wakesOnRequest(autoscaler) }),
       event,
     },
     ...evaluationWrites(autoscaler, findings, now),

@@ -2,8 +2,9 @@ import {
   type HorizontalPodAutoscaler,
   resources,
   type Stored,
-  sleepingAnnotation,
   type WakeableWorkload,
+  withWorkloadMarks,
+  workloadMarksOf,
 } from '@berth/api';
 import type { AnyObject, Controller, Plan, ReconcileKey } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
@@ -19,18 +20,20 @@ export const sleepingWorkloadController: Controller = {
   watches: [
     ...workloadKinds.map(({ resource }) => ({
       resource,
-      keys: (workload: AnyObject) => (isMarked(workload) ? [objectKey(workload)] : []),
+      keys: (workload: AnyObject) => (workloadMarksOf(workload).isSleeping ? [objectKey(workload)] : []),
     })),
     { resource: horizontalPodAutoscalers.resource, keys: targetOf },
   ],
   reconcile(view, key): Plan {
     const writes = workloadKinds.flatMap(({ resource }) => {
       const workload = view.of(resource).get(key) as Stored<WakeableWorkload> | undefined;
-      if (workload === undefined || !isMarked(workload) || isDeleting(workload)) return [];
+      if (workload === undefined || !workloadMarksOf(workload).isSleeping || isDeleting(workload)) return [];
       // The Deployment controller needs the mark when it starts the first pods.
       const isObserved = (workload.status?.observedGeneration ?? 0) >= (workload.metadata.generation ?? 0);
       if (workload.spec.replicas !== 0)
-        return isObserved ? ({ kind: 'update', resource, object: withSleepingMark(workload, false) } as const) : [];
+        return isObserved
+          ? ({ kind: 'update', resource, object: withWorkloadMarks(workload, { isSleeping: false }) } as const)
+          : [];
       if (wakerOf(view, workload) !== undefined) return [];
       const message = 'Scaled to 1 replica, because no autoscaler wakes the sleeping workload any longer';
       const event = { about: workload, type: 'Normal', reason: 'Woken', message } as const;
@@ -40,18 +43,6 @@ export const sleepingWorkloadController: Controller = {
     return { writes };
   },
 };
-
-/** The mark tells a workload that an autoscaler has put to sleep from one that a user has stopped. */
-export function withSleepingMark(workload: AnyObject, isAsleep: boolean): AnyObject {
-  if (isMarked(workload) === isAsleep) return workload;
-  const { [sleepingAnnotation]: _mark, ...others } = workload.metadata.annotations ?? {};
-  const annotations = isAsleep ? { ...others, [sleepingAnnotation]: 'true' } : others;
-  return { ...workload, metadata: { ...workload.metadata, annotations } };
-}
-
-function isMarked({ metadata }: AnyObject): boolean {
-  return metadata.annotations?.[sleepingAnnotation] !== undefined;
-}
 
 function targetOf(autoscaler: AnyObject): readonly ReconcileKey[] {
   const { metadata, spec } = autoscaler as Stored<HorizontalPodAutoscaler>;

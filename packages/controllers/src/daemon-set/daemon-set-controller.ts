@@ -10,30 +10,18 @@ import {
   scaledValue,
   templateGenerationAnnotation,
 } from '@berth/api';
-import { claimDependents } from '../claim.ts';
-import type { AnyObject, Controller, NewObject, Now, ObjectKey, Plan, View, Write } from '../controller.ts';
-import { failedCreateEvents } from '../failed-create-events.ts';
-import { compareAge, keyOf, objectKey } from '../object-key.ts';
-import { controllerOf, controllerReference, isDeleting } from '../ownership.ts';
+import type { Controller, NewObject, Now, View, Write } from '../controller.ts';
+import { compareAge, objectKey } from '../object-key.ts';
+import { controllerReference, isDeleting } from '../ownership.ts';
 import { availableInMs, isFinished, isReady, replacementDelayMs } from '../pod-state.ts';
-import { awaitsRevisions, revisionLabel, revisionOfPod } from '../revision-history.ts';
-import { progressOf } from '../rollout/set-progress.ts';
-import {
-  isUpToDate,
-  type RolloutState,
-  readySecondsOf,
-  revisionWatch,
-  revisionWrites,
-  rolloutStateOf,
-} from '../rollout/set-rollout.ts';
-import { positiveCounts, statusWrites } from '../status-write.ts';
+import { revisionLabel, revisionOfPod } from '../revision-history.ts';
+import { burst, type Replacement, setController } from '../rollout/set-controller.ts';
+import { isUpToDate, readySecondsOf, type SetTarget } from '../rollout/set-rollout.ts';
+import { positiveCounts } from '../status-write.ts';
 import { type DomainOf, ofFirstDomain, replicasToUpdate, upgradeDomains } from '../upgrade-domains.ts';
 import { boundTo, daemonSetsOfNode, isUp, nodeFit, targetNode } from './daemon-nodes.ts';
 
 const { daemonSets, nodes, pods } = resources;
-
-/** Creations or deletions in one plan; the rest follows in the next. */
-const burst = 500;
 
 /** The pods of a DaemonSet on one node. */
 interface NodePods {
@@ -55,78 +43,49 @@ interface DaemonPod {
 }
 
 /** Keeps one pod on every eligible node. */
-export const daemonSetController: Controller = {
+export const daemonSetController: Controller = setController<Stored<DaemonSet>>({
   name: 'daemon-set',
-  watches: [
-    { resource: daemonSets.resource, keys: (object) => [objectKey(object)] },
-    { resource: pods.resource, whileAny: [daemonSets.resource], keys: daemonSetOfPod },
-    { resource: nodes.resource, keys: daemonSetsOfNode },
-    revisionWatch('DaemonSet'),
+  kind: daemonSets,
+  watches: [{ resource: nodes.resource, keys: daemonSetsOfNode }],
+  replace,
+  rejectionEvents: (about, _pod, why) => [
+    { kind: 'event', about, type: 'Warning', reason: 'FailedCreate', message: `Error creating: ${why}` },
   ],
-  reconcile(view, key, now): Plan {
-    const daemonSet = view.of(daemonSets).get(key);
-    return daemonSet === undefined || isDeleting(daemonSet) ? { writes: [] } : planOf(daemonSet, view, now);
-  },
-  rejected(view, key, now, rejection): Plan {
-    const about = view.of(daemonSets).get(key);
-    if (about === undefined || rejection.write.kind !== 'create') return { writes: [] };
-    return { writes: [...failedCreateEvents(about, rejection), ...planOf(about, view, now, rejection.message).writes] };
-  },
-};
+});
 
-/** After a `rejection`, only the status is written. */
-function planOf(set: Stored<DaemonSet>, view: View, now: Now, rejection?: string): Plan {
-  if (awaitsRevisions(set)) return { writes: [] };
-  const { owned, writes: claims } = claimDependents(view, set, pods, set.spec.selector);
-  const rolloutState = rolloutStateOf(set, owned, view, now);
-  if (rolloutState.state.kind === 'failed') return { writes: [rolloutState.state.write] };
+function replace(set: Stored<DaemonSet>, target: SetTarget, view: View, now: Now): Replacement {
+  const { history, pods: owned, serving } = target.rollout;
   // The template also determines which nodes get a pod.
-  const daemonSet = { ...set, spec: { ...set.spec, template: rolloutState.template } };
-  const nodeStates = podsByNode(daemonSet, owned, view, rolloutState, now);
+  const daemonSet = { ...set, spec: { ...set.spec, template: target.template } };
+  const nodeStates = podsByNode(daemonSet, owned, view, target, now);
   const due = nodeStates.filter(({ shouldRun }) => shouldRun).map((nodeState) => nodeState.pods);
   const isComplete =
-    rolloutState.state.kind !== 'held' &&
+    target.pace.kind !== 'held' &&
     due.every(
       (present) => present.length === 1 && present.every(({ isAvailable, isUpdated }) => isAvailable && isUpdated),
     );
   const notUpdated =
     set.spec.updateStrategy?.type === 'OnDelete' ? due.flat().filter(({ isUpdated }) => !isUpdated).length : 0;
-  const progress = progressOf(
-    { set, rolloutState, pods: owned, wanted: due.length, isComplete, notUpdated, rejection },
-    view,
-    now,
-  );
-  const status = { ...statusOf(set, nodeStates, rolloutState.history.updateLabel), ...progress.status };
-  const statusAndEvents = [...statusWrites(daemonSets, set, status), ...progress.events];
-  if (rejection !== undefined) return { writes: statusAndEvents };
   const domainOf = upgradeDomains(set, view);
-  const isHeld = heldNodes(nodeStates, rolloutState.state.kind === 'rollback' ? undefined : domainOf);
+  const isHeld = heldNodes(nodeStates, serving.rejected === undefined ? domainOf : undefined);
   const served = nodeStates
     .flatMap((each) => each.pods)
     .find(({ isAvailable, isUpdated }) => isAvailable && !isUpdated);
-  const previous =
-    served && rolloutState.history.known.find((each) => revisionLabelOf(each) === revisionOfPod(served.pod));
+  const previous = served && history.known.find((each) => revisionLabelOf(each) === revisionOfPod(served.pod));
   const create = (name: string): readonly Write[] =>
     previous !== undefined && isHeld(name)
       ? earlierCreation(set, name, previous, view)
-      : [creation(daemonSet, name, rolloutState.label)];
+      : [creation(daemonSet, name, target.label)];
   const steps = [
     ...podsToCleanUp(owned, view, now).flatMap((pod) => [deletion(daemonSet, pod), ...failureEvents(daemonSet, pod)]),
     ...(isComplete && due.length > 0 ? outdatedOnTaintedNodes(daemonSet, nodeStates) : []).map((pod) =>
       deletion(daemonSet, pod),
     ),
-    ...nodeStates.flatMap((nodeState) => nodeWrites(daemonSet, nodeState, rolloutState, create)),
-    ...(rolloutState.state.kind === 'suspect'
-      ? []
-      : updates(daemonSet, nodeStates, rolloutState.label, domainOf, isHeld)),
+    ...nodeStates.flatMap((nodeState) => nodeWrites(daemonSet, nodeState, target, create)),
+    ...(target.pace.kind === 'suspect' ? [] : updates(daemonSet, nodeStates, target.label, domainOf, isHeld)),
   ];
-  const revisions = revisionWrites(set, rolloutState, { isComplete: isComplete && due.length > 0 });
-  return { writes: [...claims, ...revisions, ...steps.slice(0, burst), ...statusAndEvents], ...progress.requeue };
-}
-
-function daemonSetOfPod(pod: AnyObject): readonly ObjectKey[] {
-  const controller = controllerOf(pod);
-  return controller?.kind === 'DaemonSet' ? [keyOf(pod.metadata.namespace, controller.name)] : [];
+  const status = statusOf(set, nodeStates, history.updateLabel);
+  return { wanted: due.length, isComplete, notUpdated, status, writes: steps.slice(0, burst) };
 }
 
 /** Finished pods, and unscheduled pods whose target node no longer exists. */
@@ -161,7 +120,7 @@ function podsByNode(
   daemonSet: Stored<DaemonSet>,
   owned: readonly Stored<Pod>[],
   view: View,
-  rolloutState: RolloutState,
+  target: SetTarget,
   now: Now,
 ): readonly NodePods[] {
   const active = owned.filter((pod) => !isFinished(pod) && !isDeleting(pod)).toSorted(compareAge);
@@ -177,8 +136,8 @@ function podsByNode(
       hasLeftoverPod: left.has(node.metadata.name),
       pods: (byNode.get(node.metadata.name) ?? []).map((pod) => ({
         pod,
-        isUpdated: isUpToDate(rolloutState, pod),
-        isAvailable: availableInMs(pod, readySecondsOf(daemonSet, rolloutState, pod), now) === 0,
+        isUpdated: isUpToDate(target, pod),
+        isAvailable: availableInMs(pod, readySecondsOf(target, pod), now) === 0,
       })),
     }));
 }
@@ -190,7 +149,7 @@ function podsByNode(
 function nodeWrites(
   daemonSet: Stored<DaemonSet>,
   nodeState: NodePods,
-  { state }: RolloutState,
+  { pace }: SetTarget,
   create: (nodeName: string) => readonly Write[],
 ): readonly Write[] {
   const { hasLeftoverPod, mayStay, name, pods: present, shouldRun } = nodeState;
@@ -201,7 +160,7 @@ function nodeWrites(
   const updated = present.filter(({ isUpdated }) => isUpdated);
   if (surges && old.length === 1 && updated.length === 1) {
     const canDeleteOld =
-      (updated[0]?.isAvailable === true && state.kind !== 'suspect') || !old.some(({ pod }) => isReady(pod));
+      (updated[0]?.isAvailable === true && pace.kind !== 'suspect') || !old.some(({ pod }) => isReady(pod));
     return canDeleteOld ? old.map(({ pod }) => deletion(daemonSet, pod)) : [];
   }
   return present.slice(1).map(({ pod }) => deletion(daemonSet, pod));

@@ -20,7 +20,11 @@ import type { DeploymentState } from './deployment-state.ts';
 const pathsMax = 64;
 
 /** What a canary adds to the evaluation of its rollout. */
-export function canaryEvidence(state: DeploymentState, view: View, now: Now): Partial<RolloutSample> {
+export function canaryEvidence(
+  state: DeploymentState,
+  view: View,
+  now: Now,
+): Pick<RolloutSample, 'comparesZones' | 'reports' | 'stepTraffic'> {
   const canary = canaryStateOf(state.current);
   if (canary === undefined || canary.phase === 'stopped') return {};
   const { name, namespace } = state.deployment.metadata;

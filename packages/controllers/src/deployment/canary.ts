@@ -3,12 +3,12 @@ import {
   atStepStart,
   type CanaryState,
   type CanaryStep,
-  canaryPromotedAnnotation,
   canaryStateOf,
   canarySteps,
   isLastProven,
   isPromoted,
   isProven,
+  marksOf,
   noRequests,
   type ReplicaSet,
   resources,
@@ -71,7 +71,7 @@ export function nextCanary(
   if (canary.percent > step.percent || (canary.timer !== undefined && canary.percent !== step.percent))
     return weighted(state, { ...canary, percent: Math.min(canary.percent, step.percent), timer: undefined }, view, now);
   if (deployment.spec.paused === true) return weighted(state, canary, view, now);
-  if (current.metadata.annotations?.[canaryPromotedAnnotation] === 'all') return finished(state, canary);
+  if (marksOf(current).promoted === 'all') return finished(state, canary);
   if (canary.timer === undefined) return weighted(state, started(state, canary, step, view, now), view, now);
   const next = weighted(state, canary, view, now);
   const isRunning = next.timer?.sinceMs !== undefined && !isSuspect;

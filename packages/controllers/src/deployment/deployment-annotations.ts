@@ -1,24 +1,14 @@
 import {
-  canaryPromotedAnnotation,
-  canaryStateAnnotation,
-  deferredAnnotation,
-  domainStepAnnotation,
   imageDigestsAnnotation,
+  isRevisionMark,
   type ObjectMeta,
-  provenAnnotation,
   type ReplicaSet,
   restoreIncompleteAnnotation,
   revisionAnnotation,
-  revisionNumber,
-  rolledBackAnnotation,
   type Stored,
-  sleepingAnnotation,
-  stableHashAnnotation,
-  stableSeenAnnotation,
+  workloadMarksPatch,
 } from '@berth/api';
 import { type Annotations, revisionIn } from '../deployment-revision.ts';
-import { awaitsJobAnnotation } from '../order/upgrade-order.ts';
-import { unansweredAnnotation } from '../rollout/unanswered-mark.ts';
 
 const revisionHistoryAnnotation = 'deployment.kubernetes.io/revision-history';
 const desiredReplicasAnnotation = 'deployment.kubernetes.io/desired-replicas';
@@ -32,28 +22,12 @@ const notCopied: ReadonlySet<string> = new Set([
   revisionHistoryAnnotation,
   desiredReplicasAnnotation,
   maxReplicasAnnotation,
-  sleepingAnnotation,
-  stableHashAnnotation,
-  stableSeenAnnotation,
   restoreIncompleteAnnotation,
-  deferredAnnotation,
-  // These describe a single revision, and `kubectl rollout undo` copies them from its ReplicaSet.
-  provenAnnotation,
-  awaitsJobAnnotation,
-  unansweredAnnotation,
-  rolledBackAnnotation,
   imageDigestsAnnotation,
-  canaryStateAnnotation,
-  canaryPromotedAnnotation,
-  domainStepAnnotation,
+  ...Object.keys(workloadMarksPatch({ isSleeping: false, stableHash: '', stableSeen: '', deferred: '' })),
 ]);
 
 const historyLengthMax = 2_000;
-
-export function highestRevision(objects: readonly { readonly metadata: ObjectMeta }[]): bigint {
-  const revisions = objects.map(revisionNumber).sort((left, right) => (left < right ? -1 : 1));
-  return revisions.at(-1) ?? 0n;
-}
 
 export function desiredReplicas(replicaSet: Stored<ReplicaSet>): number | undefined {
   return wholeNumber(replicaSet.metadata.annotations?.[desiredReplicasAnnotation]);
@@ -81,7 +55,10 @@ export function currentAnnotations(
   deployment: ObjectMeta,
   revision: bigint,
 ): Annotations {
-  const copied = Object.entries(deployment.annotations ?? {}).filter(([key]) => !notCopied.has(key));
+  // `kubectl rollout undo` copies the marks of a ReplicaSet to its Deployment.
+  const copied = Object.entries(deployment.annotations ?? {}).filter(
+    ([key]) => !notCopied.has(key) && !isRevisionMark(key),
+  );
   const annotations = { ...before, ...Object.fromEntries(copied) };
   const previous = revisionIn(before);
   if (previous !== undefined && previous >= revision) return annotations;

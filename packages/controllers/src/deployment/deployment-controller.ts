@@ -3,79 +3,56 @@ import {
   type DeploymentStatus,
   type HealthReport,
   hasAutoRollback,
-  isProven,
   labelSelectorTerms,
+  marksOf,
   matchesLabels,
   monitorSeconds,
   type Pod,
-  type PodTemplateSpec,
+  type ReplicaSet,
   resources,
   revisionNumber,
   type Stored,
-  upgradeDomainLabel,
+  unreachable,
 } from '@berth/api';
+import { withoutCondition } from '../conditions.ts';
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write, WriteRejection } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
-import { expectsJob, jobWaitWrites } from '../order/pod-dependency.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
-import { looksUnhealthy, replicaLimits } from '../replica-health.ts';
-import { awaitsRevisions } from '../revision-history.ts';
-import { evaluateRollout, notEvaluated, type Verdict } from '../rollout/rollout-verdict.ts';
-import { awaitsResponse, unansweredWrites } from '../rollout/unanswered-mark.ts';
-import { dependencyPollMs, waitEvents } from '../rollout/wait-condition.ts';
+import { looksUnhealthy } from '../replica-health.ts';
+import { expectsJob } from '../rollout/dependency-wait.ts';
+import { jobWaitWrites, proofWrites, recordWrites } from '../rollout/revision-writes.ts';
+import { type Phase, rolloutPhase, verdictIn } from '../rollout/rollout-phase.ts';
+import { dependencyPollMs, rolledBack, type Wait, waitEvents } from '../rollout/wait-condition.ts';
 import type { NodeLossSettings } from '../settings.ts';
-import {
-  followsRejection,
-  markWrites,
-  type RolloutTarget,
-  renumberingWrites,
-  rollbackWrites,
-  rolloutTargetOf,
-  sizesOf,
-} from './auto-rollback.ts';
-import { canaryEvidence } from './canary-evidence.ts';
 import { canaryWait, waitsForOtherCanary } from './canary-wait.ts';
 import {
   deadlineInMs,
   hasDeadline,
   isComplete,
-  isOverdue,
   progressCondition,
   setProgress,
-  withoutRollbackCondition,
   withPauseCondition,
   withProgressCondition,
   withRollbackConditions,
 } from './deployment-progress.ts';
+import { type DeploymentRollout, deploymentRollout } from './deployment-rollout.ts';
 import {
-  allSets,
   type ClaimedDeploymentState,
   type DeploymentState,
   readDeploymentState,
+  specReplicasOf,
   specSize,
+  targetOf,
+  total,
 } from './deployment-state.ts';
 import { deploymentStatus, statusWrites, updatedReplicas } from './deployment-status.ts';
-import { isScalingEvent, proportionalSizes } from './proportional-scaling.ts';
+import { proportionalSizes } from './proportional-scaling.ts';
 import { type RolloutStep, recreationStep } from './recreation.ts';
-import { creationWrite, currentHash, nextRevision, updateWrites } from './replica-set-writes.ts';
+import { creationWrites, currentHash, nameIsTaken, nextRevision, updateWrites } from './replica-set-writes.ts';
 import { cleanupWrites } from './revision-history.ts';
-import type { Sizing } from './rolling-update.ts';
-import { isRollingUpdate } from './rollout-bounds.ts';
-import {
-  awaitsWake,
-  isRestartHeld,
-  rollbackTargetWrites,
-  stableStartWrites,
-  waitForDependencies,
-} from './rollout-start.ts';
-import {
-  endingWrites,
-  nextSteps,
-  pausedStepWrites,
-  stepAnnotations,
-  steppedSizes,
-  stepWrites,
-} from './rollout-steps.ts';
+import { isRollingUpdate, rolloutBounds } from './rollout-bounds.ts';
+import { awaitsWake, rollbackTargetWrites, wokenRevision } from './rollout-start.ts';
+import { endingWrites, nextSteps, pausedStepWrites, steppedSizes, stepWrites } from './rollout-steps.ts';
 import { blocksRollout, isWaiting, reasonsWithoutEvent, withWaitingCondition } from './rollout-wait.ts';
 
 const { deployments } = resources;
@@ -97,33 +74,19 @@ export function deploymentController(settings: NodeLossSettings): Controller {
     ],
     reconcile(view, key, now): Plan {
       const deployment = view.of(deployments).get(key);
-      if (deployment === undefined || awaitsRevisions(deployment)) return { writes: [] };
+      if (deployment === undefined) return { writes: [] };
       const state = readDeploymentState(view, deployment);
-      if (isDeleting(deployment)) return withoutRollout(state, { sized: [], cleaned: [] }, view, now);
-      const jobWaits = jobWaitWrites(allSets(state), state.serving, view, now);
-      if (jobWaits.length > 0) return { writes: [...state.claims, ...jobWaits] };
-      if (awaitsWake(state, view) || expectsJob(state.current, now))
-        return { writes: state.claims, requeueAfterMs: stepPollMs };
-      const target = rolloutTargetOf(state);
-      const ending = endingWrites(state, target, view, now);
-      if (ending.length > 0) return { writes: [...state.claims, ...ending] };
-      // A canary keeps its step, and is still evaluated, while the Deployment is paused or scaled.
-      if (state.serving.hasOpenSteps) return rollout(state, view, now, settings);
-      if (deployment.spec.paused === true || isScalingEvent(state)) {
-        const moved = pausedStepWrites(target.state, view);
-        if (moved.length > 0) return { writes: [...state.claims, ...moved] };
-        const sized = updateWrites(
-          state,
-          sizesOf(state, target, proportionalSizes(target.state, state.serving.stable)),
-        );
-        return withoutRollout(state, { sized, cleaned: deployment.spec.paused ? cleanupWrites(state) : [] }, view, now);
-      }
-      const marks = [...rollbackTargetWrites(state), ...stableStartWrites(state, view)];
-      if (marks.length > 0) return { writes: [...state.claims, ...marks] };
-      const { candidate, restart } = state.serving;
-      if (restart !== undefined && candidate === undefined) return restartCreation(state, restart, view);
-      if (waitForDependencies(state, view) !== undefined) return heldRollout(state, view, now);
-      return rollout(state, view, now, settings);
+      const rollout = deploymentRollout(state, view, now);
+      const phase = rolloutPhase(rollout, view, now);
+      if (phase.kind === 'restoring') return { writes: [] };
+      const turn = { state, rollout, phase, view, now, settings };
+      const records = isDeleting(deployment) ? [] : dueRecords(turn);
+      const plan = isDeleting(deployment)
+        ? resizing(turn, [])
+        : records.length > 0
+          ? { writes: records }
+          : planOf(turn);
+      return { ...plan, writes: [...state.claims, ...plan.writes] };
     },
     rejected(view, key, now, rejection): Plan {
       const deployment = view.of(deployments).get(key);
@@ -134,118 +97,152 @@ export function deploymentController(settings: NodeLossSettings): Controller {
   };
 }
 
-/**
- * While a Deployment is paused or being scaled, only existing ReplicaSets are resized. A new template is not rolled
- * out.
- */
-function withoutRollout(
-  state: ClaimedDeploymentState,
-  { sized, cleaned }: { readonly sized: readonly Write[]; readonly cleaned: readonly Write[] },
-  view: View,
-  now: Now,
-): Plan {
+/** What one reconciliation knows. */
+interface Reconciliation {
+  readonly state: ClaimedDeploymentState;
+  readonly rollout: DeploymentRollout;
+  readonly phase: Phase<Stored<ReplicaSet>>;
+  readonly view: View;
+  readonly now: Now;
+  readonly settings: NodeLossSettings;
+}
+
+/** Each of these replaces whole ReplicaSets, so a plan has only one of them. */
+function dueRecords({ now, phase, rollout, state, view }: Reconciliation): readonly Write[] {
+  const isIdle = awaitsWake(state, view) || expectsJob(state.current, now);
+  const isHeld = phase.kind === 'awaitingJob' && state.serving.rejected === undefined;
+  const isSuspended = phase.kind === 'waking' || phase.kind === 'paused';
+  const due = [
+    jobWaitWrites(rollout, view, now),
+    isIdle ? [] : endingWrites(state, view, now),
+    isSuspended || phase.kind === 'canary' ? [] : rollbackTargetWrites(state),
+    isSuspended || isHeld ? [] : recordWrites(rollout, phase),
+  ];
+  return due.find(({ length }) => length > 0) ?? [];
+}
+
+function planOf(turn: Reconciliation): Plan {
+  const { now, phase, state, view } = turn;
+  switch (phase.kind) {
+    case 'restoring':
+    case 'waking': {
+      const woken = expectsJob(state.current, now) ? undefined : wokenRevision(state, view);
+      return woken === undefined ? { writes: [], requeueAfterMs: stepPollMs } : starting(state, woken);
+    }
+    case 'paused': {
+      const target = targetOf(state);
+      const moved = pausedStepWrites(target, view);
+      if (moved.length > 0) return { writes: moved };
+      const sized = updateWrites(state, proportionalSizes(target, state.serving.stable));
+      return resizing(turn, [...sized, ...(state.deployment.spec.paused ? cleanupWrites(state) : [])]);
+    }
+    case 'awaitingJob': {
+      if (state.serving.rejected !== undefined) return replacing(turn);
+      if (total(state.old, specSize) > 0) return holding(turn, phase.wait);
+      const { maxSurge, maxUnavailable } = rolloutBounds(state.deployment);
+      // Such a rollout would stop the stable revision again at once.
+      const isFutile = maxSurge > 0 && maxUnavailable >= specReplicasOf(state.deployment);
+      return isFutile ? replacing(turn) : starting(state, phase.served);
+    }
+    case 'canary':
+    case 'rolling':
+    case 'restartingStable':
+    case 'rollingBack':
+    case 'complete':
+      return replacing(turn);
+    default:
+      return unreachable(phase);
+  }
+}
+
+/** Gives all replicas to an earlier revision. */
+function starting(state: ClaimedDeploymentState, { metadata }: AnyObject): Plan {
+  const wanted = specReplicasOf(state.deployment);
+  const current = targetOf(state).current?.metadata.name === metadata.name ? wanted : 0;
+  // The current revision gets its number last, so that it still counts as untried after an interruption.
+  return { writes: updateWrites(state, { current, old: new Map([[metadata.name, wanted]]) }).toReversed() };
+}
+
+/** While a Deployment is paused, scaled or deleted, a new template is not rolled out. */
+function resizing({ now, state, view }: Reconciliation, writes: readonly Write[]): Plan {
   const { status: before, spec } = state.deployment;
   const counts = deploymentStatus(state, withPauseCondition(state, before?.conditions ?? [], now), now);
   const computed =
-    awaitsResponse(state.current) && isComplete(state, counts)
+    marksOf(state.current).isUnanswered && isComplete(state, counts)
       ? { ...counts, updatedReplicas: Math.max(0, updatedReplicas(state) - 1) }
       : counts;
   const { conditions = [] } = computed;
-  const isPaused = spec.paused === true;
-  const waits = isPaused
-    ? withWaitingCondition(state, conditions, { isComplete: isComplete(state, computed) }, view, now)
-    : conditions;
-  const status = { ...computed, conditions: waits };
-  return {
-    writes: [
-      ...state.claims,
-      ...sized,
-      ...cleaned,
-      ...statusWrites(state, status, state.current === undefined ? undefined : currentRevision(state)),
-    ],
-  };
+  const waits =
+    spec.paused === true
+      ? withWaitingCondition(state, conditions, { isComplete: isComplete(state, computed) }, view, now)
+      : conditions;
+  const revision = state.current === undefined ? undefined : currentRevision(state);
+  return { writes: [...writes, ...statusWrites(state, { ...computed, conditions: waits }, revision)] };
 }
 
 /** The failure of an earlier template says nothing about the one that waits, so its conditions are dropped. */
-function heldRollout(state: ClaimedDeploymentState, view: View, now: Now): Plan {
-  const before = withoutRollbackCondition(state.deployment.status?.conditions ?? []);
+function holding({ now, state, view }: Reconciliation, cause: Wait): Plan {
+  const before = withoutCondition(state.deployment.status?.conditions, rolledBack);
   const kept = before.filter(({ status, type }) => type !== 'Progressing' || status !== 'False');
   const status = deploymentStatus(state, kept, now);
-  const conditions = withWaitingCondition(state, status.conditions ?? [], { isComplete: false }, view, now);
-  const writes = [...state.claims, ...statusWrites(state, { ...status, conditions })];
-  return { writes, requeueAfterMs: dependencyPollMs };
+  const conditions = withWaitingCondition(state, status.conditions ?? [], { isComplete: false, cause }, view, now);
+  return { writes: statusWrites(state, { ...status, conditions }), requeueAfterMs: dependencyPollMs };
 }
 
-/** The stable revision restarts like any other: as a new ReplicaSet, which is monitored. It has no canary steps. */
-function restartCreation(state: ClaimedDeploymentState, template: PodTemplateSpec, view: View): Plan {
-  const deployment = { ...state.deployment, spec: { ...state.deployment.spec, template } };
-  const restarted = { deployment, current: undefined, old: allSets(state) };
-  if (nameIsTaken(restarted, view)) return afterCollision(state);
-  return { writes: [...state.claims, creationWrite(restarted, 0, {})] };
-}
-
-function rollout(state: ClaimedDeploymentState, view: View, now: Now, settings: NodeLossSettings): Plan {
+/** Moves the replicas to the revision that should have them. */
+function replacing({ now, phase, rollout, settings, state, view }: Reconciliation): Plan {
   const { deployment, current } = state;
-  const target = rolloutTargetOf(state);
-  const verdict = verdictOn(state, target, view, now);
-  const hasRejection = verdict.kind === 'failed' || target.rollback !== undefined || followsRejection(state);
-  const renumbering = hasRejection ? renumberingWrites(state) : [];
-  if (renumbering.length > 0) return { writes: [...state.claims, ...renumbering] };
-  if (verdict.kind === 'failed') return { writes: [...state.claims, ...rollbackWrites(state, verdict)] };
-  // A canary step has the sum of its requests instead.
-  const monitored = hasAutoRollback(deployment) && !state.serving.hasOpenSteps ? state.serving.candidate : undefined;
-  const marks = unansweredWrites(allSets(state), monitored, verdict.isUnanswered);
-  if (marks.length > 0) return { writes: [...state.claims, ...marks] };
+  const target = targetOf(state);
+  const isRollback = state.serving.rejected !== undefined;
+  const verdict = verdictIn(phase);
   const isRolling = isRollingUpdate(deployment);
-  const suspicion = verdict.kind === 'suspect' ? verdict.wait : undefined;
-  const isSuspect = suspicion !== undefined;
-  const steps = target.rollback === undefined ? nextSteps(state, { isSuspect }, view, now) : {};
-  const stepped = stepWrites(target.state, steps);
-  if (stepped.length > 0) return { writes: [...state.claims, ...stepped] };
+  const isSuspect = verdict.kind === 'suspect';
+  const steps = isRollback ? {} : nextSteps(state, { isSuspect }, view, now);
+  const stepped = stepWrites(target, steps);
+  if (stepped.length > 0) return { writes: stepped };
   const step: RolloutStep = isRolling
-    ? { sizing: steppedSizes(target.state, steps, { isSuspect }, view) }
-    : recreationStep(target.state, view, now, settings);
-  const isHeld = isRestartHeld(state, view);
+    ? { sizing: steppedSizes(target, steps, { isSuspect }, view) }
+    : recreationStep(target, view, now, settings);
+  const isHeld = phase.kind === 'awaitingJob' && isRollback;
   const sizing = isHeld ? undefined : step.sizing;
   // While a `Recreate` rollout waits for old pods to terminate, the current ReplicaSet is neither resized nor created.
-  const kept: Sizing = { current: specSize(target.state.current), old: new Map() };
   const created = current === undefined && sizing !== undefined && (isRolling || sizing.old.size === 0);
-  if (created && nameIsTaken(state, view)) return afterCollision(state);
+  const creation = created ? creationWrites(state, state, sizing.current, steps, view) : [];
+  if (created && nameIsTaken(state, view)) return { writes: creation };
 
   let conditions = withPauseCondition(state, deployment.status?.conditions ?? [], now);
   if (created || current !== undefined) conditions = withCurrentSetCondition(state, conditions, now);
-  const counts = deploymentStatus(target.state, conditions, now);
+  const counts = deploymentStatus(target, conditions, now);
   // Clients take a rollout for complete when all replicas are updated, so one of a suspect revision does not count.
-  const uncounted = Number(isSuspect && isComplete(target.state, counts));
-  const status = { ...counts, updatedReplicas: Math.max(0, updatedReplicas(target.state) - uncounted) };
-  const isDone = isComplete(target.state, status);
+  const uncounted = Number(isSuspect && isComplete(target, counts));
+  const status = { ...counts, updatedReplicas: Math.max(0, updatedReplicas(target) - uncounted) };
+  const isDone = isComplete(target, status);
   const isInStep = canaryWait(state, view, now) !== undefined || waitsForOtherCanary(state, view);
-  const progress =
-    target.rollback === undefined
-      ? withoutRollbackCondition(withProgressCondition(state, status, { isInStep }, now))
-      : withRollbackConditions(target.state, status.conditions ?? [], target.rollback, now);
-  const waits = withWaitingCondition(target.state, progress, { isComplete: isDone, suspicion }, view, now);
+  const progressed = isRollback ? (status.conditions ?? []) : withProgressCondition(state, status, { isInStep }, now);
+  const progress = withRollbackConditions(state, progressed, now);
+  const cause = isHeld ? phase.wait : isSuspect ? verdict.wait : undefined;
+  const waits = withWaitingCondition(target, progress, { isComplete: isDone, cause }, view, now);
   const finished: DeploymentStatus = {
     ...status,
     updatedReplicas: Math.max(0, updatedReplicas(state) - uncounted),
     conditions: waits,
   };
-  const sized = updateWrites(state, sizesOf(state, target, sizing ?? kept));
+  const sized = updateWrites(state, sizing ?? { current: specSize(target.current), old: new Map() });
   const isPolled = isHeld || isInStep || steps.canary?.phase === 'steps' || steps.domain !== undefined;
   const recheckInMs = soonest(
     deadlineInMs(state, progress, now),
-    verdict.recheckInMs,
+    verdict.kind === 'failed' ? undefined : verdict.recheckInMs,
     step.recheckInMs,
     isPolled ? stepPollMs : undefined,
   );
+  // Without replicas, nothing has shown that the revision works.
+  const completed = isDone && target.current && specSize(target.current) > 0 ? [target.current] : [];
   return {
     writes: [
-      ...state.claims,
-      ...(created ? [creationWrite(state, sizing.current, stepAnnotations(steps))] : []),
-      ...sized,
+      ...creation,
       // Both replace whole ReplicaSets, so they cannot be in the same plan.
-      ...(sized.length === 0 ? markWrites(state, isDone ? target.state.current : undefined) : []),
-      ...(isComplete(state, deployment.status ?? {}) || (isDone && target.rollback) ? cleanupWrites(state) : []),
+      ...(sized.length > 0 ? sized : proofWrites(rollout, completed)),
+      ...(isComplete(state, deployment.status ?? {}) || (isDone && isRollback) ? cleanupWrites(state) : []),
       ...statusWrites(state, finished, created || current !== undefined ? currentRevision(state) : undefined),
       ...waitEvents(deployment, waits, reasonsWithoutEvent(deployment)),
     ],
@@ -257,32 +254,6 @@ function rollout(state: ClaimedDeploymentState, view: View, now: Now, settings: 
 function soonest(...waits: readonly (number | undefined)[]): number | undefined {
   const known = waits.filter((wait) => wait !== undefined);
   return known.length === 0 ? undefined : Math.min(...known);
-}
-
-/** Evaluates a rollout only if it is in progress, has automatic rollback enabled, and has a revision to return to. */
-function verdictOn({ serving }: ClaimedDeploymentState, { state }: RolloutTarget, view: View, now: Now): Verdict {
-  const { deployment } = state;
-  const current = serving.candidate;
-  if (!hasAutoRollback(deployment) || current === undefined || isComplete(state, deployment.status ?? {}))
-    return notEvaluated;
-  // Without surge, an old pod must stop before a new one can answer.
-  if (awaitsResponse(current) && specSize(current) === 0) return notEvaluated;
-  const podsOf = ({ metadata }: AnyObject) => view.of(resources.pods).ownedBy(metadata.uid);
-  const replicas = { fresh: podsOf(current), old: state.old.flatMap(podsOf) };
-  const comparesZones = upgradeDomainLabel(deployment.metadata) !== undefined;
-  return evaluateRollout(
-    {
-      ...replicas,
-      comparesZones,
-      ...canaryEvidence(state, view, now),
-      limits: replicaLimits(deployment),
-      wasUnanswered: awaitsResponse(current),
-      isReturning: isProven(current),
-      isOverdue: isOverdue(state, now),
-    },
-    view,
-    now,
-  );
 }
 
 function currentRevision(state: DeploymentState): bigint {
@@ -309,18 +280,6 @@ function withCurrentSetCondition(
     return conditions;
   const message = `Found new replica set "${current.metadata.name}"`;
   return setProgress(conditions, progressCondition('True', 'FoundNewReplicaSet', message, now));
-}
-
-/** The name derived from the hash is used by a ReplicaSet with a different owner or a different template. */
-function nameIsTaken(state: DeploymentState, view: View): boolean {
-  const { namespace, name } = state.deployment.metadata;
-  return view.of(replicaSets).get(keyOf(namespace, `${name}-${currentHash(state)}`)) !== undefined;
-}
-
-function afterCollision(state: ClaimedDeploymentState): Plan {
-  const { status } = state.deployment;
-  const next = { ...status, collisionCount: (status?.collisionCount ?? 0) + 1 };
-  return { writes: [...state.claims, ...statusWrites(state, next)] };
 }
 
 function creationRejected(state: DeploymentState, now: Now, { write, message }: WriteRejection): Plan {

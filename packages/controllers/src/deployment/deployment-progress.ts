@@ -2,8 +2,8 @@ import { canaryStateOf, type DeploymentCondition, type DeploymentStatus, formatT
 import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
 import type { Now } from '../controller.ts';
 import { replicaLimits } from '../replica-health.ts';
-import { type Rollback, rollbackMessage, rolledBack } from '../rollout/rollback-annotations.ts';
-import { type DeploymentState, specReplicasOf } from './deployment-state.ts';
+import { rollbackCondition, rolledBack } from '../rollout/wait-condition.ts';
+import { type ClaimedDeploymentState, type DeploymentState, specReplicasOf, targetOf } from './deployment-state.ts';
 
 type Conditions = readonly DeploymentCondition[];
 
@@ -97,32 +97,18 @@ export function isOverdue(state: DeploymentState, now: Now): boolean {
  * Records an automatic rollback. The reason must be `ProgressDeadlineExceeded`, because it is the only one that makes
  * `kubectl rollout status` fail.
  */
-export function withRollbackConditions(
-  { current, deployment }: DeploymentState,
-  conditions: Conditions,
-  failure: Rollback,
-  now: Now,
-): Conditions {
-  const isDown = specReplicasOf(deployment) > 0 && (current?.status?.readyReplicas ?? 0) === 0;
-  const message = rollbackMessage(deployment, failure, { isDown });
-  const time = formatTime(now.wallMs);
-  const rollback = {
-    type: rolledBack,
-    status: 'True',
-    reason: failure.signal,
-    message,
-    lastTransitionTime: time,
-  } as const;
+export function withRollbackConditions(state: ClaimedDeploymentState, conditions: Conditions, now: Now): Conditions {
+  const { deployment, serving } = state;
+  const isDown = specReplicasOf(deployment) > 0 && (targetOf(state).current?.status?.readyReplicas ?? 0) === 0;
+  const rollback = rollbackCondition({ serving, workload: deployment }, { isDown }, now);
+  if (rollback === undefined) return withoutCondition(conditions, rolledBack);
+  const { lastTransitionTime: time, message } = rollback;
   const before = findCondition(conditions, rolledBack);
   const noted =
     before?.message === message ? conditions : withCondition(conditions, { ...rollback, lastUpdateTime: time });
   const exceeded = progressCondition('False', 'ProgressDeadlineExceeded', message, now);
   const progress = findCondition(noted, progressing);
   return progress?.reason === exceeded.reason && progress?.message === message ? noted : withCondition(noted, exceeded);
-}
-
-export function withoutRollbackCondition(conditions: Conditions): Conditions {
-  return withoutCondition(conditions, rolledBack);
 }
 
 export function isComplete({ current, deployment }: DeploymentState, status: DeploymentStatus): boolean {

@@ -38,6 +38,17 @@ export function readDeploymentState(view: View, deployment: Stored<Deployment>):
   return { deployment, current, old: byAge.filter((replicaSet) => replicaSet !== current), claims: writes, serving };
 }
 
+/**
+ * After an automatic rollback, the failed template stays in the Deployment, so that applying it again does not restart
+ * the rollout. Its ReplicaSet is treated as old, and the stable one, or its restart, as current.
+ */
+export function targetOf(state: ClaimedDeploymentState): DeploymentState {
+  const { candidate, rejected, stable } = state.serving;
+  if (rejected === undefined) return state;
+  const current = candidate ?? stable;
+  return { deployment: state.deployment, current, old: allSets(state).filter((set) => set !== current) };
+}
+
 export function allSets({ current, old }: DeploymentState): readonly Stored<ReplicaSet>[] {
   return current === undefined ? old : [...old, current];
 }

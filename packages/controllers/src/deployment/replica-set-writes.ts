@@ -1,9 +1,26 @@
-import { podTemplateHash, type ReplicaSet, resources, type Stored, sameValue } from '@berth/api';
-import type { EventDraft, NewObject, Write } from '../controller.ts';
-import { type Annotations, templateHashLabel } from '../deployment-revision.ts';
+import {
+  podTemplateHash,
+  type ReplicaSet,
+  type RevisionMarks,
+  resources,
+  type Stored,
+  sameValue,
+  withMarks,
+} from '@berth/api';
+import type { EventDraft, NewObject, View, Write } from '../controller.ts';
+import { highestRevision, templateHashLabel } from '../deployment-revision.ts';
+import { keyOf } from '../object-key.ts';
 import { controllerReference } from '../ownership.ts';
-import { currentAnnotations, desiredReplicas, highestRevision, withSizes } from './deployment-annotations.ts';
-import { type DeploymentState, readySeconds, specReplicasOf, specSize } from './deployment-state.ts';
+import { currentAnnotations, desiredReplicas, withSizes } from './deployment-annotations.ts';
+import {
+  type ClaimedDeploymentState,
+  type DeploymentState,
+  readySeconds,
+  specReplicasOf,
+  specSize,
+  targetOf,
+} from './deployment-state.ts';
+import { statusWrites } from './deployment-status.ts';
 import type { Sizing } from './rolling-update.ts';
 import { rolloutBounds } from './rollout-bounds.ts';
 
@@ -19,16 +36,31 @@ export function currentHash({ deployment }: DeploymentState): string {
   return podTemplateHash(deployment.spec.template, deployment.status?.collisionCount);
 }
 
-/** Creates the current ReplicaSet at its first size. */
-export function creationWrite(state: DeploymentState, replicas: number, steps: Annotations): Write {
+/** The name derived from the hash is used by a ReplicaSet with a different owner or a different template. */
+export function nameIsTaken(state: DeploymentState, view: View): boolean {
+  const { namespace, name } = state.deployment.metadata;
+  return view.of(replicaSets).get(keyOf(namespace, `${name}-${currentHash(state)}`)) !== undefined;
+}
+
+/** Creates the current ReplicaSet of `state` at its first size, or counts a collision in the Deployment of `own`. */
+export function creationWrites(
+  own: DeploymentState,
+  state: DeploymentState,
+  replicas: number,
+  marks: Partial<RevisionMarks>,
+  view: View,
+): readonly Write[] {
   const { deployment } = state;
+  const { status } = deployment;
+  if (nameIsTaken(state, view))
+    return statusWrites(own, { ...status, collisionCount: (status?.collisionCount ?? 0) + 1 });
   const hash = currentHash(state);
   const { spec, metadata } = deployment.spec.template;
   const labels = { ...metadata?.labels, [templateHashLabel]: hash };
   const { selector } = deployment.spec;
   const minReadySeconds = readySeconds(deployment);
   const name = `${deployment.metadata.name}-${hash}`;
-  const annotations = sizeAnnotations(state, currentAnnotations(steps, deployment.metadata, nextRevision(state)));
+  const annotations = sizeAnnotations(state, currentAnnotations({}, deployment.metadata, nextRevision(state)));
   const object: NewObject & Pick<ReplicaSet, 'spec'> = {
     apiVersion: 'apps/v1',
     kind: 'ReplicaSet',
@@ -47,13 +79,14 @@ export function creationWrite(state: DeploymentState, replicas: number, steps: A
     },
   };
   const scaled = replicas > 0 ? { event: scalingEvent(state, name, 0, replicas) } : {};
-  return { kind: 'create', resource: replicaSets.resource, object, ...scaled };
+  return [{ kind: 'create', resource: replicaSets.resource, object: withMarks(object, marks), ...scaled }];
 }
 
-/** Brings the existing ReplicaSets to their sizes and the current one to its revision. */
-export function updateWrites(state: DeploymentState, sizing: Sizing): readonly Write[] {
+/** Brings the ReplicaSets to the sizes that were calculated for `targetOf(state)`, and the current one to its revision. */
+export function updateWrites(state: ClaimedDeploymentState, sizing: Sizing): readonly Write[] {
+  const sizes = new Map(sizing.old).set(targetOf(state).current?.metadata.name ?? '', sizing.current);
   const writes = state.old.flatMap((replicaSet) => {
-    const size = sizing.old.get(replicaSet.metadata.name);
+    const size = sizes.get(replicaSet.metadata.name);
     return size === undefined ? [] : update(state, replicaSet, resized(state, replicaSet, size));
   });
   const { current, deployment } = state;
@@ -66,7 +99,10 @@ export function updateWrites(state: DeploymentState, sizing: Sizing): readonly W
     },
     spec: withMinReady(current.spec, readySeconds(deployment)),
   };
-  return [...update(state, current, resized(state, revised, sizing.current)), ...writes];
+  return [
+    ...update(state, current, resized(state, revised, sizes.get(current.metadata.name) ?? specSize(current))),
+    ...writes,
+  ];
 }
 
 function withMinReady(spec: ReplicaSet['spec'], minReadySeconds: number): ReplicaSet['spec'] {

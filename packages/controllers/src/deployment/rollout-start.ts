@@ -3,20 +3,17 @@ import {
   isLastProven,
   isProven,
   monitorSeconds,
-  resources,
+  type ReplicaSet,
   revisionNumber,
-  sleepingAnnotation,
+  type Stored,
   verdictOf,
-  waitsForWorkloads,
+  workloadMarksOf,
 } from '@berth/api';
-import type { AnyObject, View, Write } from '../controller.ts';
-import { awaitsFailedJob, unmetDependencies } from '../order/pod-dependency.ts';
-import { hasPassedJobs } from '../order/upgrade-order.ts';
+import type { View, Write } from '../controller.ts';
+import { highestRevision } from '../deployment-revision.ts';
 import { isDeleting } from '../ownership.ts';
-import { type Wait, waitBeforeRollout } from '../rollout/wait-condition.ts';
+import { markWrites } from '../rollout/revision-writes.ts';
 import { wakerOf } from '../wakeables.ts';
-import { provenWrite } from './auto-rollback.ts';
-import { highestRevision } from './deployment-annotations.ts';
 import {
   allSets,
   type ClaimedDeploymentState,
@@ -26,46 +23,7 @@ import {
   specSize,
   total,
 } from './deployment-state.ts';
-import { updateWrites } from './replica-set-writes.ts';
 import { isRollingUpdate, rolloutBounds } from './rollout-bounds.ts';
-
-/**
- * A rollout without surge stops old pods first. It does not begin while its new pods would only wait for their dependencies, so the old ones keep serving
- * during a migration, and after one that failed.
- */
-export function waitForDependencies(
-  { current, deployment, old }: DeploymentState,
-  view: View,
-  { isRestart = false }: { readonly isRestart?: boolean } = {},
-): Wait | undefined {
-  const isServing = old.some((set) => specSize(set) > 0 && (set.status?.readyReplicas ?? 0) > 0);
-  // A pod that is lost or evicted meanwhile is replaced from its own revision.
-  const hasStarted = old.some((set) => specSize(set) > 0 && (hasPassedJobs(set) || hasUngatedPod(set, view)));
-  if (!(isServing || hasStarted) || specSize(current) > 0 || verdictOf(current) !== undefined) return undefined;
-  if (isRollingUpdate(deployment) && rolloutBounds(deployment).maxSurge > 0) return undefined;
-  const { name, namespace } = deployment.metadata;
-  const replaced = () => (isServing ? ({ kind: 'Deployment', name } as const) : undefined);
-  const unmet = unmetDependencies(
-    deployment.spec.template,
-    namespace,
-    replaced,
-    view,
-    () => isRestart || hasPassedJobs(current),
-  );
-  return unmet.length === 0 ? undefined : waitBeforeRollout(unmet);
-}
-
-/** The same wait for the restart of the stable revision after a rollback. The rollback itself never waits. */
-export function isRestartHeld(state: ClaimedDeploymentState, view: View): boolean {
-  const { candidate, restart: template, stable } = state.serving;
-  if (template === undefined || allSets(state).some((set) => set !== stable && specSize(set) > 0)) return false;
-  const deployment = { ...state.deployment, spec: { ...state.deployment.spec, template } };
-  return waitForDependencies({ ...state, deployment, current: candidate }, view, { isRestart: true }) !== undefined;
-}
-
-function hasUngatedPod({ metadata }: AnyObject, view: View): boolean {
-  return !view.of(resources.pods).ownedBy(metadata.uid).every(waitsForWorkloads);
-}
 
 /** When automatic rollback is switched on together with a new template, the revision that serves is marked before it is scaled down: it is the one to return to. */
 export function rollbackTargetWrites({ current, deployment, old }: DeploymentState): readonly Write[] {
@@ -77,7 +35,7 @@ export function rollbackTargetWrites({ current, deployment, old }: DeploymentSta
     return [];
   const [only, another] = old.filter((set) => specSize(set) > 0);
   const isAvailable = only !== undefined && another === undefined && guaranteedAvailable(only) >= specSize(only);
-  return isAvailable ? [provenWrite(only)] : [];
+  return isAvailable ? markWrites(only, { proof: 'last' }) : [];
 }
 
 /** Whether the template replaces another one, and has not run since, or has yet to pass its monitoring. */
@@ -89,9 +47,9 @@ export function hasUntriedRevision({ current, deployment, old, serving }: Claime
   return isMonitored ? !isLastProven(current) : revisionNumber(current) < highestRevision(old);
 }
 
-/** False if a user has stopped it. The mark outlasts a release that also removes the autoscaler. */
+/** False if a user has stopped it. The mark counts too, because a release can remove the autoscaler of a sleeping workload. */
 function sleepsAtZero({ deployment }: DeploymentState, view: View): boolean {
-  return deployment.metadata.annotations?.[sleepingAnnotation] !== undefined || wakerOf(view, deployment) !== undefined;
+  return workloadMarksOf(deployment).isSleeping || wakerOf(view, deployment) !== undefined;
 }
 
 /** Its autoscaler is about to wake it for a new revision. A status would call the rollout complete meanwhile. */
@@ -104,37 +62,15 @@ export function awaitsWake(state: ClaimedDeploymentState, view: View): boolean {
  * A Deployment that is woken with a new revision starts the stable one first, if that would have kept serving during the
  * rollout. A failing revision then causes no outage, and no canary step is skipped.
  */
-export function stableStartWrites(state: ClaimedDeploymentState, view: View): readonly Write[] {
-  const { deployment } = state;
-  // The current revision gets its number last, so that it still counts as untried after an interruption.
-  const start = ({ metadata }: AnyObject) =>
-    updateWrites(state, { current: 0, old: new Map([[metadata.name, specReplicasOf(deployment)]]) }).toReversed();
-  if (state.serving.stable !== undefined && isDownForFailedJob(state, view)) return start(state.serving.stable);
+export function wokenRevision(state: ClaimedDeploymentState, view: View): Stored<ReplicaSet> | undefined {
+  const { deployment, serving } = state;
   const isWoken = specReplicasOf(deployment) > 0 && total(allSets(state), specSize) === 0;
-  if (!isWoken || !isRollingUpdate(deployment) || !hasUntriedRevision(state)) return [];
+  if (!isWoken || !isRollingUpdate(deployment) || !hasUntriedRevision(state) || serving.hasOpenSteps) return undefined;
   // The user may be undoing the stable revision.
-  if (isProven(state.serving.candidate)) return [];
+  if (isProven(serving.candidate) || !sleepsAtZero(state, view)) return undefined;
   const keepsServing = rolloutBounds(deployment).maxUnavailable < specReplicasOf(deployment);
-  if (!keepsServing && canarySteps(deployment.metadata).length === 0) return [];
+  if (!keepsServing && canarySteps(deployment.metadata).length === 0) return undefined;
   const earlier = state.old.filter((set) => !isDeleting(set) && verdictOf(set) === undefined);
   const latest = highestRevision(earlier);
-  const stable =
-    earlier.find((set) => set === state.serving.stable) ?? earlier.find((set) => revisionNumber(set) === latest);
-  if (stable === undefined || !sleepsAtZero(state, view)) return [];
-  return start(stable);
-}
-
-/** Whether nothing runs after a wake, start or restore, although the proven revision would have outlasted the failed Job. */
-function isDownForFailedJob(state: ClaimedDeploymentState, view: View): boolean {
-  const { deployment, old, serving } = state;
-  const wanted = specReplicasOf(deployment);
-  if (wanted === 0 || total(old, specSize) > 0 || !isProven(serving.stable)) return false;
-  if (verdictOf(state.current) !== undefined || hasPassedJobs(state.current)) return false;
-  const { maxSurge, maxUnavailable } = rolloutBounds(deployment);
-  // Such a rollout would stop the stable revision again at once.
-  if (isRollingUpdate(deployment) && maxSurge > 0 && maxUnavailable >= wanted) return false;
-  return (
-    awaitsFailedJob(deployment.spec.template, deployment.metadata.namespace, view, state.current) &&
-    !allSets(state).some((set) => set !== serving.stable && hasUngatedPod(set, view))
-  );
+  return earlier.find((set) => set === serving.stable) ?? earlier.find((set) => revisionNumber(set) === latest);
 }

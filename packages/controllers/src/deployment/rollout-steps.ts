@@ -1,25 +1,27 @@
 import {
   type CanaryState,
-  canaryPromotedAnnotation,
-  canaryStateAnnotation,
   canaryStateOf,
   canaryStepText,
   type DomainStep,
-  domainStepAnnotation,
   domainStepOf,
+  marksOf,
   type ReplicaSet,
   revisionNumber,
   type Stored,
-  sameValue,
   sumOfPaths,
   trafficShortage,
+  withMarks,
 } from '@berth/api';
 import type { Now, View, Write } from '../controller.ts';
-import type { Annotations } from '../deployment-revision.ts';
-import type { RolloutTarget } from './auto-rollback.ts';
 import { canarySizes, currentStep, nextCanary, readyPods, stableOf, stepsOf } from './canary.ts';
 import { counted } from './canary-evidence.ts';
-import { type DeploymentState, specReplicasOf, specSize } from './deployment-state.ts';
+import {
+  type ClaimedDeploymentState,
+  type DeploymentState,
+  specReplicasOf,
+  specSize,
+  targetOf,
+} from './deployment-state.ts';
 import { domainScaleDownLimits } from './domain-limits.ts';
 import { domainBounds, nextDomainStep } from './domain-step.ts';
 import { update } from './replica-set-writes.ts';
@@ -60,13 +62,6 @@ export function steppedSizes(
   return rollingSizes(state, isSuspect ? new Map() : domainScaleDownLimits(state, view), bounds);
 }
 
-export function stepAnnotations({ canary, domain }: RolloutSteps): Annotations {
-  return {
-    ...(canary && { [canaryStateAnnotation]: JSON.stringify(canary) }),
-    ...(domain && { [domainStepAnnotation]: JSON.stringify(domain) }),
-  };
-}
-
 /** Records the position of the current revision. */
 export function stepWrites(state: DeploymentState, steps: RolloutSteps): readonly Write[] {
   const { current, deployment } = state;
@@ -85,15 +80,10 @@ export function stepWrites(state: DeploymentState, steps: RolloutSteps): readonl
  * Ends the steps of revisions that have failed or are replaced. One that was in its canary steps loses its traffic and
  * its pods at once, because the stable revision has its full size.
  */
-export function endingWrites(
-  own: DeploymentState,
-  { state, rollback }: RolloutTarget,
-  view: View,
-  now: Now,
-): readonly Write[] {
-  return state.old.flatMap((set) => {
+export function endingWrites(own: ClaimedDeploymentState, view: View, now: Now): readonly Write[] {
+  return targetOf(own).old.flatMap((set) => {
     const canary = canaryStateOf(set);
-    const hasFailed = rollback !== undefined && set === own.current;
+    const hasFailed = set === own.serving.rejected;
     const domain = hasFailed && specSize(set) > 0 ? domainStepOf(set) : undefined;
     if (canary === undefined || canary.phase === 'stopped') return recordWrites(own, set, { canary, domain });
     if (canary.phase === 'done' && !hasFailed) return recordWrites(own, set, {});
@@ -112,22 +102,14 @@ export function pausedStepWrites(state: DeploymentState, view: View): readonly W
 function recordWrites(
   state: DeploymentState,
   set: Stored<ReplicaSet>,
-  steps: RolloutSteps,
+  { canary, domain }: RolloutSteps,
   replicas = specSize(set),
 ): readonly Write[] {
-  const before = set.metadata.annotations ?? {};
-  const {
-    [canaryStateAnnotation]: _canary,
-    [domainStepAnnotation]: _domain,
-    [canaryPromotedAnnotation]: promoted,
-    ...others
-  } = before;
   // A promotion counts only for the step during which it was made.
-  const [was, is] = [canaryStateOf(set), steps.canary];
-  const isKept = promoted !== undefined && was?.phase === 'steps' && is?.phase === 'steps' && was.step === is.step;
-  const annotations = { ...others, ...stepAnnotations(steps), ...(isKept && { [canaryPromotedAnnotation]: promoted }) };
-  if (sameValue(before, annotations)) return [];
-  return update(state, set, { ...set, metadata: { ...set.metadata, annotations }, spec: { ...set.spec, replicas } });
+  const { canary: was, promoted } = marksOf(set);
+  const isKept = was?.phase === 'steps' && canary?.phase === 'steps' && was.step === canary.step;
+  const marked = withMarks(set, { canary, domain, promoted: isKept ? promoted : undefined });
+  return marked === set ? [] : update(state, set, { ...marked, spec: { ...set.spec, replicas } });
 }
 
 function canaryNews(state: DeploymentState, next: CanaryState | undefined): string | undefined {

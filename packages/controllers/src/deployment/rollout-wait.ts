@@ -16,12 +16,12 @@ import { isDeleting } from '../ownership.ts';
 import { disconnection } from '../pod-disconnection.ts';
 import { isActive, isReady } from '../pod-state.ts';
 import { looksUnhealthy, replicaLimits } from '../replica-health.ts';
-import { rolledBack } from '../rollout/rollback-annotations.ts';
 import {
   deadlineOutlook,
   isUnschedulable,
   outlooks,
   replicaCount,
+  rolledBack,
   type Wait,
   waitCondition,
   waitForAdmission,
@@ -37,7 +37,6 @@ import { deadlineInMs } from './deployment-progress.ts';
 import { type DeploymentState, possibleSize, specReplicasOf, specSize, total } from './deployment-state.ts';
 import { unfinishedOldPods } from './recreation.ts';
 import { isRollingUpdate } from './rollout-bounds.ts';
-import { waitForDependencies } from './rollout-start.ts';
 
 type Conditions = readonly DeploymentCondition[];
 
@@ -63,13 +62,13 @@ export function reasonsWithoutEvent({ metadata }: Deployment): ReadonlySet<strin
 export function withWaitingCondition(
   state: DeploymentState,
   conditions: Conditions,
-  { isComplete, suspicion }: { readonly isComplete: boolean; readonly suspicion?: Wait | undefined },
+  { isComplete, cause }: { readonly isComplete: boolean; readonly cause?: Wait | undefined },
   view: View,
   now: Now,
 ): Conditions {
   const usual = isComplete ? undefined : waitOf(state, view, now);
   // At a manual step the user decides, and commands that wait must return.
-  const wait = usual?.reason === canaryWaitReasons.manual ? usual : (suspicion ?? usual);
+  const wait = usual?.reason === canaryWaitReasons.manual ? usual : (cause ?? usual);
   if (wait === undefined) return withoutCondition(conditions, waiting);
   const next = waitCondition(withPosition(state, wait), outlook(state, wait, conditions, now), conditions, now);
   return [...withoutCondition(conditions, waiting), { ...next, lastUpdateTime: next.lastTransitionTime }];
@@ -79,8 +78,8 @@ function waitOf(state: DeploymentState, view: View, now: Now): Wait | undefined 
   const { current, deployment, old } = state;
   if (deployment.spec.paused === true)
     return { reason: 'Paused', what: 'for `kubectl rollout resume`: the Deployment is paused' };
-  const held = waitForDependencies(state, view) ?? canaryWait(state, view, now);
-  if (held !== undefined) return held;
+  const inStep = canaryWait(state, view, now);
+  if (inStep !== undefined) return inStep;
   const failure = findCondition(current?.status?.conditions, 'ReplicaFailure');
   if (failure?.status === 'True') return waitForAdmission(failure.message);
   const wanted = specReplicasOf(deployment);

@@ -1,6 +1,5 @@
 import {
   canaryPreviewAnnotation,
-  canaryStateAnnotation,
   canaryStateOf,
   canaryWeight,
   type EndpointSplit,
@@ -36,7 +35,7 @@ export const canaryWatches: Controller['watches'] = [
     resource: replicaSets.resource,
     keys(set, view) {
       const siblings = [set, ...view.of(replicaSets).ownedBy(controllerOf(set)?.uid ?? '')];
-      const isSplit = siblings.some(({ metadata }) => metadata.annotations?.[canaryStateAnnotation] !== undefined);
+      const isSplit = siblings.some(canaryStateOf);
       return isSplit ? servicesOfTemplate(set, view) : [];
     },
   },

@@ -2,40 +2,27 @@ import {
   type ApiObject,
   dependencyGate,
   dependencyName,
-  formatTime,
-  isLastProven,
-  isProven,
   type Pod,
   type PodCondition,
   type PodDependency,
   type PodTemplateSpec,
   pacedRestartCount,
-  parseTime,
   readableDependencies,
   resources,
-  revisionTemplate,
-  type ServingRevisions,
   type StartDependency,
   type Stored,
   startDependencies,
-  type WorkloadRevision,
   waitsForWorkloads,
 } from '@berth/api';
 import { findCondition, withCondition } from '../conditions.ts';
-import type { AnyObject, Controller, Now, Plan, View, Write } from '../controller.ts';
+import type { AnyObject, Controller, Plan, View } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import { isReady } from '../pod-state.ts';
 import { looksUnhealthy } from '../replica-health.ts';
 import { wakerOf } from '../wakeables.ts';
 import { findWorkload, workloadOf, workloadResources } from './pod-workload.ts';
-import {
-  awaitsJobAnnotation,
-  hasRevisionStarted,
-  isUpgrade,
-  onlyRestarts,
-  replicasToReplace,
-} from './upgrade-order.ts';
+import { hasRevisionStarted, isUpgrade, onlyRestarts, replicasToReplace } from './upgrade-order.ts';
 
 const { pods } = resources;
 
@@ -45,8 +32,6 @@ export const dependenciesReady = 'berth.dev/DependenciesReady';
 const cycleMarker = 'dependency cycle';
 /** The default `backoffLimit`. It stands in for a Job that retries without limit. */
 const jobRestartsMax = 6;
-/** Helm and kubectl can write a workload before its Job. */
-const jobCreationMs = 5_000;
 
 /** Removes the scheduling gate of a pod as soon as the workloads that it depends on are available. */
 export const podDependencyController: Controller = {
@@ -95,67 +80,24 @@ export function unmetDependencies(
   });
 }
 
-/** Whether the first pod of this template would wait for a Job that keeps failing, or that was deleted after it failed. */
-export function awaitsFailedJob(
+/** The state of the Jobs that a pod of this template would wait for. Each flag holds for at least one of them. */
+export function jobRunOf(
   template: PodTemplateSpec,
   namespace: string | undefined,
   view: View,
-  revision: Pick<WorkloadRevision, 'metadata'> | undefined,
-): boolean {
-  const jobs = awaitedJobs(template, namespace, view);
-  if (jobs.length > 0) return jobs.some((job) => hasJobFailed(job, view));
-  return revision?.metadata.annotations?.[awaitsJobAnnotation] === 'failed' && lacksJob(template, namespace, view);
-}
-
-function lacksJob(template: PodTemplateSpec, namespace: string | undefined, view: View): boolean {
-  return startDependencies(template).some((each) => each.kind === 'Job' && !find(each, namespace, view));
-}
-
-function awaitedJobs(template: PodTemplateSpec, namespace: string | undefined, view: View): readonly Workload[] {
-  return startDependencies(template).flatMap((dependency) => {
-    const job = dependency.kind === 'Job' && !dependency.isOptional ? find(dependency, namespace, view) : undefined;
-    return job !== undefined && unmetReasons(dependency, namespace, view).length > 0 ? [job] : [];
+): Readonly<Record<'isMissing' | 'isRunning' | 'hasFailed', boolean>> {
+  const states = startDependencies(template).flatMap((dependency) => {
+    if (dependency.kind !== 'Job') return [];
+    const job = find(dependency, namespace, view);
+    if (job === undefined) return 'missing';
+    if (dependency.isOptional || unmetReasons(dependency, namespace, view).length === 0) return [];
+    return hasJobFailed(job, view) ? 'failed' : 'running';
   });
-}
-
-/**
- * Records that a returning revision waits for a running Job, so that neither its failure nor its deletion ends the wait.
- * A new revision records the failure of its Job, which pruning would erase.
- */
-export function jobWaitWrites(
-  revisions: readonly (AnyObject & WorkloadRevision)[],
-  { current, retained, stable }: ServingRevisions<WorkloadRevision>,
-  view: View,
-  now: Now,
-): readonly Write[] {
-  const markOf = (revision: AnyObject & WorkloadRevision, before: string | undefined): string | undefined => {
-    if (isLastProven(revision)) return undefined;
-    // The gated pods of a replaced revision must not start either.
-    if (before === 'true') return retained.includes(revision) ? before : undefined;
-    if (before !== 'failed' && (revision !== current || revision === stable)) return undefined;
-    const [template, { namespace }] = [revisionTemplate(revision), revision.metadata];
-    if (!isProven(revision)) return awaitsFailedJob(template, namespace, view, revision) ? 'failed' : undefined;
-    const jobs = awaitedJobs(template, namespace, view);
-    if (jobs.some((job) => !hasJobFailed(job, view))) return 'true';
-    if (lacksJob(template, namespace, view)) return before ?? formatTime(now.wallMs);
-    // The missing Job may have been created, and have failed, between two reconciliations.
-    return before !== undefined && jobs.length > 0 ? 'true' : undefined;
+  return {
+    isMissing: states.includes('missing'),
+    isRunning: states.includes('running'),
+    hasFailed: states.includes('failed'),
   };
-  return revisions.flatMap((revision): readonly Write[] => {
-    const { metadata } = revision;
-    const { [awaitsJobAnnotation]: before, ...others } = metadata.annotations ?? {};
-    const mark = markOf(revision, before);
-    if (mark === before) return [];
-    const annotations = mark === undefined ? others : { ...others, [awaitsJobAnnotation]: mark };
-    const { resource } = 'revision' in revision ? resources.controllerRevisions : resources.replicaSets;
-    return [{ kind: 'update', resource, object: { ...revision, metadata: { ...metadata, annotations } } }];
-  });
-}
-
-/** Whether the command that has returned to this revision may still create its Job. */
-export function expectsJob(revision: AnyObject | undefined, now: Now): boolean {
-  const sinceMs = parseTime(revision?.metadata.annotations?.[awaitsJobAnnotation] ?? '');
-  return sinceMs !== undefined && Math.abs(now.wallMs - sinceMs) <= jobCreationMs;
 }
 
 /** The status of a workload does not show that a pod has started or keeps failing, so pod changes are watched too. */

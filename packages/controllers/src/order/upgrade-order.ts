@@ -4,6 +4,7 @@ import {
   type Deployment,
   type Int64,
   isProven,
+  marksOf,
   type Pod,
   resources,
   revisionLabelOf,
@@ -77,15 +78,9 @@ export function onlyRestarts(found: AnyObject | undefined, view: View): boolean 
   );
 }
 
-/**
- * On a returning revision: `true` if it has met a run of its Job, or the time since which that is missing. On one that
- * has never completed: `failed` if the last run has failed.
- */
-export const awaitsJobAnnotation = 'berth.dev/awaits-job';
-
 /** Whether the revision has completed a rollout, and was not released again with a new run of a Job. */
 export function hasPassedJobs(revision: AnyObject | undefined): boolean {
-  return isProven(revision) && revision?.metadata.annotations?.[awaitsJobAnnotation] !== 'true';
+  return isProven(revision) && marksOf(revision).job !== 'needed';
 }
 
 /** Whether the pod's revision has passed its Jobs, has started a pod, or restarts the target of a rollback. */

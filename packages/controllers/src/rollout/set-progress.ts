@@ -1,15 +1,17 @@
-import { formatTime, type Pod, parseTime, podClaims, type Stored } from '@berth/api';
+import { type Pod, parseTime, podClaims, type Stored } from '@berth/api';
 import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
 import type { Now, Plan, View, Write } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';
 import { availableInMs, isActive, isReady, replacementDelayMs } from '../pod-state.ts';
+import { replicaLimits } from '../replica-health.ts';
 import { revisionOfPod } from '../revision-history.ts';
-import { rollbackMessage, rolledBack } from './rollback-annotations.ts';
-import { type RevisionedSet, type RolloutState, readySecondsOf } from './set-rollout.ts';
+import { readySecondsOf, type SetTarget } from './set-rollout.ts';
 import {
   deadlineOutlook,
   outlooks,
   replicaCount,
+  rollbackCondition,
+  rolledBack,
   type Wait,
   type WorkloadCondition,
   waitCondition,
@@ -33,17 +35,12 @@ const quietAfterRollout: ReadonlySet<string> = new Set([...quietWaits, 'NotReady
 /** A replica that is not ready after this time causes an event. */
 const startMs = 10_000;
 
-export interface SetRollout {
-  readonly set: RevisionedSet;
-  readonly rolloutState: RolloutState;
-  readonly pods: readonly Stored<Pod>[];
+export interface SetReplicas {
   readonly wanted: number;
   /** Exactly the desired number of replicas exists, and all are available and updated. */
   readonly isComplete: boolean;
   /** The number of old replicas that the update strategy leaves for the user to replace. */
   readonly notUpdated: number;
-  /** Why the creation of a pod was just rejected. */
-  readonly rejection: string | undefined;
 }
 
 export interface SetProgress {
@@ -55,26 +52,34 @@ export interface SetProgress {
 }
 
 /** Reports what the rollout of a StatefulSet or DaemonSet waits for, and whether it was rolled back. */
-export function progressOf(rollout: SetRollout, view: View, now: Now): SetProgress {
-  const { isComplete, pods, rolloutState, set } = rollout;
-  const { state } = rolloutState;
-  const wait = isComplete && state.kind !== 'suspect' ? undefined : waitOf(rollout, view, now);
-  const conditions = withWaitingCondition(
-    withRollbackConditions(set.status?.conditions ?? [], rollout, now),
-    wait,
-    rolloutState,
-    now,
-  );
+export function progressOf(
+  target: SetTarget,
+  replicas: SetReplicas,
+  { recheckInMs = 0, rejection }: { readonly rejection: string | undefined; readonly recheckInMs: number | undefined },
+  view: View,
+  now: Now,
+): SetProgress {
+  const { label, pace, rollout } = target;
+  const { pods, serving, workload: set } = rollout;
+  const isDone = replicas.isComplete && pace.kind !== 'suspect';
+  const wait: TimedWait | undefined = isDone
+    ? undefined
+    : rejection === undefined
+      ? waitOf(target, replicas, view, now)
+      : waitForAdmission(rejection);
+  const isDown = replicas.wanted > 0 && !pods.some((pod) => revisionOfPod(pod) === label && isReady(pod));
+  const rollback = rollbackCondition(rollout, { isDown }, now);
+  const before: Conditions = set.status?.conditions ?? [];
+  const deadlineInMs = serving.rejected === undefined && pace.kind !== 'held' ? rollout.deadlineInMs : undefined;
+  const noted = rollback ? withCondition(before, rollback) : withoutCondition(before, rolledBack);
+  const conditions = withWaitingCondition(noted, wait, deadlineInMs, now);
   const waits = [
-    ...pods.map(
-      (pod) => availableInMs(pod, readySecondsOf(set, rolloutState, pod), now) || replacementDelayMs(pod, now),
-    ),
-    'deadlineInMs' in state ? state.deadlineInMs : 0,
-    'recheckInMs' in state ? (state.recheckInMs ?? 0) : 0,
+    ...pods.map((pod) => availableInMs(pod, readySecondsOf(target, pod), now) || replacementDelayMs(pod, now)),
+    deadlineInMs ?? 0,
+    recheckInMs,
     wait?.lastsMs ?? 0,
-    rolloutState.pollMs ?? 0,
   ].filter((ms) => ms > 0);
-  const isRolledOut = pods.length >= rollout.wanted && pods.every((pod) => revisionOfPod(pod) === rolloutState.label);
+  const isRolledOut = pods.length >= replicas.wanted && pods.every((pod) => revisionOfPod(pod) === label);
   return {
     status: conditions.length === 0 ? {} : { conditions },
     events: waitEvents(set, conditions, isRolledOut ? quietAfterRollout : quietWaits),
@@ -84,28 +89,10 @@ export function progressOf(rollout: SetRollout, view: View, now: Now): SetProgre
 
 type Conditions = readonly WorkloadCondition[];
 
-function withRollbackConditions(
-  conditions: Conditions,
-  { pods, rolloutState, set, wanted }: SetRollout,
-  now: Now,
-): Conditions {
-  const { label, state } = rolloutState;
-  if (state.kind !== 'rollback') return withoutCondition(conditions, rolledBack);
-  const isDown = wanted > 0 && !pods.some((pod) => revisionOfPod(pod) === label && isReady(pod));
-  const lastTransitionTime = formatTime(now.wallMs);
-  return withCondition(conditions, {
-    type: rolledBack,
-    status: 'True',
-    reason: state.signal,
-    message: rollbackMessage(set, state, { isDown }),
-    lastTransitionTime,
-  });
-}
-
 function withWaitingCondition(
   conditions: Conditions,
   wait: Wait | undefined,
-  { state }: RolloutState,
+  deadlineInMs: number | undefined,
   now: Now,
 ): Conditions {
   const others = withoutCondition(conditions, waiting);
@@ -113,33 +100,29 @@ function withWaitingCondition(
   // Each rejection may name a different pod, and each status write would trigger an immediate retry.
   if (wait.reason === 'PodsRefused' && findCondition(conditions, waiting)?.reason === wait.reason) return conditions;
   const outlook =
-    'deadlineInMs' in state
-      ? deadlineOutlook(wait, state.deadlineInMs, { canRollBack: true }, now)
-      : outlooks[state.kind === 'rollback' ? 'rollback' : 'endless'];
+    deadlineInMs === undefined
+      ? outlooks[findCondition(conditions, rolledBack) ? 'rollback' : 'endless']
+      : deadlineOutlook(wait, deadlineInMs, { canRollBack: true }, now);
   return [...others, waitCondition(wait, outlook, conditions, now)];
 }
 
 /** `lastsMs` is the time after which the wait gets a different reason. */
 type TimedWait = Wait & { readonly lastsMs?: number };
 
-function waitOf(
-  { pods, rejection, rolloutState, set, notUpdated, wanted }: SetRollout,
-  view: View,
-  now: Now,
-): TimedWait {
-  if (rejection !== undefined) return waitForAdmission(rejection);
-  if (rolloutState.state.kind === 'suspect' || rolloutState.state.kind === 'held') return rolloutState.state.wait;
+function waitOf(target: SetTarget, { notUpdated, wanted }: SetReplicas, view: View, now: Now): TimedWait {
+  if (target.pace.kind !== 'free') return target.pace.wait;
+  const { pods, workload: set } = target.rollout;
   const lost = waitForLostNode(pods);
   if (lost !== undefined) return lost;
   const active = pods.filter(isActive);
   const unready = active.filter((pod) => !isReady(pod));
-  if (unready.length > 0) return waitForStart(unready, rolloutState, view, now);
-  const proving = active.filter((pod) => availableInMs(pod, readySecondsOf(set, rolloutState, pod), now) !== 0).length;
+  if (unready.length > 0) return waitForStart(unready, target, view, now);
+  const proving = active.filter((pod) => availableInMs(pod, readySecondsOf(target, pod), now) !== 0).length;
   if (proving > 0) return waitForMinReady(proving);
   const terminating = pods.filter(isDeleting).length;
   if (terminating === 0 && active.length < wanted)
     return { reason: 'CopiesStarting', what: `for ${replicaCount(wanted - active.length, 'new')} to be created` };
-  const old = active.filter((pod) => revisionOfPod(pod) !== rolloutState.label).length;
+  const old = active.filter((pod) => revisionOfPod(pod) !== target.label).length;
   const leaving = terminating + Math.max(old - notUpdated, active.length - wanted);
   if (leaving > 0 || notUpdated === 0)
     return { reason: 'CopiesReplaced', what: `for ${replicaCount(leaving, 'old')} to terminate` };
@@ -151,8 +134,8 @@ function waitOf(
     : { reason: 'Partition', what: `for a lower partition: it keeps ${replicaCount(notUpdated, 'old')}` };
 }
 
-function waitForStart(unready: readonly Stored<Pod>[], { limits }: RolloutState, view: View, now: Now): TimedWait {
-  const wait = waitForReadiness(unready, limits, view, now);
+function waitForStart(unready: readonly Stored<Pod>[], { rollout }: SetTarget, view: View, now: Now): TimedWait {
+  const wait = waitForReadiness(unready, replicaLimits(rollout.workload), view, now);
   // A new pod has no node for a moment while its claims are being bound.
   const waitsForClaims = wait.reason === 'NoNode' && unready.some((pod) => podClaims(pod).length > 0);
   if (!reasonsWithoutEvent.has(wait.reason) && !waitsForClaims) return wait;

@@ -1,12 +1,16 @@
-import { formatTime, type Pod, type Stored, waitsForWorkloads } from '@berth/api';
+import { followsConfig, formatTime, marksOf, type Pod, type Stored, waitsForWorkloads } from '@berth/api';
 import { findCondition } from '../conditions.ts';
 import type { AnyObject, Now, View, Write } from '../controller.ts';
 import { dependenciesReady } from '../order/pod-dependency.ts';
 import { disconnection } from '../pod-disconnection.ts';
 import { type ReplicaLimits, replicaHealth } from '../replica-health.ts';
+import type { Rollout } from './rollout.ts';
 
 /** The condition of a workload whose rollout is not complete. */
 export const waiting = 'Waiting';
+
+/** The condition type and event reason of an automatic rollback. */
+export const rolledBack = 'RolledBack';
 
 export interface Wait {
   readonly reason: string;
@@ -141,6 +145,19 @@ export function waitEvents(
   if (wait?.reason === undefined || reasonsWithoutEvent.has(wait.reason) || wait.reason === before?.reason) return [];
   const message = `The rollout is waiting ${wait.message}`;
   return [{ kind: 'event', about, type: 'Normal', reason: 'RolloutWaiting', message }];
+}
+
+/** Undefined without a rollback. `isDown` means that the workload wants pods, but none of the stable revision is ready. */
+export function rollbackCondition(
+  { serving, workload }: Pick<Rollout, 'serving' | 'workload'>,
+  { isDown }: { readonly isDown: boolean },
+  now: Now,
+): (Required<WorkloadCondition> & { readonly type: typeof rolledBack; readonly status: 'True' }) | undefined {
+  const reason = marksOf(serving.rejected).verdict?.signal;
+  if (reason === undefined) return undefined;
+  const advice = followsConfig(workload) ? ': a rollback does not restore ConfigMaps and Secrets, so correct them' : '';
+  const message = `${serving.verdict}${isDown ? `, but none of its pods is ready${advice}` : ''}`;
+  return { type: rolledBack, status: 'True', reason, message, lastTransitionTime: formatTime(now.wallMs) };
 }
 
 export function replicaCount(count: number, age: 'new' | 'old'): string {

@@ -1,8 +1,8 @@
 import {
-  domainStepAnnotation,
+  marksOf,
+  type OrdinalStep,
   type Pod,
   podClaims,
-  recordedState,
   resources,
   type StatefulSet,
   type Stored,
@@ -12,7 +12,8 @@ import type { View, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import { revisionOfPod } from '../revision-history.ts';
-import type { RolloutState } from '../rollout/set-rollout.ts';
+import { markWrites } from '../rollout/revision-writes.ts';
+import type { SetRollout } from '../rollout/set-rollout.ts';
 import { domainName, ofFirstDomain, upgradeDomains, usableDomains } from '../upgrade-domains.ts';
 
 interface Replica {
@@ -22,24 +23,10 @@ interface Replica {
   readonly isUpdated: boolean;
 }
 
-/** A pod is deleted before its successor is created, so the ControllerRevision remembers where it ran. */
-export interface OrdinalStep {
-  /** A ControllerRevision that becomes current again gets a new number, which makes its record void. */
-  readonly revision: string;
-  readonly label: string;
-  readonly domain: string;
-  /** The pods that start in this domain. */
-  readonly ordinals: readonly number[];
-  /** The pods in later domains that have not run the new revision. */
-  readonly later: readonly number[];
-}
-
-export function recordedStep({ history: { present }, state }: RolloutState): OrdinalStep | undefined {
-  if (state.kind === 'rollback') return undefined;
-  return recordedState<OrdinalStep>(
-    present?.metadata.annotations?.[domainStepAnnotation],
-    ({ later, ordinals, revision }) => revision === String(present?.revision) && [later, ordinals].every(Array.isArray),
-  );
+export function recordedStep({ history: { present }, serving }: SetRollout): OrdinalStep | undefined {
+  const { domain } = marksOf(present);
+  const isValid = domain !== undefined && 'revision' in domain && domain.revision === String(present?.revision);
+  return isValid && serving.rejected === undefined ? domain : undefined;
 }
 
 /** Whether every pod exists, and none that is updated or being updated is unavailable. */
@@ -57,32 +44,28 @@ export function isUpdateHealthy({ spec }: StatefulSet, replicas: readonly Replic
 export function domainStepWrites(
   set: Stored<StatefulSet>,
   { first, replicas }: { readonly first: number; readonly replicas: readonly Replica[] },
-  rolloutState: RolloutState,
+  rollout: SetRollout,
   view: View,
 ): readonly Write[] | undefined {
-  const { present, writes } = rolloutState.history;
+  const { present, writes } = rollout.history;
   const old = replicas.filter(({ isUpdated, ordinal, pod }) => !isUpdated && ordinal >= first && pod.spec.nodeName);
-  const step = nextStep(set, { old, replicas }, rolloutState, view);
-  const text = step && JSON.stringify(step);
-  const { [domainStepAnnotation]: before, ...others } = present?.metadata.annotations ?? {};
-  if (text === before) return undefined;
-  if (present === undefined || writes.length > 0) return writes;
-  const annotations = { ...others, ...(text && { [domainStepAnnotation]: text }) };
-  const object = { ...present, metadata: { ...present.metadata, annotations } };
-  return [{ kind: 'update', resource: resources.controllerRevisions.resource, object }];
+  const domain = nextStep(set, { old, replicas }, rollout, view);
+  const marks = present === undefined ? [] : markWrites(present, { domain });
+  if (present === undefined ? domain === undefined : marks.length === 0) return undefined;
+  return writes.length > 0 ? writes : marks;
 }
 
 function nextStep(
   set: Stored<StatefulSet>,
   { old, replicas }: { readonly old: readonly Replica[]; readonly replicas: readonly Replica[] },
-  rolloutState: RolloutState,
+  rollout: SetRollout,
   view: View,
 ): OrdinalStep | undefined {
   const [label, domainOf] = [upgradeDomainLabel(set.metadata), upgradeDomains(set, view)];
-  if (label === undefined || domainOf === undefined || rolloutState.state.kind === 'rollback') return undefined;
+  if (label === undefined || domainOf === undefined || rollout.serving.rejected !== undefined) return undefined;
   const confined = (step: OrdinalStep): OrdinalStep =>
     usableDomains(label, set.spec.template.spec, view).has(step.domain) ? step : { ...step, ordinals: [] };
-  const recorded = recordedStep(rolloutState);
+  const recorded = recordedStep(rollout);
   if (recorded?.label === label && !isUpdateHealthy(set, replicas)) {
     const updated = new Set(replicas.flatMap(({ isUpdated, ordinal }) => (isUpdated ? ordinal : [])));
     return confined({ ...recorded, later: recorded.later.filter((ordinal) => !updated.has(ordinal)) });
@@ -91,7 +74,7 @@ function nextStep(
   if (inTurn[0] === undefined) return undefined;
   const later = [...new Set(old).difference(new Set(inTurn))];
   return confined({
-    revision: String(rolloutState.history.present?.revision),
+    revision: String(rollout.history.present?.revision),
     label,
     domain: domainName(label, inTurn[0].pod.spec.nodeName, view),
     // A pod with claims follows its volumes, which may move to another domain.

@@ -7,23 +7,15 @@ import {
   type Stored,
   scaledValue,
 } from '@berth/api';
-import { claimDependents } from '../claim.ts';
-import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write } from '../controller.ts';
-import { keyOf, objectKey } from '../object-key.ts';
-import { controllerOf, isDeleting } from '../ownership.ts';
+import type { AnyObject, Controller, Now, ObjectKey, View, Write } from '../controller.ts';
+import { objectKey } from '../object-key.ts';
+import { isDeleting } from '../ownership.ts';
 import { disconnection, wasReadyWhenDisconnected } from '../pod-disconnection.ts';
 import { availableInMs, isFinished, isReady, replacementDelayMs } from '../pod-state.ts';
-import { awaitsRevisions, revisionOfPod } from '../revision-history.ts';
-import { progressOf } from '../rollout/set-progress.ts';
-import {
-  isUpToDate,
-  type RolloutState,
-  readySecondsOf,
-  revisionWatch,
-  revisionWrites,
-  rolloutStateOf,
-} from '../rollout/set-rollout.ts';
-import { positiveCounts, statusWrites } from '../status-write.ts';
+import { revisionOfPod } from '../revision-history.ts';
+import { burst, type Replacement, setController } from '../rollout/set-controller.ts';
+import { isUpToDate, readySecondsOf, type SetTarget } from '../rollout/set-rollout.ts';
+import { positiveCounts } from '../status-write.ts';
 import {
   type DomainOf,
   inDomain,
@@ -35,10 +27,7 @@ import { domainStepWrites, isUpdateHealthy, recordedStep } from './domain-step.t
 import { claimName, missingClaims, retentionWrites } from './stateful-claims.ts';
 import { ordinalOf, podCreation, podDeletion } from './stateful-pods.ts';
 
-const { persistentVolumeClaims, pods, statefulSets } = resources;
-
-/** Creations or deletions in one plan; the rest follows in the next. */
-const burst = 500;
+const { persistentVolumeClaims, statefulSets } = resources;
 
 /** The state of the pod with one ordinal. */
 interface Replica {
@@ -53,74 +42,40 @@ interface Replica {
 }
 
 /** Maintains pods with stable names. They start in ascending order of ordinals and terminate in descending order. */
-export const statefulSetController: Controller = {
+export const statefulSetController: Controller = setController<Stored<StatefulSet>>({
   name: 'stateful-set',
-  watches: [
-    { resource: statefulSets.resource, keys: (object) => [objectKey(object)] },
-    { resource: pods.resource, whileAny: [statefulSets.resource], keys: statefulSetOfPod },
-    { resource: persistentVolumeClaims.resource, keys: statefulSetOfClaim },
-    revisionWatch('StatefulSet'),
-  ],
-  reconcile(view, key, now): Plan {
-    const statefulSet = view.of(statefulSets).get(key);
-    return statefulSet === undefined || isDeleting(statefulSet) ? { writes: [] } : planOf(statefulSet, view, now);
+  kind: statefulSets,
+  watches: [{ resource: persistentVolumeClaims.resource, keys: statefulSetOfClaim }],
+  mayOwn: (set, pod) => ordinalOf(set, pod) !== undefined,
+  replace,
+  rejectionEvents(about, { kind, metadata }, why) {
+    const message = `create ${kind} ${metadata.name} in StatefulSet ${about.metadata.name} failed error: ${why}`;
+    return [{ kind: 'event', about, type: 'Warning', reason: 'FailedCreate', message }];
   },
-  rejected(view, key, now, { message, write }): Plan {
-    const statefulSet = view.of(statefulSets).get(key);
-    if (statefulSet === undefined || write.kind !== 'create') return { writes: [] };
-    const name = write.object.metadata.name;
-    const text = `create ${write.object.kind} ${name} in StatefulSet ${statefulSet.metadata.name} failed error: ${message}`;
-    const event: Write = { kind: 'event', about: statefulSet, type: 'Warning', reason: 'FailedCreate', message: text };
-    return { writes: [event, ...planOf(statefulSet, view, now, message).writes] };
-  },
-};
+});
 
-/** After a `rejection` only the status is written. */
-function planOf(statefulSet: Stored<StatefulSet>, view: View, now: Now, rejection?: string): Plan {
-  if (awaitsRevisions(statefulSet)) return { writes: [] };
-  const { replicas: wanted = 1, selector, updateStrategy } = statefulSet.spec;
-  const isNumbered = (pod: Stored<Pod>): boolean => ordinalOf(statefulSet, pod) !== undefined;
-  const { owned, writes: claims } = claimDependents(view, statefulSet, pods, selector, isNumbered);
-  const rolloutState = rolloutStateOf(statefulSet, owned, view, now, statefulSet.status?.currentRevision);
-  if (rolloutState.state.kind === 'failed') return { writes: [rolloutState.state.write] };
-  const replicas = replicasOf(statefulSet, owned, rolloutState, now);
+function replace(statefulSet: Stored<StatefulSet>, target: SetTarget, view: View, now: Now): Replacement {
+  const { replicas: wanted = 1, updateStrategy } = statefulSet.spec;
+  const replicas = replicasOf(statefulSet, target, now);
   const unfinished = replicas.filter(({ pod }) => !isFinished(pod));
-  const isHeld = rolloutState.state.kind === 'held';
+  const isHeld = target.pace.kind === 'held';
   const isComplete =
     !isHeld &&
     unfinished.length === wanted &&
     unfinished.every(({ isAvailable, isUpdated }) => isAvailable && isUpdated);
-  const firstUpdated = updateStrategy?.type === 'OnDelete' ? Number.POSITIVE_INFINITY : partitionOf(statefulSet);
-  const notUpdated = unfinished.filter(
-    ({ isUpdated, ordinal, pod }) => !isUpdated && ordinal < firstUpdated && !isDeleting(pod),
-  ).length;
-  const progress = progressOf(
-    { set: statefulSet, rolloutState, pods: owned, wanted, isComplete, notUpdated, rejection },
-    view,
-    now,
-  );
-  const status = { ...statusOf(statefulSet, unfinished, rolloutState, { isComplete }), ...progress.status };
-  const statusAndEvents = [...statusWrites(statefulSets, statefulSet, status), ...progress.events];
-  if (rejection !== undefined) return { writes: statusAndEvents };
-  const stepped = isHeld
-    ? undefined
-    : domainStepWrites(statefulSet, { first: firstUpdated, replicas }, rolloutState, view);
-  if (stepped !== undefined) return { writes: [...claims, ...stepped, ...statusAndEvents] };
+  const first = updateStrategy?.type === 'OnDelete' ? Number.POSITIVE_INFINITY : partitionOf(statefulSet);
   return {
+    wanted,
+    isComplete,
+    notUpdated: unfinished.filter(({ isUpdated, ordinal, pod }) => !isUpdated && ordinal < first && !isDeleting(pod))
+      .length,
+    status: statusOf(statefulSet, unfinished, target, { isComplete }),
+    stepWrites: isHeld ? undefined : domainStepWrites(statefulSet, { first, replicas }, target.rollout, view),
     writes: [
-      ...claims,
       ...claimWrites(statefulSet, replicas, view),
-      ...revisionWrites(statefulSet, rolloutState, { isComplete: isComplete && wanted > 0 }),
-      ...nextSteps(statefulSet, replicas, rolloutState, view).slice(0, burst),
-      ...statusAndEvents,
+      ...nextSteps(statefulSet, replicas, target, view).slice(0, burst),
     ],
-    ...progress.requeue,
   };
-}
-
-function statefulSetOfPod(pod: AnyObject): readonly ObjectKey[] {
-  const controller = controllerOf(pod);
-  return controller?.kind === 'StatefulSet' ? [keyOf(pod.metadata.namespace, controller.name)] : [];
 }
 
 /** The claim `data-db-0` belongs to the pod `db-0`, regardless of its owner references. */
@@ -134,20 +89,14 @@ function statefulSetOfClaim({ metadata: { name, namespace } }: AnyObject, view: 
     .map(objectKey);
 }
 
-function replicasOf(
-  statefulSet: Stored<StatefulSet>,
-  owned: readonly Stored<Pod>[],
-  rolloutState: RolloutState,
-  now: Now,
-): readonly Replica[] {
-  return owned
+function replicasOf(statefulSet: Stored<StatefulSet>, target: SetTarget, now: Now): readonly Replica[] {
+  return target.rollout.pods
     .flatMap((pod): readonly Replica[] => {
       const ordinal = ordinalOf(statefulSet, pod);
       if (ordinal === undefined) return [];
-      const isServing =
-        !isFinished(pod) && availableInMs(pod, readySecondsOf(statefulSet, rolloutState, pod), now) === 0;
+      const isServing = !isFinished(pod) && availableInMs(pod, readySecondsOf(target, pod), now) === 0;
       const isAvailable = isServing && !isDeleting(pod);
-      const isUpdated = isUpToDate(rolloutState, pod);
+      const isUpdated = isUpToDate(target, pod);
       return [{ ordinal, pod, isServing, isAvailable, isUpdated, delayMs: replacementDelayMs(pod, now) }];
     })
     .toSorted((left, right) => left.ordinal - right.ordinal);
@@ -183,7 +132,7 @@ function claimWrites(statefulSet: Stored<StatefulSet>, replicas: readonly Replic
 function nextSteps(
   statefulSet: Stored<StatefulSet>,
   replicas: readonly Replica[],
-  rolloutState: RolloutState,
+  target: SetTarget,
   view: View,
 ): readonly Write[] {
   const isOrdered = statefulSet.spec.podManagementPolicy !== 'Parallel';
@@ -191,9 +140,9 @@ function nextSteps(
   const byOrdinal = new Map(replicas.map((replica) => [replica.ordinal, replica]));
   const steps: Write[] = [];
   let waitsForNode = false;
-  const step = rolloutState.state.kind === 'held' ? undefined : recordedStep(rolloutState);
+  const step = target.pace.kind === 'held' ? undefined : recordedStep(target.rollout);
   const [confined, later] = [new Set(step?.ordinals), new Set(step?.later)];
-  const templateAt = (ordinal: number) => inDomain(rolloutState.template, confined.has(ordinal) ? step : undefined);
+  const templateAt = (ordinal: number) => inDomain(target.template, confined.has(ordinal) ? step : undefined);
   const misplaced = replicas.filter(
     ({ isUpdated, ordinal, pod }) => isUpdated && waitsForEarlierDomain(pod, templateAt(ordinal)),
   );
@@ -203,7 +152,7 @@ function nextSteps(
     missingPod(
       statefulSet,
       ordinal,
-      { ...rolloutState, template: templateAt(ordinal), isHeld: isProtected && later.has(ordinal) },
+      { ...target, template: templateAt(ordinal), isHeld: isProtected && later.has(ordinal) },
       view,
     );
   for (let ordinal = first; ordinal < end; ordinal += 1) {
@@ -226,7 +175,7 @@ function nextSteps(
   if (finished.length > 0) return [...steps, ...finished.map(({ pod }) => podDeletion(statefulSet, pod))];
   const toDelete = isOrdered ? condemned.slice(0, 1).filter((last) => canScaleDown(last, replicas)) : condemned;
   steps.push(...toDelete.filter(({ pod }) => !isDeleting(pod)).map(({ pod }) => podDeletion(statefulSet, pod)));
-  if ((condemned.length > 0 && isOrdered) || rolloutState.state.kind === 'suspect') return steps;
+  if ((condemned.length > 0 && isOrdered) || target.pace.kind === 'suspect') return steps;
   return [
     ...steps,
     ...updates(
@@ -252,7 +201,7 @@ function canScaleDown(last: Replica, replicas: readonly Replica[]): boolean {
 function missingPod(
   statefulSet: Stored<StatefulSet>,
   ordinal: number,
-  { history, isHeld, label, serving, template }: RolloutState & { readonly isHeld: boolean },
+  { isHeld, label, rollout: { history, serving }, template }: SetTarget & { readonly isHeld: boolean },
   view: View,
 ): readonly Write[] {
   const { status } = statefulSet;
@@ -333,9 +282,10 @@ function updates(
 function statusOf(
   { metadata, status: before }: Stored<StatefulSet>,
   unfinished: readonly Replica[],
-  { history: { updateRevision }, label, serving }: RolloutState,
+  { label, rollout: { history, serving } }: SetTarget,
   { isComplete }: { readonly isComplete: boolean },
 ): StatefulSetStatus {
+  const { updateRevision } = history;
   const countOf = (revision: string): number =>
     unfinished.filter(({ pod }) => revisionOfPod(pod) === revision && !isDeleting(pod)).length;
   const currentRevision = isComplete

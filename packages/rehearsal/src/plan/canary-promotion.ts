@@ -1,4 +1,4 @@
-import { canaryPromotedAnnotation, canaryStateOf, isPromoted, resources } from '@berth/api';
+import { canaryStateOf, isPromoted, resources, revisionMarksPatch } from '@berth/api';
 import { controllerOf } from '@berth/scenario';
 import type { Fork } from '../fork/fork.ts';
 
@@ -16,7 +16,7 @@ export function promoteCanaries({ core: { cache, registry }, times, world }: For
     if (canary.beganMs < startMs || isPromoted(after, canary.step)) return;
     const { name, namespace = '', resourceVersion } = after.metadata;
     times.assumed.add(`each canary step of deployment/${namespace}/${controllerOf(after)?.name} is promoted at once`);
-    const value = { metadata: { resourceVersion, annotations: { [canaryPromotedAnnotation]: String(canary.step) } } };
+    const value = { metadata: { resourceVersion, annotations: revisionMarksPatch({ promoted: canary.step }) } };
     // After a conflict, the change that caused it leads here again.
     registry
       .patch(replicaSets, { namespace, name }, 'object', { type: 'merge', value }, context)

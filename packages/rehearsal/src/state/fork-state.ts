@@ -11,6 +11,8 @@ import {
   type Stored,
   userCordonHolder,
   withCordonHolders,
+  withWorkloadMarks,
+  workloadMarksOf,
   zoneLabel,
 } from '@berth/api';
 import { type ClusterExport, type ExportedValue, type ExportHeader, ownBuild } from '@berth/control-plane';
@@ -31,7 +33,6 @@ export interface ForkState {
 }
 
 const { daemonSets, deployments, namespaces, nodes, pods, priorityClasses, replicaSets, statefulSets } = resources;
-const seenAnnotation = 'berth.dev/config-seen';
 
 /** The stored values by key, while a state is prepared. */
 class Values {
@@ -214,11 +215,9 @@ function markConfigurationSeen(values: Values): void {
       if (seen === workload) continue;
       values.replace(kind, seen);
       // A Deployment copies its annotations to its ReplicaSet.
-      const [before, after] = [workload, seen].map(({ metadata }) => metadata.annotations?.[seenAnnotation] ?? '');
-      for (const owned of replicaSetsOf.get(workload.metadata.uid) ?? []) {
-        const annotations = { ...owned.metadata.annotations, [seenAnnotation]: after ?? '' };
-        if (owned.metadata.annotations?.[seenAnnotation] === before)
-          values.replace(replicaSets, { ...owned, metadata: { ...owned.metadata, annotations } });
-      }
+      const [before, configSeen] = [workload, seen].map((each) => workloadMarksOf(each).configSeen);
+      for (const owned of replicaSetsOf.get(workload.metadata.uid) ?? [])
+        if (workloadMarksOf(owned).configSeen === before)
+          values.replace(replicaSets, withWorkloadMarks(owned, { configSeen }));
     }
 }

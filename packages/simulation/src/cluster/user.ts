@@ -4,10 +4,10 @@ import {
   type ApiObject,
   cordonHoldersAnnotation,
   type Kind,
+  marksOf,
   moveFromAnnotation,
-  provenAnnotation,
   resources,
-  rolledBackAnnotation,
+  revisionMarksPatch,
 } from '@berth/api';
 import type { Registry, WriteContext } from '@berth/registry';
 import type { StoreStatus } from '@berth/store';
@@ -183,7 +183,7 @@ export class User {
     const { virtual } = this.#cluster.environment;
     const sets = () =>
       this.#observer.state.of(resources.replicaSets).labelled(workload.namespace, { app: workload.name });
-    const isProven = () => sets().some(({ metadata }) => metadata.annotations?.[provenAnnotation] !== undefined);
+    const isProven = () => sets().some((set) => marksOf(set).proof !== undefined);
     const endMs = virtual.nowMs + firstRolloutMs;
     await this.#until(() => isProven() || virtual.nowMs > endMs);
     const serving = this.#workloads.get(workload.name);
@@ -196,7 +196,8 @@ export class User {
     await virtual.timers.sleep(forMs / 2);
     const failing = sets().find(({ spec }) => spec.template?.spec?.containers[0]?.image?.endsWith(`:${version}`));
     if (aborts && failing !== undefined) {
-      const value = { metadata: { annotations: { [rolledBackAnnotation]: 'Aborted: by the user' } } };
+      const verdict = { signal: 'Aborted', reason: 'by the user' };
+      const value = { metadata: { annotations: revisionMarksPatch({ verdict }) } };
       await this.#request((registry) =>
         registry.patch(resources.replicaSets, failing.metadata, 'object', { type: 'merge', value }, context),
       );

@@ -1,5 +1,4 @@
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
-import { isText, recordedState } from '../../text/recorded-state.ts';
 
 /**
  * Workload annotation that names a node label. Nodes with the same value form a domain; a rollout updates one domain at
@@ -7,8 +6,6 @@ import { isText, recordedState } from '../../text/recorded-state.ts';
  */
 export const upgradeDomainsAnnotation = 'berth.dev/upgrade-domains';
 export const domainOrderAnnotation = 'berth.dev/upgrade-domain-order';
-/** On the ReplicaSet or ControllerRevision of the new revision: a `DomainStep`. */
-export const domainStepAnnotation = 'berth.dev/domain-step';
 /**
  * On a pod: `LABEL=DOMAIN`. The scheduler reads it only until the pod is bound, so the restriction does not count for
  * rebalancing or for the simulated loss of nodes.
@@ -23,6 +20,16 @@ export interface DomainStep {
   readonly done: readonly string[];
 }
 
+/** The `DomainStep` of a StatefulSet. A pod is deleted before its successor is created, so this remembers where it ran. */
+export interface OrdinalStep extends Omit<DomainStep, 'done'> {
+  /** A ControllerRevision that becomes current again gets a new number, which makes its record void. */
+  readonly revision: string;
+  /** The pods that start in this domain. */
+  readonly ordinals: readonly number[];
+  /** The pods in later domains that have not run the new revision. */
+  readonly later: readonly number[];
+}
+
 /** Returns the node label that defines the upgrade domains, or undefined if there are none. */
 export function upgradeDomainLabel({ annotations }: ObjectMeta): string | undefined {
   return annotations?.[upgradeDomainsAnnotation];
@@ -30,11 +37,4 @@ export function upgradeDomainLabel({ annotations }: ObjectMeta): string | undefi
 
 export function upgradeDomainOrder({ annotations }: ObjectMeta): readonly string[] {
   return annotations?.[domainOrderAnnotation]?.split(',').map((domain) => domain.trim()) ?? [];
-}
-
-export function domainStepOf(replicaSet: { readonly metadata: ObjectMeta } | undefined): DomainStep | undefined {
-  return recordedState<DomainStep>(
-    replicaSet?.metadata.annotations?.[domainStepAnnotation],
-    ({ label, domain, done }) => isText(label) && isText(domain) && done.every(isText),
-  );
 }

@@ -1,4 +1,4 @@
-import { resources, zoneLabel } from '@berth/api';
+import { isAborted as hasAbortMark, resources, zoneLabel } from '@berth/api';
 import { agentParts } from '@berth/node-agent';
 import type { Cluster } from '../hosts/cluster.ts';
 import { failingRelease } from '../scenario/scenario.ts';
@@ -35,8 +35,7 @@ export function startCanaryChecks(cluster: Cluster, observer: Observer): Disposa
     }
     if (visited.difference(skippable).size > 1)
       fail(24, `the failing release has run in ${[...visited].join(' and ')}`);
-    if (sets.some(({ metadata }) => metadata.annotations?.['berth.dev/undone']?.startsWith('Aborted')))
-      abortedMs ??= virtual.nowMs;
+    if (sets.some(hasAbortMark)) abortedMs ??= virtual.nowMs;
   };
   const checkShares = (): void => {
     for (const { host, running } of workload.canary ? cluster.nodes : []) {
