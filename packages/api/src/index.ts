@@ -333,6 +333,7 @@ export {
   fileAttributesOf,
   isReadableForAll,
   isTmpfsOption,
+  isVariableName,
   volumeNameAnnotation,
 } from './core/v1/docker-containers.ts';
 export {

@@ -6,7 +6,7 @@ const errorOf = (container: unknown) => dockerContainersError(JSON.stringify({ w
 test('the settings of a stack are valid, also with a key of a later release', () => {
   const tmpfs = { '/tmp': ['size=50%', 'size=1G', 'mode=1777', 'uid=1', 'nr_inodes=4k', 'exec', 'ro'] };
   const files = { '/run/secrets/.key': { uid: 1, source: { uid: 0, gid: 0, mode: 0o600 } } };
-  expect(errorOf({ tmpfs, files, sharesIpc: true, later: 1 })).toBeUndefined();
+  expect(errorOf({ tmpfs, files, fill: ['/data'], unset: ['a.b'], sharesIpc: true, later: 1 })).toBeUndefined();
 });
 
 test.each([
@@ -18,6 +18,8 @@ test.each([
   { files: { '/key': { source: { uid: -1 } } } },
   { files: { '/key': { gid: '1' } } },
   { sharesIpc: 'true' },
+  { fill: ['/a/../b'] },
+  { unset: ['NAME=value'] },
 ])('%j is refused', (container) => {
   expect(errorOf(container)).toMatch(/^must be /);
 });

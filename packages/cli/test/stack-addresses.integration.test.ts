@@ -17,8 +17,8 @@ test('a static address in a range of the cluster is refused with its line', asyn
     project && (await deploy(context, project, { dryRun: false, push: false, timeoutSeconds: 5, wait: false }));
   const { err } = terminal.take();
   expect(code).toBe(1);
-  expect(String(err).match(/compose\.yaml:\d+\S* \S+ [\d.]+ is in the cluster's \w+ range [\d./]+/g)).toEqual([
-    expect.stringMatching(/:2:.* 10.244.0.1 .* pod range 10.244.0.0\/16/),
-    expect.stringMatching(/:3:.* 10.96.0.10 .* service range 10.96.0.0\/16/),
+  expect(err.filter((line) => line.includes('choose another subnet'))).toEqual([
+    expect.stringMatching(/compose\.yaml:2:.*"10.244.0.1".* pod range 10.244.0.0\/16/),
+    expect.stringMatching(/compose\.yaml:3:.*"10.96.0.10".* service range 10.96.0.0\/16/),
   ]);
 });

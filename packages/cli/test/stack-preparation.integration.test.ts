@@ -239,6 +239,25 @@ test('a claim of 0.3.0 that is marked as external under its Docker name stays mo
   expect(await refused(file('rows', 'external: true, name: other'))).toContain('other does not exist');
 });
 
+test('a script without `restart` that has succeeded runs again if it has bind mounts', async () => {
+  const file = 'services: {fetch: {image: a, volumes: ["./downloads:/d"]}, once: {image: a}}';
+  using _nodes = fakeNodes(cluster.client, stack, () => 'exited');
+  await deployed(file, { wait: true });
+  expect((await deployed(file)).out.filter((line) => line.includes('runs again'))).toEqual([
+    'deployment.apps/fetch runs again, because the files in its bind mounts may have changed',
+  ]);
+});
+
+test('a network that a service leaves stays among its names until the update has succeeded', async () => {
+  const file = (network: string) => `{services: {web: {image: a, networks: [${network}]}}, networks: {a: {}, b: {}}}`;
+  await running(file('a'));
+  using _nodes = fakeNodes(cluster.client, stack, () => 'crashing');
+  const flags = { dryRun: false, push: false, wait: true, timeoutSeconds: 60 };
+  expect(await deploy(context(), await read(file('b').replace('image: a', 'image: b')), flags)).toBe(1);
+  const { metadata } = await cluster.client.json<Service>({ path: pathOf('/services/web') });
+  expect(metadata.annotations?.['docker.berth.dev/networks']).toBe(`${stack}_b,${stack}_a`);
+});
+
 test('a completed Job runs again at each deploy only if it has bind mounts', async () => {
   const job = (volume: string) => `{image: a, restart: "no", volumes: ["${volume}"]}`;
   const file = `services: {migrate: ${job('./migrations:/m:ro')}, seed: ${job('/etc/localtime:/etc/localtime:ro')}}`;

@@ -34,6 +34,13 @@ test('only the services that `ipc` connects share it', () => {
   expect(containers).toEqual({ web: { sharesIpc: true }, one: { sharesIpc: true } });
 });
 
+test('a read-only volume is filled, and a variable without a value is removed from the image', () => {
+  const volumes =
+    'volumes: [{type: volume, target: /a/, read_only: true}, /b, {type: volume, target: /c, read_only: true, volume: {nocopy: true}}]';
+  const { containers } = converted(`${volumes}, environment: [WORD, ABSENT, EMPTY=]`);
+  expect(containers).toEqual({ web: { fill: ['/a'], unset: ['ABSENT'] } });
+});
+
 const source = owner(1000, 0o644);
 
 test.each([

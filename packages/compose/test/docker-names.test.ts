@@ -46,11 +46,11 @@ services:
   pihole: {image: a, networks: {default: {ipv4_address: "${address}"}}}
 `);
 
-test('a static address is kept, with a warning that says what does not work', () => {
-  const { errors, find, warnings } = withAddress('172.20.0.2');
+test('a static address is kept, with a warning', () => {
+  const { differences, errors, find } = withAddress('172.20.0.2');
   expect(errors).toEqual([]);
   expect(find('Service', 'pihole').metadata.annotations?.['docker.berth.dev/static-addresses']).toBe('172.20.0.2');
-  expect(warnings[1]).toMatch(/^compose.yaml:4.*this stack reach pihole at 172.20.0.2.*cannot bind.*subnet/);
+  expect(differences).toContainEqual(expect.stringMatching(/ipv4_address \(also line 4\) \[pod-addresses\]$/));
 });
 
 test.each([
@@ -60,4 +60,10 @@ test.each([
   ['172.20.0.2/24', 'expected an IPv4 address'],
 ])('the static address %s is refused', (address, reason) => {
   expect(withAddress(address).errors).toEqual([expect.stringMatching(`^compose.yaml:4.*${reason}`)]);
+});
+
+test('a service with a network that DNS cannot name lists none, so that its neighbors still find it', () => {
+  const long = 'n'.repeat(70);
+  const { find } = convert(`{services: {web: {image: a, networks: [default, ${long}]}}, networks: {${long}: {}}}`);
+  expect(find('Service', 'web').metadata.annotations).not.toHaveProperty(['docker.berth.dev/networks']);
 });

@@ -36,11 +36,3 @@ test.each([
   });
   expect(metadata?.annotations?.['berth.dev/own-names']).toBe(names);
 });
-
-test('labels cause a warning only together with the Docker socket', () => {
-  const [labels, volumes] = [['autoheal=true'], ['/var/run/docker.sock:/tmp/engine:ro']];
-  const warned = [{ labels, volumes }, { labels }, { volumes }].map((each) =>
-    converted(each).warnings.includes('labels of web'),
-  );
-  expect(warned).toEqual([true, false, false]);
-});

@@ -63,6 +63,12 @@ test('--profile replaces COMPOSE_PROFILES, in which spaces are ignored', () => {
   expect(convert(file).errors[0]).toContain('select a profile with --profile: p, q, r');
 });
 
+test('the profile with the empty name is active unless another one is chosen', () => {
+  const file = 'services: {p: {image: a, profiles: ["", p]}, q: {image: a, profiles: [q]}}';
+  const names = (profiles: readonly string[]) => convert(file, { profiles }).stack.services.map(({ name }) => name);
+  expect([names([]), names(['q'])]).toEqual([['p'], ['q']]);
+});
+
 test('a file and its override may change and extend what is included', () => {
   const { find, errors } = convert(
     {

@@ -73,9 +73,7 @@ describe('an anonymous volume', () => {
     (deploy) => {
       const converted = convert(`services: {db: {image: a, volumes: [/data], deploy: {${deploy}}}}`);
       expect(claimsOf(converted)).toEqual([]);
-      expect(converted.warnings).toEqual([
-        expect.stringContaining('the data in /data is lost whenever a pod of db is replaced'),
-      ]);
+      expect(converted.differences).toContainEqual(expect.stringContaining('volumes[0] [replica-volumes]'));
     },
   );
 });

@@ -1,6 +1,6 @@
-import { type PodTemplateSpec, withConfigHash } from '@berth/api';
+import { type Pod, type PodTemplateSpec, waitsForWorkloads, withConfigHash } from '@berth/api';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { condition, namespace } from '../../../test/support/controllers/fixtures.ts';
+import { condition, namespace, pod } from '../../../test/support/controllers/fixtures.ts';
 import { Loops } from '../../../test/support/controllers/loops.ts';
 import { RunningWorkloads, rolledKinds } from '../../../test/support/controllers/running-workloads.ts';
 import { namespaceController } from '../src/namespace/namespace-controller.ts';
@@ -110,6 +110,25 @@ describe.each(rolledKinds)('of the kind %s, web depends on api, and api on db', 
     running.release('db', 'v2');
     pass();
     expect(running.serving('api')).toEqual(['v2', 'v2', 'v2']);
+  });
+
+  test.each([
+    ['true', 'unready', true],
+    ['true', 'crashing', false],
+    ['', 'unready', false],
+  ])("with Docker's behavior %j, a Job waits for a dependency's %s rollout: %s", (behavior, image, waits) => {
+    running.create('cache', { annotations: { 'berth.dev/auto-rollback': String(image === 'crashing') } });
+    running.pass(60);
+    running.release('cache', image);
+    running.pass(120);
+    withGates();
+    const annotations = { 'berth.dev/depends-on': `${kind.toLowerCase()}/cache`, 'docker.berth.dev/behavior': behavior };
+    const ownerReferences = [{ apiVersion: 'batch/v1', kind: 'Job', name: 'migrate', uid: 'job', controller: true }];
+    const gates = new Loops(running.cluster, [podDependencyController]);
+    running.cluster.create('pods', pod('migrate', { metadata: { annotations, ownerReferences } }));
+    gates.settle();
+    const migration = running.cluster.all('pods').find((each) => each.metadata.name === 'migrate');
+    expect(waitsForWorkloads(migration as Pod)).toBe(waits);
   });
 
   test.each([

@@ -1,5 +1,6 @@
 import {
   configKeys,
+  differences,
   type KeySupport,
   keyRows,
   networkKeys,
@@ -13,6 +14,18 @@ import { codes, type PageRow, type TableSource } from './page-rows.ts';
 const page = 'docs/reference/stacks.md';
 
 export const stackTables: readonly TableSource[] = [
+  {
+    page,
+    heading: 'Differences from Compose',
+    rows: () =>
+      Object.entries(differences).map(([id, { berth, compose, reason, shows }]) => [
+        codes([id]),
+        compose,
+        berth,
+        `${reason.kind}: ${reason.text}`,
+        shows === undefined ? 'always' : 'once',
+      ]),
+  },
   { page, heading: 'Service keys with differences', rows: () => rowsWithSupport('served', keyRows(serviceKeys)) },
   { page, heading: 'Service keys without effect', rows: () => rowsWithSupport('without effect', keyRows(serviceKeys)) },
   { page, heading: 'Unsupported service keys', rows: () => rowsWithSupport('refused', keyRows(serviceKeys)) },

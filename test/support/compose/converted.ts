@@ -1,7 +1,9 @@
 import { type ApiObject, type FileAttributes, type PersistentVolumeClaim, podTemplateHash } from '@berth/api';
 import {
   type ClusterFacts,
+  differences,
   loadProject,
+  type Problem,
   Problems,
   type ProjectFiles,
   problemText,
@@ -12,7 +14,10 @@ import {
 export interface Converted {
   readonly stack: Stack;
   readonly errors: readonly string[];
+  /** Without those of `differences`. */
   readonly warnings: readonly string[];
+  /** The warnings about intended differences from Compose, without their explanation: `PLACE: PATH [ID]`. */
+  readonly differences: readonly string[];
   /** The object of this kind and name; fails the test when there is none. */
   find<T extends ApiObject>(kind: string, name: string): T;
 }
@@ -23,6 +28,7 @@ export interface ConversionOptions {
   readonly profiles?: readonly string[];
   readonly envFiles?: readonly string[];
   readonly hasLocalNodes?: boolean;
+  readonly repeatsWarnings?: boolean;
   /** Of every file. */
   readonly attributes?: FileAttributes;
   /** Absent: as for `berth stack convert`. */
@@ -69,6 +75,7 @@ export function convertFiles(files: ProjectFiles, options: ConversionOptions = {
     problems,
     directory: '/srv/shop',
     hasLocalNodes,
+    repeatsWarnings: options.repeatsWarnings ?? false,
     ...(options.cluster && {
       cluster: {
         workloads: new Map(),
@@ -83,7 +90,11 @@ export function convertFiles(files: ProjectFiles, options: ConversionOptions = {
   return {
     stack,
     errors: problems.errors.map(problemText),
-    warnings: problems.warnings.map(problemText),
+    warnings: problems.warnings.filter((each) => idOf(each) === undefined).map(problemText),
+    differences: problems.warnings.flatMap((each) => {
+      const id = idOf(each);
+      return id === undefined ? [] : `${problemText({ ...each, message: '' })} [${id}]`;
+    }),
     find<T extends ApiObject>(kind: string, name: string): T {
       const found = objects.find((object) => object.kind === kind && object.metadata.name === name);
       if (found === undefined)
@@ -91,6 +102,10 @@ export function convertFiles(files: ProjectFiles, options: ConversionOptions = {
       return found as T;
     },
   };
+}
+
+function idOf({ message }: Problem): string | undefined {
+  return Object.keys(differences).find((id) => message.endsWith(`[${id}]`));
 }
 
 /** The cluster after a conversion has been deployed: one pod of each workload runs on each of `nodes`, and the claims are bound. */

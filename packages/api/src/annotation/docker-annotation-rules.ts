@@ -41,7 +41,7 @@ export const dockerRules: readonly AnnotationRule[] = [
     kinds: ['Pod'],
     schema: { description: 'a JSON object', validate: dockerContainersError },
     effect:
-      'By container name: the options of its `tmpfs` mounts, the owners and modes of its secret and config `files`, and whether it `sharesIpc`. Stacks set it.',
+      "By container name: the options of its `tmpfs` mounts, the owners and modes of its secret and config `files`, the read-only claims to `fill` from the image, the image's variables to `unset`, and whether it `sharesIpc`. Stacks set it.",
     onInvalid: 'refuse',
     setBy: 'writer',
   },

@@ -88,7 +88,7 @@ function addFileCommands(stack: Command, { terminal }: ObjectCommands, withStack
     .option('--force-recreate', 'replace the pods of unchanged services too, and run their Jobs again', false)
     .option(...noAuth)
     .action(async (name: string, flags: DeployFlags) =>
-      withFiles(name, flags, async (context, read) =>
+      withFiles(name, { ...flags, repeatsWarnings: dryRunOf(flags.dryRun) !== false }, async (context, read) =>
         (await import('../stack/deploy.ts')).deploy(context, read, {
           ...flags,
           dryRun: dryRunOf(flags.dryRun),

@@ -24,6 +24,8 @@ export interface ProjectFlags {
   readonly envFile?: readonly string[];
   readonly profile?: readonly string[];
   readonly namespace?: string;
+  /** Also prints the warnings that a deploy prints only once. */
+  readonly repeatsWarnings?: boolean;
 }
 
 const fileBytesMax = 16 * 1024 * 1024;
@@ -48,6 +50,7 @@ export async function readStack(
 ): Promise<ReadStack | undefined> {
   checkStackName(name);
   const { composeFile: files = [], envFile: envFiles, namespace = name, profile: profiles = [] } = flags;
+  const { repeatsWarnings = false } = flags;
   const port = projectFiles(files.includes('-') ? await buffer(input) : undefined);
   const variables: NodeJS.ProcessEnv = { ...process.env, COMPOSE_PROJECT_NAME: name };
   const environment = { get: (key: string) => (Object.hasOwn(variables, key) ? variables[key] : undefined) };
@@ -67,6 +70,7 @@ export async function readStack(
       problems,
       directory,
       hasLocalNodes,
+      repeatsWarnings,
       ...(cluster && { cluster }),
     });
     const { errors, warnings } = problems;

@@ -62,7 +62,8 @@ export const annotationValues: Annotations = {
   'docker.berth.dev/host-gateway': [`web.${first}`, 'shop.test'].join(),
   'docker.berth.dev/networks': first,
   'docker.berth.dev/static-addresses': '192.0.2.1',
-  'docker.berth.dev/containers': '{"c":{"tmpfs":{"/data":["exec"]},"files":{"/data/key":{"uid":1}},"sharesIpc":true}}',
+  'docker.berth.dev/containers':
+    '{"c":{"tmpfs":{"/data":["exec"]},"files":{"/data/key":{"uid":1}},"fill":["/data"],"unset":["PATH"],"sharesIpc":true}}',
   'engine.berth.dev/': '{"init":true}',
   'kubernetes.io/ingress.class': 'berth',
   'nfs.berth.dev/': 'nolock',

@@ -19,21 +19,20 @@ import { hasSeveralReplicas } from './workloads.ts';
  */
 export function anonymousVolume({ at, owner, target }: AnonymousMount, storage: StackStorage): ResolvedMount {
   const { cluster, problems, stack } = storage.conversion;
-  const ephemeral = (why: string): ResolvedMount => {
-    problems.warn(at, `the data in ${target} is lost whenever a pod of ${owner} is replaced: ${why}`);
-    return { hint: 'anonymous', identity: owner + target, source: { emptyDir: {} } };
-  };
+  const ephemeral: ResolvedMount = { hint: 'anonymous', identity: owner + target, source: { emptyDir: {} } };
   const main = storage.mainOf(owner);
   const users = storage.workloadsWith(
     (mount) => mount.type === 'anonymous' && mount.owner === owner && mount.target === target,
   );
-  if (main === undefined || (hasSeveralReplicas(main.fields) && users === 1))
-    return ephemeral('the service has several replicas. Mount a named volume there to keep it');
+  if (main === undefined || (hasSeveralReplicas(main.fields) && users === 1)) return ephemeral;
   const claimName = `${objectName(`${owner}${target}`.slice(0, 48))}-${podTemplateHash([stack, owner, target])}`;
   const deployed = cluster?.workloads.get(objectName(main.name));
   const holder = isBound(cluster?.claims.get(claimName)) ? undefined : holderOf(deployed, objectName(owner), target);
-  if (holder !== undefined && cluster?.outdatedNodes.has(holder.node) === true)
-    return ephemeral(`the agent of ${holder.node} is unreachable, or too old to move the data into a claim`);
+  if (holder !== undefined && cluster?.outdatedNodes.has(holder.node) === true) {
+    const why = `the agent of ${holder.node} is unreachable, or too old to move the data into a claim`;
+    problems.warn(at, `the data in ${target} is lost whenever a pod of ${owner} is replaced: ${why}`);
+    return ephemeral;
+  }
   const annotations = { [anonymousVolumeAnnotation]: `${owner}:${target}` };
   storage.claims.set(claimName, claimOf(claimName, storage.conversion, { annotations }));
   let seed = deployedSeed(claimName, storage);

@@ -56,7 +56,7 @@ function directoryClaim(
   storage: StackStorage,
 ): ResolvedMount {
   const { conversion } = storage;
-  const { cluster, files, namespace, problems } = conversion;
+  const { cluster, files, namespace } = conversion;
   const local = localPath(root, conversion);
   storage.claims.set(claimName, claimOf(claimName, conversion, {}));
   const isNew = !isBound(cluster?.claims.get(claimName));
@@ -67,9 +67,6 @@ function directoryClaim(
     seed = { image: namespaceImage(namespace, `volumes/${claimName}:${digest}`), path: `/${copyRoot}` };
     storage.copies.set(seed.image, { path: root, image: seed.image, origin: originText(at) });
   }
-  const filling =
-    cluster === undefined ? 'only `berth stack deploy` copies the files into it' : 'the files are copied into it once';
-  problems.warn(at, `${local} is a local directory, so the data is kept in the claim ${claimName}; ${filling}`);
   return {
     hint: 'dir',
     source: { persistentVolumeClaim: { claimName } },
@@ -78,7 +75,7 @@ function directoryClaim(
   };
 }
 
-function readOnlyCopy({ at, path, readOnly }: BindMount, storage: StackStorage): ResolvedMount | undefined {
+function readOnlyCopy({ at, path }: BindMount, storage: StackStorage): ResolvedMount | undefined {
   const { conversion } = storage;
   const { cluster, files, namespace, problems } = conversion;
   const local = localPath(path, conversion);
@@ -87,7 +84,6 @@ function readOnlyCopy({ at, path, readOnly }: BindMount, storage: StackStorage):
     problems.error(at, `${local} is neither a file nor a directory, so it cannot be copied to other machines`);
     return undefined;
   }
-  if (!readOnly) problems.warn(at, 'the container gets a read-only copy');
   const name = nameFor('files', path, conversion);
   const names = kind === 'file' ? [''] : (files.list(local) ?? []);
   const part = { readOnly: true, subPath: kind === 'file' ? 'file' : undefined };

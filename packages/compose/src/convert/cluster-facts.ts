@@ -40,8 +40,8 @@ export interface ClusterFacts {
   readonly ingressClass?: string;
   /** Why the stack's Ingresses cannot have middlewares, with a remedy. */
   readonly middlewareObstacle?: string;
-  /** The static addresses that the cluster refuses, each with the name of the range that has it. */
-  readonly reservedAddresses?: ReadonlyMap<string, string>;
+  /** The static addresses that the cluster refuses, each with the server's reason. */
+  readonly rejectedAddresses?: ReadonlyMap<string, string>;
   /** The Secret with registry credentials, and the images that it has credentials for. */
   readonly pullSecret?: { readonly name: string; readonly images: ReadonlySet<string> };
 }

@@ -1,4 +1,4 @@
-import type { Container, EnvVar, Lifecycle, LifecycleHandler } from '@berth/api';
+import { type Container, type EnvVar, isVariableName, type Lifecycle, type LifecycleHandler } from '@berth/api';
 import { describeValue } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
 import { type ReadingContext, readEnvFile } from '../project/project-files.ts';
@@ -52,6 +52,16 @@ export function environmentOf({ fields }: ComposeService, conversion: Conversion
   }
   for (const [name, value] of fields.pairs('environment')) set(name, value ?? project.variables.get(name));
   return [...values].map(([name, value]) => ({ name, value: literalText(value) }));
+}
+
+/** The names in `environment` that get no value. Docker also removes the values that the image has for them. */
+export function unsetVariables({ fields }: ComposeService, { project }: Conversion): readonly string[] {
+  return fields
+    .pairs('environment')
+    .flatMap(([name, value]) =>
+      isVariableName(name) && (value ?? project.variables.get(name)) === undefined ? name : [],
+    )
+    .toSorted();
 }
 
 /** Converts `post_start`, `pre_stop` and `stop_signal`. */

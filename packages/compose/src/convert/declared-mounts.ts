@@ -121,7 +121,7 @@ function declaredMount(item: Fields, owner: string, { directory, project }: Conv
       return [{ ...base, ...tmpfsOf(item.fields('tmpfs')?.bytes('size'), modeOption(item.fields('tmpfs'))) }];
     case 'volume': {
       const options = item.fields('volume');
-      const isFilled = options?.flag('nocopy') !== true && !base.readOnly;
+      const isFilled = options?.flag('nocopy') !== true;
       if (source === '') return [{ ...base, type: 'anonymous', owner, isFilled }];
       if (project.top.fields('volumes')?.value.entries.has(source) !== true) {
         item.error('source', `volumes.${source} is not defined; a host path must start with ./ or /`);

@@ -13,12 +13,13 @@ import type { Fields } from '../document/fields.ts';
 import { parseMode } from '../document/units.ts';
 import { hostPath, isAbsolute, resolvePath } from '../syntax/file-path.ts';
 import { appliedTemplate } from './cluster-facts.ts';
+import { unsetVariables } from './commands.ts';
 import { type ContentItem, itemsOf, secretsDirectory } from './contents.ts';
 import { type ComposeService, type Conversion, isExternal, objectName, present } from './object-parts.ts';
 import type { StackStorage } from './stack-storage.ts';
 import { type Workload, withTemplate } from './workloads.ts';
 
-/** The annotation for the tmpfs options, the owners and modes of files, and the IPC namespaces of a pod's containers. */
+/** The annotation for what the containers of a pod have in Docker beyond their spec. */
 export function containersAnnotation(
   services: readonly ComposeService[],
   sharingIpc: ReadonlySet<ComposeService>,
@@ -29,9 +30,15 @@ export function containersAnnotation(
       .mountsOf(service.name)
       .flatMap((mount) => (mount.type === 'tmpfs' ? [[mount.target, mount.options]] : []));
     const files = filesOf(service, storage.conversion);
+    const fill = storage
+      .mountsOf(service.name)
+      .flatMap((mount) => ('isFilled' in mount && mount.isFilled && mount.readOnly ? mount.target : []));
+    const unset = unsetVariables(service, storage.conversion);
     const container: DockerContainer = {
       ...(tmpfs.length > 0 && { tmpfs: Object.fromEntries(tmpfs) }),
       ...(files.length > 0 && { files: Object.fromEntries(files) }),
+      ...(fill.length > 0 && { fill }),
+      ...(unset.length > 0 && { unset }),
       ...(sharingIpc.has(service) && { sharesIpc: true }),
     };
     return Object.keys(container).length === 0 ? [] : [[objectName(service.name), container]];

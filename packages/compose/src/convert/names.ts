@@ -104,9 +104,11 @@ function dockerNames(service: ComposeService, conversion: Conversion): Lists {
   const { fields, name } = service;
   if (fields.text('network_mode') === 'host') return {};
   const containerName = fields.text('container_name') || `${conversion.stack}-${name}-${replicaNumber}`;
+  const networks = networkNames(service, conversion);
   return {
     [containerNameAnnotation]: [containerName.toLowerCase()].filter(isContainerName),
-    [networkNamesAnnotation]: hostNames(networkNames(service, conversion)),
+    // An incomplete list would hide the service from its neighbors on the other networks.
+    [networkNamesAnnotation]: hostNames(networks).length === networks.length ? hostNames(networks) : [],
   };
 }
 

@@ -46,6 +46,11 @@ export function networkNames(service: ComposeService, conversion: Conversion): r
   return networksOf(service, conversion).flatMap(({ name }) => name ?? []);
 }
 
+export function hasOnlyInternalNetworks(service: ComposeService, conversion: Conversion): boolean {
+  const networks = networksOf(service, conversion);
+  return networks.length > 0 && networks.every(({ isInternal }) => isInternal);
+}
+
 /** The pod labels by which the policies of other stacks recognize the members of shared networks. */
 export function networkLabels(service: ComposeService, conversion: Conversion): Readonly<Record<string, string>> {
   return Object.fromEntries(networksOf(service, conversion).flatMap(({ label }) => (label ? [[label, 'true']] : [])));
@@ -80,7 +85,7 @@ export function networkPolicies(
       })),
     ];
     const ports = portRanges([main, ...members].flatMap(publishedTargets));
-    const isInternal = networks.every((network) => network.isInternal);
+    const isInternal = hasOnlyInternalNetworks(main, conversion);
     const spec = {
       podSelector: { matchLabels: labelsOf(conversion, main.name) },
       policyTypes: isInternal ? ['Ingress', 'Egress'] : ['Ingress'],

@@ -25,6 +25,8 @@ export interface Conversion {
   readonly hasLocalNodes: boolean;
   /** Converts Traefik's labels even if the stack runs Traefik, to show what would happen without it. */
   readonly replacesTraefik?: boolean;
+  /** Warns of the common differences from Compose also for services that are deployed with them. */
+  readonly repeatsWarnings?: boolean;
   /** Absent when the objects are only printed. */
   readonly cluster?: ClusterFacts;
 }

@@ -10,6 +10,7 @@ import { type BuildPlan, buildPlans } from './build-plan.ts';
 import { canaryKey } from './canary.ts';
 import { imageFactsAnnotation, imageFactsOf } from './cluster-facts.ts';
 import { contentObjects } from './contents.ts';
+import { warnOfDifferences } from './difference-warnings.ts';
 import { warnOfEmptyVolumes } from './empty-volumes.ts';
 import { checkDistinctNames, type ExternalObjects, externalObjects } from './expected-objects.ts';
 import { nameServices } from './names.ts';
@@ -29,7 +30,7 @@ import {
   podDependencies,
   withRestartOrder,
 } from './start-order.ts';
-import { isTraefik, type RouterResult, servicesWithRoutes, traefikStack } from './traefik-stack.ts';
+import { type RouterResult, servicesWithRoutes, traefikStack } from './traefik-stack.ts';
 import { withTrafficDistribution } from './traffic.ts';
 import { hostKey, webObjects } from './web-hosts.ts';
 import { isServer, type Workload, withPodAnnotations, workloadOf } from './workloads.ts';
@@ -88,7 +89,6 @@ export function stackOf(given: Conversion): Stack {
   for (const { fields } of services) checkKeys(fields.value, serviceKeys, problems);
   const groups = groupsOf(services);
   const storage = new StackStorage(groups, conversion);
-  warnOfLabelReaders(services, conversion);
   const builds = buildPlans(services, conversion);
   const unscaled = convertServices(groups, storage, new Set(builds.map(({ image }) => image)));
   const selectorOf = ({ name }: ComposeService) => labelsOf(conversion, storage.mainOf(name)?.name ?? name);
@@ -105,8 +105,9 @@ export function stackOf(given: Conversion): Stack {
   ];
   const { converted, autoscalers } = withAutoscalers(unscaled, groups, objects, conversion);
   const shared = [...withTrafficDistribution(objects, services), ...autoscalers];
-  if (problems.errors.length === 0)
-    checkObjects(conversion, services, [...shared, ...converted.map(({ workload }) => workload)]);
+  const workloads = converted.map(({ workload }) => workload);
+  if (problems.errors.length === 0) checkObjects(conversion, services, [...shared, ...workloads]);
+  if (problems.errors.length === 0) warnOfDifferences(services, workloads, storage);
   return {
     shared,
     services: converted,
@@ -226,24 +227,6 @@ function withRunningMembers(conversion: Conversion): Conversion {
     ([one], [other]) => order.indexOf(one) - order.indexOf(other),
   );
   return { ...conversion, project: { ...project, services: new Map(services), inactive: new Map(others) } };
-}
-
-/** Labels become annotations of pods, so a program that asks Docker for them finds nothing. */
-function warnOfLabelReaders(services: readonly ComposeService[], { replacesTraefik }: Conversion): void {
-  const labelled = services.filter(
-    ({ fields }) =>
-      fields.has('label_file') || [fields, fields.fields('deploy')].some((each) => each?.pairs('labels').length),
-  );
-  if (labelled.length === 0) return;
-  const names = labelled.map(({ name }) => name).join(', ');
-  for (const { fields } of services.filter((service) => !(replacesTraefik && isTraefik(service)))) {
-    const paths = fields.items('volumes').flatMap((mount) => [mount.text('source'), mount.text('target')]);
-    if (paths.some((path) => path?.endsWith('/docker.sock')))
-      fields.warn(
-        'volumes',
-        `the service mounts the Docker socket, but the labels of ${names} are not set on Docker containers, so it finds no containers, jobs or routes by label; configure it without labels`,
-      );
-  }
 }
 
 function profileHint({ project }: Conversion): string {

@@ -16,8 +16,8 @@ export function staticAddresses(
     if (owner !== service) return `${address} is already the address of ${owner.name}`;
     if (addressesOf(service).length >= stackListLengthMax)
       return `a service can have at most ${stackListLengthMax} static addresses`;
-    const range = cluster?.reservedAddresses?.get(address);
-    return range && `${address} is in ${range}, and would hide a gateway, name server or peer; choose another subnet`;
+    const rejection = cluster?.rejectedAddresses?.get(address);
+    return rejection && `${rejection}, or it would hide a gateway, name server or peer; choose another subnet`;
   };
   for (const service of services) {
     const networks = service.fields.fields('networks');
@@ -25,15 +25,8 @@ export function staticAddresses(
       const address = network?.text('ipv4_address') ?? '';
       if (network === undefined || address === '') continue;
       const error = refusal(address, service);
-      if (error !== undefined) {
-        network.error('ipv4_address', error);
-        continue;
-      }
-      owners.set(address, service);
-      network.warn(
-        'ipv4_address',
-        `only the services of this stack reach ${service.name} at ${address}, on every port. Its replicas have other addresses, so they cannot bind to this one, and a rule that trusts this address or its subnet does not match their connections`,
-      );
+      if (error === undefined) owners.set(address, service);
+      else network.error('ipv4_address', error);
     }
   }
   return new Map(services.map((service) => [service, addressesOf(service)]));

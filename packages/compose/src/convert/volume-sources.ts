@@ -48,12 +48,7 @@ export function namedVolume({ at, source: key, subPath }: NamedMount, storage: S
   const mount = { ...base, source: { persistentVolumeClaim: { claimName } } };
   if (volume !== undefined && isExternal(volume)) return mount;
   const other = volume === undefined ? undefined : otherSource(volume, conversion);
-  if (other !== undefined) {
-    const users = storage.workloadsWith((each) => each.type === 'volume' && each.source === key);
-    if (other.source.emptyDir !== undefined && users > 1)
-      problems.warn(at, `the tmpfs volume ${key} is not shared: every pod gets its own`);
-    return { ...base, ...other };
-  }
+  if (other !== undefined) return { ...base, ...other };
   const existing = cluster?.claims.get(claimName);
   if (existing === undefined || existing.metadata.labels?.[stackLabel] === stack) {
     const annotations = {

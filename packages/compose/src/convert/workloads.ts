@@ -264,6 +264,10 @@ function restartOf(fields: Fields): Restart {
   );
 }
 
+export function restartsAlways(fields: Fields): boolean {
+  return restartOf(fields) === 'always';
+}
+
 function isRetried(fields: Fields): boolean {
   return restartOf(fields) === 'on-failure' || restartOf(fields) === 'always';
 }

@@ -9,16 +9,16 @@ import { resourceOf } from './stack-objects.ts';
 export async function addressFacts(
   context: DeployContext,
   stack: Stack,
-): Promise<Pick<ClusterFacts, 'reservedAddresses'>> {
-  const reservedAddresses = new Map<string, string>();
+): Promise<Pick<ClusterFacts, 'rejectedAddresses'>> {
+  const rejectedAddresses = new Map<string, string>();
   for (const address of stack.shared.flatMap(({ metadata }) => staticAddressesOf(metadata))) {
-    const range = await rangeOf(context, address);
-    if (range !== undefined) reservedAddresses.set(address, range);
+    const rejection = await rejectionOf(context, address);
+    if (rejection !== undefined) rejectedAddresses.set(address, rejection);
   }
-  return { reservedAddresses };
+  return { rejectedAddresses };
 }
 
-async function rangeOf({ client, namespace }: DeployContext, address: string): Promise<string | undefined> {
+async function rejectionOf({ client, namespace }: DeployContext, address: string): Promise<string | undefined> {
   const metadata = { generateName: 'trial-', annotations: { [staticAddressesAnnotation]: address } };
   const body = { apiVersion: 'v1', kind: 'Service', metadata, spec: { clusterIP: 'None' } };
   const path = pathOf(resourceOf(resources.services), namespace);
@@ -27,7 +27,7 @@ async function rangeOf({ client, namespace }: DeployContext, address: string): P
     return undefined;
   } catch (error) {
     // If another rejection applies to the stack's own Services, their writes report it.
-    if (error instanceof ApiFailure) return /the cluster's \w+ range [\d./]+/.exec(error.message)?.[0];
-    throw error;
+    if (!(error instanceof ApiFailure)) throw error;
+    return error.causes.find(({ field }) => field === `metadata.annotations[${staticAddressesAnnotation}]`)?.message;
   }
 }

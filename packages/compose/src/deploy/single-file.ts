@@ -67,7 +67,7 @@ export function convertSingleFile(
     stack: errors.length === 0 ? stack : undefined,
     errors,
     // `checkLocalNeeds` says what happens to local directories here.
-    warnings: problems.warnings.filter(({ message }) => !message.includes(' is a local directory, so ')),
+    warnings: problems.warnings.filter(({ message }) => !message.endsWith('[local-directory]')),
     variableNames: [...used].filter(
       (key) => !key.startsWith('COMPOSE_') || (key === 'COMPOSE_PROFILES' && hasProfiles),
     ),

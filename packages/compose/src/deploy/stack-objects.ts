@@ -142,8 +142,13 @@ export async function checkCreation(
 ): Promise<void> {
   const query = { dryRun: 'All', fieldValidation: 'Strict' };
   await created(client, { path: pathOf(resource, namespace), query, body }).catch((error: unknown) => {
-    if (!(error instanceof ApiFailure && error.message.includes('exceeded quota'))) throw error;
+    if (!exceedsQuota(error)) throw error;
   });
+}
+
+/** As in Kubernetes, such a Status has neither a reason nor a cause of its own, so only the message identifies it. */
+function exceedsQuota(error: unknown): boolean {
+  return error instanceof ApiFailure && error.reason === 'Forbidden' && error.message.includes('exceeded quota: ');
 }
 
 /** Replaces the whole object, because a last-applied annotation would duplicate all its data. */

@@ -6,8 +6,10 @@ import {
   type Ingress,
   lastApplied,
   type NetworkPolicy,
+  networkNamesAnnotation,
   podTemplateHash,
   type Service,
+  stackListLengthMax,
   targetPortsAnnotation,
 } from '@berth/api';
 import { podOf, valuesAt } from '@berth/client';
@@ -74,9 +76,9 @@ function earlierPolicies(plan: StackPlan): readonly NetworkPolicy[] {
   );
 }
 
-/** An object with the hosts, paths, ports and DNS aliases that it loses. Returns the same object if there are none. */
+/** An object with the hosts, paths, ports, DNS aliases and networks that it loses. Returns the same object if there are none. */
 export function widened(object: ApiObject, plan: StackPlan): ApiObject {
-  if (object.kind === 'Service') return withEarlierAliases(withEarlierPorts(object as Service, plan), plan);
+  if (object.kind === 'Service') return withEarlierNames(withEarlierPorts(object as Service, plan), plan);
   const lost = lostRoutes(object, plan);
   if (lost === undefined || !hasSameRestrictions(lost, object)) return object;
   const { spec } = object as Ingress;
@@ -107,11 +109,15 @@ function withEarlierPorts(service: Service, plan: StackPlan): Service {
   return { ...service, metadata, spec: { ...service.spec, ports: [...ports, ...lost] } };
 }
 
-function withEarlierAliases(object: ApiObject, plan: StackPlan): ApiObject {
-  const aliasesOf = (each?: ApiObject) => each?.metadata.annotations?.[dnsAliasesAnnotation]?.split(',') ?? [];
-  const aliases = [...new Set([...aliasesOf(object), ...aliasesOf(previous(object, plan))])];
-  if (aliases.length === aliasesOf(object).length) return object;
-  const annotations = { ...object.metadata.annotations, [dnsAliasesAnnotation]: aliases.join() };
+function withEarlierNames(object: ApiObject, plan: StackPlan): ApiObject {
+  const lists = [dnsAliasesAnnotation, networkNamesAnnotation].flatMap((key) => {
+    const namesOf = (each?: ApiObject) => each?.metadata.annotations?.[key]?.split(',') ?? [];
+    const names = [...new Set([...namesOf(object), ...namesOf(previous(object, plan))])];
+    const fitting = key === networkNamesAnnotation ? names.slice(0, stackListLengthMax) : names;
+    return fitting.length === namesOf(object).length ? [] : [[key, fitting.join()]];
+  });
+  if (lists.length === 0) return object;
+  const annotations = { ...object.metadata.annotations, ...Object.fromEntries(lists) };
   return { ...object, metadata: { ...object.metadata, annotations } };
 }
 

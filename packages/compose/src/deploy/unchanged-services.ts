@@ -30,7 +30,7 @@ export function restartReason(
   if ((phase === 'failed' && !isStarting) || isRolledBack || (isServer && isCompletedJob))
     return 'is unchanged but was not running: it is started again';
   const hasInputs = behavesAsDocker(workload.spec.template.metadata) && nodePaths(workload).length > 0;
-  return isCompletedJob && hasInputs ? 'runs again, because the files in its bind mounts may have changed' : undefined;
+  return isCompleted && hasInputs ? 'runs again, because the files in its bind mounts may have changed' : undefined;
 }
 
 /** The unchanged workloads that a deploy would start again, each with the line that the deploy prints for it. */

@@ -30,6 +30,8 @@ interface Placed {
 export interface TextValue extends Placed {
   readonly kind: 'text';
   readonly text: string;
+  /** It stands in the file as it is, without quotes or variables. */
+  readonly isUnquoted?: boolean;
 }
 
 /** A key without a value, or `null`. */

@@ -7,12 +7,18 @@ export interface Problem {
   /** `services.web.ports[0]`; empty for a file as a whole. */
   readonly path: string;
   readonly message: string;
+  /** The further places of a warning. */
+  readonly otherPlaces?: readonly string[];
 }
 
-/** Collects the errors and warnings of a project, without duplicates. Nothing is deployed if there is an error. */
+/**
+ * Collects the errors and warnings of a project, without duplicates. Warnings with the same message become one. Nothing
+ * is deployed if there is an error.
+ */
 export class Problems {
   readonly #errors = new Map<string, Problem>();
-  readonly #warnings = new Map<string, Problem>();
+  /** By message. */
+  readonly #warnings = new Map<string, Problem & { readonly otherPlaces: string[] }>();
   readonly #countMax: number;
 
   /** Further errors, and further warnings, are dropped. */
@@ -29,16 +35,34 @@ export class Problems {
   }
 
   error(at: Origin, message: string): void {
-    if (this.#errors.size < this.#countMax) add(this.#errors, at, message);
+    const problem = { place: placeOf(at), path: at.path, message };
+    if (this.#errors.size < this.#countMax) this.#errors.set(problemText(problem), problem);
   }
 
   warn(at: Origin, message: string): void {
-    if (this.#warnings.size < this.#countMax) add(this.#warnings, at, message);
+    const [place, first] = [placeOf(at), this.#warnings.get(message)];
+    if (first !== undefined) first.otherPlaces.push(place);
+    else if (this.#warnings.size < this.#countMax)
+      this.#warnings.set(message, { place, path: at.path, message, otherPlaces: [] });
   }
 }
 
-export function problemText({ message, path, place }: Problem): string {
-  return [place, path, message].filter((part) => part !== '').join(': ');
+/** `compose.yaml:12:5: services.web.logging (also lines 20, 31, other.yaml:4): MESSAGE` */
+export function problemText({ message, otherPlaces = [], path, place }: Problem): string {
+  const subject = [place, path].filter((part) => part !== '').join(': ') + alsoText(place, otherPlaces);
+  return [subject, message].filter((part) => part !== '').join(': ');
+}
+
+function alsoText(first: string, places: readonly string[]): string {
+  const withoutColumn = (place: string): string => place.replace(/(?<=:\d+):\d+$/, '');
+  const file = first.replace(/\d+:\d+$/, '');
+  const others = [...new Set(places.map(withoutColumn))].filter((place) => place !== withoutColumn(first));
+  const { here = [], elsewhere = [] } = Object.groupBy(others, (place) =>
+    file.endsWith(':') && place.startsWith(file) ? 'here' : 'elsewhere',
+  );
+  const lines = here.map((place) => Number(place.slice(file.length))).sort((one, other) => one - other);
+  const noun = lines.length === 0 ? '' : lines.length === 1 ? 'line ' : 'lines ';
+  return others.length === 0 ? '' : ` (also ${noun}${[...lines, ...elsewhere].join(', ')})`;
 }
 
 /** `compose.yaml:12:5: services.web.image`, with which a message about a value begins. */
@@ -50,9 +74,4 @@ export function originText(at: Origin): string {
 export function placeOf({ source, start }: Origin): string {
   const place = source.placeOf(start);
   return place === undefined ? source.name : `${source.name}:${place.line}:${place.column}`;
-}
-
-function add(problems: Map<string, Problem>, at: Origin, message: string): void {
-  const problem = { place: placeOf(at), path: at.path, message };
-  problems.set(problemText(problem), problem);
 }

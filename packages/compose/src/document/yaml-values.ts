@@ -36,6 +36,8 @@ function composeValue(node: YamlNode, at: Origin, reading: Reading): ComposeValu
       return { ...marked, kind: 'map', entries: entriesOf(node, at, reading) };
     case 'text':
       if (node.isPlain && nothing.has(node.text)) return { ...marked, kind: 'nothing' };
+      if (node.isPlain && !node.text.includes('$'))
+        return { ...marked, kind: 'text', text: node.text, isUnquoted: true };
       return { ...marked, kind: 'text', text: textOf(node.text, at, reading) };
   }
 }

@@ -8,7 +8,7 @@ import type { Problems } from '../document/problems.ts';
  */
 export type KeySupport =
   | { readonly support: 'served'; readonly text: string; readonly below?: KeyTable }
-  | { readonly support: 'without effect'; readonly text: string }
+  | { readonly support: 'without effect'; readonly text: string; readonly equivalents: readonly string[] }
   | { readonly support: 'refused'; readonly text: string };
 
 export type KeyTable = Readonly<Record<string, KeySupport>>;
@@ -20,8 +20,9 @@ export function supported(text: string, members?: KeyTable): KeySupport {
 /** The key behaves as the Compose specification says, so the manual needs no note. */
 export const asSpecified: KeySupport = supported('');
 
-export function ignored(text: string): KeySupport {
-  return { support: 'without effect', text };
+/** `equivalents` are the values that ask for what Berth does anyway. They cause no warning. */
+export function ignored(text: string, equivalents: readonly string[] = []): KeySupport {
+  return { support: 'without effect', text, equivalents };
 }
 
 export function unsupported(text: string): KeySupport {
@@ -40,7 +41,8 @@ export function checkKeys(value: MapValue, table: KeyTable, problems: Problems):
     else if (fact.support === 'served') checkBelow(member, fact.below, problems);
     else if (!isEmptyOrFalse(member)) {
       if (fact.support === 'refused') problems.error(member.at, `not supported: ${fact.text}`);
-      else problems.warn(member.at, `ignored: ${fact.text}`);
+      else if (member.kind !== 'text' || !fact.equivalents.includes(member.text))
+        problems.warn(member.at, `ignored: ${fact.text}`);
     }
   }
 }

@@ -7,13 +7,13 @@ const driver = 'Docker Engine plugins';
 
 export const networkKeys: KeyTable = {
   attachable: supported('other stacks may join it as `STACK_NETWORK`'),
-  driver: ignored(oneInterface),
+  driver: ignored(oneInterface, ['bridge', 'overlay']),
   driver_opts: ignored(oneInterface),
   enable_ipv4: ignored('pods always have an IPv4 address'),
   enable_ipv6: ignored('pods have no IPv6 address'),
   external: supported('shared with other stacks, whose services are found as NAME.STACK'),
   internal: supported('a service with only internal networks reaches nothing outside them, except DNS'),
-  ipam: ignored("addresses come from the cluster's pod network"),
+  ipam: supported("[`pod-addresses`](#differences-from-compose): addresses come from the cluster's pod network"),
   labels: ignored('a network is not an object of the cluster'),
   name: supported('other stacks may join it under this name'),
 };

@@ -138,7 +138,7 @@ export const serviceKeys: KeyTable = {
   models: unsupported('language models'),
   network_mode: supported('`host`, `bridge` or `service:NAME`, which puts both into one pod'),
   networks: supported(
-    'only services with a common network reach each other; names resolve in the whole stack',
+    'only services with a common network find and reach each other; aliases apply on all networks of the service',
     networkKeysByName(),
   ),
   oom_kill_disable: ignored('the OOM score depends on requests and limits'),

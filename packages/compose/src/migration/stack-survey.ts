@@ -98,12 +98,14 @@ export function surveyStack(request: SurveyRequest, files: ProjectFiles): StackS
 }
 
 /** The warning about a variable has no path, so the text of its line decides. */
-function unsetForTraefik({ message, place }: Problem, files: ProjectFiles): string | undefined {
+function unsetForTraefik({ message, otherPlaces = [], place }: Problem, files: ProjectFiles): string | undefined {
   const name = /^the variable (\w+) is not set/.exec(message)?.[1];
-  const [, file, line] = /^(.*):(\d+):\d+$/.exec(place) ?? [];
-  if (name === undefined || file === undefined) return undefined;
-  const text = new TextDecoder().decode(files.read(file)).split('\n')[Number(line) - 1];
-  return /traefik|entrypoints|Host\(/i.test(text ?? '') ? name : undefined;
+  const concernsTraefik = (each: string): boolean => {
+    const [, file, line] = /^(.*):(\d+):\d+$/.exec(each) ?? [];
+    const text = file && new TextDecoder().decode(files.read(file)).split('\n')[Number(line) - 1];
+    return /traefik|entrypoints|Host\(/i.test(text ?? '');
+  };
+  return name !== undefined && [place, ...otherPlaces].some(concernsTraefik) ? name : undefined;
 }
 
 function onTraefik(router: RouterResult): RouterResult {

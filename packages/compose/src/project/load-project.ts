@@ -42,7 +42,9 @@ export function loadProject(request: ProjectRequest, files: ProjectFiles, proble
   const whole = loadWhole({ paths, dir, depth: 0, unread }, { ...context, variables });
   const top = new Fields(whole, problems);
   const { profiles: named = [] } = request;
-  const profiles = new Set(named.length > 0 ? named : listIn(variables.get('COMPOSE_PROFILES'), ','));
+  const chosen = named.length > 0 ? named : listIn(variables.get('COMPOSE_PROFILES'), ',');
+  // As in Compose, the profile with the empty name is active unless another one is chosen.
+  const profiles = new Set(chosen.length > 0 ? chosen : ['']);
   const services = new Map<string, Fields>();
   const inactive = new Map<string, Fields>();
   const all = top.fields('services');

@@ -1,5 +1,6 @@
 import {
   type ApiObject,
+  behavesAsDocker,
   dependencyGate,
   dependencyName,
   type Pod,
@@ -48,7 +49,9 @@ export const podDependencyController: Controller = {
   reconcile(view, key): Plan {
     const pod = view.of(pods).get(key);
     if (pod === undefined || isDeleting(pod) || !waitsForWorkloads(pod)) return { writes: [] };
-    const replaced = () => (isUpgrade(pod, view) ? workloadOf(pod, view) : undefined);
+    // A stack's migration must not run on a database that the same deploy is about to replace.
+    const isStackJob = behavesAsDocker(pod.metadata) && workloadOf(pod, view)?.kind === 'Job';
+    const replaced = () => (isStackJob || isUpgrade(pod, view) ? workloadOf(pod, view) : undefined);
     const missing = unmetDependencies(pod, pod.metadata.namespace, replaced, view, () => hasRevisionStarted(pod, view));
     if (missing.length > 0) return { writes: waitWrites(pod, missing.join('; ')) };
     const schedulingGates = (pod.spec.schedulingGates ?? []).filter(({ name }) => name !== dependencyGate);
@@ -191,7 +194,7 @@ function pendingRollout(
   if (own === undefined) return [];
   // A rolled-back dependency never finishes, and the dependent's template already runs beside its stable revision.
   const isRolledBack = findCondition(found?.status?.conditions, 'RolledBack')?.status === 'True';
-  if (isRolledBack && onlyRestarts(find(own, namespace, view), view)) return [];
+  if (isRolledBack && (own.kind === 'Job' || onlyRestarts(find(own, namespace, view), view))) return [];
   const needed = new Map([[dependencyName(dependency), dependency]]);
   for (const at of needed.values())
     for (const next of readableDependencies(find(at, namespace, view)?.spec?.template ?? {}))

@@ -192,7 +192,7 @@ export class ContainerSpecBuilder implements ContainerComposer {
       sysctls: {},
       log,
     });
-    return await withDockerMounts(request, pod, spec, plain);
+    return await withDockerMounts({ ...request, config }, pod, spec, plain);
   }
 
   /** Applies `recursiveReadOnly` and strict groups, and records the results in labels for the container's status. */

@@ -14,21 +14,24 @@ import type { BindMount, ContainerSecurity, ContainerSpec } from '../engine/cont
 import type { Engine } from '../engine/engine.ts';
 import { messageOf } from '../engine/engine-error.ts';
 import { PodStepError } from '../pod-model/pod-ports.ts';
+import type { ConfigView } from '../pod-spec/config-store.ts';
 import { copyWithAttributes } from '../volume/files/agent-files.ts';
-import type { PodDirectories } from '../volume/pod-directories.ts';
+import { type FillRequest, fillFromImage } from '../volume/image-files.ts';
 import { isMadeFromObjects, volumePath } from '../volume/pod-files.ts';
+import { isAgentOwned } from './container-mounts.ts';
 import { dockerIds } from './strict-user.ts';
 
-interface Tools {
-  readonly directories: PodDirectories;
+interface Tools extends FillRequest {
   readonly engine: Engine;
-  /** Identify the node. */
-  readonly labels: Readonly<Record<string, string>>;
+  readonly config: ConfigView;
 }
+
+const identityFiles: readonly string[] = ['/etc/hosts', '/etc/hostname', '/etc/resolv.conf'];
 
 /**
  * Gives a container of a pod that behaves as in Docker the engine's tmpfs mounts and its own `/dev/shm`, which are empty
- * at each start, and its secrets and configs as single files. Other pods stay as they are.
+ * at each start, and its secrets and configs as single files. It also applies the other `DockerContainer` settings.
+ * Other pods stay as they are.
  */
 export async function withDockerMounts(
   tools: Tools,
@@ -37,7 +40,7 @@ export async function withDockerMounts(
   spec: ContainerSpec,
 ): Promise<ContainerSpec> {
   if (!behavesAsDocker(pod.metadata)) return spec;
-  const { files = {}, sharesIpc = false, tmpfs: options = {} } = settingsOf(pod, container);
+  const { files = {}, fill = [], sharesIpc = false, tmpfs: options = {}, unset = [] } = settingsOf(pod, container);
   const { directories } = tools;
   const attributesOf = readableAttributes(tools, spec);
   const copies = directories.containerFiles(pod.metadata.uid ?? '', container.name);
@@ -48,7 +51,13 @@ export async function withDockerMounts(
     const { name, subPath = '' } = container.volumeMounts?.find((each) => resolve('/', each.mountPath) === root) ?? {};
     const volume = pod.spec.volumes?.find((each) => each.name === name);
     const inside = filesOf(root, files, spec.mounts);
-    if (volume?.emptyDir?.medium === 'Memory' && options[root] !== undefined)
+    // The pod could also mount such a claim for writing.
+    const isWritableClaim = volume?.persistentVolumeClaim !== undefined && !volume.persistentVolumeClaim.readOnly;
+    if (fill.includes(root) && isWritableClaim && isAgentOwned(pod, container, mount.target, tools.config))
+      await fillFromImage(tools, mount);
+    if (volume === undefined && identityFiles.includes(root))
+      mounts.push({ ...mount, readOnly: spec.security.readOnlyRoot });
+    else if (volume?.emptyDir?.medium === 'Memory' && options[root] !== undefined)
       tmpfs[root] = [...options[root], ...(mount.readOnly ? ['ro'] : [])];
     else if (volume === undefined || !isMadeFromObjects(volume) || inside.length === 0) mounts.push(mount);
     else
@@ -67,7 +76,15 @@ export async function withDockerMounts(
   // Sysctls of the IPC namespace are set on the sandbox.
   const hasIpcSysctls = pod.spec.securityContext?.sysctls?.some((each) => !each.name.startsWith('net.')) === true;
   const isShared = sharesIpc || hasIpcSysctls || spec.ipc.kind === 'host';
-  return { ...spec, mounts, tmpfs, ipc: isShared ? spec.ipc : { kind: 'private' } };
+  // The engine removes a variable of the image that is listed without a value.
+  const removed = unset.filter((name) => !spec.environment.some((each) => each.startsWith(`${name}=`)));
+  return {
+    ...spec,
+    environment: [...spec.environment, ...removed],
+    mounts,
+    tmpfs,
+    ipc: isShared ? spec.ipc : { kind: 'private' },
+  };
 }
 
 function settingsOf(pod: Pod, { name }: Container): DockerContainer {

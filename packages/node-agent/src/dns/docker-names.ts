@@ -39,7 +39,7 @@ export function findAsReplica(zone: ClusterZone, name: string, client: DockerCli
 /** Searches for a name outside the cluster domain, which has a trailing dot. Undefined if it is an external name. */
 export function searchName(zone: ClusterZone, name: string, client: DockerClient): ZoneEntry | undefined {
   return (
-    findService(zone, inNamespace(zone, name, client), client) ??
+    findNeighbor(zone, inNamespace(zone, name, client), client) ??
     findReplicas(zone, name.slice(0, -1), client) ??
     findOnNetwork(zone, name, client) ??
     findService(zone, `${name}svc.${zone.domain}`, client) ??
@@ -82,6 +82,27 @@ function findService(zone: ClusterZone, name: string, client: DockerClient): Zon
   return entry.addresses.length + entry.services.length + servicesBehind(zone, name).length > 0 ? entry : undefined;
 }
 
+/** Services on different networks may have the same alias, and the client gets only those that it can reach. */
+function findNeighbor(zone: ClusterZone, name: string, client: DockerClient): ZoneEntry | undefined {
+  const services = servicesBehind(zone, name);
+  const apart = services.filter((service) => isApart(zone, service, client));
+  if (apart.length > 0 && apart.length === services.length) return undefined;
+  const hidden = apart.flatMap(({ clusterIp, namespace, stack }) => [
+    clusterIp,
+    ...(zone.ownService(namespace, stack)?.stack?.own?.replicas ?? []).map(({ ip }) => ip),
+  ]);
+  const entry = findService(zone, name, client);
+  return entry && { ...entry, addresses: entry.addresses.filter((address) => !hidden.includes(address)) };
+}
+
+/** Whether a service of the client's stack has no network in common with it. Unknown networks hide nothing. */
+function isApart(zone: ClusterZone, { namespace, stack }: agentV1.ServiceEntry, client: DockerClient): boolean {
+  if (stack === undefined || stack.stack !== client.replicaOf?.stack) return false;
+  const theirs = networksOf(zone.ownService(namespace, stack));
+  const own = networksOf(zone.ownService(client.namespace, client.replicaOf));
+  return theirs.length > 0 && own.length > 0 && !theirs.some((network) => own.includes(network));
+}
+
 /** By a container name or a default host name. */
 function findReplicas(zone: ClusterZone, name: string, client: DockerClient, network?: string): ZoneEntry | undefined {
   const services = new Set([
@@ -89,7 +110,7 @@ function findReplicas(zone: ClusterZone, name: string, client: DockerClient, net
     ...[zone.ownService(client.namespace, client.replicaOf) ?? []].flat(),
   ]);
   const addresses = [...services]
-    .filter((service) => network === undefined || isOnNetwork(service, network))
+    .filter((service) => (network === undefined || isOnNetwork(service, network)) && !isApart(zone, service, client))
     .flatMap((service) => replicasOf(service, client))
     .filter(
       ({ containerName, hostname }) =>
@@ -109,7 +130,7 @@ function findOnNetwork(zone: ClusterZone, name: string, client: DockerClient): Z
       isOnNetwork(zone.ownService(namespace, stack), network);
     const entry =
       findReplicas(zone, host, client, network) ??
-      (servicesBehind(zone, full).some(isMember) ? findService(zone, full, client) : undefined);
+      (servicesBehind(zone, full).some(isMember) ? findNeighbor(zone, full, client) : undefined);
     if (entry !== undefined) return entry;
   }
   return undefined;

@@ -20,7 +20,9 @@ const zone = new ClusterZone(
       { ...web, aliases: 'mail.example.com' },
       { ...web, name: 'linked', stack: { stack: 'shop', service: 'web' } },
       stackService('my-db', [at(db)], { containerName: 'shop_postgres', networks: ['back.net'] }),
-      stackService('edge', [at(edge)]),
+      stackService('edge', [at(edge)], { networks: ['shop_default', 'back.net'] }),
+      stackService('cache-a', [at('10.244.3.1')], { networks: ['shop_default'] }, { aliases: 'cache' }),
+      stackService('cache-b', [at('10.244.3.2')], { networks: ['back.net'] }, { aliases: 'cache' }),
       stackService('stopped', []),
       stackService('vip', [at('10.244.2.7')], {}, { clusterIp: '10.96.0.7' }),
       service([], { name: 'api', namespace: 'com', clusterIp: '10.96.0.8' }),
@@ -85,6 +87,13 @@ test.each([
 
 test("the other records of a service's public name stay visible", () => {
   expect([ask('mail.example.com', 'TXT'), ask('mail.example.com', 'MX')]).toEqual(['forwarded', []]);
+});
+
+test('a service finds only those with which it shares a network, unless it names the namespace', () => {
+  const names = ['cache', 'cache-b', 'tasks.cache-b', 'shop-cache-b-1', 'cache-b.back.net', 'cache-b.default'];
+  const hidden = Array(4).fill('forwarded');
+  expect(names.map((name) => ask(name, 'A', ['stopped', fresh]))).toEqual([['10.244.3.1'], ...hidden, ['10.244.3.2']]);
+  expect(ask('cache')).toEqual(['10.244.3.1', '10.244.3.2']);
 });
 
 test('a pod outside a stack needs its search list, and gets no container names', () => {

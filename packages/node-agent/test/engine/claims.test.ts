@@ -67,6 +67,26 @@ test('the directory of a claim outlives its pods, and is removed at the request 
   await expect.poll(() => existsSync(folder)).toBe(false);
 });
 
+test('as in Docker, the read-only mount of a claim is filled from the image, but not that of a path of the node', async () => {
+  sendClaim({ csi: { driver: 'folder.berth.dev', volumeHandle: 'pvc-2', volumeAttributes: { node: node.name } } });
+  const path = join(node.directory, 'empty');
+  mkdirSync(path, { mode: 0o700 });
+  const annotations = {
+    'docker.berth.dev/behavior': 'true',
+    'docker.berth.dev/containers': '{"web": {"fill": ["/tmp"]}}',
+  };
+  const container = { command: untilTerminated(), volumeMounts: [{ name: 'data', mountPath: '/tmp', readOnly: true }] };
+  const modeOf = async (name: string, volume: object): Promise<string> => {
+    const plain = node.pod(name, container, { volumes: [{ name: 'data', ...volume }] });
+    const pod = await node.run({ ...plain, metadata: { ...plain.metadata, annotations } });
+    const mode = await node.exec(name, ['stat', '-c', '%a', '/tmp']);
+    await node.delete(pod);
+    return mode;
+  };
+  expect(await modeOf('claimed', { persistentVolumeClaim: { claimName: 'data' } })).toBe('1777\n');
+  expect(await modeOf('bound', { hostPath: { path } })).toBe('700\n');
+});
+
 test('a CSI driver mounts a volume for a pod and unmounts it afterwards', async () => {
   const kubeletDir = join(node.directory, 'kubelet');
   const driver = new StorageDriver();

@@ -282,6 +282,22 @@ test.each([
   expect(body.HostConfig?.Ulimits).toEqual([{ Name: 'nofile', ...limit }]);
 });
 
+test("as in Docker, a container can lose its image's variables, and a read-only one cannot write /etc/hosts", async () => {
+  const configOf = async (behavior: string, readOnlyRootFilesystem: boolean) => {
+    const annotations = {
+      'docker.berth.dev/behavior': behavior,
+      'docker.berth.dev/containers': '{"web": {"unset": ["GONE", "SET"]}}',
+    };
+    const container = { env: [{ name: 'SET', value: '1' }], securityContext: { readOnlyRootFilesystem } };
+    const { Env, HostConfig } = await bodyOf(container, {}, { annotations });
+    const hosts = HostConfig?.Mounts?.find(({ Target }) => Target === '/etc/hosts');
+    return [Env?.filter((each) => /^(?:GONE|SET)/.test(each)), hosts?.ReadOnly];
+  };
+  expect(await configOf('true', true)).toEqual([['SET=1', 'GONE'], true]);
+  expect(await configOf('true', false)).toEqual([['SET=1', 'GONE'], false]);
+  expect(await configOf('', true)).toEqual([['SET=1'], false]);
+});
+
 test('only a pod that behaves as in Docker gets the tmpfs of the engine and its own IPC namespace', async () => {
   const volumes = [
     { name: 'memory', emptyDir: { medium: 'Memory' } },

@@ -29,6 +29,10 @@ export interface DockerContainer {
   readonly tmpfs?: Readonly<Record<string, readonly string[]>>;
   /** Files of Secrets and ConfigMaps that are mounted one by one, in place of the volume that contains them. */
   readonly files?: Readonly<Record<string, DockerFile>>;
+  /** Read-only mounts of claims that get the image's files while they are empty. */
+  readonly fill?: readonly string[];
+  /** The variables of the image that the container does not get. */
+  readonly unset?: readonly string[];
   /** It uses the IPC namespace and `/dev/shm` of the pod instead of its own. */
   readonly sharesIpc?: boolean;
 }
@@ -50,6 +54,10 @@ export function isTmpfsOption(option: unknown): option is string {
   return typeof option === 'string' && (flags.test(option) || (values.test(option) && /^[a-z_]+=/.test(option)));
 }
 
+export function isVariableName(name: unknown): name is string {
+  return typeof name === 'string' && /^[ -<>-~]+$/.test(name);
+}
+
 /** Throws if the annotation is invalid. */
 export function dockerContainersOf(metadata: ObjectMeta | undefined): DockerContainers {
   const containers = recordedState<DockerContainers>(
@@ -61,7 +69,7 @@ export function dockerContainersOf(metadata: ObjectMeta | undefined): DockerCont
 }
 
 const expected =
-  'must be {"CONTAINER": {"tmpfs": {"/tmp": ["size=64m", "mode=1777", "uid=1", "gid=1", "exec"]}, "files": {"/run/secrets/key": {"uid": 1, "gid": 1, "mode": 256}}, "sharesIpc": true}} or a subset of these keys, with normalized paths, modes up to 511, and only mount options of a tmpfs';
+  'must be {"CONTAINER": {"tmpfs": {"/tmp": ["size=64m", "mode=1777", "uid=1", "gid=1", "exec"]}, "files": {"/run/secrets/key": {"uid": 1, "gid": 1, "mode": 256}}, "fill": ["/data"], "unset": ["NAME"], "sharesIpc": true}} or a subset of these keys, with normalized paths, modes up to 511, and only mount options of a tmpfs';
 
 export function dockerContainersError(text: string): string | undefined {
   return recordedState(text, isContainers) === undefined ? expected : undefined;
@@ -74,16 +82,21 @@ function isContainers(value: unknown): value is DockerContainers {
 
 function isContainer(value: unknown): boolean {
   if (!isFields(value)) return false;
-  const { files = {}, sharesIpc = false, tmpfs = {} } = value;
+  const { files = {}, fill = [], sharesIpc = false, tmpfs = {}, unset = [] } = value;
   return (
     typeof sharesIpc === 'boolean' &&
+    isListOf(fill, isNormalized) &&
+    isListOf(unset, isVariableName) &&
     isByPath(tmpfs, (options) => isListOf(options, isTmpfsOption)) &&
     isByPath(files, (file) => hasAttributes(file) && hasAttributes(file['source'] ?? {}))
   );
 }
 
+function isNormalized(path: unknown): path is string {
+  return typeof path === 'string' && path.startsWith('/') && !/\/\.{0,2}(?:\/|$)/.test(path);
+}
+
 function isByPath(value: unknown, isEntry: (entry: unknown) => boolean): boolean {
-  const isNormalized = (path: string): boolean => path.startsWith('/') && !/\/\.{0,2}(?:\/|$)/.test(path);
   return isFields(value) && Object.entries(value).every(([path, entry]) => isNormalized(path) && isEntry(entry));
 }
 

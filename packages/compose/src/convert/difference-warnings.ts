@@ -1,0 +1,50 @@
+import { resolvePath } from '../syntax/file-path.ts';
+import { type ConvertedService, type Difference, differences, type ServiceContainer } from './difference-table.ts';
+import { type ComposeService, objectName } from './object-parts.ts';
+import type { StackStorage } from './stack-storage.ts';
+import type { Workload } from './workloads.ts';
+
+/** Warns at each place of the file that depends on a difference from Compose. */
+export function warnOfDifferences(
+  services: readonly ComposeService[],
+  workloads: readonly Workload[],
+  storage: StackStorage,
+): void {
+  const { cluster, problems, repeatsWarnings } = storage.conversion;
+  const deployed = repeatsWarnings ? [] : [...(cluster?.workloads.values() ?? [])].map(({ workload }) => workload);
+  const converted = services.flatMap((service) => convertedService(service, workloads, storage) ?? []);
+  for (const [id, difference] of Object.entries(differences))
+    for (const service of converted) {
+      if (isKnown(difference, service, containerOf(service, deployed))) continue;
+      for (const at of difference.places(service))
+        problems.warn(at, `${difference.compose} ${difference.berth} [${id}]`);
+    }
+}
+
+function isKnown({ shows }: Difference, wanted: ServiceContainer, deployed: ServiceContainer | undefined): boolean {
+  return shows !== undefined && deployed !== undefined && (shows(deployed) || !shows(wanted));
+}
+
+function containerOf({ name }: ComposeService, workloads: readonly Workload[]): ServiceContainer | undefined {
+  return workloads
+    .flatMap((workload) =>
+      (workload.spec.template.spec?.containers ?? []).map((container) => ({ container, workload })),
+    )
+    .find(({ container }) => container.name === objectName(name));
+}
+
+function convertedService(
+  service: ComposeService,
+  workloads: readonly Workload[],
+  storage: StackStorage,
+): ConvertedService | undefined {
+  const found = containerOf(service, workloads);
+  if (found === undefined) return undefined;
+  const { volumes = [] } = found.workload.spec.template.spec ?? {};
+  const mounts = storage.mountsOf(service.name).map((mount) => {
+    const own = found.container.volumeMounts?.find(({ mountPath }) => resolvePath('/', mountPath) === mount.target);
+    return { ...mount, volume: volumes.find(({ name }) => name === own?.name) };
+  });
+  const main = storage.mainOf(service.name) ?? service;
+  return { ...service, ...found, main, mounts, storage, conversion: storage.conversion };
+}
