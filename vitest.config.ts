@@ -26,7 +26,7 @@ const integrationTests = [
 const slowTests = [
   'packages/cli/test/{apply-prune,apply-wait,command-line,completion,completion-bash}.integration.test.ts',
   'packages/cli/test/{history-commands,list-flags,machine-commands,public-address}.integration.test.ts',
-  'packages/cli/test/{several-issuers,stack,stack-updates}.integration.test.ts',
+  'packages/cli/test/{several-issuers,stack,stack-restarts,stack-updates}.integration.test.ts',
   'packages/cli/test/{deploy-from-ci,examples,first-run,migrate-files,operations}.integration.test.ts',
   'packages/cli/test/{point-in-time-reads,recovery,restore-guards,rollout,service,status}.integration.test.ts',
   'packages/control-plane/test/gateway/node-conditions.integration.test.ts',

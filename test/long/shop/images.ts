@@ -1,6 +1,7 @@
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { temporaryDirectory } from '@berth/testing';
+import { makePackageImage } from '../../images/package-image.ts';
 import { attempt, root, run } from '../../system/support/command.ts';
 
 export const shopDirectory: string = join(root, 'examples/shop');
@@ -17,24 +18,6 @@ const baseOf = (part: string): string => `berth.test/shop-${part}-packages:1`;
 const installation = /^FROM .*\nRUN apt-get update && apt-get install -y --no-install-recommends (.*?) && .*\n/;
 
 /**
- * Unpacks the packages with their dependencies, and installs nothing on this machine. Their maintainer scripts do not
- * run, so this script does what the images need of them.
- */
-const assembly = `
-mkdir -p archives/partial root
-apt-get install -y -qq --download-only --no-install-recommends -o Debug::NoLocking=1 -o Dir::State::status=/dev/null \
-  -o Dir::Cache::archives="$PWD/archives" -o Dir::Cache::pkgcache= base-files coreutils dash libc-bin "$@"
-for package in archives/*.deb; do dpkg-deb --extract "$package" root; done
-rm -rf root/usr/share/doc root/usr/share/man root/usr/share/locale root/usr/share/i18n
-# Only PostgreSQL's optional JIT compiler needs these, and they are a third of its image.
-rm -f root/usr/lib/*/libLLVM* root/usr/lib/*/libz3* root/usr/lib/postgresql/*/lib/llvmjit*
-rm -rf root/usr/lib/postgresql/*/lib/bitcode
-echo root:x:0:0::/root:/bin/sh >root/etc/passwd
-chroot root python3 -m compileall -qq /usr/lib
-tar -C root -c . | docker import -c 'ENV PATH=/usr/bin:/bin' - "$0"
-`;
-
-/**
  * Builds the example's Dockerfiles without a registry, on a machine with their release of Debian. The first two
  * instructions, `FROM` and the installation, are replaced by an image of the same packages.
  */
@@ -47,7 +30,7 @@ export async function buildShopImages(): Promise<void> {
     const dockerfile = readFileSync(join(context, 'Dockerfile'), 'utf8');
     const packages = installation.exec(dockerfile)?.[1]?.split(' ');
     if (packages === undefined) throw new Error(`${part}/Dockerfile does not match ${installation}`);
-    await run('sh', ['-ec', assembly, baseOf(part), ...packages], { cwd: directory.path, timeoutMs: 400_000 });
+    await makePackageImage(baseOf(part), packages);
     writeFileSync(join(context, 'Dockerfile'), dockerfile.replace(installation, `FROM ${baseOf(part)}\n`));
     for (const { image, flags } of own)
       await run('docker', ['build', '--network', 'none', '--force-rm', '--tag', image, ...flags, context]);
