@@ -44,8 +44,7 @@ export const endpointSliceController: Controller = {
   sharesThrottle: true,
   watches: [
     { resource: 'services', keys: (service) => [objectKey(service)] },
-    { resource: 'pods', keys: servicesOfPod },
-    { resource: 'pods', keys: servicesWithAddress },
+    { resource: 'pods', keys: (pod, view) => [...servicesOfPod(pod, view), ...servicesWithAddress(pod, view)] },
     {
       resource: 'nodes',
       keys: whenChanged((node: Node) => [node.metadata.labels?.[zoneLabel], keepsAddresses(node)], servicesOnNode),

@@ -69,8 +69,8 @@ export const agentMutants: readonly Mutant[] = [
     'D38',
     'the pod worker sets no timer for the end of a restart backoff',
     'node-agent/src/pod-plan/run-plan.ts',
-    'if (situation.nowMs < progress.dueMs) draft.wakeAt(progress.dueMs);\n      else planCreate(',
-    'if (situation.nowMs >= progress.dueMs) planCreate(',
+    'if (situation.nowMs < progress.dueMs) draft.wakeAt(progress.dueMs);',
+    'if (situation.nowMs < progress.dueMs) return;',
   ),
   mutant(
     'D39',
