@@ -8,6 +8,10 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     "epochChanges: each.kind === 'delete' -> true": 'Narrows the type: a put has no range.',
     'epochChanges: kv.key >= from -> >': 'The first key of a range is also found in `byKey`.',
   },
+  'api/src/core/v1/volume-access.ts': {
+    "conflictOf: access.state === 'outdated' -> true": 'Narrows the type: no other state has the field.',
+    "adoptionOf: access.state === 'outdated' -> true": 'Narrows the type: no other state has the field.',
+  },
   'api/src/rbac/rule-cover.ts': {
     'covers: verbs.every -> some': 'A single permission has one verb.',
     'covers: resourceNames.every -> some': 'A single permission has at most one name, and none is handled before.',

@@ -216,7 +216,7 @@ export {
   storedBackups,
   type VerificationEvent,
 } from './berth/v1/stored-backup.ts';
-export { type TaskProgress, type TaskReport, taskReportsOf } from './berth/v1/task-report.ts';
+export { type TaskFailure, type TaskProgress, type TaskReport, taskReportsOf } from './berth/v1/task-report.ts';
 export { BoundedMap } from './bounded-map.ts';
 export { type CelType, dynType, typeText } from './cel/check/cel-type.ts';
 export { compileExpression, expressionCostMax, type Outcome, type Program, untyped } from './cel/expression-program.ts';
@@ -569,6 +569,7 @@ export {
   weightsVersionAnnotation,
 } from './earlier-releases/node-annotations.ts';
 export { earlierRestoreWarning, lacksObjectRestores } from './earlier-releases/object-restores.ts';
+export { backupFailureIn, isCancellationText } from './earlier-releases/reported-texts.ts';
 export { afterRestore, refreshTarget, withRefreshAttempt } from './earlier-releases/stored-standbys.ts';
 export { historyLock, volumeLock } from './earlier-releases/volume-locks.ts';
 export { ApiError, isClientError } from './errors/api-error.ts';
@@ -1281,7 +1282,14 @@ export {
 } from './storage/v1/task-source.ts';
 export type * from './storage/v1/volume-attachment.ts';
 export type * from './storage/v1/volume-attributes-class.ts';
-export { missingDirectoriesText, spaceRefusalText, volumeFaultOf, volumeFaultOn } from './storage/v1/volume-faults.ts';
+export {
+  missingDirectoriesAnnotation,
+  missingDirectoriesText,
+  missingDirectoriesValue,
+  spaceRefusalText,
+  volumeFaultOf,
+  volumeFaultOn,
+} from './storage/v1/volume-faults.ts';
 export { attachmentName, volumeReferences } from './storage/v1/volume-references.ts';
 export {
   type CheckTask,

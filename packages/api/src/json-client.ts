@@ -16,13 +16,16 @@ export class ApiFailure extends Error {
   readonly code: number;
   readonly reason: string;
   readonly causes: readonly FailureCause[];
+  /** The resource that the failure is about, such as `nodes`. An unknown path has none. */
+  readonly resource: string | undefined;
 
-  constructor(code: number, reason: string, message: string, causes: readonly FailureCause[] = []) {
+  constructor(code: number, reason: string, message: string, causes: readonly FailureCause[] = [], resource?: string) {
     super(message);
     this.name = 'ApiFailure';
     this.code = code;
     this.reason = reason;
     this.causes = causes;
+    this.resource = resource;
   }
 }
 

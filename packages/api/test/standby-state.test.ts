@@ -14,6 +14,7 @@ import {
   withInventory,
   withoutFailover,
   withRefreshAttempt,
+  withStandbyInventory,
 } from '../src/index.ts';
 import released from './released-standbys.json' with { type: 'json' };
 
@@ -118,9 +119,34 @@ test('a recovery during a failover leaves the volume locked, and its inventory o
   expect(written(withoutFailover(recovered))).toStrictEqual({ ...place, inventory });
 });
 
+test('a check changes no activity, and a failover allows none', () => {
+  const checked = (fields: object) => written(withChecks(read({ ...place, ...fields }), { check, targetCheck: check }));
+  expect(checked({ attempt })).toStrictEqual({ ...place, attempt, check, targetCheck: check });
+  expect(checked({ inventory })).toStrictEqual({ ...place, inventory, check });
+  expect(checked({ isFailingOver: true })).toStrictEqual({ ...place, isFailingOver: true });
+});
+
+test('the end of a failover that has not begun keeps the refresh', () => {
+  expect(withoutFailover(read({ ...place, attempt }))).toMatchObject({ activity: 'refreshing', attempt });
+});
+
+test('a recovery asks for an inventory, and discards a replacement together with the obsolete copies', () => {
+  const obsolete = [{ nodeName: 'd', directory: 'old' }];
+  const recovered = (copies: object) => volumeCopiesOf(withStandbyInventory(volumeWith(copies), 0));
+  expect(recovered({ obsolete })).toStrictEqual({ obsolete });
+  expect(recovered({ obsolete, standby: { ...place, replacement: { ...replacement, attempt } } })).toStrictEqual({
+    obsolete: [...obsolete, { ...replacement, knownMs: 0 }],
+    standby: { ...place, inventory: { id: expect.any(String) } },
+  });
+});
+
 test('the functions of 0.3.0 still work on the stored form', () => {
   const refreshing = withRefreshAttempt({ ...place, replacement }, attempt);
   expect(refreshTarget(refreshing)).toStrictEqual({ ...replacement, attempt });
   expect(refreshTarget(place)).toStrictEqual({ nodeName: 'b', directory: 'spare' });
+  expect([afterRestore(place), withRefreshAttempt(refreshing, undefined)]).toStrictEqual([
+    place,
+    { ...place, replacement },
+  ]);
   expect(afterRestore(refreshing).replacement?.attempt?.predatesRestore).toBe(true);
 });

@@ -479,6 +479,7 @@ const provocations = {
       fixture.create(`${core}/events`, {
         metadata: { name: 'refusal' },
         involvedObject: { kind: 'VolumeSnapshot', namespace: 'default', name: 'daily' },
+        reason: 'SnapshotRefused',
         message: 'the snapshot does not fit: it needs 1 GiB',
         lastTimestamp: new Date().toISOString().replace(/\.\d+/, ''),
       }),

@@ -17,7 +17,7 @@ export {
 } from './apply-set.ts';
 export { definedResources, discoverKindOf, inApplyOrder, serves } from './definitions.ts';
 export { cordon, evict, isUnmanaged, podsToMove } from './eviction.ts';
-export { type Manifest, type ManifestObject, parseManifests, placeText } from './manifests.ts';
+export { ComposeFileError, type Manifest, type ManifestObject, parseManifests, placeText } from './manifests.ts';
 export { imagesOnlyOn, listLoadedImages, snapshotsOnlyOn, volumesOnlyOn } from './node-data.ts';
 export {
   deleteMaintenance,

@@ -23,6 +23,9 @@ export interface Manifest {
   locate(fieldPath: string): string;
 }
 
+/** The text is a Compose file instead of a manifest. */
+export class ComposeFileError extends Error {}
+
 /** Generous limits for the user's own files. Only exponential alias expansion reaches them. */
 const bounds = { depth: 500, entries: 10_000_000 };
 
@@ -73,7 +76,7 @@ function objectsIn(value: unknown, location: ObjectLocation): readonly Manifest[
     throw new Error(`${place(path)}: expected an object with apiVersion and kind, got ${describeValue(value)}`);
   const object: Fields = value;
   if ('services' in value && object.apiVersion === undefined && object.kind === undefined)
-    throw new Error(
+    throw new ComposeFileError(
       `${place(path)}: this is a Compose file, not a manifest; use "berth stack deploy", or "berth plan --stack NAME --compose-file FILE"`,
     );
   for (const field of ['apiVersion', 'kind'] as const) {

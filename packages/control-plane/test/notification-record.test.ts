@@ -1,4 +1,11 @@
-import { type ClusterHealth, clusterHealth, clusterSubject, type HealthProblem, healthProblem } from '@berth/api';
+import {
+  type ClusterHealth,
+  clusterHealth,
+  clusterSubject,
+  type HealthProblem,
+  healthProblem,
+  type ListObjects,
+} from '@berth/api';
 import { expect, test } from 'vitest';
 import { payloadOf } from '../src/notifications/notification-formats.ts';
 import {
@@ -9,6 +16,26 @@ import {
 } from '../src/notifications/notification-record.ts';
 import { observeProblems } from '../src/notifications/problem-observation.ts';
 
+const inShop = (name: string) => ({ namespace: 'shop', name });
+/** Pod `web-1` is on node n1. Pod `db-0` waits for its volume, which is on n1 and has a standby copy on n2. */
+const objects: Readonly<Record<string, readonly object[]>> = {
+  Pod: [
+    { metadata: inShop('web-1'), spec: { nodeName: 'n1' } },
+    { metadata: inShop('blog-1'), spec: { nodeName: 'n10' } },
+    { metadata: inShop('db-0'), spec: { volumes: [{ name: 'v', persistentVolumeClaim: { claimName: 'data' } }] } },
+  ],
+  PersistentVolume: [
+    {
+      metadata: { annotations: { 'folder.berth.dev/copies': '{"standby":{"nodeName":"n2","spare":"spare"}}' } },
+      spec: {
+        claimRef: inShop('data'),
+        csi: { driver: 'folder.berth.dev', volumeHandle: 'data', volumeAttributes: { node: 'n1' } },
+      },
+    },
+  ],
+};
+const list: ListObjects = ({ kind }) => (objects[kind] ?? []) as never;
+
 class Leader {
   record: NotificationRecord = { entries: [], unsent: [] };
   format: 'slack' | 'text' = 'text';
@@ -18,7 +45,7 @@ class Leader {
   sees(minutes: number, problems: readonly HealthProblem[], more: Partial<ClusterHealth> = {}): readonly string[] {
     const health = { ...clusterHealth(() => [], { servers: [], problems }, 0), ...more };
     for (const endMs = this.#nowMs + minutes * 60_000; this.#nowMs < endMs; this.#nowMs += checkIntervalMs)
-      this.record = nextRecord(this.record, { ...observeProblems(health, () => []), isRestarting: false }, this.#nowMs);
+      this.record = nextRecord(this.record, { ...observeProblems(health, list), isRestarting: false }, this.#nowMs);
     const { entries, unsent } = this.record;
     this.record = { entries, unsent: [] };
     return unsent.map((message) => payloadOf(this.format, message, 'c1').body);
@@ -56,7 +83,7 @@ test('a late consequence of a lost node is sent only if it outlasts the loss', (
   const leader = new Leader();
   const [lost, stuck] = [
     healthProblem('NodeNotReady', node, ''),
-    healthProblem('PodStuckTerminating', web, 'node n1 has not confirmed'),
+    { ...healthProblem('PodStuckTerminating', web, ''), pod: 'web-1' },
   ];
   leader.sees(5, [lost]);
   expect(leader.sees(30, [lost, stuck, job('a')])).toEqual(one('1 problem '));
@@ -66,15 +93,31 @@ test('a late consequence of a lost node is sent only if it outlasts the loss', (
 test('a warning that a lost node does not explain is sent while the node stays lost', () => {
   const leader = new Leader();
   const loss = [healthProblem('NodeNotReady', node, ''), healthProblem('PodUnschedulable', web, '')];
-  const stalled = ['web', 'blog'].map((name) => healthProblem('RolloutStalled', { ...web, name }, 'on node n10'));
+  const stalled = ['web', 'blog'].map((name) => ({
+    ...healthProblem('RolloutStalled', { ...web, name }, 'node n1'),
+    pod: 'blog-1',
+  }));
   leader.sees(5, loss);
   expect(leader.sees(2, [...loss, ...stalled])).toEqual([expect.stringMatching(/1 problem .*\n.*shop\/blog/)]);
 });
 
+test.each([
+  ['n1', []],
+  ['n2', one('PodUnschedulable')],
+  ['n3', one('2 problems')],
+])('the loss of node %s explains the warnings about the volumes and copies that it has', (name, expected) => {
+  const leader = new Leader();
+  const lost = healthProblem('NodeNotReady', { ...node, name }, '');
+  const stale = healthProblem('StandbyStale', { kind: 'PersistentVolumeClaim', ...inShop('data') }, '');
+  leader.sees(5, [lost]);
+  const pending = { ...healthProblem('PodUnschedulable', web, ''), pod: 'db-0' };
+  expect(leader.sees(3, [lost, stale, pending])).toEqual(expected);
+});
+
 test('a second condition of a node, and a warning that becomes critical, are sent', () => {
   const leader = new Leader();
-  const disk = healthProblem('NodeCondition', node, 'DiskPressure: 3 %');
-  const memory = { ...disk, message: 'MemoryPressure: low' };
+  const disk = { ...healthProblem('NodeCondition', node, 'DiskPressure: 3 %'), source: 'DiskPressure' };
+  const memory = { ...disk, message: 'MemoryPressure: low', source: 'MemoryPressure' };
   leader.sees(2, [disk]);
   expect(leader.sees(2, [{ ...disk, message: 'DiskPressure: 2 %' }, memory])).toEqual(one('1 problem '));
   expect(leader.sees(2, [{ ...disk, severity: 'Critical' }, memory])).toEqual(one('Critical'));

@@ -1,4 +1,13 @@
-import { clusterHealth, type Kind, localVolumeDriver, missingDirectoriesText, resources } from '@berth/api';
+import {
+  clusterHealth,
+  type Kind,
+  localVolumeDriver,
+  missingDirectoriesAnnotation,
+  missingDirectoriesText,
+  missingDirectoriesValue,
+  resources,
+  volumeFaultOn,
+} from '@berth/api';
 import { expect, test } from 'vitest';
 import { claim, VolumeCluster, volume } from './claims.ts';
 
@@ -27,4 +36,16 @@ test.each([
   const problems = report('True');
   expect(problems).toMatchObject(severities.map((severity) => ({ code: 'VolumeUnavailable', severity })));
   expect([JSON.stringify(problems).includes('secret'), report('False')]).toEqual([false, []]);
+});
+
+test.each([
+  [['a', 'dir'], 'DirectoryMissing'],
+  [['other-dir'], undefined],
+  [['dir', ...Array.from({ length: 100 }, (_, at) => `a${at}`)], 'DirectoryMayBeMissing'],
+])("the node's list of missing directories decides, whatever its message says (%#)", (names, fault) => {
+  const metadata = { annotations: { [missingDirectoriesAnnotation]: missingDirectoriesValue(names) } };
+  const conditions = [{ type: 'VolumesUnavailable', status: 'True', reason: 'DirectoryMissing', message: lacks('x') }];
+  expect(volumeFaultOn({ apiVersion: 'v1', kind: 'Node', metadata, spec: {}, status: { conditions } }, 'dir')).toBe(
+    fault,
+  );
 });

@@ -4,9 +4,10 @@ import {
   nodeTaskPath,
   resticSupportId,
   type SnapshotTask,
+  type TaskFailure,
   type VolumeTask,
 } from '@berth/api';
-import type { VolumeTask as TaskWithCredentials } from '@berth/restic';
+import type { ResticError, VolumeTask as TaskWithCredentials } from '@berth/restic';
 import { messageOf, type Timers } from '@berth/world';
 import type { VolumeTasks } from './backup/volume-tasks.ts';
 import type { TaskContext, TaskRunnerOptions } from './concurrency/task-runner.ts';
@@ -38,8 +39,16 @@ export function withResticTasks(
         : await copies.run(task, context),
     // `VolumeTasks` orders its own tasks.
     resourceOf: (task) => (isResticTask(task) ? JSON.stringify(task) : copies.resourceOf(task)),
+    reasonOf,
     report: (reports) => copies.report({ ...reports, [resticSupportId]: { state: 'done' } }),
   };
+}
+
+/** The class `ResticError` is not imported, because the agent loads its module only for a backup. */
+function reasonOf(error: unknown): TaskFailure | undefined {
+  const { failure } = (error ?? {}) as Partial<ResticError>;
+  if (failure === 'full') return 'TargetFull';
+  return failure === 'no-repository' ? 'NoRepository' : undefined;
 }
 
 /** A server confirms that the task is still assigned, so an outdated checkpoint never changes a volume. */

@@ -14,7 +14,7 @@ import { PrivateImages } from './image/private-images.ts';
 import { RecordedImages } from './image/recorded-images.ts';
 import type { AgentGauges } from './metrics/agent-metrics.ts';
 import { diskSpace } from './node/host-facts.ts';
-import { nodeStatus } from './node/node-status.ts';
+import { missingDirectoriesOf, nodeStatus } from './node/node-status.ts';
 import type { NodeWatch } from './node/node-watch.ts';
 import { createNodeCaptures } from './node-captures.ts';
 import { openNodeWatch } from './node-health.ts';
@@ -188,7 +188,10 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   });
   const { podManager, prober } = runtime;
   const watch = openNodeWatch({ ...context, retainedLogs }, storage, network.firstApplied, (health) =>
-    reports.nodeStatus({ status: Buffer.from(JSON.stringify(nodeStatus(context.facts, health))) }),
+    reports.nodeStatus({
+      status: Buffer.from(JSON.stringify(nodeStatus(context.facts, health))),
+      missingDirectories: missingDirectoriesOf(health),
+    }),
   );
   const imageCleaner = new ImageCleaner({
     ...options.imageCleaning,

@@ -1,4 +1,4 @@
-import { Field, ScenarioError } from './field-reader.ts';
+import { Field, ScenarioFieldError } from './field-reader.ts';
 import { readNodeLimit } from './parse-scenario.ts';
 import { durationText } from './report.ts';
 import { actionKindsOf, nodesAllowed } from './run-scenario.ts';
@@ -51,7 +51,7 @@ export interface BoundedScenario extends Scenario {
 export function withinCeiling(scenario: Scenario, ceiling: Ceiling, nodeCount: number): BoundedScenario {
   const { namespaces = [], nodes = ceiling.nodes, durationMs = ceiling.durationMs } = scenario.limits;
   const reject = (field: string, why: string): never => {
-    throw new ScenarioError(`spec.${field}: ${why}`);
+    throw new ScenarioFieldError(`spec.${field}`, why);
   };
   const expectListed = (field: string, namespace: string | undefined): void => {
     if (namespace !== undefined && !namespaces.includes(namespace))

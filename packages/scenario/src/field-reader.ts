@@ -3,6 +3,18 @@ import { parseDurationMs } from '@berth/api';
 /** An invalid scenario. The message names the field. */
 export class ScenarioError extends Error {}
 
+/** An error in one field. Its message is the path, if there is one, and the detail. */
+export class ScenarioFieldError extends ScenarioError {
+  readonly field: string;
+  readonly detail: string;
+
+  constructor(field: string, detail: string) {
+    super(field === '' ? detail : `${field}: ${detail}`);
+    this.field = field;
+    this.detail = detail;
+  }
+}
+
 /** A value of a scenario file, with its path for error messages. */
 export class Field {
   readonly value: unknown;
@@ -19,7 +31,7 @@ export class Field {
 
   fail(expected: string): never {
     const found = this.isSet ? JSON.stringify(this.value).slice(0, 80) : 'nothing';
-    throw new ScenarioError(`${this.path === '' ? '' : `${this.path}: `}expected ${expected}, got ${found}`);
+    throw new ScenarioFieldError(this.path, `expected ${expected}, got ${found}`);
   }
 
   /** The keys of an object. Throws if it has one that is not allowed. */
@@ -28,7 +40,7 @@ export class Field {
     const keys = Object.keys(this.value);
     const unknown = keys.find((key) => allowed?.includes(key) === false);
     if (unknown === undefined) return keys;
-    throw new ScenarioError(`${this.at(unknown).path}: unknown field; expected one of ${allowed?.join(', ')}`);
+    throw new ScenarioFieldError(this.at(unknown).path, `unknown field; expected one of ${allowed?.join(', ')}`);
   }
 
   /** The one key among `choices` that an object has. It may also have the keys in `others`. */

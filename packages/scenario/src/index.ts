@@ -9,7 +9,7 @@ export {
   ScenarioAborted,
   type StepEffect,
 } from './driver.ts';
-export { Field, ScenarioError } from './field-reader.ts';
+export { Field, ScenarioError, ScenarioFieldError } from './field-reader.ts';
 export { beginMaintenances, type MaintainedNodes, type MaintenanceApi } from './maintenances.ts';
 export { expectNames, nearestNames } from './names.ts';
 export { controllerOf, Observer, podControllers } from './observer.ts';

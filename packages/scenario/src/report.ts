@@ -55,6 +55,8 @@ export interface Finding {
   readonly severity: Severity | 'existing';
   readonly subject: string;
   readonly message: string;
+  /** The ID of a Service, if a comparison has found the problem because that Service has no ready endpoint. */
+  readonly emptyService?: string;
   /** What would prevent it. */
   readonly advice?: string;
   /** The number of pods that are missing at the end; 1 for any other problem that lasts, 0 for one that has passed. */

@@ -4,16 +4,11 @@ import { join } from 'node:path';
 import { messageOf, type World } from '@berth/world';
 import type { Build } from './build.ts';
 import type { BuildDirectory } from './build-directory.ts';
+import { rebootingMessage } from './earlier-releases/task-progress.ts';
 import type { HostReboot } from './host-reboot.ts';
 import { type OwnProcess, upgradeObstacle } from './own-process.ts';
 import { isDigest, runProgram } from './package-file.ts';
-import {
-  type MachineReport,
-  type MachineTask,
-  rebootingMessage,
-  type TaskProgress,
-  type UpgradeTask,
-} from './upgrade-state.ts';
+import type { MachineReport, MachineTask, TaskProgress, UpgradeTask } from './upgrade-state.ts';
 
 export interface MachineTasksOptions {
   readonly role: 'server' | 'agent';
@@ -68,7 +63,7 @@ export class MachineTasks implements Disposable {
     const signal = AbortSignal.any([this.#closing.signal, this.#assigned.stop.signal]);
     const report = (state: TaskProgress['state'], message: string): void => {
       if (signal.aborted) return;
-      this.#progress = { id: task.id, state, message };
+      this.#progress = { id: task.id, kind: task.kind, state, message };
       this.#report();
     };
     if (this.#options.directory.isOnTrial) report('running', 'checking health');

@@ -1,6 +1,7 @@
 import type { Section } from '@berth/api';
 import { type Build, buildOf } from './build.ts';
 import type { RebootCordon } from './earlier-releases/reboot-cordon.ts';
+import { taskKindIn } from './earlier-releases/task-progress.ts';
 
 export interface UpgradeTask {
   readonly kind: 'upgrade';
@@ -17,6 +18,8 @@ export interface TaskProgress {
   readonly id: string;
   readonly state: 'running' | 'done' | 'failed';
   readonly message: string;
+  /** Releases before 0.4.0 omit it. */
+  readonly kind?: MachineTask['kind'] | undefined;
 }
 
 /** What a server or an agent says about itself. */
@@ -39,22 +42,25 @@ export function machineReportOf(value: unknown): MachineReport | undefined {
   if (build === undefined) return undefined;
   const text = (each: unknown) => (typeof each === 'string' ? each.slice(0, 1_000) : undefined);
   const state = (['running', 'done', 'failed'] as const).find((each) => each === given.task?.state);
+  const kind = (['reboot', 'upgrade'] as const).find((each) => each === given.task?.kind);
   return {
     build,
     cannotUpgrade: text(given.cannotUpgrade),
     cannotReboot: text(given.cannotReboot),
     wantsReboot: given.wantsReboot === true,
-    task: state && { id: text(given.task?.id) ?? '', state, message: text(given.task?.message) ?? '' },
+    task: state && {
+      id: text(given.task?.id) ?? '',
+      state,
+      message: text(given.task?.message) ?? '',
+      ...(kind && { kind }),
+    },
   };
 }
-
-/** The progress of a reboot. Every other progress belongs to an upgrade. */
-export const rebootingMessage = 'rebooting';
 
 /** Whether the process that has sent this report may restart at any time, while its machine keeps running. */
 export function isUpgrading(report: unknown): boolean {
   const { task } = machineReportOf(report) ?? {};
-  return task?.state === 'running' && task.message !== rebootingMessage;
+  return task?.state === 'running' && (task.kind ?? taskKindIn(task.message)) === 'upgrade';
 }
 
 /** A server or a node, as a server observes it. */

@@ -20,6 +20,7 @@ interface ProcessFailure {
   readonly detail: string;
   readonly stdout: string;
   readonly exitCode?: number | undefined;
+  readonly interruption?: ProcessError['interruption'];
   readonly cause?: unknown;
 }
 
@@ -30,13 +31,16 @@ export class ProcessError extends Error {
   readonly stdout: string;
   /** Undefined if the program did not exit by itself. */
   readonly exitCode: number | undefined;
+  /** The signal that has ended the program, or `timeout` if it was killed at its time limit. */
+  readonly interruption: NodeJS.Signals | 'timeout' | undefined;
 
-  constructor(command: string, { cause, detail, exitCode, stdout }: ProcessFailure) {
+  constructor(command: string, { cause, detail, exitCode, interruption, stdout }: ProcessFailure) {
     super(`${command}: ${detail}`, { cause });
     this.name = 'ProcessError';
     this.detail = detail;
     this.stdout = stdout;
     this.exitCode = exitCode;
+    this.interruption = interruption;
   }
 
   get isMissing(): boolean {
@@ -55,13 +59,14 @@ export async function runProcess(program: string, args: readonly string[], optio
   const text = (name: keyof typeof chunks): string => Buffer.concat(chunks[name]).toString();
   const fail = (failure: Omit<ProcessFailure, 'stdout'>): void =>
     reject(new ProcessError([program, ...args].join(' '), { ...failure, stdout: text('stdout') }));
-  const interrupted = (how: string): void => fail({ detail: [how, text('stderr').trim()].filter(Boolean).join(': ') });
+  const interrupted = (interruption: ProcessError['interruption'], how: string): void =>
+    fail({ detail: [how, text('stderr').trim()].filter(Boolean).join(': '), interruption });
   child.on('error', (cause) => fail({ detail: cause.message, cause }));
   // A process that could not start may have no streams.
   if (child.pid === undefined) return await promise;
   child.on('close', (code, killedBy) => {
     if (code === 0) return resolve(text('stdout'));
-    if (code === null) return interrupted(`ended by ${killedBy}`);
+    if (code === null) return interrupted(killedBy ?? undefined, `ended by ${killedBy}`);
     fail({ detail: text('stderr').trim() || text('stdout').trim() || `exit code ${code}`, exitCode: code });
   });
   let bytes = 0;
@@ -80,7 +85,7 @@ export async function runProcess(program: string, args: readonly string[], optio
     .pipe(child.stdin);
   const abort = (): void => reject(signal?.reason);
   signal?.addEventListener('abort', abort);
-  const timer = setTimeout(() => interrupted(`did not finish within ${timeoutMs / 1000} s`), timeoutMs);
+  const timer = setTimeout(() => interrupted('timeout', `did not finish within ${timeoutMs / 1000} s`), timeoutMs);
   try {
     return await promise;
   } finally {

@@ -369,6 +369,7 @@ const clusterRules: readonly AnnotationRule[] = [
   ),
   state('berth.dev/overlay-version', ['Node'], "The node's agent supports the overlay."),
   state('berth.dev/capture-version', ['Node'], "The node's agent supports volume captures."),
+  state('berth.dev/missing-directories', ['Node'], 'The directories of local volumes that the node lacks.'),
   state('berth.dev/version', ['Node'], "The version and the commit of the node's agent."),
   state('berth.dev/labels-of-agent', ['Node'], "The labels that came from the agent's flags."),
   state('berth.dev/lost', ['Secret'], 'The key with which the Secret was encrypted is lost.'),

@@ -204,13 +204,15 @@ function reportProblems(report: HealthReport, nowMs: number): readonly HealthPro
   // Only those who may write to kube-system can change the state of a node, a zone or the cluster as an object.
   const subject = namespace === 'kube-system' && clusterScoped.has(named.kind) ? named : { ...named, namespace };
   const expiryMs = healthReportExpiryMs(report, nowMs);
+  const source = `health report ${name}`;
   if (expiryMs <= nowMs) {
     if (whenExpired !== 'Warn') return [];
-    return [healthProblem('ReportExpired', subject, `health report ${name} was not renewed`, formatTime(expiryMs))];
+    const expired = `${source} was not renewed`;
+    return [{ ...healthProblem('ReportExpired', subject, expired, formatTime(expiryMs)), source: expired }];
   }
   if (state === 'Healthy') return [];
-  const problem = healthProblem('Reported', subject, `health report ${name}: ${message ?? state}`, since);
-  return [{ ...problem, severity: state === 'Critical' ? state : 'Warning', action: action ?? problem.action }];
+  const problem = healthProblem('Reported', subject, `${source}: ${message ?? state}`, since);
+  return [{ ...problem, source, severity: state === 'Critical' ? state : 'Warning', action: action ?? problem.action }];
 }
 
 function podCounts(pods: readonly Pod[]): Readonly<Record<string, number>> {

@@ -23,14 +23,15 @@ function ownProblems(node: Node): readonly HealthProblem[] {
   // As with the node problem detector, every other condition is a problem while it is True.
   const conditions = (node.status?.conditions ?? [])
     .filter(({ status, type }) => type !== 'Ready' && status === 'True')
-    .map(({ lastTransitionTime, message, reason, type }) =>
-      healthProblem(
+    .map(({ lastTransitionTime, message, reason, type }) => ({
+      ...healthProblem(
         type === 'NetworkUnavailable' ? 'NodeNetworkUnavailable' : 'NodeCondition',
         subject,
         `${type}: ${message ?? reason ?? 'no details'}`,
         lastTransitionTime,
       ),
-    );
+      ...(type !== 'NetworkUnavailable' && { source: type }),
+    }));
   if (ready === undefined) {
     const message = 'the node is not ready: its agent has never reported';
     return [healthProblem('NodeNotReady', subject, message, node.metadata.creationTimestamp), ...conditions];

@@ -13,16 +13,18 @@ export function refusedCopies(list: ListObjects, nowMs: number): readonly Health
     const subject = { kind: 'PersistentVolumeClaim', namespace, name };
     return message === undefined ? [] : healthProblem('VolumeCopyRefused', subject, message);
   });
-  const snapshots = list(resources.events).flatMap(({ involvedObject, lastTimestamp, message = '', metadata }) => {
-    const { kind, name = '' } = involvedObject ?? {};
-    if (kind !== 'VolumeSnapshot' || !message.includes(spaceRefusalText)) return [];
-    if (nowMs - (parseTime(lastTimestamp ?? '') ?? 0) > snapshotReportMs) return [];
-    return healthProblem(
-      'VolumeCopyRefused',
-      { kind, namespace: metadata.namespace ?? '', name },
-      message,
-      lastTimestamp,
-    );
-  });
+  const snapshots = list(resources.events).flatMap(
+    ({ involvedObject, lastTimestamp, message = '', metadata, reason }) => {
+      const { kind, name = '' } = involvedObject ?? {};
+      if (kind !== 'VolumeSnapshot' || reason !== 'SnapshotRefused') return [];
+      if (nowMs - (parseTime(lastTimestamp ?? '') ?? 0) > snapshotReportMs) return [];
+      return healthProblem(
+        'VolumeCopyRefused',
+        { kind, namespace: metadata.namespace ?? '', name },
+        message,
+        lastTimestamp,
+      );
+    },
+  );
   return [...claims, ...snapshots];
 }

@@ -301,13 +301,13 @@ interface Status {
   readonly kind?: string;
   readonly reason?: string;
   readonly message?: string;
-  readonly details?: { readonly causes?: readonly FailureCause[] };
+  readonly details?: { readonly causes?: readonly FailureCause[]; readonly kind?: string };
 }
 
 function failure(code: number, body: string): ApiFailure {
   try {
     const { details, kind, message = body, reason = 'Unknown' } = JSON.parse(body) as Status;
-    if (kind === 'Status') return new ApiFailure(code, reason, message, details?.causes ?? []);
+    if (kind === 'Status') return new ApiFailure(code, reason, message, details?.causes ?? [], details?.kind);
   } catch {
     // The body is not a Status, so show it as it is.
   }

@@ -33,7 +33,7 @@ export async function endedRuns(
     return items;
   } catch (error) {
     if (!(error instanceof ApiFailure) || error.code === 400) throw error;
-    const isUnknown = error.code === 403 || (error.code === 404 && !error.message.startsWith('namespaces'));
+    const isUnknown = error.code === 403 || (error.code === 404 && error.resource !== 'namespaces');
     const reason = isUnknown ? 'they need servers of 0.3.0 and the permission to get pods/log' : error.message;
     terminal.error(`Warning: the logs of deleted pods are not shown: ${reason}`);
     return [];

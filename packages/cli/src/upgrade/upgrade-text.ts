@@ -9,7 +9,7 @@ export async function askUpgrade<T>(client: ApiClient, path = '', body?: object)
   try {
     return await client.json<T>({ path: `/berth/v1/upgrade${path}`, ...(body && { method: 'POST', body }) });
   } catch (error) {
-    if (!(error instanceof ApiFailure && error.code === 404) || error.message.startsWith('nodes "')) throw error;
+    if (!(error instanceof ApiFailure && error.code === 404) || error.resource === 'nodes') throw error;
     throw new Error(
       `${client.server} is simulated, or runs a release that reports no versions and cannot be upgraded by command: follow the manual steps in docs/operations/upgrade.md`,
       { cause: error },

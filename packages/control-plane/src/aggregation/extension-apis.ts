@@ -2,6 +2,7 @@ import { type APIService, ApiError, deepEqual, resources, type Stored } from '@b
 import type { KindDirectory, ObjectChange, Requester } from '@berth/registry';
 import { messageOf } from '@berth/world';
 import type { ProxiedRequest, ProxiedResponse } from '../streams/proxy/proxy-exchange.ts';
+import { NoEndpoints } from '../streams/proxy/proxy-target.ts';
 import { documentOf, type ExtensionDependencies, extensionTarget, requestExtension } from './extension-server.ts';
 import { withRequesterHeaders } from './front-proxy.ts';
 
@@ -237,8 +238,7 @@ function failureOf({ apiService: { spec }, group, version }: ExtensionApi, error
   const message = messageOf(error);
   if (error instanceof ApiError && error.reason === 'NotFound')
     return { status: 'False', reason: 'ServiceNotFound', message: `service/${name} in "${namespace}" is not present` };
-  if (error instanceof ApiError && message.startsWith('no endpoints'))
-    return { status: 'False', reason: 'MissingEndpoints', message };
+  if (error instanceof NoEndpoints) return { status: 'False', reason: 'MissingEndpoints', message };
   const url = `https://${name}.${namespace}.svc:${port}/apis/${group}/${version}`;
   return {
     status: 'False',

@@ -3,6 +3,7 @@ import {
   type Backup,
   type BackupSchedule,
   type BackupVolume,
+  backupFailureIn,
   formatBytes,
   lastBackupAnnotation,
   lastBackupBytesAnnotation,
@@ -177,7 +178,7 @@ async function confirmed(
   const repository = target.volumes(namespace);
   const exclusively = <T>(call: () => Promise<T>): Promise<T> => context.exclusively(repository.access.url, call);
   // The part that was written would keep the target full.
-  if (backup.status?.step === 'Storing' && volumes.some(({ message }) => message?.includes(' is full: ')))
+  if (backup.status?.step === 'Storing' && volumes.some((each) => failureOf(each) === 'TargetFull'))
     await exclusively(() => repository.remove([])).catch(() => undefined);
   // Only a backup of the cluster lists stored volumes early, and no team can write its status.
   const isOpen = ({ state }: BackupVolume): boolean =>
@@ -186,7 +187,7 @@ async function confirmed(
   signal.throwIfAborted();
   return volumes.map((volume) => {
     const { message = '', node, snapshot = '-' } = volume;
-    const lacksAdvice = message.includes('there is no repository') && !message.endsWith(target.sharingAdvice);
+    const lacksAdvice = failureOf(volume) === 'NoRepository' && !message.endsWith(target.sharingAdvice);
     if (!isOpen(volume)) return lacksAdvice ? failed(volume, message + target.sharingAdvice) : volume;
     if (typeof listing === 'string') return failed(volume, listing);
     const found = listing.find(({ id, tags }) => id.startsWith(snapshot) && tags['uid'] === backup.metadata.uid);
@@ -292,4 +293,8 @@ async function annotateClaim({ backup, context, writer }: BackupWork, volume: Ba
           [lastBackupErrorAnnotation]: undefined,
         };
   await writer.annotate(persistentVolumeClaims, claim, values).catch(() => undefined);
+}
+
+function failureOf({ message = '', reason }: BackupVolume): BackupVolume['reason'] {
+  return reason ?? backupFailureIn(message);
 }

@@ -1,6 +1,13 @@
 import { type Access, type ApiObject, type Drill, forbidden, isDrillFinished, resources } from '@berth/api';
 import type { AdmissionRequest, AdmissionStep, ObjectCache } from '@berth/registry';
-import { type Action, actionKindsOf, parseDrill, type Scenario, ScenarioError } from '@berth/scenario';
+import {
+  type Action,
+  actionKindsOf,
+  parseDrill,
+  type Scenario,
+  ScenarioError,
+  ScenarioFieldError,
+} from '@berth/scenario';
 import type { Authorize } from '../authz/access.ts';
 import { expectTargets, permittedScenario } from './drill-guards.ts';
 import { drillWriteContext } from './drill-writes.ts';
@@ -30,9 +37,9 @@ export function drillAdmission(options: DrillAdmissionOptions): AdmissionStep {
         if (request.operation === 'create') await admitDrill(options, draft as ApiObject as Drill, request);
       } catch (error) {
         if (!(error instanceof ScenarioError)) throw error;
-        const [, field, detail = ''] = /^(spec\S*): (.*)$/s.exec(error.message) ?? [];
-        if (field === undefined) throw rejection(draft.metadata.name ?? '', error.message);
-        errors.unfit(field, detail);
+        if (!(error instanceof ScenarioFieldError && error.field.startsWith('spec')))
+          throw rejection(draft.metadata.name ?? '', error.message);
+        errors.unfit(error.field, error.detail);
       }
     },
   };

@@ -10,6 +10,7 @@ import {
   parseCeiling,
   parseDrill,
   ScenarioError,
+  ScenarioFieldError,
   type Target,
   withinCeiling,
 } from '@berth/scenario';
@@ -29,7 +30,10 @@ export function permittedScenario(cache: ObjectCache, { metadata, spec }: Drill)
   const closed = scenario.limits.namespaces.find((name) => !hasOptedIn(cache, name));
   if (closed !== undefined && cache.of(namespaces).get(closed) === undefined) {
     const open = namesOf(cache.of(namespaces).list()).filter((name) => hasOptedIn(cache, name));
-    throw new ScenarioError(`spec.limits.namespaces: namespace "${closed}" not found${nearestNames(closed, open)}`);
+    throw new ScenarioFieldError(
+      'spec.limits.namespaces',
+      `namespace "${closed}" not found${nearestNames(closed, open)}`,
+    );
   }
   if (closed !== undefined)
     throw new ScenarioError(`the namespace ${closed} has not opted in to drills with the label ${drillLabel}=allowed`);
@@ -42,7 +46,7 @@ export function expectTargets(cache: ObjectCache, { limits, steps }: BoundedScen
     if (step.kind !== 'action') continue;
     const { action } = step;
     const reject = (why: string): never => {
-      throw new ScenarioError(`spec.steps[${index}]: ${why}`);
+      throw new ScenarioFieldError(`spec.steps[${index}]`, why);
     };
     if ('pod' in action && cache.of(pods).get(`${action.namespace}/${action.pod}`) === undefined)
       reject(

@@ -97,7 +97,7 @@ export class AgentReports {
         return;
       case 'nodeStatus': {
         const status = check.nodeStatus(message.value.status);
-        if (status !== undefined) registration.update(status);
+        if (status !== undefined) registration.update(status, check.missingDirectories(message.value));
         return;
       }
       case 'podStatus':

@@ -3,6 +3,7 @@ import {
   buildVersionAnnotation,
   featureMarkers,
   hostnameLabel,
+  missingDirectoriesAnnotation,
   type Node,
   offlineStartLabel,
   proxyNodeLabel,
@@ -66,7 +67,12 @@ export function withLabelsOfAgent(
   );
   const sorted = Object.fromEntries(Object.entries(reported).sort(([left], [right]) => (left < right ? -1 : 1)));
   // These describe the running agent, so they must not outlast a downgrade or the removal of a flag.
-  const ofAgent = [removeAfterAnnotation, buildVersionAnnotation, ...Object.keys(featureMarkers(''))];
+  const ofAgent = [
+    removeAfterAnnotation,
+    buildVersionAnnotation,
+    missingDirectoriesAnnotation,
+    ...Object.keys(featureMarkers('')),
+  ];
   const others = Object.entries(metadata.annotations ?? {}).filter(([key]) => !ofAgent.includes(key));
   const annotations = Object.fromEntries(others);
   return {

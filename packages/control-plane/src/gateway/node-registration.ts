@@ -1,6 +1,7 @@
 import {
   ApiError,
   formatTime,
+  missingDirectoriesAnnotation,
   type Node,
   type NodeCondition,
   type NodeStatus,
@@ -36,17 +37,26 @@ export interface NodeRegistrationOptions {
  */
 export class NodeRegistration {
   readonly #options: NodeRegistrationOptions;
+  #node: Node;
   #status: NodeStatus = {};
   #isDirty = true;
   #isWorking = false;
 
   constructor(options: NodeRegistrationOptions) {
     this.#options = options;
+    this.#node = options.node;
     this.wake();
   }
 
   /** Merges a later status message from the agent. */
-  update(status: NodeStatus): void {
+  update(status: NodeStatus, missingDirectories?: string): void {
+    const { metadata } = this.#node;
+    const { [missingDirectoriesAnnotation]: _, ...others } = metadata.annotations ?? {};
+    const annotations = {
+      ...others,
+      ...(missingDirectories && { [missingDirectoriesAnnotation]: missingDirectories }),
+    };
+    this.#node = { ...this.#node, metadata: { ...metadata, annotations } };
     this.#status = { ...this.#status, ...status };
     this.wake();
   }
@@ -108,6 +118,6 @@ export class NodeRegistration {
   }
 
   #report(): NodeReport {
-    return { node: this.#options.node, status: this.#status, observed: this.#options.observed?.() ?? [] };
+    return { node: this.#node, status: this.#status, observed: this.#options.observed?.() ?? [] };
   }
 }

@@ -37,6 +37,9 @@ const nodeSpec: Message<Node['spec']> = messageOf(resources.nodes, 'spec');
 const nodeStatus: Message<NodeStatus> = messageOf(resources.nodes, 'status');
 const podStatus: Message<PodStatus> = messageOf(resources.pods, 'status');
 
+/** Enough for the 100 names that an agent lists. A longer value is dropped. */
+const missingDirectoriesLengthMax = 32_000;
+
 export interface ReportCheckOptions {
   readonly nodeName: string;
   readonly cache: Pick<ObjectCache, 'of'>;
@@ -83,6 +86,14 @@ export class ReportCheck {
   nodeStatus(bytes: Uint8Array): NodeStatus | undefined {
     const status = this.#isTooLong(bytes, 'status of the node') ? undefined : parseNodeStatus(bytes);
     return status === undefined ? undefined : this.#status(status);
+  }
+
+  missingDirectories({ missingDirectories: text }: agentV1.NodeStatus): string | undefined {
+    if (text === undefined || text.length <= missingDirectoriesLengthMax) return text;
+    this.#onDropped(
+      `list of missing directories: it has ${text.length} characters, the limit is ${missingDirectoriesLengthMax}`,
+    );
+    return undefined;
   }
 
   podStatus(

@@ -34,7 +34,7 @@ export function validFields<T extends object>(message: Message<T>, given: Fields
     const name = Object.keys(valid).find((field) => isAt(problem, field));
     if (name === undefined) continue;
     delete valid[name];
-    onDropped(problem);
+    onDropped(fieldErrorText(problem));
   }
   return valid as Partial<T>;
 }
@@ -54,17 +54,18 @@ function joined(kind: string, parts: readonly unknown[]): unknown {
 
 function validPart(message: Message<object>, name: string, part: unknown, onDropped: OnDropped): unknown {
   const { value, decodeErrors } = structuralDecode(message, { [name]: part });
-  const problem = decodeErrors[0]?.message ?? errorsOf(message, value).find((text) => isAt(text, name));
+  const invalid = decodeErrors.length > 0 ? undefined : errorsOf(message, value).find((each) => isAt(each, name));
+  const problem = decodeErrors[0]?.message ?? (invalid && fieldErrorText(invalid));
   if (problem === undefined) return (value as Fields)[name];
   onDropped(problem);
   return undefined;
 }
 
-function errorsOf(message: Message<object>, value: object): readonly string[] {
+function errorsOf(message: Message<object>, value: object): FieldErrorList['errors'] {
   const errors = new FieldErrorList();
   validateFields(message, value, errors);
   checkReported(value, errors);
-  return errors.errors.map(fieldErrorText);
+  return errors.errors;
 }
 
 const phases = ['Failed', 'Pending', 'Running', 'Succeeded', 'Unknown'];
@@ -84,6 +85,6 @@ function checkReported(
     if (!type || !address) errors.required(`addresses[${index}]`, 'type and address');
 }
 
-function isAt(problem: string, field: string): boolean {
-  return problem.startsWith(field) && /^[.[:]/.test(problem.slice(field.length));
+function isAt({ path }: { readonly path: string }, field: string): boolean {
+  return path.split(/[.[]/)[0] === field;
 }

@@ -120,11 +120,14 @@ function newEntries(
 }
 
 /** The problems that have lasted or have become critical, with their present text. */
-function dueBeginnings(entries: readonly Entry[], { isRestarting, problems }: Observation): readonly Entry[] {
+function dueBeginnings(entries: readonly Entry[], { isRestarting, nodesOf, problems }: Observation): readonly Entry[] {
   const lasting = isRestarting ? 5 * minute : minute;
   const losses = entries.filter(isNodeLoss);
   const announced = entries.filter(({ state }) => state === 'announced').map(({ problem }) => problem);
-  const isExplained = explainedBy([...announced, ...problems.values().filter(({ code }) => code === 'NodeNotReady')]);
+  const isExplained = explainedBy(
+    [...announced, ...problems.values().filter(({ code }) => code === 'NodeNotReady')],
+    nodesOf,
+  );
   const waiting = entries
     .filter((entry) => entry.state === 'pending')
     .filter((entry) => problems.has(entry.key) && !(followsFrom(losses, entry) && isExplained(entry.problem)));
@@ -159,15 +162,16 @@ function followsFrom(losses: readonly Entry[], { problem, startMs }: Entry): boo
   return consequences.has(problem.code) && losses.some((loss) => startMs - loss.startMs < consequencesWithinMs);
 }
 
-/** Whether a problem names a lost node, or concerns a workload that is already known to lack its pods. */
-function explainedBy(known: readonly HealthProblem[]): (problem: HealthProblem) => boolean {
+/** Whether a problem concerns a lost node, or a workload that is already known to lack its pods. */
+function explainedBy(
+  known: readonly HealthProblem[],
+  nodesOf: Observation['nodesOf'],
+): (problem: HealthProblem) => boolean {
   const subjects = (...codes: string[]) =>
     known.filter(({ code }) => codes.includes(code)).map(({ subject }) => subject);
   const nodes = new Set(subjects('NodeNotReady').map(({ name }) => name));
   const workloads = new Set(subjects('PodUnschedulable', 'WorkloadUnavailable').map(subjectText));
-  return ({ message, subject }) =>
-    workloads.has(subjectText(subject)) ||
-    message.matchAll(/\bnode ([\w.-]+)/g).some(([, name = '']) => nodes.has(name));
+  return (problem) => workloads.has(subjectText(problem.subject)) || nodesOf(problem).some((name) => nodes.has(name));
 }
 
 function alertOf({ key, problem, startMs }: Alert): Alert {

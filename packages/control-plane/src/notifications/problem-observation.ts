@@ -1,8 +1,14 @@
 import {
+  type ApiObject,
   type ClusterHealth,
   type ControlPlaneHealth,
+  copyLocations,
+  copyStateOf,
   type HealthProblem,
+  type Kind,
   type ListObjects,
+  localVolumeLocation,
+  podClaims,
   resources,
   subjectText,
 } from '@berth/api';
@@ -15,10 +21,10 @@ export interface Observation {
   readonly isRestarting: boolean;
   /** Whether this check would have found the problem if it still existed. */
   covers(problem: HealthProblem): boolean;
+  /** The nodes that have the problem's pod, volumes or image. */
+  nodesOf(problem: HealthProblem): readonly string[];
 }
 
-/** A subject can have several of these. Their messages begin with the name of the condition or report. */
-const namedInMessage: ReadonlySet<string> = new Set(['NodeCondition', 'Reported', 'ReportExpired']);
 /** Any one server can be the only one that knows of these. */
 const knownToOneServer: ReadonlySet<string> = new Set(['AbandonedServer', 'AdmissionBlocked', 'ServerFlagsDiffer']);
 
@@ -34,11 +40,33 @@ export function observeProblems(health: ClusterHealth, list: ListObjects): Omit<
     if (!problems.has(key)) problems.set(key, problem);
   }
   const isCurrent = acceptsWrites(health);
-  return { problems, covers: (problem) => isCurrent && isObservable(problem, health) };
+  return {
+    problems,
+    covers: (problem) => isCurrent && isObservable(problem, health),
+    nodesOf: (problem) => nodesOf(problem, list),
+  };
 }
 
-function identityOf({ code, message, subject }: HealthProblem, list: ListObjects): string {
-  if (namedInMessage.has(code)) return `${subjectText(subject)} ${message.split(':')[0]?.slice(0, 300)}`;
+function nodesOf({ pod: podName, subject }: HealthProblem, list: ListObjects): readonly string[] {
+  if (subject.kind === 'Node') return [subject.name];
+  const named = <T extends ApiObject>(kind: Kind<T>, name: string | undefined) =>
+    name === undefined
+      ? undefined
+      : list(kind).find(({ metadata }) => metadata.name === name && metadata.namespace === subject.namespace);
+  if (subject.kind === 'LoadedImage') return Object.keys(named(resources.loadedImages, subject.name)?.copies ?? {});
+  const pod = named(resources.pods, podName);
+  if (pod?.spec.nodeName !== undefined) return [pod.spec.nodeName];
+  const claims = subject.kind === 'PersistentVolumeClaim' ? [subject] : pod ? podClaims(pod) : [];
+  return list(resources.persistentVolumes).flatMap((volume) => {
+    const claim = volume.spec?.claimRef;
+    if (claim?.namespace !== subject.namespace || !claims.some(({ name }) => name === claim?.name)) return [];
+    const copies = pod ? [] : copyLocations(copyStateOf(volume));
+    return [localVolumeLocation(volume) ?? [], copies].flat().map(({ nodeName }) => nodeName);
+  });
+}
+
+function identityOf({ code, source, subject }: HealthProblem, list: ListObjects): string {
+  if (source !== undefined) return `${subjectText(subject)} ${source.slice(0, 300)}`;
   if (code !== 'BackupFailed') return subjectText(subject);
   // The next failed backup takes the place of this one, which is not a recovery.
   const { name, namespace } = subject;

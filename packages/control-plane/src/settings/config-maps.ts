@@ -12,7 +12,7 @@ import {
   type ValueRule,
 } from '@berth/api';
 import type { AdmissionStep } from '@berth/registry';
-import { drillCeilingKey, parseCeiling, ScenarioError } from '@berth/scenario';
+import { drillCeilingKey, parseCeiling, ScenarioFieldError } from '@berth/scenario';
 import { clusterDnsKey, dnsSettings } from '../gateway/dns-settings.ts';
 
 interface SettingsConfigMap {
@@ -77,9 +77,8 @@ export function settingsAdmission(clusterDomain: string): AdmissionStep {
       try {
         row.schema(configMap, before as ConfigMap | undefined, errors, clusterDomain);
       } catch (error) {
-        if (!(error instanceof ScenarioError)) throw error;
-        const [field = '', ...detail] = error.message.split(': ');
-        errors.unfit(field, detail.join(': '));
+        if (!(error instanceof ScenarioFieldError)) throw error;
+        errors.unfit(error.field, error.detail);
       }
     },
   };

@@ -1,4 +1,4 @@
-import type { Node } from '@berth/api';
+import { missingDirectoriesAnnotation, missingDirectoriesValue, type Node } from '@berth/api';
 import { status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { SessionConditions } from '../../src/gateway/session-conditions.ts';
@@ -99,4 +99,17 @@ test('delayed heartbeats do not count as skew, a drifting clock is not reported 
   conditions.noteDuplicate('10.0.0.2');
   for (let tick = 0; tick < 300; tick++) conditions.tick();
   expect(conditions.current.at(-1)).toMatchObject({ type: 'DuplicateAgent', status: 'False' });
+});
+
+test('the Node has the missing directories of the latest status, and none after a status without them', async () => {
+  const agent = await agentAt(first, 'agent', 1);
+  await agent.next('synced');
+  for (const missingDirectories of [missingDirectoriesValue(['old']), undefined]) {
+    agent.send({ $case: 'nodeStatus', value: { status: Buffer.from('{}'), missingDirectories } });
+    await first.settled<Node>(
+      'nodes',
+      'n1',
+      ({ metadata }) => metadata.annotations?.[missingDirectoriesAnnotation] === missingDirectories,
+    );
+  }
 });

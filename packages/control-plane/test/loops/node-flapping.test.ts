@@ -119,6 +119,12 @@ test.each([
   expect(await flapping.secondsUntilLoss()).toBe(seconds);
 });
 
+test('the kind of a task decides whether the node is upgrading, whatever its progress says', async () => {
+  await using flapping = await new FlappingNode().start();
+  flapping.task = { id: 'task', kind: 'reboot', state: 'running', message: 'restarting' };
+  expect(await flapping.secondsUntilLoss()).toBe(2);
+});
+
 test('a slow restart in an upgrade is no loss, and the node has the usual grace period afterwards', async () => {
   await using flapping = await new FlappingNode().start();
   flapping.task = { id: 'task', state: 'running', message: 'restarting' };

@@ -68,7 +68,7 @@ function withReport(group: readonly BackupVolume[], report: TaskReport): readonl
   const failed = (error: string) =>
     group.map((each) => withState(each, isCopy ? 'Failed' : 'VerificationFailed', `node ${each.node}: ${error}`));
   if (report.state === 'running') return group.map((each) => withState(each, each.state, report.text || undefined));
-  if (report.state === 'failed') return failed(report.error);
+  if (report.state === 'failed') return failed(report.error).map((each) => given({ ...each, reason: report.reason }));
   if (!isCopy) return group.map((each) => withState(each, 'Verified'));
   const results: readonly unknown[] = Array.isArray(report.result) ? report.result : [];
   const copies = group.flatMap((each, index) => uploaded(each, results[index]) ?? []);

@@ -79,7 +79,7 @@ function addressesOf(service: Service, all: readonly Node[]): ProxyAddresses {
   const problem =
     taken.reason === 'PortNotGranted'
       ? (taken.message ?? taken.reason)
-      : `Port ${/\d+/.exec(taken.message ?? '')?.[0]} of the nodes belongs to another Service. That port is served only at the cluster IP and the node ports of Service ${namespace}/${name}; use another port, or an address from a pool`;
+      : `Port ${lostPorts[0]} of the nodes belongs to another Service. That port is served only at the cluster IP and the node ports of Service ${namespace}/${name}; use another port, or an address from a pool`;
   return { addresses, lostPorts, ...(failure ?? { problem }) };
 }
 

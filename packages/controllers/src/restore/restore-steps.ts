@@ -2,6 +2,7 @@ import {
   awaitsRestore,
   directoryCreatedAnnotation,
   formatTime,
+  isCancellationText,
   isSameStandby,
   olderThanRestore,
   parseTime,
@@ -55,7 +56,7 @@ const versionsRecheckMs = 100;
 /** Further warnings are left out of the status, and longer ones are truncated. */
 const warningsMax = 20;
 const warningLengthMax = 2_000;
-const cancelled = 'no data was changed, because the restore was cancelled';
+const cancelled = { reason: 'Cancelled', message: 'no data was changed, because the restore was cancelled' } as const;
 
 interface TrackedMember extends Member {
   readonly state: RestoreClaimStatus;
@@ -114,7 +115,7 @@ function begin(run: Run): readonly Write[] {
   // Volumes that already wait for these sources have no data to keep.
   const isIrreversible = members.length === restore.spec.claims.length && pending.every(hasOwnLock);
   const failure = isIrreversible ? undefined : failureOf(run);
-  if (failure !== undefined) return restoreStatus(restore, { phase: 'Aborting', message: failure }, now);
+  if (failure !== undefined) return restoreStatus(restore, { phase: 'Aborting', ...failure }, now);
   const [wait] = pending.flatMap(({ placement }) => (placement?.kind === 'waiting' ? placement.why : []));
   if (wait !== undefined && !isIrreversible) return restoreStatus(restore, { message: wait }, now);
   // The annotation keeps the backup from expiring, and shows the restore to older clients and servers.
@@ -151,7 +152,7 @@ function prepare(run: Run): readonly Write[] {
   const failure = pending.every(hasOwnRequest) ? failureOf(run) : cancelled;
   if (failure !== undefined) {
     const claims = (restore.status?.claims ?? []).map((state) => ({ ...state, step: 'Discarding' as const }));
-    return restoreStatus(restore, { phase: 'Aborting', message: failure, claims }, now);
+    return restoreStatus(restore, { phase: 'Aborting', ...failure, claims }, now);
   }
   if (
     !pending.every(({ state, volume }) => state.step === 'Staged' && switchReason(volumeAccess(volume)) === undefined)
@@ -164,11 +165,12 @@ function prepare(run: Run): readonly Write[] {
 }
 
 /** Why a restore that has changed no data yet must not continue. */
-function failureOf(run: Run): string | undefined {
+function failureOf(run: Run): Pick<RestoreStatus, 'message' | 'reason'> | undefined {
   const { pending, restore, view } = run;
   if (isDeleting(restore)) return cancelled;
-  const because = (name: string, why: string) =>
-    `no data was changed, because claim ${name} cannot be restored: ${why}`;
+  const because = (name: string, why: string) => ({
+    message: `no data was changed, because claim ${name} cannot be restored: ${why}`,
+  });
   const [missing] = missingClaims(run);
   if (missing !== undefined)
     return because(
@@ -263,7 +265,7 @@ function release(run: Run): readonly Write[] {
 /** Unlocks the volumes at once. The restore ends when the staged files are removed, so that the next one keeps its own. */
 function cleanUp(run: Run): readonly Write[] {
   const { now, restore, view } = run;
-  const { claims = [], message } = restore.status ?? {};
+  const { claims = [], message, reason } = restore.status ?? {};
   const locking = new Set(claims.flatMap(({ name, wasLocked }) => (wasLocked === true ? [] : [name])));
   const sources = new Map(restore.spec.claims.map(({ name, source }) => [name, source]));
   // A volume may outlive its claim, so it is not looked up through the claim.
@@ -279,7 +281,7 @@ function cleanUp(run: Run): readonly Write[] {
   const isClean = claims.every(({ step }) => step !== 'Discarding');
   return [
     ...unlocks,
-    ...endRequests(run, message === cancelled ? undefined : message),
+    ...endRequests(run, reason === 'Cancelled' || isCancellationText(message) ? undefined : message),
     ...(isClean ? restoreStatus(restore, { phase: 'Failed', podUids: [] }, now) : []),
   ];
 }

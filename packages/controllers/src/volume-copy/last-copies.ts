@@ -3,20 +3,19 @@ import {
   copyStateOf,
   isSameLocation,
   localVolumeLocation,
-  resources,
   volumeAccess,
-  volumeFaultOn,
   withCopyState,
 } from '@berth/api';
 import type { View } from '../controller.ts';
-import { isConnected, isReady, type Volume } from './claimed-volume.ts';
+import { isConnected, servesVolumes, type Volume } from './claimed-volume.ts';
 
-/** Whether the volume's directory is known to exist. In a recovered state, a lost node is still ready. */
+/**
+ * Whether the volume's directory is known to exist. In a recovered state, a lost node is still ready. A node that lacks
+ * any directory is not trusted with the others, so that no deletion depends on a complete and current list.
+ */
 function hasDirectory(volume: Volume, view: View): boolean {
-  const { directory = '', nodeName = '' } = localVolumeLocation(volume) ?? {};
-  const node = view.of(resources.nodes).get(nodeName);
-  if (node === undefined || !isReady(nodeName, view) || !isConnected(nodeName, view)) return false;
-  return volumeFaultOn(node, directory) === undefined;
+  const { nodeName = '' } = localVolumeLocation(volume) ?? {};
+  return servesVolumes(nodeName, view) && isConnected(nodeName, view);
 }
 
 /** The unused copies that nodes may remove. One that may be the last with the latest data stays as an orphan. */

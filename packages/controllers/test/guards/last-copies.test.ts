@@ -32,6 +32,7 @@ function removed({ cluster, volume }: ReturnType<typeof given>): readonly string
 
 test.each([
   ['lacks its directory', [ready, missing('data')], 'a'],
+  ['lacks the directory of another volume', [ready, missing('other')], 'a'],
   ['is not ready', [], 'a'],
   ['is not connected', [ready], 'b'],
   ['was removed', [ready], 'gone'],
@@ -39,8 +40,8 @@ test.each([
   expect(removed(given({ move, standby }, conditions, nodeName))).toEqual(['spare']);
 });
 
-test('all copies are removed if the node lacks only the directory of another volume', () => {
-  expect(removed(given({ move, standby }, [ready, missing('other')]))).toEqual(['complete', 'moved', 'spare']);
+test('all copies are removed if the node has all its directories', () => {
+  expect(removed(given({ move, standby }))).toEqual(['complete', 'moved', 'spare']);
 });
 
 test('an unfinished standby copy is removed', () => {
@@ -54,10 +55,10 @@ test('the standby copy of an outdated volume stays', () => {
 });
 
 test.each([
-  ['data', ['spare']],
-  ['other', ['complete', 'spare']],
-])('after a restore that found the directory %s missing, the copies %j are removed', (directory, expected) => {
-  const { cluster, volume } = given({ standby }, [ready, missing(directory)]);
+  ['missing', ['spare'], [ready, missing('data')]],
+  ['present', ['complete', 'spare'], [ready]],
+])('after a restore that found the directory %s, the copies %j are removed', (_state, expected, conditions) => {
+  const { cluster, volume } = given({ standby }, conditions);
   expect(removed(given(volumeCopiesOf(withKeptStandby(volume, cluster))))).toEqual(expected);
 });
 

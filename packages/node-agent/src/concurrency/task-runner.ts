@@ -1,4 +1,4 @@
-import type { TaskProgress, TaskReport } from '@berth/api';
+import type { TaskFailure, TaskProgress, TaskReport } from '@berth/api';
 import { messageOf, type Timers } from '@berth/world';
 
 /** Progress is stored by the servers, so it is reported at most this often. */
@@ -18,6 +18,8 @@ export interface TaskRunnerOptions<Task> {
   run(task: Task, context: TaskContext<TaskProgress | string>): Promise<unknown>;
   /** Tasks with the same resource run one after another, also if the earlier one was withdrawn and is still stopping. */
   resourceOf(task: Task): string;
+  /** Classifies the error of a failed task for the servers. */
+  reasonOf?(error: unknown): TaskFailure | undefined;
   /** Receives the state of all assigned tasks, by ID. */
   report(reports: Readonly<Record<string, TaskReport>>): void;
   readonly timers: Timers;
@@ -91,7 +93,12 @@ export class TaskRunner<Task> implements Disposable {
       const result = await this.#options.run(task, { id, signal, progress });
       assigned.report = result === undefined ? { state: 'done' } : { state: 'done', result };
     } catch (error) {
-      assigned.report = { state: 'failed', error: messageOf(error).slice(0, errorLengthMax) };
+      const reason = this.#options.reasonOf?.(error);
+      assigned.report = {
+        state: 'failed',
+        error: messageOf(error).slice(0, errorLengthMax),
+        ...(reason && { reason }),
+      };
     }
     if (!signal.aborted) this.#report();
   }

@@ -7,11 +7,18 @@ import { normalPriority, ProcessError, runProcess } from '@berth/world';
 /** A host command failed. The message contains its output. */
 export class CommandError extends Error {
   readonly exitCode: number | undefined;
+  readonly interruption: ProcessError['interruption'];
 
-  constructor(command: string, exitCode: number | undefined, output: string) {
+  constructor(
+    command: string,
+    exitCode: number | undefined,
+    output: string,
+    interruption?: ProcessError['interruption'],
+  ) {
     super(`${command}: ${output.trim() === '' ? `exit code ${exitCode}` : output.trim()}`);
     this.name = 'CommandError';
     this.exitCode = exitCode;
+    this.interruption = interruption;
   }
 }
 
@@ -89,7 +96,12 @@ export class HostCommands {
       return await runProcess(first, [...rest, ...args], { env: environment, input, timeoutMs });
     } catch (error) {
       if (!(error instanceof ProcessError)) throw error;
-      throw new CommandError([program, ...args.slice(0, 4)].join(' '), error.exitCode, error.detail);
+      throw new CommandError(
+        [program, ...args.slice(0, 4)].join(' '),
+        error.exitCode,
+        error.detail,
+        error.interruption,
+      );
     }
   }
 

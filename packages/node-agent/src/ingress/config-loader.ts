@@ -1,5 +1,6 @@
 import { namespaceOfEntry, type ProxyEntries, rulesOfEntry } from '@berth/proxy';
 import type { World } from '@berth/world';
+import { CommandError } from '../host/host-commands.ts';
 import { type HaproxyOptions, HaproxyProcess } from './haproxy-process.ts';
 import type { PlanJob, RenderedPlan } from './plan-job.ts';
 import { ProxyPlanner } from './proxy-planner.ts';
@@ -53,8 +54,10 @@ export class ConfigLoader implements Disposable {
     const checks = new Map<string | undefined, number>();
     for (let plan = first ?? (await this.plan(job)); ; plan = await this.plan(job)) {
       const output = await this.#haproxy.install(plan, job.cpuSecondsMax).catch((error: Error) => {
-        const [, signal] = /ended by SIG(XCPU|SEGV|ABRT|ILL)/.exec(error.message) ?? [];
-        throw signal === undefined ? error : new UnloadableError(signal === 'XCPU' ? 'slow' : 'refused', error.message);
+        const signal = error instanceof CommandError ? error.interruption : undefined;
+        if (signal === 'SIGXCPU') throw new UnloadableError('slow', error.message);
+        const hasCrashed = signal === 'SIGSEGV' || signal === 'SIGABRT' || signal === 'SIGILL';
+        throw hasCrashed ? new UnloadableError('refused', error.message) : error;
       });
       if (output === undefined) return plan;
       const { blamed } = await this.plan(job, output);

@@ -1,6 +1,8 @@
 import {
   agentWorkReasons,
   hostnameLabel,
+  missingDirectoriesAnnotation,
+  missingDirectoriesValue,
   type Node,
   type NodeCondition,
   type NodeStatus,
@@ -31,6 +33,8 @@ export interface NodeFacts {
 export interface NodeProblem {
   readonly reason: string;
   readonly message: string;
+  /** For the reason `DirectoryMissing`. */
+  readonly directories?: readonly string[];
 }
 
 /** The reason and message of each condition while there is no problem. */
@@ -81,16 +85,24 @@ export interface NodeHealth {
 
 /** The Node object as the agent describes it in its hello. */
 export function describedNode(facts: NodeFacts, health: NodeHealth): Node {
+  const missing = missingDirectoriesOf(health);
+  const annotations = missing ? { ...facts.annotations, [missingDirectoriesAnnotation]: missing } : facts.annotations;
   return {
     apiVersion: 'v1',
     kind: 'Node',
-    metadata: { name: facts.name, labels: facts.labels, ...(facts.annotations && { annotations: facts.annotations }) },
+    metadata: { name: facts.name, labels: facts.labels, ...(annotations && { annotations }) },
     spec: {
       ...(facts.providerId !== undefined && { providerID: facts.providerId }),
       ...(facts.taints.length > 0 && { taints: facts.taints }),
     },
     status: nodeStatus(facts, health),
   };
+}
+
+/** The value of the annotation `berth.dev/missing-directories`. */
+export function missingDirectoriesOf({ problems }: NodeHealth): string | undefined {
+  const { directories } = problems.VolumesUnavailable ?? {};
+  return directories && missingDirectoriesValue(directories);
 }
 
 export function nodeStatus(atStart: NodeFacts, health: NodeHealth): NodeStatus {
@@ -143,7 +155,8 @@ function nodeConditions({
     const problem = problems[type as keyof NodeProblems];
     // The servers keep an omitted condition, so a restart does not remove the taint.
     if (type === 'NetworkUnavailable' && isNetworkPending && problem === undefined) return [];
-    return [{ type, status: problem === undefined ? 'False' : 'True', ...(problem ?? healthy) }];
+    const { message, reason } = problem ?? healthy;
+    return [{ type, status: problem === undefined ? 'False' : 'True', reason, message }];
   });
   if (isShuttingDown === true)
     return [

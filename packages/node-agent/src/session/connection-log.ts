@@ -14,11 +14,11 @@ export class ConnectionLog {
     this.#clock = clock;
   }
 
-  failed(server: string, reason: string): void {
+  failed(server: string, reason: string, { isAboutEpoch = false }: { readonly isAboutEpoch?: boolean } = {}): void {
     // With a large clock skew no session can be established, so the server cannot measure and report the skew.
     const isOutOfDate = /certificate (has expired|is not yet valid)/.test(reason);
     // A refusal has a remedy, which an earlier connection error must not hide.
-    const key = `${server} ${isOutOfDate} ${reason.includes('epoch')}`;
+    const key = `${server} ${isOutOfDate} ${isAboutEpoch}`;
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - (this.#loggedMs.get(key) ?? Number.NEGATIVE_INFINITY) < repeatMs) return;
     this.#loggedMs.set(key, nowMs);

@@ -26,8 +26,8 @@ const heartbeatTimeoutMs = 1200;
 export type ServerPayload = NonNullable<agentV1.ServerMessage['message']>;
 export type AgentPayload = NonNullable<agentV1.AgentMessage['message']>;
 export type SessionEnd =
-  /** With `laterEpoch`, the node may connect again once it has entered that epoch. */
-  | { readonly kind: 'lost'; readonly reason: string; readonly laterEpoch?: agentV1.Epoch }
+  /** With `laterEpoch`, the node may connect again once it has entered that epoch. `isRefused`: the node refuses the server's epoch. */
+  | { readonly kind: 'lost'; readonly reason: string; readonly laterEpoch?: agentV1.Epoch; readonly isRefused?: true }
   | { readonly kind: 'rejected'; readonly reason: string }
   /** An older agent has the identity of this node. */
   | { readonly kind: 'duplicate'; readonly reason: string }
@@ -247,7 +247,7 @@ export class ServerSession {
     const verdict = this.#options.epoch.check({ address: this.address, header: this.#epochHeader, syncedRevision });
     if (verdict.kind === 'later')
       return { kind: 'lost', reason: 'the server has a later epoch', laterEpoch: verdict.epoch };
-    return verdict.kind === 'refused' ? { kind: 'lost', reason: verdict.reason } : undefined;
+    return verdict.kind === 'refused' ? { kind: 'lost', reason: verdict.reason, isRefused: true } : undefined;
   }
 
   #beat(intervalMs: number): void {

@@ -240,7 +240,7 @@ export class SessionClient implements AsyncDisposable {
     if (end.kind === 'removed') this.#removed(end.reason, handlers);
     if (end.kind === 'duplicate') this.#rejected(end.reason, handlers);
     if (address !== undefined && end.kind === 'lost') {
-      this.#connectionLog.failed(address, end.reason);
+      this.#connectionLog.failed(address, end.reason, { isAboutEpoch: end.isRefused ?? end.laterEpoch !== undefined });
       this.#options.onFailure?.(address);
     }
     if (end.kind !== 'lost') this.#backoffMs = rejectedPauseMs;

@@ -57,7 +57,7 @@ export class DiskGuard implements Disposable {
       } catch (error) {
         log.warn({ error: messageOf(error), pod: pod.metadata.name }, 'cannot measure the disk usage of a pod');
         // A pod can cause a timeout, or an error of the engine, with its own files.
-        if (error instanceof CommandError && !error.message.includes('did not finish')) fault = error;
+        if (error instanceof CommandError && error.interruption !== 'timeout') fault = error;
       }
     }
     if (fault === undefined) this.#status.succeeded();

@@ -130,7 +130,7 @@ export class VolumeDisk {
       claim: `${each.claimNamespace}/${each.claimName}`,
     }));
     const message = `${this.#directories.persistent} ${missingDirectoriesText(names)} If "berth volume list" shows no orphaned directory with their data, restore them from a backup, or delete the claims`;
-    return { reason: 'DirectoryMissing', message };
+    return { reason: 'DirectoryMissing', message, directories: missing.map(({ folder }) => folder) };
   }
 
   async #orphanProblem(orphans: readonly string[]): Promise<NodeProblem | undefined> {

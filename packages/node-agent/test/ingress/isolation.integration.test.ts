@@ -19,8 +19,8 @@ import { NodeReach } from '../../src/network/node-reach.ts';
 
 const commands = new HostCommands(undefined);
 const spin = (limit?: number) => commands.run('sh', ['-c', 'while :; do :; done'], undefined, limit && 1);
-const failure = (exitCode: number | undefined, output: string) => () =>
-  Promise.reject(new CommandError('haproxy', exitCode, output));
+const failure = (exitCode: number | undefined, output: string, interruption?: CommandError['interruption']) => () =>
+  Promise.reject(new CommandError('haproxy', exitCode, output, interruption));
 
 /** HAProxy's check fails for the configurations that `fails` selects. */
 function labWith(
@@ -48,11 +48,14 @@ const statuses = (lab: ProxyLab) =>
   Promise.all(['/', '/admin/'].map(async (path) => (await lab.get('web.test', path)).status));
 
 test('the kernel ends a program at its limit of CPU time', async () => {
-  await expect(spin(1)).rejects.toThrow('ended by SIGXCPU');
+  await expect(spin(1)).rejects.toMatchObject({
+    interruption: 'SIGXCPU',
+    message: expect.stringContaining('ended by SIGXCPU'),
+  });
 });
 
 test.each([
-  ['takes too long to load', failure(undefined, 'ended by SIGXCPU'), 'more than 10 s of CPU time'],
+  ['takes too long to load', failure(undefined, 'ended by SIGXCPU', 'SIGXCPU'), 'more than 10 s of CPU time'],
   ['is refused without a line number', failure(1, 'out of memory'), 'HAProxy cannot load'],
 ])('a namespace that %s is closed alone, until it is corrected', async (_name, fail, text) => {
   await using lab = await labWith(isCostly, fail);
@@ -69,14 +72,14 @@ test.each([
 test('namespaces that are slow only together are all served', async () => {
   await using lab = await labWith(
     (config, limit) => limit < 20 && config.includes('backend route1'),
-    failure(undefined, 'ended by SIGXCPU'),
+    failure(undefined, 'ended by SIGXCPU', 'SIGXCPU'),
   );
   await lab.serve({ shop: route('a'), ...(await lab.service('a')), ...blog('cheap') });
   expect(await statuses(lab)).toEqual([200, 200]);
 });
 
 test.each([
-  ['a timeout on a busy machine', isCostly, failure(undefined, 'did not finish within 30 s')],
+  ['a timeout on a busy machine', isCostly, failure(undefined, 'did not finish within 30 s', 'timeout')],
   ['a fault of the machine', () => true, failure(1, 'out of memory')],
 ])('%s closes no namespace', async (_name, fails, fail) => {
   let isBroken = true;

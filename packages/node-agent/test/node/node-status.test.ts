@@ -1,10 +1,11 @@
-import type { NodeSystemInfo } from '@berth/api';
+import { type NodeSystemInfo, volumeFaultOn } from '@berth/api';
 import { expect, test } from 'vitest';
-import { type NodeHealth, nodeStatus } from '../../src/node/node-status.ts';
+import { describedNode, type NodeHealth, nodeStatus } from '../../src/node/node-status.ts';
+
+const facts = { name: 'n1', labels: {}, taints: [], addresses: [], capacity: {}, allocatable: {}, runtimes: [] };
+const healthy = { engineResponds: true, problems: {}, images: [] };
 
 function statusOf(health: Partial<NodeHealth>) {
-  const facts = { name: 'n1', labels: {}, taints: [], addresses: [], capacity: {}, allocatable: {}, runtimes: [] };
-  const healthy = { engineResponds: true, problems: {}, images: [] };
   return nodeStatus({ ...facts, system: {} as NodeSystemInfo }, { ...healthy, ...health });
 }
 
@@ -23,6 +24,12 @@ const types = [
 
 test('a healthy node reports every problem condition as False, which clears earlier reports', () => {
   expect(statusOf({}).conditions).toMatchObject(types.map((type) => ({ type, status: 'False' })));
+});
+
+test('a node describes its missing directories in an annotation', () => {
+  const problems = { VolumesUnavailable: { reason: 'DirectoryMissing', message: 'any text', directories: ['old'] } };
+  const node = describedNode({ ...facts, system: {} as NodeSystemInfo }, { ...healthy, problems });
+  expect(['old', 'new'].map((directory) => volumeFaultOn(node, directory))).toEqual(['DirectoryMissing', undefined]);
 });
 
 test.each(types)('the problem %s is a condition with the status True', (type) => {

@@ -107,6 +107,7 @@ test('creating the marker by hand accepts a new disk, on which lost volumes are 
   disk.learn({ volumes: [listed('old'), listed('new'), listed('unused', { made: false })] });
   expect((await disk.problems()).VolumesUnavailable).toMatchObject({
     reason: 'DirectoryMissing',
+    directories: ['old'],
     message: expect.stringContaining('lacks the directories old (claim shop/data-old). '),
   });
 });

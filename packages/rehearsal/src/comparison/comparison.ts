@@ -11,8 +11,13 @@ export interface PlanChanges {
   concerns(namespace: string): boolean;
 }
 
-export interface Problem extends Pick<Finding, 'advice' | 'message' | 'severity' | 'subject'> {
+export interface Problem extends Pick<Finding, 'advice' | 'emptyService' | 'message' | 'severity' | 'subject'> {
   readonly id: string;
+}
+
+/** The field `emptyService` of a problem whose cause has the key of such a Service. */
+export function emptyServiceOf(cause: { readonly emptyService?: string } | undefined): Pick<Problem, 'emptyService'> {
+  return cause?.emptyService === undefined ? {} : { emptyService: `service/${cause.emptyService}` };
 }
 
 /** Two states of a fork, and what the checks find in their difference. */

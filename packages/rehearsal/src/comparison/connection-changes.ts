@@ -78,16 +78,19 @@ export class Connections {
   }
 
   /** Policies always allow a node's own DNS server, so only a DNS Service with pods can be cut off. */
-  dnsObstacle(client: Workload): string | undefined {
+  dnsObstacle(client: Workload): { readonly kind: 'policy' | 'resolver'; readonly message: string } | undefined {
     const { dnsConfig, dnsPolicy = 'ClusterFirst', hostNetwork } = client.template.spec;
     const service = this.state.of(resources.services).get(dnsServiceKey);
     const isNamed =
       dnsConfig?.nameservers?.some((address) => address === (service?.spec.clusterIP ?? address)) === true;
     const usesNodeResolver = dnsPolicy === 'Default' || (dnsPolicy === 'ClusterFirst' && hostNetwork === true);
     if (usesNodeResolver || (dnsPolicy === 'None' && !isNamed))
-      return `with dnsPolicy ${dnsPolicy}${hostNetwork === true ? ' and hostNetwork' : ''}, it does not use the cluster's DNS`;
+      return {
+        kind: 'resolver',
+        message: `with dnsPolicy ${dnsPolicy}${hostNetwork === true ? ' and hostNetwork' : ''}, it does not use the cluster's DNS`,
+      };
     const obstacle = service && this.obstacle(client, service, 53);
-    return obstacle?.kind === 'policy' ? obstacle.message : undefined;
+    return obstacle?.kind === 'policy' ? { kind: 'policy', message: obstacle.message } : undefined;
   }
 
   #portsOf(service: Stored<Service>, port: number | undefined): readonly ServicePort[] {
@@ -106,7 +109,7 @@ export class Connections {
   #useOf(workload: Workload, mention: Mention): Use | [] {
     const service = this.mentions.resolve(workload.namespace, mention.host);
     // A variable such as DD_SERVICE names the workload itself.
-    const isOwnName = mention.port === undefined && mention.origin.startsWith('the variable');
+    const isOwnName = mention.port === undefined && mention.isVariable === true;
     if (isOwnName && this.state.workloadsBehind(service).some(({ id }) => id === workload.id)) return [];
     if (service !== undefined) return { ...mention, service, obstacle: this.obstacle(workload, service, mention.port) };
     return { ...mention, service, obstacle: { kind: 'name', message: 'no Service has that name' } };
@@ -147,8 +150,8 @@ export function compareConnections(comparison: Comparison, pair: ConnectionPair)
     }
     const cause =
       earlier && pair.before.dnsObstacle(earlier) === undefined ? pair.after.dnsObstacle(client) : undefined;
-    const needsDns = !cause?.startsWith('with dnsPolicy') || uses.some(({ service }) => service !== undefined);
-    const message = `${client.id} can no longer resolve the names of Services: ${cause}`;
+    const needsDns = cause?.kind !== 'resolver' || uses.some(({ service }) => service !== undefined);
+    const message = `${client.id} can no longer resolve the names of Services: ${cause?.message}`;
     if (cause !== undefined && needsDns)
       comparison.add('connectionsAllowed', {
         id: `dns:${client.id}`,
@@ -201,7 +204,10 @@ function problemOf(
   }
   const replaced = dropped.get(origin)?.[0];
   if (target !== undefined && replaced !== undefined)
-    return problem('failure', `${client.id} cannot reach ${named}: ${obstacle.message}`);
+    return {
+      ...problem('failure', `${client.id} cannot reach ${named}: ${obstacle.message}`),
+      ...(obstacle.kind === 'endpoints' && { emptyService: target }),
+    };
   if (target !== undefined)
     return obstacle.kind === 'policy' && !denied.has(identityOf(use))
       ? problem('warning', `${client.id} cannot reach ${named}: ${obstacle.message}`)

@@ -17,7 +17,7 @@ import { objectKey } from '@berth/registry';
 import { nearestNames } from '@berth/scenario';
 import type { ObjectView } from '../model/route-stand-ins.ts';
 import { idOf } from './cluster-state.ts';
-import { type Comparison, listed, type Problem } from './comparison.ts';
+import { type Comparison, emptyServiceOf, listed, type Problem } from './comparison.ts';
 import {
   addressOf,
   type FollowedRequest,
@@ -61,7 +61,13 @@ export function compareRoutes(comparison: Comparison, routes: RoutePair): void {
     const isOld = earlier.failure !== undefined && sourceId(earlier.source) === sourceId(outcome.source);
     if (isUnknown(comparison, cause)) continue;
     const message = `the route ${address} of ${subject} ${isOld ? 'is not' : 'will not be'} served: ${cause}`;
-    add({ id: `route:${address}`, subject, message, severity: isOld ? 'existing' : 'failure' });
+    add({
+      id: `route:${address}`,
+      subject,
+      message,
+      severity: isOld ? 'existing' : 'failure',
+      ...emptyServiceOf(outcome.failure),
+    });
   }
   for (const resource of routeResources)
     for (const object of comparison.after.of(resource).list()) compareObject(comparison, routes, object, explained);
@@ -108,7 +114,9 @@ function changeOf(
     const cause = causeOf(comparison, routes.after, now, subject);
     if (isUnknown(comparison, cause)) return { problems: [] };
     const loss = now.failure.stage === 'https' ? 'loses HTTPS' : 'is no longer served';
-    return { problems: [problem('failure', 'route', `${route} ${loss}: ${cause}`)] };
+    return {
+      problems: [{ ...problem('failure', 'route', `${route} ${loss}: ${cause}`), ...emptyServiceOf(now.failure) }],
+    };
   }
   const isConditional = (old.rule?.headers ?? old.rule?.query ?? old.rule?.method) !== undefined;
   // A rule that becomes a redirect, or is widened, has not gone to another application.
@@ -123,7 +131,6 @@ function changeOf(
     isTaken && problem('failure', 'route', `${route} is taken over by ${taker}`),
     now.certificateProblem !== undefined &&
       old.certificateProblem === undefined &&
-      !now.certificateProblem.endsWith('stays in use') &&
       problem('failure', 'route', `clients of ${route} will reject its certificate: ${now.certificateProblem}`),
     lost.length > 0 && problem('warning', 'protection', `${route} loses its ${lost.join(' and its ')}`),
     changesProtocol(comparison, old, now) &&
@@ -273,7 +280,9 @@ function compareObject(
   const known = new Set([old?.errors, old?.failures, old?.warnings].flat());
   const faults = after.faultsOf(subject).filter((text) => !isUnknown(comparison, text));
   const fresh = now.warnings.filter((text) => !known.has(text) && !after.faultsOf(subject).includes(text));
-  const [held, rejected] = [/stays in use$/, /^Secret \S+ has /].map((form) => fresh.find((text) => form.test(text)));
+  const [held, rejected] = [now.certificates.held, now.certificates.rejected].map((texts) =>
+    fresh.find((text) => texts.includes(text)),
+  );
   const fault = faults.find((text) => !known.has(text)) ?? (held === undefined ? rejected : undefined);
   if (fault !== undefined)
     add('failure', `${subject} will not be ${now.errors.length > 0 ? '' : 'fully '}served: ${fault}`);

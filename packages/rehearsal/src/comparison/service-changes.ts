@@ -11,7 +11,7 @@ import {
 } from '@berth/api';
 import { objectKey } from '@berth/registry';
 import { type ClusterState, idOf } from './cluster-state.ts';
-import { type Comparison, listed, type Problem } from './comparison.ts';
+import { type Comparison, emptyServiceOf, listed, type Problem } from './comparison.ts';
 import { type ConnectionPair, type Connections, connectionLimitText } from './connection-changes.ts';
 import { portDoubt } from './listening-ports.ts';
 import type { RoutePair } from './served-routes.ts';
@@ -116,10 +116,13 @@ function portProblem(
   if (backends.length === 0) {
     if (earlier === undefined || addresses.length > 0) return undefined;
     const [problem] = routes.after.outcomes.backendProblems({ namespace, name, port: port.port });
-    const cause = port.protocol === 'TCP' ? problem?.message : 'it has no ready endpoint';
+    const cause = port.protocol === 'TCP' ? problem : { message: 'it has no ready endpoint', emptyService: key };
     return cause === undefined
       ? undefined
-      : failure(change, port.port, `port ${port.port} of ${subject} no longer reaches a pod: ${cause}`);
+      : {
+          ...failure(change, port.port, `port ${port.port} of ${subject} no longer reaches a pod: ${cause.message}`),
+          ...emptyServiceOf(cause),
+        };
   }
   const isNeeded =
     earlier !== undefined ||

@@ -7,6 +7,7 @@ import { type ClusterState, idOf, type Workload } from './cluster-state.ts';
 export interface Mention {
   /** Such as `the variable DB_HOST`. */
   readonly origin: string;
+  readonly isVariable?: boolean;
   /** In lower case. */
   readonly host: string;
   readonly port: number | undefined;
@@ -123,7 +124,7 @@ export class ServiceMentions {
         port: undefined,
       }));
       return [...addresses, ...linked].map(({ host, port }) => ({
-        ...{ host, isSecret, origin: originOf(workload, setting) },
+        ...{ host, isSecret, origin: originOf(workload, setting), isVariable: kind === 'variable' },
         port: port ?? (Number(paired) || undefined),
       }));
     });

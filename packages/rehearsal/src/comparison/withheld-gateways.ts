@@ -2,7 +2,7 @@ import { type GatewayRoute, gatewayResources, resources, type ServicePortReferen
 import { controllerName } from '@berth/controllers';
 import { objectKey } from '@berth/registry';
 import { type ClusterState, idOf } from './cluster-state.ts';
-import type { Comparison } from './comparison.ts';
+import { type Comparison, emptyServiceOf, type Problem } from './comparison.ts';
 import { keyOf, type RoutePair, type ServedRoutes } from './served-routes.ts';
 
 // A team's routes usually attach to a Gateway that the team may not list. The compiler cannot serve those in a fork.
@@ -33,10 +33,13 @@ function backendsOf({ metadata, spec }: Route): readonly ServicePortReference[] 
     );
 }
 
-function problemOf({ outcomes, view }: ServedRoutes, backend: ServicePortReference): string | undefined {
+function problemOf(
+  { outcomes, view }: ServedRoutes,
+  backend: ServicePortReference,
+): Pick<Problem, 'emptyService' | 'message'> | undefined {
   if (view.of(resources.services).get(keyOf(backend)) === undefined)
-    return `Service ${keyOf(backend)} does not exist; create it, or correct its name`;
-  return outcomes.backendProblems(backend).find(({ isUncertain }) => isUncertain !== true)?.message;
+    return { message: `Service ${keyOf(backend)} does not exist; create it, or correct its name` };
+  return outcomes.backendProblems(backend).find(({ isUncertain }) => isUncertain !== true);
 }
 
 /**
@@ -78,7 +81,8 @@ export function compareWithheldGateways(
         comparison.add('routesServed', {
           id: `route:${subject}:${backend.name}`,
           subject,
-          message: `${subject} ${isOld ? 'is not' : 'will not be'} fully served: ${cause}`,
+          message: `${subject} ${isOld ? 'is not' : 'will not be'} fully served: ${cause.message}`,
+          ...emptyServiceOf(cause),
           severity: isOld ? 'existing' : 'failure',
         });
       }

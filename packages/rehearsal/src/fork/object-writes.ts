@@ -159,7 +159,7 @@ export class ObjectWrites {
       return { subject, ...(await write(before, record)) };
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
-      const isMissing = error.reason === 'NotFound' && error.message.startsWith(kind.plural);
+      const isMissing = error.reason === 'NotFound' && error.status.details?.kind === kind.plural;
       const known = isMissing ? core.cache.of(kind.resource).list() : [];
       const nearest = nearestNames(
         objectKey(name),

@@ -243,7 +243,7 @@ function mergedReport(
     const check = checks.find(({ kind }) => kind === finding.check);
     const [, namespace, name] = finding.subject.split('/');
     const isOutside = name !== undefined && namespaces?.includes(namespace ?? '') === false;
-    if (isOutside || (gaps.has(finding.subject) && finding.message.includes('has no ready endpoint'))) return [];
+    if (isOutside || (gaps.has(finding.subject) && finding.emptyService !== undefined)) return [];
     return [
       check?.severity === 'warning' && finding.severity === 'failure' ? { ...finding, severity: 'warning' } : finding,
     ];

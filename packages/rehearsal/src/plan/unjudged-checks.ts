@@ -120,9 +120,9 @@ function withDependents(state: ClusterState, ids: readonly string[]): ReadonlySe
 export function withoutUnjudged(run: PlanRun, { reasons, unknown, unproven }: Unjudged, { limits }: Scenario): PlanRun {
   if (unproven.size === 0) return run;
   const findings = run.findings.flatMap((finding) => {
-    const { check, message } = finding;
-    const subject =
-      check === 'routesServed' || check === 'connectionsAllowed' ? emptyService(message) : finding.subject;
+    const { check, emptyService = '' } = finding;
+    // The other findings of these comparisons do not depend on running pods.
+    const subject = check === 'routesServed' || check === 'connectionsAllowed' ? emptyService : finding.subject;
     const isUnknown = unknown.has(subject) && subjectKinds[check]?.test(subject) === true;
     return isUnknown ? rejectedPods(finding, run) : finding;
   });
@@ -150,11 +150,6 @@ export function withoutUnjudged(run: PlanRun, { reasons, unknown, unproven }: Un
       .map(({ holds: _, measuredMs: _ms, ...check }) => check),
     notJudged: [...(run.notJudged ?? []), ...reasons],
   };
-}
-
-/** The Service that a comparison has found without endpoints. Its other findings do not depend on running pods. */
-function emptyService(message: string): string {
-  return `service/${/service[ /]([\w-]+\/[\w-]+).* has no ready endpoint(?!,)/i.exec(message)?.[1]}`;
 }
 
 /** The pods that a quota rejects are missing wherever the others would be placed. */

@@ -1,6 +1,7 @@
 import { required } from '../../schema/field.ts';
 import { choice, int32, int64, text, time } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
+import type { TaskFailure } from './task-report.ts';
 
 /** In the order in which a volume passes them. */
 const states = [
@@ -35,6 +36,7 @@ export interface BackupVolume {
   readonly consistency?: 'Consistent' | 'Inconsistent' | 'Unknown';
   readonly inconsistency?: string;
   readonly message?: string;
+  readonly reason?: TaskFailure;
   readonly repeats?: number;
   readonly waitingSince?: string;
 }
@@ -60,5 +62,8 @@ export const backupVolume: Message<BackupVolume> = message({
     message: text(13, 'The progress of the node, or why the copy or its verification failed.'),
     repeats: int32(14, 'How often the copy began again, because a move or a failover interrupted it.', { min: 0 }),
     waitingSince: time(15, 'Since when the copy waits for a move or a failover.'),
+    reason: choice(16, 'Why the copy failed, if the cause is one of these.', {
+      values: ['NoRepository', 'TargetFull'],
+    }),
   },
 });

@@ -34,6 +34,7 @@ export interface RestoreClaimStatus {
 export interface RestoreStatus {
   readonly phase?: 'Staging' | 'Stopping' | 'Committing' | 'Aborting' | 'Completed' | 'Failed';
   readonly message?: string;
+  readonly reason?: 'Cancelled';
   readonly claims?: readonly RestoreClaimStatus[];
   readonly podUids?: readonly string[];
   readonly finishedAt?: string;
@@ -94,6 +95,7 @@ const status: Message<RestoreStatus> = message({
     finishedAt: time(5, 'When the restore ended.'),
     conditions: list(6, 'Complete and Failed.', condition, mergedBy('type')),
     warnings: texts(7, 'Why the restored data may be unusable. They are set before any data is replaced.'),
+    reason: choice(8, 'Set if the restore is aborted because a user cancelled it.', { values: ['Cancelled'] }),
   },
 });
 

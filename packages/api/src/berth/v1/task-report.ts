@@ -7,11 +7,16 @@ export interface TaskProgress {
   readonly percent: number;
 }
 
+const taskFailures = ['NoRepository', 'TargetFull'] as const;
+
+/** The failures to which the leader reacts. Agents before 0.4.0 name none. */
+export type TaskFailure = (typeof taskFailures)[number];
+
 /** The state of a long task on a node, as its agent reports it. */
 export type TaskReport =
   | { readonly state: 'running'; readonly progress?: TaskProgress; readonly text?: string }
   | { readonly state: 'done'; readonly result?: unknown }
-  | { readonly state: 'failed'; readonly error: string };
+  | { readonly state: 'failed'; readonly error: string; readonly reason?: TaskFailure };
 
 /** Longer error messages are truncated, because they are stored. */
 const errorLengthMax = 1_000;
@@ -20,9 +25,13 @@ const errorLengthMax = 1_000;
 export function taskReportsOf(message: unknown): ReadonlyMap<string, TaskReport> {
   const reports = new Map<string, TaskReport>();
   for (const [id, sent] of Object.entries(isFields(message) ? message : {})) {
-    const { error, progress, result, state, text } = isFields(sent) ? sent : ({} as Readonly<Record<string, unknown>>);
+    const { error, progress, reason, result, state, text } = isFields(sent)
+      ? sent
+      : ({} as Readonly<Record<string, unknown>>);
     if (state === 'done') reports.set(id, result === undefined ? { state } : { state, result });
-    if (state === 'failed') reports.set(id, { state, error: String(error).slice(0, errorLengthMax) });
+    const known = taskFailures.find((each) => each === reason);
+    if (state === 'failed')
+      reports.set(id, { state, error: String(error).slice(0, errorLengthMax), ...(known && { reason: known }) });
     if (state !== 'running') continue;
     const { bytes, percent } = isFields(progress) ? progress : ({} as Readonly<Record<string, unknown>>);
     if (typeof text === 'string') reports.set(id, { state, text: text.slice(0, errorLengthMax) });

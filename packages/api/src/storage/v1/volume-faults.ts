@@ -1,5 +1,7 @@
 import type { Node } from '../../core/v1/node.ts';
 import type { PersistentVolumeClaim, PersistentVolumeClaimCondition } from '../../core/v1/persistent-volume-claim.ts';
+import { missingDirectoriesIn } from '../../earlier-releases/reported-texts.ts';
+import { recordedState } from '../../text/recorded-state.ts';
 
 /** The reasons of a claim's condition `Waiting` that mean that its local volume cannot be used. */
 const faults = [
@@ -21,7 +23,21 @@ interface MissingDirectory {
   readonly claim: string;
 }
 
-/** The part of the node's condition `VolumesUnavailable` that `volumeFaultOn` reads. Earlier agents use the same format. */
+/** On a Node whose condition `VolumesUnavailable` has the reason `DirectoryMissing`: `MissingDirectories` as JSON. */
+export const missingDirectoriesAnnotation = 'berth.dev/missing-directories';
+
+interface MissingDirectories {
+  readonly names: readonly string[];
+  /** The number of further directories. */
+  readonly omitted: number;
+}
+
+export function missingDirectoriesValue(directories: readonly string[]): string {
+  const names = directories.toSorted().slice(0, namedMax);
+  return JSON.stringify({ names, omitted: directories.length - names.length } satisfies MissingDirectories);
+}
+
+/** The part of the node's condition `VolumesUnavailable` that servers up to 0.3.0 read, so its format has to stay. */
 export function missingDirectoriesText(missing: readonly MissingDirectory[]): string {
   const names = missing.map(({ claim, directory }) => `${directory} (claim ${claim})`).toSorted();
   const rest = names.length > namedMax ? ` and ${names.length - namedMax} more` : '';
@@ -30,15 +46,19 @@ export function missingDirectoriesText(missing: readonly MissingDirectory[]): st
 
 /** What the node reports about one directory that it should have. */
 export function volumeFaultOn(
-  { status }: Node,
+  { metadata, status }: Node,
   directory: string,
 ): Exclude<VolumeFault, 'DirectoryOutdated' | 'NodeRemoved'> | undefined {
   const found = status?.conditions?.find((each) => each.type === 'VolumesUnavailable' && each.status === 'True');
   if (found === undefined) return undefined;
   const { message = '', reason } = found;
   if (reason !== 'DirectoryMissing') return 'DiskUnavailable';
-  if (message.includes(` ${directory} (claim `)) return 'DirectoryMissing';
-  return /\) and \d+ more\./.test(message) ? 'DirectoryMayBeMissing' : undefined;
+  const { names, omitted } =
+    recordedState<MissingDirectories>(metadata.annotations?.[missingDirectoriesAnnotation], (value) =>
+      Array.isArray(value.names),
+    ) ?? missingDirectoriesIn(message);
+  if (names.includes(directory)) return 'DirectoryMissing';
+  return omitted > 0 ? 'DirectoryMayBeMissing' : undefined;
 }
 
 /** The condition that says why the claim's local volume cannot be used. */

@@ -1,5 +1,6 @@
 import { isIPv4 } from 'node:net';
 import {
+  ApiError,
   badRequest,
   cidrContains,
   notFound,
@@ -14,6 +15,9 @@ import type { ObjectCache } from '@berth/registry';
 import type { World } from '@berth/world';
 import type { OutboundTarget } from '../../http/outbound-port.ts';
 import type { ResourcePath } from '../../http/resource-path.ts';
+
+/** A Service has no endpoint to which a request could go. */
+export class NoEndpoints extends ApiError {}
 
 /** Where a proxied request goes. */
 export interface ProxyTarget {
@@ -115,7 +119,8 @@ function serviceTarget({ path, server }: ProxyLookup, address: ProxyAddress): Pr
     });
   });
   const chosen = targets[server.world.random.integer(Math.max(1, targets.length))];
-  if (chosen === undefined) throw serviceUnavailable(`no endpoints available for service "${path.name}"`);
+  if (chosen === undefined)
+    throw new NoEndpoints('ServiceUnavailable', `no endpoints available for service "${path.name}"`);
   return chosen();
 }
 

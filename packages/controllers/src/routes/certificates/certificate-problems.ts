@@ -45,18 +45,22 @@ function pairsOf(view: RouteView, secretKey: string): readonly (KeyPair | string
   return secrets.map((secret) => (secret === undefined ? 'does not exist' : keyPairIn(view, secret)));
 }
 
-/** What is wrong with a Secret's certificate for these hosts. Each text follows the name of the Secret. */
+/**
+ * What is wrong with a Secret's certificate for these hosts: why its new content is `held` back, and why the served one
+ * is `rejected` by clients. Each text follows the name of the Secret.
+ */
 export function certificateProblems(
   view: RouteView,
   secretKey: string,
   hosts: readonly HostPattern[],
   nowMs: number,
-): readonly string[] {
+): { readonly held: string | undefined; readonly rejected: string | undefined } {
   const [served = '', present = ''] = pairsOf(view, secretKey);
   const kept = typeof served === 'string' ? undefined : reasonToKeep(served, present, hosts, nowMs);
-  return [kept && `${kept}; its previous certificate stays in use`, rejectionOf(served, hosts, nowMs)].filter(
-    (text) => text !== undefined,
-  );
+  return {
+    held: kept && `${kept}; its previous certificate stays in use`,
+    rejected: rejectionOf(served, hosts, nowMs),
+  };
 }
 
 /** When to judge the certificates of these Secrets again. Empty if all their dates have passed. */

@@ -111,6 +111,8 @@ export interface Fault {
 export interface RouteProblem extends Fault {
   /** Requests may succeed in spite of it. */
   readonly isUncertain?: true;
+  /** The key of a Service that has no ready endpoint, and no workload that a request would wake. */
+  readonly emptyService?: string;
 }
 
 /** The key of a certificate in the table is this, followed by the key of its Secret. */

@@ -41,6 +41,7 @@ export function backendProblem(
     return {
       reason: 'NoEndpoints',
       message: 'has no ready endpoint; check its selector and the readiness of its pods',
+      emptyService: `${namespace}/${name}`,
     };
   }
   const targets = serving.flatMap(({ number, podName = '' }) => {

@@ -28,7 +28,7 @@ export function failuresOf(
   { compilation, view }: Pick<StatusContext, 'compilation'> & { readonly view: RouteView },
   report: IngressReport,
 ): readonly string[] {
-  const { certificates, ingress, requests, source, usable, warnings } = report;
+  const { certificates, ingress, source, usable, warnings } = report;
   const uncertified = usable.filter(({ host, isRouted }) => !certificates.has(host) && (isRouted || !isWildcard(host)));
   const lost = [...new Set(source.parts).difference(new Set(usable))].filter(
     (part) => part.isRouted || part.requests.length > 0,
@@ -52,11 +52,14 @@ export function failuresOf(
     ...uncertified.flatMap((part) =>
       isOptional && part.warnings.at(-1)?.endsWith('does not exist') ? [] : part.warnings,
     ),
-    ...requests
-      .flatMap((request) => request.hosts)
-      .filter((host) => !certificates.has(host))
-      .map((host) => `host ${host} is waiting for its certificate from ACME`),
   ];
+}
+
+function awaitedCertificates({ certificates, requests }: IngressReport): readonly string[] {
+  return requests
+    .flatMap((request) => request.hosts)
+    .filter((host) => !certificates.has(host))
+    .map((host) => `host ${host} is waiting for its certificate from ACME`);
 }
 
 export function ingressWrites(context: StatusContext, report: IngressReport): readonly Write[] {
@@ -67,6 +70,7 @@ export function ingressWrites(context: StatusContext, report: IngressReport): re
   const failures = [
     ...found.filter(({ isUncertain }) => !isUncertain).map(({ message }) => message),
     ...failuresOf(context, report),
+    ...awaitedCertificates(report),
   ];
   const served = failures.length > 0 ? 'ServedWithErrors' : 'Served';
   const state: IngressState = errors.length > 0 ? 'NotServed' : reach.addresses.length === 0 ? 'Pending' : served;

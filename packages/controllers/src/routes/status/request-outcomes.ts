@@ -42,7 +42,10 @@ export interface RequestOutcome {
   readonly source?: RouteSource;
   readonly rule?: ProxyRule | undefined;
   /** Why no pod responds. `refused`: the compiler has reported the cause on the object. */
-  readonly failure?: { readonly stage: 'host' | 'https' | 'refused' | 'backend'; readonly message: string };
+  readonly failure?: { readonly stage: 'host' | 'https' | 'refused' | 'backend'; readonly message: string } & Pick<
+    RouteProblem,
+    'emptyService'
+  >;
   /** Why a client that verifies the certificate rejects it. */
   readonly certificateProblem?: string | undefined;
   readonly targets: readonly RouteTarget[];
@@ -139,16 +142,19 @@ export class RequestOutcomes {
     const status = action.type === 'respond' ? action.status : isInvalid ? 500 : 200;
     if (status >= 500)
       return { ...outcome, failure: { stage: 'refused', message: `the proxy responds with ${status}` } };
-    const message = this.#hasProxy
-      ? this.#problems.ofBackends(route).find(({ isUncertain }) => isUncertain !== true)?.message
-      : 'no ready node runs the ingress proxy';
-    return message === undefined ? outcome : { ...outcome, failure: { stage: 'backend', message } };
+    if (!this.#hasProxy)
+      return { ...outcome, failure: { stage: 'backend', message: 'no ready node runs the ingress proxy' } };
+    const { emptyService, message } =
+      this.#problems.ofBackends(route).find(({ isUncertain }) => isUncertain !== true) ?? {};
+    return message === undefined
+      ? outcome
+      : { ...outcome, failure: { stage: 'backend', message, ...(emptyService && { emptyService }) } };
   }
 
   #rejection(certificate: string | undefined, host: HostPattern): string | undefined {
     const secret = certificate?.slice(certificatePrefix.length);
     if (secret === undefined || !this.#options.isKnownSecret(secret)) return undefined;
-    const text = certificateProblems(this.#view, secret, [host], this.#options.nowMs).at(-1);
+    const text = certificateProblems(this.#view, secret, [host], this.#options.nowMs).rejected;
     return text && `Secret ${secret} ${text}`;
   }
 

@@ -24,6 +24,8 @@ export interface RouteFindings {
   readonly failures: readonly string[];
   /** Warnings about what the previous controller ignores too. */
   readonly notes: readonly string[];
+  /** The warnings about a new certificate that is held back, and about a served one that clients reject. */
+  readonly certificates: Readonly<Record<'held' | 'rejected', readonly string[]>>;
 }
 
 export interface FindingOptions {
@@ -34,7 +36,7 @@ export interface FindingOptions {
   podsOf(serviceKey: string): readonly Pod[];
 }
 
-type Problems = Omit<RouteFindings, 'notes' | 'object'>;
+type Problems = Omit<RouteFindings, 'certificates' | 'notes' | 'object'>;
 
 /** An object that the built-in controller does not serve is absent. */
 export function routeFindings(view: Pick<View, 'of'>, options: FindingOptions): readonly RouteFindings[] {
@@ -50,20 +52,28 @@ export function routeFindings(view: Pick<View, 'of'>, options: FindingOptions): 
       return problem === undefined ? [] : `Service ${key} ${problem.message}`;
     });
   };
-  const unmet = ({ certificates, routes }: RouteNeeds): readonly string[] => [
-    ...routes.flatMap(([, route]) => servicesOf(route)).flatMap(blocked),
-    ...certificates.flatMap(([host, key]) => {
+  const ofCertificates = ({ certificates }: RouteNeeds, kinds: readonly ('held' | 'rejected')[]): readonly string[] =>
+    certificates.flatMap(([host, key]) => {
       const secret = key.slice(certificatePrefix.length);
       if (!options.isKnownSecret(secret)) return [];
-      return certificateProblems(view, secret, [host], options.nowMs).map((text) => `Secret ${secret} ${text}`);
-    }),
+      const problems = certificateProblems(view, secret, [host], options.nowMs);
+      return kinds.flatMap((kind) => problems[kind] ?? []).map((text) => `Secret ${secret} ${text}`);
+    });
+  const unmet = (needs: RouteNeeds): readonly string[] => [
+    ...needs.routes.flatMap(([, route]) => servicesOf(route)).flatMap(blocked),
+    ...ofCertificates(needs, ['held', 'rejected']),
   ];
   const routes = compilation.routes.filter(({ parents }) => parents.length > 0);
   return [...compilation.ingresses.reports, ...routes].map((each) => {
     const { entrances, errors, failures, warnings } =
       'ingress' in each ? ofIngress({ compilation, view }, each) : ofRoute(compilation, each);
     const all = [...new Set([...warnings, ...needsOf(each).flatMap(unmet)])];
+    const about = (kind: 'held' | 'rejected') =>
+      needsOf(each)
+        .flatMap((needs) => ofCertificates(needs, [kind]))
+        .map(withRemedy);
     return {
+      certificates: { held: about('held'), rejected: about('rejected') },
       object: 'ingress' in each ? each.ingress : each.route,
       entrances,
       errors: [...new Set(errors)].map(withRemedy),
@@ -90,7 +100,7 @@ function withRemedy(message: string): string {
 function ofIngress(context: Parameters<typeof failuresOf>[0], report: IngressReport): Problems {
   const { errors, source, warnings } = report;
   const failures = [
-    ...failuresOf(context, report).filter((text) => !text.endsWith('from ACME')),
+    ...failuresOf(context, report),
     ...warnings.filter((text) => text.endsWith('is served by another Ingress')),
   ];
   return { entrances: [source.entrance.name], errors, failures, warnings };

@@ -91,7 +91,13 @@ export class RouteProblems {
   *#ofCertificates(needs: RouteNeeds): Iterable<RouteProblem> {
     for (const [key, uses] of Map.groupBy(needs.certificates, ([, each]) => each)) {
       const hosts = uses.map(([host]) => host);
-      for (const text of certificateProblems(this.#view, key.slice(certificatePrefix.length), hosts, this.#nowMs))
+      const { held, rejected } = certificateProblems(
+        this.#view,
+        key.slice(certificatePrefix.length),
+        hosts,
+        this.#nowMs,
+      );
+      for (const text of [held, rejected].filter((each) => each !== undefined))
         yield { reason: 'InvalidCertificate', message: `${secretText(needs, key)} ${text}` };
     }
   }

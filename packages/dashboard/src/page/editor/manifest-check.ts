@@ -1,5 +1,5 @@
 import { nameSuggestion } from '@berth/api';
-import { definedResources, type Manifest, parseManifests, serves } from '@berth/client';
+import { ComposeFileError, definedResources, type Manifest, parseManifests, serves } from '@berth/client';
 import { messageOf } from '../cluster/api-request.ts';
 import type { ApiSchemas } from '../cluster/api-schemas.ts';
 import { type ApiKind, findKind } from '../model/api-kind.ts';
@@ -24,10 +24,12 @@ export function readManifests(text: string): ReadManifests {
 /** It also recognizes a Compose file that has a syntax error. */
 export function isComposeFile(text: string): boolean {
   if (/^(?:services|include) *:/m.test(text)) return !/^(?:apiVersion|kind) *:/m.test(text);
-  return (
-    text.includes('services') &&
-    readManifests(text).problems.some(({ message }) => message.startsWith('this is a Compose file'))
-  );
+  try {
+    if (text.includes('services')) parseManifests('', text);
+    return false;
+  } catch (error) {
+    return error instanceof ComposeFileError;
+  }
 }
 
 /** Checks a text against the schemas of the server. */

@@ -224,6 +224,11 @@ export interface Heartbeat {
 export interface NodeStatus {
   /** core/v1 NodeStatus: conditions, capacity, images. */
   status: Buffer;
+  /**
+   * The value of the Node's annotation berth.dev/missing-directories. Absent if it should have none. Servers before
+   * 0.4.0 ignore it, and read the message of the condition VolumesUnavailable.
+   */
+  missingDirectories?: string | undefined;
 }
 
 export interface PodStatus {
@@ -2052,13 +2057,16 @@ export const Heartbeat: MessageFns<Heartbeat> = {
 };
 
 function createBaseNodeStatus(): NodeStatus {
-  return { status: Buffer.alloc(0) };
+  return { status: Buffer.alloc(0), missingDirectories: undefined };
 }
 
 export const NodeStatus: MessageFns<NodeStatus> = {
   encode(message: NodeStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.status.length !== 0) {
       writer.uint32(10).bytes(message.status);
+    }
+    if (message.missingDirectories !== undefined) {
+      writer.uint32(18).string(message.missingDirectories);
     }
     return writer;
   },
@@ -2082,6 +2090,14 @@ export const NodeStatus: MessageFns<NodeStatus> = {
             }
 
             message.status = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.missingDirectories = reader.string();
             continue;
           }
         }
