@@ -8,6 +8,10 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     "epochChanges: each.kind === 'delete' -> true": 'Narrows the type: a put has no range.',
     'epochChanges: kv.key >= from -> >': 'The first key of a range is also found in `byKey`.',
   },
+  'api/src/core/v1/standby-state.ts': {
+    "withoutFailover: standby.activity !== 'failingOver' -> false":
+      'Narrows the type: `withInventory` restores the activity.',
+  },
   'api/src/core/v1/volume-access.ts': {
     "conflictOf: access.state === 'outdated' -> true": 'Narrows the type: no other state has the field.',
     "adoptionOf: access.state === 'outdated' -> true": 'Narrows the type: no other state has the field.',
@@ -166,9 +170,6 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'failoverWrites: standby -> true': 'Narrows the type: a volume that fails over has a standby copy.',
     'endWrites: copies.standby === undefined -> false':
       'Narrows the type: a volume that fails over has a standby copy.',
-  },
-  'controllers/src/volume-copy/last-copies.ts': {
-    'hasDirectory: node === undefined -> false': 'Narrows the type: a removed node is not ready.',
   },
   'controllers/src/volume-copy/standby-refresh.ts': {
     'promotion: attempt.afterDrain -> true': 'An undefined field is not stored.',

@@ -1,4 +1,11 @@
-import { inspectStandbys, type Kind, resources, volumeCopiesOf, withStandbyInventory } from '@berth/api';
+import {
+  inspectStandbys,
+  type Kind,
+  resources,
+  volumeCopiesAnnotation,
+  volumeCopiesOf,
+  withStandbyInventory,
+} from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { waitForNode } from '../src/volume/claim-wait.ts';
 import { CopyingCluster } from './copying-cluster.ts';
@@ -129,7 +136,15 @@ describe('the removal of a node', () => {
     other.removeNode('a2');
     plain.removeNode('a1');
     expect(volumeCopiesOf(other.volume()).standby).not.toHaveProperty('removedNode');
-    expect(volumeCopiesOf(plain.volume())).toEqual({});
+    expect(plain.volume().metadata.annotations).not.toHaveProperty([volumeCopiesAnnotation]);
+  });
+
+  test('applies to the whole group, even if the server has marked only one volume', () => {
+    const cluster = database();
+    deleteNode(cluster);
+    cluster.record({ standby: { ...volumeCopiesOf(cluster.volume()).standby, removedNode: 'a1' } });
+    cluster.run(15);
+    expect(places(cluster)).toBe('b1,b1');
   });
 });
 

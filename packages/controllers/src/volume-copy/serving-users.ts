@@ -1,11 +1,9 @@
 import {
-  type Deployment,
   type Pod,
   podClaims,
   resources,
   revisionLabelOf,
   revisionTemplate,
-  type StatefulSet,
   type Stored,
   type WorkloadRevision,
 } from '@berth/api';
@@ -15,7 +13,8 @@ import { controllerOf } from '../ownership.ts';
 import { revisionOfPod, revisionsOf } from '../revision-history.ts';
 import { type ClaimedVolume, usersOf } from './claimed-volume.ts';
 
-type Workload = Stored<Deployment | StatefulSet>;
+/** A Job has no revisions, so its pods are judged as they are. */
+type Workload = Parameters<typeof revisionsOf>[0];
 
 /**
  * The pods that have to fit on a node to which the volumes go: those of the revisions that serve. A newer release that
@@ -38,8 +37,7 @@ export function servingUsersOf(members: readonly ClaimedVolume[], view: View): r
 
 function revisionedWorkloadOf(pod: Stored<Pod>, view: View): Workload | undefined {
   const owner = workloadOf(pod, view);
-  if (owner?.kind !== 'Deployment' && owner?.kind !== 'StatefulSet') return undefined;
-  return findWorkload(owner, pod.metadata.namespace, view) as Workload | undefined;
+  return owner && (findWorkload(owner, pod.metadata.namespace, view) as Workload | undefined);
 }
 
 /**

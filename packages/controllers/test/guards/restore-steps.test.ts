@@ -280,6 +280,11 @@ describe('an aborting restore', () => {
     ['leaves a newer request', { status, data: { request: 'newer' } }, { request: 'newer', error: undefined }],
     [
       'reports no error after a cancellation',
+      { status: { ...status, reason: 'Cancelled' } },
+      { request: undefined, error: undefined },
+    ],
+    [
+      'reports no error after a cancellation by a leader of 0.3.0',
       { status: { message: 'no data was changed, because the restore was cancelled' } },
       { request: undefined, error: undefined },
     ],

@@ -6,7 +6,7 @@ import { deploymentController } from '../../src/deployment/deployment-controller
 import { replicaSetController } from '../../src/replica-set/replica-set-controller.ts';
 import { claimedVolume } from '../../src/volume-copy/claimed-volume.ts';
 import { failoverObstacle, placementObstacle } from '../../src/volume-copy/copy-placement.ts';
-import { GivenCluster, ownedBy } from './given-cluster.ts';
+import { GivenCluster, ownedBy, unowned } from './given-cluster.ts';
 
 const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
 const specOf = (memory: string) => ({
@@ -84,6 +84,14 @@ test('the revision that serves has to fit, even if the newer one would', () => {
   expect(obstacles(released(tooLarge, fitting).cluster)).toEqual(both(tooLittle));
 });
 
+test('a revision whose last pod is terminating after a rollout no longer has to fit', () => {
+  const { cluster } = released(tooLarge, fitting);
+  const [old] = cluster.all('pods').filter(({ spec }) => spec.nodeName === 'a');
+  const key = `default/${old?.metadata.ownerReferences?.[0]?.name}`;
+  cluster.edit(resources.replicaSets.resource, key, ({ spec }) => ({ spec: { ...spec, replicas: 0 } }));
+  expect(obstacles(cluster)).toEqual(none);
+});
+
 test('the revision that serves is judged by its pods, which have what admission has added', () => {
   const { cluster } = released(fitting, tooLarge);
   const { name } = cluster.all('pods').find(({ spec }) => spec.nodeName === 'a')?.metadata ?? expect.unreachable();
@@ -93,8 +101,14 @@ test('the revision that serves is judged by its pods, which have what admission 
 
 test.each([
   ['the revision to which a rollback returns', fitting, monitored, none],
+  ['itself, if only it has a volume', { ...fitting, volumes: [] }, monitored, both(tooLittle)],
   ['itself, if no rollback will follow', fitting, {}, both(tooLittle)],
-  ['itself, if only it uses the claim', { ...fitting, volumes: [] }, monitored, both(tooLittle)],
+  [
+    'itself, if only it uses the claim',
+    { ...fitting, volumes: [{ name: 'other', persistentVolumeClaim: { claimName: 'other' } }] },
+    monitored,
+    both(tooLittle),
+  ],
 ])('a release that has replaced the only pod is judged by %s', (_what, first, annotations, expected) => {
   const { cluster, endPod } = released(first, tooLarge, { annotations, strategy: recreate });
   endPod();
@@ -123,13 +137,18 @@ test.each([
     makeReady(cluster, 'db-0');
     cluster.addPod('db-1', { metadata: of(own), spec: { ...spec, nodeName: undefined } });
     expect(obstacles(cluster)).toEqual(expected);
+    cluster.editStatus('pods', 'default/db-0', { conditions: [] });
+    expect(obstacles(cluster)).toEqual(both(tooLittle));
   },
 );
 
-test('a pod without revisions is judged as it is', () => {
+test.each([
+  ['of a Job', ownedBy('Job')],
+  ['without an owner', unowned],
+])('a pod %s is judged as it is', (_whose, owner) => {
   const cluster = withVolume();
   const metadata = { name: 'owner', namespace: 'default' };
   cluster.create(resources.jobs.resource, { kind: 'Job', metadata, spec: { template: templateOf(fitting) } });
-  cluster.addPod('job', { metadata: ownedBy('Job'), spec: tooLarge });
+  cluster.addPod('job', { metadata: owner, spec: tooLarge });
   expect(obstacles(cluster)).toEqual(both(tooLittle));
 });
