@@ -122,7 +122,10 @@ describe.each(rolledKinds)('of the kind %s, web depends on api, and api on db', 
     running.release('cache', image);
     running.pass(120);
     withGates();
-    const annotations = { 'berth.dev/depends-on': `${kind.toLowerCase()}/cache`, 'docker.berth.dev/behavior': behavior };
+    const annotations = {
+      'berth.dev/depends-on': `${kind.toLowerCase()}/cache`,
+      'docker.berth.dev/behavior': behavior,
+    };
     const ownerReferences = [{ apiVersion: 'batch/v1', kind: 'Job', name: 'migrate', uid: 'job', controller: true }];
     const gates = new Loops(running.cluster, [podDependencyController]);
     running.cluster.create('pods', pod('migrate', { metadata: { annotations, ownerReferences } }));

@@ -46,7 +46,8 @@ export async function dockerCompose(): Promise<Orchestrator> {
 function composeCommands(program: string, prefix: readonly string[]): Orchestrator {
   const compose = (project: Project, ...args: readonly string[]) =>
     attempt(program, [...prefix, '--ansi', 'never', '-p', project.name, ...args], project);
-  const listed = async (...args: readonly string[]) => (await attempt('docker', args)).stdout.split(/\s+/).filter(Boolean);
+  const listed = async (...args: readonly string[]) =>
+    (await attempt('docker', args)).stdout.split(/\s+/).filter(Boolean);
   const filterOf = ({ name }: Project) => `--filter=label=com.docker.compose.project=${name}`;
   // An anonymous volume has no label, so only its container shows whose it is.
   const volumes = new Map<string, readonly string[]>();

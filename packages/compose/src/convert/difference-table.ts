@@ -44,7 +44,23 @@ export interface Difference {
 const better = (text: string): Difference['reason'] => ({ kind: 'better for the user', text });
 const cluster = (text: string): Difference['reason'] => ({ kind: 'a cluster cannot do otherwise', text });
 
-const table = {
+export type DifferenceId =
+  | 'health-checks'
+  | 'restart-policy'
+  | 'one-off-services'
+  | 'versioned-files'
+  | 'anonymous-volume'
+  | 'replica-volumes'
+  | 'tmpfs-volume'
+  | 'local-directory'
+  | 'copied-files'
+  | 'pod-addresses'
+  | 'internal-ports'
+  | 'shared-pod'
+  | 'engine-containers'
+  | 'values-as-written';
+
+export const differences: Readonly<Record<DifferenceId, Difference>> = {
   'health-checks': {
     compose: 'Compose runs all health checks and only reports their results.',
     berth:
@@ -164,11 +180,7 @@ const table = {
         value.kind === 'text' && value.isUnquoted && isRewrittenNumber(value.text) ? value.at : [],
       ),
   },
-} satisfies Readonly<Record<string, Difference>>;
-
-export type DifferenceId = keyof typeof table;
-
-export const differences: Readonly<Record<DifferenceId, Difference>> = table;
+};
 
 function isChecked({ container }: ServiceContainer): boolean {
   return container.livenessProbe !== undefined;
