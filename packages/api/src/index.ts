@@ -671,7 +671,7 @@ export {
   notificationSettingsOf,
   notificationTestPath,
 } from './health/notification-settings.ts';
-export { isPodReady, standalonePodProblems } from './health/pod-health.ts';
+export { isPodReady, memoryKillReason, standalonePodProblems } from './health/pod-health.ts';
 export { inspectStandbys } from './health/standby-health.ts';
 export { type ChangeRecord, requestsDeletion } from './history/change-record.ts';
 export {

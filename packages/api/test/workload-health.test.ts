@@ -54,3 +54,49 @@ test.each([
     expect(problems.map((problem) => JSON.stringify(problem))).toEqual(found ? [expect.stringContaining(found)] : []);
   },
 );
+
+const at = (seconds: number) => formatTime(seconds * 1_000);
+
+/** The problems of a StatefulSet that was created at second 0, with a pod that has been unready since `unreadyAt`. */
+function problemsAt(seconds: number, { createdAt = 0, unreadyAt = 0 }, events: readonly object[] = []) {
+  const pod = {
+    metadata: { ...metadata, name: 'web-0', uid: 'web-0', creationTimestamp: at(createdAt), ownerReferences },
+    spec: { containers: [] },
+    status: {
+      phase: 'Running',
+      startTime: at(createdAt),
+      conditions: [{ type: 'Ready', status: 'False', lastTransitionTime: at(unreadyAt) }],
+    },
+  };
+  const involvedObject = { kind: 'Pod', namespace: 'shop', uid: 'web-0' };
+  const objects: Readonly<Record<string, readonly object[]>> = {
+    StatefulSet: [{ metadata, spec: {} }],
+    Pod: [pod],
+    Event: events.map((event) => ({ metadata, involvedObject, type: 'Warning', ...event })),
+  };
+  const list = ({ kind }: { readonly kind: string }) => objects[kind] ?? [];
+  return inspectWorkloads(list as ListObjects, seconds * 1_000).problems;
+}
+
+test.each([
+  ['has turned unready', { unreadyAt: 1_000 }, 1_030],
+  ['is a slow replacement', { createdAt: 1_000, unreadyAt: 1_000 }, 1_030],
+  ['is in its first start', {}, 120],
+])('a workload whose only pod %s is critical, with the cause', (_, times, seconds) => {
+  const events = [{ reason: 'Unhealthy', message: 'no database' }];
+  expect(problemsAt(seconds - 1, times, events)).toEqual([]);
+  expect(problemsAt(seconds, times, events)[0]).toMatchObject({
+    severity: 'Critical',
+    message: '0 of 1 replicas are ready: pod web-0 is not ready: Unhealthy: no database',
+  });
+});
+
+test('a kill for lack of memory is a problem for 15 minutes, also after a later crash', () => {
+  const events = [
+    { reason: 'OOMKilled', message: 'container web was killed', lastTimestamp: at(100) },
+    { reason: 'BackOff', message: 'it crashed', lastTimestamp: at(110) },
+  ];
+  const messagesAt = (seconds: number) =>
+    problemsAt(seconds, { unreadyAt: seconds }, events).map(({ message }) => message);
+  expect([messagesAt(999), messagesAt(1_000)]).toEqual([['in pod web-0, container web was killed'], []]);
+});

@@ -239,7 +239,7 @@ const provocations = {
     },
   ],
   WorkloadUnavailable: [
-    /^! Critical deployment default\/web: 0 of 2 replicas are ready/,
+    /^! Critical deployment default\/web: 0 of 2 replicas are ready: pod web-\S+ cannot be scheduled/,
     (fixture) => fixture.create(deployments, deployment({ replicas: 2 })),
   ],
   WakeFailed: [
@@ -308,6 +308,16 @@ const provocations = {
   ContainerFailing: [
     /^! Warning pod default\/web: pod web is not running: CrashLoopBackOff: container app exited with code 3/,
     (fixture) => podWith(fixture, crashing),
+  ],
+  ContainerOutOfMemory: [
+    /^! Warning pod default\/web: in pod web, container app was killed/,
+    async (fixture) => {
+      const { metadata } = await podWith(fixture, { phase: 'Running' });
+      const involvedObject = { kind: 'Pod', namespace: 'default', name: 'web', uid: metadata.uid };
+      const kill = { type: 'Warning', reason: 'OOMKilled', message: 'container app was killed' };
+      const lastTimestamp = metadata.creationTimestamp;
+      await fixture.create(`${core}/events`, { metadata: { name: 'web.1' }, involvedObject, lastTimestamp, ...kill });
+    },
   ],
   PodNotReady: [
     /^! Warning pod default\/web: pod web is not ready: FailedMount: secret "db" not found \(for /,

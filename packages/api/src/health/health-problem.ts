@@ -69,6 +69,7 @@ export type ProblemCode =
   | 'JobFailed'
   | 'PodUnschedulable'
   | 'ContainerFailing'
+  | 'ContainerOutOfMemory'
   | 'PodNotReady'
   | 'PodResumeFailed'
   | 'PodFailed'
@@ -187,8 +188,8 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
     'Run "berth describe {object}" for details.',
   ),
   WorkloadUnavailable: critical(
-    'A workload has no ready replica, and is not merely starting.',
-    'Run "berth describe {object}" and read the problems of its pods.',
+    'A workload has no ready replica, and its pods have a problem or have been unready for 30 seconds. Its first start may take 2 minutes.',
+    'Remove the cause in the message. "berth describe {object}" has details.',
   ),
   WakeFailed: critical(
     'A workload that scales to zero cannot be woken, so its requests fail.',
@@ -217,6 +218,10 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   ContainerFailing: warning(
     'A container crashes repeatedly or cannot be created.',
     'Run "berth logs NAME --previous" and "berth describe pod NAME".',
+  ),
+  ContainerOutOfMemory: warning(
+    'A container was killed for lack of memory in the last 15 minutes, and its pod still exists.',
+    'Raise the limit that the message names, or reduce the use of memory.',
   ),
   PodNotReady: warning(
     "A pod has not been ready for 2 minutes, or for 20 seconds if it has a warning event and has not started, or a stack's replica has never been healthy.",

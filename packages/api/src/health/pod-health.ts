@@ -2,6 +2,7 @@ import { resumeFailedCondition } from '../core/v1/backup-annotations.ts';
 import type { ContainerStatus } from '../core/v1/container-status.ts';
 import {
   healthCheckCondition,
+  podCondition,
   repeatedCrashesCondition,
   startLimitMs,
   startLimitReason,
@@ -23,7 +24,12 @@ const notReadyAfterMs = 120_000;
 /** A pod that has not started and has a warning event, such as FailedMount, is reported sooner. */
 const warnedAfterMs = 20_000;
 const stuckTerminatingAfterMs = 300_000;
+/** A kill is over at once, but it has to stay a problem until a notification has been sent. */
+const memoryKillShownMs = 900_000;
 const startingReasons: ReadonlySet<string> = new Set(['ContainerCreating', 'PodInitializing']);
+
+/** The reason of a container's termination, and of the event that its agent records for it. */
+export const memoryKillReason = 'OOMKilled';
 
 export function isPodReady({ status }: Pod): boolean {
   return status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True') === true;
@@ -52,7 +58,7 @@ export function siblingProblems(
   nowMs: number,
 ): readonly HealthProblem[] {
   const issues = pods.flatMap((pod) => {
-    const issue = podIssue(pod, warnings.get(`${pod.metadata.namespace}/${pod.metadata.uid}`), nowMs);
+    const issue = podIssue(pod, warnings.get(podKey(pod)), nowMs);
     return issue === undefined ? [] : [{ pod, issue }];
   });
   return [...Map.groupBy(issues, ({ issue }) => issue.code).values()].flatMap(([first, ...others]) =>
@@ -121,11 +127,44 @@ function podIssue(pod: Pod, lastWarning: Event | undefined, nowMs: number): PodI
     return { code: 'PodNotReady', message: `is not ready: ${check.message}`, since };
   const isWarned = lastWarning !== undefined && status?.phase !== 'Running';
   if (ageMs(since) < (isWarned ? warnedAfterMs : notReadyAfterMs)) return undefined;
-  const cause =
-    lastWarning === undefined
-      ? (condition('Ready')?.message ?? `its phase is ${status?.phase ?? 'Pending'}`)
-      : `${lastWarning.reason}: ${lastWarning.message}`;
-  return { code: 'PodNotReady', message: `is not ready: ${cause}`, since };
+  return { code: 'PodNotReady', message: `is not ready: ${unreadyCause(pod, lastWarning)}`, since };
+}
+
+export function unreadyCause(pod: Pod, lastWarning: Event | undefined): string {
+  const warning = lastWarning && `${lastWarning.reason}: ${lastWarning.message}`;
+  return (
+    podCondition(pod, healthCheckCondition)?.message ??
+    warning ??
+    podCondition(pod, 'Ready')?.message ??
+    `its phase is ${pod.status?.phase ?? 'Pending'}`
+  );
+}
+
+/** The latest recent kill among the pods of one owner. `kills` are the last such events of all pods. */
+export function memoryKillProblems(
+  pods: readonly Pod[],
+  ownerOf: (pod: Pod) => ProblemSubject,
+  kills: ReadonlyMap<string, Event>,
+  nowMs: number,
+): readonly HealthProblem[] {
+  return pods
+    .flatMap((pod) => {
+      const kill = kills.get(podKey(pod));
+      if (kill === undefined || nowMs - (parseTime(timeOf(kill)) ?? 0) >= memoryKillShownMs) return [];
+      const message = `in pod ${pod.metadata.name}, ${kill.message}`;
+      return healthProblem('ContainerOutOfMemory', ownerOf(pod), message, timeOf(kill));
+    })
+    .toSorted(({ since: a = '' }, { since: b = '' }) => b.localeCompare(a))
+    .slice(0, 1);
+}
+
+/** The key of a pod in the result of `lastPodWarnings`. */
+export function podKey({ metadata }: Pod): string {
+  return `${metadata.namespace}/${metadata.uid}`;
+}
+
+function timeOf(event: Event): string {
+  return event.lastTimestamp ?? event.eventTime ?? '';
 }
 
 /**
@@ -175,7 +214,6 @@ function waitingIssue({ lastState, name, state }: ContainerStatus): string | und
 /** The most recent Warning event of each pod, by `NAMESPACE/UID`. */
 export function lastPodWarnings(events: readonly Event[]): ReadonlyMap<string, Event> {
   const last = new Map<string, Event>();
-  const timeOf = (event: Event): string => event.lastTimestamp ?? event.eventTime ?? '';
   for (const event of events) {
     const { kind, namespace, uid } = event.involvedObject ?? {};
     // An event of another namespace could put foreign text into this namespace's problems.

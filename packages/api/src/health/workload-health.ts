@@ -4,12 +4,10 @@ import type { StatefulSet } from '../apps/v1/stateful-set.ts';
 import { sleepStateOf, type WakeableWorkload, wakingAutoscaler } from '../autoscaling/scale-to-zero.ts';
 import type { Job } from '../batch/v1/job.ts';
 import { logsCommand } from '../core/ended-runs.ts';
-import { waitsForWorkloads } from '../core/v1/pod-dependencies.ts';
 import type { ApiObject } from '../kind/api-object.ts';
 import * as resources from '../resources.ts';
 import { servingPods } from '../rollout/serving-revisions.ts';
 import { hasDeferred, workloadMarksOf } from '../rollout/workload-marks.ts';
-import { parseTime } from '../text/time.ts';
 import {
   type HealthProblem,
   healthProblem,
@@ -17,10 +15,8 @@ import {
   type ProblemCode,
   type ProblemSubject,
 } from './health-problem.ts';
-import { isPodHealthy, lastPodWarnings, siblingProblems } from './pod-health.ts';
-
-/** A pod that waits longer for its dependencies is not merely starting. */
-const dependencyWaitMs = 300_000;
+import { unreadyPods } from './outages.ts';
+import { isPodHealthy, lastPodWarnings, memoryKillProblems, memoryKillReason, siblingProblems } from './pod-health.ts';
 
 export interface WorkloadReplicas extends ProblemSubject {
   readonly ready: number;
@@ -52,6 +48,10 @@ export function inspectWorkloads(list: ListObjects, nowMs: number, outage?: Heal
   const podProblems = new Map(
     [...podsByOwner].map(([key, pods]) => [key, siblingProblems(pods, (pod) => ownerOf('Pod', pod), warnings, nowMs)]),
   );
+  const kills = lastPodWarnings(list(resources.events).filter(({ reason }) => reason === memoryKillReason));
+  const killed = [...podsByOwner.values()].flatMap((pods) =>
+    memoryKillProblems(pods, (pod) => ownerOf('Pod', pod), kills, nowMs),
+  );
   // The pods of a canary at 0% serve nobody, so they must not hide an outage of the stable revision.
   const sets = new Map(list(resources.replicaSets).map((set) => [set.metadata.uid, set]));
   const setOf = (pod: ApiObject) => sets.get(controllerOf(pod)?.uid ?? '');
@@ -75,22 +75,22 @@ export function inspectWorkloads(list: ListObjects, nowMs: number, outage?: Heal
       ...(sleeping && { sleeping }),
     });
     const own = conditionProblems(subject, workload);
-    const [cause] = [
-      ...(podProblems.get(keyOf(subject)) ?? []),
-      ...own.filter(({ code }) => code !== 'RolledBack'),
-      ...pods
-        .filter(waitsForWorkloads)
-        .map(({ metadata }) => ({ since: metadata.creationTimestamp }))
-        .filter(({ since = '' }) => nowMs - (parseTime(since) ?? nowMs) > dependencyWaitMs),
-    ];
-    if (desired > 0 && ready === 0 && cause !== undefined)
-      problems.push(healthProblem('WorkloadUnavailable', subject, `0 of ${desired} replicas are ready`, cause.since));
-    else if (sleep?.kind === 'failed') problems.push(healthProblem('WakeFailed', subject, sleep.message, sleep.since));
+    const cause =
+      desired > 0 && ready === 0
+        ? (podProblems.get(keyOf(subject))?.[0] ??
+          own.find(({ code }) => code !== 'RolledBack') ??
+          unreadyPods(workload, pods, warnings, { nowMs, maySleep: autoscaler !== undefined }))
+        : undefined;
+    if (cause !== undefined) {
+      const message = `0 of ${desired} replicas are ready: ${cause.message}`;
+      problems.push(healthProblem('WorkloadUnavailable', subject, message, cause.since));
+    } else if (sleep?.kind === 'failed')
+      problems.push(healthProblem('WakeFailed', subject, sleep.message, sleep.since));
     else if (sleeping && outage !== undefined)
       problems.push(healthProblem('WakeFailed', subject, 'it sleeps, and the servers cannot write', outage.since));
     problems.push(...own);
   }
-  problems.push(...deferredRoutes(list));
+  problems.push(...deferredRoutes(list), ...killed);
   return { workloads, problems: [...problems, ...failedJobs(list, ownerOf), ...[...podProblems.values()].flat()] };
 }
 

@@ -17,6 +17,7 @@ import { podProgress } from '../pod-plan/pod-progress.ts';
 import { evicted } from '../pod-plan/teardown-plan.ts';
 import type { ProbeReport } from '../probe/container-prober.ts';
 import { dockerConditions } from '../status/docker-conditions.ts';
+import { memoryKillEvents } from '../status/memory-kills.ts';
 import { podStatus } from '../status/pod-status.ts';
 import { adoptPod } from './adoption.ts';
 import { failsOnShutdown, podInShutdown, type ShutdownStep, shutdownMessage, stoppingStatus } from './pod-shutdown.ts';
@@ -247,6 +248,8 @@ export class PodWorker implements Disposable {
       : podStatus(situation, goal.pod, this.#status, this.#options.hostIps());
     const text = JSON.stringify(status);
     if (text === this.#statusText) return;
+    for (const event of memoryKillEvents(goal.pod, this.#status, status))
+      this.#options.ports.events.emit(goal.pod, event);
     this.#status = status;
     this.#statusText = text;
     this.#goal = { kind: 'assigned', pod: this.#withOwnStatus(goal.pod) };

@@ -178,6 +178,23 @@ test('a container that exceeded its memory limit reports OOMKilled', async () =>
   expect(container(node).lastState?.terminated?.reason).toBe('OOMKilled');
 });
 
+test.each([
+  [{}, { memory: '64Mi' }, 'its limit is 64Mi, which resources.limits.memory of the container raises'],
+  [{ 'berth.dev/stack': 'shop', 'berth.dev/service': 'web' }, { memory: '64Mi' }, 'its limit is 64Mi, which mem_limit'],
+  [{}, {}, 'it has no limit, so node'],
+])('with the labels %j and the limits %j, a kill for lack of memory is one event', async (labels, limits, text) => {
+  await using node = new FakeNode();
+  const plain = aPod({ containers: [{ name: 'web', image: 'web', resources: { limits } }] });
+  const pod = await node.run({ ...plain, metadata: { ...plain.metadata, labels } });
+  node.engine.end(node.idOf(pod, 'web'), 137, { oomKilled: true });
+  await node.world.advance(60_000);
+  node.engine.end(node.idOf(pod, 'web'), 1);
+  await node.world.advance(60_000);
+  expect(node.events.filter(({ reason }) => reason === 'OOMKilled').map(({ message }) => message)).toEqual([
+    expect.stringContaining(`container web was killed for lack of memory: ${text}`),
+  ]);
+});
+
 test('a pod with a forbidden sysctl is rejected before anything is created', async () => {
   const sysctls = ['net.core.somaxconn', 'kernel.msgmax'].map((name) => ({ name, value: '1' }));
   await using node = new FakeNode();
