@@ -248,6 +248,16 @@ test('a script without `restart` that has succeeded runs again if it has bind mo
   ]);
 });
 
+test('a service that has exited with code 0 is started again if its image exposes a port', async () => {
+  client.images.set('redis', { id: 'redis', digests: [], volumes: [], ports: [6379] });
+  const file = 'services: {cache: {image: redis}, once: {image: a}, seed: {image: redis, restart: "no"}}';
+  using _nodes = fakeNodes(cluster.client, stack, ({ spec }) => (spec.restartPolicy === 'Never' ? 'done' : 'exited'));
+  await deployed(file, { wait: true });
+  expect((await deployed(file)).out.filter((line) => line.includes('again'))).toEqual([
+    'deployment.apps/cache is unchanged but was not running: it is started again',
+  ]);
+});
+
 test('a network that a service leaves stays among its names until the update has succeeded', async () => {
   const file = (network: string) => `{services: {web: {image: a, networks: [${network}]}}, networks: {a: {}, b: {}}}`;
   await running(file('a'));

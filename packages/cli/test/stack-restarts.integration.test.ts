@@ -174,7 +174,9 @@ test('a deploy fails with the output of a check that has never passed, and the n
   const file = `services: {web: {image: web, ${check}}}`;
   terminal.take();
   expect([await deployed('slow', file), await deployed('slow', file), agents.take()]).toEqual([1, 1, ['start web']]);
-  expect(terminal.take().err).toContain(`web | ${checkFailure}`);
+  expect(terminal.take().err).toEqual(
+    expect.arrayContaining([`web | ${checkFailure}`, expect.stringContaining('raise healthcheck.start_period')]),
+  );
   await showStack(contextOf('slow'));
   expect(terminal.take().out.join('\n')).toContain(checkFailure);
 });

@@ -21,6 +21,8 @@ const colours: readonly Style[] = ['cyan', 'green', 'yellow', 'bold'];
 const pollIntervalMs = 1_000;
 
 const lastLines = 10;
+const slowStartAdvice =
+  'the container has not been healthy yet; if it only starts slowly, raise healthcheck.start_period in the Compose file';
 
 /** The last log lines and probe failure of a failed container, which usually show the cause. */
 export async function logTail(
@@ -42,7 +44,11 @@ export async function logTail(
     .catch(() => '');
   const probeFailure =
     checkFailure ?? (await lastProbeFailure(client, namespace, failingContainer.pod).catch(() => undefined));
-  return [...text.split('\n').filter((line) => line !== ''), ...(probeFailure === undefined ? [] : [probeFailure])];
+  return [
+    ...text.split('\n').filter((line) => line !== ''),
+    ...(probeFailure === undefined ? [] : [probeFailure]),
+    ...(checkFailure === undefined ? [] : [slowStartAdvice]),
+  ];
 }
 
 /** A Job deletes its running pods when it fails, so only the nodes have their last lines. */

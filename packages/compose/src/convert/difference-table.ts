@@ -72,7 +72,7 @@ export const differences: Readonly<Record<DifferenceId, Difference>> = {
   'restart-policy': {
     compose: 'Compose leaves a service without `restart: always` stopped until the next `up`.',
     berth:
-      'Berth restarts it after every failure, and fails a deploy if it keeps failing. A deploy repeats a finished script only if it has changed or has a bind mount.',
+      'Berth restarts it after every failure, and fails a deploy if it keeps failing. After exit code 0, a deploy starts it again only if it has changed, exposes a port or has a bind mount.',
     reason: better('a server whose file lacks `restart` survives a crash and a reboot'),
     places: ({ fields, workload }) =>
       workload.kind === 'Job' || restartsAlways(fields) ? [] : [atKey(fields, 'restart')],
@@ -80,9 +80,9 @@ export const differences: Readonly<Record<DifferenceId, Difference>> = {
       workload.spec.template.metadata?.annotations?.[restartAnnotationKey(container.name)] !== undefined,
   },
   'one-off-services': {
-    compose: 'Compose runs a one-off service at every `up`, and first stops the dependents that it updates.',
+    compose: 'Compose runs a finished service again at every `up`, and first stops the dependents that it updates.',
     berth:
-      'Berth runs it while their old versions still serve. After a success, it runs again only if it has changed or has a bind mount.',
+      'Berth runs this one as a Job, while old dependents still serve. After a success, it runs again only if it has changed, has a bind mount or may be a server. Give a server `restart: always`.',
     reason: better('a failed migration causes no outage'),
     places: (service) => (isJob(service) ? [service.fields.value.at] : []),
     shows: isJob,

@@ -33,7 +33,7 @@ import {
 import { type RouterResult, servicesWithRoutes, traefikStack } from './traefik-stack.ts';
 import { withTrafficDistribution } from './traffic.ts';
 import { hostKey, webObjects } from './web-hosts.ts';
-import { isServer, type Workload, withPodAnnotations, workloadOf } from './workloads.ts';
+import { isServer, mayBeServer, type Workload, withPodAnnotations, workloadOf } from './workloads.ts';
 
 /** The image of one container of a service. */
 export interface ServiceImage {
@@ -56,6 +56,8 @@ export interface StackService {
   readonly images: readonly ServiceImage[];
   /** It should be running: a deploy starts it again if it is a Job that has completed. */
   readonly isServer: boolean;
+  /** Its image exposes a port, and nothing in the file says that it is a script. */
+  readonly mayBeServer: boolean;
   /** The workload for a pod template if host names and routes were not taken into account. Absent if it has none. */
   readonly withoutRoutes?: (template: PodTemplateSpec) => Workload;
 }
@@ -166,6 +168,7 @@ function convertServices(
       waitsFor: own,
       images: imagesOf(group, conversion),
       isServer: isServer(fields) && !completing.has(name),
+      mayBeServer: mayBeServer(fields, imageFactsOf(group.main, conversion)) && !completing.has(name),
       ...([group.main, ...group.members].some((each) => routed.has(each.name)) && {
         withoutRoutes: (template: PodTemplateSpec) =>
           workloadOf(group, template, conversion, { ...optionsOf(group), routed: new Set() }),

@@ -10,6 +10,7 @@ import {
 } from '@berth/api';
 import type { Fields } from '../document/fields.ts';
 import { canaryAnnotations, canaryKey } from './canary.ts';
+import type { ImageFacts } from './cluster-facts.ts';
 import {
   annotationsOf,
   type ComposeService,
@@ -191,6 +192,12 @@ function lifetimeOf(fields: Fields, { isRouted }: { readonly isRouted: boolean }
 export function isServer(fields: Fields): boolean {
   const isJob = fields.fields('deploy')?.text('mode') === 'replicated-job';
   return !isJob && ['ports', 'expose', 'healthcheck'].some((key) => fields.has(key));
+}
+
+/** Scripts often use the image of a server, so its ports decide no workload's kind. */
+export function mayBeServer(fields: Fields, image: ImageFacts | undefined): boolean {
+  const isJob = fields.fields('deploy')?.text('mode') === 'replicated-job' || restartOf(fields) === 'no';
+  return !isJob && (image?.ports ?? []).length > 0;
 }
 
 export function hasSeveralReplicas(fields: Fields): boolean {

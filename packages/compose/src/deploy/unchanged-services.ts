@@ -18,7 +18,7 @@ export function hasSameTemplate(wanted: Workload, live: Workload | undefined): b
 /** Why a deploy starts the service again although its template is unchanged; undefined if it does not. */
 export function restartReason(
   plan: Pick<StackPlan, 'forceRecreate' | 'live'>,
-  { isServer, workload }: StackService,
+  { isServer, mayBeServer, workload }: StackService,
 ): string | undefined {
   const live = plan.live.get(workload.metadata.name ?? '');
   if (live === undefined) return undefined;
@@ -26,10 +26,12 @@ export function restartReason(
   const { isCompleted, isRolledBack, isStarting, phase } = serviceState(live.workload, live.pods);
   // A repeated deploy must not overrule the user who aborted the revision.
   if (isRolledBack && live.workload.status?.conditions?.some(({ reason }) => reason === 'Aborted')) return undefined;
-  const isCompletedJob = isCompleted && workload.kind === 'Job';
-  if ((phase === 'failed' && !isStarting) || isRolledBack || (isServer && isCompletedJob))
+  // A completed service of 0.3.0 stays as it is, unless the file says that it is a server.
+  const isCurrent = behavesAsDocker(workload.spec.template.metadata);
+  const shouldRun = (isServer && workload.kind === 'Job') || (mayBeServer && isCurrent);
+  if ((phase === 'failed' && !isStarting) || isRolledBack || (isCompleted && shouldRun))
     return 'is unchanged but was not running: it is started again';
-  const hasInputs = behavesAsDocker(workload.spec.template.metadata) && nodePaths(workload).length > 0;
+  const hasInputs = isCurrent && nodePaths(workload).length > 0;
   return isCompleted && hasInputs ? 'runs again, because the files in its bind mounts may have changed' : undefined;
 }
 
