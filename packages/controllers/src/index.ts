@@ -43,6 +43,7 @@ export { clusterAddresses, nodeRanges } from './proxy/cluster-addresses.ts';
 export type { RouteCompiler } from './proxy/proxy-service-controller.ts';
 export { listenPortOf, proxyServices } from './proxy/proxy-services.ts';
 export { publicZone } from './public-zone.ts';
+export { replacedPod } from './replica-set/replacement.ts';
 export type { CertificateRequest } from './routes/certificates/certificate-requests.ts';
 export { suggestsInternal } from './routes/entrances/entrances.ts';
 export { connectRouteCompiler } from './routes/inputs/compiler-ports.ts';

@@ -88,3 +88,25 @@ test.each(['db', 'redis', 'web', 'nginx'])(
     await expectNewNote();
   },
 );
+
+test('after a short loss of its node, PostgreSQL gets no second pod on its volume', async () => {
+  const pods = (): Promise<string> =>
+    cluster.kubectl.run('-n', 'notes', 'get', 'pods', '-l', 'berth.dev/service=db', '-o', 'name');
+  const bindings = async () =>
+    (await cluster.kubectl.run('-n', 'notes', 'get', 'events')).match(/assigned notes\/db-\S+/g)?.toSorted();
+  const [original, before] = [await pods(), await bindings()];
+  const node = await cluster.kubectl.run('-n', 'notes', 'get', original.trim(), '-o', 'jsonpath={.spec.nodeName}');
+  for (const _round of [1, 2, 3]) {
+    await cluster.dev('kill', node);
+    await until({ what: 'db has a replacement', withinMs: 90_000, poll: pods, condition: (now) => now !== original });
+    await cluster.dev('start', node);
+    await until({
+      what: 'only the original is left',
+      withinMs: 180_000,
+      poll: pods,
+      condition: (now) => now === original,
+    });
+    await expectNewNote();
+  }
+  expect(await bindings()).toEqual(before);
+});

@@ -42,6 +42,7 @@ import { nodeCapacity } from '../scheduling/binding-reservations.ts';
 import { deviceTaints } from '../scheduling/device-taints.ts';
 import { PodFailures } from '../scheduling/pod-failures.ts';
 import { podTopologyLabels } from '../scheduling/pod-topology.ts';
+import { predecessorAdmission } from '../scheduling/predecessor-admission.ts';
 import { volumeBinding } from '../scheduling/volume-admission.ts';
 import { settingsAdmission } from '../settings/config-maps.ts';
 import { declaredFeaturesAdmission, featureAdmission } from '../upgrade/server-features.ts';
@@ -115,7 +116,8 @@ export function openCore(store: Store, world: World, ports: CorePorts): Core & A
     serviceCidr,
     portsInUse: () => loadBalancerPorts(cache),
     admission: [
-      // Must come first, so that a denied binding does not keep the node capacity that the pod would have reserved.
+      // These two come first, so that a denied binding does not keep the node capacity that the pod would have reserved.
+      predecessorAdmission(cache),
       volumeBinding({ cache, world, recordEvent: (event) => events.record(event) }),
       nodeCapacity(cache),
       returningNodes(world.clock),
