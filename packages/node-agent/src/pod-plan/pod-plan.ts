@@ -1,3 +1,4 @@
+import { behavesAsDocker } from '@berth/api';
 import { isBeingDeleted, type PodSituation, unreadTerminationMessages } from '../pod-model/pod-situation.ts';
 import { PlanDraft, type PodPlan } from './pod-action.ts';
 import { deadlineMs, podProgress } from './pod-progress.ts';
@@ -22,7 +23,8 @@ export function planPod(situation: PodSituation): PodPlan {
     const deadline = deadlineMs(goal.pod);
     if (deadline !== undefined) draft.wakeAt(situation.nowMs + (deadline - situation.wallMs));
     planRun(draft, situation, goal.pod, progress);
-  } else {
+  } else if (!behavesAsDocker(goal.pod.metadata) || unreadTerminationMessages(situation).length === 0) {
+    // A stack's Job counts as interrupted if it loses its sandbox before its end is reported.
     planTeardown(draft, situation, { pod: goal.pod, erase: false });
   }
   return draft.finish(situation.workerState.busy);

@@ -1,7 +1,7 @@
 import { behavesAsDocker, type Container, isDoneOnSuccess, isFinalPhase, type Pod } from '@berth/api';
 import { label } from '../pod-model/container-identity.ts';
 import { type ExitedMember, isExitedMember, type ObservedMember } from '../pod-model/observed-container.ts';
-import { isBeingDeleted, type PodSituation, type SpecifiedContainer } from '../pod-model/pod-situation.ts';
+import { isBeingDeleted, liveSandbox, type PodSituation, type SpecifiedContainer } from '../pod-model/pod-situation.ts';
 
 export function restartPolicyOf(pod: Pod, container: Container): string {
   return container.restartPolicy ?? pod.spec.restartPolicy ?? 'Always';
@@ -38,9 +38,16 @@ export function restartDecision(
   const policy = restartPolicyOf(pod, spec);
   if (role === 'debug' || policy === 'Never') return 'nothing';
   if (sidecar || !hasSucceeded(member)) return 'container';
-  if (role === 'init' || policy === 'OnFailure') return 'nothing';
+  if (role === 'init') return 'nothing';
+  if (policy === 'OnFailure') return isInterruptedJob(situation, pod, member) ? 'container' : 'nothing';
   const isDone = isDoneOnSuccess(pod, spec.name) && !member.isStopped && !isOfFormerSandbox(situation, member);
   return isDone ? 'nothing' : 'container';
+}
+
+/** A stack's service with `restart: on-failure` is a Job, but may be a server that a shutdown has stopped. */
+function isInterruptedJob(situation: PodSituation, pod: Pod, member: ExitedMember): boolean {
+  if (!behavesAsDocker(pod.metadata) || isFinalPhase(pod.status?.phase) || isBeingDeleted(pod)) return false;
+  return member.isStopped || liveSandbox(situation) === undefined || isOfFormerSandbox(situation, member);
 }
 
 /** The state of `RestartAllContainers`. It follows from the engine's containers alone, so a new agent continues it. */

@@ -196,6 +196,23 @@ test.each<[string, (node: FakeNode) => Promise<void>]>([
   expect(conditionsOf(node)).toMatchObject({ Ready: 'True', [repeatedCrashesCondition]: 'False' });
 });
 
+test.each([
+  ['by itself', ['web'], 'true', 'Succeeded'],
+  ['at a shutdown', ['web', 'sandbox'], 'true', 'Running'],
+  ['at a shutdown', ['web', 'sandbox'], '', 'Succeeded'],
+])("a Job that exits with 0 %s (%j), with Docker's behavior %j, is then %s", async (_, ended, behavior, phase) => {
+  await using node = new FakeNode();
+  const pod = await node.run(stackPod({ restartPolicy: 'OnFailure' }, { [dockerBehaviorAnnotation]: behavior }));
+  await node.kill();
+  for (const name of ended) node.engine.end(node.idOf(pod, name), 0);
+  await node.run({ ...pod, status: node.status('web-1') });
+  await node.world.advance(60 * second);
+  expect([node.status('web-1').phase, Object.keys(container(node).state ?? {})]).toEqual([
+    phase,
+    [phase === 'Running' ? 'running' : 'terminated'],
+  ]);
+});
+
 test('after a boot, a container starts only once its network is attached and its volumes are mounted', async () => {
   await using node = new FakeNode();
   const pod = await node.run(stackPod());
