@@ -1,5 +1,5 @@
 import { writeFile } from 'node:fs/promises';
-import { type HealthResponse, type ProblemCode, problemCodes } from '@berth/api';
+import { formatTime, type HealthResponse, type ProblemCode, problemCodes } from '@berth/api';
 import { joinCluster } from '@berth/control-plane';
 import { StoreError } from '@berth/store';
 import { FakeWorld } from '@berth/testing';
@@ -315,7 +315,7 @@ const provocations = {
       const { metadata } = await podWith(fixture, { phase: 'Running' });
       const involvedObject = { kind: 'Pod', namespace: 'default', name: 'web', uid: metadata.uid };
       const kill = { type: 'Warning', reason: 'OOMKilled', message: 'container app was killed' };
-      const lastTimestamp = metadata.creationTimestamp;
+      const lastTimestamp = formatTime(fixture.world.clock.wallMs());
       await fixture.create(`${core}/events`, { metadata: { name: 'web.1' }, involvedObject, lastTimestamp, ...kill });
     },
   ],

@@ -122,6 +122,16 @@ describe('a service that gets an empty volume', () => {
     expect(sources(update(before, remedied))).toEqual(sources(convert(withData(before))));
   });
 
+  test('is reported after the removal of the stack, until it mounts the kept volume', () => {
+    const cluster = { ...deployed(convert(service('old:/data'), { cluster: {} })), workloads: new Map() };
+    const warnings = (text: string) => convert(text, { cluster }).stack.emptyVolumes;
+    const [warning = ''] = warnings(service('new:/data'));
+    expect(warning).toContain('db gets an empty volume at /data, and the stack has data that no service mounts');
+    const [, name] = /`(name: .+?)`/.exec(warning) ?? [];
+    expect(warnings(service('new:/data').replace('old: , new: ', `new: {${name}}`))).toEqual([]);
+    expect(warnings(service('old:/data'))).toEqual([]);
+  });
+
   test.each([
     [service('old:/data'), service('old:/data', '', 'pg')],
     [service('old:/data'), service('new:/other')],

@@ -35,7 +35,9 @@ export async function restartStack(
     if (skipped.length > 0) terminal.error(`berth: not restarted: ${skipped.join(', ')}`);
   };
   if (services.some(({ live }) => hasContents(live)))
-    terminal.line('a restart keeps the deployed configs and secrets; if you have edited them, run `berth stack deploy`');
+    terminal.line(
+      'a restart keeps the deployed configs and secrets; if you have edited them, run `berth stack deploy`',
+    );
   let replaced: typeof services = [];
   for (const [index, service] of services.entries()) {
     const { containers, live, name } = service;

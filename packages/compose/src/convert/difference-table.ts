@@ -64,7 +64,7 @@ export const differences: Readonly<Record<DifferenceId, Difference>> = {
   'health-checks': {
     compose: 'Compose runs all health checks and only reports their results.',
     berth:
-      'Berth runs those that the file relies on, restarts a container that turns unhealthy, and fails a deploy if one never becomes healthy.',
+      "Berth restarts a container that turns unhealthy, and fails a deploy if one never becomes healthy. It runs an image's own check only for `service_healthy` or a `healthcheck` key.",
     reason: better('a service that hangs recovers, and a broken release is noticed'),
     places: (service) => (isChecked(service) || hasUnusedCheck(service) ? [atKey(service.fields, 'healthcheck')] : []),
     shows: isChecked,

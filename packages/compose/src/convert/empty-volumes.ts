@@ -3,7 +3,7 @@ import { originText } from '../document/problems.ts';
 import { pathBelow, resolvePath } from '../syntax/file-path.ts';
 import { isBound } from './cluster-facts.ts';
 import { nodePaths } from './node-groups.ts';
-import { type ComposeService, type Conversion, objectName } from './object-parts.ts';
+import { type ComposeService, type Conversion, objectName, stackLabel } from './object-parts.ts';
 import type { StackStorage } from './stack-storage.ts';
 import { dockerNameOf } from './volume-claims.ts';
 import type { Workload } from './workloads.ts';
@@ -32,8 +32,9 @@ export function warnOfEmptyVolumes(
   const { conversion } = storage;
   const { cluster, problems, project } = conversion;
   const before = [...(cluster?.workloads.values() ?? [])].flatMap(({ workload }) => mountsIn(workload));
-  if (before.length === 0 || problems.errors.length > 0) return [];
+  if (problems.errors.length > 0) return [];
   const after = converted.flatMap(({ workload }) => mountsIn(workload));
+  if (cluster?.workloads.size === 0) return warnOfKeptVolumes(services, after, storage);
   const remaining = new Set([...project.services.keys(), ...project.inactive.keys()].map(objectName));
   const abandoned = before.filter(
     (old) => !remaining.has(old.container) && !after.some((each) => placeOf(each) === placeOf(old)),
@@ -55,6 +56,30 @@ export function warnOfEmptyVolumes(
       return [`${originText(at)}: ${message}`];
     });
   });
+}
+
+/** After `rm`, only the claims are left, and nothing records where they were mounted. */
+function warnOfKeptVolumes(
+  services: readonly ComposeService[],
+  after: readonly Mount[],
+  storage: StackStorage,
+): readonly string[] {
+  const { conversion } = storage;
+  const kept = [...(conversion.cluster?.claims ?? [])].flatMap(([name, claim]) => {
+    const isUnused = isBound(claim) && !after.some((each) => placeOf(each) === name);
+    return isUnused && claim.metadata.labels?.[stackLabel] === conversion.stack ? (dockerNameOf(claim) ?? []) : [];
+  });
+  if (kept.length === 0) return [];
+  const choices = kept.map((name) => `\`name: ${name}\``).join(' or ');
+  return services.flatMap(({ name }) =>
+    storage.mountsOf(name).flatMap(({ at, target, type }) => {
+      const own = after.find(({ container, path }) => container === objectName(name) && path === target);
+      if (type !== 'volume' || own === undefined || !isEmpty(own, conversion)) return [];
+      const message = `${name} gets an empty volume at ${target}, and the stack has data that no service mounts. To keep using it, mount a volume with ${choices}`;
+      conversion.problems.warn(at, message);
+      return [`${originText(at)}: ${message}`];
+    }),
+  );
 }
 
 function mountsIn(workload: Workload): readonly Mount[] {

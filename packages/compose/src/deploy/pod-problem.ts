@@ -7,6 +7,7 @@ import {
   repeatedCrashesCondition,
   restartRequestedReason,
   startLimitReason,
+  waitsForWorkloads,
 } from '@berth/api';
 
 /** After this many restarts with Kubernetes' back-off, the container is not expected to recover. */
@@ -39,8 +40,8 @@ export function podProblem(pod: Pod): PodProblem | undefined {
   const { metadata, spec, status } = pod;
   const unplaced = status?.conditions?.find((each) => each.type === 'PodScheduled' && each.status === 'False');
   const held = status?.conditions?.find(({ type }) => type === 'berth.dev/DependenciesReady');
-  if (unplaced?.reason === 'SchedulingGated' && held?.message !== undefined)
-    return { note: held.message, isPermanent: false };
+  if (unplaced?.reason === 'SchedulingGated' && (held?.message !== undefined || waitsForWorkloads(pod)))
+    return { note: held?.message ?? 'waits for its dependencies', isPermanent: false };
   if (unplaced?.message !== undefined) return { note: unplaced.message, isPermanent: false };
   // The node rejected the pod.
   if (status?.phase === 'Failed' && status.message !== undefined)
