@@ -94,7 +94,7 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
   },
   'api/src/rollout/serving-revisions.ts': {
     'rolesOfRevisions: good -> true': 'Narrows the type: a rejection needs a good revision.',
-    'rolesOfRevisions: rejected -> true (2)': 'Narrows the type: no revision, no verdict.',
+    'numberedVerdict: verdict -> true': 'Narrows the type: a rejected revision has a verdict.',
     'rolesOfRevisions: stable -> true': 'Narrows the type: a rejection needs a stable revision.',
     'rolesOfRevisions: current -> removed': 'The current revision is stable, the candidate, or barred.',
   },
@@ -106,6 +106,17 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'evaluateRollout: problem !== undefined -> true': 'Narrows the type: a revision without problems is not worse.',
     'evaluateRollout: hasTraffic -> true': 'Changes only the polling interval.',
     'evaluateRollout: hasTraffic -> false': 'Changes only the polling interval.',
+    'evaluateRollout: suspicion -> true': 'Changes only the polling interval.',
+    'evaluateRollout: suspicion -> false': 'Changes only the polling interval.',
+  },
+  'controllers/src/rollout/rollout-deadline.ts': {
+    'isUnavailable: candidate === undefined -> false': 'Narrows the type: only a candidate is evaluated.',
+    'isUnavailable: stable === undefined -> false': 'Narrows the type: a rollback needs a stable revision.',
+    'missedDeadline: Math.min(unavailableMs, connectedMs, ...watched) < deadlineMs -> <=':
+      'Moves the deadline by a millisecond.',
+  },
+  'controllers/src/replica-health.ts': {
+    'recoveringHealth: unseenMs <= limits.monitorMs -> <': 'Moves the limit by a millisecond.',
   },
   'controllers/src/deployment/canary.ts': {
     'nextCanary: current === undefined -> false': 'Narrows the type: without a ReplicaSet there is no state.',

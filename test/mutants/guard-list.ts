@@ -344,16 +344,32 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       code: {
         'controllers/src/rollout/rollout-verdict.ts': { only: ['evaluateRollout'] },
         'controllers/src/rollout/revision-writes.ts': { only: ['proofWrites'] },
-        'controllers/src/deployment/deployment-state.ts': { only: ['targetOf'] },
+        'controllers/src/deployment/deployment-state.ts': { only: ['readDeploymentState'] },
         'controllers/src/config-rollout.ts': { only: ['followed', 'servedInstead'] },
       },
       tests: [
         'controllers/test/guards/verdicts.test.ts',
         'controllers/test/guards/returning-revisions.test.ts',
         'controllers/test/guards/unanswered-requests.test.ts',
+        'controllers/test/guards/release-deadline.test.ts',
+        'controllers/test/guards/cluster-start.test.ts',
         'controllers/test/auto-rollback.test.ts',
         'controllers/test/rollout-verdict.test.ts',
         'controllers/test/traffic-rollback.test.ts',
+      ],
+    },
+    {
+      name: 'deadline and admission of a release',
+      code: {
+        'controllers/src/rollout/rollout-deadline.ts': {},
+        'controllers/src/rollout/rollout-phase.ts': { only: ['admissionHold'] },
+        'controllers/src/replica-health.ts': { only: ['recoveringHealth'] },
+        'controllers/src/endpoints/service-pods.ts': { only: ['hasExited', 'hasExitedBehindService', 'hasPorts'] },
+      },
+      tests: [
+        'controllers/test/guards/release-deadline.test.ts',
+        'controllers/test/guards/cluster-start.test.ts',
+        'controllers/test/rollout-verdict.test.ts',
       ],
     },
     {

@@ -295,6 +295,11 @@ export type Write =
    * `rejected`. The next view may not show the eviction yet, and repeating it has no effect.
    */
   | { readonly kind: 'evict'; readonly object: AnyObject }
+  /**
+   * Sends a new pod through admission without storing it. Quotas count as if the pods in `replaces` were gone. A refusal
+   * ends the plan and reaches `rejected`, but causes no backoff if the plan has a `requeueAfterMs`.
+   */
+  | Readonly<{ kind: 'dryRun'; pod: NewObject; replaces: readonly AnyObject[]; revision: AnyObject }>
   | ({ readonly kind: 'event' } & EventDraft);
 
 /** An assumption of a plan about objects that the preconditions of its writes do not cover. */

@@ -12,6 +12,7 @@ import {
 } from '@berth/api';
 import { findCondition } from './conditions.ts';
 import type { Now, View } from './controller.ts';
+import { hasExitedBehindService } from './endpoints/service-pods.ts';
 import { disconnection } from './pod-disconnection.ts';
 import { availableInMs, isActive, readyCondition } from './pod-state.ts';
 
@@ -101,8 +102,10 @@ export function replicaHealth(pod: Stored<Pod>, limits: ReplicaLimits, view: Vie
   if (status?.phase === 'Failed')
     return failing('Crash', `${name}: ${status.reason ?? status.message ?? 'the pod failed'}`);
   if (!isActive(pod) || startedMs === undefined) return { kind: 'ignored' };
-  const ageMs = now.wallMs - startedMs;
+  if (hasExitedBehindService(pod, view))
+    return failing('Crash', `${name}: it has exited with code 0, but a Service sends requests to it`);
   const seenMs = watchedMs(pod, view, now);
+  const ageMs = Math.min(now.wallMs - startedMs, seenMs);
   const statuses = statusesOf(status);
   const held = statuses.find(({ state }) => signalByReason[state?.waiting?.reason ?? ''] !== undefined);
   if (held !== undefined) {
@@ -133,10 +136,26 @@ export function replicaHealth(pod: Stored<Pod>, limits: ReplicaLimits, view: Vie
     return failingAfter(timeoutMs - Math.min(now.wallMs - changedMs, seenMs), 'LostReadiness', detail);
   }
   return failingAfter(
-    limits.deadlineMs - Math.min(ageMs, seenMs),
+    limits.deadlineMs - ageMs,
     'NeverReady',
     `${name}: ${ready?.message ?? 'the pod does not stay ready'}`,
   );
+}
+
+/**
+ * After a start of its node or of the whole cluster, replicas recover in any order, and the old ones may be first. So a
+ * replica that had lasted for its monitoring period before has the whole deadline again, whatever its problem is.
+ */
+export function recoveringHealth(pod: Stored<Pod>, limits: ReplicaLimits, view: View, now: Now): ReplicaHealth {
+  // A leader may not have begun to observe a node without a session.
+  const seenMs = Math.max(0, watchedMs(pod, view, now));
+  // The start time comes from the node, whose clock may be behind.
+  const times = [pod.status?.startTime ?? '', pod.metadata.creationTimestamp];
+  const unseenMs = now.wallMs - seenMs - Math.max(...times.map((time) => parseTime(time) ?? now.wallMs));
+  if (unseenMs <= limits.monitorMs) return replicaHealth(pod, limits, view, now);
+  const remainingMs = limits.deadlineMs - seenMs;
+  const health = replicaHealth(pod, { ...limits, restartsSinceMs: now.wallMs + remainingMs }, view, now);
+  return health.kind === 'failing' ? failingAfter(remainingMs, health.problem.signal, health.problem.detail) : health;
 }
 
 /**
@@ -155,7 +174,7 @@ function failedCheck(pod: Stored<Pod>, seenMs: number, now: Now): ReplicaHealth 
 /**
  * The time for which the pod has been observed. Time in which its node was lost or the cluster was down does not count.
  */
-function watchedMs({ spec }: Stored<Pod>, view: View, now: Now): number {
+export function watchedMs({ spec }: Stored<Pod>, view: View, now: Now): number {
   const session = view.nodeSession(spec.nodeName ?? '');
   if (session?.connected === false) return 0;
   return now.monotonicMs - (session?.sinceMonotonicMs ?? now.observingSinceMonotonicMs);

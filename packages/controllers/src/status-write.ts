@@ -3,7 +3,7 @@ import type { Write } from './controller.ts';
 
 /** Updates the status of an object, unless it is unchanged. */
 export function statusWrites<T extends ApiObject & { readonly status?: object }>(
-  { resource }: Pick<Kind<T>, 'resource'>,
+  { resource }: Kind<T>,
   object: Stored<T>,
   status: NonNullable<T['status']>,
 ): readonly Write[] {

@@ -30,6 +30,7 @@ import type {
   Resource,
   View,
   Write,
+  WriteRejection,
 } from '../../../packages/controllers/src/controller.ts';
 import { compareText, keyOf, objectKey } from '../../../packages/controllers/src/object-key.ts';
 import { fieldIndexes } from '../../../packages/registry/src/cache/object-index.ts';
@@ -75,6 +76,8 @@ export class FakeCluster implements View {
   readonly metricValues: Map<string, number> = new Map();
   /** The content that extension API servers have in any namespace. */
   elsewhere: ExtensionContent | undefined = { remaining: [], unavailable: [], failures: [] };
+  /** Why admission refuses a pod that a controller creates. */
+  refusal: (pod: Loose) => string | undefined = () => undefined;
   now: Now = { wallMs: 1_700_000_000_000, monotonicMs: 1_000_000, observingSinceMonotonicMs: 0 };
   #revision = 100;
   #counter = 0;
@@ -262,6 +265,7 @@ export class FakeCluster implements View {
   #execute(write: Write, written: Map<string, string>): string {
     switch (write.kind) {
       case 'create':
+        if (write.resource === 'pods') this.#admit(write, write.object);
         return this.create(write.resource, jsonOf(write.object) as NewObject).metadata.name;
       case 'update':
         return this.#update(write.resource, write.object, written, (before) => ({
@@ -294,11 +298,19 @@ export class FakeCluster implements View {
       case 'evict':
         this.delete('pods', objectKey(write.object));
         return write.object.metadata.name;
+      case 'dryRun':
+        this.#admit(write, write.pod);
+        return '';
       case 'event':
         return '';
       default:
         throw new Error(`unknown write ${JSON.stringify(write satisfies never)}`);
     }
+  }
+
+  #admit(write: Write, pod: NewObject): void {
+    const message = this.refusal(pod as Loose);
+    if (message !== undefined) throw new Refusal({ write, reason: 'Forbidden', message });
   }
 
   #update(
@@ -366,6 +378,15 @@ interface DeletionOptions {
 }
 
 export class Conflict extends Error {}
+
+export class Refusal extends Error {
+  readonly rejection: WriteRejection;
+
+  constructor(rejection: WriteRejection) {
+    super(rejection.message);
+    this.rejection = rejection;
+  }
+}
 
 function jsonOf(value: unknown): unknown {
   return JSON.parse(JSON.stringify(value));

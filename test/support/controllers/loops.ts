@@ -1,5 +1,5 @@
 import { type Controller, everyKind, type Plan } from '../../../packages/controllers/src/controller.ts';
-import { Conflict, type FakeCluster } from './fake-cluster.ts';
+import { Conflict, type FakeCluster, Refusal } from './fake-cluster.ts';
 
 /** A key that waits for its controller. */
 interface WorkItem {
@@ -74,9 +74,17 @@ export class Loops {
       this.#remember(item, plan);
       this.#cluster.apply({ writes: plan.writes.slice(0, writesMax) });
     } catch (error) {
-      if (!(error instanceof Conflict)) throw error;
-      this.#wake(item);
+      if (error instanceof Refusal) this.#report(item, error);
+      else if (error instanceof Conflict) this.#wake(item);
+      else throw error;
     }
+  }
+
+  /** The key is retried after a second. */
+  #report(item: WorkItem, { rejection }: Refusal): void {
+    const cluster = this.#cluster;
+    this.#remember(item, { writes: [], requeueAfterMs: 1_000 });
+    cluster.apply(item.controller.rejected?.(cluster, item.key, cluster.now, rejection) ?? { writes: [] });
   }
 
   /** Enqueues the keys whose requeue time has come. */

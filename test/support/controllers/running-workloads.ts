@@ -17,7 +17,7 @@ export const imageOf = ({ spec }: Loose): string => spec.containers?.[0]?.image 
 
 /**
  * Workloads of one kind with three replicas each. Pods become ready, except those with the images `crashing` and
- * `unready`.
+ * `unready`. Those with the image `exiting` are ready after an exit with code 0.
  */
 export class RunningWorkloads {
   readonly cluster: FakeCluster = new FakeCluster();
@@ -37,6 +37,8 @@ export class RunningWorkloads {
   traffic: (pod: Loose) => PodTraffic | undefined = () => undefined;
   /** The node for a pod that is not pinned. */
   nodeOf: (pod: Loose) => string = () => 'n1';
+  /** Whether the scheduler finds no node for a pod. */
+  isUnschedulable: (pod: Loose) => boolean = () => false;
   readonly #kind: RolledKind;
 
   constructor(kind: RolledKind) {
@@ -130,7 +132,10 @@ export class RunningWorkloads {
       ...(traffic && { traffic }),
     });
     if (deletionTimestamp !== undefined) cluster.finishDeletion(key);
-    else if (pod.spec.nodeName === undefined && (pod.spec.schedulingGates ?? []).length === 0) {
+    else if (pod.spec.nodeName === undefined && this.isUnschedulable(pod)) {
+      const conditions = [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable' }];
+      if (pod.status === undefined) cluster.editStatus('pods', key, { phase: 'Pending', conditions });
+    } else if (pod.spec.nodeName === undefined && (pod.spec.schedulingGates ?? []).length === 0) {
       const nodeName = targetNode({ spec: { containers: [], ...pod.spec } }) || this.nodeOf(pod);
       cluster.edit('pods', key, ({ spec }) => ({ spec: { ...spec, nodeName } }));
       const startTime = formatTime(cluster.now.wallMs);
@@ -143,7 +148,9 @@ export class RunningWorkloads {
           {
             name: 'c',
             restartCount: this.crashing.includes(imageOf(pod)) ? 2 : 0,
-            state: { running: { startedAt: startTime } },
+            ...(imageOf(pod) === 'exiting'
+              ? { ready: true, state: { terminated: { exitCode: 0 } } }
+              : { state: { running: { startedAt: startTime } } }),
           },
         ],
       });

@@ -13,8 +13,9 @@ function domainOrderError(text: string): string | undefined {
 }
 
 const checked = { onInvalid: 'refuse', setBy: 'writer' } as const;
+const revisions = ['ReplicaSet', 'ControllerRevision'];
 
-/** The annotations of canary steps and zone steps. */
+/** The annotations of the steps of a rollout: its dry run and deadline, canary steps and zone steps. */
 export const rolloutStepRules: readonly AnnotationRule[] = [
   {
     ...checked,
@@ -39,7 +40,9 @@ export const rolloutStepRules: readonly AnnotationRule[] = [
   },
   kept('berth.dev/canary-state', ['ReplicaSet'], "The revision's step, its share and its requests so far."),
   kept('berth.dev/canary-promoted', ['ReplicaSet'], 'The step that a user has promoted, or `all`.'),
-  kept('berth.dev/domain-step', ['ReplicaSet', 'ControllerRevision'], 'The upgrade domain that is being updated.'),
+  kept('berth.dev/domain-step', revisions, 'The upgrade domain that is being updated.'),
+  kept('berth.dev/admission', revisions, 'The dry run of its first pod has `passed`, or why it was refused.'),
+  kept('berth.dev/unavailable-since', revisions, 'Since when the new revision has had no available replica.'),
   state('berth.dev/start-domain', ['Pod'], 'The upgrade domain in which the scheduler must place the pod.'),
   state('berth.dev/traffic-split', ['EndpointSlice'], 'The revisions of the endpoints during a canary, with shares.'),
   state(

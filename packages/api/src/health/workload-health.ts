@@ -131,6 +131,10 @@ function conditionProblems(subject: ProblemSubject, workload: Workload): readonl
     const found = conditionOf(workload, type, status);
     return found === undefined ? [] : [healthProblem(code, subject, found.message ?? type, found.lastTransitionTime)];
   });
+  // After a refused dry run, and for the other kinds, no ReplicaSet reports the refusal.
+  const wait = conditionOf(workload, 'Waiting', 'True');
+  if (wait?.reason === 'PodsRefused' && !problems.some(({ code }) => code === 'ReplicasNotCreated'))
+    problems.push(healthProblem('ReplicasNotCreated', subject, `it waits ${wait.message}`, wait.lastTransitionTime));
   if (workloadMarksOf(workload).isRestoring)
     return [healthProblem('RolloutStalled', subject, 'it waits for its revisions: repeat an interrupted restore')];
   // The rollback has already dealt with the stalled rollout.

@@ -208,6 +208,8 @@ function restoredRevision(
       verdict: marksOf(isAborted(present) && !isStable ? present : past).verdict,
       canary: canary && { ...atStepStart(canary), weight },
       promoted: undefined,
+      admission: undefined,
+      unavailableSinceMs: undefined,
     }),
   );
   if ('revision' in past)

@@ -9,6 +9,8 @@ export const provenAnnotation = 'berth.dev/proven';
 export const rolledBackAnnotation = 'berth.dev/undone';
 const awaitsJobAnnotation = 'berth.dev/awaits-job';
 const unansweredAnnotation = 'berth.dev/unanswered';
+const admissionAnnotation = 'berth.dev/admission';
+const unavailableSinceAnnotation = 'berth.dev/unavailable-since';
 export const canaryStateAnnotation = 'berth.dev/canary-state';
 export const canaryPromotedAnnotation = 'berth.dev/canary-promoted';
 export const domainStepAnnotation = 'berth.dev/domain-step';
@@ -35,6 +37,10 @@ export interface RevisionMarks {
   readonly job: 'needed' | 'failed' | { readonly missingSinceMs: number } | undefined;
   /** The revision must answer a request. The mark outlasts its pods, its traffic figures and a pause. */
   readonly isUnanswered: boolean;
+  /** The result of the dry run of the candidate's first pod. */
+  readonly admission: 'passed' | { readonly refusal: string } | undefined;
+  /** The start of the time that the candidate has for its first available replica. */
+  readonly unavailableSinceMs: number | undefined;
   readonly canary: CanaryState | undefined;
   /** The canary step that a user has promoted. */
   readonly promoted: number | 'all' | undefined;
@@ -51,12 +57,15 @@ export function marksOf(revision: Annotated | undefined): RevisionMarks {
   const known = parsed.get(annotations);
   if (known !== undefined) return known;
   const [proof, promoted] = [annotations[provenAnnotation], annotations[canaryPromotedAnnotation]];
+  const admission = annotations[admissionAnnotation];
   const [signal, ...reason] = annotations[rolledBackAnnotation]?.split(': ') ?? [];
   const marks: RevisionMarks = {
     proof: proof === undefined || proof === 'superseded' ? proof : 'last',
     verdict: signal === undefined ? undefined : { signal, reason: reason.join(': ') },
     job: awaitedJob(annotations[awaitsJobAnnotation]),
     isUnanswered: annotations[unansweredAnnotation] !== undefined,
+    admission: admission === undefined || admission === 'passed' ? admission : { refusal: admission },
+    unavailableSinceMs: parseTime(annotations[unavailableSinceAnnotation] ?? ''),
     canary: recordedState(annotations[canaryStateAnnotation], isCanaryState),
     promoted: promoted === 'all' ? promoted : Number(promoted) || undefined,
     domain: recordedState(annotations[domainStepAnnotation], isDomainStep),
@@ -78,13 +87,17 @@ function isDomainStep(step: DomainStep | OrdinalStep): boolean {
 
 /** The annotations that store these marks. A mark that is given as undefined is removed, and one that is omitted stays. */
 export function revisionMarksPatch(marks: Partial<RevisionMarks>): AnnotationPatch {
-  const { canary, domain, isUnanswered, job, promoted, proof, verdict } = marks;
+  const { admission, canary, domain, isUnanswered, job, promoted, proof, unavailableSinceMs: sinceMs, verdict } = marks;
   const jobText = typeof job === 'object' ? formatTime(job.missingSinceMs) : job === 'needed' ? 'true' : job;
   return {
     ...('proof' in marks && { [provenAnnotation]: proof === 'last' ? 'true' : (proof ?? null) }),
     ...('verdict' in marks && { [rolledBackAnnotation]: verdict ? verdictText(verdict) : null }),
     ...('job' in marks && { [awaitsJobAnnotation]: jobText ?? null }),
     ...('isUnanswered' in marks && { [unansweredAnnotation]: isUnanswered ? 'true' : null }),
+    ...('admission' in marks && {
+      [admissionAnnotation]: admission === 'passed' ? admission : (admission?.refusal ?? null),
+    }),
+    ...('unavailableSinceMs' in marks && { [unavailableSinceAnnotation]: sinceMs ? formatTime(sinceMs) : null }),
     ...('canary' in marks && { [canaryStateAnnotation]: canary ? JSON.stringify(canary) : null }),
     ...('promoted' in marks && { [canaryPromotedAnnotation]: promoted?.toString() ?? null }),
     ...('domain' in marks && { [domainStepAnnotation]: domain ? JSON.stringify(domain) : null }),

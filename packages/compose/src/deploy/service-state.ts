@@ -71,7 +71,7 @@ export function serviceState(
     return {
       ...common,
       phase: 'progressing',
-      note: rejection ? `${count.note}: ${rejection}` : count.note,
+      note: rejection && !count.note.includes(rejection) ? `${count.note}: ${rejection}` : count.note,
       ...unreadyOf(activePods),
     };
   const { isPermanent, note, ...failingContainer } = problem;
@@ -151,12 +151,14 @@ function countOf(workload: RolledOutWorkload, pods: readonly Pod[]): Count {
   )
     return { isReady: true, isCompleted: false, note: `waits ${waiting?.message}` };
   // All new pods may be ready, so a count would not explain these waits.
-  const isHeld = ['NoEndpoint', 'UnansweredRequests'].includes(waiting?.reason ?? '');
+  const isHeld = ['NoEndpoint', 'UnansweredRequests', 'PodsRefused'].includes(waiting?.reason ?? '');
   if (workload.kind === 'DaemonSet') {
     const { status } = workload;
     const { desiredNumberScheduled: wanted = 0, numberAvailable = 0, updatedNumberScheduled = 0 } = status ?? {};
     const isSeen = (status?.observedGeneration ?? 0) >= generation;
-    if (isSeen && isHeld) return { isReady: false, isCompleted: false, note: `waits ${waiting?.message}` };
+    const fitsNoNode = wanted === 0 && waiting?.reason === 'NoNode';
+    if (isSeen && (isHeld || fitsNoNode))
+      return { isReady: false, isCompleted: false, note: `waits ${waiting?.message}` };
     const isReady = isSeen && updatedNumberScheduled >= wanted && numberAvailable >= wanted;
     return {
       isReady,

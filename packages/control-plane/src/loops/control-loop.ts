@@ -263,10 +263,13 @@ export class ControlLoop implements AsyncDisposable {
       case 'done':
       case 'moot':
         return outcome.kind;
-      case 'refused':
-        log.warn({ loop: this.name, key, reason: outcome.rejection.reason }, outcome.rejection.message);
+      case 'refused': {
+        const { message, reason, write } = outcome.rejection;
+        const isPolled = write.kind === 'dryRun' && plan.requeueAfterMs !== undefined;
+        if (!isPolled) log.warn({ loop: this.name, key, reason }, message);
         await this.#reportRejection(key, outcome.rejection, trigger);
-        return 'refused';
+        return isPolled ? 'done' : 'refused';
+      }
       case 'conflict':
         log.debug({ loop: this.name, key, err: outcome.error }, 'a write conflicted with a concurrent change');
         return 'conflict';

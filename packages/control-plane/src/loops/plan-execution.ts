@@ -1,9 +1,9 @@
-import { ApiError, deepEqual, unreachable } from '@berth/api';
+import { ApiError, deepEqual, resources, unreachable } from '@berth/api';
 import type { AnyObject, Plan, Resource, Write, WriteRejection } from '@berth/controllers';
 import type { ChangedPart, DeleteRequest, ObjectName, SiblingGroup, WriteContext, Written } from '@berth/registry';
 import type { DeletedObject, PlanWrites } from './cache-barrier.ts';
 import type { LoopExtensions, LoopRegistry } from './loop-ports.ts';
-import { evictionFailureOf, failureOf, type WriteFailure } from './write-outcome.ts';
+import { dryRunFailureOf, evictionFailureOf, failureOf, type WriteFailure } from './write-outcome.ts';
 
 /** The outcome of a plan. Every outcome except `done` stops at the first failed write. */
 export type PlanOutcome =
@@ -73,7 +73,9 @@ export class PlanExecution {
       this.#options.onWritten(write, written);
       return undefined;
     } catch (error) {
-      const failure = write.kind === 'evict' ? evictionFailureOf(error) : failureOf(error);
+      const failureIn =
+        write.kind === 'evict' ? evictionFailureOf : write.kind === 'dryRun' ? dryRunFailureOf : failureOf;
+      const failure = failureIn(error);
       if (failure !== 'refused') return { kind: failure, error };
       const { reason, message } = error as { readonly reason: string; readonly message: string };
       return { kind: 'refused', rejection: { write, reason, message } };
@@ -105,6 +107,11 @@ export class PlanExecution {
         return this.#delete(write);
       case 'evict':
         return this.#evict(write.object);
+      case 'dryRun': {
+        const { pod, replaces } = write;
+        await registry.create(resources.pods, pod.metadata.namespace, pod, { ...context, dryRun: true, replaces });
+        return '';
+      }
       case 'event':
         return write.about.metadata.name;
       default:

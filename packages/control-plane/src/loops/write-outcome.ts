@@ -50,6 +50,12 @@ export function evictionFailureOf(error: unknown): WriteFailure {
   return isDenied && !isFenced(error) ? 'refused' : failureOf(error);
 }
 
+/** A webhook that fails answers with 500, and would refuse the real pod too. */
+export function dryRunFailureOf(error: unknown): WriteFailure {
+  const isDenied = error instanceof ApiError && error.reason === 'InternalError';
+  return isDenied && !isFenced(error) ? 'refused' : failureOf(error);
+}
+
 /** The registry wraps the store's error. */
 function isFenced(error: unknown): boolean {
   for (let cause = error; cause instanceof Error; cause = cause.cause) {

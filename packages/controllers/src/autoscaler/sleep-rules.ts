@@ -19,8 +19,8 @@ import {
 } from '@berth/api';
 import { findCondition } from '../conditions.ts';
 import type { Now, View } from '../controller.ts';
+import { hasUntriedRevision } from '../deployment/deployment-rollout.ts';
 import { readDeploymentState } from '../deployment/deployment-state.ts';
-import { hasUntriedRevision } from '../deployment/rollout-start.ts';
 import { isActive } from '../pod-state.ts';
 import { looksUnhealthy } from '../replica-health.ts';
 import { revisionsOf } from '../revision-history.ts';

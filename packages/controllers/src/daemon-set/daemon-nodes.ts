@@ -56,6 +56,11 @@ export function nodeFit({ spec: pod }: PodTemplateSpec, node: Stored<Node>): Nod
   };
 }
 
+export function fitsAnyNode(template: PodTemplateSpec, view: View): boolean {
+  const nodes = view.of(resources.nodes).list();
+  return nodes.some((node) => nodeFit(template, node).shouldRun);
+}
+
 export function isUp({ spec }: Node): boolean {
   return !spec.taints?.some(({ key }) => key === notReadyTaint || key === unreachableTaint);
 }

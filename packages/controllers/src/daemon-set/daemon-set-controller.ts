@@ -1,8 +1,8 @@
 import {
-  type ControllerRevision,
   type DaemonSet,
   type DaemonSetStatus,
   type Pod,
+  type PodTemplateSpec,
   resources,
   revisionLabelOf,
   revisionTemplate,
@@ -10,18 +10,21 @@ import {
   scaledValue,
   templateGenerationAnnotation,
 } from '@berth/api';
-import type { Controller, NewObject, Now, View, Write } from '../controller.ts';
+import type { Controller, NewObject, Write } from '../controller.ts';
 import { compareAge, objectKey } from '../object-key.ts';
-import { controllerReference, isDeleting } from '../ownership.ts';
-import { availableInMs, isFinished, isReady, replacementDelayMs } from '../pod-state.ts';
+import { isDeleting } from '../ownership.ts';
+import { isActive, isFinished, isReady, replacementDelayMs } from '../pod-state.ts';
 import { revisionLabel, revisionOfPod } from '../revision-history.ts';
-import { burst, type Replacement, setController } from '../rollout/set-controller.ts';
-import { isUpToDate, readySecondsOf, type SetTarget } from '../rollout/set-rollout.ts';
+import { creationOf, deletionOf, newPod } from '../rollout/pod-writes.ts';
+import { type Replacement, setController } from '../rollout/set-controller.ts';
+import { maxUnavailableOf, type SetReplica, type SetTarget } from '../rollout/set-rollout.ts';
 import { positiveCounts } from '../status-write.ts';
 import { type DomainOf, ofFirstDomain, replicasToUpdate, upgradeDomains } from '../upgrade-domains.ts';
-import { boundTo, daemonSetsOfNode, isUp, nodeFit, targetNode } from './daemon-nodes.ts';
+import { boundTo, daemonSetsOfNode, fitsAnyNode, isUp, nodeFit, targetNode } from './daemon-nodes.ts';
 
-const { daemonSets, nodes, pods } = resources;
+const { daemonSets, nodes } = resources;
+
+type Target = SetTarget<Stored<DaemonSet>>;
 
 /** The pods of a DaemonSet on one node. */
 interface NodePods {
@@ -31,15 +34,9 @@ interface NodePods {
   /** The node has neither the not-ready nor the unreachable taint. */
   readonly isNodeReady: boolean;
   /** The active pods, oldest first. */
-  readonly pods: readonly DaemonPod[];
+  readonly pods: readonly SetReplica[];
   /** A pod that is terminating or has to be deleted is still on the node. */
   readonly hasLeftoverPod: boolean;
-}
-
-interface DaemonPod {
-  readonly pod: Stored<Pod>;
-  readonly isUpdated: boolean;
-  readonly isAvailable: boolean;
 }
 
 /** Keeps one pod on every eligible node. */
@@ -48,48 +45,44 @@ export const daemonSetController: Controller = setController<Stored<DaemonSet>>(
   kind: daemonSets,
   watches: [{ resource: nodes.resource, keys: daemonSetsOfNode }],
   replace,
-  rejectionEvents: (about, _pod, why) => [
-    { kind: 'event', about, type: 'Warning', reason: 'FailedCreate', message: `Error creating: ${why}` },
-  ],
+  wantsReplica: (_set, templates, view) => templates.some((each) => fitsAnyNode(each, view)),
+  podOf: (set, label, template) => daemonPod(set, 'dry-run', label, template),
+  rejectionText: (_set, _pod, why) => `Error creating: ${why}`,
 });
 
-function replace(set: Stored<DaemonSet>, target: SetTarget, view: View, now: Now): Replacement {
-  const { history, pods: owned, serving } = target.rollout;
-  // The template also determines which nodes get a pod.
-  const daemonSet = { ...set, spec: { ...set.spec, template: target.template } };
-  const nodeStates = podsByNode(daemonSet, owned, view, target, now);
+function replace(target: Target): Replacement {
+  const { history, serving, view, workload: set } = target;
+  const nodeStates = podsByNode(target);
   const due = nodeStates.filter(({ shouldRun }) => shouldRun).map((nodeState) => nodeState.pods);
   const isComplete =
-    target.pace.kind !== 'held' &&
+    !target.isHeld &&
     due.every(
       (present) => present.length === 1 && present.every(({ isAvailable, isUpdated }) => isAvailable && isUpdated),
     );
   const notUpdated =
     set.spec.updateStrategy?.type === 'OnDelete' ? due.flat().filter(({ isUpdated }) => !isUpdated).length : 0;
-  const domainOf = upgradeDomains(set, view);
-  const isHeld = heldNodes(nodeStates, serving.rejected === undefined ? domainOf : undefined);
+  const isHeld = heldNodes(nodeStates, serving.rejected === undefined ? upgradeDomains(set, view) : undefined);
   const served = nodeStates
     .flatMap((each) => each.pods)
     .find(({ isAvailable, isUpdated }) => isAvailable && !isUpdated);
   const previous = served && history.known.find((each) => revisionLabelOf(each) === revisionOfPod(served.pod));
-  const create = (name: string): readonly Write[] =>
-    previous !== undefined && isHeld(name)
-      ? earlierCreation(set, name, previous, view)
-      : [creation(daemonSet, name, target.label)];
-  const steps = [
-    ...podsToCleanUp(owned, view, now).flatMap((pod) => [deletion(daemonSet, pod), ...failureEvents(daemonSet, pod)]),
-    ...(isComplete && due.length > 0 ? outdatedOnTaintedNodes(daemonSet, nodeStates) : []).map((pod) =>
-      deletion(daemonSet, pod),
-    ),
-    ...nodeStates.flatMap((nodeState) => nodeWrites(daemonSet, nodeState, target, create)),
-    ...(target.pace.kind === 'suspect' ? [] : updates(daemonSet, nodeStates, target.label, domainOf, isHeld)),
+  const create = (name: string): readonly Write[] => {
+    if (previous === undefined || !isHeld(name)) return [creation(target, name)];
+    const [node, template] = [view.of(nodes).get(name), revisionTemplate(previous)];
+    const fits = node !== undefined && nodeFit(template, node).shouldRun;
+    return fits ? [creation({ ...target, label: revisionLabelOf(previous), template }, name)] : [];
+  };
+  const writes = [
+    ...podsToCleanUp(target).flatMap((pod) => [deletion(set, pod), ...failureEvents(set, pod)]),
+    ...(isComplete && due.length > 0 ? outdatedOnTaintedNodes(set, nodeStates) : []).map((pod) => deletion(set, pod)),
+    ...nodeStates.flatMap((nodeState) => nodeWrites(target, nodeState, create)),
+    ...(target.phase.suspicion === undefined ? updates(target, nodeStates, isHeld) : []),
   ];
-  const status = statusOf(set, nodeStates, history.updateLabel);
-  return { wanted: due.length, isComplete, notUpdated, status, writes: steps.slice(0, burst) };
+  return { wanted: due.length, isComplete, notUpdated, status: statusOf(set, nodeStates, history.updateLabel), writes };
 }
 
 /** Finished pods, and unscheduled pods whose target node no longer exists. */
-function podsToCleanUp(owned: readonly Stored<Pod>[], view: View, now: Now): readonly Stored<Pod>[] {
+function podsToCleanUp({ now, pods: owned, view }: Target): readonly Stored<Pod>[] {
   const isNodeMissing = (pod: Stored<Pod>): boolean => {
     const target = targetNode(pod);
     return (pod.spec.nodeName ?? '') === '' && target !== '' && view.of(nodes).get(target) === undefined;
@@ -116,29 +109,19 @@ function outdatedOnTaintedNodes(daemonSet: Stored<DaemonSet>, nodeStates: readon
     .flatMap((nodeState) => nodeState.pods.filter(({ isUpdated }) => !isUpdated).map(({ pod }) => pod));
 }
 
-function podsByNode(
-  daemonSet: Stored<DaemonSet>,
-  owned: readonly Stored<Pod>[],
-  view: View,
-  target: SetTarget,
-  now: Now,
-): readonly NodePods[] {
-  const active = owned.filter((pod) => !isFinished(pod) && !isDeleting(pod)).toSorted(compareAge);
-  const byNode = Map.groupBy(active, targetNode);
-  const left = new Set(owned.filter((pod) => isFinished(pod) !== isDeleting(pod)).map(targetNode));
+function podsByNode({ pods, replicas, template, view }: Target): readonly NodePods[] {
+  const active = replicas.filter(({ pod }) => isActive(pod)).toSorted((one, other) => compareAge(one.pod, other.pod));
+  const byNode = Map.groupBy(active, ({ pod }) => targetNode(pod));
+  const left = new Set(pods.filter((pod) => isFinished(pod) !== isDeleting(pod)).map(targetNode));
   return view
     .of(nodes)
     .list()
     .map((node) => ({
       name: node.metadata.name,
-      ...nodeFit(daemonSet.spec.template, node),
+      ...nodeFit(template, node),
       isNodeReady: isUp(node),
       hasLeftoverPod: left.has(node.metadata.name),
-      pods: (byNode.get(node.metadata.name) ?? []).map((pod) => ({
-        pod,
-        isUpdated: isUpToDate(target, pod),
-        isAvailable: availableInMs(pod, readySecondsOf(target, pod), now) === 0,
-      })),
+      pods: byNode.get(node.metadata.name) ?? [],
     }));
 }
 
@@ -147,9 +130,8 @@ function podsByNode(
  * update. Otherwise the new pod waits until the old one is gone, because both may need the same host port or file.
  */
 function nodeWrites(
-  daemonSet: Stored<DaemonSet>,
+  { phase, workload: daemonSet }: Target,
   nodeState: NodePods,
-  { pace }: SetTarget,
   create: (nodeName: string) => readonly Write[],
 ): readonly Write[] {
   const { hasLeftoverPod, mayStay, name, pods: present, shouldRun } = nodeState;
@@ -159,8 +141,7 @@ function nodeWrites(
   const old = present.filter(({ isUpdated }) => !isUpdated);
   const updated = present.filter(({ isUpdated }) => isUpdated);
   if (surges && old.length === 1 && updated.length === 1) {
-    const canDeleteOld =
-      (updated[0]?.isAvailable === true && pace.kind !== 'suspect') || !old.some(({ pod }) => isReady(pod));
+    const canDeleteOld = (updated[0]?.isAvailable === true && !phase.suspicion) || !old.some(({ pod }) => isReady(pod));
     return canDeleteOld ? old.map(({ pod }) => deletion(daemonSet, pod)) : [];
   }
   return present.slice(1).map(({ pod }) => deletion(daemonSet, pod));
@@ -172,13 +153,9 @@ function surgeOf({ spec }: DaemonSet, nodeCount: number): number {
 }
 
 /** Replaces old pods: unavailable ones immediately, the others as the update strategy allows. */
-function updates(
-  daemonSet: Stored<DaemonSet>,
-  nodeStates: readonly NodePods[],
-  revision: string,
-  domainOf: DomainOf | undefined,
-  isHeld: (nodeName: string) => boolean,
-): readonly Write[] {
+function updates(target: Target, nodeStates: readonly NodePods[], isHeld: (node: string) => boolean): readonly Write[] {
+  const daemonSet = target.workload;
+  const domainOf = upgradeDomains(daemonSet, target.view);
   if (daemonSet.spec.updateStrategy?.type === 'OnDelete') return [];
   const wanted = nodeStates.filter(({ shouldRun }) => shouldRun);
   const single = wanted.flatMap(({ name, pods: present }) => {
@@ -196,10 +173,9 @@ function updates(
     const surging = wanted.filter(({ pods: present }) => present.length > 1).length;
     return inTurn(old)
       .slice(0, Math.max(0, maxSurge - surging))
-      .map(({ name }) => creation(daemonSet, name, revision));
+      .map(({ name }) => creation(target, name));
   }
-  const limit = daemonSet.spec.updateStrategy?.rollingUpdate?.maxUnavailable ?? 1;
-  const maxUnavailable = Math.max(1, scaledValue(limit, wanted.length, 'up'));
+  const maxUnavailable = maxUnavailableOf(daemonSet, wanted.length);
   const broken = old.filter(({ isAvailable }) => !isAvailable);
   const working = old.filter(({ isAvailable }) => isAvailable);
   const unavailable = wanted.length - single.filter(({ isAvailable }) => isAvailable).length;
@@ -225,63 +201,23 @@ function heldNodes(nodeStates: readonly NodePods[], domainOf: DomainOf | undefin
   return (nodeName) => isUnproven && !entered.has(domainOf(nodeName));
 }
 
-function earlierCreation(
-  set: Stored<DaemonSet>,
-  nodeName: string,
-  revision: Stored<ControllerRevision>,
-  view: View,
-): readonly Write[] {
-  const earlier = { ...set, spec: { ...set.spec, template: revisionTemplate(revision) } };
-  const node = view.of(nodes).get(nodeName);
-  return node !== undefined && nodeFit(earlier.spec.template, node).shouldRun
-    ? [creation(earlier, nodeName, revisionLabelOf(revision))]
-    : [];
+function daemonPod(set: Stored<DaemonSet>, nodeName: string, label: string, template: PodTemplateSpec): NewObject {
+  const generation = set.metadata.annotations?.[templateGenerationAnnotation];
+  const labels = { [revisionLabel]: label, ...(generation !== undefined && { 'pod-template-generation': generation }) };
+  return newPod(set, { ...template, spec: boundTo(template.spec ?? { containers: [] }, nodeName) }, labels);
 }
 
-function creation(daemonSet: Stored<DaemonSet>, nodeName: string, revision: string): Write {
-  const { metadata = {}, spec } = daemonSet.spec.template;
-  const { annotations, finalizers, labels } = metadata;
-  const generation = daemonSet.metadata.annotations?.[templateGenerationAnnotation];
-  const object: NewObject & { readonly spec: unknown } = {
-    apiVersion: 'v1',
-    kind: 'Pod',
-    metadata: {
-      generateName: `${daemonSet.metadata.name}-`,
-      namespace: daemonSet.metadata.namespace ?? '',
-      labels: {
-        ...labels,
-        [revisionLabel]: revision,
-        ...(generation === undefined ? {} : { 'pod-template-generation': generation }),
-      },
-      ...(annotations === undefined ? {} : { annotations }),
-      ...(finalizers === undefined ? {} : { finalizers }),
-      ownerReferences: [controllerReference(daemonSet)],
-    },
-    spec: boundTo(spec ?? { containers: [] }, nodeName),
-  };
-  const event = {
-    about: daemonSet,
-    type: 'Normal',
-    reason: 'SuccessfulCreate',
-    message: 'Created pod: {name}',
-  } as const;
-  return { kind: 'create', resource: pods.resource, object, event };
+function creation({ label, template, workload }: Target, nodeName: string): Write {
+  return creationOf(daemonPod(workload, nodeName, label, template), workload, 'Created pod: {name}');
 }
 
 function deletion(daemonSet: Stored<DaemonSet>, pod: Stored<Pod>): Write {
-  const { name, uid } = pod.metadata;
-  const event = {
-    about: daemonSet,
-    type: 'Normal',
-    reason: 'SuccessfulDelete',
-    message: `Deleted pod: ${name}`,
-  } as const;
-  return { kind: 'delete', resource: pods.resource, key: objectKey(pod), uid, event };
+  return deletionOf(pod, daemonSet, `Deleted pod: ${pod.metadata.name}`);
 }
 
 function statusOf(daemonSet: Stored<DaemonSet>, nodeStates: readonly NodePods[], revision: string): DaemonSetStatus {
   const wanted = nodeStates.filter(({ shouldRun }) => shouldRun);
-  const countWith = (test: (pod: DaemonPod) => boolean): number =>
+  const countWith = (test: (pod: SetReplica) => boolean): number =>
     wanted.filter(({ pods: present }) => present.some(test)).length;
   const available = countWith(({ isAvailable }) => isAvailable);
   // While a new pod starts beside the old one, the node is not updated yet.
@@ -292,7 +228,7 @@ function statusOf(daemonSet: Stored<DaemonSet>, nodeStates: readonly NodePods[],
     currentNumberScheduled: countWith(() => true),
     numberMisscheduled: nodeStates.filter(({ pods: present, shouldRun }) => !shouldRun && present.length > 0).length,
     desiredNumberScheduled: wanted.length,
-    numberReady: countWith(({ pod }) => isReady(pod)),
+    numberReady: countWith(({ servingInMs }) => servingInMs !== undefined),
     observedGeneration: daemonSet.metadata.generation ?? 0,
     ...positiveCounts({
       updatedNumberScheduled: updated,

@@ -14,17 +14,13 @@ import { compareText, keyOf } from '../object-key.ts';
 import { lostPort } from '../rollout/lost-ports.ts';
 import type { RolloutSample } from '../rollout/rollout-verdict.ts';
 import { mergedPaths, onPath } from '../rollout/traffic-comparison.ts';
-import type { DeploymentState } from './deployment-state.ts';
+import type { DeploymentRollout, DeploymentState } from './deployment-state.ts';
 
 /** The paths with the fewest requests beyond this number are summed, and count only for errors. */
 const pathsMax = 64;
 
 /** What a canary adds to the evaluation of its rollout. */
-export function canaryEvidence(
-  state: DeploymentState,
-  view: View,
-  now: Now,
-): Pick<RolloutSample, 'comparesZones' | 'reports' | 'stepTraffic'> {
+export function canaryEvidence({ now, target: state, view }: DeploymentRollout): Partial<RolloutSample> {
   const canary = canaryStateOf(state.current);
   if (canary === undefined || canary.phase === 'stopped') return {};
   const { name, namespace } = state.deployment.metadata;

@@ -11,17 +11,16 @@ import {
   waitsForWorkloads,
 } from '@berth/api';
 import { findCondition } from '../conditions.ts';
-import type { Now, View } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import type { Wait } from '../rollout/wait-condition.ts';
 import { currentStep, outdatedMachines, stepsOf } from './canary.ts';
-import { type DeploymentState, guaranteedAvailable, specSize } from './deployment-state.ts';
+import { type DeploymentRollout, type DeploymentState, guaranteedAvailable, specSize } from './deployment-state.ts';
 
 /** Further machines are only counted. */
 const namedMachinesMax = 3;
 
 /** A wait that is part of the steps, during which the progress deadline does not run. */
-export function canaryWait(state: DeploymentState, view: View, now: Now): Wait | undefined {
+export function canaryWait({ now, target: state, view }: DeploymentRollout): Wait | undefined {
   const { current, deployment } = state;
   const canary = canaryStateOf(current);
   const step = currentStep(state, canary);
@@ -49,7 +48,7 @@ export function canaryWait(state: DeploymentState, view: View, now: Now): Wait |
 }
 
 /** Whether the new pods wait for a dependency that is in its canary steps, or that waits for such a dependency itself. */
-export function waitsForOtherCanary({ current, deployment }: DeploymentState, view: View): boolean {
+export function waitsForOtherCanary({ current, deployment, view }: DeploymentRollout): boolean {
   const isInSteps = ({ kind, name }: PodDependency): boolean => {
     const other = view.of(resources.deployments).get(keyOf(deployment.metadata.namespace, name));
     if (kind !== 'Deployment' || other === undefined) return false;

@@ -1,4 +1,5 @@
 import {
+  type Deployment,
   imageDigestsAnnotation,
   isRevisionMark,
   type ObjectMeta,
@@ -9,6 +10,7 @@ import {
   workloadMarksPatch,
 } from '@berth/api';
 import { type Annotations, revisionIn } from '../deployment-revision.ts';
+import { rolloutBounds } from './rollout-bounds.ts';
 
 const revisionHistoryAnnotation = 'deployment.kubernetes.io/revision-history';
 const desiredReplicasAnnotation = 'deployment.kubernetes.io/desired-replicas';
@@ -42,7 +44,9 @@ export function withRevision(annotations: Annotations | undefined, revision: big
 }
 
 /** Records the Deployment's size at the time the ReplicaSet is scaled, for later proportional scaling. */
-export function withSizes(annotations: Annotations | undefined, desired: number, max: number): Annotations {
+export function withSizes(deployment: Deployment, annotations: Annotations | undefined): Annotations {
+  const desired = deployment.spec.replicas ?? 1;
+  const max = desired + rolloutBounds(deployment).maxSurge;
   return { ...annotations, [desiredReplicasAnnotation]: String(desired), [maxReplicasAnnotation]: String(max) };
 }
 

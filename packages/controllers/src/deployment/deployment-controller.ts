@@ -1,62 +1,35 @@
 import {
-  type DeploymentCondition,
-  type DeploymentStatus,
   type HealthReport,
-  hasAutoRollback,
   labelSelectorTerms,
-  marksOf,
   matchesLabels,
   monitorSeconds,
   type Pod,
   type ReplicaSet,
   resources,
-  revisionNumber,
   type Stored,
   unreachable,
 } from '@berth/api';
-import { withoutCondition } from '../conditions.ts';
-import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write, WriteRejection } from '../controller.ts';
+import type { AnyObject, Controller, ObjectKey, Plan, View } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
 import { looksUnhealthy } from '../replica-health.ts';
-import { expectsJob } from '../rollout/dependency-wait.ts';
-import { jobWaitWrites, proofWrites, recordWrites } from '../rollout/revision-writes.ts';
-import { type Phase, rolloutPhase, verdictIn } from '../rollout/rollout-phase.ts';
-import { dependencyPollMs, rolledBack, type Wait, waitEvents } from '../rollout/wait-condition.ts';
+import { dryRunWrites, proofWrites, recordWrites, refusalWrites } from '../rollout/revision-writes.ts';
+import { requeueAfter } from '../rollout/rollout.ts';
+import { type Phase, rolloutPhase } from '../rollout/rollout-phase.ts';
 import type { NodeLossSettings } from '../settings.ts';
-import { canaryWait, waitsForOtherCanary } from './canary-wait.ts';
-import {
-  deadlineInMs,
-  hasDeadline,
-  isComplete,
-  progressCondition,
-  setProgress,
-  withPauseCondition,
-  withProgressCondition,
-  withRollbackConditions,
-} from './deployment-progress.ts';
-import { type DeploymentRollout, deploymentRollout } from './deployment-rollout.ts';
-import {
-  type ClaimedDeploymentState,
-  type DeploymentState,
-  readDeploymentState,
-  specReplicasOf,
-  specSize,
-  targetOf,
-  total,
-} from './deployment-state.ts';
-import { deploymentStatus, statusWrites, updatedReplicas } from './deployment-status.ts';
+import { isComplete } from './deployment-progress.ts';
+import { deploymentRollout, wokenRevision } from './deployment-rollout.ts';
+import { type DeploymentRollout, readDeploymentState, specReplicasOf, specSize, total } from './deployment-state.ts';
+import { creationRejected, deploymentReport } from './deployment-status.ts';
 import { proportionalSizes } from './proportional-scaling.ts';
-import { type RolloutStep, recreationStep } from './recreation.ts';
-import { creationWrites, currentHash, nameIsTaken, nextRevision, updateWrites } from './replica-set-writes.ts';
+import { recreationStep } from './recreation.ts';
+import { creationWrites, updateWrites } from './replica-set-writes.ts';
 import { cleanupWrites } from './revision-history.ts';
-import { isRollingUpdate, rolloutBounds } from './rollout-bounds.ts';
-import { awaitsWake, rollbackTargetWrites, wokenRevision } from './rollout-start.ts';
+import { isRollingUpdate } from './rollout-bounds.ts';
 import { endingWrites, nextSteps, pausedStepWrites, steppedSizes, stepWrites } from './rollout-steps.ts';
-import { blocksRollout, isWaiting, reasonsWithoutEvent, withWaitingCondition } from './rollout-wait.ts';
+import { blocksRollout, isWaiting } from './rollout-wait.ts';
 
-const { deployments } = resources;
-const { replicaSets } = resources;
+const { deployments, replicaSets } = resources;
 
 /** Traffic, the releases of servers, and changes of nodes or dependencies do not wake a Deployment. */
 const stepPollMs = 1_000;
@@ -75,224 +48,97 @@ export function deploymentController(settings: NodeLossSettings): Controller {
     reconcile(view, key, now): Plan {
       const deployment = view.of(deployments).get(key);
       if (deployment === undefined) return { writes: [] };
-      const state = readDeploymentState(view, deployment);
-      const rollout = deploymentRollout(state, view, now);
-      const phase = rolloutPhase(rollout, view, now);
-      if (phase.kind === 'restoring') return { writes: [] };
-      const turn = { state, rollout, phase, view, now, settings };
-      const records = isDeleting(deployment) ? [] : dueRecords(turn);
-      const plan = isDeleting(deployment)
-        ? resizing(turn, [])
-        : records.length > 0
-          ? { writes: records }
-          : planOf(turn);
-      return { ...plan, writes: [...state.claims, ...plan.writes] };
+      const rollout = deploymentRollout(readDeploymentState(view, deployment), view, now);
+      const phase = rolloutPhase(rollout);
+      if (phase.kind === 'restoring') return planOf(rollout, phase, settings);
+      if (isDeleting(deployment)) return { writes: deploymentReport(rollout, phase).writes };
+      const records = recordWrites(rollout, phase);
+      const due = records.length > 0 ? records : endingWrites(rollout);
+      const plan = due.length > 0 ? { writes: due } : planOf(rollout, phase, settings);
+      return { ...plan, writes: [...rollout.claims, ...plan.writes] };
     },
     rejected(view, key, now, rejection): Plan {
       const deployment = view.of(deployments).get(key);
-      return deployment === undefined
-        ? { writes: [] }
-        : creationRejected(readDeploymentState(view, deployment), now, rejection);
+      if (deployment === undefined || rejection.write.kind !== 'create') return { writes: refusalWrites(rejection) };
+      return creationRejected(readDeploymentState(view, deployment), rejection.write.object, rejection.message, now);
     },
   };
 }
 
-/** What one reconciliation knows. */
-interface Reconciliation {
-  readonly state: ClaimedDeploymentState;
-  readonly rollout: DeploymentRollout;
-  readonly phase: Phase<Stored<ReplicaSet>>;
-  readonly view: View;
-  readonly now: Now;
-  readonly settings: NodeLossSettings;
-}
-
-/** Each of these replaces whole ReplicaSets, so a plan has only one of them. */
-function dueRecords({ now, phase, rollout, state, view }: Reconciliation): readonly Write[] {
-  const isIdle = awaitsWake(state, view) || expectsJob(state.current, now);
-  const isHeld = phase.kind === 'awaitingJob' && state.serving.rejected === undefined;
-  const isSuspended = phase.kind === 'waking' || phase.kind === 'paused';
-  const due = [
-    jobWaitWrites(rollout, view, now),
-    isIdle ? [] : endingWrites(state, view, now),
-    isSuspended || phase.kind === 'canary' ? [] : rollbackTargetWrites(state),
-    isSuspended || isHeld ? [] : recordWrites(rollout, phase),
-  ];
-  return due.find(({ length }) => length > 0) ?? [];
-}
-
-function planOf(turn: Reconciliation): Plan {
-  const { now, phase, state, view } = turn;
+function planOf(rollout: DeploymentRollout, phase: Phase<Stored<ReplicaSet>>, settings: NodeLossSettings): Plan {
   switch (phase.kind) {
     case 'restoring':
-    case 'waking': {
-      const woken = expectsJob(state.current, now) ? undefined : wokenRevision(state, view);
-      return woken === undefined ? { writes: [], requeueAfterMs: stepPollMs } : starting(state, woken);
+      return { writes: [] };
+    case 'waking':
+      return starting(rollout, wokenRevision(rollout, rollout.view));
+    case 'awaitingJob':
+    case 'awaitingAdmission': {
+      if (phase.served === undefined || total(rollout.target.old, specSize) === 0)
+        return starting(rollout, phase.served);
+      const writes = [...deploymentReport(rollout, phase).writes, ...dryRunWrites(rollout, phase)];
+      return { writes, ...requeueAfter([phase.recheckInMs]) };
     }
-    case 'paused': {
-      const target = targetOf(state);
-      const moved = pausedStepWrites(target, view);
-      if (moved.length > 0) return { writes: moved };
-      const sized = updateWrites(state, proportionalSizes(target, state.serving.stable));
-      return resizing(turn, [...sized, ...(state.deployment.spec.paused ? cleanupWrites(state) : [])]);
-    }
-    case 'awaitingJob': {
-      if (state.serving.rejected !== undefined) return replacing(turn);
-      if (total(state.old, specSize) > 0) return holding(turn, phase.wait);
-      const { maxSurge, maxUnavailable } = rolloutBounds(state.deployment);
-      // Such a rollout would stop the stable revision again at once.
-      const isFutile = maxSurge > 0 && maxUnavailable >= specReplicasOf(state.deployment);
-      return isFutile ? replacing(turn) : starting(state, phase.served);
-    }
+    case 'paused':
+      return resizing(rollout, phase);
     case 'canary':
     case 'rolling':
     case 'restartingStable':
     case 'rollingBack':
     case 'complete':
-      return replacing(turn);
+      return replacing(rollout, phase, settings);
     default:
       return unreachable(phase);
   }
 }
 
-/** Gives all replicas to an earlier revision. */
-function starting(state: ClaimedDeploymentState, { metadata }: AnyObject): Plan {
-  const wanted = specReplicasOf(state.deployment);
-  const current = targetOf(state).current?.metadata.name === metadata.name ? wanted : 0;
+/** Gives all replicas to an earlier revision. Without one, it writes nothing, because a status would call the rollout complete. */
+function starting(rollout: DeploymentRollout, set: AnyObject | undefined): Plan {
+  if (set === undefined) return { writes: [], requeueAfterMs: stepPollMs };
+  const old = new Map([[set.metadata.name, specReplicasOf(rollout.deployment)]]);
   // The current revision gets its number last, so that it still counts as untried after an interruption.
-  return { writes: updateWrites(state, { current, old: new Map([[metadata.name, wanted]]) }).toReversed() };
+  return { writes: updateWrites(rollout, { current: 0, old }).toReversed() };
 }
 
-/** While a Deployment is paused, scaled or deleted, a new template is not rolled out. */
-function resizing({ now, state, view }: Reconciliation, writes: readonly Write[]): Plan {
-  const { status: before, spec } = state.deployment;
-  const counts = deploymentStatus(state, withPauseCondition(state, before?.conditions ?? [], now), now);
-  const computed =
-    marksOf(state.current).isUnanswered && isComplete(state, counts)
-      ? { ...counts, updatedReplicas: Math.max(0, updatedReplicas(state) - 1) }
-      : counts;
-  const { conditions = [] } = computed;
-  const waits =
-    spec.paused === true
-      ? withWaitingCondition(state, conditions, { isComplete: isComplete(state, computed) }, view, now)
-      : conditions;
-  const revision = state.current === undefined ? undefined : currentRevision(state);
-  return { writes: [...writes, ...statusWrites(state, { ...computed, conditions: waits }, revision)] };
-}
-
-/** The failure of an earlier template says nothing about the one that waits, so its conditions are dropped. */
-function holding({ now, state, view }: Reconciliation, cause: Wait): Plan {
-  const before = withoutCondition(state.deployment.status?.conditions, rolledBack);
-  const kept = before.filter(({ status, type }) => type !== 'Progressing' || status !== 'False');
-  const status = deploymentStatus(state, kept, now);
-  const conditions = withWaitingCondition(state, status.conditions ?? [], { isComplete: false, cause }, view, now);
-  return { writes: statusWrites(state, { ...status, conditions }), requeueAfterMs: dependencyPollMs };
+/** While a Deployment is paused or being scaled, only existing ReplicaSets are resized. */
+function resizing(rollout: DeploymentRollout, phase: Phase): Plan {
+  const moved = pausedStepWrites(rollout);
+  if (moved.length > 0) return { writes: moved };
+  const sized = updateWrites(rollout, proportionalSizes(rollout.target, rollout.serving.stable));
+  const cleaned = rollout.deployment.spec.paused ? cleanupWrites(rollout) : [];
+  return { writes: [...sized, ...cleaned, ...deploymentReport(rollout, phase).writes] };
 }
 
 /** Moves the replicas to the revision that should have them. */
-function replacing({ now, phase, rollout, settings, state, view }: Reconciliation): Plan {
-  const { deployment, current } = state;
-  const target = targetOf(state);
-  const isRollback = state.serving.rejected !== undefined;
-  const verdict = verdictIn(phase);
+function replacing(rollout: DeploymentRollout, phase: Phase, settings: NodeLossSettings): Plan {
+  const { current, deployment, now, serving, target, view } = rollout;
   const isRolling = isRollingUpdate(deployment);
-  const isSuspect = verdict.kind === 'suspect';
-  const steps = isRollback ? {} : nextSteps(state, { isSuspect }, view, now);
+  const steps = nextSteps(rollout, phase);
   const stepped = stepWrites(target, steps);
   if (stepped.length > 0) return { writes: stepped };
-  const step: RolloutStep = isRolling
-    ? { sizing: steppedSizes(target, steps, { isSuspect }, view) }
+  const { recheckInMs, sizing } = isRolling
+    ? { sizing: steppedSizes(rollout, steps, phase), recheckInMs: undefined }
     : recreationStep(target, view, now, settings);
-  const isHeld = phase.kind === 'awaitingJob' && isRollback;
-  const sizing = isHeld ? undefined : step.sizing;
   // While a `Recreate` rollout waits for old pods to terminate, the current ReplicaSet is neither resized nor created.
-  const created = current === undefined && sizing !== undefined && (isRolling || sizing.old.size === 0);
-  const creation = created ? creationWrites(state, state, sizing.current, steps, view) : [];
-  if (created && nameIsTaken(state, view)) return { writes: creation };
-
-  let conditions = withPauseCondition(state, deployment.status?.conditions ?? [], now);
-  if (created || current !== undefined) conditions = withCurrentSetCondition(state, conditions, now);
-  const counts = deploymentStatus(target, conditions, now);
-  // Clients take a rollout for complete when all replicas are updated, so one of a suspect revision does not count.
-  const uncounted = Number(isSuspect && isComplete(target, counts));
-  const status = { ...counts, updatedReplicas: Math.max(0, updatedReplicas(target) - uncounted) };
-  const isDone = isComplete(target, status);
-  const isInStep = canaryWait(state, view, now) !== undefined || waitsForOtherCanary(state, view);
-  const progressed = isRollback ? (status.conditions ?? []) : withProgressCondition(state, status, { isInStep }, now);
-  const progress = withRollbackConditions(state, progressed, now);
-  const cause = isHeld ? phase.wait : isSuspect ? verdict.wait : undefined;
-  const waits = withWaitingCondition(target, progress, { isComplete: isDone, cause }, view, now);
-  const finished: DeploymentStatus = {
-    ...status,
-    updatedReplicas: Math.max(0, updatedReplicas(state) - uncounted),
-    conditions: waits,
-  };
-  const sized = updateWrites(state, sizing ?? { current: specSize(target.current), old: new Map() });
-  const isPolled = isHeld || isInStep || steps.canary?.phase === 'steps' || steps.domain !== undefined;
-  const recheckInMs = soonest(
-    deadlineInMs(state, progress, now),
-    verdict.kind === 'failed' ? undefined : verdict.recheckInMs,
-    step.recheckInMs,
-    isPolled ? stepPollMs : undefined,
-  );
+  const isCreated = current === undefined && sizing !== undefined && (isRolling || sizing.old.size === 0);
+  const [creation] = isCreated ? creationWrites(rollout, deployment.spec.template, sizing.current, steps) : [];
+  if (creation !== undefined && creation.kind !== 'create') return { writes: [creation] };
+  const report = deploymentReport(rollout, phase, creation?.object);
+  const sized = updateWrites(rollout, sizing ?? { current: specSize(target.current), old: new Map() });
+  const isPolled = report.isInStep || steps.canary?.phase === 'steps' || steps.domain !== undefined;
+  const waits = [report.deadlineInMs || undefined, phase.recheckInMs, recheckInMs, isPolled ? stepPollMs : undefined];
   // Without replicas, nothing has shown that the revision works.
-  const completed = isDone && target.current && specSize(target.current) > 0 ? [target.current] : [];
+  const completed = report.isComplete && specSize(target.current) > 0 ? target.current : undefined;
+  const isOver = isComplete(rollout, deployment.status ?? {}) || (report.isComplete && serving.rejected !== undefined);
   return {
     writes: [
-      ...creation,
+      ...(creation ? [creation] : []),
       // Both replace whole ReplicaSets, so they cannot be in the same plan.
       ...(sized.length > 0 ? sized : proofWrites(rollout, completed)),
-      ...(isComplete(state, deployment.status ?? {}) || (isDone && isRollback) ? cleanupWrites(state) : []),
-      ...statusWrites(state, finished, created || current !== undefined ? currentRevision(state) : undefined),
-      ...waitEvents(deployment, waits, reasonsWithoutEvent(deployment)),
+      ...(isOver ? cleanupWrites(rollout) : []),
+      ...report.writes,
     ],
     // Timestamps have a resolution of one second. Add one, so that the deadline has passed at the next reconciliation.
-    ...(recheckInMs === undefined ? {} : { requeueAfterMs: Math.max(0, recheckInMs) + 1_000 }),
-  };
-}
-
-function soonest(...waits: readonly (number | undefined)[]): number | undefined {
-  const known = waits.filter((wait) => wait !== undefined);
-  return known.length === 0 ? undefined : Math.min(...known);
-}
-
-function currentRevision(state: DeploymentState): bigint {
-  const next = nextRevision(state);
-  const own = state.current === undefined ? 0n : revisionNumber(state.current);
-  return own > next ? own : next;
-}
-
-function withCurrentSetCondition(
-  state: ClaimedDeploymentState,
-  conditions: readonly DeploymentCondition[],
-  now: Now,
-): readonly DeploymentCondition[] {
-  const { deployment, current } = state;
-  if (!hasDeadline(deployment)) return conditions;
-  if (current === undefined) {
-    const message = `Created new replica set "${deployment.metadata.name}-${currentHash(state)}"`;
-    return setProgress(conditions, progressCondition('True', 'NewReplicaSetCreated', message, now));
-  }
-  // The return to an earlier ReplicaSet needs a deadline too.
-  const isOpen =
-    hasAutoRollback(deployment) && state.serving.candidate === current && !isComplete(state, deployment.status ?? {});
-  if (conditions.some(({ reason, type }) => type === 'Progressing' && !(isOpen && reason === 'NewReplicaSetAvailable')))
-    return conditions;
-  const message = `Found new replica set "${current.metadata.name}"`;
-  return setProgress(conditions, progressCondition('True', 'FoundNewReplicaSet', message, now));
-}
-
-function creationRejected(state: DeploymentState, now: Now, { write, message }: WriteRejection): Plan {
-  if (write.kind !== 'create') return { writes: [] };
-  const text = `Failed to create new replica set "${write.object.metadata.name}": ${message}`;
-  const failed = progressCondition('False', 'ReplicaSetCreateError', text, now);
-  const conditions = state.deployment.status?.conditions ?? [];
-  const status = deploymentStatus(state, setProgress(conditions, failed), now);
-  return {
-    writes: [
-      ...statusWrites(state, status),
-      { kind: 'event', about: state.deployment, type: 'Warning', reason: 'ReplicaSetCreateError', message: text },
-    ],
+    ...requeueAfter(waits.map((ms) => ms && ms + 1_000)),
   };
 }
 

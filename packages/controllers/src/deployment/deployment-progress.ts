@@ -1,114 +1,102 @@
-import { canaryStateOf, type DeploymentCondition, type DeploymentStatus, formatTime, parseTime } from '@berth/api';
+import { canaryStateOf, type DeploymentStatus, formatTime, marksOf, parseTime, revisionNumber } from '@berth/api';
 import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
 import type { Now } from '../controller.ts';
 import { replicaLimits } from '../replica-health.ts';
-import { rollbackCondition, rolledBack } from '../rollout/wait-condition.ts';
-import { type ClaimedDeploymentState, type DeploymentState, specReplicasOf, targetOf } from './deployment-state.ts';
+import { canRollBack } from '../rollout/rollout.ts';
+import { type Conditions, rolledBack, withRollback } from '../rollout/wait-condition.ts';
+import { currentRevision, type DeploymentRollout, type DeploymentState, specReplicasOf } from './deployment-state.ts';
 
-type Conditions = readonly DeploymentCondition[];
+export const progressing = 'Progressing';
 
-const progressing = 'Progressing';
+/** Kubernetes' reasons of the condition `Progressing`, and `CanaryWaiting`, each with its status. */
+const statuses = {
+  NewReplicaSetCreated: 'True',
+  FoundNewReplicaSet: 'True',
+  ReplicaSetUpdated: 'True',
+  NewReplicaSetAvailable: 'True',
+  CanaryWaiting: 'True',
+  ProgressDeadlineExceeded: 'False',
+  ReplicaSetCreateError: 'False',
+  DeploymentPaused: 'Unknown',
+  DeploymentResumed: 'Unknown',
+} as const;
+type Reason = keyof typeof statuses;
 
-/** Kubernetes' reasons of the condition `Progressing`, and `CanaryWaiting`. */
-type ProgressReason =
-  | 'NewReplicaSetCreated'
-  | 'FoundNewReplicaSet'
-  | 'ReplicaSetUpdated'
-  | 'NewReplicaSetAvailable'
-  | 'ProgressDeadlineExceeded'
-  | 'ReplicaSetCreateError'
-  | 'DeploymentPaused'
-  | 'CanaryWaiting'
-  | 'DeploymentResumed';
-
-export function progressCondition(
-  status: 'True' | 'False' | 'Unknown',
-  reason: ProgressReason,
-  message: string,
-  now: Now,
-): DeploymentCondition {
-  const time = formatTime(now.wallMs);
-  return { type: progressing, status, reason, message, lastUpdateTime: time, lastTransitionTime: time };
+/** Begins the time until the deadline again. */
+function renewed(conditions: Conditions, reason: Reason, message: string, now: Now): Conditions {
+  const [status, time] = [statuses[reason], formatTime(now.wallMs)];
+  return withCondition(conditions, {
+    type: progressing,
+    status,
+    reason,
+    message,
+    lastUpdateTime: time,
+    lastTransitionTime: time,
+  });
 }
 
-/** Kubernetes keeps the old condition, times included, when status and reason are the same. */
-export function setProgress(conditions: Conditions, next: DeploymentCondition): Conditions {
-  const before = findCondition(conditions, next.type);
-  return before?.status === next.status && before.reason === next.reason ? conditions : withCondition(conditions, next);
+/** Kubernetes keeps the old condition, times included, when the reason is the same. */
+export function withProgress(conditions: Conditions, reason: Reason, message: string, now: Now): Conditions {
+  return findCondition(conditions, progressing)?.reason === reason
+    ? conditions
+    : renewed(conditions, reason, message, now);
 }
 
 /** Records a pause or resume in the `Progressing` condition, so that the deadline does not run during the pause. */
-export function withPauseCondition({ deployment }: DeploymentState, conditions: Conditions, now: Now): Conditions {
+export function withPauseCondition({ deployment, now }: DeploymentRollout): Conditions {
+  const conditions = deployment.status?.conditions ?? [];
+  const { reason } = findCondition(conditions, progressing) ?? {};
+  if (!hasDeadline(deployment) || reason === 'ProgressDeadlineExceeded') return conditions;
+  if (deployment.spec.paused === true) return withProgress(conditions, 'DeploymentPaused', 'Deployment is paused', now);
+  return reason === 'DeploymentPaused'
+    ? renewed(conditions, 'DeploymentResumed', 'Deployment is resumed', now)
+    : conditions;
+}
+
+/** Starts the deadline for the ReplicaSet of this name. With automatic rollback, each attempt gets a new one. */
+export function withStartCondition(rollout: DeploymentRollout, conditions: Conditions, name: string): Conditions {
+  const { current, deployment, now, serving } = rollout;
+  if (!hasDeadline(deployment)) return conditions;
+  if (current === undefined)
+    return withProgress(conditions, 'NewReplicaSetCreated', `Created new replica set "${name}"`, now);
   const before = findCondition(conditions, progressing);
-  const paused = deployment.spec.paused === true;
-  const notedAsPaused = before?.reason === 'DeploymentPaused';
-  if (!hasDeadline(deployment) || before?.reason === 'ProgressDeadlineExceeded' || paused === notedAsPaused) {
-    return conditions;
-  }
-  const next = paused
-    ? progressCondition('Unknown', 'DeploymentPaused', 'Deployment is paused', now)
-    : progressCondition('Unknown', 'DeploymentResumed', 'Deployment is resumed', now);
-  return setProgress(conditions, next);
+  const isTried = canRollBack(rollout) && serving.candidate === current && deployment.spec.paused !== true;
+  const isReopened = before?.reason === 'NewReplicaSetAvailable' && !isComplete(rollout, deployment.status ?? {});
+  const isNew =
+    before === undefined || (isTried && (isReopened || currentRevision(rollout) !== revisionNumber(deployment)));
+  return isNew ? renewed(conditions, 'FoundNewReplicaSet', `Found new replica set "${name}"`, now) : conditions;
 }
 
 /** `kubectl rollout status` reads this: complete, still moving, or stuck for longer than `progressDeadlineSeconds`. */
 export function withProgressCondition(
-  state: DeploymentState,
+  rollout: DeploymentRollout,
   next: DeploymentStatus,
   { isInStep }: { readonly isInStep: boolean },
-  now: Now,
 ): Conditions {
-  const { deployment, current } = state;
+  const { current, deployment, now } = rollout;
   const conditions = next.conditions ?? [];
   if (!hasDeadline(deployment)) return withoutCondition(conditions, progressing);
-  const before = findCondition(conditions, progressing);
-  if (deployment.spec.paused === true) return conditions;
-  if (!isInStep && before?.reason === 'NewReplicaSetAvailable' && next.replicas === next.updatedReplicas)
-    return conditions;
+  const { reason } = findCondition(conditions, progressing) ?? {};
+  const staysComplete = !isInStep && reason === 'NewReplicaSetAvailable' && next.replicas === next.updatedReplicas;
+  if (deployment.spec.paused === true || staysComplete) return conditions;
   const subject =
     current === undefined ? `Deployment "${deployment.metadata.name}"` : `ReplicaSet "${current.metadata.name}"`;
-  if (isComplete(state, next)) {
-    const message = `${subject} has successfully progressed.`;
-    return setProgress(conditions, progressCondition('True', 'NewReplicaSetAvailable', message, now));
-  }
-  if (isInStep)
-    return setProgress(
-      conditions,
-      progressCondition('True', 'CanaryWaiting', `${subject} waits for a canary step.`, now),
-    );
-  if (before?.reason === 'CanaryWaiting' || hasProgressed(deployment.status ?? {}, next)) {
-    return withCondition(conditions, progressCondition('True', 'ReplicaSetUpdated', `${subject} is progressing.`, now));
-  }
-  if ((deadlineInMs(state, conditions, now) ?? 1) <= 0) {
-    const message = `${subject} has timed out progressing.`;
-    return setProgress(conditions, progressCondition('False', 'ProgressDeadlineExceeded', message, now));
-  }
-  return conditions;
+  if (isComplete(rollout, next))
+    return withProgress(conditions, 'NewReplicaSetAvailable', `${subject} has successfully progressed.`, now);
+  if (isInStep) return withProgress(conditions, 'CanaryWaiting', `${subject} waits for a canary step.`, now);
+  if (reason === 'CanaryWaiting' || hasProgressed(deployment.status ?? {}, next))
+    return renewed(conditions, 'ReplicaSetUpdated', `${subject} is progressing.`, now);
+  if ((deadlineInMs(rollout, conditions) ?? 1) > 0) return conditions;
+  return withProgress(conditions, 'ProgressDeadlineExceeded', `${subject} has timed out progressing.`, now);
 }
 
-/** Whether a rollout has made no progress for `progressDeadlineSeconds`. */
-export function isOverdue(state: DeploymentState, now: Now): boolean {
-  const conditions = state.deployment.status?.conditions ?? [];
-  const isNoted = findCondition(conditions, progressing)?.reason === 'ProgressDeadlineExceeded';
-  return isNoted || (deadlineInMs(state, conditions, now) ?? 1) <= 0;
-}
-
-/**
- * Records an automatic rollback. The reason must be `ProgressDeadlineExceeded`, because it is the only one that makes
- * `kubectl rollout status` fail.
- */
-export function withRollbackConditions(state: ClaimedDeploymentState, conditions: Conditions, now: Now): Conditions {
-  const { deployment, serving } = state;
-  const isDown = specReplicasOf(deployment) > 0 && (targetOf(state).current?.status?.readyReplicas ?? 0) === 0;
-  const rollback = rollbackCondition({ serving, workload: deployment }, { isDown }, now);
-  if (rollback === undefined) return withoutCondition(conditions, rolledBack);
-  const { lastTransitionTime: time, message } = rollback;
-  const before = findCondition(conditions, rolledBack);
-  const noted =
-    before?.message === message ? conditions : withCondition(conditions, { ...rollback, lastUpdateTime: time });
-  const exceeded = progressCondition('False', 'ProgressDeadlineExceeded', message, now);
-  const progress = findCondition(noted, progressing);
-  return progress?.reason === exceeded.reason && progress?.message === message ? noted : withCondition(noted, exceeded);
+/** After a rollback, the reason must be `ProgressDeadlineExceeded`: no other makes `kubectl rollout status` fail. */
+export function withRollbackConditions(rollout: DeploymentRollout, conditions: Conditions): Conditions {
+  const isDown = specReplicasOf(rollout.deployment) > 0 && (rollout.target.current?.status?.readyReplicas ?? 0) === 0;
+  const noted = withRollback(conditions, rollout, { isDown });
+  const { message } = findCondition(noted, rolledBack) ?? {};
+  if (message === undefined || findCondition(noted, progressing)?.message === message) return noted;
+  return renewed(noted, 'ProgressDeadlineExceeded', message, rollout.now);
 }
 
 export function isComplete({ current, deployment }: DeploymentState, status: DeploymentStatus): boolean {
@@ -122,21 +110,21 @@ export function isComplete({ current, deployment }: DeploymentState, status: Dep
   );
 }
 
-/** The time until the progress deadline. Undefined if the rollout is complete, paused or already past the deadline. */
-export function deadlineInMs({ deployment }: DeploymentState, conditions: Conditions, now: Now): number | undefined {
-  const before = findCondition(conditions, progressing);
-  const over: readonly (string | undefined)[] = [
-    'NewReplicaSetAvailable',
-    'ProgressDeadlineExceeded',
-    'DeploymentPaused',
-    'CanaryWaiting',
-  ];
-  if (!hasDeadline(deployment) || before === undefined || over.includes(before.reason)) return undefined;
-  const since = parseTime(before.lastUpdateTime ?? '') ?? now.wallMs;
-  return since + replicaLimits(deployment).deadlineMs - now.wallMs;
+/** The time until the progress deadline, or 0 after it. Undefined if the rollout is complete, paused or in a step. */
+export function deadlineInMs(
+  { current, deployment, now }: DeploymentRollout,
+  conditions: Conditions | undefined = deployment.status?.conditions,
+): number | undefined {
+  const { lastUpdateTime = '', reason = 'NewReplicaSetAvailable' } = findCondition(conditions, progressing) ?? {};
+  if (reason === 'ProgressDeadlineExceeded') return 0;
+  if (!hasDeadline(deployment) || ['NewReplicaSetAvailable', 'DeploymentPaused', 'CanaryWaiting'].includes(reason))
+    return undefined;
+  // Clients must not see a missed deadline just before the rollback.
+  const sinceMs = Math.max(parseTime(lastUpdateTime) ?? now.wallMs, marksOf(current).unavailableSinceMs ?? 0);
+  return Math.max(0, sinceMs + replicaLimits(deployment).deadlineMs - now.wallMs);
 }
 
-export function hasDeadline({ spec }: DeploymentState['deployment']): boolean {
+function hasDeadline({ spec }: DeploymentState['deployment']): boolean {
   // The largest 32-bit number is Kubernetes' way to say "never".
   return spec.progressDeadlineSeconds !== undefined && spec.progressDeadlineSeconds < 2_147_483_647;
 }

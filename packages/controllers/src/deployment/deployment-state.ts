@@ -2,14 +2,16 @@ import {
   type Deployment,
   type ReplicaSet,
   resources,
+  revisionNumber,
   rolesOfRevisions,
   type ServingRevisions,
   type Stored,
 } from '@berth/api';
-import { type Claims, claimDependents } from '../claim.ts';
+import { claimDependents } from '../claim.ts';
 import type { View, Write } from '../controller.ts';
+import { highestRevision } from '../deployment-revision.ts';
 import { compareAge } from '../object-key.ts';
-import { replicaLimits } from '../replica-health.ts';
+import type { Rollout } from '../rollout/rollout.ts';
 
 /** A Deployment and its ReplicaSets. */
 export interface DeploymentState {
@@ -23,46 +25,40 @@ export interface DeploymentState {
 export interface ClaimedDeploymentState extends DeploymentState {
   readonly claims: readonly Write[];
   readonly serving: ServingRevisions<Stored<ReplicaSet>>;
+  /**
+   * After an automatic rollback, the failed template stays in the Deployment, so that applying it again does not restart
+   * the rollout. Here its ReplicaSet is old, and the stable one, or its restart, is current.
+   */
+  readonly target: DeploymentState;
 }
+
+export interface DeploymentRollout extends Rollout<Stored<ReplicaSet>>, ClaimedDeploymentState {}
 
 export function readDeploymentState(view: View, deployment: Stored<Deployment>): ClaimedDeploymentState {
-  const { owned, writes }: Claims<Stored<ReplicaSet>> = claimDependents(
-    view,
-    deployment,
-    resources.replicaSets,
-    deployment.spec.selector,
-  );
+  const { owned, writes } = claimDependents(view, deployment, resources.replicaSets, deployment.spec.selector);
   const byAge = [...owned].sort(compareAge);
   const serving = rolesOfRevisions(deployment, byAge);
-  const { current } = serving;
-  return { deployment, current, old: byAge.filter((replicaSet) => replicaSet !== current), claims: writes, serving };
+  const own = withCurrent(deployment, byAge, serving.current);
+  const target = serving.rejected ? withCurrent(deployment, allSets(own), serving.candidate ?? serving.stable) : own;
+  return { ...own, claims: writes, serving, target };
 }
 
-/**
- * After an automatic rollback, the failed template stays in the Deployment, so that applying it again does not restart
- * the rollout. Its ReplicaSet is treated as old, and the stable one, or its restart, as current.
- */
-export function targetOf(state: ClaimedDeploymentState): DeploymentState {
-  const { candidate, rejected, stable } = state.serving;
-  if (rejected === undefined) return state;
-  const current = candidate ?? stable;
-  return { deployment: state.deployment, current, old: allSets(state).filter((set) => set !== current) };
+function withCurrent(deployment: Stored<Deployment>, sets: DeploymentState['old'], current?: Stored<ReplicaSet>) {
+  return { deployment, current, old: sets.filter((set) => set !== current) };
 }
 
 export function allSets({ current, old }: DeploymentState): readonly Stored<ReplicaSet>[] {
   return current === undefined ? old : [...old, current];
 }
 
-export function specReplicasOf(deployment: Stored<Deployment>): number {
-  return deployment.spec.replicas ?? 1;
+/** The number of the current ReplicaSet is above all old ones, so that a rollback makes an old one the newest again. */
+export function currentRevision({ current, old }: DeploymentState): bigint {
+  const [own, next] = [current ? revisionNumber(current) : 0n, highestRevision(old) + 1n];
+  return own > next ? own : next;
 }
 
-/**
- * How long a replica must be ready to count as available. With automatic rollback this includes the monitoring period,
- * during which the old replicas are kept.
- */
-export function readySeconds(deployment: Stored<Deployment>): number {
-  return replicaLimits(deployment).minReadySeconds;
+export function specReplicasOf(deployment: Stored<Deployment>): number {
+  return deployment.spec.replicas ?? 1;
 }
 
 export function specSize(replicaSet: Stored<ReplicaSet> | undefined): number {

@@ -10,6 +10,7 @@ import {
 import type { View } from '../controller.ts';
 import { disconnection } from '../pod-disconnection.ts';
 import { isActive } from '../pod-state.ts';
+import { isUnschedulable } from '../rollout/wait-condition.ts';
 import { begunDomains, domainName, ofFirstDomain, upgradeDomains, usableDomains } from '../upgrade-domains.ts';
 import {
   allSets,
@@ -91,9 +92,33 @@ function isDomainDone(state: DeploymentState, step: DomainStep, pace: DomainPace
   return pace === 'available' ? !isFirst || own === size : oldPods === 0;
 }
 
+/**
+ * For a Deployment that is updated one upgrade domain at a time: how many replicas each old ReplicaSet may lose now.
+ * These are the replicas in the first domain that has any, and none while a new replica is unavailable. Undefined if
+ * only the rollout bounds apply.
+ */
+export function domainScaleDownLimits(state: DeploymentState, view: View): ReadonlyMap<string, number> | undefined {
+  const { current, deployment, old } = state;
+  const domainOf = upgradeDomains(deployment, view, begunDomains(domainStepOf(current)));
+  if (domainOf === undefined) return undefined;
+  // Replace the deleted replicas first.
+  if (total(allSets(state), specSize) < specReplicasOf(deployment)) return new Map();
+  // An unschedulable pod may be waiting for the capacity that an old pod uses.
+  const started = presentPods(current, view).filter((pod) => !isUnschedulable(pod));
+  if (started.length > guaranteedAvailable(current)) return new Map();
+  const replicas = old.flatMap((set) =>
+    presentPods(set, view).map(({ spec }) => ({ set: set.metadata.name, domain: domainOf(spec.nodeName) })),
+  );
+  const inFirstDomain = ofFirstDomain(replicas, ({ domain }) => domain);
+  return new Map([...Map.groupBy(inFirstDomain, ({ set }) => set)].map(([set, { length }]) => [set, length]));
+}
+
 /** Ignores the pods on lost nodes, which are replaced in other domains. */
+function presentPods(set: Stored<ReplicaSet> | undefined, view: View): readonly Stored<Pod>[] {
+  const pods = view.of(resources.pods).ownedBy(set?.metadata.uid ?? '');
+  return pods.filter((pod) => isActive(pod) && disconnection(pod) === undefined);
+}
+
 function placedPods(sets: readonly Stored<ReplicaSet>[], view: View): readonly Stored<Pod>[] {
-  return sets
-    .flatMap(({ metadata }) => view.of(resources.pods).ownedBy(metadata.uid))
-    .filter((pod) => isActive(pod) && disconnection(pod) === undefined && (pod.spec.nodeName ?? '') !== '');
+  return sets.flatMap((set) => presentPods(set, view)).filter(({ spec }) => spec.nodeName);
 }

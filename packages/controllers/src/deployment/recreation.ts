@@ -6,7 +6,7 @@ import type { NodeLossSettings } from '../settings.ts';
 import { type DeploymentState, isObserved, specReplicasOf, specSize } from './deployment-state.ts';
 import type { Sizing } from './rolling-update.ts';
 
-export interface RolloutStep {
+interface RolloutStep {
   /** Undefined while the rollout waits for old pods. */
   readonly sizing: Sizing | undefined;
   /** When a disconnected pod is no longer waited for. */

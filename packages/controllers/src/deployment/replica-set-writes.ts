@@ -1,4 +1,5 @@
 import {
+  type PodTemplateSpec,
   podTemplateHash,
   type ReplicaSet,
   type RevisionMarks,
@@ -7,60 +8,44 @@ import {
   sameValue,
   withMarks,
 } from '@berth/api';
-import type { EventDraft, NewObject, View, Write } from '../controller.ts';
+import type { EventDraft, NewObject, Write } from '../controller.ts';
 import { highestRevision, templateHashLabel } from '../deployment-revision.ts';
 import { keyOf } from '../object-key.ts';
 import { controllerReference } from '../ownership.ts';
+import { replicaLimits } from '../replica-health.ts';
 import { currentAnnotations, desiredReplicas, withSizes } from './deployment-annotations.ts';
 import {
   type ClaimedDeploymentState,
+  currentRevision,
+  type DeploymentRollout,
   type DeploymentState,
-  readySeconds,
   specReplicasOf,
   specSize,
-  targetOf,
 } from './deployment-state.ts';
 import { statusWrites } from './deployment-status.ts';
 import type { Sizing } from './rolling-update.ts';
-import { rolloutBounds } from './rollout-bounds.ts';
 
 const { replicaSets } = resources;
 
-/** One above all old ReplicaSets, so that a rollback makes an old one the newest again. */
-export function nextRevision({ old }: DeploymentState): bigint {
-  return highestRevision(old) + 1n;
-}
-
-/** The name of the current ReplicaSet, and the label that keeps its pods apart from those of its siblings. */
-export function currentHash({ deployment }: DeploymentState): string {
-  return podTemplateHash(deployment.spec.template, deployment.status?.collisionCount);
-}
-
-/** The name derived from the hash is used by a ReplicaSet with a different owner or a different template. */
-export function nameIsTaken(state: DeploymentState, view: View): boolean {
-  const { namespace, name } = state.deployment.metadata;
-  return view.of(replicaSets).get(keyOf(namespace, `${name}-${currentHash(state)}`)) !== undefined;
-}
-
-/** Creates the current ReplicaSet of `state` at its first size, or counts a collision in the Deployment of `own`. */
+/** Creates the ReplicaSet of a template at its first size. If another one has its name, the collision is counted instead. */
 export function creationWrites(
-  own: DeploymentState,
-  state: DeploymentState,
+  state: DeploymentRollout,
+  template: PodTemplateSpec,
   replicas: number,
   marks: Partial<RevisionMarks>,
-  view: View,
 ): readonly Write[] {
-  const { deployment } = state;
+  const { deployment, revisions, view } = state;
   const { status } = deployment;
-  if (nameIsTaken(state, view))
-    return statusWrites(own, { ...status, collisionCount: (status?.collisionCount ?? 0) + 1 });
-  const hash = currentHash(state);
-  const { spec, metadata } = deployment.spec.template;
+  const hash = podTemplateHash(template, status?.collisionCount);
+  const name = `${deployment.metadata.name}-${hash}`;
+  if (view.of(replicaSets).get(keyOf(deployment.metadata.namespace, name)) !== undefined)
+    return statusWrites(state, { ...status, collisionCount: (status?.collisionCount ?? 0) + 1 });
+  const { spec, metadata } = template;
   const labels = { ...metadata?.labels, [templateHashLabel]: hash };
   const { selector } = deployment.spec;
-  const minReadySeconds = readySeconds(deployment);
-  const name = `${deployment.metadata.name}-${hash}`;
-  const annotations = sizeAnnotations(state, currentAnnotations({}, deployment.metadata, nextRevision(state)));
+  const { minReadySeconds } = replicaLimits(deployment);
+  const number = highestRevision(revisions) + 1n;
+  const annotations = withSizes(deployment, currentAnnotations({}, deployment.metadata, number));
   const object: NewObject & Pick<ReplicaSet, 'spec'> = {
     apiVersion: 'apps/v1',
     kind: 'ReplicaSet',
@@ -82,31 +67,23 @@ export function creationWrites(
   return [{ kind: 'create', resource: replicaSets.resource, object: withMarks(object, marks), ...scaled }];
 }
 
-/** Brings the ReplicaSets to the sizes that were calculated for `targetOf(state)`, and the current one to its revision. */
+/** Brings the ReplicaSets to the sizes that were calculated for the target, and the current one to its revision. */
 export function updateWrites(state: ClaimedDeploymentState, sizing: Sizing): readonly Write[] {
-  const sizes = new Map(sizing.old).set(targetOf(state).current?.metadata.name ?? '', sizing.current);
+  const sizes = new Map([[state.target.current?.metadata.name ?? '', sizing.current], ...sizing.old]);
   const writes = state.old.flatMap((replicaSet) => {
     const size = sizes.get(replicaSet.metadata.name);
     return size === undefined ? [] : update(state, replicaSet, resized(state, replicaSet, size));
   });
   const { current, deployment } = state;
   if (current === undefined) return writes;
-  const revised: Stored<ReplicaSet> = {
-    ...current,
-    metadata: {
-      ...current.metadata,
-      annotations: currentAnnotations(current.metadata.annotations, deployment.metadata, nextRevision(state)),
-    },
-    spec: withMinReady(current.spec, readySeconds(deployment)),
-  };
-  return [
-    ...update(state, current, resized(state, revised, sizes.get(current.metadata.name) ?? specSize(current))),
-    ...writes,
-  ];
-}
-
-function withMinReady(spec: ReplicaSet['spec'], minReadySeconds: number): ReplicaSet['spec'] {
-  return (spec.minReadySeconds ?? 0) === minReadySeconds ? spec : { ...spec, minReadySeconds };
+  const annotations = currentAnnotations(current.metadata.annotations, deployment.metadata, currentRevision(state));
+  // With automatic rollback this includes the monitoring period, during which the old replicas are kept.
+  const { minReadySeconds } = replicaLimits(deployment);
+  const spec =
+    (current.spec.minReadySeconds ?? 0) === minReadySeconds ? current.spec : { ...current.spec, minReadySeconds };
+  const revised = { ...current, metadata: { ...current.metadata, annotations }, spec };
+  const size = sizes.get(current.metadata.name) ?? specSize(current);
+  return [...update(state, current, resized(state, revised, size)), ...writes];
 }
 
 function resized(state: DeploymentState, replicaSet: Stored<ReplicaSet>, replicas: number): Stored<ReplicaSet> {
@@ -115,17 +92,9 @@ function resized(state: DeploymentState, replicaSet: Stored<ReplicaSet>, replica
   if (isSame) return replicaSet;
   return {
     ...replicaSet,
-    metadata: { ...replicaSet.metadata, annotations: sizeAnnotations(state, replicaSet.metadata.annotations) },
+    metadata: { ...replicaSet.metadata, annotations: withSizes(state.deployment, replicaSet.metadata.annotations) },
     spec: { ...replicaSet.spec, replicas },
   };
-}
-
-function sizeAnnotations(
-  { deployment }: DeploymentState,
-  annotations: ReplicaSet['metadata']['annotations'],
-): Readonly<Record<string, string>> {
-  const wanted = specReplicasOf(deployment);
-  return withSizes(annotations, wanted, wanted + rolloutBounds(deployment).maxSurge);
 }
 
 export function update(

@@ -12,18 +12,12 @@ import {
   trafficShortage,
   withMarks,
 } from '@berth/api';
-import type { Now, View, Write } from '../controller.ts';
+import type { Write } from '../controller.ts';
+import type { Phase } from '../rollout/rollout-phase.ts';
 import { canarySizes, currentStep, nextCanary, readyPods, stableOf, stepsOf } from './canary.ts';
 import { counted } from './canary-evidence.ts';
-import {
-  type ClaimedDeploymentState,
-  type DeploymentState,
-  specReplicasOf,
-  specSize,
-  targetOf,
-} from './deployment-state.ts';
-import { domainScaleDownLimits } from './domain-limits.ts';
-import { domainBounds, nextDomainStep } from './domain-step.ts';
+import { type DeploymentRollout, type DeploymentState, specReplicasOf, specSize } from './deployment-state.ts';
+import { domainBounds, domainScaleDownLimits, nextDomainStep } from './domain-step.ts';
 import { update } from './replica-set-writes.ts';
 import { rollingSizes, type Sizing } from './rolling-update.ts';
 
@@ -36,70 +30,60 @@ export interface RolloutSteps {
   readonly domain?: DomainStep | undefined;
 }
 
-interface Suspicion {
-  readonly isSuspect: boolean;
-}
-
-export function nextSteps(state: DeploymentState, suspicion: Suspicion, view: View, now: Now): RolloutSteps {
-  const canary = nextCanary(state, suspicion, view, now);
+/** A rollback has no steps. */
+export function nextSteps(state: DeploymentRollout, { suspicion }: Phase): RolloutSteps {
+  const { now, serving, view } = state;
+  if (serving.rejected !== undefined) return {};
+  const canary = nextCanary(state, { isSuspect: suspicion !== undefined }, view, now);
   const step = currentStep(state, canary);
-  const isHeld = suspicion.isSuspect || (step !== undefined && step.percent < 100);
-  return {
-    canary,
-    domain: nextDomainStep(state, isHeld ? 'held' : step === undefined ? 'replaced' : 'available', view),
-  };
+  const isHeld = suspicion !== undefined || (step !== undefined && step.percent < 100);
+  const pace = isHeld ? 'held' : step === undefined ? 'replaced' : 'available';
+  return { canary, domain: nextDomainStep(state, pace, view) };
 }
 
-export function steppedSizes(
-  state: DeploymentState,
-  steps: RolloutSteps,
-  { isSuspect }: Suspicion,
-  view: View,
-): Sizing {
+export function steppedSizes({ target: state, view }: DeploymentRollout, steps: RolloutSteps, phase: Phase): Sizing {
   const bounds = steps.domain && domainBounds(state, steps.domain, view);
   const step = currentStep(state, steps.canary);
   if (steps.canary !== undefined && step !== undefined) return canarySizes(state, steps.canary, step, bounds);
-  return rollingSizes(state, isSuspect ? new Map() : domainScaleDownLimits(state, view), bounds);
+  return rollingSizes(state, phase.suspicion ? new Map() : domainScaleDownLimits(state, view), bounds);
 }
 
 /** Records the position of the current revision. */
 export function stepWrites(state: DeploymentState, steps: RolloutSteps): readonly Write[] {
   const { current, deployment } = state;
   if (current === undefined) return [];
-  const messages = [canaryNews(state, steps.canary), domainNews(current, steps.domain)];
-  const events = messages.flatMap((news): Write | [] => {
-    const message = `Revision ${revisionNumber(current)} ${news}`;
-    return news === undefined
-      ? []
-      : { kind: 'event', about: deployment, type: 'Normal', reason: 'RolloutStep', message };
-  });
-  return [...recordWrites(state, current, steps), ...events];
+  const news = [canaryNews(state, steps.canary), domainNews(current, steps.domain)].filter(
+    (each) => each !== undefined,
+  );
+  const event = { kind: 'event', about: deployment, type: 'Normal', reason: 'RolloutStep' } as const;
+  const events = news.map((each) => ({ ...event, message: `Revision ${revisionNumber(current)} ${each}` }));
+  return [...positionWrites(state, current, steps), ...events];
 }
 
 /**
  * Ends the steps of revisions that have failed or are replaced. One that was in its canary steps loses its traffic and
  * its pods at once, because the stable revision has its full size.
  */
-export function endingWrites(own: ClaimedDeploymentState, view: View, now: Now): readonly Write[] {
-  return targetOf(own).old.flatMap((set) => {
+export function endingWrites(own: DeploymentRollout): readonly Write[] {
+  return own.target.old.flatMap((set) => {
     const canary = canaryStateOf(set);
     const hasFailed = set === own.serving.rejected;
     const domain = hasFailed && specSize(set) > 0 ? domainStepOf(set) : undefined;
-    if (canary === undefined || canary.phase === 'stopped') return recordWrites(own, set, { canary, domain });
-    if (canary.phase === 'done' && !hasFailed) return recordWrites(own, set, {});
+    if (canary === undefined || canary.phase === 'stopped') return positionWrites(own, set, { canary, domain });
+    if (canary.phase === 'done' && !hasFailed) return positionWrites(own, set, {});
     if (canary.phase === 'done' && readyPods(stableOf(own, canary)) < specReplicasOf(own.deployment)) return [];
-    const last = hasFailed ? counted(own, canary, view, now) : canary;
-    return recordWrites(own, set, { canary: { ...last, phase: 'stopped', weight: 0, timer: undefined } }, 0);
+    const last = hasFailed ? counted(own, canary, own.view, own.now) : canary;
+    return positionWrites(own, set, { canary: { ...last, phase: 'stopped', weight: 0, timer: undefined } }, 0);
   });
 }
 
 /** A paused rollout stays in its domain, unless that is lost. */
-export function pausedStepWrites(state: DeploymentState, view: View): readonly Write[] {
+export function pausedStepWrites({ target: state, view }: DeploymentRollout): readonly Write[] {
   if (domainStepOf(state.current) === undefined) return [];
   return stepWrites(state, { canary: canaryStateOf(state.current), domain: nextDomainStep(state, 'held', view) });
 }
 
-function recordWrites(
+function positionWrites(
   state: DeploymentState,
   set: Stored<ReplicaSet>,
   { canary, domain }: RolloutSteps,

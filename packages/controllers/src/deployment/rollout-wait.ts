@@ -2,43 +2,38 @@ import {
   canaryStateOf,
   canaryWaitReasons,
   type Deployment,
-  type DeploymentCondition,
-  isLastProven,
   monitorSeconds,
   type Pod,
-  resources,
   type Stored,
   waitsForWorkloads,
 } from '@berth/api';
-import { findCondition, withoutCondition } from '../conditions.ts';
-import type { Now, View } from '../controller.ts';
+import { findCondition } from '../conditions.ts';
+import { isServing } from '../endpoints/service-pods.ts';
 import { isDeleting } from '../ownership.ts';
 import { disconnection } from '../pod-disconnection.ts';
-import { isActive, isReady } from '../pod-state.ts';
-import { looksUnhealthy, replicaLimits } from '../replica-health.ts';
+import { isActive } from '../pod-state.ts';
+import { looksUnhealthy } from '../replica-health.ts';
+import type { Phase } from '../rollout/rollout-phase.ts';
 import {
-  deadlineOutlook,
+  type Conditions,
   isUnschedulable,
-  outlooks,
+  outlookOf,
   replicaCount,
-  rolledBack,
   type Wait,
-  waitCondition,
   waitForAdmission,
   waitForEndpoint,
   waitForLostNode,
   waitForMinReady,
   waitForReadiness,
   waiting,
+  withWait,
 } from '../rollout/wait-condition.ts';
 import { missingEndpoint } from './canary-evidence.ts';
 import { canaryWait, withPosition } from './canary-wait.ts';
-import { deadlineInMs } from './deployment-progress.ts';
-import { type DeploymentState, possibleSize, specReplicasOf, specSize, total } from './deployment-state.ts';
+import { deadlineInMs, progressing } from './deployment-progress.ts';
+import { type DeploymentRollout, possibleSize, specReplicasOf, specSize, total } from './deployment-state.ts';
 import { unfinishedOldPods } from './recreation.ts';
 import { isRollingUpdate } from './rollout-bounds.ts';
-
-type Conditions = readonly DeploymentCondition[];
 
 /** Rejected pods already cause the ReplicaSet's `FailedCreate` event and the `ReplicaFailure` condition. */
 const briefWaits: ReadonlySet<string> = new Set([
@@ -60,36 +55,36 @@ export function reasonsWithoutEvent({ metadata }: Deployment): ReadonlySet<strin
  * rollout is complete.
  */
 export function withWaitingCondition(
-  state: DeploymentState,
+  rollout: DeploymentRollout,
+  phase: Phase,
   conditions: Conditions,
-  { isComplete, cause }: { readonly isComplete: boolean; readonly cause?: Wait | undefined },
-  view: View,
-  now: Now,
+  { isComplete }: { readonly isComplete: boolean },
 ): Conditions {
-  const usual = isComplete ? undefined : waitOf(state, view, now);
+  const usual = isComplete ? undefined : waitOf(rollout);
+  const cause = 'wait' in phase ? phase.wait : phase.suspicion;
   // At a manual step the user decides, and commands that wait must return.
   const wait = usual?.reason === canaryWaitReasons.manual ? usual : (cause ?? usual);
-  if (wait === undefined) return withoutCondition(conditions, waiting);
-  const next = waitCondition(withPosition(state, wait), outlook(state, wait, conditions, now), conditions, now);
-  return [...withoutCondition(conditions, waiting), { ...next, lastUpdateTime: next.lastTransitionTime }];
+  const isInStep = findCondition(conditions, progressing)?.reason === 'CanaryWaiting';
+  const outlook = wait === undefined || isInStep ? '' : outlookOf(rollout, wait, deadlineInMs(rollout, conditions));
+  return withWait(conditions, wait && withPosition(rollout.target, wait), outlook, rollout.now);
 }
 
-function waitOf(state: DeploymentState, view: View, now: Now): Wait | undefined {
+function waitOf(rollout: DeploymentRollout): Wait | undefined {
+  const { target: state, view } = rollout;
   const { current, deployment, old } = state;
   if (deployment.spec.paused === true)
     return { reason: 'Paused', what: 'for `kubectl rollout resume`: the Deployment is paused' };
-  const inStep = canaryWait(state, view, now);
+  const inStep = canaryWait(rollout);
   if (inStep !== undefined) return inStep;
   const failure = findCondition(current?.status?.conditions, 'ReplicaFailure');
   if (failure?.status === 'True') return waitForAdmission(failure.message);
   const wanted = specReplicasOf(deployment);
   const { availableReplicas = 0, readyReplicas = 0, replicas = 0 } = current?.status ?? {};
-  if (readyReplicas < replicas) {
-    const own = view.of(resources.pods).ownedBy(current?.metadata.uid ?? '');
-    const unready = own.filter((pod) => isActive(pod) && !isReady(pod));
+  if (current !== undefined && readyReplicas < replicas) {
+    const unready = rollout.podsOf(current).filter((pod) => isActive(pod) && !isServing(pod, view));
     const starting = unready.filter((pod) => disconnection(pod) === undefined);
     const lost = starting.length === 0 ? waitForLostNode(unready) : undefined;
-    return lost ?? waitForReadiness(starting, replicaLimits(deployment), view, now);
+    return lost ?? waitForReadiness(starting, rollout);
   }
   if (availableReplicas < replicas) return waitForMinReady(replicas - availableReplicas);
   if (canaryStateOf(current)?.phase === 'steps') {
@@ -98,13 +93,13 @@ function waitOf(state: DeploymentState, view: View, now: Now): Wait | undefined 
       ? { reason: 'CopiesStarting', what: 'for the pods of the step' }
       : waitForEndpoint(missing);
   }
-  if (specSize(current) < wanted || total(old, possibleSize) > 0) return waitForOldPods(state, view);
+  if (specSize(current) < wanted || total(old, possibleSize) > 0) return waitForOldPods(rollout);
   return replicas === wanted
     ? undefined
     : { reason: 'CopiesStarting', what: `for ${replicaCount(wanted - replicas, 'new')} to be created` };
 }
 
-function waitForOldPods(state: DeploymentState, view: View): Wait {
+function waitForOldPods({ target: state, view }: DeploymentRollout): Wait {
   const pods = isRollingUpdate(state.deployment) ? [] : unfinishedOldPods(state, view);
   const terminating = pods.filter((pod) => isDeleting(pod) && disconnection(pod) === undefined).length;
   const count = Math.max(terminating, total(state.old, possibleSize));
@@ -120,23 +115,4 @@ export function blocksRollout(pod: Stored<Pod>): boolean {
 /** Whether a rollout is under way. */
 export function isWaiting({ status }: Deployment): boolean {
   return findCondition(status?.conditions, waiting) !== undefined;
-}
-
-/**
- * Describes the deadline, counted from the last progress. A completed rollout has no deadline for replicas that fail
- * later.
- */
-function outlook(state: DeploymentState, wait: Wait, conditions: Conditions, now: Now): string {
-  const { metadata, spec } = state.deployment;
-  if (findCondition(conditions, rolledBack) !== undefined) return outlooks.rollback;
-  if (findCondition(conditions, 'Progressing')?.reason === 'ProgressDeadlineExceeded') return outlooks.overdue;
-  if (findCondition(conditions, 'Progressing')?.reason === 'CanaryWaiting') return '';
-  const inMs = spec.paused === true ? undefined : deadlineInMs(state, conditions, now);
-  if (inMs === undefined) return outlooks.endless;
-  return deadlineOutlook(
-    wait,
-    inMs,
-    { canRollBack: monitorSeconds(metadata) !== undefined && !isLastProven(state.current) },
-    now,
-  );
 }

@@ -7,10 +7,10 @@ import {
   type Stored,
   selecting,
 } from '@berth/api';
-import type { AnyObject, ObjectKey, View } from '../controller.ts';
+import type { AnyObject, Now, ObjectKey, View } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { wasReadyWhenDisconnected } from '../pod-disconnection.ts';
-import { isFinished, isReady } from '../pod-state.ts';
+import { availableInMs, isFinished, isReady } from '../pod-state.ts';
 
 /** Whether the endpoints of a Service are derived from its selector. Otherwise the user manages them. */
 export function hasSelector({ spec }: Stored<Service>): boolean {
@@ -19,10 +19,49 @@ export function hasSelector({ spec }: Stored<Service>): boolean {
 
 /** The selected pods that have an IP address, sorted by name, including terminating pods. */
 export function podsBehind(service: Stored<Service>, view: Pick<View, 'of'>): readonly Stored<Pod>[] {
-  return view
-    .of(resources.pods)
-    .labelled(service.metadata.namespace ?? '', service.spec.selector ?? {})
-    .filter((pod) => !isFinished(pod) && isReachable(pod.status?.podIP ?? ''));
+  const hasTraffic = hasPorts(service);
+  return selectedPods(service, view).filter(
+    (pod) => !isFinished(pod) && !(hasTraffic && hasExited(pod)) && isReachable(pod.status?.podIP ?? ''),
+  );
+}
+
+function selectedPods({ metadata, spec }: Stored<Service>, view: Pick<View, 'of'>): readonly Stored<Pod>[] {
+  return view.of(resources.pods).labelled(metadata.namespace ?? '', spec.selector ?? {});
+}
+
+/** A Service without ports only gives its pods a name. */
+function hasPorts(service: Service | undefined): boolean {
+  return (service?.spec.ports?.length ?? 0) > 0;
+}
+
+/** With `restart.berth.dev/`, a pod stays ready after all its containers have exited with code 0. */
+function hasExited({ status }: Pod): boolean {
+  const containers = status?.containerStatuses;
+  return (
+    containers?.[0]?.state?.terminated !== undefined &&
+    containers.every(({ ready, state }) => ready && state?.terminated)
+  );
+}
+
+/** Such a pod is done if it is a script, but it cannot answer a request. */
+export function hasExitedBehindService(pod: Stored<Pod>, view: View): boolean {
+  return hasExited(pod) && servicesOfPod(pod, view).some((key) => hasPorts(view.of(resources.services).get(key)));
+}
+
+/** The pods for which a change of this Service can change `hasExitedBehindService`. */
+export function exitedPodsOf(object: AnyObject, view: View): readonly Stored<Pod>[] {
+  const service = object as Stored<Service>;
+  return hasSelector(service) ? selectedPods(service, view).filter(hasExited) : [];
+}
+
+/** Whether a pod counts as a ready replica of its workload. */
+export function isServing(pod: Stored<Pod>, view: View): boolean {
+  return isReady(pod) && !hasExitedBehindService(pod, view);
+}
+
+/** The time until a pod counts as an available replica. Undefined if it does not count as ready. */
+export function servingInMs(pod: Stored<Pod>, minReadySeconds: number, view: View, now: Now): number | undefined {
+  return hasExitedBehindService(pod, view) ? undefined : availableInMs(pod, minReadySeconds, now);
 }
 
 /**

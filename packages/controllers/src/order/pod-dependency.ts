@@ -70,12 +70,13 @@ export function unmetDependencies(
   namespace: string | undefined,
   replaced: () => PodDependency | undefined,
   view: View,
-  hasStarted: () => boolean = () => false,
-  onlyKind?: PodDependency['kind'],
+  hasStarted: () => boolean,
+  { skipsSleeping = false }: { readonly skipsSleeping?: boolean } = {},
 ): readonly string[] {
   return startDependencies(pod).flatMap((dependency) => {
-    if (onlyKind !== undefined && dependency.kind !== onlyKind) return [];
     const found = find(dependency, namespace, view);
+    // Only a pod wakes a workload that it depends on.
+    if (skipsSleeping && found?.spec?.replicas === 0 && wakerOf(view, found) !== undefined) return [];
     if (dependency.isOptional === true && hasFailed(found, view)) return [];
     if (dependency.kind === 'Job' && (found === undefined || hasJobFailed(found, view)) && hasStarted()) return [];
     const reasons = unmetReasonsWithCycle(dependency, namespace, view);
@@ -83,12 +84,10 @@ export function unmetDependencies(
   });
 }
 
-/** The state of the Jobs that a pod of this template would wait for. Each flag holds for at least one of them. */
-export function jobRunOf(
-  template: PodTemplateSpec,
-  namespace: string | undefined,
-  view: View,
-): Readonly<Record<'isMissing' | 'isRunning' | 'hasFailed', boolean>> {
+/** The state of the Jobs that a pod would wait for. Each flag holds for at least one of them. */
+export type JobRun = Readonly<Record<'isMissing' | 'isRunning' | 'hasFailed', boolean>>;
+
+export function jobRunOf(template: PodTemplateSpec, namespace: string | undefined, view: View): JobRun {
   const states = startDependencies(template).flatMap((dependency) => {
     if (dependency.kind !== 'Job') return [];
     const job = find(dependency, namespace, view);

@@ -1,7 +1,8 @@
 import type { Pod, ReplicaSet, Stored } from '@berth/api';
 import type { Now, View } from '../controller.ts';
+import { servingInMs } from '../endpoints/service-pods.ts';
 import { presenceOf } from '../pod-disconnection.ts';
-import { availableInMs, isActive, isFinished, isReady } from '../pod-state.ts';
+import { isActive, isFinished } from '../pod-state.ts';
 import type { NodeLossSettings } from '../settings.ts';
 import { replacedPod } from './replacement.ts';
 
@@ -58,11 +59,11 @@ export function countPods(
       continue;
     }
     if (presence.kind === 'waited-for') changesInMs = Math.min(changesInMs, presence.remainingMs);
-    const availableIn = availableInMs(pod, minReadySeconds, now);
+    const availableIn = servingInMs(pod, minReadySeconds, view, now);
     if (availableIn !== undefined && availableIn > 0) changesInMs = Math.min(changesInMs, availableIn);
     counted.push({
       pod,
-      ready: isReady(pod),
+      ready: availableIn !== undefined,
       available: availableIn === 0,
       disconnected: presence.kind === 'waited-for',
     });

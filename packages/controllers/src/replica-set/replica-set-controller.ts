@@ -11,6 +11,7 @@ import {
 import { claimDependents } from '../claim.ts';
 import type { AnyObject, Controller, NewObject, ObjectKey, Plan, View, Write } from '../controller.ts';
 import { desiredReplicas } from '../deployment/deployment-annotations.ts';
+import { exitedPodsOf } from '../endpoints/service-pods.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, controllerReference, isDeleting } from '../ownership.ts';
 import { isReady } from '../pod-state.ts';
@@ -40,6 +41,11 @@ export function replicaSetController(settings: NodeLossSettings, owner: ReplicaO
     watches: [
       { resource: owner.resource, keys: (object) => [objectKey(object)] },
       { resource: 'pods', whileAny: [owner.resource], keys: (pod, view) => ownersOfPod(owner, pod, view) },
+      {
+        resource: 'services',
+        whileAny: [owner.resource],
+        keys: (service, view) => exitedPodsOf(service, view).flatMap((pod) => ownersOfPod(owner, pod, view)),
+      },
     ],
     reconcile(view, key, now): Plan {
       const replicaSet = owner.get(view, key);

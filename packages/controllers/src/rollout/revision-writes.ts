@@ -1,6 +1,5 @@
 import {
   failureVerdict,
-  hasAutoRollback,
   isLastProven,
   logsCommand,
   marksOf,
@@ -13,14 +12,18 @@ import {
   verdictText,
   withMarks,
 } from '@berth/api';
-import type { Now, View, Write } from '../controller.ts';
+import type { Write, WriteRejection } from '../controller.ts';
 import { highestRevision, templateHashLabel } from '../deployment-revision.ts';
+import { isFinished } from '../pod-state.ts';
 import { revisionLabel } from '../revision-history.ts';
 import { jobMark } from './dependency-wait.ts';
-import type { Revision, Rollout } from './rollout.ts';
-import { type Phase, verdictIn } from './rollout-phase.ts';
+import { canRollBack, type Revision, type Rollout, replicasOf } from './rollout.ts';
+import type { Phase } from './rollout-phase.ts';
 import type { Failure } from './rollout-verdict.ts';
 import { rolledBack } from './wait-condition.ts';
+
+/** A webhook can answer with a text of any length, and the rest is dropped. */
+const refusalLengthMax = 2_000;
 
 type Update = Extract<Write, { kind: 'update' }>;
 
@@ -34,72 +37,100 @@ function revisionUpdate(object: Revision): Update {
   return { kind: 'update', resource, object };
 }
 
-export function jobWaitWrites(rollout: Rollout, view: View, now: Now): readonly Write[] {
-  return rollout.revisions.flatMap((each) => markWrites(each, { job: jobMark(each, rollout, view, now) }));
+/**
+ * What must be stored in the revisions before a pod changes. Each entry needs the earlier ones to be stored: the number
+ * of a new revision follows from the others, a verdict names the numbers, and marks and dry runs need their revision.
+ */
+export function recordWrites(rollout: Rollout, phase: Phase): readonly Write[] {
+  if (phase.kind === 'restoring') return [];
+  const { candidate, restart } = rollout.serving;
+  const isSuspended = phase.kind === 'waking' || phase.kind === 'paused';
+  const isUnasked = phase.kind === 'awaitingAdmission' && marksOf(candidate).admission === undefined;
+  const lacksRevision = candidate === undefined && !isSuspended && (restart !== undefined || isUnasked);
+  const due = [
+    isSuspended ? [] : renumberingWrites(rollout, phase),
+    lacksRevision ? rollout.creationWrites(restart ?? rollout.workload.spec.template) : [],
+    phase.failure ? rollbackWrites(rollout, phase.failure) : [],
+    rollout.revisions.flatMap((each) => markWrites(each, dueMarks(each, rollout, phase))),
+    isUnasked ? dryRunWrites(rollout, phase) : [],
+  ];
+  return due.find(({ length }) => length > 0) ?? [];
 }
 
-/** What must be stored in the revisions before a pod changes: a missing revision, then the numbers, then the marks. */
-export function recordWrites<R extends Revision>(rollout: Rollout<R>, phase: Phase<R>): readonly Write[] {
-  const { revisions, serving, workload } = rollout;
-  const { candidate, restart } = serving;
-  if (restart !== undefined && candidate === undefined) return rollout.creationWrites(restart);
-  const verdict = verdictIn(phase);
-  const numbering = renumberingWrites(rollout, { hasFailed: verdict.kind === 'failed' });
-  if (numbering.length > 0) return numbering;
-  if (verdict.kind === 'failed') return rollbackWrites(rollout, verdict);
-  // A canary step has the sum of its requests instead.
-  const monitored = hasAutoRollback(workload) && !serving.hasOpenSteps ? candidate : undefined;
-  const isUnanswered = verdict.isUnanswered ?? marksOf(monitored).isUnanswered;
-  return revisions.flatMap((each) => markWrites(each, { isUnanswered: each === monitored && isUnanswered }));
+/** The marks of an attempt are only on the candidate, so the next attempt begins without them. */
+function dueMarks(revision: Revision, rollout: Rollout, phase: Phase): Partial<RevisionMarks> {
+  const { candidate, current, hasOpenSteps, stable } = rollout.serving;
+  const own = marksOf(revision);
+  const isTried = revision === candidate && canRollBack(rollout);
+  // Automatic rollback can be switched on together with a new template.
+  const isTarget = revision === stable && stable !== current && recordsProof(rollout.workload);
+  return {
+    job: jobMark(revision, rollout),
+    // A canary step has the sum of its requests instead.
+    isUnanswered: isTried && !hasOpenSteps && (phase.isUnanswered ?? own.isUnanswered),
+    admission: isTried ? own.admission : undefined,
+    unavailableSinceMs: phase.isUnavailable && isTried ? (own.unavailableSinceMs ?? rollout.now.wallMs) : undefined,
+    ...(isTarget && !rollout.revisions.some(isLastProven) && { proof: 'last' }),
+  };
+}
+
+/** Must end its plan. The mark is written only if admission accepts the pod. */
+export function dryRunWrites(rollout: Rollout, phase: Phase): readonly Write[] {
+  const revision = rollout.serving.candidate;
+  if (phase.kind !== 'awaitingAdmission' || revision === undefined) return [];
+  const old = replicasOf(rollout).old.filter((pod) => !isFinished(pod));
+  const replaces = old.slice(0, rollout.maxUnavailable);
+  const dryRun: Write = { kind: 'dryRun', pod: rollout.podOf(revision), replaces, revision };
+  return [dryRun, ...markWrites(revision, { admission: 'passed' })];
+}
+
+/** Only the first refusal is recorded. Each names another pod, and each write would cause an immediate retry. */
+export function refusalWrites({ message, write }: WriteRejection): readonly Write[] {
+  if (write.kind !== 'dryRun' || marksOf(write.revision).admission !== undefined) return [];
+  return markWrites(write.revision as Revision, { admission: { refusal: message.slice(0, refusalLengthMax) } });
 }
 
 /**
  * `kubectl rollout undo` selects the second highest revision. After several failed rollouts in a row, that would be a
  * failed one. So the stable revision is renumbered, and then the newest one above it.
  */
-function renumberingWrites<R extends Revision>(
-  { newest, renumbered, revisions, serving, workload }: Rollout<R>,
-  { hasFailed }: { readonly hasFailed: boolean },
-): readonly Write[] {
-  const { current, rejected, stable } = serving;
-  if (!hasAutoRollback(workload) || stable === undefined || stable === current || stable === newest) return [];
+function renumberingWrites(rollout: Rollout, { failure }: Phase): readonly Write[] {
+  const { newest, renumbered, revisions } = rollout;
+  const { rejected, stable } = rollout.serving;
+  if (stable === undefined || !canRollBack(rollout)) return [];
   const highest = highestRevision(revisions);
   const followsRejection = revisions.some((each) => revisionNumber(each) === highest && verdictOf(each) !== undefined);
-  if (!(rejected === undefined ? hasFailed || followsRejection : newest !== undefined)) return [];
+  if (!(rejected ? newest : (failure ?? followsRejection))) return [];
   const second = highestRevision(revisions.filter((each) => each !== newest));
-  const number = (workload.kind === 'Deployment' ? second : highest) + 1n;
-  if (revisionNumber(stable) < second) return [revisionUpdate(renumbered(stable, number))];
-  return newest === undefined || revisionNumber(newest) > second ? [] : [revisionUpdate(renumbered(newest, number))];
+  const next =
+    revisionNumber(stable) < second ? stable : newest && revisionNumber(newest) <= second ? newest : undefined;
+  return next === undefined ? [] : [revisionUpdate(renumbered(next, highest + 1n))];
 }
 
 /** Marks the candidate as rolled back. The next reconciliation starts to restore the stable revision. */
-function rollbackWrites({ serving: { candidate, stable }, workload }: Rollout, failure: Failure): readonly Write[] {
+function rollbackWrites({ podsOf, serving, workload }: Rollout, failure: Failure): readonly Write[] {
+  const { candidate, stable } = serving;
   if (candidate === undefined || stable === undefined) return [];
   const selector =
     'revision' in candidate
       ? `${revisionLabel}=${revisionLabelOf(candidate)}`
       : `${templateHashLabel}=${candidate.metadata.labels?.[templateHashLabel]}`;
-  const why = `${failure.why}; for its output, run "${logsCommand(workload.kind, workload.metadata, selector)}"`;
+  const output = `; for its output, run "${logsCommand(workload.kind, workload.metadata, selector)}"`;
+  const why = failure.why + (podsOf(candidate).some(({ spec }) => spec.nodeName) ? output : '');
   const numbers = { rejected: revisionNumber(candidate), stable: revisionNumber(stable) };
   const verdict = failureVerdict(failure.signal, why, numbers);
   const event = { about: workload, type: 'Warning', reason: rolledBack, message: verdictText(verdict) } as const;
   return markWrites(candidate, { verdict }).map((write) => ({ ...write, event }));
 }
 
-/** Marks the revisions that are `completed` as proven, supersedes the others, and clears the verdicts that no longer hold. */
-export function proofWrites(
-  { revisions, serving: { barred, stable }, workload }: Rollout,
-  completed: readonly Revision[],
-): readonly Write[] {
-  const [isSet, isRecorded] = [workload.kind !== 'Deployment', recordsProof(workload)];
-  const [working] = completed;
-  if (!isSet && isRecorded && working && !isLastProven(working)) return markWrites(working, { proof: 'last' });
-  const last = (isSet ? undefined : working) ?? [stable].find(isLastProven);
-  return revisions.flatMap((each) => {
-    const own = marksOf(each).proof;
-    const beside = own && (last === undefined || last === each ? own : 'superseded');
-    if (isSet && !isRecorded) return markWrites(each, { proof: undefined, verdict: undefined });
-    const proof = isSet && completed.includes(each) ? 'last' : beside;
-    return markWrites(each, { proof, ...(!barred.includes(each) && { verdict: undefined }) });
-  });
+/** Marks the revision that has `completed` as proven, then supersedes the others, and clears the verdicts that no longer hold. */
+export function proofWrites({ revisions, serving, workload }: Rollout, completed?: Revision): readonly Write[] {
+  if (completed && recordsProof(workload) && !isLastProven(completed)) return markWrites(completed, { proof: 'last' });
+  const last = completed ?? [serving.stable].find(isLastProven);
+  return revisions.flatMap((each) =>
+    markWrites(each, {
+      ...(last && last !== each && marksOf(each).proof && { proof: 'superseded' }),
+      ...(!serving.barred.includes(each) && { verdict: undefined }),
+    }),
+  );
 }

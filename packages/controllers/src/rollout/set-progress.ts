@@ -1,26 +1,25 @@
-import { type Pod, parseTime, podClaims, type Stored } from '@berth/api';
-import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
-import type { Now, Plan, View, Write } from '../controller.ts';
+import { isProven, type Pod, parseTime, podClaims, type Stored, sameValue, waitsForWorkloads } from '@berth/api';
+import { findCondition } from '../conditions.ts';
+import type { Write } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';
-import { availableInMs, isActive, isReady, replacementDelayMs } from '../pod-state.ts';
-import { replicaLimits } from '../replica-health.ts';
+import { isActive, replacementDelayMs } from '../pod-state.ts';
 import { revisionOfPod } from '../revision-history.ts';
-import { readySecondsOf, type SetTarget } from './set-rollout.ts';
+import { canRollBack } from './rollout.ts';
+import type { SetTarget } from './set-rollout.ts';
 import {
-  deadlineOutlook,
-  outlooks,
+  type Conditions,
+  dependencyPollMs,
+  outlookOf,
   replicaCount,
-  rollbackCondition,
-  rolledBack,
   type Wait,
-  type WorkloadCondition,
-  waitCondition,
   waitEvents,
   waitForAdmission,
   waitForLostNode,
   waitForMinReady,
   waitForReadiness,
   waiting,
+  withRollback,
+  withWait,
 } from './wait-condition.ts';
 
 /**
@@ -41,88 +40,67 @@ export interface SetReplicas {
   readonly isComplete: boolean;
   /** The number of old replicas that the update strategy leaves for the user to replace. */
   readonly notUpdated: number;
+  /** Without the conditions. */
+  readonly status: object;
 }
 
-export interface SetProgress {
-  /** Part of the status. */
-  readonly status: { readonly conditions?: readonly WorkloadCondition[] };
-  readonly events: readonly Write[];
-  /** Part of the plan: when the result changes without any object changing. */
-  readonly requeue: Pick<Plan, 'requeueAfterMs'>;
+interface SetReport {
+  /** The status and its events. */
+  readonly writes: readonly Write[];
+  /** The times after which the status changes without any object changing. */
+  readonly waits: readonly (number | undefined)[];
 }
 
-/** Reports what the rollout of a StatefulSet or DaemonSet waits for, and whether it was rolled back. */
-export function progressOf(
-  target: SetTarget,
-  replicas: SetReplicas,
-  { recheckInMs = 0, rejection }: { readonly rejection: string | undefined; readonly recheckInMs: number | undefined },
-  view: View,
-  now: Now,
-): SetProgress {
-  const { label, pace, rollout } = target;
-  const { pods, serving, workload: set } = rollout;
-  const isDone = replicas.isComplete && pace.kind !== 'suspect';
-  const wait: TimedWait | undefined = isDone
-    ? undefined
-    : rejection === undefined
-      ? waitOf(target, replicas, view, now)
-      : waitForAdmission(rejection);
-  const isDown = replicas.wanted > 0 && !pods.some((pod) => revisionOfPod(pod) === label && isReady(pod));
-  const rollback = rollbackCondition(rollout, { isDown }, now);
-  const before: Conditions = set.status?.conditions ?? [];
-  const deadlineInMs = serving.rejected === undefined && pace.kind !== 'held' ? rollout.deadlineInMs : undefined;
-  const noted = rollback ? withCondition(before, rollback) : withoutCondition(before, rolledBack);
-  const conditions = withWaitingCondition(noted, wait, deadlineInMs, now);
-  const waits = [
-    ...pods.map((pod) => availableInMs(pod, readySecondsOf(target, pod), now) || replacementDelayMs(pod, now)),
-    deadlineInMs ?? 0,
-    recheckInMs,
-    wait?.lastsMs ?? 0,
-  ].filter((ms) => ms > 0);
-  const isRolledOut = pods.length >= replicas.wanted && pods.every((pod) => revisionOfPod(pod) === label);
-  return {
-    status: conditions.length === 0 ? {} : { conditions },
-    events: waitEvents(set, conditions, isRolledOut ? quietAfterRollout : quietWaits),
-    requeue: waits.length === 0 ? {} : { requeueAfterMs: Math.min(...waits) },
-  };
-}
-
-type Conditions = readonly WorkloadCondition[];
-
-function withWaitingCondition(
-  conditions: Conditions,
-  wait: Wait | undefined,
-  deadlineInMs: number | undefined,
-  now: Now,
-): Conditions {
-  const others = withoutCondition(conditions, waiting);
-  if (wait === undefined) return others;
+/** `rejection` says why the creation of a pod was just rejected. */
+export function setReport(target: SetTarget, counts: SetReplicas, rejection: string | undefined): SetReport {
+  const { label, now, phase, pods, replicas, serving, workload: set } = target;
+  const wait: TimedWait | undefined = rejection === undefined ? waitOf(target, counts) : waitForAdmission(rejection);
+  const isUp = replicas.some(({ pod, servingInMs }) => revisionOfPod(pod) === label && servingInMs !== undefined);
+  const noted = withRollback((set.status?.conditions ?? []) as Conditions, target, {
+    isDown: counts.wanted > 0 && !isUp,
+  });
+  const deadlineInMs = canRollBack(target) ? target.deadlineInMs() : undefined;
   // Each rejection may name a different pod, and each status write would trigger an immediate retry.
-  if (wait.reason === 'PodsRefused' && findCondition(conditions, waiting)?.reason === wait.reason) return conditions;
-  const outlook =
-    deadlineInMs === undefined
-      ? outlooks[findCondition(conditions, rolledBack) ? 'rollback' : 'endless']
-      : deadlineOutlook(wait, deadlineInMs, { canRollBack: true }, now);
-  return [...others, waitCondition(wait, outlook, conditions, now)];
+  const isRepeated = rejection !== undefined && findCondition(noted, waiting)?.reason === wait?.reason;
+  // While an old pod stops, the time until the deadline has not begun.
+  const isEarly = phase.kind === 'rolling' && canRollBack(target) && deadlineInMs === undefined;
+  const conditions = isRepeated
+    ? noted
+    : withWait(noted, wait, isEarly ? '' : outlookOf(target, wait, deadlineInMs), now);
+  const object = { ...set, status: { ...counts.status, ...(conditions.length > 0 && { conditions }) } };
+  const status: Write = { kind: 'updateStatus', resource: `${set.kind.toLowerCase()}s.apps`, object };
+  const isRolledOut = pods.length >= counts.wanted && pods.every((pod) => revisionOfPod(pod) === label);
+  const events = waitEvents(set, conditions, isRolledOut ? quietAfterRollout : quietWaits);
+  // Nothing runs, and the stable revision starts if the Job fails.
+  const isGated = phase.kind === 'rolling' && isProven(serving.stable) && pods.some(waitsForWorkloads);
+  const waits = replicas.map(({ pod, servingInMs }) => servingInMs || replacementDelayMs(pod, now));
+  waits.push(deadlineInMs ?? 0, wait?.lastsMs ?? 0, isGated ? dependencyPollMs : (phase.recheckInMs ?? 0));
+  return {
+    writes: sameValue(set.status, object.status) ? events : [status, ...events],
+    waits: waits.filter((ms) => ms > 0),
+  };
 }
 
 /** `lastsMs` is the time after which the wait gets a different reason. */
 type TimedWait = Wait & { readonly lastsMs?: number };
 
-function waitOf(target: SetTarget, { notUpdated, wanted }: SetReplicas, view: View, now: Now): TimedWait {
-  if (target.pace.kind !== 'free') return target.pace.wait;
-  const { pods, workload: set } = target.rollout;
+function waitOf(target: SetTarget, { isComplete, notUpdated, wanted }: SetReplicas): TimedWait | undefined {
+  const { phase, pods, workload: set } = target;
+  const cause = 'wait' in phase ? phase.wait : phase.suspicion;
+  if (cause !== undefined) return cause;
+  if (isComplete)
+    return phase.isUnavailable ? { reason: 'NoNode', what: 'for a node that the template selects' } : undefined;
   const lost = waitForLostNode(pods);
   if (lost !== undefined) return lost;
-  const active = pods.filter(isActive);
-  const unready = active.filter((pod) => !isReady(pod));
-  if (unready.length > 0) return waitForStart(unready, target, view, now);
-  const proving = active.filter((pod) => availableInMs(pod, readySecondsOf(target, pod), now) !== 0).length;
+  const active = target.replicas.filter(({ pod }) => isActive(pod));
+  const unready = active.flatMap(({ pod, servingInMs }) => (servingInMs === undefined ? pod : []));
+  if (unready.length > 0) return waitForStart(unready, target);
+  const proving = active.filter(({ isAvailable }) => !isAvailable).length;
   if (proving > 0) return waitForMinReady(proving);
   const terminating = pods.filter(isDeleting).length;
   if (terminating === 0 && active.length < wanted)
     return { reason: 'CopiesStarting', what: `for ${replicaCount(wanted - active.length, 'new')} to be created` };
-  const old = active.filter((pod) => revisionOfPod(pod) !== target.label).length;
+  const old = active.filter(({ isUpdated }) => !isUpdated).length;
   const leaving = terminating + Math.max(old - notUpdated, active.length - wanted);
   if (leaving > 0 || notUpdated === 0)
     return { reason: 'CopiesReplaced', what: `for ${replicaCount(leaving, 'old')} to terminate` };
@@ -134,13 +112,13 @@ function waitOf(target: SetTarget, { notUpdated, wanted }: SetReplicas, view: Vi
     : { reason: 'Partition', what: `for a lower partition: it keeps ${replicaCount(notUpdated, 'old')}` };
 }
 
-function waitForStart(unready: readonly Stored<Pod>[], { rollout }: SetTarget, view: View, now: Now): TimedWait {
-  const wait = waitForReadiness(unready, replicaLimits(rollout.workload), view, now);
+function waitForStart(unready: readonly Stored<Pod>[], target: SetTarget): TimedWait {
+  const wait = waitForReadiness(unready, target);
   // A new pod has no node for a moment while its claims are being bound.
   const waitsForClaims = wait.reason === 'NoNode' && unready.some((pod) => podClaims(pod).length > 0);
   if (!reasonsWithoutEvent.has(wait.reason) && !waitsForClaims) return wait;
   const createdMs = Math.min(...unready.map(({ metadata }) => parseTime(metadata.creationTimestamp) ?? 0));
-  const lastsMs = createdMs + startMs - now.wallMs;
+  const lastsMs = createdMs + startMs - target.now.wallMs;
   if (lastsMs > 0) return { ...wait, reason: 'CopiesStarting', lastsMs };
   return waitsForClaims ? wait : { ...wait, reason: 'NotReady' };
 }

@@ -1,7 +1,6 @@
 import {
   type ControllerRevision,
   type DaemonSet,
-  hasAutoRollback,
   int64Of,
   isProven,
   marksOf,
@@ -14,120 +13,151 @@ import {
   revisionTemplate,
   type StatefulSet,
   type Stored,
+  scaledValue,
   servingRevisions,
   unreachable,
   waitsForWorkloads,
 } from '@berth/api';
-import type { AnyObject, Now, View } from '../controller.ts';
+import type { NewObject, Now, View } from '../controller.ts';
+import { servingInMs } from '../endpoints/service-pods.ts';
+import { isDeleting } from '../ownership.ts';
+import { isFinished } from '../pod-state.ts';
 import { replicaLimits } from '../replica-health.ts';
 import { type RevisionHistory, revisionHistory, revisionOfPod } from '../revision-history.ts';
-import type { Rollout } from './rollout.ts';
+import { canRollBack, type Pods, type Rollout } from './rollout.ts';
 import type { Phase } from './rollout-phase.ts';
-import type { Wait } from './wait-condition.ts';
 
 /** A workload that creates its pods directly and stores its templates in ControllerRevisions. */
 export type RevisionedSet = Stored<StatefulSet> | Stored<DaemonSet>;
 type Revision = Stored<ControllerRevision>;
 
-export interface SetRollout extends Rollout<Revision> {
-  readonly workload: RevisionedSet;
-  readonly pods: readonly Stored<Pod>[];
-  readonly history: RevisionHistory;
-  /** Undefined unless a candidate can be rolled back. */
-  readonly deadlineInMs: number | undefined;
+/** What a StatefulSet and a DaemonSet know of their pods before they have a target. */
+export interface SetPods<Set extends RevisionedSet> {
+  /** Whether the set should have a pod of the new template, if one of these is the stable template. */
+  wantsReplica(set: Set, templates: readonly PodTemplateSpec[], view: View): boolean;
+  podOf(set: Set, label: string, template: PodTemplateSpec): NewObject;
 }
 
-export function setRollout(set: RevisionedSet, pods: readonly Stored<Pod>[], view: View, now: Now): SetRollout {
+export interface SetRollout<Set extends RevisionedSet = RevisionedSet> extends Rollout<Revision> {
+  readonly workload: Set;
+  readonly pods: Pods;
+  readonly history: RevisionHistory;
+  /** It counts from the creation of the newest pod, once the candidate has an available one. */
+  deadlineInMs(): number | undefined;
+}
+
+export function setRollout<Set extends RevisionedSet>(
+  own: SetPods<Set>,
+  set: Set,
+  pods: Pods,
+  view: View,
+  now: Now,
+): SetRollout<Set> {
   const serving = servingRevisions(set, view.of(resources.controllerRevisions).ownedBy(set.metadata.uid), pods);
-  const { candidate, current, rejected, stable } = serving;
+  const { candidate, current, stable } = serving;
   const retained = recordsProof(set) ? serving.retained.map(revisionLabelOf) : [];
-  const kept = (set as Stored<StatefulSet>).status?.currentRevision ?? '';
-  const live = new Set([...pods.map(revisionOfPod), kept, ...retained]);
+  const byLabel = Map.groupBy(pods, revisionOfPod);
+  const live = new Set([...byLabel.keys(), (set as Stored<StatefulSet>).status?.currentRevision ?? '', ...retained]);
   const history = revisionHistory(set, view, live);
-  const isMonitored = hasAutoRollback(set) && ![undefined, current, history.present].includes(stable);
-  const label = rejected && candidate ? revisionLabelOf(candidate) : history.updateLabel;
-  const { fresh = [], old = [] } = isMonitored
-    ? Object.groupBy(pods, (pod) => (revisionOfPod(pod) === label ? 'fresh' : 'old'))
-    : {};
-  const progressedMs = candidate === undefined ? now.wallMs : Math.max(...[candidate, ...fresh].map(createdMs));
-  const deadlineInMs = progressedMs + replicaLimits(set).deadlineMs - now.wallMs;
-  // An old pod must be replaced before a new one can answer.
-  const needsPod = marksOf(candidate).isUnanswered && fresh.length === 0 && old.length > 0;
+  // Two revisions can have equal templates, and only one of them gets pods.
+  const labelOf = (each: Revision) =>
+    each === current && each === candidate ? history.updateLabel : revisionLabelOf(each);
+  const podsOf = (each: Revision) => byLabel.get(labelOf(each)) ?? [];
+  const deadlineInMs = () => {
+    const times = (candidate ? podsOf(candidate) : []).map(
+      ({ metadata }) => parseTime(metadata.creationTimestamp) ?? 0,
+    );
+    const sinceMs = marksOf(candidate).unavailableSinceMs ?? (times.length > 0 ? Math.max(...times) : undefined);
+    return sinceMs && sinceMs + replicaLimits(set).deadlineMs - now.wallMs;
+  };
   return {
     workload: set,
+    view,
+    now,
     pods,
     history,
     serving,
     revisions: history.known,
     newest: history.present,
+    maxUnavailable: maxUnavailableOf(set, pods.length),
     stopsFirst: true,
-    deadlineInMs: isMonitored ? deadlineInMs : undefined,
-    hasStarted: (each) => pods.some((pod) => revisionOfPod(pod) === revisionLabelOf(each) && !waitsForWorkloads(pod)),
-    sample: () => (isMonitored && !needsPod ? { fresh, old, isOverdue: deadlineInMs <= 0 } : undefined),
+    deadlineInMs,
+    wantsReplica: () => own.wantsReplica(set, [set.spec.template, ...(stable ? [revisionTemplate(stable)] : [])], view),
+    podsOf,
+    hasStarted: (each) => !podsOf(each).every(waitsForWorkloads),
+    evidence: () => ({ isOverdue: (deadlineInMs() ?? 1) <= 0 }),
+    podOf: (each) => own.podOf(set, labelOf(each), revisionTemplate(each)),
     creationWrites: (template) => revisionHistory({ ...set, spec: { ...set.spec, template } }, view, live).writes,
     renumbered: (each, number) => ({ ...each, revision: int64Of(number) }),
   };
 }
 
-function createdMs({ metadata }: AnyObject): number {
-  return parseTime(metadata.creationTimestamp) ?? 0;
+export function maxUnavailableOf({ spec }: RevisionedSet, wanted: number): number {
+  return Math.max(1, scaledValue(spec.updateStrategy?.rollingUpdate?.maxUnavailable ?? 1, wanted, 'up'));
+}
+
+/** A pod of a set, as its target sees it. */
+export interface SetReplica {
+  readonly pod: Stored<Pod>;
+  /** It needs no replacement. */
+  readonly isUpdated: boolean;
+  /** The time until it is available, though perhaps terminating. Undefined while it is not ready. */
+  readonly servingInMs: number | undefined;
+  readonly isAvailable: boolean;
 }
 
 /** The revision that the pods of a set should run, and how they get there. */
-export interface SetTarget {
-  readonly rollout: SetRollout;
+export interface SetTarget<Set extends RevisionedSet = RevisionedSet> extends SetRollout<Set> {
+  readonly phase: Phase;
   readonly label: string;
   readonly template: PodTemplateSpec;
-  /** `held`: only gated pods are replaced. `suspect`: no serving old replica is deleted. */
-  readonly pace: { readonly kind: 'free' } | { readonly kind: 'held' | 'suspect'; readonly wait: Wait };
-  /** How long a pod of this revision must be ready to count as available, if that includes a monitoring period. */
-  readonly monitoredSeconds?: number | undefined;
+  /** The rollout has not begun, and only gated pods are replaced. */
+  readonly isHeld: boolean;
+  readonly replicas: readonly SetReplica[];
 }
 
 /** Undefined while the set must not change. */
-export function setTarget(rollout: SetRollout, phase: Phase<Revision>): SetTarget | undefined {
-  const { history, serving, workload } = rollout;
-  const pace = { kind: 'free' } as const;
-  const own = { rollout, pace, label: history.updateLabel, template: workload.spec.template };
-  const of = (revision: Revision | undefined): SetTarget =>
-    revision ? { ...own, label: revisionLabelOf(revision), template: revisionTemplate(revision) } : own;
+export function setTarget<Set extends RevisionedSet>(
+  rollout: SetRollout<Set>,
+  phase: Phase<Revision>,
+): SetTarget<Set> | undefined {
+  const { history, now, pods, serving, view, workload } = rollout;
+  const of = (revision: Revision | undefined, { isHeld = false, isMonitored = false } = {}): SetTarget<Set> => {
+    const label = revision ? revisionLabelOf(revision) : history.updateLabel;
+    const template = revision ? revisionTemplate(revision) : workload.spec.template;
+    const ownSeconds = workload.spec.minReadySeconds ?? 0;
+    const newSeconds = isMonitored && !isHurried(rollout) ? replicaLimits(workload).minReadySeconds : ownSeconds;
+    const replicas = pods.map((pod) => {
+      const isNew = revisionOfPod(pod) === label;
+      const inMs = isFinished(pod) ? undefined : servingInMs(pod, isNew ? newSeconds : ownSeconds, view, now);
+      const isUpdated = isNew || (isHeld && !waitsForWorkloads(pod));
+      return { pod, isUpdated, servingInMs: inMs, isAvailable: inMs === 0 && !isDeleting(pod) };
+    });
+    return { ...rollout, phase, label, template, isHeld, replicas };
+  };
   switch (phase.kind) {
     case 'restoring':
     case 'waking':
     case 'paused':
       return undefined;
     case 'awaitingJob':
-      return { ...of(phase.served), pace: serving.rejected ? pace : { kind: 'held', wait: phase.wait } };
+    case 'awaitingAdmission':
+      return phase.served && of(phase.served, { isHeld: true });
     case 'rollingBack':
       return of(serving.stable);
     case 'restartingStable':
-      return monitored(of(serving.candidate));
+      return of(serving.candidate, { isMonitored: true });
     case 'canary':
     case 'rolling':
-      return monitored({ ...own, pace: phase.verdict.kind === 'suspect' ? phase.verdict : pace });
     case 'complete':
-      return own;
+      return of(undefined, { isMonitored: canRollBack(rollout) });
     default:
       return unreachable(phase);
   }
 }
 
-function monitored(target: SetTarget): SetTarget {
-  const { deadlineInMs, pods, serving, workload } = target.rollout;
-  const fresh = pods.filter((pod) => revisionOfPod(pod) === target.label).length;
+/** An undo replaces the pods without pauses, and has one monitoring period at its end. */
+function isHurried({ pods, podsOf, serving: { candidate }, workload }: SetRollout): boolean {
   const wanted = Math.max(pods.length, 'replicas' in workload.spec ? (workload.spec.replicas ?? 1) : 0);
-  // An undo replaces the pods without pauses, and has one monitoring period at its end.
-  const isHurried = isProven(serving.candidate) && fresh < wanted;
-  if (deadlineInMs === undefined || isHurried) return target;
-  return { ...target, monitoredSeconds: replicaLimits(workload).minReadySeconds };
-}
-
-/** Whether the pod needs no replacement. */
-export function isUpToDate({ label, pace }: SetTarget, pod: Stored<Pod>): boolean {
-  return revisionOfPod(pod) === label || (pace.kind === 'held' && !waitsForWorkloads(pod));
-}
-
-/** How long a replica must be ready to count as available. */
-export function readySecondsOf({ label, monitoredSeconds, rollout }: SetTarget, pod: Stored<Pod>): number {
-  return (revisionOfPod(pod) === label ? monitoredSeconds : undefined) ?? rollout.workload.spec.minReadySeconds ?? 0;
+  return candidate !== undefined && isProven(candidate) && podsOf(candidate).length < wanted;
 }

@@ -1,10 +1,18 @@
-import { followsConfig, formatTime, marksOf, type Pod, type Stored, waitsForWorkloads } from '@berth/api';
-import { findCondition } from '../conditions.ts';
-import type { AnyObject, Now, View, Write } from '../controller.ts';
+import {
+  type DeploymentCondition,
+  followsConfig,
+  formatTime,
+  marksOf,
+  type Pod,
+  type Stored,
+  waitsForWorkloads,
+} from '@berth/api';
+import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
+import type { AnyObject, Now, Write } from '../controller.ts';
 import { dependenciesReady } from '../order/pod-dependency.ts';
 import { disconnection } from '../pod-disconnection.ts';
-import { type ReplicaLimits, replicaHealth } from '../replica-health.ts';
-import type { Rollout } from './rollout.ts';
+import { replicaHealth, replicaLimits } from '../replica-health.ts';
+import { canRollBack, type Rollout } from './rollout.ts';
 
 /** The condition of a workload whose rollout is not complete. */
 export const waiting = 'Waiting';
@@ -18,33 +26,18 @@ export interface Wait {
   readonly what: string;
 }
 
-export interface WorkloadCondition {
-  readonly type: string;
-  readonly status: string;
-  readonly reason?: string;
-  readonly message?: string;
-  readonly lastTransitionTime?: string;
-}
+/** The conditions of a StatefulSet or DaemonSet have the same fields, except for `lastUpdateTime`. */
+export type Conditions = readonly DeploymentCondition[];
+type Reporting = AnyObject & { readonly status?: { readonly conditions?: Conditions } };
 
-/** Message suffixes that describe what happens next. */
-export const outlooks = {
-  rollback: '; the rollback to the last good revision is in progress',
-  overdue: '; the deadline has passed, but the rollout keeps trying',
-  endless: '; there is no deadline',
-} as const;
-
-export function deadlineOutlook(
-  wait: Wait,
-  inMs: number,
-  { canRollBack }: { readonly canRollBack: boolean },
-  now: Now,
-): string {
-  if (inMs <= 0) return outlooks.overdue;
-  const then =
-    canRollBack && wait.reason !== 'NoEndpoint'
-      ? 'is rolled back if the new replicas are the cause'
-      : 'counts as failed';
-  return `; if there is no progress by ${formatTime(now.wallMs + inMs)}, the rollout ${then}`;
+/** Says what happens next. `deadlineInMs` is undefined without a deadline. */
+export function outlookOf(rollout: Rollout, wait: Wait | undefined, deadlineInMs: number | undefined): string {
+  if (rollout.serving.rejected !== undefined) return '; the rollback to the last good revision is in progress';
+  if (deadlineInMs === undefined) return '; there is no deadline';
+  if (deadlineInMs <= 0) return '; the deadline has passed, but the rollout keeps trying';
+  const isRolledBack = canRollBack(rollout) && wait?.reason !== 'NoEndpoint';
+  const then = isRolledBack ? 'is rolled back if the new replicas are the cause' : 'counts as failed';
+  return `; if there is no progress by ${formatTime(rollout.now.wallMs + deadlineInMs)}, the rollout ${then}`;
 }
 
 /** Contains no measurements: they change with every probe, and each change would cause a write. */
@@ -88,7 +81,8 @@ export function waitForLostNode(pods: readonly Stored<Pod>[]): Wait | undefined 
 }
 
 /** Names the replica with the most severe problem. */
-export function waitForReadiness(unready: readonly Stored<Pod>[], limits: ReplicaLimits, view: View, now: Now): Wait {
+export function waitForReadiness(unready: readonly Stored<Pod>[], { now, view, workload }: Rollout): Wait {
+  const limits = replicaLimits(workload);
   const states = unready.map((pod) => replicaHealth(pod, limits, view, now));
   const problem = states.find(({ kind }) => kind === 'failing') ?? states.find(({ kind }) => kind === 'degraded');
   const what = `for ${replicaCount(unready.length, 'new')} to become ready`;
@@ -113,22 +107,20 @@ export function isUnschedulable({ status }: Pod): boolean {
   return findCondition(status?.conditions, 'PodScheduled')?.reason === 'Unschedulable';
 }
 
-/** The start time of a wait is kept as long as its reason stays the same. */
-export function waitCondition(
-  { reason, what }: Wait,
-  outlook: string,
-  conditions: readonly WorkloadCondition[],
-  now: Now,
-): Required<WorkloadCondition> & { readonly type: typeof waiting; readonly status: 'True' } {
+/** Sets or removes the condition `Waiting`. The start time of a wait is kept as long as its reason stays the same. */
+export function withWait(conditions: Conditions, wait: Wait | undefined, outlook: string, now: Now): Conditions {
+  const others = withoutCondition(conditions, waiting);
+  if (wait === undefined) return others;
+  const { reason, what } = wait;
   const before = findCondition(conditions, waiting);
   const since = (before?.reason === reason ? before.lastTransitionTime : undefined) ?? formatTime(now.wallMs);
-  return {
-    type: waiting,
-    status: 'True',
-    reason,
-    message: `${what}, since ${since}${outlook}`,
-    lastTransitionTime: since,
-  };
+  const message = `${what}, since ${since}${outlook}`;
+  return [...others, { type: waiting, status: 'True', reason, message, lastTransitionTime: since }];
+}
+
+/** What the condition of the workload says that it waits for, as a part of another message. */
+export function reportedWait({ status }: Reporting): string | undefined {
+  return findCondition(status?.conditions, waiting)?.message?.split(', since ')[0];
 }
 
 /**
@@ -136,8 +128,8 @@ export function waitCondition(
  * `reasonsWithoutEvent`.
  */
 export function waitEvents(
-  about: AnyObject & { readonly status?: { readonly conditions?: readonly WorkloadCondition[] } },
-  conditions: readonly WorkloadCondition[],
+  about: Reporting,
+  conditions: Conditions,
   reasonsWithoutEvent: ReadonlySet<string>,
 ): readonly Write[] {
   const wait = findCondition(conditions, waiting);
@@ -147,17 +139,19 @@ export function waitEvents(
   return [{ kind: 'event', about, type: 'Normal', reason: 'RolloutWaiting', message }];
 }
 
-/** Undefined without a rollback. `isDown` means that the workload wants pods, but none of the stable revision is ready. */
-export function rollbackCondition(
-  { serving, workload }: Pick<Rollout, 'serving' | 'workload'>,
+/** Sets or removes the condition `RolledBack`. `isDown`: the workload wants pods, but none of its target is ready. */
+export function withRollback(
+  conditions: Conditions,
+  rollout: Rollout,
   { isDown }: { readonly isDown: boolean },
-  now: Now,
-): (Required<WorkloadCondition> & { readonly type: typeof rolledBack; readonly status: 'True' }) | undefined {
+): Conditions {
+  const { now, serving, workload } = rollout;
   const reason = marksOf(serving.rejected).verdict?.signal;
-  if (reason === undefined) return undefined;
+  if (reason === undefined) return withoutCondition(conditions, rolledBack);
   const advice = followsConfig(workload) ? ': a rollback does not restore ConfigMaps and Secrets, so correct them' : '';
   const message = `${serving.verdict}${isDown ? `, but none of its pods is ready${advice}` : ''}`;
-  return { type: rolledBack, status: 'True', reason, message, lastTransitionTime: formatTime(now.wallMs) };
+  const lastTransitionTime = formatTime(now.wallMs);
+  return withCondition(conditions, { type: rolledBack, status: 'True', reason, message, lastTransitionTime });
 }
 
 export function replicaCount(count: number, age: 'new' | 'old'): string {

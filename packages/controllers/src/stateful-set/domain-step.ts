@@ -13,17 +13,19 @@ import { keyOf } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import { revisionOfPod } from '../revision-history.ts';
 import { markWrites } from '../rollout/revision-writes.ts';
-import type { SetRollout } from '../rollout/set-rollout.ts';
+import type { SetReplica, SetTarget } from '../rollout/set-rollout.ts';
 import { domainName, ofFirstDomain, upgradeDomains, usableDomains } from '../upgrade-domains.ts';
 
-interface Replica {
+export interface Replica extends SetReplica {
   readonly ordinal: number;
-  readonly pod: Stored<Pod>;
-  readonly isAvailable: boolean;
-  readonly isUpdated: boolean;
 }
 
-export function recordedStep({ history: { present }, serving }: SetRollout): OrdinalStep | undefined {
+export interface StatefulTarget extends SetTarget<Stored<StatefulSet>> {
+  /** By ascending ordinal. */
+  readonly replicas: readonly Replica[];
+}
+
+export function recordedStep({ history: { present }, serving }: StatefulTarget): OrdinalStep | undefined {
   const { domain } = marksOf(present);
   const isValid = domain !== undefined && 'revision' in domain && domain.revision === String(present?.revision);
   return isValid && serving.rejected === undefined ? domain : undefined;
@@ -41,31 +43,23 @@ export function isUpdateHealthy({ spec }: StatefulSet, replicas: readonly Replic
  * Records the domain of the next pods to update, from the ordinal `first` on. No pod may change until this returns
  * undefined.
  */
-export function domainStepWrites(
-  set: Stored<StatefulSet>,
-  { first, replicas }: { readonly first: number; readonly replicas: readonly Replica[] },
-  rollout: SetRollout,
-  view: View,
-): readonly Write[] | undefined {
-  const { present, writes } = rollout.history;
+export function domainStepWrites(target: StatefulTarget, first: number): readonly Write[] | undefined {
+  const { history, replicas } = target;
+  const { present, writes } = history;
   const old = replicas.filter(({ isUpdated, ordinal, pod }) => !isUpdated && ordinal >= first && pod.spec.nodeName);
-  const domain = nextStep(set, { old, replicas }, rollout, view);
+  const domain = nextStep(target, old);
   const marks = present === undefined ? [] : markWrites(present, { domain });
   if (present === undefined ? domain === undefined : marks.length === 0) return undefined;
   return writes.length > 0 ? writes : marks;
 }
 
-function nextStep(
-  set: Stored<StatefulSet>,
-  { old, replicas }: { readonly old: readonly Replica[]; readonly replicas: readonly Replica[] },
-  rollout: SetRollout,
-  view: View,
-): OrdinalStep | undefined {
+function nextStep(target: StatefulTarget, old: readonly Replica[]): OrdinalStep | undefined {
+  const { history, replicas, serving, view, workload: set } = target;
   const [label, domainOf] = [upgradeDomainLabel(set.metadata), upgradeDomains(set, view)];
-  if (label === undefined || domainOf === undefined || rollout.serving.rejected !== undefined) return undefined;
+  if (label === undefined || domainOf === undefined || serving.rejected !== undefined) return undefined;
   const confined = (step: OrdinalStep): OrdinalStep =>
     usableDomains(label, set.spec.template.spec, view).has(step.domain) ? step : { ...step, ordinals: [] };
-  const recorded = recordedStep(rollout);
+  const recorded = recordedStep(target);
   if (recorded?.label === label && !isUpdateHealthy(set, replicas)) {
     const updated = new Set(replicas.flatMap(({ isUpdated, ordinal }) => (isUpdated ? ordinal : [])));
     return confined({ ...recorded, later: recorded.later.filter((ordinal) => !updated.has(ordinal)) });
@@ -74,7 +68,7 @@ function nextStep(
   if (inTurn[0] === undefined) return undefined;
   const later = [...new Set(old).difference(new Set(inTurn))];
   return confined({
-    revision: String(rollout.history.present?.revision),
+    revision: String(history.present?.revision),
     label,
     domain: domainName(label, inTurn[0].pod.spec.nodeName, view),
     // A pod with claims follows its volumes, which may move to another domain.

@@ -1,11 +1,8 @@
-import { type Pod, type PodTemplateSpec, resources, type StatefulSet, type Stored, type Volume } from '@berth/api';
+import type { Pod, PodTemplateSpec, StatefulSet, Stored, Volume } from '@berth/api';
 import type { NewObject, View, Write } from '../controller.ts';
-import { objectKey } from '../object-key.ts';
-import { controllerReference } from '../ownership.ts';
 import { revisionLabel } from '../revision-history.ts';
+import { creationOf, deletionOf, newPod } from '../rollout/pod-writes.ts';
 import { claimName, missingClaims, ordinalAfter } from './stateful-claims.ts';
-
-const { pods } = resources;
 
 function podName({ metadata }: Stored<StatefulSet>, ordinal: number): string {
   return `${metadata.name}-${ordinal}`;
@@ -30,6 +27,32 @@ export function podVolumes(
   return [...own, ...claimed];
 }
 
+/** The pod with this ordinal, without its name. */
+export function statefulPod(
+  statefulSet: Stored<StatefulSet>,
+  ordinal: number,
+  revision: string,
+  template: PodTemplateSpec,
+): NewObject {
+  const name = podName(statefulSet, ordinal);
+  const volumes = podVolumes(statefulSet, ordinal, template);
+  const { serviceName: subdomain } = statefulSet.spec;
+  const added = {
+    hostname: name,
+    ...(subdomain !== undefined && { subdomain }),
+    ...(volumes.length > 0 && { volumes }),
+  };
+  return newPod(
+    statefulSet,
+    { ...template, spec: { containers: [], ...template.spec, ...added } },
+    {
+      [revisionLabel]: revision,
+      'statefulset.kubernetes.io/pod-name': name,
+      'apps.kubernetes.io/pod-index': String(ordinal),
+    },
+  );
+}
+
 /** Creates the pod's missing claims, then the pod. */
 export function podCreation(
   statefulSet: Stored<StatefulSet>,
@@ -39,48 +62,12 @@ export function podCreation(
   view: View,
 ): readonly Write[] {
   const name = podName(statefulSet, ordinal);
-  const namespace = statefulSet.metadata.namespace ?? '';
-  const { annotations, finalizers, labels } = template.metadata ?? {};
-  const volumes = podVolumes(statefulSet, ordinal, template);
-  const pod: NewObject & { readonly spec: unknown } = {
-    apiVersion: 'v1',
-    kind: 'Pod',
-    metadata: {
-      name,
-      generateName: `${statefulSet.metadata.name}-`,
-      namespace,
-      labels: {
-        ...labels,
-        [revisionLabel]: revision,
-        'statefulset.kubernetes.io/pod-name': name,
-        'apps.kubernetes.io/pod-index': String(ordinal),
-      },
-      ...(annotations === undefined ? {} : { annotations }),
-      ...(finalizers === undefined ? {} : { finalizers }),
-      ownerReferences: [controllerReference(statefulSet)],
-    },
-    spec: {
-      ...template.spec,
-      hostname: name,
-      ...(statefulSet.spec.serviceName === undefined ? {} : { subdomain: statefulSet.spec.serviceName }),
-      ...(volumes.length === 0 ? {} : { volumes }),
-    },
-  };
+  const pod = statefulPod(statefulSet, ordinal, revision, template);
   const message = `create Pod ${name} in StatefulSet ${statefulSet.metadata.name} successful`;
-  return [
-    ...missingClaims(statefulSet, name, template, view),
-    {
-      kind: 'create',
-      resource: pods.resource,
-      object: pod,
-      event: { about: statefulSet, type: 'Normal', reason: 'SuccessfulCreate', message },
-    },
-  ];
+  const creation = creationOf({ ...pod, metadata: { name, ...pod.metadata } }, statefulSet, message);
+  return [...missingClaims(statefulSet, name, template, view), creation];
 }
 
-export function podDeletion(statefulSet: Stored<StatefulSet>, pod: Stored<Pod>): Write {
-  const { name, uid } = pod.metadata;
-  const message = `delete Pod ${name} in StatefulSet ${statefulSet.metadata.name} successful`;
-  const event = { about: statefulSet, type: 'Normal', reason: 'SuccessfulDelete', message } as const;
-  return { kind: 'delete', resource: pods.resource, key: objectKey(pod), uid, event };
+export function podDeletion(set: Stored<StatefulSet>, pod: Stored<Pod>): Write {
+  return deletionOf(pod, set, `delete Pod ${pod.metadata.name} in StatefulSet ${set.metadata.name} successful`);
 }

@@ -1,45 +1,19 @@
-import {
-  type Pod,
-  resources,
-  revisionTemplate,
-  type StatefulSet,
-  type StatefulSetStatus,
-  type Stored,
-  scaledValue,
-} from '@berth/api';
-import type { AnyObject, Controller, Now, ObjectKey, View, Write } from '../controller.ts';
+import { resources, revisionTemplate, type StatefulSet, type StatefulSetStatus, type Stored } from '@berth/api';
+import type { AnyObject, Controller, ObjectKey, View, Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import { disconnection, wasReadyWhenDisconnected } from '../pod-disconnection.ts';
-import { availableInMs, isFinished, isReady, replacementDelayMs } from '../pod-state.ts';
+import { isFinished, replacementDelayMs } from '../pod-state.ts';
 import { revisionOfPod } from '../revision-history.ts';
-import { burst, type Replacement, setController } from '../rollout/set-controller.ts';
-import { isUpToDate, readySecondsOf, type SetTarget } from '../rollout/set-rollout.ts';
+import { type Replacement, setController } from '../rollout/set-controller.ts';
+import { maxUnavailableOf, type SetTarget } from '../rollout/set-rollout.ts';
 import { positiveCounts } from '../status-write.ts';
-import {
-  type DomainOf,
-  inDomain,
-  replicasToUpdate,
-  upgradeDomains,
-  waitsForEarlierDomain,
-} from '../upgrade-domains.ts';
-import { domainStepWrites, isUpdateHealthy, recordedStep } from './domain-step.ts';
+import { inDomain, replicasToUpdate, upgradeDomains, waitsForEarlierDomain } from '../upgrade-domains.ts';
+import { domainStepWrites, isUpdateHealthy, type Replica, recordedStep, type StatefulTarget } from './domain-step.ts';
 import { claimName, missingClaims, retentionWrites } from './stateful-claims.ts';
-import { ordinalOf, podCreation, podDeletion } from './stateful-pods.ts';
+import { ordinalOf, podCreation, podDeletion, statefulPod } from './stateful-pods.ts';
 
 const { persistentVolumeClaims, statefulSets } = resources;
-
-/** The state of the pod with one ordinal. */
-interface Replica {
-  readonly ordinal: number;
-  readonly pod: Stored<Pod>;
-  /** Ready for long enough, though perhaps terminating. */
-  readonly isServing: boolean;
-  readonly isAvailable: boolean;
-  readonly isUpdated: boolean;
-  /** For a finished pod: the time until it can be replaced. */
-  readonly delayMs: number;
-}
 
 /** Maintains pods with stable names. They start in ascending order of ordinals and terminate in descending order. */
 export const statefulSetController: Controller = setController<Stored<StatefulSet>>({
@@ -48,33 +22,32 @@ export const statefulSetController: Controller = setController<Stored<StatefulSe
   watches: [{ resource: persistentVolumeClaims.resource, keys: statefulSetOfClaim }],
   mayOwn: (set, pod) => ordinalOf(set, pod) !== undefined,
   replace,
-  rejectionEvents(about, { kind, metadata }, why) {
-    const message = `create ${kind} ${metadata.name} in StatefulSet ${about.metadata.name} failed error: ${why}`;
-    return [{ kind: 'event', about, type: 'Warning', reason: 'FailedCreate', message }];
-  },
+  wantsReplica: (set) => wantedOrdinals(set).end > partitionOf(set),
+  podOf: (set, label, template) => statefulPod(set, partitionOf(set), label, template),
+  rejectionText: (set, { kind, metadata }, why) =>
+    `create ${kind} ${metadata.name} in StatefulSet ${set.metadata.name} failed error: ${why}`,
 });
 
-function replace(statefulSet: Stored<StatefulSet>, target: SetTarget, view: View, now: Now): Replacement {
+function replace(own: SetTarget<Stored<StatefulSet>>): Replacement {
+  const { isHeld, workload: statefulSet } = own;
   const { replicas: wanted = 1, updateStrategy } = statefulSet.spec;
-  const replicas = replicasOf(statefulSet, target, now);
+  const replicas = own.replicas
+    .map((replica) => ({ ...replica, ordinal: ordinalOf(statefulSet, replica.pod) ?? -1 }))
+    .filter(({ ordinal }) => ordinal >= 0)
+    .toSorted((left, right) => left.ordinal - right.ordinal);
+  const target = { ...own, replicas };
   const unfinished = replicas.filter(({ pod }) => !isFinished(pod));
-  const isHeld = target.pace.kind === 'held';
-  const isComplete =
-    !isHeld &&
-    unfinished.length === wanted &&
-    unfinished.every(({ isAvailable, isUpdated }) => isAvailable && isUpdated);
+  const isUpToDate = unfinished.every(({ isAvailable, isUpdated }) => isAvailable && isUpdated);
+  const isComplete = !isHeld && unfinished.length === wanted && isUpToDate;
   const first = updateStrategy?.type === 'OnDelete' ? Number.POSITIVE_INFINITY : partitionOf(statefulSet);
+  const kept = unfinished.filter(({ isUpdated, ordinal, pod }) => !isUpdated && ordinal < first && !isDeleting(pod));
   return {
     wanted,
     isComplete,
-    notUpdated: unfinished.filter(({ isUpdated, ordinal, pod }) => !isUpdated && ordinal < first && !isDeleting(pod))
-      .length,
-    status: statusOf(statefulSet, unfinished, target, { isComplete }),
-    stepWrites: isHeld ? undefined : domainStepWrites(statefulSet, { first, replicas }, target.rollout, view),
-    writes: [
-      ...claimWrites(statefulSet, replicas, view),
-      ...nextSteps(statefulSet, replicas, target, view).slice(0, burst),
-    ],
+    notUpdated: kept.length,
+    status: statusOf({ ...own, replicas: unfinished }, { isComplete }),
+    stepWrites: isHeld ? undefined : domainStepWrites(target, first),
+    writes: [...claimWrites(target), ...nextSteps(target)],
   };
 }
 
@@ -89,26 +62,13 @@ function statefulSetOfClaim({ metadata: { name, namespace } }: AnyObject, view: 
     .map(objectKey);
 }
 
-function replicasOf(statefulSet: Stored<StatefulSet>, target: SetTarget, now: Now): readonly Replica[] {
-  return target.rollout.pods
-    .flatMap((pod): readonly Replica[] => {
-      const ordinal = ordinalOf(statefulSet, pod);
-      if (ordinal === undefined) return [];
-      const isServing = !isFinished(pod) && availableInMs(pod, readySecondsOf(target, pod), now) === 0;
-      const isAvailable = isServing && !isDeleting(pod);
-      const isUpdated = isUpToDate(target, pod);
-      return [{ ordinal, pod, isServing, isAvailable, isUpdated, delayMs: replacementDelayMs(pod, now) }];
-    })
-    .toSorted((left, right) => left.ordinal - right.ordinal);
-}
-
 function wantedOrdinals({ spec }: StatefulSet): { readonly first: number; readonly end: number } {
   const first = spec.ordinals?.start ?? 0;
   return { first, end: first + (spec.replicas ?? 1) };
 }
 
 /** Updates the owners of claims before any pod is deleted, and creates the missing claims of pending pods. */
-function claimWrites(statefulSet: Stored<StatefulSet>, replicas: readonly Replica[], view: View): readonly Write[] {
+function claimWrites({ replicas, view, workload: statefulSet }: StatefulTarget): readonly Write[] {
   if ((statefulSet.spec.volumeClaimTemplates ?? []).length === 0) return [];
   const { end, first } = wantedOrdinals(statefulSet);
   const isSurplus = (ordinal: number): boolean => ordinal < first || ordinal >= end;
@@ -129,18 +89,14 @@ function claimWrites(statefulSet: Stored<StatefulSet>, replicas: readonly Replic
 /**
  * With `OrderedReady`, each step waits until the preceding pods are available. `Parallel` waits only during updates.
  */
-function nextSteps(
-  statefulSet: Stored<StatefulSet>,
-  replicas: readonly Replica[],
-  target: SetTarget,
-  view: View,
-): readonly Write[] {
+function nextSteps(target: StatefulTarget): readonly Write[] {
+  const { now, replicas, view, workload: statefulSet } = target;
   const isOrdered = statefulSet.spec.podManagementPolicy !== 'Parallel';
   const { end, first } = wantedOrdinals(statefulSet);
   const byOrdinal = new Map(replicas.map((replica) => [replica.ordinal, replica]));
   const steps: Write[] = [];
   let waitsForNode = false;
-  const step = target.pace.kind === 'held' ? undefined : recordedStep(target.rollout);
+  const step = target.isHeld ? undefined : recordedStep(target);
   const [confined, later] = [new Set(step?.ordinals), new Set(step?.later)];
   const templateAt = (ordinal: number) => inDomain(target.template, confined.has(ordinal) ? step : undefined);
   const misplaced = replicas.filter(
@@ -148,24 +104,25 @@ function nextSteps(
   );
   if (misplaced.length > 0) return misplaced.map(({ pod }) => podDeletion(statefulSet, pod));
   const isProtected = protectedRevision(statefulSet, replicas) !== undefined;
+  // Pods below the partition get their previous revision, and so do those of later domains while a new pod is unavailable.
+  const previous =
+    target.revisions.find(({ metadata }) => metadata.name === statefulSet.status?.currentRevision) ??
+    target.serving.stable;
   const createPod = (ordinal: number) =>
-    missingPod(
-      statefulSet,
-      ordinal,
-      { ...target, template: templateAt(ordinal), isHeld: isProtected && later.has(ordinal) },
-      view,
-    );
+    previous !== undefined && (ordinal < partitionOf(statefulSet) || (isProtected && later.has(ordinal)))
+      ? podCreation(statefulSet, ordinal, previous.metadata.name, revisionTemplate(previous), view)
+      : podCreation(statefulSet, ordinal, target.label, templateAt(ordinal), view);
   for (let ordinal = first; ordinal < end; ordinal += 1) {
     const replica = byOrdinal.get(ordinal);
     if (replica === undefined) steps.push(...createPod(ordinal));
     else if (isFinished(replica.pod) && !isDeleting(replica.pod))
-      steps.push(...(replica.delayMs > 0 ? [] : [podDeletion(statefulSet, replica.pod)]));
+      steps.push(...(replacementDelayMs(replica.pod, now) > 0 ? [] : [podDeletion(statefulSet, replica.pod)]));
     else if (replica.isAvailable || !isOrdered) continue;
     else if (wasReadyWhenDisconnected(replica.pod)) {
       // This pod has already started, so later pods may be created. Nothing is deleted until it is back.
       waitsForNode = true;
       continue;
-    } else if (isStuckInOldRevision(statefulSet, replica, replicas)) steps.push(podDeletion(statefulSet, replica.pod));
+    } else if (isStuckInOldRevision(target, replica)) steps.push(podDeletion(statefulSet, replica.pod));
     if (isOrdered) return steps;
   }
   if (waitsForNode) return steps;
@@ -175,14 +132,10 @@ function nextSteps(
   if (finished.length > 0) return [...steps, ...finished.map(({ pod }) => podDeletion(statefulSet, pod))];
   const toDelete = isOrdered ? condemned.slice(0, 1).filter((last) => canScaleDown(last, replicas)) : condemned;
   steps.push(...toDelete.filter(({ pod }) => !isDeleting(pod)).map(({ pod }) => podDeletion(statefulSet, pod)));
-  if ((condemned.length > 0 && isOrdered) || target.pace.kind === 'suspect') return steps;
+  if ((condemned.length > 0 && isOrdered) || target.phase.suspicion !== undefined) return steps;
   return [
     ...steps,
-    ...updates(
-      statefulSet,
-      replicas.filter(({ ordinal }) => ordinal >= first && ordinal < end),
-      upgradeDomains(statefulSet, view),
-    ),
+    ...updates({ ...target, replicas: replicas.filter(({ ordinal }) => ordinal >= first && ordinal < end) }),
   ];
 }
 
@@ -194,24 +147,6 @@ function canScaleDown(last: Replica, replicas: readonly Replica[]): boolean {
   return isDeleting(last.pod) || replicas.every((other) => other === last || other.isAvailable) || last.isAvailable;
 }
 
-/**
- * Pods below the partition are created again with their previous revision. So is a pod that `isHeld` in a later upgrade
- * domain while a new pod is unavailable.
- */
-function missingPod(
-  statefulSet: Stored<StatefulSet>,
-  ordinal: number,
-  { isHeld, label, rollout: { history, serving }, template }: SetTarget & { readonly isHeld: boolean },
-  view: View,
-): readonly Write[] {
-  const { status } = statefulSet;
-  const current = history.known.find(({ metadata }) => metadata.name === status?.currentRevision) ?? serving.stable;
-  const keepsOld = current !== undefined && (isHeld || ordinal < partitionOf(statefulSet));
-  return keepsOld
-    ? podCreation(statefulSet, ordinal, current.metadata.name, revisionTemplate(current), view)
-    : podCreation(statefulSet, ordinal, label, template, view);
-}
-
 /** The first ordinal that is updated: a partition counts from the first pod. */
 function partitionOf({ spec }: StatefulSet): number {
   return (spec.ordinals?.start ?? 0) + (spec.updateStrategy?.rollingUpdate?.partition ?? 0);
@@ -221,14 +156,11 @@ function partitionOf({ spec }: StatefulSet): number {
  * A pod that never becomes ready blocks all others. If the template has been corrected since, the pod is not waited
  * for.
  */
-function isStuckInOldRevision(
-  statefulSet: Stored<StatefulSet>,
-  replica: Replica,
-  replicas: readonly Replica[],
-): boolean {
-  const { isUpdated, ordinal, pod } = replica;
+function isStuckInOldRevision({ replicas, workload: statefulSet }: StatefulTarget, replica: Replica): boolean {
+  const { isUpdated, ordinal, pod, servingInMs } = replica;
   const isRolling = statefulSet.spec.updateStrategy?.type !== 'OnDelete';
-  const isStuck = isRolling && !isUpdated && !isDeleting(pod) && !isReady(pod) && ordinal >= partitionOf(statefulSet);
+  const isStuck =
+    isRolling && !isUpdated && !isDeleting(pod) && servingInMs === undefined && ordinal >= partitionOf(statefulSet);
   if (!isStuck || disconnection(pod) !== undefined) return false;
   const revision = revisionOfPod(pod);
   // A later pod was only created after this one had been ready, so the serving revision is not the cause.
@@ -248,14 +180,11 @@ function protectedRevision({ status }: Stored<StatefulSet>, replicas: readonly R
 }
 
 /** Updates pods from the highest ordinal to the lowest, within `maxUnavailable`. */
-function updates(
-  statefulSet: Stored<StatefulSet>,
-  replicas: readonly Replica[],
-  domainOf: DomainOf | undefined,
-): readonly Write[] {
+function updates({ replicas, view, workload: statefulSet }: StatefulTarget): readonly Write[] {
+  const domainOf = upgradeDomains(statefulSet, view);
   const { replicas: wanted = 1, updateStrategy } = statefulSet.spec;
   if (updateStrategy?.type === 'OnDelete') return [];
-  const maxUnavailable = Math.max(1, scaledValue(updateStrategy?.rollingUpdate?.maxUnavailable ?? 1, wanted, 'up'));
+  const maxUnavailable = maxUnavailableOf(statefulSet, wanted);
   let unavailable = wanted - replicas.filter(({ isAvailable }) => isAvailable).length;
   const steps: Write[] = [];
   const old = replicas.filter(
@@ -279,13 +208,10 @@ function updates(
 }
 
 /** A revision that was rolled back stays the `updateRevision`, so that clients do not consider the rollout complete. */
-function statusOf(
-  { metadata, status: before }: Stored<StatefulSet>,
-  unfinished: readonly Replica[],
-  { label, rollout: { history, serving } }: SetTarget,
-  { isComplete }: { readonly isComplete: boolean },
-): StatefulSetStatus {
-  const { updateRevision } = history;
+function statusOf(target: StatefulTarget, { isComplete }: { readonly isComplete: boolean }): StatefulSetStatus {
+  const { label, replicas: unfinished, serving } = target;
+  const { metadata, status: before } = target.workload;
+  const { updateRevision } = target.history;
   const countOf = (revision: string): number =>
     unfinished.filter(({ pod }) => revisionOfPod(pod) === revision && !isDeleting(pod)).length;
   const currentRevision = isComplete
@@ -295,13 +221,13 @@ function statusOf(
     observedGeneration: metadata.generation ?? 0,
     replicas: unfinished.length,
     ...positiveCounts({
-      readyReplicas: unfinished.filter(({ pod }) => isReady(pod)).length,
+      readyReplicas: unfinished.filter(({ servingInMs }) => servingInMs !== undefined).length,
       currentReplicas: countOf(currentRevision),
       updatedReplicas: countOf(updateRevision),
     }),
     currentRevision,
     updateRevision,
     collisionCount: before?.collisionCount ?? 0,
-    availableReplicas: unfinished.filter(({ isServing }) => isServing).length,
+    availableReplicas: unfinished.filter(({ servingInMs }) => servingInMs === 0).length,
   };
 }

@@ -291,3 +291,7 @@ describe('endpoints', () => {
     expect(endpoints(...given).split).toBeUndefined();
   });
 });
+
+test('a rejected revision without steps has no share', () => {
+  expect(canaryWeight({ metadata: { annotations: { [rolledBackAnnotation]: 'Crash: why' } } })).toBeUndefined();
+});

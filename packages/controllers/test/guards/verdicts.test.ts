@@ -1,4 +1,11 @@
-import { configHashAnnotation, isProven, resources, retainedName, rolledBackAnnotation } from '@berth/api';
+import {
+  configHashAnnotation,
+  isLastProven,
+  isProven,
+  resources,
+  retainedName,
+  rolledBackAnnotation,
+} from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { Loops } from '../../../../test/support/controllers/loops.ts';
 import { imageOf, type RolledKind, RunningWorkloads } from '../../../../test/support/controllers/running-workloads.ts';
@@ -157,6 +164,26 @@ test('a ConfigMap that is deleted after a change keeps the template', () => {
   expect(web.outcome()).toBe('v1 restarted');
 });
 
+test('a ConfigMap that is deleted and created with other data restarts the pods', () => {
+  const web = following('Deployment');
+  web.cluster.delete('configmaps', 'default/old');
+  web.outcome();
+  web.cluster.create('configmaps', { metadata: { namespace: 'default', name: 'old' }, data: { value: 'other' } });
+  expect(web.outcome()).toBe('v1 restarted');
+});
+
+test('a proof is superseded only by a revision that has run', () => {
+  const web = following('Deployment');
+  const name = web.roles().current?.metadata.name;
+  web.cluster.edit('deployments.apps', 'default/web', ({ metadata, spec }) => ({
+    metadata: { ...metadata, annotations: {} },
+    spec: { ...spec, replicas: 0 },
+  }));
+  web.release('v2');
+  web.outcome();
+  expect(isLastProven(web.cluster.at('replicasets.apps', `default/${name}`))).toBe(true);
+});
+
 test('a revision without replicas is not proven', () => {
   const web = following('Deployment');
   web.cluster.edit('deployments.apps', 'default/web', ({ spec }) => ({ spec: { ...spec, replicas: 0 } }));
@@ -179,7 +206,7 @@ test('a report fails a rollout, and a minority of failing pods does so after the
       cluster,
       cluster.now,
     );
-    return verdict.kind === 'failed' ? verdict.why : verdict.kind;
+    return verdict.failure?.why ?? verdict.suspicion?.reason ?? 'open';
   };
   expect(judge({})).toBe('open');
   expect(judge({ isOverdue: true })).toContain('1 of 4 new replicas are failing;');

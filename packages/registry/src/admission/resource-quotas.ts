@@ -120,12 +120,14 @@ async function usedWith(
   if (grown.length === 0) return undefined;
   const isCounted = grown.every(({ resource }) => status?.used?.[resource] !== undefined);
   const counted = isCounted ? undefined : await count(quota, kind, additionalOps.reader);
-  const { dryRun, replaces } = context;
-  const released = dryRun && replaces && isInScope(spec, kind, replaces) ? quotaUsage(kind, replaces) : undefined;
+  const released = [(context.dryRun && context.replaces) || []]
+    .flat()
+    .filter((object) => isInScope(spec, kind, object))
+    .reduce<Amounts>((sum, object) => sumOfAmounts(sum, quotaUsage(kind, object)), new Map());
   const steps = grown.map(({ more, most, resource }) => {
     const known = status?.used?.[resource];
     const total = known === undefined ? (counted?.get(resource) ?? parseQuantity('0')) : parseQuantity(known);
-    const used = difference(total, released?.get(resource));
+    const used = difference(total, released.get(resource));
     return { resource, more, most, used, next: addQuantities(used, more) };
   });
   const over = steps.filter(({ most, next }) => compareQuantities(next, most) > 0);

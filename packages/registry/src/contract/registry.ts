@@ -46,8 +46,8 @@ export interface WriteContext {
     /** If set, the sent status is stored, and this is the generation that the object had with it. */
     readonly statusGeneration?: number;
   };
-  /** For the dry run of a creation: quotas count as if this object of the same kind had been deleted. */
-  readonly replaces?: ApiObject | undefined;
+  /** For the dry run of a creation: quotas count as if these objects of the same kind had been deleted. */
+  readonly replaces?: ApiObject | readonly ApiObject[] | undefined;
   /** Shared by the creations of equal pods that differ only in their generated names. */
   readonly siblings?: SiblingGroup;
   /** How unknown fields are handled. Default `Ignore`, which drops them. */

@@ -19,9 +19,9 @@ export const controllerMutants: readonly Mutant[] = [
   mutant(
     'B18',
     'a StatefulSet update counts a terminating pod as available',
-    'controllers/src/stateful-set/stateful-set-controller.ts',
-    'isServing && !isDeleting(pod)',
-    'isServing',
+    'controllers/src/rollout/set-rollout.ts',
+    'inMs === 0 && !isDeleting(pod)',
+    'inMs === 0',
   ),
   mutant(
     'B19',
@@ -155,9 +155,9 @@ export const controllerMutants: readonly Mutant[] = [
   mutant(
     'D19',
     'a StatefulSet counts a terminating pod as available while it is still ready',
-    'controllers/src/stateful-set/stateful-set-controller.ts',
-    'const isAvailable = isServing && !isDeleting(pod);',
-    'const isAvailable = isServing;',
+    'controllers/src/rollout/set-rollout.ts',
+    'isAvailable: inMs === 0 && !isDeleting(pod)',
+    'isAvailable: inMs === 0',
   ),
   mutant(
     'D20',
