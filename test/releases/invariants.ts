@@ -18,7 +18,7 @@ import type { Setup } from './sequences.ts';
 import { canaryShare } from './shop-files.ts';
 
 export class Violation extends Error {
-  readonly invariant: 'served' | 'share' | 'openSteps' | 'kept' | 'unchanged' | 'planned';
+  readonly invariant: 'served' | 'share' | 'openSteps' | 'kept' | 'unchanged' | 'planned' | 'verdict';
 
   constructor(invariant: Violation['invariant'], text: string) {
     super(`${invariant}: ${text}`);

@@ -1,7 +1,7 @@
 import { type Deployment, type Kind, type Pod, type PodSpec, resources, type Service, type Stored } from '@berth/api';
 import type { ReleaseCluster } from './release-cluster.ts';
 import type { Setup } from './sequences.ts';
-import { host, publishedPort } from './shop-files.ts';
+import { faultOf, host, publishedPort } from './shop-files.ts';
 
 // What clients and kubectl would see. Nothing here asks the product which revision or which pod serves.
 
@@ -64,6 +64,11 @@ export function history(cluster: ReleaseCluster): readonly Revision[] {
   return [...ofDeployment, ...ofSet]
     .filter(({ template }) => releaseOf(template.spec) > 0)
     .sort((one, other) => other.number - one.number);
+}
+
+/** The message of the condition `RolledBack`. */
+export function rollbackOf(cluster: ReleaseCluster, setup: Setup): string | undefined {
+  return workloadOf(cluster, setup)?.status?.conditions?.find(({ type }) => type === 'RolledBack')?.message;
 }
 
 /** The rule of `kubectl rollout status`. */
@@ -136,6 +141,7 @@ export function outageOf(cluster: ReleaseCluster, reached: readonly Reached[] | 
   if (reached.length === 0) return { isGap: true, text: 'no ready pod gets the requests' };
   for (const { pod, port } of reached) {
     const { image = '' } = pod.spec.containers[0] ?? {};
+    if (faultOf(image) === 'exits') return { isGap: false, text: `${image} has exited, but gets requests` };
     if (image.split('-')[1] !== String(port)) return { isGap: false, text: `${image} gets requests at port ${port}` };
     const backend = backendOf(pod.spec);
     if (

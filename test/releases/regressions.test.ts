@@ -21,7 +21,28 @@ const badMigration = { do: 'release', failsMigration: true } as const;
 const stopFirst = { ...migrating, tool: 'stack', strategy: 'recreate' } as const;
 const gitOps = { tool: 'gitOps' } as const;
 
+const recreate = { strategy: 'recreate' } as const;
+const startCluster = { do: 'startCluster' } as const;
+
 const cases: readonly (readonly [string, Partial<Setup>, ...Step[]])[] = [
+  [
+    'a waiting canary goes through two slow starts of the cluster',
+    { strategy: 'manualCanary' },
+    release,
+    startCluster,
+    startCluster,
+  ],
+  [
+    'the stable revision wakes with a changed Secret',
+    { ...migrating, ...followed, sleeps: true },
+    badMigration,
+    abort,
+    sleep,
+    { do: 'rotateSecret' },
+  ],
+  ['a release without surge is refused', recreate, { do: 'release', fault: 'refused' }],
+  ['a release without surge is never scheduled', recreate, { do: 'release', fault: 'unschedulable' }],
+  ['a canary exits with 0', { strategy: 'timedCanary' }, { do: 'release', fault: 'exits' }],
   ['an earlier release fails its migration', { ...migrating, tool: 'stack' }, release, { do: 'failedUndo' }],
   ['an earlier release without surge fails its migration', stopFirst, release, { do: 'failedUndo' }],
   ['an earlier release precedes its failing migration', { ...migrating, ...gitOps }, release, { do: 'failedUndo' }],

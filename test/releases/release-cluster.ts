@@ -1,4 +1,13 @@
-import { type ApiObject, type Kind, noRequests, type Pod, resources, type Stored } from '@berth/api';
+import {
+  type ApiObject,
+  isDoneOnSuccess,
+  type Kind,
+  noRequests,
+  type Pod,
+  type PodStatus,
+  resources,
+  type Stored,
+} from '@berth/api';
 import { type Core, openCore, placeholderSigner, startCoreLoops, UsageDirectory } from '@berth/control-plane';
 import { allControllers, defaultTimings } from '@berth/controllers';
 import { memoryStore, prefixRange, revision } from '@berth/store';
@@ -11,7 +20,7 @@ import { LearnedTimes, type PodTimes } from '../../packages/rehearsal/src/model/
 import { ServerModel } from '../../packages/rehearsal/src/model/server-model.ts';
 import { applyAll, stateOf } from '../support/rehearsal/forked-state.ts';
 import { namespace, RegistryClient } from './registry-client.ts';
-import { object } from './shop-files.ts';
+import { faultOf, object } from './shop-files.ts';
 
 /** These controllers have no part in a release, and would take most of a sequence's time. */
 const unrelatedControllers =
@@ -29,10 +38,19 @@ let empty: Promise<ForkState> | undefined;
 
 async function emptyState(): Promise<ForkState> {
   const topology = { dataCenters: 1, nodesPerDataCenter: 2, servers: 1, demo: false };
+  const labels = { 'pod-security.kubernetes.io/enforce': 'baseline' };
   await using fork = await openSimulatedCluster(topology, Date.UTC(2026, 0));
-  await applyAll(fork, namespace, [object('v1', 'Namespace', namespace, {})]);
+  await applyAll(fork, namespace, [object('v1', 'Namespace', namespace, { metadata: { name: namespace, labels } })]);
   await fork.world.runFor(1_000);
   return await stateOf(fork);
+}
+
+/** A container that may complete stays ready after it has exited with code 0. */
+function withExit(pod: Pod, status: PodStatus): PodStatus {
+  const [container] = status.containerStatuses ?? [];
+  if (container?.ready !== true || !isDoneOnSuccess(pod, container.name) || faultOf(container.image) !== 'exits')
+    return status;
+  return { ...status, containerStatuses: [{ ...container, state: { terminated: { exitCode: 0 } } }] };
 }
 
 /** A fork in which programs can crash, and whose proxy reports requests. */
@@ -47,6 +65,9 @@ export class ReleaseCluster implements AsyncDisposable {
   recentTraffic: { readonly image: string; readonly requests: number } | undefined;
   readonly #state: ForkState;
   readonly #parts = new AsyncDisposableStack();
+  #machines: { readonly servers: ServerModel; readonly nodes: NodeModel } | undefined;
+  /** During a start of the cluster, the pods whose image is not back on their node yet. */
+  #lacksImage: (pod: Pod) => boolean = () => false;
   #requested: string | undefined;
   #onDemand: ((nodeName: string) => void) | undefined;
 
@@ -98,6 +119,30 @@ export class ReleaseCluster implements AsyncDisposable {
     this.#onDemand?.('node-1');
   }
 
+  /**
+   * Switches all machines off, and starts them as a busy host does: the nodes connect one after another, no container
+   * starts for longer than a monitoring period, and the pods that are `first` recover before the others.
+   */
+  async startSlowly(first: (pod: Pod) => boolean): Promise<void> {
+    if (this.#machines === undefined) return;
+    const { nodes, servers } = this.#machines;
+    const all = [...nodes.nodes.values()];
+    servers.setPower(['server-1'], false);
+    for (const node of all) nodes.setPower(node, 'off');
+    await this.world.runFor(20_000);
+    this.#lacksImage = () => true;
+    servers.setPower(['server-1'], true);
+    for (const node of all) {
+      await this.world.runFor(2_000);
+      nodes.setPower(node, 'on');
+    }
+    for (const lacksImage of [(pod: Pod) => !first(pod), () => false]) {
+      await this.world.runFor(15_000);
+      this.#lacksImage = lacksImage;
+      for (const node of all) node.retryBlocked();
+    }
+  }
+
   /** What a plan would have started from. */
   async stateAt(moment: Moment): Promise<ForkState> {
     const range = { ...prefixRange('/registry/'), revision: revision(moment.revision) };
@@ -121,6 +166,13 @@ export class ReleaseCluster implements AsyncDisposable {
       ofNewPod: (pod: Stored<Pod>) => this.#run(pod, nodes),
     });
     const nodes: NodeModel = this.#parts.use(new NodeModel(core, this.#parts.use(servers), times, withheld));
+    this.#machines = { servers, nodes };
+    for (const node of nodes.nodes.values()) {
+      const [obstacleOf, report] = [node.obstacleOf.bind(node), node.report.bind(node)];
+      const missing = { reason: 'ImagePullBackOff', message: 'the image is not on the node' };
+      node.obstacleOf = (pod) => (this.#lacksImage(pod) ? missing : obstacleOf(pod));
+      node.report = (pod, status, isGone) => report(pod, status && withExit(pod, status), isGone);
+    }
     const usage = this.#parts.use(this.#usage());
     const settings = { ...defaultTimings, ...header.settings, rootCaPem: header.caBundle, kubernetesServiceIp: '' };
     const controllers = allControllers(settings).filter(({ name }) => !unrelatedControllers.test(name));
@@ -130,7 +182,10 @@ export class ReleaseCluster implements AsyncDisposable {
 
   /** A crashing container restarts twice, which fails a rollout, and then only when it can succeed. */
   #run(pod: Stored<Pod>, { nodes }: NodeModel): PodTimes {
+    const fault = faultOf(pod.spec.containers[0]?.image);
+    if (fault === 'unready') return { ...podTimes, readyMs: Number.POSITIVE_INFINITY };
     const crashes = (): boolean =>
+      (fault === 'exits' && !isDoneOnSuccess(pod, 'web')) ||
       pod.spec.containers.some(({ image }) => image?.endsWith('crash') || image === this.outdatedImage) ||
       podConfig(pod, { cache: this.core.cache, withheld: this.#state.withheld }).settings.some(({ text }) =>
         text.endsWith('crash'),

@@ -3,12 +3,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { Violation } from './invariants.ts';
-import { history, isReady, releaseOf, sitePods } from './observations.ts';
+import { history, isReady, releaseOf, rollbackOf, sitePods, workloadOf } from './observations.ts';
 import { ReleaseCluster } from './release-cluster.ts';
 import { type Sequence, type Setup, type Step, sequences } from './sequences.ts';
+import { faultOf } from './shop-files.ts';
 import { ShopUser, settleMs } from './shop-user.ts';
 
 const hurriedMs = 2_500;
+const deadlineMs = 600_000;
 
 /** Rejects with a `Violation`, whose message has the commands' output and the pods after each step. */
 export async function runSequence({ setup, steps }: Sequence): Promise<void> {
@@ -33,6 +35,7 @@ export async function runSequence({ setup, steps }: Sequence): Promise<void> {
       await runStep({ cluster, setup, user, isSettled }, step).finally(() => log.push(`  ${summaryOf(cluster)}`));
       isSettled = !isHurried(step);
     }
+    await checkVerdict({ cluster, setup, user, isSettled });
   } catch (error) {
     if (error instanceof Error) error.message += `\n${log.join('\n')}`;
     throw error;
@@ -71,6 +74,8 @@ async function runStep(run: Run, step: Step): Promise<void> {
     user.hasDrifted = false;
   }
   await world.runFor(settleMs);
+  // Only its deadline shows that such a release has failed. The site must not stay down any longer.
+  if (invariants.presentOutage !== undefined && awaitsDeadline(run)) await world.runFor(deadlineMs + settleMs);
   await invariants.checkSettled();
   checkRestarts?.();
   const { outage } = user.invariants;
@@ -80,6 +85,23 @@ async function runStep(run: Run, step: Step): Promise<void> {
   const isOver = invariants.presentOutage === undefined;
   if (!findings.some(({ check, severity }) => isOver || severity === 'failure' || check === 'routesServed'))
     throw new Violation('planned', `the plan has no finding, but ${outage.text}`);
+}
+
+/** Whether automatic rollback has yet to reject a template whose pods do not crash, but never become available. */
+function awaitsDeadline({ cluster, setup }: Run): boolean {
+  const { image } = workloadOf(cluster, setup)?.spec.template.spec?.containers[0] ?? {};
+  return setup.strategy !== 'plain' && faultOf(image) !== undefined && rollbackOf(cluster, setup) === undefined;
+}
+
+/** Such a release is rolled back at its deadline, unless it waits for a Job or the site is down without it too. */
+async function checkVerdict(run: Run): Promise<void> {
+  if (!awaitsDeadline(run)) return;
+  const { cluster, setup, user } = run;
+  await cluster.world.runFor(deadlineMs + settleMs);
+  await user.invariants.checkSettled();
+  const wait = workloadOf(cluster, setup)?.status?.conditions?.find(({ type }) => type === 'Waiting');
+  if (awaitsDeadline(run) && wait?.reason !== 'Dependencies' && user.invariants.presentOutage === undefined)
+    throw new Violation('verdict', `the release is not rolled back, and waits ${wait?.message}`);
 }
 
 /** Returns the check that unchanged files have made no revision and replaced no pod. */

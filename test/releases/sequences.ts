@@ -21,6 +21,12 @@ export interface Setup {
 /** `portName` and `portNumber` also change the `targetPort` of a manifest. `path` and `prefix` change the routes of a stack. */
 const releaseParts = ['port', 'backend', 'config', 'portName', 'portNumber', 'path', 'prefix'] as const;
 
+/**
+ * Ways in which a release gets no available replica without crashing: admission refuses its pods, no node has their
+ * memory, the program exits with code 0, or it never passes its probe.
+ */
+export const faults = ['refused', 'unschedulable', 'exits', 'unready'] as const;
+
 export const mistakes = ['targetPort', 'portName', 'configKey', 'host'] as const;
 
 /** After a step with `isHurried`, the next one begins while the rollout is still starting. */
@@ -28,6 +34,7 @@ export type Step =
   | {
       readonly do: 'release';
       readonly crashes?: boolean;
+      readonly fault?: (typeof faults)[number];
       /** The program passes its probes, but answers no request at first. Only with a timed canary or a rolling update. */
       readonly hangs?: boolean;
       readonly failsMigration?: boolean;
@@ -61,6 +68,7 @@ const plainWeights = {
   apply: 2,
   replace: 2,
   pruneDatabase: 1,
+  startCluster: 2,
 };
 
 export function hasSteps({ strategy }: Setup): boolean {
@@ -95,6 +103,8 @@ function isPossible(setup: Setup, step: Step): boolean {
     ...{ stopAndStart: kind !== 'DaemonSet' && !sleeps, wait: strategy === 'timedCanary' },
     ...{ retry: tool === 'gitOps', replace: tool !== 'stack', pruneDatabase: tool === 'applySet' },
   };
+  // `berth stack deploy` changes nothing if admission would refuse a pod.
+  if (step.do === 'release' && step.fault === 'refused') return tool !== 'stack';
   return conditions[step.do] ?? true;
 }
 
@@ -113,13 +123,14 @@ const setups: fc.Arbitrary<Setup> = fc
   })
   .map(supported);
 
+const outcomes = [...Array.from({ length: 9 }, () => undefined), 'crashes', 'crashes', 'crashes', ...faults] as const;
 const releases: fc.Arbitrary<Step> = fc
-  .tuple(sometimes, fc.constantFrom(undefined, ...releaseParts), fc.integer({ min: 0, max: 5 }))
-  .map(([crashes, part, pace]) => ({
+  .tuple(fc.constantFrom(...outcomes), fc.constantFrom(undefined, ...releaseParts), fc.integer({ min: 0, max: 5 }))
+  .map(([outcome, part, pace]) => ({
     do: 'release',
-    ...(crashes && { crashes }),
+    ...(outcome === 'crashes' ? { crashes: true } : outcome && { fault: outcome }),
     ...(part && { with: part }),
-    ...(pace === 4 && { hangs: true }),
+    ...(pace === 4 && (outcome === undefined || outcome === 'crashes') && { hangs: true }),
     ...(pace === 5 && { isHurried: true }),
   }));
 const configurations: fc.Arbitrary<Step> = fc.record({ do: fc.constant('configure'), crashes: fc.boolean() });

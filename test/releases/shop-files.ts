@@ -1,12 +1,12 @@
 import { ingressMetrics } from '@berth/api';
 import type { ManifestObject } from '@berth/client';
-import type { mistakes, Setup } from './sequences.ts';
+import { faults, type mistakes, type Setup } from './sequences.ts';
 
 /** One commit of the shop's repository. */
 export interface Commit {
   /** Counts the pod templates that the user has written. Pods have it in the variable `RELEASE`. */
   readonly release: number;
-  /** The tag says what the program does: `web:3-8080` listens on port 8080, and `web:3-8080-crash` exits. */
+  /** The tag says what the program does: `web:3-8080` listens on port 8080, `web:3-8080-crash` crashes, and see `faultOf`. */
   readonly image: string;
   readonly port: number;
   /** The default is `http`. Without a name, the Service has the number. */
@@ -46,6 +46,14 @@ const prefixLabels = {
   'traefik.http.middlewares.prefix.addprefix.prefix': '/app',
 };
 
+export function faultOf(image: string | undefined): (typeof faults)[number] | undefined {
+  return faults.find((fault) => image?.endsWith(`-${fault}`));
+}
+
+export function isFailing(image: string | undefined): boolean {
+  return image?.endsWith('crash') === true || faultOf(image) !== undefined;
+}
+
 export function firstCommit({ hasBackend, hasMigration, replicas }: Setup): Commit {
   const backends = hasBackend ? ['cache1'] : [];
   return {
@@ -77,6 +85,7 @@ export function composeFile(setup: Setup, commit: Commit): object {
   };
   const size = kind === 'DaemonSet' ? { mode: 'global' } : sleeps ? {} : { replicas: commit.replicas };
   const migrate = commit.migration && { image: `migrate:${commit.migration}`, restart: 'no' };
+  const fault = faultOf(commit.image);
   const site = { host, https: false };
   const hosts = commit.hasAdminHost
     ? [
@@ -91,7 +100,12 @@ export function composeFile(setup: Setup, commit: Commit): object {
     ...(migrate && { depends_on: { migrate: { condition: 'service_completed_successfully' } } }),
     configs: ['settings'],
     secrets: ['token'],
-    deploy: { ...size, update_config: update },
+    deploy: {
+      ...size,
+      update_config: update,
+      ...(fault === 'unschedulable' && { resources: { reservations: { memory: '900G' } } }),
+    },
+    ...(fault === 'refused' && { cap_add: ['NET_ADMIN'] }),
     ...((commit.without === undefined || sleeps) && { 'x-berth-host': hosts }),
     ...(commit.routing === 'prefix' && { 'x-berth-host': undefined, labels: prefixLabels }),
     'x-berth-canary': canaries[strategy],
@@ -144,10 +158,16 @@ function migrationJob(tag: string): ManifestObject {
   return object('batch/v1', 'Job', `migrate-${tag}`, { spec: { backoffLimit: 0, template: { spec } } });
 }
 
-function podsOf(name: string, container: object, migration?: string): object {
+function podsOf(name: string, container: { readonly image: string }, migration?: string): object {
   const labels = { app: name };
-  const order = migration && { annotations: { 'berth.dev/depends-on': `job/migrate-${migration}` } };
-  const template = { metadata: { labels, ...order }, spec: { containers: [{ name, ...container }] } };
+  const annotations = {
+    ...(migration && { 'berth.dev/depends-on': `job/migrate-${migration}` }),
+    ...(faultOf(container.image) === 'exits' && { [`restart.berth.dev/${name}`]: 'OnFailure' }),
+  };
+  const template = {
+    metadata: { labels, ...(Object.keys(annotations).length > 0 && { annotations }) },
+    spec: { containers: [{ name, ...container }] },
+  };
   return { selector: { matchLabels: labels }, template };
 }
 
@@ -166,6 +186,8 @@ function workload(setup: Setup, commit: Commit, names: Readonly<Record<'settings
       { name: 'MODE', valueFrom: { configMapKeyRef: { name: names.settings, key: 'MODE' } } },
     ],
     envFrom: [{ secretRef: { name: names.token } }],
+    ...(faultOf(commit.image) === 'refused' && { securityContext: { capabilities: { add: ['NET_ADMIN'] } } }),
+    ...(faultOf(commit.image) === 'unschedulable' && { resources: { requests: { memory: '900Gi' } } }),
   };
   const spec = {
     ...podsOf('web', container, commit.migration),

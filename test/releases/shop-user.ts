@@ -4,16 +4,16 @@ import type { PlanFlags } from '../../packages/cli/src/plan/plan-request.ts';
 import { restore } from '../../packages/cli/src/restore/restore.ts';
 import { DeployingTool, pathOfObject } from './deploying-tool.ts';
 import { Invariants, Violation } from './invariants.ts';
-import { backendOf, backendOfHost, history, releaseOf, sitePods, workloadOf } from './observations.ts';
+import { backendOf, backendOfHost, history, releaseOf, rollbackOf, sitePods, workloadOf } from './observations.ts';
 import { namespace } from './registry-client.ts';
 import type { ReleaseCluster } from './release-cluster.ts';
 import { hasSteps, type Setup, type Step } from './sequences.ts';
-import { type Commit, firstCommit, manifests, object, timedStepSeconds } from './shop-files.ts';
+import { type Commit, faultOf, firstCommit, isFailing, manifests, object, timedStepSeconds } from './shop-files.ts';
 
 /** Long enough for a rollout of three replicas, or for a rollback. */
 export const settleMs = 35_000;
 const web = { namespace, name: 'web' };
-const isBroken = ({ config, image, migration }: Commit): boolean => `${config} ${image} ${migration}`.includes('crash');
+const isBroken = ({ config, image, migration }: Commit): boolean => [config, image, migration].some(isFailing);
 
 /** Performs steps, and tells the invariants what each one has decided. Calls of `allow` are the downtime that a user chooses. */
 export class ShopUser {
@@ -107,6 +107,8 @@ export class ShopUser {
       case 'sleep':
       case 'wake':
         return this.#setClients(step.do === 'wake');
+      case 'startCluster':
+        return await this.#startCluster();
       case 'stopAndStart':
         return await this.#stopAndStart();
       case 'deletePod':
@@ -135,9 +137,11 @@ export class ShopUser {
     return this.#setup.config === 'followed' && this.commit.config.endsWith('crash');
   }
 
-  /** Some strategies stop the last pod before they start the next. */
-  #changeTemplate(): void {
+  /** Some strategies stop the last pod before they start the next, unless admission would refuse that. */
+  #changeTemplate(image: string | undefined): void {
     const { kind, strategy } = this.#setup;
+    // A change of followed configuration can restart the stable revision instead.
+    if (faultOf(image) === 'refused' && this.#setup.config === 'generated') return;
     if (strategy === 'recreate' || (kind === 'StatefulSet' && this.commit.replicas === 1)) this.#stopPods();
   }
 
@@ -149,7 +153,12 @@ export class ShopUser {
     // A tool that prunes at once would delete the service that the stable revision calls.
     const kept = this.#setup.tool === 'gitOps' ? commit.backends : [];
     return {
-      ...{ ...commit, release, port, image: `web:${release}-${port}${step.crashes ? '-crash' : ''}` },
+      ...{
+        ...commit,
+        release,
+        port,
+        image: `web:${release}-${port}${step.crashes ? '-crash' : step.fault ? `-${step.fault}` : ''}`,
+      },
       hasAdminHost: false,
       routing: step.crashes && (step.with === 'path' || step.with === 'prefix') ? step.with : undefined,
       ...(keepsPorts && step.with === 'portName' && { portName: `web${release}` }),
@@ -182,11 +191,9 @@ export class ShopUser {
     this.commit = commit;
     this.#commits.push(commit);
     this.hasDrifted = false;
-    this.#changeTemplate();
+    this.#changeTemplate(commit.image);
     if (sitePods(this.#cluster).length === 0) this.#stopPods();
-    const assume = [commit.image, `migrate:${commit.migration}`]
-      .filter((image) => image.endsWith('crash'))
-      .map((image) => `${image}=never`);
+    const assume = [commit.image, `migrate:${commit.migration}`].filter(isFailing).map((image) => `${image}=never`);
     // No program runs in a plan, so it cannot know which configuration is bad.
     if (!commit.config.endsWith('crash')) this.planFlags = () => ({ ...this.tool.filesOf(commit), assume });
     await this.tool.deploy(commit, options);
@@ -260,7 +267,7 @@ export class ShopUser {
     if (this.#setup.tool !== 'stack' && template.spec?.containers[0]?.ports?.[0]?.containerPort !== this.commit.port)
       return;
     this.invariants.aborted.delete(releaseOf(template.spec));
-    this.#changeTemplate();
+    this.#changeTemplate(template.spec?.containers[0]?.image);
     this.hasDrifted = true;
     const body = [{ op: 'replace', path: '/spec/template', value: template }];
     const contentType = 'application/json-patch+json';
@@ -299,6 +306,19 @@ export class ShopUser {
     this.#cluster.request(hasClients ? backendOfHost(this.#cluster)?.name : undefined);
   }
 
+  /** A start of the whole cluster is no reason to roll a good release back. */
+  async #startCluster(): Promise<void> {
+    const [cluster, setup] = [this.#cluster, this.#setup];
+    const isGood = !this.crashes && !this.hasDrifted && rollbackOf(cluster, setup) === undefined;
+    const [oldest] = sitePods(cluster);
+    const waited = sitePods(cluster).some(({ spec }) => releaseOf(spec) === this.invariants.openRelease);
+    this.#stopPods('untilRestored');
+    await cluster.startSlowly(({ spec }) => releaseOf(spec) === releaseOf(oldest?.spec));
+    await cluster.world.runFor(settleMs);
+    const rollback = rollbackOf(cluster, setup);
+    if (isGood && waited && rollback !== undefined) throw new Violation('verdict', `the start caused ${rollback}`);
+  }
+
   async #stopAndStart(): Promise<void> {
     const { client, world } = this.#cluster;
     const scale = (replicas: number) =>
@@ -306,8 +326,7 @@ export class ShopUser {
     this.#stopPods();
     // Without automatic rollback, only the newest template starts again, as in Kubernetes.
     const { image } = workloadOf(this.#cluster, this.#setup)?.spec.template.spec?.containers[0] ?? {};
-    if (this.#setup.strategy === 'plain' && (this.crashes || image?.endsWith('crash')))
-      this.invariants.allow('lasting');
+    if (this.#setup.strategy === 'plain' && (this.crashes || isFailing(image))) this.invariants.allow('lasting');
     await scale(0);
     await world.runFor(5_000);
     await scale(this.commit.replicas);
