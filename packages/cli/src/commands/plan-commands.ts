@@ -65,7 +65,7 @@ function planCommand(plan: Command, commands: ObjectCommands): void {
     )
     .option('--strict', 'fail if anything could not be simulated')
     .option('--upgrade', 'report what this version of Berth cannot read or would rewrite')
-    .option('--time-limit <duration>', 'simulated time that the cluster gets to settle (default 15m)', seconds)
+    .option('--time-limit <duration>', 'simulated time that the cluster gets to settle (default 20m)', seconds)
     .option('--cpu-limit <duration>', 'CPU time for each run (default 2m)', seconds)
     .option('--memory-limit <MiB>', 'memory for the plan (default 2048)', wholeNumber)
     .option('-o, --output <form>', 'output format: json; default: text', oneOf(['json']))

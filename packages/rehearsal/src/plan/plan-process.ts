@@ -10,7 +10,8 @@ const defaultPlanLimits: PlanLimits = {
   memoryMib: 2_048,
   cpuMs: 120_000,
   isPerRun: true,
-  settleLimitMs: 900_000,
+  // A rollback at the default deadline of 10 minutes, and the quiet time after it.
+  settleLimitMs: 1_200_000,
 };
 
 export interface PlanOptions {
