@@ -151,7 +151,7 @@ test('deleting or scaling a withheld object is not simulated, but a missing obje
 });
 
 test('a CronJob that runs at the time limit does not hide a failure', async () => {
-  // The limit of 15 minutes ends just after 00:20, when the demo's CronJob is due.
+  // The limit of 20 minutes ends just after 00:25, when the demo's CronJob is due.
   const steps = [{ scale: { object: 'deployment/api', replicas: 30 } }, { wait: '4m' }];
   expect((await plan(state, { steps })).verdict).toBe('failed');
 });

@@ -16,7 +16,9 @@ const build = comparisonCase({
     page_after_failed_build: 'two',
   },
   async life(app) {
+    // Both sides build at the same time, and the label keeps each from taking layers of the other.
     const dockerfile = `FROM ${toolImage} AS app
+LABEL side=${app.name}
 ARG WORD
 COPY page /www/index.html
 RUN echo $WORD >/word
@@ -44,7 +46,7 @@ services:
     app.write('page', 'two');
     await app.start();
     app.see('page_after_rebuild', await app.servedPage());
-    // The first instruction fails, so that the build leaves no layer behind.
+    // The build fails before it has a new layer to leave behind.
     app.write('Dockerfile', dockerfile.replace('ARG WORD', 'COPY absent /'));
     app.write('page', 'three');
     app.see('failed_build_fails_up', !(await app.up()));
