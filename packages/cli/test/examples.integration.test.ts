@@ -141,7 +141,11 @@ test("a namespace's admin deploys the Compose stack, which asks for a certificat
     '--no-wait',
   );
   // Modelled nodes cannot inspect images.
-  expect([deployed.code, deployed.stderr.replace(/.* no node can be asked about .*\n/g, '')]).toEqual([0, '']);
+  const warnings = deployed.stderr.replace(/.* no node can be asked about .*\n/g, '');
+  expect([deployed.code, warnings.replace(/^Warning: .* \[/gm, '[')]).toEqual([
+    0,
+    '[health-checks]\n[versioned-files]\n',
+  ]);
   expect(await admin.berth('apply', '-f', example('compose-stack/backup.yaml'), '-n', 'blog')).toMatchObject(
     withoutWarnings,
   );
