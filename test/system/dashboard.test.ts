@@ -211,7 +211,7 @@ test('a user with a role in one namespace starts in that namespace and sees its 
   await page.getByRole('button', { name: 'Sign in' }).click();
   await page.getByRole('link', { name: /^mailer / }).waitFor();
   await open(page, 'Why');
-  await page.getByRole('link', { name: /huge-/ }).click();
+  await page.getByRole('link', { name: /^PodUnschedulable .*huge-/ }).click();
   await page.getByRole('heading', { name: /^0 of \d nodes can run this pod/ }).waitFor();
   await page.getByRole('heading', { name: 'Chain of causes' }).waitFor();
   expect(await page.getByText(/forbidden/).count()).toBe(0);

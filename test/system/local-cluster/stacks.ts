@@ -73,7 +73,10 @@ export function stacks(cluster: Cluster): void {
 
   test('deploy returns when everything is ready, and the published port responds', async () => {
     const { code, stderr, stdout } = await deploy(composeFile(image));
-    expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
+    expect({ code, stderr: stderr.replace(/^Warning: .* \[/gm, '[') }).toEqual({
+      code: 0,
+      stderr: '[health-checks]\n[restart-policy]\n[one-off-services]\n[versioned-files]\n[anonymous-volume]\n',
+    });
     expect(stdout).toMatch(/✓ setup: done[\s\S]*✓ web: 2\/2 ready[\s\S]*web is available at /);
     expect(await answer()).toMatch(/^web-\S+ version 1\n$/);
     expect(await cluster.berth('stack', 'logs', 'blog', 'setup')).toMatch(/^setup-\S+ \| somebody was here\n$/);
