@@ -34,7 +34,7 @@ interface Machine {
 }
 
 interface Named {
-  readonly metadata: { readonly name: string; readonly uid: string; readonly creationTimestamp: string };
+  readonly metadata: { readonly name: string; readonly uid: string };
 }
 
 const gibibyte = 1024 ** 3;

@@ -18,7 +18,7 @@ export function highestRevision(revisions: readonly AnyObject[]): bigint {
   return numbers.at(-1) ?? 0n;
 }
 
-export function replicaSetOf(pod: AnyObject, view: View): Stored<ReplicaSet> | undefined {
+export function replicaSetOf(pod: AnyObject, view: Pick<View, 'of'>): Stored<ReplicaSet> | undefined {
   const owner = controllerOf(pod);
   if (owner?.kind !== 'ReplicaSet') return undefined;
   return view.of(resources.replicaSets).get(keyOf(pod.metadata.namespace, owner.name));

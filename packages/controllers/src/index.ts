@@ -21,6 +21,7 @@ export { withCurrentConfiguration } from './config-rollout.ts';
 export type * from './controller.ts';
 export { everyKind } from './controller.ts';
 export { CountedMap } from './counted-map.ts';
+export { replicaSetOf } from './deployment-revision.ts';
 export { isFromTemplate, lostFeatures, podSpecPaths, podUses, usedBy } from './feature-uses.ts';
 export { blocksOwnerDeletion, isOwnerGone } from './garbage-collector/assumptions.ts';
 export {

@@ -3,6 +3,7 @@ import {
   hasPendingRestart,
   healthCheckCondition,
   kubernetesBackoffMs,
+  memoryKillReason,
   monitorSeconds,
   pacedRestartCount,
   parseTime,
@@ -189,7 +190,7 @@ function isSettledBefore({ state }: ContainerStatus, timeMs: number): boolean {
 /** Its last run ended as it does when a node loses power, before the node's present session began. */
 function wasKilledBefore({ lastState, state }: ContainerStatus, timeMs: number): boolean {
   const { exitCode = 0, finishedAt = '', reason } = state?.terminated ?? lastState?.terminated ?? {};
-  return [137, 255].includes(exitCode) && reason !== 'OOMKilled' && (parseTime(finishedAt) ?? timeMs) < timeMs;
+  return [137, 255].includes(exitCode) && reason !== memoryKillReason && (parseTime(finishedAt) ?? timeMs) < timeMs;
 }
 
 function statusesOf(status: Pod['status']): readonly ContainerStatus[] {

@@ -101,18 +101,17 @@ function podIssue(pod: Pod, lastWarning: Event | undefined, nowMs: number): PodI
         : `node ${spec.nodeName} has not confirmed that it stopped`;
     return { code: 'PodStuckTerminating', message: `is terminating: ${cause}`, since: metadata.deletionTimestamp };
   }
-  const condition = (wanted: string) => status?.conditions?.find(({ type }) => type === wanted);
-  const since = condition('Ready')?.lastTransitionTime ?? metadata.creationTimestamp;
+  const since = podCondition(pod, 'Ready')?.lastTransitionTime ?? metadata.creationTimestamp;
   if (status?.phase === 'Succeeded') return undefined;
   if (status?.phase === 'Failed') return failedPodIssue(pod, since);
   if (status?.reason === 'NodeLost')
     return { code: 'PodNodeLost', message: `is on node ${spec.nodeName}, which is not reachable`, since };
   const suspended = resumeIssue(pod);
   if (suspended !== undefined) return suspended;
-  const crashing = crashIssue(pod, condition(repeatedCrashesCondition), nowMs);
+  const crashing = crashIssue(pod, podCondition(pod, repeatedCrashesCondition), nowMs);
   if (crashing !== undefined) return crashing;
   if (isPodReady(pod)) return undefined;
-  const scheduled = condition('PodScheduled');
+  const scheduled = podCondition(pod, 'PodScheduled');
   if (scheduled?.reason === 'SchedulingGated') return undefined;
   if (scheduled?.status === 'False') {
     const message = `cannot be scheduled: ${scheduled.message ?? scheduled.reason}`;
@@ -122,7 +121,7 @@ function podIssue(pod: Pod, lastWarning: Event | undefined, nowMs: number): PodI
     .map(waitingIssue)
     .find((issue) => issue !== undefined);
   if (failing !== undefined) return { code: 'ContainerFailing', message: `is not running: ${failing}`, since };
-  const check = condition(healthCheckCondition);
+  const check = podCondition(pod, healthCheckCondition);
   if (check?.message !== undefined && (check.reason === startLimitReason || ageMs(since) >= notReadyAfterMs))
     return { code: 'PodNotReady', message: `is not ready: ${check.message}`, since };
   const isWarned = lastWarning !== undefined && status?.phase !== 'Running';

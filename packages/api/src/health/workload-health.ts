@@ -43,12 +43,13 @@ export function inspectWorkloads(list: ListObjects, nowMs: number, outage?: Heal
     keyOf({ ...spec.scaleTargetRef, namespace: metadata.namespace ?? '' }),
   );
   const ownerOf = topOwners(list);
-  const warnings = lastPodWarnings(list(resources.events));
+  const events = list(resources.events);
+  const warnings = lastPodWarnings(events);
   const podsByOwner = Map.groupBy(list(resources.pods), (pod) => keyOf(ownerOf('Pod', pod)));
   const podProblems = new Map(
     [...podsByOwner].map(([key, pods]) => [key, siblingProblems(pods, (pod) => ownerOf('Pod', pod), warnings, nowMs)]),
   );
-  const kills = lastPodWarnings(list(resources.events).filter(({ reason }) => reason === memoryKillReason));
+  const kills = lastPodWarnings(events.filter(({ reason }) => reason === memoryKillReason));
   const killed = [...podsByOwner.values()].flatMap((pods) =>
     memoryKillProblems(pods, (pod) => ownerOf('Pod', pod), kills, nowMs),
   );

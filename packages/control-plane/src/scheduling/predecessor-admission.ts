@@ -1,11 +1,11 @@
 import { conflict, type Deployment, type Pod, resources, type Stored } from '@berth/api';
-import { controllerOf, replacedPod } from '@berth/controllers';
+import { controllerOf, replacedPod, replicaSetOf } from '@berth/controllers';
 import type { AdmissionStep, ObjectCache } from '@berth/registry';
 import { holdsClaims } from './claim-holder.ts';
 
 type Cache = Pick<ObjectCache, 'of'>;
 
-const { deployments, pods, replicaSets } = resources;
+const { deployments, pods } = resources;
 
 /**
  * Keeps a pod with lasting data off a node while the pod that it replaces may still run there. Access modes do not
@@ -47,8 +47,7 @@ function predecessorOf(pod: Stored<Pod>, cache: Cache): Stored<Pod> | undefined 
 
 function deploymentOf(pod: Stored<Pod>, cache: Cache): Stored<Deployment> | undefined {
   const { namespace } = pod.metadata;
-  const controller = controllerOf(pod);
-  const set = controller?.kind === 'ReplicaSet' && cache.of(replicaSets).get(`${namespace}/${controller.name}`);
-  const owner = set ? controllerOf(set) : undefined;
+  const set = replicaSetOf(pod, cache);
+  const owner = set && controllerOf(set);
   return owner?.kind === 'Deployment' ? cache.of(deployments).get(`${namespace}/${owner.name}`) : undefined;
 }

@@ -4,6 +4,7 @@ import {
   type ContainerStatus,
   formatTime,
   isFinalPhase,
+  memoryKillReason,
   type Pod,
   type ResourceRequirements,
   restartRequestedReason,
@@ -217,7 +218,7 @@ function terminatedState(member: ExitedMember, runs: ReadonlyMap<string, RunStat
 
 function terminationReason(state: ExitedMember['state']): string {
   if (state.startError !== '') return 'StartError';
-  if (state.oomKilled) return 'OOMKilled';
+  if (state.oomKilled) return memoryKillReason;
   return state.exitCode === 0 ? 'Completed' : 'Error';
 }
 
