@@ -68,9 +68,15 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       },
       tests: [
         'controllers/test/guards/restore-steps.test.ts',
+        'controllers/test/guards/restore-hold.test.ts',
         'controllers/test/restore.test.ts',
         'controllers/test/restore-with-copies.test.ts',
       ],
+    },
+    {
+      name: 'revisions after a restore',
+      code: { 'controllers/src/restore/later-revisions.ts': {}, 'controllers/src/restore/restore-hold.ts': {} },
+      tests: ['controllers/test/guards/restore-hold.test.ts', 'controllers/test/guards/later-revisions.test.ts'],
     },
     {
       name: 'cluster restores',

@@ -199,13 +199,21 @@ export {
   type NodeMaintenanceStatus,
 } from './berth/v1/node-maintenance.ts';
 export {
+  hasUnwrittenObjects,
   isRestoreFinished,
   isRestoreRetrying,
+  isRestoreSwitched,
   type Restore,
   type RestoreClaim,
   type RestoreClaimStatus,
   type RestoreStatus,
 } from './berth/v1/restore.ts';
+export {
+  objectsWrittenAnnotation,
+  type RestoreObjects,
+  type RestoreWorkload,
+  restoreCommandOf,
+} from './berth/v1/restore-objects.ts';
 export type { RouteMiddleware } from './berth/v1/route-middleware.ts';
 export {
   type BackupContents,
@@ -1070,7 +1078,7 @@ export {
 export { type ObjectSource, type Restoration, writeRestoration } from './restore/restoration.ts';
 export { findObject, patchForRestore, type RestoreClient } from './restore/restore-client.ts';
 export { plainRestoration, planRestoration, restoreObstacle, wouldBeRetaken } from './restore/restore-plan.ts';
-export { mayCreate, requestRestore, restoresPath } from './restore/restore-request.ts';
+export { canHoldVolumes, mayCreate, requestRestore, restoresPath } from './restore/restore-request.ts';
 export { replacementDirectory, restoreTaskOf, restoreTaskSource } from './restore/restore-tasks.ts';
 export { replicaWarnings, restoreWarnings } from './restore/restore-warnings.ts';
 export { awaitedOwners, mergedOwners, seededUid, withOwnerUids } from './restore/restored-owners.ts';

@@ -483,6 +483,18 @@ const provocations = {
         claim({ 'berth.dev/restore-error': 'the repository is damaged' }),
       ),
   ],
+  RestoreUnfinished: [
+    /^! Critical restore default\/r: .*"berth backup restore nightly -n shop --replace --into default --target far --skip-missing"/,
+    async (fixture) => {
+      const create = (backup: string) =>
+        fixture.create(`${berth}/restores`, {
+          metadata: { name: 'r' },
+          spec: { objects: { backup, target: 'far', namespace: 'shop', skipMissing: true } },
+        });
+      await expect(create('nightly --yes')).rejects.toThrow('spec.objects.backup');
+      await create('nightly');
+    },
+  ],
   VolumeCopyRefused: [
     /^! Warning volumesnapshot default\/daily.*the snapshot does not fit/,
     (fixture) =>

@@ -11,6 +11,7 @@ import {
   hasDockerResolver,
   isFinalPhase,
   isNotificationSecret,
+  isRestoreFinished,
   type Kind,
   networkSettings,
   networkSettingsKey,
@@ -96,6 +97,9 @@ export const usedBy: Readonly<
   ownNames: [],
   destinationRules: [],
   claimLimits: [],
+  heldRestores: [
+    use(resources.restores, (each) => each.spec.objects !== undefined && !isRestoreFinished(each), 'spec.objects'),
+  ],
   dockerBehavior: [],
   dockerNames: [use(resources.pods, (pod) => hasDockerResolver(pod) && !isFinalPhase(pod.status?.phase))],
 };

@@ -95,6 +95,9 @@ test.each<[string, readonly string[], object]>([
   [snapshotResources.snapshots, ['snapshots'], {}],
   ['persistentvolumes', ['snapshots'], clone],
   ['persistentvolumeclaims', ['objectRestores'], restored],
+  [resources.restores.resource, ['heldRestores'], { spec: { objects: {} } }],
+  [resources.restores.resource, [], { spec: { objects: {} }, status: { phase: 'Completed' } }],
+  [resources.restores.resource, [], { spec: {} }],
   ['secrets', ['objectRestores'], restored],
   ['configmaps', ['objectRestores'], restored],
 ])('object %# of %s uses %j', (resource, expected, object) => {

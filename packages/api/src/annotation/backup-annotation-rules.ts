@@ -1,3 +1,4 @@
+import { objectsWrittenAnnotation } from '../berth/v1/restore-objects.ts';
 import {
   backupExcludeAnnotation,
   backupHookError,
@@ -84,6 +85,7 @@ export const backupRules: readonly AnnotationRule[] = [
     ['Deployment', 'StatefulSet', 'DaemonSet'],
     'Its controller waits until a restore has written its revisions.',
   ),
+  state(objectsWrittenAnnotation, ['Restore'], 'With `true`, the Restore no longer waits for its objects.'),
   kept(restoringAnnotation, volume, 'No pod can mount the volume until it is filled from a backup.'),
   kept(restoredAnnotation, volume, 'Identifies the last completed restore.'),
   {

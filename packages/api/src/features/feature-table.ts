@@ -129,6 +129,12 @@ const rows = {
     earlier: 'harmless',
   },
   claimLimits: { title: 'copies within the size of a claim', since: '0.3.0', needs: 'both', earlier: 'harmless' },
+  heldRestores: {
+    title: 'restores that wait for their workloads',
+    since: '0.4.0',
+    needs: 'servers',
+    earlier: 'removes a protection',
+  },
   dockerBehavior: { title: "Docker's behavior in stacks", since: '0.4.0', needs: 'both', earlier: 'harmless' },
   dockerNames: { title: "Docker's names and addresses", since: '0.4.0', needs: 'both', earlier: 'stops serving' },
 } as const;

@@ -1,5 +1,7 @@
 import { type Backup, isBackupFinished } from '../berth/v1/backup.ts';
 import { type BackupSchedule, nextBackupTime } from '../berth/v1/backup-schedule.ts';
+import { hasUnwrittenObjects, isRestoreSwitched, type Restore } from '../berth/v1/restore.ts';
+import { restoreCommandOf } from '../berth/v1/restore-objects.ts';
 import {
   backupExcludeAnnotation,
   lastBackupBytesAnnotation,
@@ -22,6 +24,7 @@ const overdueMarginMs = 10 * 60_000;
 export function backupProblems(list: ListObjects, nowMs: number): readonly HealthProblem[] {
   return [
     ...failedBackups(list(resources.backups)),
+    ...list(resources.restores).flatMap(unfinishedRestore),
     ...list(resources.backupSchedules).flatMap((schedule) => overdue(schedule, nowMs)),
     ...list(resources.persistentVolumeClaims).flatMap((claim) => {
       const error = claim.metadata.annotations?.[restoreErrorAnnotation];
@@ -31,6 +34,13 @@ export function backupProblems(list: ListObjects, nowMs: number): readonly Healt
     ...list(resources.persistentVolumeClaims).flatMap(inconsistentCopy),
     ...list(resources.persistentVolumeClaims).flatMap(oversizedCopy),
   ];
+}
+
+function unfinishedRestore(restore: Restore): readonly HealthProblem[] {
+  const { metadata, spec } = restore;
+  if (spec.objects === undefined || !isRestoreSwitched(restore) || !hasUnwrittenObjects(restore)) return [];
+  const message = `the restored volumes stay locked until "${restoreCommandOf(spec.objects, metadata.namespace ?? '')}" has written the objects`;
+  return [healthProblem('RestoreUnfinished', subjectOf('Restore', restore), message)];
 }
 
 /** Reads the claim, because a team cannot see the Backups of the cluster. */

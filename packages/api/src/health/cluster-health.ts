@@ -84,6 +84,7 @@ export const healthKinds: readonly Kind[] = [
   resources.persistentVolumeClaims,
   resources.pods,
   resources.replicaSets,
+  resources.restores,
   resources.statefulSets,
   ...networkHealthKinds,
 ];

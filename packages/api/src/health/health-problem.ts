@@ -85,6 +85,7 @@ export type ProblemCode =
   | 'VolumeUnavailable'
   | 'VolumeOutdated'
   | 'VolumeRestoreFailed'
+  | 'RestoreUnfinished'
   | 'VolumeCopyRefused'
   | 'BackupExceedsClaim'
   | 'BackupFailed'
@@ -279,6 +280,10 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   VolumeRestoreFailed: warning(
     'The data of a claim could not be restored from a backup.',
     'Remove the cause, or restore another backup. If the claim kept its data, remove its annotation berth.dev/restore-error.',
+  ),
+  RestoreUnfinished: critical(
+    'A restore keeps its volumes locked, because its command has not written the objects of the backup.',
+    'Unless the command is still running, repeat it as the message shows.',
   ),
   VolumeCopyRefused: warning(
     'A move, standby copy, clone or snapshot does not fit on the disk of its node, or into its claim.',

@@ -1,5 +1,7 @@
 import { isRestoreFinished, isRestoreRetrying, type Restore, type RestoreClaim } from '../berth/v1/restore.ts';
+import { type RestoreObjects, restoreCommandOf } from '../berth/v1/restore-objects.ts';
 import { restoreErrorAnnotation, restoreFromAnnotation, restoreSourceOf } from '../core/v1/backup-annotations.ts';
+import { serversLack } from '../earlier-releases/object-restores.ts';
 import { ApiFailure } from '../json-client.ts';
 import { patchForRestore, type RestoreClient, restoreQuery } from './restore-client.ts';
 
@@ -15,13 +17,20 @@ export async function requestRestore(
   client: RestoreClient,
   namespace: string,
   claims: readonly RestoreClaim[],
+  objects?: RestoreObjects,
 ): Promise<Restore | undefined> {
   const path = restoresPath(namespace);
   const listed = await client.json<{ readonly items: readonly Restore[] }>({ path }).catch(unlessUnavailable);
-  const running = listed?.items.find((each) => isProgressing(each) && dataOf(each.spec.claims) === dataOf(claims));
+  const commandOf = (of: RestoreObjects | undefined) => of && restoreCommandOf(of, namespace);
+  const running = listed?.items.find(
+    (each) =>
+      isProgressing(each) &&
+      dataOf(each.spec.claims) === dataOf(claims) &&
+      commandOf(each.spec.objects) === commandOf(objects),
+  );
   if (running !== undefined) return running;
   if (listed !== undefined && (await mayCreate(client, { group: 'berth.dev', resource: 'restores', namespace }))) {
-    const body = { metadata: { generateName: 'restore-' }, spec: { claims } };
+    const body = { metadata: { generateName: 'restore-' }, spec: { claims, objects } };
     return await client.json<Restore>({ method: 'POST', path, query: restoreQuery, body });
   }
   for (const { name, source } of claims) {
@@ -33,15 +42,27 @@ export async function requestRestore(
   return undefined;
 }
 
+/** Whether the servers know `spec.objects` of a Restore, and the user may both begin and end its wait. */
+export async function canHoldVolumes(client: RestoreClient, namespace: string): Promise<boolean> {
+  if (await serversLack(client, 'heldRestores')) return false;
+  const attributes = { group: 'berth.dev', resource: 'restores', namespace };
+  const answers = ['create', 'list', 'patch'].map((verb) => isAllowed(client, { verb, ...attributes }));
+  return (await Promise.all(answers)).every(Boolean);
+}
+
 /** Asked separately, so that the denial of an admission policy or a quota stays an error. */
-export async function mayCreate(
+export function mayCreate(
   client: RestoreClient,
   attributes: Readonly<Record<'group' | 'resource' | 'namespace', unknown>>,
 ): Promise<boolean> {
+  return isAllowed(client, { verb: 'create', ...attributes });
+}
+
+async function isAllowed(client: RestoreClient, resourceAttributes: object): Promise<boolean> {
   const { status } = await client.json<{ readonly status?: { readonly allowed?: boolean } }>({
     method: 'POST',
     path: '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews',
-    body: { spec: { resourceAttributes: { verb: 'create', ...attributes } } },
+    body: { spec: { resourceAttributes } },
   });
   return status?.allowed === true;
 }

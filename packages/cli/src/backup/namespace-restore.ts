@@ -3,13 +3,13 @@ import {
   type BackupContents,
   backupExcludeAnnotation,
   type ComparedObject,
+  canHoldVolumes,
   claimRestoration,
   copiedObject,
   earlierRestoreWarning,
   findObject,
   forCreation,
-  hasRestoredStatus,
-  isCustomResource,
+  given,
   jobRestoration,
   jobResultOf,
   kindOf,
@@ -17,9 +17,8 @@ import {
   type ObjectSource,
   plainRestoration,
   type Restoration,
-  type Restore,
+  type RestoreObjects,
   replicaWarnings,
-  requestRestore,
   restoreErrorAnnotation,
   restoreFromAnnotation,
   restoreWarnings,
@@ -33,13 +32,16 @@ import {
 import { discover, type ResourceInfo } from '@berth/client';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
-import { isIncomplete, resumptionNote, withOrphans, writeAll } from '../restore/object-writes.ts';
+import { isIncomplete, resumptionNote, withOrphans } from '../restore/object-writes.ts';
 import { objectPath, type TargetRestoration, titleOf } from '../restore/restoration.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { storedPath } from './backups.ts';
+import { laterWorkloadLine, laterWorkloads } from './later-workloads.ts';
 import { checkSameTeam, isForeignLimit } from './namespace-owner.ts';
-import { awaitCommit, awaitData, awaitRestore } from './restore-progress.ts';
+import { newerCopies } from './newer-copies.ts';
+import { claimsOf, execute, type Plan } from './restore-execution.ts';
+import { runningRevisions, savedWorkloads } from './running-revisions.ts';
 import { type ContentFlags, savedContent } from './saved-content.ts';
 
 export interface NamespaceRestoreFlags extends ContentFlags {
@@ -53,8 +55,6 @@ export interface NamespaceRestoreFlags extends ContentFlags {
   /** How long a new claim may be without a pod before the command stops waiting for it. */
   readonly podWaitMs?: number;
 }
-
-const podWaitMsDefault = 15_000;
 
 /**
  * Restores a namespace or one of its claims. This command writes the objects as its user, so it can create nothing that
@@ -91,15 +91,14 @@ export async function restoreNamespace(
     terminal.line('Nothing was restored, because every object exists. Pass --replace to overwrite them.');
     return 0;
   }
-  const claims = [...planned.replaced.keys(), ...planned.filled].map(({ past }) => past);
-  const restored = claims.map(({ metadata }) => claim ?? metadata.name);
-  const caveats = new Map(restored.map((name) => [name, contents.caveats?.[name]]));
-  for (const warning of [...restoreWarnings(caveats), ...replicaWarnings(claims, contents.caveats)])
-    terminal.line(`Warning: ${warning}`);
-  for (const image of new Set(contents.replacedImages))
-    terminal.line(
-      `Warning: running containers keep the present build of ${image} until they restart. After the restore, run "kubectl rollout restart KIND/NAME -n ${into}" for each workload that uses it`,
-    );
+  for (const warning of dataWarnings(contents, planned, into, claim)) terminal.line(`Warning: ${warning}`);
+  const objects = isNew
+    ? undefined
+    : await planWorkloads(client, terminal, planned, { ...flags, backup, into, namespace });
+  const { snapshot, time } = contents;
+  const replaced = [...planned.replaced.keys()].map((each) => each.target.name);
+  const copies = { target, namespace, into, snapshot, time, replaced, claims: claimsOf(planned) };
+  for (const line of await newerCopies(client, copies, 'before')) terminal.line(line);
   const isEarlier = await lacksObjectRestores(client);
   if (isEarlier) terminal.line(`Warning: ${earlierRestoreWarning}`);
   const source = () => ({
@@ -124,66 +123,67 @@ export async function restoreNamespace(
     planned = await plan(client, known, contents, into, { ...flags, isNew });
   }
   if (images.length > 0) await client.json({ method: 'POST', path, query: { target, into, replace, images: true } });
-  return (await execute(client, terminal, world, planned, { ...flags, into, source: source() })) ? 0 : 1;
+  const planAgain = () => plan(client, known, contents, into, flags);
+  if (!(await execute(client, terminal, world, planned, { ...flags, into, objects, planAgain, source: source() })))
+    return 1;
+  if (!flags.wait || as !== undefined) return 0;
+  for (const { isFromBackup, line } of await runningRevisions(client, into, planned.saved))
+    terminal.line(isFromBackup ? line : `Warning: ${line}`);
+  for (const line of await newerCopies(client, copies, 'after')) terminal.line(line);
+  return 0;
 }
 
-async function execute(
-  client: ApiClient,
-  terminal: Terminal,
-  world: World,
-  { filled, replaced, restorations, uids }: Plan,
-  {
-    into,
-    podWaitMs = podWaitMsDefault,
-    source,
-    wait,
-  }: NamespaceRestoreFlags & { readonly into: string; readonly source: ObjectSource },
-): Promise<boolean> {
-  let starting: Promise<Restore | undefined> | undefined;
-  const start = () => (starting ??= replaceData(client, terminal, into, replaced));
-  // A StatefulSet would create an empty claim in place of one that could not be written.
-  const isRequired = ({ past }: Restoration): boolean => kindOf(past) === 'PersistentVolumeClaim';
-  // A status describes the data, so it is written when the pods have stopped, and not at all if the data stays.
-  const hasStatus = replaced.size > 0 && restorations.some(({ past }) => hasRestoredStatus(past));
-  const followsData = ({ past }: Restoration): boolean => hasStatus && isCustomResource(past);
-  const ordered = restorations.toSorted((a, b) => Number(followsData(a)) - Number(followsData(b)));
-  let committing: Promise<boolean> | undefined;
-  const failures = await writeAll(client, terminal, ordered, uids, {
-    source,
-    isRequired,
-    async before(restoration) {
-      // Otherwise a pod could start with a new claim from the backup and another that still has its present data.
-      if (filled.includes(restoration)) await start();
-      if (!followsData(restoration)) return undefined;
-      committing ??= start().then((restore) => restore === undefined || awaitCommit(client, terminal, world, restore));
-      return (await committing) ? undefined : 'the data of the claims was not replaced';
-    },
-  });
-  for (const failure of failures) terminal.error(`Not restored: ${failure}`);
-  if (restorations.some((each) => isRequired(each) && !uids.has(each.past.metadata['uid']))) return false;
-  const restore = await start();
-  if (failures.length > 0 || !wait) return failures.length === 0;
-  if (restore !== undefined && !(await awaitRestore(client, terminal, world, restore))) return false;
-  const annotated = restore === undefined ? [...replaced.keys(), ...filled] : filled;
-  return await awaitData(client, terminal, world, annotated, podWaitMs);
+function dataWarnings(
+  contents: BackupContents,
+  planned: Plan,
+  into: string,
+  claim: string | undefined,
+): readonly string[] {
+  const claims = [...planned.replaced.keys(), ...planned.filled].map(({ past }) => past);
+  const restored = claims.map(({ metadata }) => claim ?? metadata.name);
+  return [
+    ...restoreWarnings(new Map(restored.map((name) => [name, contents.caveats?.[name]]))),
+    ...replicaWarnings(claims, contents.caveats),
+    ...[...new Set(contents.replacedImages)].map(
+      (image) =>
+        `running containers keep the present build of ${image} until they restart. After the restore, run "kubectl rollout restart KIND/NAME -n ${into}" for each workload that uses it`,
+    ),
+  ];
 }
 
-async function replaceData(
+/** Prints what happens to workloads that differ from the backup. Returns what the volumes wait for, if they do. */
+async function planWorkloads(
   client: ApiClient,
   terminal: Terminal,
-  namespace: string,
-  replaced: Plan['replaced'],
-): Promise<Restore | undefined> {
-  if (replaced.size === 0) return undefined;
-  const claims = [...replaced].map(([{ target }, source]) => ({ name: target.name, source }));
-  const restore = await requestRestore(client, namespace, claims);
-  if (restore !== undefined)
-    terminal.line(`restore/${restore.metadata.name} replaces the data, and continues if you stop this command`);
-  else if (claims.length > 1)
+  planned: Plan,
+  flags: NamespaceRestoreFlags & Readonly<Record<'backup' | 'into' | 'namespace', string>>,
+): Promise<RestoreObjects | undefined> {
+  const { backup, includeSourceReferences, into, namespace, skipMissing, target } = flags;
+  const { restorations, saved } = planned;
+  const claims = claimsOf(planned);
+  if (claims.length === 0 || flags.as !== undefined) return undefined;
+  const changed = (await runningRevisions(client, into, saved)).filter(({ isFromBackup }) => !isFromBackup);
+  if (flags.replace !== true || flags.claim !== undefined) {
+    for (const { line } of changed)
+      terminal.line(`Warning: ${line}. It stays as it is: to restore it too, use --replace without --claim`);
+    return undefined;
+  }
+  if (!(await canHoldVolumes(client, into))) {
     terminal.line(
-      'The claims may be replaced separately, because the server or your role does not allow restores.berth.dev.',
+      'Warning: a later revision can run on the restored data, because a server is older than 0.4.0 or you may not create, list and patch restores.berth.dev. Delete the workloads that have changed since the backup first, but keep their claims',
     );
-  return restore;
+    return undefined;
+  }
+  for (const { line } of changed) terminal.line(`${line}. This revision will be stopped and deleted`);
+  const later = await laterWorkloads(client, into, saved, claims);
+  for (const each of later) terminal.line(laterWorkloadLine(each, 'will be'));
+  // A DaemonSet is stopped by a new template, from which it must not roll back.
+  const daemonSets = later.flatMap(({ action, kind, object }) =>
+    kind === 'DaemonSet' && action === 'stop' ? { kind, name: object.metadata.name } : [],
+  );
+  const written = restorations.map(({ past }) => past);
+  const workloads = [...savedWorkloads(saved, written), ...daemonSets];
+  return { backup, target, namespace, workloads, ...given({ includeSourceReferences, skipMissing }) };
 }
 
 function checkData({ failed, sources }: BackupContents, { claim, skipMissing }: NamespaceRestoreFlags): void {
@@ -217,16 +217,6 @@ async function createNamespace(
   );
 }
 
-interface Plan {
-  readonly restorations: TargetRestoration[];
-  /** The sources for the claims whose present data is replaced. One Restore lists them all. */
-  readonly replaced: Map<TargetRestoration, string>;
-  /** The claims that get data with their first volume. */
-  readonly filled: TargetRestoration[];
-  readonly uids: Map<unknown, unknown>;
-  readonly lines: string[];
-}
-
 async function plan(
   client: ApiClient,
   known: readonly ResourceInfo[],
@@ -237,7 +227,7 @@ async function plan(
   const { claim, replace = false } = flags;
   const { copied, lines, objects } = savedContent(known, contents, into, flags);
   const saved = { failed: contents.failed, objects: copied };
-  const result: Plan = { restorations: [], replaced: new Map(), filled: [], uids: new Map(), lines: [] };
+  const result: Plan = { restorations: [], replaced: new Map(), filled: [], saved: copied, uids: new Map(), lines: [] };
   const found: Pick<TargetRestoration, 'past' | 'present' | 'target'>[] = [];
   let kept = 0;
   for (const { past, target } of objects) {

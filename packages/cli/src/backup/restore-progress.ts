@@ -2,6 +2,7 @@ import {
   findObject,
   isRestoreFinished,
   isRestoreRetrying,
+  isRestoreSwitched,
   type PersistentVolumeClaim,
   type Restore,
   restoreErrorAnnotation,
@@ -15,57 +16,49 @@ import { objectPath, type TargetRestoration } from '../restore/restoration.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { pollMs, progressLines } from './backups.ts';
 
+/** Short, because the application is down from the switch until the objects are written. */
+const restorePollMs = 100;
+
 /** Resolves with false if the Restore has failed, is retrying after a failure, or was deleted. */
+async function follow(
+  client: ApiClient,
+  terminal: Terminal,
+  world: World,
+  started: Restore,
+  isReached: (restore: Restore) => boolean,
+): Promise<boolean> {
+  const { name, namespace = '' } = started.metadata;
+  const progress = progressLines(terminal, world);
+  for (;;) {
+    const path = `${restoresPath(namespace)}/${name}`;
+    const restore = (await findObject(client.withRetries(world), path)) as Restore | undefined;
+    const hasSucceeded = restore !== undefined && (restore.status?.phase === 'Completed' || isReached(restore));
+    if (hasSucceeded || restore === undefined || isRestoreFinished(restore) || isRestoreRetrying(restore)) {
+      terminal.status('');
+      if (!hasSucceeded)
+        terminal.error(`restore/${name}: ${restore?.status?.message ?? 'it was deleted before its result was read'}`);
+      return hasSucceeded;
+    }
+    progress(restore.status?.message ?? 'waiting for the leader, which must run this release');
+    await world.timers.sleep(restorePollMs);
+  }
+}
+
 export async function awaitRestore(
   client: ApiClient,
   terminal: Terminal,
   world: World,
   started: Restore,
 ): Promise<boolean> {
-  const { name, namespace = '' } = started.metadata;
-  const progress = progressLines(terminal, world);
-  let restore: Restore | undefined = started;
-  while (restore !== undefined && !isRestoreFinished(restore) && !isRestoreRetrying(restore)) {
-    progress(restore.status?.message ?? 'waiting for the leader, which must run this release');
-    await world.timers.sleep(pollMs);
-    restore = (await findObject(client.withRetries(world), `${restoresPath(namespace)}/${name}`)) as
-      | Restore
-      | undefined;
-  }
-  terminal.status('');
-  if (restore?.status?.phase !== 'Completed') {
-    terminal.error(`restore/${name}: ${restore?.status?.message ?? 'it was deleted before its result was read'}`);
-    return false;
-  }
-  for (const claim of restore.spec.claims) terminal.line(`the data of claim ${claim.name} is restored`);
+  if (!(await follow(client, terminal, world, started, () => false))) return false;
+  for (const claim of started.spec.claims) terminal.line(`the data of claim ${claim.name} is restored`);
   return true;
 }
 
-/** Short, because pods start again soon after the commit. */
-const commitPollMs = 100;
-
-/** Resolves with true once the Restore can no longer be aborted, and with false if the claims keep their data. */
-export async function awaitCommit(
-  client: ApiClient,
-  terminal: Terminal,
-  world: World,
-  { metadata: { name, namespace = '' } }: Restore,
-): Promise<boolean> {
-  terminal.line('Custom resources are restored together with the data. If you stop this command, run it again.');
-  const progress = progressLines(terminal, world);
-  for (;;) {
-    const restore = (await findObject(client.withRetries(world), `${restoresPath(namespace)}/${name}`)) as
-      | Restore
-      | undefined;
-    const { message, phase } = restore?.status ?? {};
-    if (phase === 'Committing' || phase === 'Completed') return true;
-    if (restore === undefined || isRestoreFinished(restore)) {
-      terminal.error(`restore/${name}: ${message ?? 'it was deleted'}`);
-      return false;
-    }
-    progress(message ?? 'waiting for the leader');
-    await world.timers.sleep(commitPollMs);
-  }
+/** Resolves with true when the objects are due. A Restore that does not wait for them gets them as soon as it is irreversible. */
+export function awaitSwitch(client: ApiClient, terminal: Terminal, world: World, started: Restore): Promise<boolean> {
+  const isDue = started.spec.objects ? isRestoreSwitched : ({ status }: Restore) => status?.phase === 'Committing';
+  return follow(client, terminal, world, started, isDue);
 }
 
 /** Resolves with false if a claim could not be filled. */

@@ -21,7 +21,7 @@ export interface ContentFlags {
 
 interface SavedContent {
   readonly objects: readonly PastObject[];
-  /** Also has the revisions and their configuration, which are written with their workloads. */
+  /** All objects of the backup, also those that are not written, or only with their workloads. */
   readonly copied: readonly ComparedObject[];
   readonly lines: readonly string[];
 }
@@ -34,14 +34,14 @@ export function savedContent(
   { as, claim, includeSourceReferences }: ContentFlags,
 ): SavedContent {
   const source = namespace.metadata.name ?? '';
-  const saved = (objects as readonly unknown[] as readonly ComparedObject[]).filter(
-    (object) => claim === undefined || (kindOf(object) === 'PersistentVolumeClaim' && object.metadata.name === claim),
-  );
-  if (claim !== undefined && saved.length === 0)
+  const saved = objects as readonly unknown[] as readonly ComparedObject[];
+  const isWanted = (object: ComparedObject): boolean =>
+    claim === undefined || (kindOf(object) === 'PersistentVolumeClaim' && object.metadata.name === claim);
+  if (claim !== undefined && !saved.some(isWanted))
     throw new Error(`the claim cannot be read from the backup: ${withheld.join('; ')}`);
   const copied = source === into ? saved : saved.map((object) => copiedObject(object, source, into));
   const all = contentOf(
-    copied.map((object): PastObject => {
+    copied.filter(isWanted).map((object): PastObject => {
       const past = renamed(object, as ?? object.metadata.name);
       return { past, target: targetOf(known, past as Parameters<typeof targetOf>[1], { asked: into, usual: into }) };
     }),

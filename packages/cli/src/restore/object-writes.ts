@@ -26,8 +26,6 @@ export interface WriteOptions {
   readonly source: ObjectSource;
   /** Nothing more is written after the failure of such an object. */
   readonly isRequired?: (restoration: TargetRestoration) => boolean;
-  /** Resolves with a reason if the object must not be written. */
-  readonly before?: (restoration: TargetRestoration) => Promise<string | undefined>;
 }
 
 /** The state of one run. Its keys are past UIDs. */
@@ -85,7 +83,7 @@ export async function writeAll(
   terminal: Terminal,
   restorations: readonly TargetRestoration[],
   uids: Map<unknown, unknown>,
-  { before, isRequired, source }: WriteOptions,
+  { isRequired, source }: WriteOptions,
 ): Promise<readonly string[]> {
   const failures: string[] = [];
   const attempt = async ({ target }: TargetRestoration, work: () => Promise<string | undefined>): Promise<void> => {
@@ -111,7 +109,7 @@ export async function writeAll(
     const { uid } = past.metadata;
     let isWritten = false;
     await attempt(restoration, async () => {
-      const obstacle = blocked.get(uid) ?? (await before?.(restoration));
+      const obstacle = blocked.get(uid);
       if (obstacle !== undefined) return obstacle;
       const { outcome, written } = await write(run, restoration);
       isWritten = true;

@@ -31,8 +31,14 @@ export function restartReason(
   const shouldRun = (isServer && workload.kind === 'Job') || (mayBeServer && isCurrent);
   if ((phase === 'failed' && !isStarting) || isRolledBack || (isCompleted && shouldRun))
     return 'is unchanged but was not running: it is started again';
+  // A restore stops the Jobs whose results are not in its data.
+  if (isCompleted && isStoppedJob(live.workload) && !isStoppedJob(workload)) return 'was stopped: it runs again';
   const hasInputs = isCurrent && nodePaths(workload).length > 0;
   return isCompleted && hasInputs ? 'runs again, because the files in its bind mounts may have changed' : undefined;
+}
+
+function isStoppedJob({ spec }: Pick<Workload, 'spec'>): boolean {
+  return 'parallelism' in spec && spec.parallelism === 0;
 }
 
 /** The unchanged workloads that a deploy would start again, each with the line that the deploy prints for it. */

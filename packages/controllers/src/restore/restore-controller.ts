@@ -2,6 +2,7 @@ import {
   awaitsRestore,
   isRestoreFinished,
   isRestoreRetrying,
+  isRestoreSwitched,
   type PersistentVolume,
   parseTime,
   type Restore,
@@ -86,9 +87,10 @@ function keysOf(
   return isAsked || !view.of(restores).list(namespace).every(isRestoreFinished) ? [namespace] : [];
 }
 
-/** Started Restores, then the oldest. */
+/** Switched Restores, then started ones, then the oldest. */
 function byPrecedence(a: Stored<Restore>, b: Stored<Restore>): number {
   return (
+    Number(isRestoreSwitched(b)) - Number(isRestoreSwitched(a)) ||
     Number(a.status?.phase === undefined) - Number(b.status?.phase === undefined) ||
     compareText(a.metadata.creationTimestamp, b.metadata.creationTimestamp) ||
     a.spec.claims.length - b.spec.claims.length
@@ -98,19 +100,27 @@ function byPrecedence(a: Stored<Restore>, b: Stored<Restore>): number {
 function planOpen(restore: Stored<Restore>, earlier: readonly Stored<Restore>[], view: View, now: Now): Plan {
   const { finalizers = [] } = restore.metadata;
   const names = new Set(restore.spec.claims.map(({ name }) => name));
-  const other = earlier.find(({ spec }) => spec.claims.some(({ name }) => names.has(name)));
+  const isCovered = ({ spec }: Restore): boolean => spec.claims.every(({ name }) => names.has(name));
+  // The Restores of an interrupted command keep their volumes locked until this one can no longer be aborted.
+  const interrupted = restore.spec.objects ? earlier.filter((each) => isRestoreSwitched(each) && isCovered(each)) : [];
+  if (interrupted.length > 0 && restore.status?.phase === 'Committing') return takeover(restore, interrupted, now);
+  const other = earlier.find(
+    (each) => !interrupted.includes(each) && each.spec.claims.some(({ name }) => names.has(name)),
+  );
   if (other === undefined) {
     const isProtected = finalizers.includes(finalizer) || isDeleting(restore);
     return isProtected ? planRestore(restore, view, now) : finalizerPlan(restore, [...finalizers, finalizer]);
   }
-  if (!isDeleting(restore) && other.spec.claims.every(({ name }) => names.has(name)) && yields(other, restore, view)) {
-    const message = `the restore ${restore.metadata.name} has taken over its claims`;
-    return { writes: restoreStatus(other, { phase: 'Failed', message }, now) };
-  }
+  if (!isDeleting(restore) && isCovered(other) && yields(other, restore, view)) return takeover(restore, [other], now);
   const advice = isRestoreRetrying(other) ? ', which is failing: only a restore of all its claims takes its place' : '';
   return {
     writes: restoreStatus(restore, { message: `waiting for the restore ${other.metadata.name}${advice}` }, now),
   };
+}
+
+function takeover({ metadata }: Restore, others: readonly Stored<Restore>[], now: Now): Plan {
+  const message = `the restore ${metadata.name} has taken over its claims`;
+  return { writes: others.flatMap((other) => restoreStatus(other, { phase: 'Failed', message }, now)) };
 }
 
 /** Whether `next`, which lists all claims of the Restore, takes its place. The volumes stay as they are. */

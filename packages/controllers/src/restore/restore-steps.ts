@@ -30,6 +30,7 @@ import { companionsOf, copiesWrite } from '../volume-copy/claimed-volume.ts';
 import { isFailingOver } from '../volume-copy/failover.ts';
 import { withKeptStandby } from '../volume-copy/last-copies.ts';
 import { podDeletion } from '../volume-copy/pod-stopping.ts';
+import { restoreHold } from './restore-hold.ts';
 import {
   hasOwnLock,
   hasOwnRequest,
@@ -49,7 +50,7 @@ import { annotateClaim, annotateVolume, endRequest, restoreStatus } from './rest
 
 /** The pause before a failed step of an irreversible restore is tried again. */
 const retryMs = 10_000;
-/** A Restore whose volumes have yet to switch is reconciled this often. */
+/** A Restore whose volumes have yet to switch, or that waits for workloads, is reconciled this often. */
 const recheckMs = 2_000;
 /** A Restore begins when the releases of the servers are known, because they decide where its files go. */
 const versionsRecheckMs = 100;
@@ -197,7 +198,8 @@ function errorOf({ placement, state: { error, nodeName } }: TrackedMember, view:
 /** Switches the volumes to their new directories, and retries until all are in place. Only then does it unlock any volume. */
 function commit(run: Run): Plan {
   const { members, now, pending, view } = run;
-  if (pending.every(({ state }) => state.step === 'Committed')) return { writes: finish(run) };
+  if (pending.every(({ state }) => state.step === 'Committed'))
+    return { writes: finish(run), requeueAfterMs: recheckMs };
   const locks = pending.filter((member) => !hasOwnLock(member)).flatMap((member) => lock(member, view));
   if (locks.length > 0) return { writes: locks };
   const isStaged = pending.every(
@@ -229,7 +231,11 @@ function finish(run: Run): readonly Write[] {
     const marked = standby && olderThanRestore(standby);
     return isSameStandby(marked, standby) ? [] : [copiesWrite(volume, { standby: marked })];
   });
-  return marks.length > 0 ? marks : release(run);
+  if (marks.length > 0) return marks;
+  const hold = restoreHold(run.restore, run.pending.length, run.view);
+  if (hold === undefined) return release(run);
+  const claims = run.members.map(({ state }) => state);
+  return [...hold.writes, ...restoreStatus(run.restore, { claims, message: hold.message }, run.now)];
 }
 
 function release(run: Run): readonly Write[] {
@@ -255,7 +261,7 @@ function release(run: Run): readonly Write[] {
   const phase = missing.length === 0 && !members.some(isAdopted) ? 'Completed' : 'Failed';
   const status: RestoreStatus = {
     phase,
-    message: results.join('; '),
+    message: results.join('; ') || 'the new claims no longer wait for the workloads',
     claims: members.map(({ state }) => state),
     podUids: [],
   };

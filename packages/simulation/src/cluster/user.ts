@@ -27,7 +27,13 @@ import {
   type VolumeOperation,
   type Workload,
 } from './scenario/scenario.ts';
-import { backupSchedule, backupTarget, moveCancellation, operationRequest } from './volumes/operation-requests.ts';
+import {
+  backupSchedule,
+  backupTarget,
+  moveCancellation,
+  objectConfirmations,
+  operationRequest,
+} from './volumes/operation-requests.ts';
 
 const context: WriteContext = { requester: { user: 'admin', groups: ['system:masters'] }, cause: 'user:admin' };
 const adoptedKinds = [resources.pods, resources.replicaSets, resources.controllerRevisions];
@@ -49,6 +55,7 @@ export class User {
   readonly #workloads = new Map<string, Workload>();
   /** The last change of each workload and node, by name. */
   readonly #queues = new Map<string, Promise<void>>();
+  #restoreChecks: Disposable | undefined;
   /** The changes that are not acknowledged yet. */
   pending = 0;
   /** The nodes that should be cordoned when no maintenance is left. */
@@ -159,10 +166,19 @@ export class User {
     const send = operationRequest(change, this.#cluster, this.#observer.state);
     if (send === undefined) return;
     await this.#request((registry) => send(registry, context), 409);
+    if (change.operation === 'restore') this.#finishRestores();
     if (change.operation !== 'move') return;
     // A move waits for as long as its target is cordoned or full, so the user cancels it at some time.
     await this.#cluster.environment.virtual.timers.sleep(1_000 + 100 * change.pick);
     await this.#request((registry) => moveCancellation(change)(registry, context));
+  }
+
+  /** The user repeats each interrupted restore, also one that a recovery has brought back. */
+  #finishRestores(): void {
+    this.#restoreChecks ??= this.#cluster.environment.virtual.timers.every(5_000, () => {
+      for (const send of objectConfirmations(this.#observer.state))
+        this.#enqueue(() => this.#request((registry) => send(registry, context), 404), 'restored objects');
+    });
   }
 
   #enqueue(work: () => Promise<void>, subject = ''): void {

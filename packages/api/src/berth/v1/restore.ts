@@ -8,6 +8,7 @@ import { choice, flag, int32, list, nested, text, texts, time } from '../../sche
 import { mergedBy } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
+import { objectsWrittenAnnotation, type RestoreObjects, restoreObjects } from './restore-objects.ts';
 
 export interface RestoreClaim {
   readonly name: string;
@@ -17,6 +18,7 @@ export interface RestoreClaim {
 
 interface RestoreSpec {
   readonly claims: readonly RestoreClaim[];
+  readonly objects?: RestoreObjects;
 }
 
 export interface RestoreClaimStatus {
@@ -59,7 +61,18 @@ const claim: Message<RestoreClaim> = message({
 const spec: Message<RestoreSpec> = message({
   name: 'berth.v1.RestoreSpec',
   description: 'What to restore. It cannot be changed.',
-  fields: { claims: required(list(1, 'The claims that are restored together.', claim)) },
+  fields: {
+    claims: required(
+      list(1, 'The claims that are restored together. Only with objects may there be none.', claim, {
+        mayBeEmpty: true,
+      }),
+    ),
+    objects: nested(
+      2,
+      `Keeps the volumes locked after the switch, until the Restore has the annotation ${objectsWrittenAnnotation} and no later revision runs.`,
+      restoreObjects,
+    ),
+  },
 });
 
 const claimStatus: Message<RestoreClaimStatus> = message({
@@ -118,6 +131,15 @@ export function isRestoreRetrying({ status }: Restore): boolean {
   return status?.phase === 'Committing' && (status.claims ?? []).some(({ error }) => error !== undefined);
 }
 
+/** All volumes have their restored data, and are still locked. */
+export function isRestoreSwitched({ status }: Restore): boolean {
+  return status?.phase === 'Committing' && (status.claims ?? []).every(({ step }) => step === 'Committed');
+}
+
+export function hasUnwrittenObjects({ metadata, spec }: Restore): boolean {
+  return spec.objects !== undefined && metadata.annotations?.[objectsWrittenAnnotation] !== 'true';
+}
+
 export const restore: Kind<Restore> = kind({
   group: 'berth.dev',
   version: 'v1',
@@ -135,7 +157,17 @@ export const restore: Kind<Restore> = kind({
   prepareForCreate: (object) => {
     object.status = {};
   },
-  checkCreate({ spec: { claims } }, errors) {
+  checkCreate({ spec: { claims, objects } }, errors) {
+    if (objects === undefined && claims.length === 0) errors.required('spec.claims');
+    for (const field of ['backup', 'target', 'namespace'] as const) {
+      const value = objects?.[field];
+      if (value)
+        errors.invalidIf(
+          `spec.objects.${field}`,
+          value,
+          checkDnsSubdomain(value.replace(/@(?:cluster|namespace)$/, '')),
+        );
+    }
     const names = new Set<string>();
     for (const [index, { name, source }] of claims.entries())
       errors.within(`spec.claims[${index}]`, () => {

@@ -1,6 +1,7 @@
 import {
   type Backup,
   failoverFromAnnotation,
+  hasUnwrittenObjects,
   type LocalVolumeLocation,
   localVolumeLocation,
   type PersistentVolume,
@@ -11,6 +12,7 @@ import {
   type Stored,
   standbyCondition,
   volumeCopiesOf,
+  volumeHistoryOf,
 } from '@berth/api';
 import type { Network } from '../machine/network.ts';
 import { consistentCopies, databaseVolumes } from '../volumes/database.ts';
@@ -114,6 +116,13 @@ export class VolumeChecks implements VolumeObserver {
     if (annotations?.[restoredAnnotation] !== before.metadata.annotations?.[restoredAnnotation]) {
       const source = restoreSourceOf(before.metadata.annotations?.[restoringAnnotation]);
       observer.note(() => `VOLUME ${subject} is restored from ${source?.backup}`);
+      const waiting = observer.state.of(resources.restores).list().filter(hasUnwrittenObjects);
+      const isEarly = waiting.some(({ spec }) =>
+        spec.claims.some((each) => restoreSourceOf(each.source)?.id === source?.id),
+      );
+      // An adoption ends a restore too.
+      if (isEarly && volumeHistoryOf(after).isCopy !== false)
+        observer.fail(19, `${subject} was unlocked before the objects of its restore were written`);
       this.#expected.set(name, this.world.snapshots.get(source?.snapshot ?? ''));
       this.#sinceRestore.set(name, new Set([this.#expected.get(name)]));
     }

@@ -1,4 +1,13 @@
-import { failoverFromAnnotation, type Kind, moveToAnnotation, type RestoreSource, resources } from '@berth/api';
+import {
+  failoverFromAnnotation,
+  hasUnwrittenObjects,
+  isRestoreSwitched,
+  type Kind,
+  moveToAnnotation,
+  objectsWrittenAnnotation,
+  type RestoreSource,
+  resources,
+} from '@berth/api';
 import type { Registry, WriteContext } from '@berth/registry';
 import type { Cluster } from '../hosts/cluster.ts';
 import type { StoredState } from '../invariants/stored-state.ts';
@@ -66,7 +75,26 @@ function restoreRequest({ name, pick }: VolumeOperation, state: StoredState): Re
     };
     return { name: claim, source: JSON.stringify(source) };
   });
-  return creation(resources.restores as Kind, name, { claims });
+  const workloads = [{ kind: 'StatefulSet', name: databaseName.name }];
+  const objects = { backup: backup.metadata.name, target, namespace, workloads };
+  return creation(resources.restores as Kind, name, { claims, ...(pick >= 40 && { objects }) });
+}
+
+/** The writes with which the CLI ends the wait of Restores for their objects. */
+export function objectConfirmations(state: StoredState): readonly Request[] {
+  const patch = {
+    type: 'merge',
+    value: { metadata: { annotations: { [objectsWrittenAnnotation]: 'true' } } },
+  } as const;
+  return state
+    .of(resources.restores)
+    .list()
+    .filter((each) => isRestoreSwitched(each) && hasUnwrittenObjects(each))
+    .map(
+      ({ metadata }) =>
+        (registry, context) =>
+          registry.patch(resources.restores, metadata, 'object', patch, context),
+    );
 }
 
 function creation(kind: Kind, name: string, spec: object): Request {

@@ -1,0 +1,137 @@
+import {
+  type ComparedObject,
+  type CronJob,
+  deepEqual,
+  jobResultOf,
+  kindOf,
+  managingOwner,
+  noneIfForbidden,
+  type PodSpec,
+  patchForRestore,
+  type StatefulSet,
+  specOf,
+  workloadMarksPatch,
+} from '@berth/api';
+import { stackLabel } from '@berth/compose';
+import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
+import { itemsOf } from '../volume/volume-access.ts';
+
+/** How each kind is stopped. A deploy sets the numbers again, whereas it would leave a Job suspended. */
+const stops = {
+  CronJob: { how: 'spec.suspend: true', spec: { suspend: true } },
+  Job: { how: 'spec.parallelism: 0', spec: { parallelism: 0 } },
+  Deployment: { how: 'spec.replicas: 0', spec: { replicas: 0 } },
+  ReplicaSet: { how: 'spec.replicas: 0', spec: { replicas: 0 } },
+  ReplicationController: { how: 'spec.replicas: 0', spec: { replicas: 0 } },
+  StatefulSet: {
+    how: 'spec.replicas: 0 and whenScaled: Retain',
+    spec: { replicas: 0, persistentVolumeClaimRetentionPolicy: { whenScaled: 'Retain' } },
+  },
+  DaemonSet: {
+    how: 'the node selector stopped-by-restore',
+    spec: { template: { spec: { nodeSelector: { 'stopped-by-restore': 'true' } } } },
+  },
+} as const;
+
+type WorkloadKind = keyof typeof stops;
+
+/** A workload that the backup does not have. */
+export interface LaterWorkload {
+  readonly kind: WorkloadKind;
+  readonly object: ComparedObject;
+  /** A stopped run of a CronJob would block the next ones, so it is deleted. */
+  readonly action: 'stop' | 'delete' | 'keep';
+}
+
+function collectionOf(kind: string, namespace: string): string {
+  const isCore = kind === 'Pod' || kind === 'ReplicationController';
+  const root = isCore ? '/api' : `/apis/${kind.endsWith('Job') ? 'batch' : 'apps'}`;
+  return `${root}/v1/namespaces/${encodeURIComponent(namespace)}/${kind.toLowerCase()}s`;
+}
+
+/** Workloads, revisions or pods. Empty if the user may not list them. */
+export function listKind<T = ComparedObject>(
+  client: ApiClient,
+  kind: string,
+  namespace: string,
+): Promise<readonly T[]> {
+  return itemsOf<T>(client, collectionOf(kind, namespace)).catch(noneIfForbidden);
+}
+
+/** A migration reaches a database over the network, so Jobs and the services of a restored stack stop without a mount. */
+export async function laterWorkloads(
+  client: ApiClient,
+  namespace: string,
+  saved: readonly ComparedObject[],
+  claims: readonly string[],
+): Promise<readonly LaterWorkload[]> {
+  const stackOf = ({ metadata }: ComparedObject) => (metadata['labels'] as Record<string, string>)?.[stackLabel];
+  const stacks = new Set<string | undefined>(saved.flatMap((each) => stackOf(each) ?? []));
+  const found: LaterWorkload[] = [];
+  for (const kind of Object.keys(stops) as WorkloadKind[])
+    for (const object of await listKind(client, kind, namespace)) {
+      const owner = managingOwner(object);
+      if (owner !== undefined && owner.kind !== 'CronJob') continue;
+      const name = owner?.name ?? object.metadata.name;
+      const past = saved.find((each) => kindOf(each) === (owner?.kind ?? kind) && each.metadata.name === name);
+      // A restore replaces a Job only with a finished one, and does not change the runs of a CronJob.
+      if (past && (kind !== 'Job' || jobResultOf(past) || deepEqual(podSpecOf(past), podSpecOf(object)))) continue;
+      // The next deploy runs a finished Job of a stack again only if it was changed or stopped.
+      const isInStack = owner === undefined && stacks.has(stackOf(object));
+      if (kind === 'Job' && jobResultOf(object) !== undefined && !isInStack) continue;
+      const isRunOfKept = found.some((each) => each.action === 'keep' && each.object.metadata['uid'] === owner?.uid);
+      if (isRunOfKept) continue;
+      const mustStop = isInStack || kind === 'Job' || canMount(object, claims);
+      found.push({ kind, object, action: owner ? 'delete' : mustStop ? 'stop' : 'keep' });
+    }
+  return found;
+}
+
+function podSpecOf(object: ComparedObject): PodSpec | undefined {
+  const { jobTemplate, template } = specOf(object) as Partial<CronJob['spec'] & StatefulSet['spec']>;
+  return (jobTemplate?.spec?.template ?? template)?.spec;
+}
+
+function canMount(object: ComparedObject, claims: readonly string[]): boolean {
+  const { volumeClaimTemplates = [] } = specOf(object) as Partial<StatefulSet['spec']>;
+  const prefixes = volumeClaimTemplates.map(({ metadata }) => `${metadata?.name}-${object.metadata.name}-`);
+  const named = (podSpecOf(object)?.volumes ?? []).map(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName);
+  return claims.some((claim) => named.includes(claim) || prefixes.includes(claim.replace(/\d+$/, '')));
+}
+
+export function laterWorkloadLine({ action, kind, object }: LaterWorkload, verb: 'will be' | 'was'): string {
+  const outcomes = {
+    stop: `${verb} stopped with ${stops[kind].how}`,
+    delete: `${verb} deleted, because it is a run of a later CronJob`,
+    keep: 'stays as it is, because it mounts no restored claim',
+  };
+  return `${kind.toLowerCase()}/${object.metadata.name} is not in the backup, and ${outcomes[action]}`;
+}
+
+/** Returns what could not be stopped. */
+export async function stopWorkloads(
+  client: ApiClient,
+  namespace: string,
+  workloads: readonly LaterWorkload[],
+): Promise<readonly string[]> {
+  const failures: string[] = [];
+  for (const { action, kind, object } of workloads) {
+    const { name, uid } = object.metadata;
+    const path = `${collectionOf(kind, namespace)}/${name}`;
+    // A request would wake a sleeping workload.
+    const metadata = { uid, annotations: workloadMarksPatch({ isSleeping: false }) };
+    try {
+      if (action === 'stop') await patchForRestore(client, path, { metadata, spec: stops[kind].spec });
+      if (action === 'delete')
+        await client.json({
+          method: 'DELETE',
+          path,
+          body: { preconditions: { uid }, propagationPolicy: 'Background' },
+        });
+    } catch (error) {
+      if (!(error instanceof ApiFailure)) throw error;
+      if (error.code !== 404) failures.push(`${kind.toLowerCase()}/${name}: ${failureLine(error)}`);
+    }
+  }
+  return failures;
+}

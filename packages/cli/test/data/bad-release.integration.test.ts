@@ -1,0 +1,175 @@
+// Requires: root, restic, rsync
+
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { eventually } from '@berth/testing';
+import { realWorld } from '@berth/world';
+import { afterAll, expect, test } from 'vitest';
+import { loadKubeconfig } from '../../src/client/kubeconfig.ts';
+import { deploy } from '../../src/stack/deploy.ts';
+import { readStack } from '../../src/stack/stack-project.ts';
+import { ClientWithImages } from '../client-with-images.ts';
+import { recordingTerminal } from '../cluster-fixture.ts';
+import { DataCluster } from './data-cluster.ts';
+import { claim, commandIn, Team, type WorkloadOptions, workload } from './team.ts';
+
+const cluster = await DataCluster.open(['n1']);
+afterAll(() => cluster[Symbol.asyncDispose]());
+
+const annotations = { 'berth.dev/auto-rollback': '5s' };
+const restoreOf = ({ name }: Team): string => `berth backup restore good -n ${name} --replace --yes`;
+
+async function backedUp(options: WorkloadOptions = {}): Promise<Team> {
+  const team = await Team.create(cluster);
+  await team.apply(claim(), workload('app:1', options));
+  await team.until('app:1 on nothing');
+  await team.write('precious');
+  await team.backUp();
+  return team;
+}
+
+async function damaged(options: WorkloadOptions = {}): Promise<Team> {
+  const team = await backedUp(options);
+  await team.apply(workload('app:bad', options));
+  await team.until('app:bad on damaged');
+  return team;
+}
+
+async function deployStack(team: Team, tag: string, more = ''): Promise<void> {
+  const text = `volumes: {data: {}}
+services:
+  db: {image: "db:1", restart: always, volumes: ["data:/data"], healthcheck: {test: "true"}}
+  migrate: {image: "once:${tag}", restart: "no", depends_on: [db]}
+  web:
+    image: "app:${tag}"
+    restart: always
+    healthcheck: {test: "true"}
+    depends_on: {migrate: {condition: service_completed_successfully}}
+    deploy: {update_config: {failure_action: rollback, monitor: 5s, order: start-first}}
+${more}`;
+  const terminal = recordingTerminal();
+  const composeFile = [await cluster.fixture.file(`${team.name}-compose.yaml`, text)];
+  const project = await readStack(team.name, { composeFile, profile: [] }, terminal, { hasLocalNodes: true });
+  using client = new ClientWithImages(loadKubeconfig(team.kubeconfig));
+  const context = { client, terminal, world: realWorld, stack: team.name, namespace: team.name };
+  const code =
+    project && (await deploy(context, project, { dryRun: false, push: false, wait: true, timeoutSeconds: 100 }));
+  expect(code, JSON.stringify(terminal.take())).toBe(0);
+}
+
+test.concurrent.each(['exists', 'was deleted'])(
+  'a database whose claim %s starts after the bad services have stopped',
+  async (state) => {
+    const team = await Team.create(cluster);
+    await deployStack(team, '1');
+    await team.write('precious');
+    await team.backUp();
+    const added = (tag: string) => `  worker: {image: "worker:${tag}", restart: always, healthcheck: {test: "true"}}
+  seed: {image: "once:1", deploy: {mode: replicated-job}}`;
+    await deployStack(team, 'bad', added('bad'));
+    await team.apply(workload('migration:bad', { kind: 'Job', name: 'manual', claims: [] }));
+    await team.until('app:bad db:1 migration:bad worker:bad on damaged');
+    if (state === 'was deleted') {
+      await team.succeed('berth delete deployment/db pvc/data');
+      await eventually(() => expect(team.read(team.claimPath)).rejects.toThrow('not found'));
+    }
+    cluster.slowToStop.add(team.name);
+    await team.succeed(`${restoreOf(team)} --no-wait`);
+    const wait = state === 'exists' ? /not in the backup: .*web-\w+-/ : /waiting for the restore/;
+    await eventually(async () => expect(await team.run('berth get restores')).toMatch(wait), 200);
+    expect(team.state()).toMatch(/on nothing$/);
+    cluster.slowToStop.delete(team.name);
+    await team.until('app:1 db:1 on precious');
+    const seedUid = async () => (await team.read(`/apis/batch/v1/namespaces/${team.name}/jobs/seed`)).metadata['uid'];
+    const lostRun = await seedUid();
+    await deployStack(team, '3', added('3'));
+    await team.until('app:3 db:1 worker:3 on precious');
+    expect(await seedUid()).not.toBe(lostRun);
+  },
+);
+
+test.concurrent.each<readonly [string, WorkloadOptions]>([
+  ['a rolling update', {}],
+  ['Recreate with automatic rollback', { annotations, spec: { strategy: { type: 'Recreate' } } }],
+  ['a StatefulSet', { annotations, kind: 'StatefulSet' }],
+  ['a DaemonSet', { kind: 'DaemonSet' }],
+])('after a bad migration, the release of the backup runs on its data: %s', async (_title, options) => {
+  const team = await damaged(options);
+  const output = await team.succeed(restoreOf(team));
+  expect(output).toMatch(
+    /app:bad.* will be stopped.*data is restored\n\w+\/app runs revision \d+ \(app:1\), as in the backup/s,
+  );
+  await team.until('app:1 on precious');
+  await team.apply(workload('app:3', options));
+  await team.until('app:3 on precious');
+});
+
+test.concurrent('later workloads that can mount the data are stopped and named, and others continue', async () => {
+  const team = await backedUp();
+  const kinds = ['CronJob', 'Job', 'Deployment', 'StatefulSet', 'DaemonSet'];
+  await team.apply(
+    ...kinds.map((kind) => workload('tool:bad', { kind, name: kind.toLowerCase() })),
+    workload('other:1', { name: 'other', claims: [] }),
+  );
+  await team.until('app:1 other:1 tool:bad on damaged');
+  const output = await team.succeed(restoreOf(team));
+  await team.until('app:1 other:1 on precious');
+  for (const name of kinds.map((kind) => kind.toLowerCase())) {
+    expect(output).toContain(`${name}/${name} is not in the backup, and was stopped`);
+    expect(await team.succeed(`berth get ${name}/${name} -o json`)).toContain(
+      name === 'cronjob' ? '"suspend": true' : 'tool:bad',
+    );
+  }
+  expect(output).toContain('deployment/other is not in the backup, and stays');
+});
+
+test.concurrent('a failed staging changes no object', async () => {
+  const team = await backedUp();
+  await writeFile(join(team.directory(), 'large'), Buffer.alloc(4 * 2 ** 20, 1));
+  await team.backUp('large');
+  await team.apply(workload('app:3'));
+  expect(await team.run(restoreOf(team).replace('good', 'large'))).toMatch(/no data was changed.*exit 1/s);
+  expect(JSON.stringify((await team.read(`${team.apps}/deployments/app`))['spec'])).toContain('app:3');
+  await team.until('app:3 on precious');
+});
+
+test.concurrent('the restore of one claim names the other revision and the newer copies, before and after', async () => {
+  const team = await backedUp();
+  await team.apply(workload('app:3'));
+  await team.until('app:3 on precious');
+  await team.write('newer');
+  await team.backUp('later');
+  const spec = { source: { persistentVolumeClaimName: 'data' } };
+  await team.apply({
+    apiVersion: 'snapshot.storage.k8s.io/v1',
+    kind: 'VolumeSnapshot',
+    metadata: { name: 'noon' },
+    spec,
+  });
+  await eventually(async () => expect(await team.run('berth get volumesnapshots')).toContain('true'), 200);
+  const [before = '', after = ''] = (await cluster.succeed(`${restoreOf(team)} --claim data`)).split(
+    'replaces the data',
+  );
+  for (const part of [before, after])
+    expect(part).toMatch(
+      /Warning: deployment\/app runs revision 2 \(app:3\), which differs from the backup's \(app:1\).*VolumeSnapshot noon.*the backup later/s,
+    );
+  expect(after).not.toContain('the backup good');
+  await team.until('app:3 on precious');
+  await cluster.succeed(commandIn(after, 'berth volume adopt'));
+  await team.until('app:3 on newer');
+});
+
+test.concurrent('a retained volume of a deleted claim is named', async () => {
+  const team = await backedUp();
+  const { name } = (await cluster.volumeOf(team.name, 'data')).metadata;
+  await team.patch(`/api/v1/persistentvolumes/${name}`, { spec: { persistentVolumeReclaimPolicy: 'Retain' } });
+  await team.succeed('berth delete deployment/app pvc/data');
+  await eventually(() => expect(team.read(team.claimPath)).rejects.toThrow('not found'));
+  // The second run finds a claim that the first one has created, and takes over from both Restores.
+  expect(await cluster.run(restoreOf(team), { stopAt: /app created again/ })).toContain(`retained volume ${name}`);
+  await eventually(async () => expect(await team.run('berth get restores')).toContain('waiting for the restore'), 200);
+  expect(await cluster.succeed(restoreOf(team))).toMatch(new RegExp(`data is restored.*retained volume ${name}`, 's'));
+  await team.until('app:1 on precious');
+  expect(await team.problems('RestoreUnfinished')).toBe('');
+});

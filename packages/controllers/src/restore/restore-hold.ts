@@ -1,0 +1,28 @@
+import { hasUnwrittenObjects, type Restore, resources, type Stored } from '@berth/api';
+import type { View, Write } from '../controller.ts';
+import { isDeleting } from '../ownership.ts';
+import { leftoversOf } from './later-revisions.ts';
+
+interface Hold {
+  readonly message: string;
+  readonly writes: readonly Write[];
+}
+
+/** Why the volumes of a Restore stay locked although they have their restored data. `locked` is their number. */
+export function restoreHold(restore: Stored<Restore>, locked: number, view: View): Hold | undefined {
+  const { namespace = '' } = restore.metadata;
+  const { objects } = restore.spec;
+  if (locked === 0 && isDeleting(restore)) return undefined;
+  if (objects === undefined) {
+    // A claim that the command creates is filled by a Restore of its own.
+    const holder = view
+      .of(resources.restores)
+      .list(namespace)
+      .find(({ spec, status }) => spec.objects !== undefined && status?.phase === 'Committing');
+    return holder && { message: `waiting for the restore ${holder.metadata.name}`, writes: [] };
+  }
+  if (hasUnwrittenObjects(restore)) return { message: 'waiting for the objects of the backup', writes: [] };
+  const { objects: left, writes } = leftoversOf(namespace, objects.workloads ?? [], view);
+  const names = left.map(({ metadata }) => metadata.name).join(', ');
+  return left.length === 0 ? undefined : { message: `stopping what is not in the backup: ${names}`, writes };
+}
