@@ -170,7 +170,7 @@ async function planWorkloads(
   }
   if (!(await canHoldVolumes(client, into))) {
     terminal.line(
-      'Warning: a later revision can run on the restored data, because a server is older than 0.4.0 or you may not create, list and patch restores.berth.dev. Delete the workloads that have changed since the backup first, but keep their claims',
+      'Warning: a later revision can run on the restored data, because a server is older than 0.4.0 or you may not create, list and patch restores.berth.dev. First stop the workloads that have changed since the backup',
     );
     return undefined;
   }

@@ -56,7 +56,7 @@ export async function openDataNode(options: DataNodeOptions): Promise<AsyncDispo
   const state = new EarlierServerState((name, content) => sections.set(name, content));
   const facts = factsOf(agent.nodeName);
   const healthy = { engineResponds: true, images: [], problems: {} };
-  agent.hello({ features: { sections: [...sections.names()] } }, describedNode(facts, healthy));
+  agent.hello({ opensStreams: true, features: { sections: [...sections.names()] } }, describedNode(facts, healthy));
   agent.keepAlive();
   const pods = new Map<string, Stored<Pod>>();
   const sent = new Map<string, string>();
