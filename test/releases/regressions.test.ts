@@ -40,6 +40,13 @@ const cases: readonly (readonly [string, Partial<Setup>, ...Step[]])[] = [
     sleep,
     { do: 'rotateSecret' },
   ],
+  [
+    'a failing release changes its route while no pod is ready',
+    stopFirst,
+    release,
+    { ...release, isHurried: true },
+    { ...crash, with: 'prefix' },
+  ],
   ['a release without surge is refused', recreate, { do: 'release', fault: 'refused' }],
   ['a release without surge is never scheduled', recreate, { do: 'release', fault: 'unschedulable' }],
   ['a canary exits with 0', { strategy: 'timedCanary' }, { do: 'release', fault: 'exits' }],

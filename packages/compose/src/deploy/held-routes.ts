@@ -44,7 +44,9 @@ export function heldRoutes(context: DeployContext, plan: StackPlan): ReadonlyMap
     .map(serviceOf);
   const serves = (name = ''): boolean => {
     const live = stopped.includes(name) ? undefined : plan.live.get(name);
-    return live?.allPods.some(isPodReady) || valuesAt(live?.workload, 'spec.replicas').includes(0);
+    return (
+      live?.hasProvenRevision || live?.allPods.some(isPodReady) || valuesAt(live?.workload, 'spec.replicas').includes(0)
+    );
   };
   const middlewares = [...plan.shared, ...plan.members].filter(
     ({ kind }) => kind === 'RouteMiddleware',

@@ -4,12 +4,14 @@ import {
   type Deployment,
   deepEqual,
   type HorizontalPodAutoscaler,
+  isProven,
   type Job,
   type Kind,
   type Pod,
   type PodTemplateSpec,
   type ReplicaSet,
   resources,
+  servingRevisions,
 } from '@berth/api';
 import { noneIfForbidden, pathOf } from '@berth/client';
 import { serviceLabel } from '../convert/object-parts.ts';
@@ -24,6 +26,8 @@ export interface LiveService<T extends RolledOutWorkload = Workload> {
   /** The pods of its current template or, after a rollback, the pods that replace them. */
   readonly pods: readonly Pod[];
   readonly allPods: readonly Pod[];
+  /** A revision has completed, and serves again if an update fails. */
+  readonly hasProvenRevision?: boolean;
   /** Absent also if the user may not list autoscalers. */
   readonly autoscaler?: HorizontalPodAutoscaler | undefined;
 }
@@ -64,7 +68,9 @@ export async function liveServices(
         metadata.labels?.[serviceLabel] === name && (metadata.ownerReferences?.[0]?.kind ?? owner) === owner,
     );
     const autoscaler = autoscalers.find(({ spec }) => spec.scaleTargetRef.name === name);
-    services.set(name, { ...liveServiceOf(workload, own, { replicaSets, revisions }), autoscaler });
+    const hasProvenRevision =
+      workload.kind !== 'Job' && isProven(servingRevisions(workload, [...replicaSets, ...revisions], own).stable);
+    services.set(name, { ...liveServiceOf(workload, own, { replicaSets, revisions }), autoscaler, hasProvenRevision });
   }
   return services;
 }
