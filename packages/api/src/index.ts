@@ -119,6 +119,7 @@ export {
 export type * from './authorization/v1/rules-review.ts';
 export { selfSubjectRulesReview } from './authorization/v1/rules-review.ts';
 export {
+  holdRequestsAnnotation,
   holdSecondsMax,
   ingressMetrics,
   scaledToZeroCondition,

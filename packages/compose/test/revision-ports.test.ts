@@ -147,7 +147,9 @@ test('an earlier file gives its earlier template, and overrules an undo', () => 
   const fourth = deploy(hosts({ a: 80 }), undone);
   expect(fourth.workload.spec.template.metadata?.labels?.['berth.dev/port-index']).toBe('0');
   expect(deploy(hosts({ a: 80 }), fourth)).toEqual(fourth);
-  expect(deploy({ restart: 'always' }, second).workload).toEqual(second.workload);
+  expect(deploy({ restart: 'always' }, second).workload.spec.template.metadata).toEqual(
+    second.workload.spec.template.metadata,
+  );
 });
 
 test.each(['{', 'null', '{"a":1}', '{"a":[0,90]}', '{"a":[1.5,90]}', '{"a":[65536,90]}', '{"a":[80,81]}'])(

@@ -1,4 +1,4 @@
-import type { Ingress, Service } from '@berth/api';
+import type { Deployment, Ingress, Service } from '@berth/api';
 import { expect, test } from 'vitest';
 import { type Converted, convert } from '../../../test/support/compose/converted.ts';
 
@@ -62,4 +62,40 @@ test('x-berth-traffic: near applies to every Service of its service, and to no o
   expect(convert('services: {web: {image: a, x-berth-traffic: close}}').errors).toEqual([
     expect.stringMatching(/x-berth-traffic: expected one of near, any, got .*close/),
   ]);
+});
+
+const hosted = { 'x-berth-host': { host: 'shop.test', port: 3000 } };
+const traefik = {
+  'traefik.http.routers.web.rule': 'Host(`shop.test`)',
+  'traefik.http.services.web.loadbalancer.server.port': '3000',
+};
+const portProbe = { tcpSocket: { port: 3000 }, periodSeconds: 1, failureThreshold: 120 };
+
+test.each<[string, object, string | undefined, unknown]>([
+  ['no host name', { expose: ['3000'] }, undefined, undefined],
+  ['a host name', hosted, 'true', portProbe],
+  ['a Traefik router', { labels: traefik }, 'true', portProbe],
+  [
+    'a start period',
+    { ...hosted, healthcheck: { start_period: '5m' } },
+    'true',
+    { ...portProbe, failureThreshold: 420 },
+  ],
+  [
+    'a health check',
+    { ...hosted, healthcheck: { test: ['CMD', 'ok'] } },
+    'true',
+    expect.objectContaining({ exec: { command: ['ok'] } }),
+  ],
+  ['its own setting', { ...hosted, deploy: { labels: { 'berth.dev/hold-requests': 'false' } } }, 'false', portProbe],
+])('the held requests and the startup probe of a service with %s', (_title, service, holds, probe) => {
+  const { metadata, spec } = withService(service).find<Deployment>('Deployment', 'web');
+  expect(metadata.annotations?.['berth.dev/hold-requests']).toBe(holds);
+  expect(spec.template.spec?.containers[0]?.startupProbe).toEqual(probe);
+});
+
+test('in a shared network, the container with the host name waits for its port', () => {
+  const services = { vpn: { image: 'vpn' }, my_web: { image: 'web', network_mode: 'service:vpn', ...hosted } };
+  const { spec } = convert(JSON.stringify({ services })).find<Deployment>('Deployment', 'vpn');
+  expect(spec.template.spec?.containers.map(({ startupProbe }) => startupProbe)).toEqual([undefined, portProbe]);
 });

@@ -100,6 +100,7 @@ export const usedBy: Readonly<
   heldRestores: [
     use(resources.restores, (each) => each.spec.objects !== undefined && !isRestoreFinished(each), 'spec.objects'),
   ],
+  heldUpdates: [],
   dockerBehavior: [],
   dockerNames: [use(resources.pods, (pod) => hasDockerResolver(pod) && !isFinalPhase(pod.status?.phase))],
 };

@@ -24,6 +24,7 @@ export { CountedMap } from './counted-map.ts';
 export { replicaSetOf } from './deployment-revision.ts';
 export { isFromTemplate, lostFeatures, podSpecPaths, podUses, usedBy } from './feature-uses.ts';
 export { blocksOwnerDeletion, isOwnerGone } from './garbage-collector/assumptions.ts';
+export { holdInputs, holdReason, servicesHeldBy } from './held-services.ts';
 export {
   heartbeatFactor,
   heartbeatIntervalMs,

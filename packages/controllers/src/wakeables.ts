@@ -1,4 +1,5 @@
 import {
+  type DaemonSet,
   type HorizontalPodAutoscaler,
   resources,
   type Stored,
@@ -58,7 +59,11 @@ export function servicesWokenBy(view: Objects, object: AnyObject): readonly Obje
     object.kind === horizontalPodAutoscalers.kind
       ? wakeableOf(view, object as Stored<HorizontalPodAutoscaler>)?.workload
       : wakerOf(view, object) && (object as Stored<WakeableWorkload>);
-  if (workload === undefined) return [];
+  return workload === undefined ? [] : servicesOfTemplate(view, workload);
+}
+
+/** The Services that select the pods which the workload will have. */
+export function servicesOfTemplate(view: Objects, workload: DaemonSet | WakeableWorkload): readonly ObjectKey[] {
   const labels = workload.spec.template.metadata?.labels ?? {};
   const select = (key: string) => view.of(services).by('selector', key);
   return selecting(workload.metadata.namespace ?? '', labels, select).map(objectKey);

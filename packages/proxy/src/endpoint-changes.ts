@@ -21,6 +21,7 @@ export function changedBackends(
     if (was === entry || JSON.stringify(was) === JSON.stringify(entry)) continue;
     if (!isPlain(was) || !isPlain(entry) || plan.faults.has(key) || !sameValue(was.service, entry.service))
       return undefined;
+    if (was.holds !== entry.holds || was.wakes !== entry.wakes) return undefined;
     choices.set(serviceKey(entry.service), choose(entry));
   }
   const backends = new Map<string, PlannedBackend>();
@@ -33,7 +34,7 @@ export function changedBackends(
   return backends;
 }
 
-/** Previews and held requests need rules, and not only servers. */
+/** Previews need rules, and not only servers. */
 function isPlain(entry: ProxySectionEntry | undefined): entry is ProxyEndpoints {
-  return entry?.kind === 'endpoints' && Array.isArray(entry.endpoints) && !entry.previews && !entry.wakes;
+  return entry?.kind === 'endpoints' && Array.isArray(entry.endpoints) && !entry.previews;
 }

@@ -1,4 +1,4 @@
-import type { ProxyRoute, ServicePortReference } from '@berth/api';
+import type { ProxyEndpoints, ProxyRoute, ServicePortReference } from '@berth/api';
 import type { ConfigWriter } from './config-writer.ts';
 import { isSet } from './filter-context.ts';
 import { type HoldSubject, holdScript } from './hold-script.ts';
@@ -31,19 +31,21 @@ export interface HoldTarget {
 }
 
 /**
- * Holds the requests for Services whose workloads scale to zero. A request waits after all its filters. After a reload,
- * the old worker gets no new servers, so it passes the request to the same backend of the new one, which skips them.
+ * Holds the requests for Services whose workloads scale to zero or replace their pod. A request waits after all its
+ * filters. After a reload, the old worker gets no new servers, so it passes the request to the same backend of the new
+ * one, which skips them.
  */
 export class HeldRequests {
   /** By backend. */
   readonly subjects: Map<string, HoldSubject> = new Map();
   readonly #binds: Record<Mode, string[]> = { http: [], tcp: [] };
-  readonly #services: ReadonlySet<string>;
+  /** By `serviceKey`. */
+  readonly #services: ReadonlyMap<string, ProxyEndpoints>;
   readonly #settings: ProxySettings;
 
-  /** `services` has the `serviceKey` of each Service that can be woken. */
-  constructor(services: ReadonlySet<string>, settings: ProxySettings) {
-    this.#services = services;
+  constructor(entries: readonly ProxyEndpoints[], settings: ProxySettings) {
+    const held = entries.filter(({ holds, wakes }) => holds || wakes);
+    this.#services = new Map(held.map((entry) => [serviceKey(entry.service), entry]));
     this.#settings = settings;
   }
 
@@ -51,9 +53,10 @@ export class HeldRequests {
   around(target: HoldTarget, rules: readonly string[], resumed: readonly string[] = []): readonly string[] {
     const { backend, identity, mode, route, service } = target;
     const { holding } = this.#settings;
-    if (holding === undefined || service === undefined || !this.#services.has(serviceKey(service))) return rules;
+    const entry = service && this.#services.get(serviceKey(service));
+    if (holding === undefined || service === undefined || entry === undefined) return rules;
     const socket = `abns@berth-held-${holding.digest(`${mode} ${serviceKey(service)} ${identity}`)}`;
-    this.subjects.set(backend, { source: route.source, service });
+    this.subjects.set(backend, { source: route.source, service, ...(!entry.wakes && { staysAwake: true }) });
     this.#binds[mode].push(`bind ${socket} name ${backend}`);
     const server = (name: string, options = '') => `server ${successorPrefix}${name} ${socket} weight 0${options}`;
     if (mode === 'tcp') {

@@ -14,6 +14,8 @@ export const openNoticeMs = 5000;
 export interface HoldSubject {
   readonly source: RouteSource;
   readonly service: Pick<ServicePortReference, 'name' | 'namespace'>;
+  /** The workload does not scale to zero, so no autoscaler needs to know of its requests. */
+  readonly staysAwake?: true;
 }
 
 /** A line that a worker sends to the agent. `held` is 0 for requests that are open at pods. */
@@ -39,12 +41,14 @@ function labelOf({ service, source }: HoldSubject): string {
 
 /**
  * The action `hold` waits until its backend has a server. HAProxy's own queue answers 503 at once without one. The
- * action sets `txn.hold` last, so an error leaves it unset.
+ * action sets `txn.hold` last, so an error leaves it unset. For a workload that stays awake, the time limit runs from
+ * the first held request, so that the clients of a failed workload get 503 at once.
  */
 export function holdScript(subjects: ReadonlyMap<string, HoldSubject>, settings: ProxySettings): string {
   const totalMax = Math.ceil(settings.connectionsMax / 4);
   const rows = [...subjects].map(
-    ([backend, subject]) => `  { "${backend}", "${namespaceId(subject.source)}", "${labelOf(subject)}" },`,
+    ([backend, subject]) =>
+      `  { "${backend}", "${namespaceId(subject.source)}", "${labelOf(subject)}", stays_awake = ${subject.staysAwake === true} },`,
   );
   return String.raw`
 local backends = {
@@ -90,12 +94,16 @@ end
 core.register_action("hold", { "http-req", "tcp-req" }, function(txn, name)
   local backend, began_ms = by_name[name], clock_ms()
   local waited_ms = tonumber(txn:get_var("txn.waited")) or 0
+  if backend.stays_awake then
+    backend.empty_since_ms = backend.empty_since_ms or began_ms
+    waited_ms = math.max(waited_ms, began_ms - backend.empty_since_ms)
+  end
   if count(backend[2]) >= ${Math.min(heldRequestsMax, Math.ceil(totalMax / 2))} or count("all") >= ${totalMax} then return announce(backend) end
   local counts, result = {}, nil
   while result == nil do
     local held_ms = waited_ms + math.max(0, clock_ms() - began_ms)
     local stopping = txn.f:stopping()
-    if txn.f:nbsrv(name) > 0 then result = "served"
+    if txn.f:nbsrv(name) > 0 then result, backend.empty_since_ms = "served", nil
     elseif held_ms >= ${holdSecondsMax * 1000} then result = "expired"
     elseif stopping == 1 or stopping == true then
       txn:set_var("txn.waited", tostring(held_ms))
@@ -115,12 +123,19 @@ core.register_action("hold", { "http-req", "tcp-req" }, function(txn, name)
   if result ~= "expired" then txn:set_var("txn.hold", result) end
 end, 1)
 
--- The agent can read only the counters of the newest worker.
+local function stats_of(backend)
+  return core.backends[backend[1]]:get_stats()
+end
+
 core.register_task(function()
   while true do
     core.msleep(${openNoticeMs})
-    for _, backend in ipairs(core.get_info()["Stopping"] == 1 and backends or {}) do
-      if core.backends[backend[1]]:get_stats()["scur"] > 0 then notify(backend, 0) end
+    local stopping = core.get_info()["Stopping"] == 1
+    for _, backend in ipairs(backends) do
+      -- A server can return while no request waits.
+      if backend.empty_since_ms and stats_of(backend)["act"] > 0 then backend.empty_since_ms = nil end
+      -- The agent can read only the counters of the newest worker.
+      if stopping and not backend.stays_awake and stats_of(backend)["scur"] > 0 then notify(backend, 0) end
     end
   end
 end)

@@ -23,7 +23,7 @@ export { configFileName, configText, type ProxyPlan, proxyPlan, rejectedEntries,
 export { type ProxySettings, parseBuild } from './proxy-settings.ts';
 export { unknownVariables } from './request-variables.ts';
 export { routeServices, serviceKey } from './route-filters.ts';
-export { deletionCommands, hasPreviews, lastServers, serverCommands } from './server-commands.ts';
+export { deletionCommands, drainedServers, hasPreviews, lastServers, serverCommands } from './server-commands.ts';
 export { parseStats, type StatRow, statCommand } from './server-stats.ts';
 export { TrafficCounter, type TrafficDelta } from './traffic-counter.ts';
 export { expressionStepsMax } from './value-checks.ts';

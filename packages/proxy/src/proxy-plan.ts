@@ -72,8 +72,7 @@ export function proxyPlan(
   const out = new ConfigWriter();
   writeDefaults(out, settings);
   const authSocket = `abns@berth-auth-${ports[0]}`;
-  const waking = [...of('endpoints').values()].flatMap(({ service, wakes }) => (wakes ? serviceKey(service) : []));
-  const held = new HeldRequests(new Set(waking), settings);
+  const held = new HeldRequests([...of('endpoints').values()], settings);
   const backends = backendsOf(out, of, { settings, authSocket, held }, choose);
   const tlsHosts = Map.groupBy(certifiedHosts(out, of), ({ frontend }) => frontend);
   const secure = Map.groupBy(

@@ -57,11 +57,16 @@ export function hasPreviews({ backends }: ProxyPlan, rows: readonly StatRow[]): 
   });
 }
 
-/** The servers, as `BACKEND/SERVER`, after whose removal a backend holds its requests. */
+/** The servers, as `BACKEND/SERVER`, that the plan removes from backends which can hold requests. */
+export function drainedServers(plan: ProxyPlan, rows: readonly StatRow[]): ReadonlySet<string> {
+  const enabled = rows.filter(({ backend, isDisabled }) => !isDisabled && plan.holding.has(backend));
+  return new Set(unwanted(plan, enabled).map(({ backend, server }) => `${backend}/${server}`));
+}
+
+/** Those of `drainedServers` after whose removal a backend holds its requests. */
 export function lastServers(plan: ProxyPlan, rows: readonly StatRow[]): ReadonlySet<string> {
-  const isLast = ({ backend, isDisabled }: StatRow) =>
-    !isDisabled && plan.holding.has(backend) && plan.backends.get(backend)?.servers.size === 0;
-  return new Set(unwanted(plan, rows.filter(isLast)).map(({ backend, server }) => `${backend}/${server}`));
+  const emptied = rows.filter(({ backend }) => plan.backends.get(backend)?.servers.size === 0);
+  return drainedServers(plan, emptied);
 }
 
 /** Deletes the disabled servers that have no requests left. HAProxy refuses while one has idle connections. */

@@ -33,13 +33,13 @@ export class TrafficCounter {
   readonly #endpoints = new Map<string, ProxyEndpoint>();
   #sessions = new Map<string, number>();
 
-  /** The backends that can hold requests, and whose pods have open requests or got one since the last call. */
+  /** The backends whose workloads can sleep, and whose pods have open requests or got one since the last call. */
   used({ holding }: ProxyPlan, rows: readonly StatRow[]): HoldSubject[] {
     const before = this.#sessions;
     this.#sessions = new Map();
     return rows.flatMap(({ backend, openRequests, server, sessions = 0 }) => {
       const subject = holding.get(backend);
-      if (subject === undefined || server === undefined) return [];
+      if (subject === undefined || subject.staysAwake || server === undefined) return [];
       this.#sessions.set(`${backend}/${server}`, sessions);
       return openRequests > 0 || sessions > (before.get(`${backend}/${server}`) ?? 0) ? subject : [];
     });
@@ -83,7 +83,7 @@ export class TrafficCounter {
           pod,
           ...canary,
           ...(endpoint && attemptsSince(earlier, row)),
-          ...(server === undefined && holding.has(backend) && { isRefused: true }),
+          ...(server === undefined && holding.has(backend) && !holding.get(backend)?.staysAwake && { isRefused: true }),
           revision,
           responses,
           responseMs: server === undefined ? 0 : count * responseMs,

@@ -168,6 +168,7 @@ const workloadRules: readonly AnnotationRule[] = [
   ),
   ...rolloutStepRules,
   option('berth.dev/follow-config', workloads, boolean, 'A change of a ConfigMap or Secret starts a rollout.'),
+  option('berth.dev/hold-requests', workloads, boolean, 'Requests through the ingress wait while a pod is replaced.'),
   option('kubernetes.io/change-cause', workloads, anyText(), 'Recorded in the rollout history.'),
   kept('berth.dev/config-seen', workloads, 'A hash of the watched ConfigMaps and Secrets.'),
   kept('berth.dev/config-sources', workloads, 'The watched ConfigMaps and Secrets.'),

@@ -12,6 +12,8 @@ export const ingressMetrics = {
 
 /** A request that has waited this long for a pod gets 503. */
 export const holdSecondsMax = 60;
+/** On a workload that does not sleep: requests through the ingress wait while its pod is replaced. */
+export const holdRequestsAnnotation = 'berth.dev/hold-requests';
 
 /** The condition of an autoscaler that says why its workload sleeps or stays awake. */
 export const scaledToZeroCondition = 'ScaledToZero';

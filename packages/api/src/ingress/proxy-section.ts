@@ -96,6 +96,8 @@ export interface ProxyEndpoints {
   readonly previews?: readonly ProxyEndpoint[];
   /** An autoscaler wakes the Service's workload, so requests wait for an endpoint. Older agents ignore it. */
   readonly wakes?: true;
+  /** Requests wait for an endpoint too, but the workload does not sleep. Agents before 0.4.0 ignore it. */
+  readonly holds?: true;
 }
 
 export interface ProxyEndpoint extends Partial<EndpointSplit> {

@@ -1,16 +1,9 @@
-import {
-  type ApiObject,
-  type Container,
-  type HorizontalPodAutoscaler,
-  type Ingress,
-  ingressMetrics,
-  type MetricSpec,
-  type Service,
-} from '@berth/api';
+import { type Container, type HorizontalPodAutoscaler, ingressMetrics, type MetricSpec } from '@berth/api';
 import type { Fields } from '../document/fields.ts';
-import { type Conversion, metadataOf, objectName, serviceLabel } from './object-parts.ts';
+import { type Conversion, metadataOf, objectName } from './object-parts.ts';
 import type { PodGroup } from './pods.ts';
-import { autoscaleKey, type Workload, withTemplate } from './workloads.ts';
+import type { Backend } from './routed-workloads.ts';
+import { autoscaleKey, type Workload, withContainers } from './workloads.ts';
 
 const keys = ['min', 'max', 'requests', 'cpu', 'idle'];
 /** The longest stabilization window of an autoscaler. */
@@ -21,22 +14,16 @@ const unlimitedRequests = '1M';
 /** What the rest of the stack says about a service. */
 export interface AutoscaleContext {
   readonly conversion: Conversion;
-  /** The Ingresses and Services. */
-  readonly objects: readonly ApiObject[];
+  readonly backends: readonly Backend[];
   /** The name of a service that waits for this one. */
   dependent(): string | undefined;
-}
-
-interface Backend {
-  readonly name: string;
-  readonly targetPort: number | string;
 }
 
 /** The autoscaler of a service with `x-berth-autoscale`, and its workload without `replicas`. */
 export function autoscaled(
   { main, members }: PodGroup,
   workload: Workload,
-  { conversion, dependent, objects }: AutoscaleContext,
+  { backends, conversion, dependent }: AutoscaleContext,
 ): { readonly workload: Workload; readonly autoscaler?: HorizontalPodAutoscaler } {
   const { fields, name } = main;
   for (const member of members.filter((each) => each.fields.has(autoscaleKey)))
@@ -50,7 +37,6 @@ export function autoscaled(
     );
     return { workload };
   }
-  const backends = backendsOf(objectName(name), objects);
   const range = rangeOf(given, fields);
   const metrics = [...requestMetrics(given, range.minReplicas, backends), ...cpuMetrics(given, workload)];
   if (range.minReplicas === 0) checkSleep(given, fields, dependent());
@@ -96,20 +82,6 @@ function checkSleep(given: Fields, fields: Fields, dependent: string | undefined
     fields.warn('ports', 'connections to a published port neither wake the service nor keep it awake');
 }
 
-/** The Services of the workload that Ingresses lead to. */
-function backendsOf(workloadName: string, objects: readonly ApiObject[]): readonly Backend[] {
-  const references = objects
-    .flatMap((object) => (object.kind === 'Ingress' ? ((object as Ingress).spec?.rules ?? []) : []))
-    .flatMap(({ http }) => http?.paths.flatMap(({ backend }) => backend.service ?? []) ?? []);
-  return objects.flatMap((object) => {
-    const { metadata, spec } = object as Service;
-    if (object.kind !== 'Service' || spec.selector?.[serviceLabel] !== workloadName) return [];
-    const port = references.find(({ name }) => name === metadata.name)?.port?.number;
-    const targetPort = spec.ports?.find((each) => each.port === port)?.targetPort ?? port;
-    return targetPort === undefined ? [] : { name: metadata.name ?? '', targetPort };
-  });
-}
-
 function requestMetrics(given: Fields, minReplicas: number, backends: readonly Backend[]): readonly MetricSpec[] {
   const requests = given.decimal('requests');
   if (requests === undefined && minReplicas !== 0) return [];
@@ -152,10 +124,5 @@ function withEarlyProbes(workload: Workload, fields: Fields, backend: Backend | 
     const often = { periodSeconds: 1, failureThreshold: failureThreshold * periodSeconds };
     return { ...container, startupProbe: { ...startupProbe, ...often } };
   };
-  return withTemplate(workload, (template) => {
-    const containers = (template.spec?.containers ?? []).map((container) =>
-      container.name === workload.metadata.name ? probed(container) : container,
-    );
-    return { ...template, spec: { ...template.spec, containers } };
-  });
+  return withContainers(workload, (each) => (each.name === workload.metadata.name ? probed(each) : each));
 }

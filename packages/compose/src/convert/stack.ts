@@ -20,6 +20,7 @@ import { objectErrors } from './object-check.ts';
 import { type ComposeService, type Conversion, imageName, labelsOf, objectName } from './object-parts.ts';
 import { isRefreshed, type PodGroup, podTemplate, sharedService } from './pods.ts';
 import { publishingServices } from './ports.ts';
+import { backendsOf, withHeldRequests } from './routed-workloads.ts';
 import { type DirectoryCopy, type Handover, StackStorage } from './stack-storage.ts';
 import {
   type Condition,
@@ -105,7 +106,7 @@ export function stackOf(given: Conversion): Stack {
     ...traefik.objects,
     ...services.flatMap((service) => webObjects(service, selectorOf(service), conversion)),
   ];
-  const { converted, autoscalers } = withAutoscalers(unscaled, groups, objects, conversion);
+  const { converted, autoscalers } = withRequestHandling(unscaled, groups, objects, conversion);
   const shared = [...withTrafficDistribution(objects, services), ...autoscalers];
   const workloads = converted.map(({ workload }) => workload);
   if (problems.errors.length === 0) checkObjects(conversion, services, [...shared, ...workloads]);
@@ -177,7 +178,8 @@ function convertServices(
   });
 }
 
-function withAutoscalers(
+/** Autoscaling and held requests both depend on the routes in `objects`. */
+function withRequestHandling(
   services: readonly StackService[],
   groups: readonly PodGroup[],
   objects: readonly ApiObject[],
@@ -187,8 +189,9 @@ function withAutoscalers(
     const group = groups.find(({ main }) => main.name === service.name) as PodGroup;
     const dependent = () =>
       services.find(({ waitsFor }) => waitsFor.some((each) => each.service === service.name))?.name;
-    const { autoscaler, workload } = autoscaled(group, service.workload, { conversion, objects, dependent });
-    return { service: { ...service, workload }, autoscaler };
+    const backends = backendsOf(objectName(service.name), objects);
+    const { autoscaler, workload } = autoscaled(group, service.workload, { conversion, backends, dependent });
+    return { service: { ...service, workload: withHeldRequests(workload, group, backends) }, autoscaler };
   });
   return {
     converted: results.map(({ service }) => service),

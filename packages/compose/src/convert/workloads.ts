@@ -1,5 +1,6 @@
 import {
   autoRollbackAnnotation,
+  type Container,
   type DaemonSet,
   type Deployment,
   type DeploymentStrategy,
@@ -210,6 +211,14 @@ export function withTemplate<T extends Workload>(
   change: (template: PodTemplateSpec) => PodTemplateSpec,
 ): T {
   return { ...workload, spec: { ...workload.spec, template: change(workload.spec.template) } };
+}
+
+/** The workload with other containers. */
+export function withContainers<T extends Workload>(workload: T, change: (container: Container) => Container): T {
+  return withTemplate(workload, ({ spec, ...rest }) => ({
+    ...rest,
+    spec: { ...spec, containers: (spec?.containers ?? []).map(change) },
+  }));
 }
 
 /** The workload with more annotations in its pod template. */

@@ -1,5 +1,6 @@
-// Serves 0.3.0, whose pod templates have no annotations for Docker's behavior, and which did not consider routes when
-// it took a service for a script. Also serves 0.2.0, which had neither `hostnameOverride` nor `ownNamesAnnotation`.
+// Serves 0.3.0, whose pod templates have no annotations for Docker's behavior and no startup probes for routed ports,
+// and which did not consider routes when it took a service for a script. Also serves 0.2.0, which had neither
+// `hostnameOverride` nor `ownNamesAnnotation`.
 
 import {
   type ApiObject,
@@ -13,7 +14,7 @@ import {
 import { appliedTemplate } from '../convert/cluster-facts.ts';
 import type { Stack, StackService } from '../convert/stack.ts';
 import { inStartOrder, orderAnnotations } from '../convert/start-order.ts';
-import { type Workload, withPodAnnotations, withTemplate } from '../convert/workloads.ts';
+import { type Workload, withContainers, withPodAnnotations, withTemplate } from '../convert/workloads.ts';
 import { withShortHostName } from './host-names.ts';
 
 interface DeployedStack {
@@ -71,7 +72,11 @@ function deployedForm(
 }
 
 function withoutDockerBehavior({ withoutRoutes, workload }: StackService): Workload {
-  const template = withoutAnnotations(workload.spec.template, (key) => key.startsWith(dockerAnnotationPrefix));
+  const unprobed = withContainers(workload, ({ startupProbe, ...container }) => ({
+    ...container,
+    ...(startupProbe?.exec && { startupProbe }),
+  }));
+  const template = withoutAnnotations(unprobed.spec.template, (key) => key.startsWith(dockerAnnotationPrefix));
   const guessed = withoutRoutes?.(template);
   if (guessed !== undefined && guessed.kind !== workload.kind) return guessed;
   return withTemplate(workload, () => guessed?.spec.template ?? template);

@@ -4,6 +4,7 @@ import {
   type EndpointSlice,
   endpointSplits,
   gatewayResources,
+  holdRequestsAnnotation,
   isStandby,
   type Node,
   PersistentMap,
@@ -25,14 +26,14 @@ import {
 import {
   CountedMap,
   clusterAddresses,
+  holdInputs,
+  holdReason,
   listenPortOf,
   nodeRanges,
   proxyServices,
   type RouteCompiler,
   reachesAllPorts,
-  servicesWokenBy,
-  wakeablesBehind,
-  wakeInputs,
+  servicesHeldBy,
 } from '@berth/controllers';
 import { routeServices, sectionEntry } from '@berth/proxy';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
@@ -77,8 +78,8 @@ export function proxyProvider({ readsPods, routeTable, routeInputs }: RouteCompi
         );
         if (keys.filter((each) => section.invalidateService(each)).length > 0 || hasChangedInputs) return true;
       }
-      if (wakeInputs.includes(resource) && !deepEqual(specVersion(before), specVersion(after))) {
-        const keys = [before, after].flatMap((object) => (object === undefined ? [] : servicesWokenBy(cache, object)));
+      if (holdInputs.includes(resource) && !deepEqual(specVersion(before), specVersion(after))) {
+        const keys = [before, after].flatMap((object) => (object === undefined ? [] : servicesHeldBy(cache, object)));
         if (keys.filter((each) => section.invalidateService(each)).length > 0) return true;
       }
       if (resource === services.resource) section.invalidateService(key);
@@ -117,6 +118,7 @@ function specVersion(object: ObjectChange['after']): unknown {
     object && [
       object.metadata.generation ?? (object as { readonly spec?: unknown }).spec,
       object.metadata.deletionTimestamp,
+      object.metadata.annotations?.[holdRequestsAnnotation],
     ]
   );
 }
@@ -226,24 +228,24 @@ function backendsOf(entry: RouteTableEntry | undefined): readonly (readonly [str
 
 function endpointsEntry(cache: ObjectCache, service: ServicePortReference): ProxyEndpoints {
   const { publishNotReadyAddresses } = cache.of(services).get(`${service.namespace}/${service.name}`)?.spec ?? {};
-  const wakes = wakeablesBehind(cache, `${service.namespace}/${service.name}`).length > 0;
+  const reason = holdReason(cache, `${service.namespace}/${service.name}`);
   return {
     kind: 'endpoints',
     service,
-    ...usableEndpoints(cache, service, { wakes }),
+    ...usableEndpoints(cache, service, { isHeld: reason !== undefined }),
     ...(publishNotReadyAddresses && { publishNotReadyAddresses }),
-    ...(wakes && { wakes }),
+    ...(reason && { [reason]: true }),
   };
 }
 
 /**
- * As for cluster IPs: the ready endpoints or, if there are none, the terminating ones that still serve. If a request
- * `wakes` the Service, it waits for a new pod instead, because the old one may exit at any moment.
+ * As for cluster IPs: the ready endpoints or, if there are none, the terminating ones that still serve. A request that
+ * `isHeld` waits for a new pod instead, because the old one may exit at any moment.
  */
 function usableEndpoints(
   cache: ObjectCache,
   { namespace, name, port }: ServicePortReference,
-  { wakes }: { readonly wakes: boolean },
+  { isHeld }: { readonly isHeld: boolean },
 ): Pick<ProxyEndpoints, 'endpoints' | 'previews'> {
   const service = cache.of(services).get(`${namespace}/${name}`);
   const servicePort = service?.spec.ports?.find((each) => each.port === port && (each.protocol ?? 'TCP') === 'TCP');
@@ -262,9 +264,9 @@ function usableEndpoints(
   );
   // With `publishNotReadyAddresses`, every pod counts as ready.
   const up = published.filter(({ conditions }) => conditions?.serving !== false && conditions?.terminating !== true);
-  const ready = wakes || (up.length > 0 && prefersReadyPods(service?.metadata ?? {})) ? up : published;
+  const ready = isHeld || (up.length > 0 && prefersReadyPods(service?.metadata ?? {})) ? up : published;
   const chosen =
-    ready.length > 0 || wakes ? ready : all.filter(({ conditions }) => conditions?.serving && conditions.terminating);
+    ready.length > 0 || isHeld ? ready : all.filter(({ conditions }) => conditions?.serving && conditions.terminating);
   const convert = (endpoint: (typeof all)[number]): ProxyEndpoint[] => {
     const { addresses, targetRef, number, split } = endpoint;
     const pod = targetRef?.kind === 'Pod' ? (targetRef.name ?? '') : '';

@@ -86,6 +86,33 @@ test('a Service that can be woken is marked, and its requests do not go to a ter
   expect(await nextEntry()).toEqual({ kind: 'endpoints', service, endpoints: [expect.anything()] });
 });
 
+test.each([resources.deployments, resources.statefulSets, resources.daemonSets])(
+  'the requests for a $kind are held while it has the annotation, unless it is stopped',
+  async ({ kind, resource }) => {
+    await using fixture = await openGatewayFixture({ sections });
+    const [place, labels] = [{ namespace: 'shop', name: 'web' }, { app: 'web' }];
+    await fixture.registry.put(
+      { resource: 'services', ...place },
+      { spec: { selector: labels, ports: [{ name: 'http', port: 80 }] } },
+    );
+    await putSlice(fixture, [{ ready: false, serving: true, terminating: true }]);
+    const agent = await connect(fixture, 'n1', {});
+    const entryWith = async (value: string, changes: object = {}) => {
+      const metadata = { annotations: { 'berth.dev/hold-requests': value } };
+      await fixture.registry.put(
+        { resource, ...place },
+        { kind, metadata, spec: { template: { metadata: { labels } }, ...changes } },
+      );
+      return JSON.parse((await agent.next('section')).entries[0]?.json ?? '');
+    };
+    const ends = [['false'], ['true', { replicas: 0 }], ['true', { template: {} }]] as const;
+    for (const [value, changes] of ends) {
+      expect(await entryWith('true')).toEqual({ kind: 'endpoints', service, endpoints: [], holds: true });
+      expect(await entryWith(value, changes)).toEqual({ kind: 'endpoints', service, endpoints: [expect.anything()] });
+    }
+  },
+);
+
 test('an entry has what a node needs to choose reachable and near endpoints', async () => {
   await using fixture = await openGatewayFixture({ sections });
   const spec = { ports: [{ name: 'http', port: 80 }], publishNotReadyAddresses: true };

@@ -17,7 +17,7 @@ export function demandInstruments(): DemandInstruments {
   return {
     ingressHeldRequests: new Gauge({
       name: 'berth_ingress_held_requests',
-      help: "Requests that wait in this node's ingress proxy for a workload that scales to zero.",
+      help: "Requests that wait in this node's ingress proxy for a ready pod.",
       labelNames: ['namespace', 'service'],
       registers: [],
     }),

@@ -3,8 +3,8 @@ import {
   ConnectionFailures,
   changedBackends,
   deletionCommands,
+  drainedServers,
   hasPreviews,
-  lastServers,
   type ProxyEntries,
   parseNotice,
   reportedFaults,
@@ -46,7 +46,7 @@ const livenessIntervalMs = 1000;
 const measureEvery = 5;
 /** Every so many also verify the worker and its network interface. */
 const fullCheckEvery = 30;
-/** The last pod of a workload that scales to zero gets its stop signal after this time, even with open requests. */
+/** A pod of a workload whose requests can be held gets its stop signal after this time, even with open requests. */
 const drainMsMax = 2000;
 const drainPollMs = 100;
 /** With more rows of statistics, other work runs between their reading and their recording. */
@@ -137,12 +137,12 @@ export class IngressProxy implements AsyncDisposable {
     this.#stop.signal.throwIfAborted();
   }
 
-  /** Resolves when the pods of workloads that fall asleep have finished their requests. Never rejects. */
+  /** Resolves when the removed pods of workloads with held requests have finished their requests. Never rejects. */
   get draining(): Promise<unknown> | undefined {
     return this.#drains.size === 0 ? undefined : Promise.all(this.#drains);
   }
 
-  /** A request that arrives just before the scale-down would otherwise race with the stop signal. */
+  /** A request that arrives just before a pod's removal would otherwise race with the stop signal. */
   #drain(servers: ReadonlySet<string>): void {
     if (servers.size === 0) return;
     const { clock, timers } = this.#options.world;
@@ -211,10 +211,11 @@ export class IngressProxy implements AsyncDisposable {
     if (!backends?.size || backends.size > changedBackendsMax) return false;
     if ((await this.#haproxy.worker()).pid !== running.workerPid) return false;
     for (const backend of backends) {
-      const missing = async () =>
-        serverCommands({ ...plan, backends: new Map([backend]) }, await this.#haproxy.stats(backend[0]));
-      await this.#haproxy.execute(await missing());
-      if ((await missing()).length > 0) return false;
+      const part = { ...plan, backends: new Map([backend]) };
+      const rows = await this.#haproxy.stats(backend[0]);
+      await this.#haproxy.execute(serverCommands(part, rows));
+      this.#drain(drainedServers(part, rows));
+      if (serverCommands(part, await this.#haproxy.stats(backend[0])).length > 0) return false;
     }
     running.counter.remember(backends);
     this.#running = { ...running, plan: { ...plan, backends: new Map([...plan.backends, ...backends]) } };
@@ -327,7 +328,7 @@ export class IngressProxy implements AsyncDisposable {
     this.#running = { ...running, plan };
     if (commands.length === 0) return hasPreviews(plan, rows);
     const output = await this.#haproxy.execute(commands);
-    this.#drain(lastServers(plan, rows));
+    this.#drain(drainedServers(plan, rows));
     if (serverCommands(plan, await this.#count(this.#running)).length === 0) return hasPreviews(plan, rows);
     this.#options.log.warn({ output: output.trim().slice(0, 500) }, 'haproxy needs a reload to change its endpoints');
     return false;

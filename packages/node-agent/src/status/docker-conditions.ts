@@ -91,9 +91,13 @@ function healthVerdicts(
   if (progress.kind !== 'running' || progress.isRequested)
     return [{ condition: dated(starting, before, wallMs), changesAtMs: [] }];
   const { checkOutput } = progress.run;
+  const port = spec.startupProbe?.tcpSocket?.port;
+  const failure =
+    port === undefined
+      ? `the health check of ${spec.name} fails`
+      : `${spec.name} accepts no connection on port ${port}`;
   // A restarted agent keeps the reported output until it has run the check itself.
-  const message =
-    checkOutput === undefined ? before?.message : `the health check of ${spec.name} fails: ${checkOutput}`;
+  const message = checkOutput === undefined ? before?.message : `${failure}: ${checkOutput}`;
   const { startedAtMs } = progress.member.state;
   const unhealthyMs = startedAtMs + startupWindowMs(spec);
   const limitMs = Math.max(unhealthyMs, startedAtMs + startLimitMs);

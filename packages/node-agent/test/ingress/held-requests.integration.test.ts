@@ -20,7 +20,7 @@ import {
   site,
   target,
 } from '../../../../test/support/node-agent/proxy-lab.ts';
-import { heldOf, waking } from './held-lab.ts';
+import { heldOf, holding, waking } from './held-lab.ts';
 
 const pod = (lab: ProxyLab, handler: RequestListener = echoing('a')) => lab.listen(createServer(handler));
 /** Any change of a route reloads the proxy. */
@@ -47,6 +47,27 @@ test('a request waits for its pod, which is added without a reload', async () =>
   expect(await reply).toMatchObject({ status: 200, body: '5000000 bytes' });
   await lab.serve({ ...routes, ...waking('a') });
   expect(await lab.haproxy.worker()).toEqual(worker);
+});
+
+test('a request waits while the only pod of a workload is replaced, without a reload', async () => {
+  await using lab = await ProxyLab.open();
+  const routes = site('shop.test', route('a'));
+  const port = await pod(lab, echoing('old'));
+  await lab.serve({ ...routes, 'endpoints-a': endpoints('a', [port]) });
+  await lab.serve({ ...routes, ...holding('a', [port]) });
+  const worker = await lab.haproxy.worker();
+  await lab.echo('shop.test', '/');
+  await lab.proxy.measure();
+  expect(lab.report?.demand).toEqual({ services: [] });
+
+  await lab.serve({ ...routes, ...holding('a') });
+  const reply = lab.echo('shop.test', '/');
+  await until(() => heldOf(lab) === 1);
+  await lab.serve({ ...routes, ...holding('a', [await pod(lab, echoing('new'))]) });
+  expect([(await reply).name, await lab.haproxy.worker()]).toEqual(['new', worker]);
+
+  await lab.serve({ ...routes, 'endpoints-a': endpoints('a', []) });
+  expect((await lab.get('shop.test', '/')).status).toBe(503);
 });
 
 test('500 POSTs arrive once each, across two reloads and a restart of the agent', async () => {

@@ -1,0 +1,54 @@
+// What a workload needs so that its updates fail no request through the ingress.
+import { type ApiObject, type Container, holdRequestsAnnotation, type Ingress, type Service } from '@berth/api';
+import { objectName, serviceLabel } from './object-parts.ts';
+import type { PodGroup } from './pods.ts';
+import { type Workload, withContainers } from './workloads.ts';
+
+/** A deploy fails if a routed port accepts no connection for this long after `healthcheck.start_period`. */
+export const portWaitSeconds = 120;
+
+/** A Service that an Ingress leads to. */
+export interface Backend {
+  readonly name: string;
+  /** The container of the Compose service that has the route. */
+  readonly container: string | undefined;
+  /** The port of its first route. */
+  readonly targetPort: number | string;
+}
+
+/** `objects` has the stack's Ingresses and Services. */
+export function backendsOf(workloadName: string, objects: readonly ApiObject[]): readonly Backend[] {
+  const references = objects
+    .flatMap((object) => (object.kind === 'Ingress' ? ((object as Ingress).spec?.rules ?? []) : []))
+    .flatMap(({ http }) => http?.paths.flatMap(({ backend }) => backend.service ?? []) ?? []);
+  return objects.flatMap((object) => {
+    const { metadata, spec } = object as Service;
+    if (object.kind !== 'Service' || spec.selector?.[serviceLabel] !== workloadName) return [];
+    const port = references.find(({ name }) => name === metadata.name)?.port?.number;
+    const targetPort = spec.ports?.find((each) => each.port === port)?.targetPort ?? port;
+    if (targetPort === undefined) return [];
+    return { name: metadata.name ?? '', container: metadata.labels?.[serviceLabel], targetPort };
+  });
+}
+
+/**
+ * The proxy holds the requests of a routed workload until a pod is ready. So a container without a health check gets a
+ * startup probe for its port.
+ */
+export function withHeldRequests(
+  workload: Workload,
+  { main, members }: PodGroup,
+  backends: readonly Backend[],
+): Workload {
+  if (backends.length === 0 || workload.kind === 'Job') return workload;
+  const probed = (container: Container): Container => {
+    const port = backends.find((each) => each.container === container.name)?.targetPort;
+    if (port === undefined || container.readinessProbe !== undefined) return container;
+    const service = [main, ...members].find(({ name }) => objectName(name) === container.name);
+    const startSeconds = Math.ceil(service?.fields.fields('healthcheck')?.seconds('start_period') ?? 0);
+    const failureThreshold = startSeconds + portWaitSeconds;
+    return { ...container, startupProbe: { tcpSocket: { port }, periodSeconds: 1, failureThreshold } };
+  };
+  const annotations = { [holdRequestsAnnotation]: 'true', ...workload.metadata.annotations };
+  return withContainers({ ...workload, metadata: { ...workload.metadata, annotations } }, probed);
+}
