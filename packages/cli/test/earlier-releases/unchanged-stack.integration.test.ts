@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { behavesAsDocker } from '@berth/api';
 import { applyObject, liveServices } from '@berth/compose';
-import { realWorld as world } from '@berth/world';
+import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { loadKubeconfig } from '../../src/client/kubeconfig.ts';
 import { type DeployOptions, deploy } from '../../src/stack/deploy.ts';
@@ -13,6 +13,9 @@ import { type ClusterFixture, openCluster, recordingTerminal } from '../cluster-
 const [original = '', recorded = ''] = ['yaml', 'jsonl'].map((extension) =>
   readFileSync(new URL(`stack-0.3.0.${extension}`, import.meta.url), 'utf8'),
 );
+
+/** No pod starts here, so a deploy that waits for its rollout would use all of its time. */
+const world = { ...realWorld, timers: { ...realWorld.timers, sleep: () => realWorld.timers.sleep(0) } };
 
 let cluster: ClusterFixture;
 let client: ClientWithImages;
