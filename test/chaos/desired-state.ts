@@ -1,4 +1,4 @@
-import { globSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Pod } from '@berth/api';
 import type { Cluster } from '../system/support/cluster.ts';
@@ -131,5 +131,13 @@ function compared(what: string, seen: readonly string[], wanted: readonly string
 /** The contents of persistent and ephemeral volumes, by their paths on the nodes' disks. */
 export function volumeContents({ cluster }: Pick<ChaosCluster, 'cluster'>): Readonly<Record<string, string>> {
   const files = globSync(join(cluster.directory, 'data/*/{volumes,pods/*/volumes}/*/{born,runs}')).sort();
-  return Object.fromEntries(files.map((file) => [file, readFileSync(file, 'utf8').trim()]));
+  return Object.fromEntries(
+    files.filter((file) => !isDeleted(file)).map((file) => [file, readFileSync(file, 'utf8').trim()]),
+  );
+}
+
+/** Nodes keep the deleted volumes of an earlier run. */
+function isDeleted(file: string): boolean {
+  const record = file.replace(/([^/]+)\/[^/]+$/, '.records/$1');
+  return existsSync(record) && readFileSync(record, 'utf8').includes('replacedMs');
 }

@@ -129,6 +129,15 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: ['node-agent/test/volume/directory-rules.test.ts'],
     },
     {
+      name: 'kept directories',
+      code: {
+        'node-agent/src/volume/local-volumes.ts': {
+          only: ['#removeDirectory', '#removeData', '#isOrphan', 'erase', 'kept'],
+        },
+      },
+      tests: ['node-agent/test/volume/volume-disk.test.ts'],
+    },
+    {
       name: 'volume reclaim',
       code: {
         'controllers/src/volume/volume-controller.ts': {
@@ -247,6 +256,11 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         },
       },
       tests: ['controllers/test/directory-findings.test.ts', 'controllers/test/volume-snapshots.test.ts'],
+    },
+    {
+      name: 'reattachment of deleted volumes',
+      code: { 'control-plane/src/volume-copy/reattachment-rules.ts': {} },
+      tests: ['control-plane/test/guards/reattachment.test.ts'],
     },
     {
       name: 'adoption',

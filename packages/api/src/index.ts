@@ -1057,6 +1057,7 @@ export type * from './rbac/v1/subject.ts';
 export type { DeviceTaintRule, DeviceTaintRuleSpec } from './resource/v1/device-taint-rule.ts';
 export * as resources from './resources.ts';
 export { claimRestoration } from './restore/claim-restoration.ts';
+export { type DeletedVolume, deletedVolume, deletionAdvice } from './restore/deleted-volume.ts';
 export { hasRestorableResult, jobRestoration, jobResultOf } from './restore/job-restoration.ts';
 export { configuresSource, copiedObject, sourceReference } from './restore/namespace-copy.ts';
 export {

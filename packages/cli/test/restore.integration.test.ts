@@ -55,7 +55,8 @@ test('a claim gets its retained volume back, and one whose volume is gone is ann
   await remove('/api/v1/persistentvolumes/lost');
   const { code, text } = await restored(['ns/claims'], { at, content: true });
   expect(text).toMatch(/the claim gets a new, empty volume: its data is gone[\s\S]*will be restored as shown/);
-  expect(code).toBe(0);
+  expect(text).toMatch(/Not restored:\n {2}persistentvolumeclaim\/lost: its data is gone/);
+  expect(code).toBe(1);
   await expect.poll(() => claim('kept')).toMatchObject({ spec: { volumeName: 'kept' }, status: { phase: 'Bound' } });
   const lost = await claim('lost');
   expect([lost.spec?.volumeName, lost.status?.phase]).toEqual([undefined, 'Pending']);

@@ -30,6 +30,7 @@ export async function openVolumeNode(agent: ScriptedAgent, dataDir: string): Pro
       ...storage,
       directories,
       quota,
+      retentionMs: 0,
       world,
       log,
       report: (value) => agent.send({ $case: 'folder', value }),

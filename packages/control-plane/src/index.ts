@@ -69,4 +69,5 @@ export type { KnownUsage } from './usage/usage-directory.ts';
 export { UsageDirectory } from './usage/usage-directory.ts';
 export type { RouteBackend } from './usage-history/traffic-sampler.ts';
 export { UsageHistory } from './usage-history/usage-history.ts';
+export { reattachClaim } from './volume-copy/claim-reattachment.ts';
 export { recordVolumeTasks } from './volume-copy/volume-task-section.ts';

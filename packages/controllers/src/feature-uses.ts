@@ -101,6 +101,7 @@ export const usedBy: Readonly<
     use(resources.restores, (each) => each.spec.objects !== undefined && !isRestoreFinished(each), 'spec.objects'),
   ],
   heldUpdates: [],
+  deletedVolumes: [],
   dockerBehavior: [],
   dockerNames: [use(resources.pods, (pod) => hasDockerResolver(pod) && !isFinalPhase(pod.status?.phase))],
 };

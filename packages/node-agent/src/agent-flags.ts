@@ -122,6 +122,10 @@ export const agentFlags: FlagTable = {
     help: 'how long the logs of removed containers are kept; off for none (default: 24h)',
   },
   'log-retention-size': { value: 'AMOUNT', help: 'disk space for the logs of removed containers (default: 1Gi)' },
+  'volume-retention': {
+    value: 'DURATION',
+    help: 'how long deleted volumes and the data that a restore has replaced are kept; off or 0 for none (default: 24h)',
+  },
   'reboot-command': {
     value: 'PROGRAM',
     help: 'program that reboots the machine (default: systemctl reboot for the service berth-agent, otherwise none)',
@@ -181,6 +185,7 @@ export function parseAgentOptions(args: readonly string[]): AgentOptions {
     ...parseShutdownGrace(flags),
     ...parseOfflineStart(flags),
     ...parseLogRetention(flags),
+    ...parseVolumeRetention(flags),
     imageCleaning: parseImageCleaning(flags),
     metricsListen,
     kubeletPort: kubeletPort === 0 ? undefined : kubeletPort,
@@ -286,6 +291,12 @@ function parseLogRetention(flags: Flags): Pick<AgentOptions, 'logRetention'> {
   if (retentionMs === undefined && size === undefined) return {};
   const bytesMax = size ?? logRetentionDefault.bytesMax;
   return { logRetention: { retentionMs: retentionMs ?? logRetentionDefault.retentionMs, bytesMax } };
+}
+
+function parseVolumeRetention(flags: Flags): Pick<AgentOptions, 'volumeRetentionMs'> {
+  const isOff = ['off', '0'].includes(String(flags.raw('volume-retention')));
+  const volumeRetentionMs = isOff ? 0 : flags.durationMs('volume-retention');
+  return volumeRetentionMs === undefined ? {} : { volumeRetentionMs };
 }
 
 function parseShutdownGrace(flags: Flags): Pick<AgentOptions, 'shutdownGraceMs'> {

@@ -180,6 +180,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     policies,
     images,
     endedRuns: (request, response) => void serveEndedRuns(work.retainedLogs, request, response),
+    eraseDirectory: (directory) => work.storage.localVolumes.erase(directory),
     backups: (request, response) => void serveVolumeTask(volumeTasks, world.timers, request, response),
   });
   const linked = { identity: () => identityRef.current, work, world, log };

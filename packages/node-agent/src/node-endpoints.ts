@@ -76,7 +76,15 @@ export function nodeEndpoints(parts: NodeEndpointsOptions): KubeletEndpoints {
       {
         subresources: ['proxy'],
         type: jsonType,
-        render: async () => JSON.stringify(await volumeInventory(commands, host.directories)),
+        render: async (query) => {
+          // A directory on a disk that is not mounted must not count as gone.
+          if (query.has('directory')) await work.storage.disk.require();
+          const selection = {
+            only: query.get('directory') ?? undefined,
+            retentionMs: work.storage.localVolumes.retentionMs,
+          };
+          return JSON.stringify(await volumeInventory(commands, host.directories, selection));
+        },
       },
     ],
     ['/configz', json('configz', () => ({ kubeletconfig: kubeletConfiguration(parts) }))],

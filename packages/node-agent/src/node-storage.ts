@@ -24,9 +24,10 @@ export interface NodeStorageOptions extends Pick<DriverMounterOptions, 'onDue' |
   /** The labels that every container of this node has. */
   readonly labels: Readonly<Record<string, string>>;
   readonly kubeletDir: string;
+  readonly volumeRetentionMs?: number | undefined;
   readonly retainedLogs: RetainedLogs;
   readonly config: ConfigView;
-  readonly reports: Pick<ReportQueue, 'drivers' | 'expansion' | 'folder'>;
+  readonly reports: Pick<ReportQueue, 'drivers' | 'event' | 'expansion' | 'folder'>;
   readonly events: EventSink;
   /** Pods that wait for a driver may be tried again. */
   readonly onDrivers: () => void;
@@ -61,9 +62,14 @@ export function createNodeStorage(options: NodeStorageOptions): NodeStorage {
     world,
     log,
     report: (report) => reports.folder(report),
+    retentionMs: options.volumeRetentionMs,
+    onEarlyRemoval(message) {
+      const node = { namespace: '', podName: '', podUid: '', fieldPath: '' };
+      reports.event({ ...node, type: 'Warning', reason: 'KeptDataRemoved', message });
+    },
   });
   const expiry = onSharedTick(world.timers, expiryCheckMs, () => void localVolumes.removeExpired());
-  const reclaiming = space.reclaimFrom(() => localVolumes.replaced());
+  const reclaiming = space.reclaimFrom(() => localVolumes.kept());
   const registry = new DriverRegistry({
     kubeletDir,
     own: (path) => directories.own(path),

@@ -135,6 +135,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     host,
     labels: scopeLabels(scope),
     kubeletDir: options.kubeletDir,
+    volumeRetentionMs: options.volumeRetentionMs,
     retainedLogs,
     config,
     reports,

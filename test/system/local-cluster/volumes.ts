@@ -118,7 +118,7 @@ export function volumes(cluster: Cluster): void {
     await ready();
   });
 
-  test('a deleted claim and its data are removed when its pod is deleted', async () => {
+  test('a deleted claim and its volume are removed when its pod is deleted', async () => {
     const volume = await kubectl.run('get', 'pvc', 'data-db-2', '-o', 'jsonpath={.spec.volumeName}');
     await kubectl.run('delete', 'pvc', 'data-db-2', '--wait=false');
     expect(await kubectl.run('get', 'pvc', 'data-db-2', '--no-headers')).toMatch(/^data-db-2 +Terminating /);
@@ -140,5 +140,16 @@ export function volumes(cluster: Cluster): void {
     expect(starts).toBe('started\n');
     const { items } = await kubectl.json<{ items: PersistentVolume[] }>('get', 'pv');
     expect(items.map(({ metadata }) => metadata.name)).not.toContain(volume);
+  });
+
+  test("berth restore switches the StatefulSet's new claim to the deleted data", async () => {
+    await cluster.berth('restore', 'pvc/data-db-2', '-n', namespace, '--yes');
+    await ready();
+    await until({
+      what: 'db-2 has its earlier starts',
+      withinMs,
+      poll: () => kubectl.run('exec', 'db-2', '--', 'cat', '/data/starts'),
+      condition: (seen) => seen === 'started\n'.repeat(3),
+    });
   });
 }

@@ -136,6 +136,7 @@ const rows = {
     earlier: 'removes a protection',
   },
   heldUpdates: { title: 'held requests during updates', since: '0.4.0', needs: 'both', earlier: 'harmless' },
+  deletedVolumes: { title: 'restores of deleted volumes', since: '0.4.0', needs: 'both', earlier: 'harmless' },
   dockerBehavior: { title: "Docker's behavior in stacks", since: '0.4.0', needs: 'both', earlier: 'harmless' },
   dockerNames: { title: "Docker's names and addresses", since: '0.4.0', needs: 'both', earlier: 'stops serving' },
 } as const;

@@ -7,6 +7,7 @@ import * as resources from '../resources.ts';
 import { volumeFaultOf } from '../storage/v1/volume-faults.ts';
 import { formatTime } from '../text/time.ts';
 import { backupProblems } from './backup-health.ts';
+import { claimsDeletedInUse } from './claim-health.ts';
 import {
   type HealthProblem,
   type HealthState,
@@ -120,6 +121,7 @@ export function clusterHealth(
     ...inspected.problems,
     ...networkProblems(list),
     ...trafficProblems(list, traffic),
+    ...claimsDeletedInUse(list),
     ...lostClaims(list),
     ...unavailableVolumes(list),
     ...backupProblems(list, nowMs),

@@ -81,6 +81,7 @@ export type ProblemCode =
   | 'LoadBalancerCondition'
   | 'PublicDnsDegraded'
   | 'PolicyOverLimit'
+  | 'ClaimDeletedInUse'
   | 'ClaimLost'
   | 'VolumeUnavailable'
   | 'VolumeOutdated'
@@ -264,6 +265,10 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   PolicyOverLimit: warning(
     'A NetworkPolicy exceeds the budget of its namespace, so it isolates its pods and allows nothing.',
     'Merge or delete network policies of the namespace.',
+  ),
+  ClaimDeletedInUse: critical(
+    'A PersistentVolumeClaim was deleted while a pod uses it. The deletion takes effect when the pod stops.',
+    'To cancel the deletion and keep the data, run "berth restore {object}".',
   ),
   ClaimLost: critical(
     'The volume of a PersistentVolumeClaim no longer exists.',

@@ -33,6 +33,8 @@ export interface Restoration {
   readonly note?: string;
   /** Runs after the object was written. Returns a message if something could not be restored. */
   complete?(written: ComparedObject): Promise<string | undefined>;
+  /** Runs after all objects were written, and waits for what `complete` has begun. Returns a message if that failed. */
+  settle?(): Promise<string | undefined>;
 }
 
 /**

@@ -1,6 +1,7 @@
 import { deepEqual } from '../schema/deep-equal.ts';
 import type { VolumeSnapshot } from '../snapshot/snapshot-objects.ts';
 import { claimRestoration } from './claim-restoration.ts';
+import { claimRestorationWithData, deletionAdvice } from './deleted-volume.ts';
 import { jobRestoration } from './job-restoration.ts';
 import { dataKeepingAmendment } from './kept-data.ts';
 import {
@@ -8,6 +9,7 @@ import {
   forCreation,
   forUpdate,
   hasRestoredStatus,
+  isSameIncarnation,
   kindOf,
   managingOwner,
   specOf,
@@ -26,7 +28,10 @@ export function restoreObstacle(
   present: ComparedObject | undefined,
   { isWithOwner = false }: { readonly isWithOwner?: boolean } = {},
 ): string | undefined {
-  if (present?.metadata['deletionTimestamp'] !== undefined) return 'is being deleted: try again when it is gone';
+  if (present?.metadata['deletionTimestamp'] !== undefined)
+    return kindOf(past) === 'PersistentVolumeClaim' && isSameIncarnation(past, present)
+      ? undefined
+      : deletionAdvice(present);
   if (present === undefined && wouldBeRetaken(past))
     return 'cannot be restored, because it would be taken again with the present data of its claim';
   const owner = isWithOwner || kindOf(past) === 'PersistentVolumeClaim' ? undefined : managingOwner(present ?? past);
@@ -65,7 +70,8 @@ export async function planRestoration(
       ...plain,
       note: 'its status is restored too, but the volumes that it may describe keep their present data',
     };
-  if (kindOf(past) === 'PersistentVolumeClaim') return await claimRestoration(client, plain);
+  if (kindOf(past) === 'PersistentVolumeClaim')
+    return await (at === undefined ? claimRestoration(client, plain) : claimRestorationWithData(client, plain, at));
   if (kindOf(past) === 'Job' && rerunJobs !== true) return await jobRestoration(client, plain);
   return at === undefined ? plain : await revisionRestoration(client, plain, client.asOf(at));
 }

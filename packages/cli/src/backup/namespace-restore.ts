@@ -6,6 +6,7 @@ import {
   canHoldVolumes,
   claimRestoration,
   copiedObject,
+  deletionAdvice,
   earlierRestoreWarning,
   findObject,
   forCreation,
@@ -244,7 +245,7 @@ async function plan(
         ? contents.sources[claim ?? target.name]
         : undefined;
     if (present?.metadata['deletionTimestamp'] !== undefined)
-      throw new Error(`nothing was changed, because ${title} is being deleted: try again when it is gone`);
+      throw new Error(`nothing was changed, because ${title} ${deletionAdvice(present)}`);
     if (present !== undefined) result.uids.set(past.metadata['uid'], present.metadata['uid']);
     const creation = { past, path, present: undefined, desired: forCreation(past) };
     const isResumed = present !== undefined && isIncomplete(past, present);

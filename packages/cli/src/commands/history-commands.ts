@@ -56,11 +56,15 @@ export function historyCommands(berth: Command, { terminal, withClient, world }:
     .command('restore <objects...>')
     .description('restore KIND/NAME to a past state, even if it was deleted; shows the diff and asks for confirmation')
     .option('-n, --namespace <name>', 'namespace to use')
-    .requiredOption('--at <time>', 'time to restore to, e.g. 02:13, -10m, or a revision', pointInTimeFlag)
+    .option(
+      '--at <time>',
+      'time to restore to, e.g. 02:13, -10m, or a revision; omit it to undo the deletion of one claim',
+      pointInTimeFlag,
+    )
     .option('--content', 'for a namespace, also restore the objects in it')
     .option('--rerun-jobs', 'rerun Jobs that had finished; by default they are restored as finished')
     .option('--yes', 'do not ask for confirmation')
-    .action(async (args: readonly string[], flags: RestoreOptions) =>
+    .action(async (args: readonly string[], flags: Partial<RestoreOptions>) =>
       withClient(async (client) => (await import('../restore/restore.ts')).restore(client, terminal, args, flags)),
     );
 }

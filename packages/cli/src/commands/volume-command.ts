@@ -1,17 +1,18 @@
 import type { Command } from 'commander';
 import type { ListFlags } from '../terminal/list-output.ts';
 import type { AdoptionFlags } from '../volume/volume-adoption.ts';
+import type { ErasureFlags } from '../volume/volume-erasure.ts';
 import type { FailoverFlags, MoveFlags } from '../volume/volume-requests.ts';
 import { withListFlags } from './list-flags.ts';
 import type { ObjectCommands } from './object-commands.ts';
 
-/** `berth volume list|move|failover|adopt`. */
+/** `berth volume list|move|failover|adopt|erase`. */
 export function volumeCommand(volume: Command, { terminal, withClient, world }: ObjectCommands): void {
   const namespace = [
     '-n, --namespace <name>',
     "the claim's namespace; default: that of the kubeconfig context",
   ] as const;
-  volume.description('list, move and adopt local volumes, and fail over to their standby copies');
+  volume.description('list, move, adopt and erase local volumes, and fail over to their standby copies');
   withListFlags(volume.command('list'))
     .description('show the node, size, last backup and standby copy of each local volume, and orphaned directories')
     .option('-n, --namespace <name>', 'only the claims of this namespace; default: all that you may list')
@@ -66,6 +67,16 @@ export function volumeCommand(volume: Command, { terminal, withClient, world }: 
     .action(async (directory: string, flags: AdoptionFlags) =>
       withClient(async (client) =>
         (await import('../volume/volume-adoption.ts')).adoptDirectory({ client, terminal, world }, directory, flags),
+      ),
+    );
+  volume
+    .command('erase <directory>')
+    .description('permanently remove the kept directory of a deleted volume, or another orphaned directory')
+    .requiredOption('--node <node>', 'the node that has the directory')
+    .option('--yes', 'do not ask for confirmation')
+    .action(async (directory: string, flags: ErasureFlags) =>
+      withClient(async (client) =>
+        (await import('../volume/volume-erasure.ts')).eraseDirectory({ client, terminal, world }, directory, flags),
       ),
     );
 }

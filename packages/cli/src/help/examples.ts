@@ -141,6 +141,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'volume list': ['berth volume list -n shop'],
   'volume move': ['berth volume move data-db-0 --to node-2 -n shop'],
   'volume failover': ['berth volume failover data-db-0 --from node-1 -n shop'],
+  'volume erase': ['berth volume erase DIRECTORY --node node-1 # Take DIRECTORY from `berth volume list`'],
   'volume adopt': [
     'berth volume adopt DIRECTORY --node node-1 --claim files -n shop # Take DIRECTORY from `berth volume list`',
   ],

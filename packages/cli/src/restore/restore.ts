@@ -3,6 +3,7 @@ import {
   deepEqual,
   earlierRestoreWarning,
   findObject,
+  isSameIncarnation,
   lacksObjectRestores,
   ownersOf,
   planRestoration,
@@ -15,6 +16,7 @@ import type { ApiClient } from '../client/api-client.ts';
 import { localTime } from '../client/point-in-time.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
+import { revisionBeforeDeletion } from './claim-deletions.ts';
 import { contentAt, inCreationOrder, type NamespaceContent, type PastObject } from './namespace-content.ts';
 import { isIncomplete, resumptionNote, withOrphans, writeAll } from './object-writes.ts';
 import { objectPath, type TargetRestoration, titleOf } from './restoration.ts';
@@ -41,8 +43,9 @@ export async function restore(
   client: ApiClient,
   terminal: Terminal,
   args: readonly string[],
-  options: RestoreOptions,
+  flags: Partial<RestoreOptions>,
 ): Promise<number> {
+  const options = { ...flags, at: flags.at ?? (await defaultMoment(client, args, flags)) };
   const named = inCreationOrder(await namedObjects(client, args, options));
   const contents: NamespaceContent[] = [];
   if (options.content === true)
@@ -76,12 +79,46 @@ export async function restore(
   for (const failure of failures) terminal.line(`Cannot restore ${failure}`);
   if (restorations.length === 0) return failures.length === 0 ? 0 : 1;
   if (await lacksObjectRestores(client)) terminal.line(`Warning: ${earlierRestoreWarning}`);
+  await warnOfNewNamespaces(client, terminal, writes, options.at);
   const count = writes.length === 1 ? 'This object' : `These ${writes.length} objects`;
   if (!(await confirmed(terminal, `${count} will be restored as shown.`, options.yes === true))) return 1;
   failures.push(...(await writeAll(client, terminal, writes, uids, { source: { restoreAt: options.at } })));
+  // All switches are requested first, so that the claims of a pod switch while it stops once.
+  for (const { settle, target } of writes) {
+    const failure = await settle?.();
+    if (failure !== undefined) failures.push(`${titleOf(target)}: ${failure}`);
+  }
   if (failures.length > 0) terminal.error('Not restored:');
   for (const failure of failures) terminal.error(`  ${failure}`);
   return failures.length === 0 ? 0 : 1;
+}
+
+async function defaultMoment(
+  client: ApiClient,
+  args: readonly string[],
+  { namespace = client.namespace }: Partial<RestoreOptions>,
+): Promise<string> {
+  const selections = selectionsOf(await discover(client), args);
+  const [name, ...others] = selections.flatMap(({ names }) => names);
+  if (name === undefined || others.length > 0 || selections[0]?.resource.kind !== 'PersistentVolumeClaim')
+    throw new Error('--at is required, as in --at -10m, except to undo the deletion of one claim');
+  return await revisionBeforeDeletion(client, { namespace, name });
+}
+
+/** The data of a deleted claim may belong to another team than the present namespace of that name. */
+async function warnOfNewNamespaces(
+  client: ApiClient,
+  terminal: Terminal,
+  writes: readonly TargetRestoration[],
+  at: string,
+): Promise<void> {
+  for (const name of new Set(writes.flatMap(({ settle, target }) => (settle ? [target.namespace] : [])))) {
+    const [then, now] = await Promise.all(
+      [client.asOf(at), client].map((each) => findObject(each, `/api/v1/namespaces/${name}`).catch(() => undefined)),
+    );
+    if (then && now && !isSameIncarnation(then, now))
+      terminal.line(`Warning: namespace ${name} was created again since then. Its present users get the deleted data`);
+  }
 }
 
 async function resumption(
@@ -124,7 +161,7 @@ function preview(terminal: Terminal, restoration: TargetRestoration, { at, conte
   // The fields of an item of a list may be in another order.
   const lines = deepEqual(now.object, desired) ? [] : objectDiff(title, now, { label, object: desired });
   if (content === true && present === undefined) terminal.line(`${title} will be created`);
-  else if (lines.length === 0) terminal.line(`${title} is unchanged`);
+  else if (lines.length === 0) terminal.line(restoration.complete && note ? title : `${title} is unchanged`);
   else printDiff(terminal, lines);
   const option = target.resource.kind === 'Job' ? ' (--rerun-jobs would run it)' : '';
   if (note !== undefined) terminal.line(`  ${terminal.style('yellow', 'Note:')} ${note}${option}`);

@@ -17,6 +17,7 @@ import {
 } from '@berth/compose';
 import { ApiFailure } from '../client/api-client.ts';
 import { isForbidden } from '../image/node-images.ts';
+import { presentRevision, restoreCommand } from '../restore/claim-deletions.ts';
 import type { StackContext } from './stack-context.ts';
 
 /**
@@ -32,6 +33,8 @@ export async function removeStack(given: StackContext, { volumes }: { readonly v
   const own = await found<StackObject>(client, `/api/v1/namespaces/${namespace}`);
   const isOurs = own?.metadata.labels?.[stackLabel] === stack;
   if (objects.length === 0 && !isOurs) throw new Error(`there is no stack ${stack} in the namespace ${namespace}`);
+  const deleted = objects.flatMap(({ kind, metadata }) => (kind === 'PersistentVolumeClaim' ? metadata.name : []));
+  const at = deleted.length === 0 ? undefined : await presentRevision(client, namespace);
   const remove = async (object: StackObject): Promise<void> => {
     await removeObject(context, targetOfObject(object, namespace));
     if (!isVersion(object)) terminal.line(`${nameOf(object, context)} deleted`);
@@ -50,6 +53,10 @@ export async function removeStack(given: StackContext, { volumes }: { readonly v
       `volumes and their data were kept: ${names.join(', ')}; \`berth stack rm --volumes ${stack}${namespace === stack ? '' : ` -n ${namespace}`}\` deletes them`,
     );
   } else if (isOurs) await removeNamespace(context);
+  if (at !== undefined)
+    terminal.line(
+      `by default, nodes keep deleted local volumes for a day if space allows; \`${await restoreCommand(client, namespace, deleted, at)}\` brings them back`,
+    );
   return 0;
 }
 

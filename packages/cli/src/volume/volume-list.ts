@@ -19,6 +19,7 @@ import {
   volumeFaultOf,
 } from '@berth/api';
 import { messageOf } from '@berth/world';
+import { keptDeletion } from '../restore/claim-deletions.ts';
 import { type ListFlags, printJson } from '../terminal/list-output.ts';
 import { formatTable } from '../terminal/table.ts';
 import {
@@ -45,7 +46,7 @@ interface VolumeRow {
   readonly status: string;
 }
 
-type NodeDirectory = VolumeDirectory & { readonly node: string };
+type NodeDirectory = VolumeDirectory & { readonly node: string; readonly restoreCommand?: string | undefined };
 
 const concurrentNodes = 16;
 
@@ -78,15 +79,23 @@ export async function listVolumes(context: VolumeContext, flags: ListFlags): Pro
   // Listed again, because a directory may have been created for a volume or a copy meanwhile.
   const later = directories.length === 0 ? [] : await itemsOf<PersistentVolume>(client, '/api/v1/persistentvolumes');
   const known = knownDirectories([...(all ?? []), ...later]);
-  const orphans = directories.filter(
+  const unknown = directories.filter(
     ({ claim, directory, node }) =>
       !known.has(`${node}/${directory}`) && (namespace === undefined || claim?.startsWith(`${namespace}/`)),
   );
+  const orphans: NodeDirectory[] = [];
+  for (const orphan of unknown) orphans.push(await withRestoreCommand(context, orphan));
   if (flags.output === 'json') printJson(terminal, { volumes, orphans });
   else
     for (const line of [...volumeTable(volumes, world.clock.wallMs()), ...orphanTable(orphans, claims)])
       terminal.line(line);
   return 0;
+}
+
+async function withRestoreCommand({ client }: VolumeContext, orphan: NodeDirectory): Promise<NodeDirectory> {
+  const [namespace = '', name] = orphan.claim?.split('/') ?? [];
+  if (orphan.deletedAt === undefined || name === undefined) return orphan;
+  return { ...orphan, restoreCommand: (await keptDeletion(client, { namespace, name }, orphan.volumeUid))?.command };
 }
 
 async function allDirectories({ client, terminal }: VolumeContext): Promise<readonly NodeDirectory[]> {
@@ -185,11 +194,21 @@ function orphanTable(orphans: readonly NodeDirectory[], claims: readonly Persist
       [orphanNote(state), origin({ claim, directory })].filter(Boolean).join('; '),
     ]),
   ]);
-  return ['', ...table, '', 'To use one again, run "berth volume adopt DIRECTORY --node NODE".'];
+  return [
+    '',
+    ...table,
+    '',
+    ...orphans.flatMap(({ claim, deletedAt, restoreCommand }) =>
+      restoreCommand === undefined ? [] : `To undo the deletion of ${claim} at ${deletedAt}, run "${restoreCommand}".`,
+    ),
+    'To use one again, run "berth volume adopt DIRECTORY --node NODE".',
+    'To remove one now, run "berth volume erase DIRECTORY --node NODE".',
+  ];
 }
 
-function orphanNote({ isAbandoned, isIncomplete, keptUntil }: Partial<VolumeDirectory>): string {
-  if (keptUntil !== undefined) return `replaced by a restore; kept until ${keptUntil} if space allows`;
+function orphanNote({ deletedAt, isAbandoned, isIncomplete, keptUntil }: Partial<VolumeDirectory>): string {
+  if (keptUntil !== undefined)
+    return `${deletedAt ? 'deleted' : 'replaced by a restore'}; kept until ${keptUntil} if space allows`;
   if (isIncomplete === true) return 'incomplete copy';
   return isAbandoned === true ? 'abandoned' : '';
 }

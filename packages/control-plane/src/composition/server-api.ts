@@ -26,6 +26,7 @@ import type { ApiServerOptions, RouteExtension, TlsOptions } from '../rest/serve
 import { secretKeyRoutes } from '../secrets/secret-key-routes.ts';
 import { commonFeatures } from '../upgrade/server-features.ts';
 import { packageRoute, type UpgradeContext, upgradeRoutes } from '../upgrade/upgrade-routes.ts';
+import { deletedVolumeRoute } from '../volume-copy/deleted-volume-route.ts';
 import { volumeCopyRoute } from '../volume-copy/volume-copy-route.ts';
 import { clusterDirectory } from './cluster-directory.ts';
 import { openCoreApi } from './core-api.ts';
@@ -153,6 +154,7 @@ function serverOnlyRoutes(
       nodeRemovalRoutes(app, { cache: state.cache, registry, ...identities });
       memberRoutes(app, { group, self, store, ...identities });
       snapshotRoutes(app, { group });
+      deletedVolumeRoute(app, server);
       upgradeRoutes(app, upgrades);
       backupRoutes(app, { ...server, context: backups });
     },

@@ -81,6 +81,23 @@ export const objectEndpoints: EndpointGroup = {
       failures: { 429: 'The server is busy with other exports.' },
     },
     {
+      id: 'restoreDeletedVolume',
+      method: 'POST',
+      path: '/deleted-volumes/{namespace}/{name}',
+      summary:
+        'Finds the data of a [deleted claim](../operations/deleted-volumes.md), or gives it to the present claim.',
+      callers: { kind: 'objects', permission: '`update` on the claim' },
+      stability: 'internal',
+      onlyOn: 'real',
+      parameters: {
+        namespace: { description: 'The namespace of the claim.' },
+        name: { description: 'The name of the claim.' },
+        at: { description: 'A revision or time at which the deleted claim existed.', isRequired: true },
+        action: { description: '`inspect` or `attach`.', isRequired: true },
+      },
+      response: json(),
+    },
+    {
       ...endedRuns,
       id: 'listEndedRuns',
       path: '/logs/{namespace}',

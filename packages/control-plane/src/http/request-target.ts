@@ -85,7 +85,7 @@ function nonResourceTarget(method: string, path: string): RequestTarget {
   const equivalent =
     method === 'GET'
       ? (explainedPod(path) ?? listedLogs(path) ?? measuredObjects(path) ?? apiSchemas(path))
-      : undefined;
+      : restoredClaim(path);
   return {
     attributes: { verb: method.toLowerCase(), path },
     ...(equivalent === undefined ? {} : { equivalent }),
@@ -99,6 +99,17 @@ function explainedPod(path: string): Access | undefined {
   const [, namespace, name] = /^\/berth\/v1\/explain\/([-a-z0-9]+)\/([-.a-z0-9]+)\/?$/.exec(path) ?? [];
   if (namespace === undefined || name === undefined) return undefined;
   return { verb: 'get', path, resource: { group: '', version: 'v1', plural: 'pods', namespace, name } };
+}
+
+/** A user who may update a claim may give it back its deleted data. */
+function restoredClaim(path: string): Access | undefined {
+  const [, namespace, name] = /^\/berth\/v1\/deleted-volumes\/([-a-z0-9]+)\/([-.a-z0-9]+)\/?$/.exec(path) ?? [];
+  if (namespace === undefined || name === undefined) return undefined;
+  return {
+    verb: 'update',
+    path,
+    resource: { group: '', version: 'v1', plural: 'persistentvolumeclaims', namespace, name },
+  };
 }
 
 /** The list of a whole namespace needs `pods/log` without `resourceNames`. */

@@ -1,9 +1,16 @@
-import { currentMaintenanceStatus, type DrainItem, moveFromAnnotation, movingCondition, resources } from '@berth/api';
+import {
+  currentMaintenanceStatus,
+  type DrainItem,
+  deletionAdvice,
+  moveFromAnnotation,
+  movingCondition,
+  resources,
+} from '@berth/api';
 import { findCondition } from '../conditions.ts';
 import type { Now, View, Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
-import { claimedVolume, usersOf } from '../volume-copy/claimed-volume.ts';
+import { claimedVolume, runningUsers, usersOf } from '../volume-copy/claimed-volume.ts';
 import { planStop } from '../volume-copy/pod-stopping.ts';
 import { isItemOf } from './drain-evictions.ts';
 import type { Maintenance } from './maintenance-state.ts';
@@ -25,8 +32,9 @@ export function moves(maintenance: Maintenance, view: View, now: Now): Moves {
     .of(persistentVolumeClaims)
     .list()
     // An ephemeral volume is deleted with its pod.
-    .filter((claim) => !isDeleting(claim) && controllerOf(claim)?.kind !== 'Pod')
+    .filter((claim) => controllerOf(claim)?.kind !== 'Pod')
     .flatMap((claim) => claimedVolume(claim, view) ?? [])
+    .filter((member) => !isDeleting(member.claim) || !runningUsers([member], view).every(isDeleting))
     .map((member) => ({
       ...member,
       on: member.location.nodeName,
@@ -34,6 +42,16 @@ export function moves(maintenance: Maintenance, view: View, now: Now): Moves {
     }))
     .filter(({ item, on }) => on === nodeName || item !== undefined);
   const remaining = members.filter(({ on }) => on === nodeName);
+  // The eviction of its pod would complete the deletion.
+  const deleted = remaining.find(({ claim }) => isDeleting(claim))?.claim;
+  if (deleted !== undefined) {
+    const advice = deletionAdvice({ kind: persistentVolumeClaims.kind, metadata: { ...deleted.metadata } });
+    return {
+      kind: 'failed',
+      claims: known,
+      message: `claim ${objectKey(deleted)} ${advice}, and drain the node again`,
+    };
+  }
   const current =
     remaining.find(({ item }) => item?.state === 'Moving') ??
     // An operator releases the budget of a primary only when a standby runs on another node.

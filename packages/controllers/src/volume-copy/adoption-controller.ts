@@ -59,10 +59,11 @@ function adoptionWrites(own: ClaimedVolume, view: View, now: Now): readonly Writ
   const obsolete = removableCopies(volume, copyLocations(copies), view).filter(
     (each) => !isSameLocation(each, adoption),
   );
+  const cause = adoption.isRestore ? 'reattachment' : 'adoption';
   const message = `switched from ${location.directory} on node ${location.nodeName} to ${adoption.directory} on node ${adoption.nodeName}`;
   return [
     copiesWrite(
-      relocated(withoutRestore(volume), node, { directory: adoption.directory, cause: 'adoption' }, now),
+      relocated(withoutRestore(volume), node, { directory: adoption.directory, cause }, now),
       { move: undefined, standby: undefined, obsolete },
       { about: claim, type: 'Normal', reason: 'VolumeAdopted', message },
     ),

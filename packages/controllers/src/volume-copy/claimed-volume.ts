@@ -215,8 +215,8 @@ const formerMax = 8;
 
 interface VolumeSwitch {
   readonly directory: string;
-  /** After a `replacement`, the previous directory expires. */
-  readonly cause: 'adoption' | 'copy' | 'failover' | 'replacement';
+  /** After a `replacement` or the `reattachment` of deleted data, the previous directory expires. */
+  readonly cause: 'adoption' | 'copy' | 'failover' | 'reattachment' | 'replacement';
 }
 
 /** The volume with another valid copy. Every switch begins a generation, by which nodes recognize an outdated state. */
@@ -224,13 +224,16 @@ export function relocated(before: Volume, node: Stored<Node>, { cause, directory
   const { conflict, former: earlier = [], generation: last, settled = 0 } = volumeHistoryOf(before);
   const generation = Math.max(Math.floor(now.wallMs), last + 1, (conflict?.generation ?? 0) + 1);
   const left = localVolumeLocation(before);
-  const marks = { isReplaced: cause === 'replacement', ...(cause === 'failover' && { isFailedOver: true }) };
+  const marks = {
+    isReplaced: cause === 'replacement' || cause === 'reattachment',
+    ...(cause === 'failover' && { isFailedOver: true }),
+  };
   const all = [...earlier, ...(left ? [{ ...left, generation, ...marks }] : [])];
   const former = all
     .filter((each) => !isSameLocation(each, { nodeName: node.metadata.name, directory }))
     .slice(-formerMax);
   const dropped = all.flatMap((each) => (former.includes(each) ? [] : each.generation));
-  const isCopy = cause !== 'adoption';
+  const isCopy = cause !== 'adoption' && cause !== 'reattachment';
   const volume = withVolumeHistory(before, {
     generation,
     settled: isCopy ? Math.max(settled, ...dropped) : generation,

@@ -60,3 +60,8 @@ test('the complete standby copy stays as an orphan, because it may be the only o
   const standby = { nodeName: 'b', spare: 'copy', complete: { directory: 'latest', asOfMs: 0 } };
   expect(planned({ adoption }, undefined, { copies: { standby } }).copies).toEqual({});
 });
+
+test.each([true, false])('the previous directory expires only after the adoption of a restore: %s', (isRestore) => {
+  const { history } = planned({ adoption: { ...adoption, isRestore } });
+  expect(history).toMatchObject({ isCopy: false, former: [{ ...present, isReplaced: isRestore }] });
+});

@@ -16,6 +16,8 @@ export interface AgentEndpointsOptions {
   /** Also absent on those listeners. */
   readonly backups?: RequestListener;
   readonly endedRuns?: RequestListener;
+  /** Resolves with the reason if the orphaned directory stays. */
+  readonly eraseDirectory?: (directory: string) => Promise<string | undefined>;
   /** Also absent on those listeners, because these endpoints describe the node's pods. */
   readonly kubelet?: KubeletEndpoints;
   /** For the servers' network status. Also absent on those listeners. */
@@ -31,6 +33,7 @@ export interface MetricsServerOptions extends AgentEndpointsOptions {
 export function agentEndpoints({
   backups,
   endedRuns,
+  eraseDirectory,
   images,
   kubelet,
   network,
@@ -49,6 +52,11 @@ export function agentEndpoints({
       return backups(request, response);
     if (endedRuns !== undefined && request.method === 'POST' && request.url?.startsWith('/ended-runs?'))
       return endedRuns(request, response);
+    if (eraseDirectory !== undefined && request.method === 'DELETE' && request.url?.startsWith('/volumes/'))
+      return void eraseDirectory(request.url.replaceAll(/^\/volumes\/|\?.*/g, '')).then(
+        (refusal) => response.end(JSON.stringify({ refusal })),
+        (error: Error) => response.writeHead(500).end(error.message),
+      );
     const page = kubelet && endpointOf(kubelet, request);
     if (page !== undefined) return void serveEndpoint(page, request, response);
     const respond = (code: number, body: string, type = 'text/plain; charset=utf-8') => {

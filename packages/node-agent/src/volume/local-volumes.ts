@@ -10,18 +10,19 @@ import { WorkStatus, type World } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';
 import type { DirectoryQuota } from './directory-quota.ts';
-import { listNames } from './files/agent-files.ts';
+import { listNames, readText } from './files/agent-files.ts';
 import { makeOpenDirectory } from './files/open-directory.ts';
 import type { VolumeAccess } from './files/volume-operations.ts';
 import type { PodDirectories } from './pod-directories.ts';
 import { type RemovalPorts, removeStagedFiles, removeVolumeData, replacedMsOf } from './records/data-removal.ts';
-import { updateRecord } from './records/directory-records.ts';
+import { recordPath, updateRecord } from './records/directory-records.ts';
 import {
   type DataRecord,
   type DirectoryRecord,
+  deletedRecord,
   mountedRecord,
   mountRefusal,
-  replacedKeptMs,
+  volumeRetentionMsDefault,
 } from './records/directory-rules.ts';
 import type { VolumeDisk } from './volume-disk.ts';
 
@@ -37,9 +38,13 @@ export interface LocalVolumesOptions {
   readonly log: Log;
   /** Reports to the servers that a volume's directory was created or removed. */
   readonly report: (report: agentV1.FolderReport) => void;
+  /** How long deleted and replaced data stays. */
+  readonly retentionMs?: number | undefined;
+  /** Records an event of the node. */
+  readonly onEarlyRemoval?: (message: string) => void;
 }
 
-interface ReplacedData {
+interface KeptDirectory {
   readonly path: string;
   readonly replacedMs: number;
   remove(): Promise<void>;
@@ -57,6 +62,7 @@ export interface OpenedVolume {
  * server requests their removal.
  */
 export class LocalVolumes implements Disposable {
+  readonly retentionMs: number;
   readonly #options: LocalVolumesOptions;
   readonly #closing = new AbortController();
   /** The last requested quota, by directory name. */
@@ -67,6 +73,7 @@ export class LocalVolumes implements Disposable {
 
   constructor(options: LocalVolumesOptions) {
     this.#options = options;
+    this.retentionMs = options.retentionMs ?? volumeRetentionMsDefault;
     this.#expiry = new WorkStatus('volumeExpiry', options);
   }
 
@@ -76,7 +83,11 @@ export class LocalVolumes implements Disposable {
   }
 
   /** Creates the directory only once. If it is missing later, its data was lost, and an empty one would hide that. */
-  async open(volume: PersistentVolume, newMode?: number): Promise<OpenedVolume> {
+  async open(
+    volume: PersistentVolume,
+    newMode?: number,
+    use: Pick<DataRecord, 'isEphemeral'> = {},
+  ): Promise<OpenedVolume> {
     const { disk, directories, log, report } = this.#options;
     const { name = '', uid = '', annotations } = volume.metadata;
     const { directory = '' } = localVolumeLocation(volume) ?? {};
@@ -86,7 +97,7 @@ export class LocalVolumes implements Disposable {
     const mounted = (record?: DirectoryRecord): DataRecord => {
       const refusal = mountRefusal(record, volume);
       if (refusal !== undefined) throw new Error(`volume ${name} ${refusal}`);
-      return mountedRecord(volume);
+      return { ...mountedRecord(volume), ...use };
     };
     // A locked volume gets no directory.
     mounted();
@@ -124,7 +135,7 @@ export class LocalVolumes implements Disposable {
     return await this.#options.quota.limit(this.#pathOf(directory), resourceAmount('storage', storage));
   }
 
-  /** Permanently deletes the data and reports when it is gone. Waits while the disk is missing. */
+  /** Keeps or removes the data of a deleted volume, and then reports it as gone. Waits while the disk is missing. */
   async remove({ folder: directory, name, uid }: agentV1.RemoveFolder): Promise<void> {
     const { disk, log, report, world } = this.#options;
     const { signal } = this.#closing;
@@ -149,33 +160,67 @@ export class LocalVolumes implements Disposable {
   }
 
   async #removeDirectory(directory: string, name: string, uid: string): Promise<void> {
-    const { disk, log } = this.#options;
+    const { directories, disk, log, world } = this.#options;
     const path = this.#pathOf(directory);
     const other = disk.volumes?.find((volume) => volume.folder === directory && volume.uid !== uid && !volume.removing);
     if (other !== undefined) return log.info({ path, volume: other.name }, 'a directory is kept for another volume');
     await disk.require();
-    const isRemoved = await removeVolumeData(this.#removal, directory, 'deleted', { volume: uid });
     await removeVolumeData(this.#removal, `.restore-${directory}`, 'discarded');
     await removeStagedFiles(this.#removal, name);
-    if (!isRemoved) return log.warn({ path }, 'a directory is kept, because pods of another volume have used it');
-    await disk.forgetClaim(directory);
     this.#sizes.delete(directory);
-    log.info({ path }, 'the directory of a persistent volume was removed');
+    let shouldStay = false;
+    if (this.retentionMs > 0)
+      await updateRecord(directories, directory, (record) => {
+        const kept = deletedRecord(record, uid, world.clock.wallMs());
+        shouldStay = kept !== undefined;
+        return kept;
+      });
+    // A full disk takes no record, and needs the space.
+    if (shouldStay && (await readText(recordPath(directories, '.records', directory))) !== undefined)
+      return log.info({ path }, 'the directory of a deleted volume is kept');
+    if (!(await this.#removeData(directory, 'deleted', { volume: uid, isEarly: shouldStay })))
+      log.warn({ path }, 'a directory is kept, because pods of another volume have used it');
   }
 
-  /** The data that restores have replaced and that no volume names, oldest first. */
-  async replaced(): Promise<readonly ReplacedData[]> {
-    const { directories, disk, log } = this.#options;
-    const found: ReplacedData[] = [];
+  async #removeData(
+    directory: string,
+    reason: 'deleted' | 'replaced',
+    { isEarly, volume }: { readonly isEarly?: boolean; readonly volume?: string } = {},
+  ): Promise<boolean> {
+    const { directories, disk, log, onEarlyRemoval } = this.#options;
+    const claim = (await readText(recordPath(directories, '.claims', directory)))?.trim() ?? 'unknown';
+    if (!(await removeVolumeData(this.#removal, directory, reason, { volume }))) return false;
+    await disk.forgetClaim(directory);
+    log.info({ path: this.#pathOf(directory), claim, isEarly }, 'the directory of a persistent volume was removed');
+    if (isEarly)
+      onEarlyRemoval?.(`removed the kept directory ${directory} (claim ${claim}) early, because its space was needed`);
+    return true;
+  }
+
+  /** Removes an orphaned directory at a user's request. Resolves with the reason if it stays. */
+  async erase(directory: string): Promise<string | undefined> {
+    if (!(await this.#options.disk.list()).includes(directory)) return 'the node does not have it';
+    if (!this.#isOrphan(directory)) return 'it belongs to a volume';
+    await this.#removeData(directory, 'deleted');
+    return undefined;
+  }
+
+  #isOrphan(directory: string): boolean {
+    return this.#options.disk.volumes?.every(({ folder }) => folder !== directory) === true;
+  }
+
+  /** The replaced and deleted data that no volume names, oldest first. */
+  async kept(): Promise<readonly KeptDirectory[]> {
+    const { directories, disk, world } = this.#options;
+    const found: KeptDirectory[] = [];
     for (const directory of await disk.list()) {
-      const isOrphan = (): boolean => disk.volumes?.every(({ folder }) => folder !== directory) === true;
-      const replacedMs = isOrphan() ? await replacedMsOf(directories, directory) : undefined;
-      const path = this.#pathOf(directory);
+      const replacedMs = this.#isOrphan(directory) ? await replacedMsOf(directories, directory) : undefined;
+      if (replacedMs === undefined) continue;
       const remove = async (): Promise<void> => {
-        if (isOrphan() && (await removeVolumeData(this.#removal, directory, 'replaced')))
-          log.info({ path }, 'the data that a restore had replaced was removed');
+        const isEarly = world.clock.wallMs() < replacedMs + this.retentionMs;
+        if (this.#isOrphan(directory)) await this.#removeData(directory, 'replaced', { isEarly });
       };
-      if (replacedMs !== undefined) found.push({ path, replacedMs, remove });
+      found.push({ path: this.#pathOf(directory), replacedMs, remove });
     }
     return found.sort((a, b) => a.replacedMs - b.replacedMs);
   }
@@ -186,8 +231,8 @@ export class LocalVolumes implements Disposable {
     const errors: unknown[] = [];
     const note = (error: unknown) => errors.push(error);
     try {
-      for (const { remove, replacedMs } of await this.replaced())
-        if (world.clock.wallMs() >= replacedMs + replacedKeptMs) await remove().catch(note);
+      for (const { remove, replacedMs } of await this.kept())
+        if (world.clock.wallMs() >= replacedMs + this.retentionMs) await remove().catch(note);
       await disk.require();
       for (const name of await listNames(directories.own(directories.persistent)))
         if (name.startsWith('.ending-')) await removeVolumeData(this.#removal, name, 'discarded').catch(note);

@@ -136,13 +136,13 @@ export class VolumeDisk {
   async #orphanProblem(orphans: readonly string[]): Promise<NodeProblem | undefined> {
     const names: string[] = [];
     for (const name of orphans) {
-      // Replaced data expires by itself.
+      // Replaced and deleted data expires by itself.
       if ((await replacedMsOf(this.#directories, name)) !== undefined) continue;
       const claim = (await readText(this.#own(claimsName, name)).catch(() => undefined))?.trim() ?? '';
       names.push(claim === '' ? name : `${name} (claim ${claim})`);
     }
     if (names.length === 0) return undefined;
-    const message = `${this.#directories.persistent} has directories without a PersistentVolume: ${someOf(names)}. They may have the latest data of a claim, or belong to another claim with its name: run "berth volume list", then adopt them with "berth volume adopt", or check their content before you delete them`;
+    const message = `${this.#directories.persistent} has directories without a PersistentVolume: ${someOf(names)}. They may have the latest data of a claim, or belong to another claim with its name: run "berth volume list", then adopt them with "berth volume adopt", or check their content before you delete them with "berth volume erase"`;
     return { reason: 'DirectoryWithoutVolume', message };
   }
 

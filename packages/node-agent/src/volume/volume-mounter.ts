@@ -109,7 +109,8 @@ export class VolumeMounter {
     const { name } = use.volume;
     const { hostPath, local, nfs, volumeMode } = volume.spec ?? {};
     if (localVolumeLocation(volume) !== undefined) {
-      const { path, unlimited } = await localVolumes.open(volume, newVolumeMode(use.pod, use.claimed?.claim));
+      const mode = newVolumeMode(use.pod, use.claimed?.claim);
+      const { path, unlimited } = await localVolumes.open(volume, mode, use.volume.ephemeral && { isEphemeral: true });
       if (unlimited !== undefined) this.#reportUnenforcedSize(use.pod, volume, unlimited);
       return { path, isOwnable: true };
     }

@@ -64,7 +64,8 @@ test('the directory of a claim outlives its pods, and is removed at the request 
   expect(await node.exec('second', ['cat', '/data/file', '/part/file'])).toBe('kept\nx\n');
   await node.delete(second);
   node.server.send({ $case: 'removeFolder', value: { name: 'v', uid: 'volume-1', folder: 'pvc-1' } });
-  await expect.poll(() => existsSync(folder)).toBe(false);
+  await expect.poll(() => readFileSync(join(folder, '../.records/pvc-1'), 'utf8')).toContain('replacedMs');
+  expect(existsSync(join(folder, 'file'))).toBe(true);
 });
 
 test('as in Docker, the read-only mount of a claim is filled from the image, but not that of a path of the node', async () => {

@@ -10,7 +10,10 @@ import {
 import { expect, test } from 'vitest';
 import {
   type DirectoryRecord,
+  deletedMsOf,
+  deletedRecord,
   findingsOf,
+  lastVolumeOf,
   mayOverwrite,
   mayRemove,
   mountedRecord,
@@ -148,4 +151,20 @@ test('a claim that is provisioned again does not ignore the directories of its e
   expect(mountRefusal(used, again) ?? conflict('a', name, used) ?? conflict('b', 'other', used)).toBeUndefined();
   for (const chosen of [provisioned(`${name}-7`), withVolumeHistory(again, { generation: 6 })])
     expect(mountRefusal(abandoned, chosen) ?? conflict('b', name, used, chosen)).toBeUndefined();
+});
+
+test("a deleted volume's data stays under its UID, until another volume takes it over", () => {
+  const deleted = { ...used, mountedAs: 'u', replacedMs: 9 };
+  expect(deletedRecord({ ...used, mountedAs: 'u' }, 'u', 9)).toEqual(deleted);
+  for (const other of [complete, { ...used, isEphemeral: true }, { ...used, mountedAs: 'other' }])
+    expect(deletedRecord(other, 'u', 9)).toBeUndefined();
+  expect([deleted, replaced, used].map(deletedMsOf)).toEqual([9, undefined, undefined]);
+  expect([used, { ...used, mountedAs: 'other' }, abandoned].map(lastVolumeOf)).toEqual(['u', 'other', undefined]);
+  expect(recordForRole(deleted, valid(5), 10)).toBeUndefined();
+  expect(recordForRole(deleted, { ...valid(7), volume: 'next' }, 10)).toEqual({
+    state: 'used',
+    volume: 'next',
+    mountedAs: 'next',
+    generation: 7,
+  });
 });

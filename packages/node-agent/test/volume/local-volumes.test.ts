@@ -38,6 +38,7 @@ beforeEach(() => {
     disk: new VolumeDisk(directories, realWorld.timers),
     quota: { limit: async (_path, bytes) => void limits.push(bytes) },
     directories,
+    retentionMs: 0,
     world: realWorld,
     log: pino({ level: 'silent' }),
     report: (report) => reports.push(report),

@@ -21,9 +21,10 @@ let world: FakeWorld;
 let disk: VolumeDisk;
 let volumes: LocalVolumes;
 let removed: string[];
+let events: string[];
 let retries: number;
 
-function startAgent(agentWorld: World = world): void {
+function startAgent(agentWorld: World = world, retentionMs?: number): void {
   const directories = new PodDirectories({ root: '', dataDir, runtimeDir: join(dataDir, 'run') });
   disk = new VolumeDisk(directories, world.timers);
   volumes = new LocalVolumes({
@@ -32,6 +33,8 @@ function startAgent(agentWorld: World = world): void {
     access: directAccess(),
     quota: { limit: async () => undefined },
     world: agentWorld,
+    retentionMs,
+    onEarlyRemoval: (message) => events.push(message),
     log: { ...silentLog, warn: () => void retries++ },
     report: ({ gone, name }) => void (gone && removed.push(name)),
   });
@@ -43,6 +46,7 @@ beforeEach(() => {
   mkdirSync(directory);
   world = new FakeWorld();
   removed = [];
+  events = [];
   retries = 0;
   startAgent();
 });
@@ -88,6 +92,7 @@ test.each([true, false])(
   async (removing) => {
     await volumes.open(volume('old'));
     const mount = rebootWithoutDisk();
+    startAgent(world, 0);
     const removal = volumes.remove(removalRequest('old'));
     await expect.poll(() => retries, { interval: 1 }).toBe(1);
     expect(removed).toEqual([]);
@@ -201,7 +206,7 @@ test('replaced data is removed after a day, unless a volume names it again, and 
   }
   startAgent();
   await expect(volumes.open(volume('abandoned'))).rejects.toThrow('is older than the record of its directory');
-  expect(await volumes.replaced()).toEqual([]);
+  expect(await volumes.kept()).toEqual([]);
   disk.learn({ volumes: [listed('named')] });
   expect((await disk.problems()).OrphanedVolumes?.message).toContain(': abandoned (claim shop/data-abandoned). ');
   await world.advance(86_399_000);
@@ -218,4 +223,70 @@ test('on a full disk, a pod mounts a copy, which release 0.2.0 then also takes f
   using _full = intercept('rename', () => Promise.reject(Object.assign(new Error('full'), { code: 'ENOSPC' })));
   await volumes.open(volume('copy', { [directoryCreatedAnnotation]: 'x' }));
   expect(['.copies', '.records'].flatMap((name) => readdirSync(join(directory, name)))).toEqual([]);
+});
+
+const deleteVolume = (name: string) => volumes.remove({ name, uid: name, folder: name });
+
+test('deleted data stays for the retention without a problem, and only an early removal is an event', async () => {
+  startAgent(world, 3_000);
+  disk.learn({ volumes: [] });
+  for (const name of ['older', 'newer']) {
+    await volumes.open(volume(name));
+    await deleteVolume(name);
+    await world.advance(1_000);
+  }
+  await volumes.removeExpired();
+  expect([removed, await disk.list(), await disk.problems()]).toEqual([['older', 'newer'], ['newer', 'older'], {}]);
+  await (await volumes.kept())[0]?.remove();
+  await world.advance(2_000);
+  await volumes.removeExpired();
+  expect([await disk.list(), events]).toEqual([[], [expect.stringContaining('older (claim shop/data-older) early')]]);
+});
+
+test('nothing is kept of an ephemeral volume, on a full disk, or without a retention', async () => {
+  await volumes.open(volume('ephemeral'), undefined, { isEphemeral: true });
+  for (const name of ['full', 'off']) await volumes.open(volume(name));
+  await deleteVolume('ephemeral');
+  {
+    const full = Object.assign(new Error('full'), { code: 'ENOSPC' });
+    using _full = intercept('rename', (path, real) => (path.includes('.records') ? Promise.reject(full) : real()));
+    await deleteVolume('full');
+  }
+  startAgent(world, 0);
+  await deleteVolume('off');
+  expect([await disk.list(), events, retries]).toEqual([[], [expect.stringContaining('full (claim')], 0]);
+});
+
+test('a directory that a volume names again is neither reclaimed nor erased', async () => {
+  await volumes.open(volume('data'));
+  await deleteVolume('data');
+  expect(await volumes.erase('data')).toBe('it belongs to a volume');
+  disk.learn({ volumes: [listed('other')] });
+  const [kept = expect.unreachable()] = await volumes.kept();
+  disk.learn({ volumes: [listed('other'), listed('data')] });
+  await kept.remove();
+  expect([await volumes.kept(), await volumes.erase('data')]).toEqual([[], 'it belongs to a volume']);
+  disk.learn({ volumes: [] });
+  expect(await volumes.erase('.records')).toBe('the node does not have it');
+  expect([await volumes.erase('data'), await disk.list(), events]).toEqual([undefined, [], []]);
+});
+
+test.each([
+  ['another volume names it', [listed('data', { uid: 'other' })], 'data', ['data'], 0],
+  ['pods of another volume have used it', [], 'other', ['data'], 1],
+  [
+    'only deleted volumes name it',
+    [listed('x'), listed('data'), listed('data', { uid: 'y', removing: true })],
+    'data',
+    [],
+    0,
+  ],
+])('the deletion of a directory without a retention, if %s', async (_, known, uid, left, warnings) => {
+  startAgent(world, 0);
+  await volumes.open(volume('data'));
+  disk.learn({ volumes: known });
+  await volumes.remove({ name: uid, uid, folder: 'data' });
+  expect([await disk.list(), retries]).toEqual([left, warnings]);
+  disk.learn({ volumes: [] });
+  expect(await volumes.kept()).toEqual([]);
 });

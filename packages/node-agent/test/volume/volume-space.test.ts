@@ -160,3 +160,13 @@ test('displaced directories give way one by one, but not to work that is urgent 
   await world.runFor(30_000);
   expect(kept()).toEqual([]);
 });
+
+test('kept directories also give way when pods use up the inodes', async () => {
+  files.set('pods', 400).set('older', 50).set('newer', 50);
+  inodesPerMiB = 2;
+  using _source = space.reclaimFrom(async () =>
+    ['older', 'newer'].map((path) => ({ path, remove: async () => files.delete(path) })),
+  );
+  await world.runFor(30_000);
+  expect([...files.keys()]).toEqual(['pods', 'newer']);
+});

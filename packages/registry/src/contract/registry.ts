@@ -45,6 +45,8 @@ export interface WriteContext {
     readonly uid?: string | undefined;
     /** If set, the sent status is stored, and this is the generation that the object had with it. */
     readonly statusGeneration?: number;
+    /** An object that is marked for deletion stays. */
+    readonly cancelsDeletion?: boolean;
   };
   /** For the dry run of a creation: quotas count as if these objects of the same kind had been deleted. */
   readonly replaces?: ApiObject | readonly ApiObject[] | undefined;

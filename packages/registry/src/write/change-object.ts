@@ -154,6 +154,10 @@ async function changeWhole(
       draft,
       await dependencies.steps.through(updateChecks(kind, draft, before), context.sentBytes),
     );
+  if (context.restore?.cancelsDeletion === true) {
+    delete draft.metadata.deletionTimestamp;
+    delete draft.metadata.deletionGracePeriodSeconds;
+  }
   await dynamic.validate(draft, stored);
   if (isFinished(draft) && kind.deletion?.isHeld?.(draft) !== true) {
     await admission.release({ context, kind }, before, additionalOps);

@@ -36,8 +36,8 @@ export interface VolumeHistory {
     readonly isFailedOver?: boolean;
   })[];
   readonly conflict?: VolumeConflict;
-  /** An administrator's request to switch to this directory. */
-  readonly adoption?: CopyLocation;
+  /** A request to switch to this directory. After that of a restore, the present one expires. */
+  readonly adoption?: CopyLocation & { readonly isRestore?: boolean };
 }
 
 type Annotated = { readonly metadata: ObjectMeta };

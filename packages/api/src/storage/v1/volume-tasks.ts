@@ -247,6 +247,10 @@ export interface VolumeDirectory {
   readonly isIncomplete?: boolean;
   /** Its volume has switched to another directory. */
   readonly isAbandoned?: boolean;
-  /** For data that a restore has replaced: when the node removes it at the latest. */
+  /** For deleted data, and data that a restore has replaced: when the node removes it. */
   readonly keptUntil?: string;
+  /** When its volume was deleted. */
+  readonly deletedAt?: string;
+  /** The UID of the PersistentVolume whose latest data it has. */
+  readonly volumeUid?: string;
 }

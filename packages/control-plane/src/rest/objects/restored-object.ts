@@ -47,10 +47,18 @@ export async function restoredObject(
   const metadata = { ...given, ownerReferences: await remainingOwners(call, given) };
   const isNewJob = path.name === undefined && kind.resource === resources.jobs.resource;
   const keepsStatus = source !== undefined || (isNewJob && hasRestorableResult(decoded as Job));
+  const cancelsDeletion = await isLastingClaim(call);
   return {
     value: { ...(structuredClone(source) ?? (sent as object)), metadata },
-    restore: { uid, ...(keepsStatus && { statusGeneration: source?.metadata.generation ?? 1 }) },
+    restore: { uid, cancelsDeletion, ...(keepsStatus && { statusGeneration: source?.metadata.generation ?? 1 }) },
   };
+}
+
+/** Nothing happens to a deleted claim while a pod uses it, so its deletion can be cancelled unless its namespace ends. */
+async function isLastingClaim({ kind, path: { name, namespace = '' }, server }: ApiCall): Promise<boolean> {
+  if (kind.resource !== resources.persistentVolumeClaims.resource || name === undefined) return false;
+  const home = await server.registry.read(resources.namespaces, { name: namespace }, { kind: 'linearizable' });
+  return home.object().metadata.deletionTimestamp === undefined;
 }
 
 async function sourceOf(call: ApiCall, name: string): Promise<ApiObject | undefined> {

@@ -21,7 +21,7 @@ export function writeContext(call: ApiCall, bodyDryRun: readonly string[] = []):
   if (fieldValidation === undefined) throw unsupported('fieldValidation', validation, fieldValidations);
   return {
     requester,
-    cause: `user:${requester.user.replaceAll(/[^\x20-\x7e]/g, '?').slice(0, causeLengthMax)}`,
+    cause: userCause(requester),
     fieldManager: fieldManagerOf(call),
     dryRun: asked.length > 0,
     fieldValidation,
@@ -31,6 +31,10 @@ export function writeContext(call: ApiCall, bodyDryRun: readonly string[] = []):
     annotate: (key, value) => void stateOf(call.request).auditAnnotations.set(key, value),
     onWebhookWait: (fromMs, toMs) => void stateOf(call.request).waits.push({ fromMs, toMs }),
   };
+}
+
+export function userCause(requester: WriteContext['requester']): string {
+  return `user:${requester.user.replaceAll(/[^\x20-\x7e]/g, '?').slice(0, causeLengthMax)}`;
 }
 
 /** Only writes that a RoleBinding allows are limited: a user with rights in the whole cluster is trusted with its history. */

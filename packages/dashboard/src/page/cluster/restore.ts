@@ -38,7 +38,10 @@ export async function applyRestore(shown: Restoration, revision: number): Promis
   const source = (await lacksObjectRestores(clientAt())) ? undefined : { restoreAt: String(revision) };
   try {
     const { outcome, written } = await writeRestoration(clientAt(), shown, source);
-    const rest = await shown.complete?.(written).catch((error: Error) => `not completely: ${error.message}`);
+    const rest = await shown
+      .complete?.(written)
+      .then((failure) => failure ?? shown.settle?.())
+      .catch((error: Error) => `not completely: ${error.message}`);
     return { kind: 'written', outcome: rest === undefined ? outcome : `${outcome}, but ${rest}` };
   } catch (error) {
     if (!(error instanceof ApiFailure) || error.code !== 409) throw error;

@@ -52,7 +52,7 @@ export async function removeStagedFiles(ports: RemovalPorts, volumeName: string,
       await removeVolumeData(ports, name, 'discarded');
 }
 
-/** When a restore replaced the directory's data, if one has. */
+/** Since when the directory is kept after a restore or a deletion, if it is. */
 export async function replacedMsOf(directories: PodDirectories, directory: string): Promise<number | undefined> {
   const record = await readRecord(directories, directory).catch(() => undefined);
   return isData(record) ? record.replacedMs : undefined;

@@ -17,11 +17,16 @@ export interface DataRecord {
   readonly volume?: string;
   /** The highest generation of that volume that the node has seen. */
   readonly generation: number;
-  /** The UID of the volume through which a pod last mounted it. Unlike `volume`, no role changes it. */
+  /** The UID of the volume through which a pod last mounted it. A role changes it only after a deletion. */
   readonly mountedAs?: string;
   /** A pod has mounted the directory, and no move has read it since. */
   readonly hasUnmovedWrites?: boolean;
-  /** When a user's restore replaced the data, by the node's clock. */
+  /** A pod has last mounted it as an ephemeral volume. */
+  readonly isEphemeral?: boolean;
+  /**
+   * Since when the data is kept only for a limited time, by the node's clock. A restore has replaced an `abandoned`
+   * directory, and the volume of a `used` one was deleted. Release 0.3.0 lets both expire.
+   */
   readonly replacedMs?: number;
 }
 
@@ -31,15 +36,15 @@ export type DirectoryRecord =
   | DataRecord;
 
 /**
- * - `deleted`: a user has deleted the volume or the snapshot.
+ * - `deleted`: a user has deleted a snapshot or a volume whose data is not kept, or erases an orphan.
  * - `moved`: a move has switched the volume to a verified copy.
- * - `replaced`: the data that a user's restore has replaced expires, or its space is needed.
+ * - `replaced`: the kept data of a restore or a deletion expires, or its space is needed.
  * - `discarded`: Berth no longer needs a copy or a temporary directory.
  */
 export type RemovalReason = 'deleted' | 'moved' | 'replaced' | 'discarded';
 
 export const unrecorded: DataRecord = { state: 'used', generation: 0 };
-export const replacedKeptMs = 86_400_000;
+export const volumeRetentionMsDefault = 86_400_000;
 
 export function isData(record: DirectoryRecord | undefined): record is DataRecord {
   return record?.state === 'used' || record?.state === 'abandoned';
@@ -66,6 +71,22 @@ export function mayRemove(
   if (volume !== undefined && (record.mountedAs ?? volume) !== volume) return false;
   const isReplaced = record.replacedMs !== undefined;
   return { deleted: true, moved: record.hasUnmovedWrites !== true, replaced: isReplaced, discarded: false }[reason];
+}
+
+/** The record with which the directory of a deleted volume stays. Undefined if there is nothing to keep for it. */
+export function deletedRecord(record: DirectoryRecord, volume: string, nowMs: number): DataRecord | undefined {
+  if (!isData(record) || record.isEphemeral === true || !mayRemove(record, 'deleted', { volume })) return undefined;
+  return { ...record, state: 'used', volume, replacedMs: nowMs };
+}
+
+/** When the directory's volume was deleted, if its data is kept for that reason. */
+export function deletedMsOf(record: DirectoryRecord | undefined): number | undefined {
+  return record?.state === 'used' ? record.replacedMs : undefined;
+}
+
+/** The UID of the only volume whose restore may reattach the directory. */
+export function lastVolumeOf(record: DirectoryRecord | undefined): string | undefined {
+  return record?.state === 'used' ? (record.mountedAs ?? record.volume) : undefined;
 }
 
 /** Why no pod may mount the directory, as the rest of a sentence about the volume. */
@@ -102,6 +123,11 @@ export function recordForRole(record: DirectoryRecord, role: DirectoryRole, nowM
     case 'standby':
       return undefined;
     case 'valid':
+      // A deleted volume has its role until its object is gone. Any other volume takes the data over.
+      if (deletedMsOf(record) !== undefined)
+        return known.volume === volume
+          ? undefined
+          : { ...known, volume, mountedAs: volume, generation: role.generation };
       // After a move, this is the only copy, also if no pod mounts it.
       return contradiction(record, role) ? undefined : { ...known, state: 'used', volume, generation: role.generation };
     case 'former': {

@@ -216,16 +216,18 @@ export class VolumeSpace {
     const { logs, measure, sizeOf } = this.#options;
     const missingBytes = async (): Promise<number> =>
       neededBytes === undefined ? -(await this.usableBytes()) : neededBytes - this.#availableBytes(await measure());
+    const isShort = async (): Promise<boolean> => (await missingBytes()) > 0 || lacksInodes(await measure());
     const reclaim = async (): Promise<void> => {
-      if ((await missingBytes()) <= 0) return;
+      if (!(await isShort())) return;
       const directories = await this.#reclaimable();
       if (neededBytes !== undefined) {
         let totalBytes = (await logs?.bytes()) ?? 0;
         for (const { path } of directories) totalBytes += await sizeOf(path);
         if (totalBytes < (await missingBytes())) return;
       }
-      await logs?.release(withMargin(await missingBytes()));
-      for (const directory of directories) if ((await missingBytes()) > 0) await directory.remove();
+      const bytes = await missingBytes();
+      if (bytes > 0) await logs?.release(withMargin(bytes));
+      for (const directory of directories) if (await isShort()) await directory.remove();
     };
     return this.#reclaiming.run('', reclaim).catch((error) => this.#warn(error));
   }

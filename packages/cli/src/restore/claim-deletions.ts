@@ -1,0 +1,89 @@
+import { type ChangeRecord, type ComparedObject, deletedVolume, findObject, specOf } from '@berth/api';
+import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+
+interface ClaimName {
+  readonly namespace: string;
+  readonly name: string;
+}
+
+interface ClaimDeletion {
+  /** The last revision at which the claim existed. */
+  readonly at: string;
+  readonly deletedAt: string;
+}
+
+const claimsPath = (namespace: string) => `/api/v1/namespaces/${encodeURIComponent(namespace)}/persistentvolumeclaims`;
+const pathOf = ({ name, namespace }: ClaimName) => `${claimsPath(namespace)}/${encodeURIComponent(name)}`;
+
+/** The deletions of the claims with this name that the user may see, newest first. */
+async function* deletionsOf(client: ApiClient, claim: ClaimName): AsyncGenerator<ClaimDeletion, undefined> {
+  let before: number | undefined;
+  do {
+    const page: { readonly items: readonly ChangeRecord[]; readonly before?: number } = await client.json({
+      path: pathOf(claim),
+      query: { history: true, limit: 500, before },
+    });
+    for (const { revision, time, type } of page.items)
+      if (type === 'deleted') yield { at: String(revision - 1), deletedAt: time };
+    before = page.before;
+  } while (before !== undefined);
+}
+
+export async function presentRevision(client: ApiClient, namespace: string): Promise<string> {
+  const { metadata } = await client.json<ComparedObject>({ path: claimsPath(namespace), query: { limit: 1 } });
+  return String(metadata['resourceVersion']);
+}
+
+/** The revision to which a claim is restored in order to undo its last deletion, which may be in progress. */
+export async function revisionBeforeDeletion(client: ApiClient, claim: ClaimName): Promise<string> {
+  const now = await presentRevision(client, claim.namespace);
+  if ((await findObject(client, pathOf(claim)))?.metadata['deletionTimestamp'] !== undefined) return now;
+  for await (const { at } of deletionsOf(client, claim)) return at;
+  throw new Error(
+    `the history has no deletion of claim ${claim.namespace}/${claim.name}: pass --at for an earlier state, or look for its directory with "berth volume list"`,
+  );
+}
+
+/** The command that brings deleted claims back, with their namespace if that is deleted too. */
+export async function restoreCommand(
+  client: ApiClient,
+  namespace: string,
+  names: readonly string[],
+  at: string,
+): Promise<string> {
+  const isDeleted = await findObject(client, `/api/v1/namespaces/${encodeURIComponent(namespace)}`).then(
+    (found) => found === undefined || found.metadata['deletionTimestamp'] !== undefined,
+    unlessUnreadable,
+  );
+  const objects = [...(isDeleted ? [`namespace/${namespace}`] : []), ...names.map((name) => `pvc/${name}`)];
+  return `berth restore ${objects.join(' ')} -n ${namespace} --at ${at}`;
+}
+
+/**
+ * The claim's last deletion if its data is kept, or the deletion that has released the volume with the given UID.
+ * Undefined also if the history does not reach back to it.
+ */
+export async function keptDeletion(
+  client: ApiClient,
+  claim: ClaimName,
+  volumeUid?: string,
+): Promise<{ readonly deletedAt: string; readonly command: string } | undefined> {
+  try {
+    for await (const { at, deletedAt } of deletionsOf(client, claim)) {
+      const past = await client.asOf(at).json<ComparedObject>({ path: pathOf(claim) });
+      const volumePath = `/api/v1/persistentvolumes/${specOf(past)['volumeName']}`;
+      if (volumeUid === undefined) {
+        if ((await deletedVolume(client, past, { at, action: 'inspect' })).state !== 'kept') break;
+      } else if ((await findObject(client.asOf(at), volumePath))?.metadata['uid'] !== volumeUid) continue;
+      return { deletedAt, command: await restoreCommand(client, claim.namespace, [claim.name], at) };
+    }
+  } catch (error) {
+    unlessUnreadable(error);
+  }
+  return undefined;
+}
+
+function unlessUnreadable(error: unknown): undefined {
+  if (error instanceof ApiFailure && [403, 404, 410].includes(error.code)) return undefined;
+  throw error;
+}

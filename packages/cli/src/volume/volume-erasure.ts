@@ -1,0 +1,44 @@
+import {
+  agentLacks,
+  conflictOf,
+  formatBytes,
+  isSameLocation,
+  type Node,
+  type PersistentVolume,
+  volumeAccess,
+} from '@berth/api';
+import { confirmed } from '../terminal/confirmation.ts';
+import { directoriesOf, itemsOf, knownDirectories, type VolumeContext } from './volume-access.ts';
+
+export interface ErasureFlags {
+  readonly node: string;
+  readonly yes?: boolean;
+}
+
+/** `berth volume erase`. The node checks again that no volume names the directory. */
+export async function eraseDirectory(
+  { client, terminal }: VolumeContext,
+  directory: string,
+  { node, yes }: ErasureFlags,
+): Promise<number> {
+  const path = `/api/v1/nodes/${encodeURIComponent(node)}`;
+  if (agentLacks(await client.json<Node>({ path }), 'deletedVolumes'))
+    throw new Error(`node ${node} runs an earlier release, which cannot erase directories: upgrade the cluster`);
+  const found = (await directoriesOf(client, node)).find((each) => each.directory === directory);
+  if (found === undefined)
+    throw new Error(`node ${node} has no directory ${directory}: "berth volume list" shows the orphaned ones`);
+  const title = `${directory} on ${node}`;
+  const volumes = await itemsOf<PersistentVolume>(client, '/api/v1/persistentvolumes');
+  if (knownDirectories(volumes).has(`${node}/${directory}`))
+    throw new Error(`${title} is not orphaned: it belongs to a volume`);
+  if (volumes.some((each) => isSameLocation({ nodeName: node, directory }, conflictOf(volumeAccess(each))?.newer)))
+    throw new Error(`${title} has the latest data of a volume: see "berth status"`);
+  const size = found.usedBytes === undefined ? 'unknown size' : formatBytes(found.usedBytes);
+  const warning = `${title} (${size}, last claim: ${found.claim ?? 'unknown'}) will be erased. This cannot be undone.`;
+  if (!(await confirmed(terminal, warning, yes === true))) return 1;
+  const request = { method: 'DELETE', path: `${path}/proxy/volumes/${directory}` } as const;
+  const { refusal } = await client.json<{ readonly refusal?: string }>(request);
+  if (refusal !== undefined) throw new Error(`${title} was not erased: ${refusal}`);
+  terminal.line(`${title} was erased`);
+  return 0;
+}
