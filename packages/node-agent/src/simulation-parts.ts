@@ -55,6 +55,8 @@ export { fenceTickMs, VolumeFence } from './volume/copy/volume-fence.ts';
 export { DirectoryReporter, directoryCheckMs } from './volume/records/directory-reporter.ts';
 export {
   type DirectoryRecord,
+  deletedRecord,
+  lastVolumeOf,
   mayOverwrite,
   mayRemove,
   mountedRecord,

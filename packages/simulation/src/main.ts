@@ -22,6 +22,7 @@ usage: npm run sim -- --cluster [OPTION]
   --operations      add a database and overlapping operations to each scenario
   --recoveries      like --operations, and end with recoveries and restores of the cluster
   --canaries        add a Deployment with canary and zone steps, and a release that fails
+  --deletions       add applications whose claims or namespaces are deleted, and restore some
   --wakes           add a workload that scales to zero, and requests for it
   --overload        limit the bandwidth and the servers' CPU, and add shortages of both
   --hashes FILE     write the hash of every seed to this file
@@ -81,6 +82,7 @@ async function runCluster(values: ReturnType<typeof parse>['values'], from: numb
     hasRecoveries: values.recoveries === true,
     hasCanaries: values.canaries === true,
     hasOverload: values.overload === true,
+    hasDeletions: values.deletions === true,
     hasWakes: values.wakes === true,
   };
   if (values.hours !== undefined || values.directed === true)
@@ -122,6 +124,7 @@ function parse() {
         operations: { type: 'boolean' },
         recoveries: { type: 'boolean' },
         canaries: { type: 'boolean' },
+        deletions: { type: 'boolean' },
         wakes: { type: 'boolean' },
         overload: { type: 'boolean' },
         short: { type: 'boolean' },

@@ -20,7 +20,7 @@ import { VolumeChecks } from './invariants/volume-checks.ts';
 import { startWakeChecks } from './invariants/wake-checks.ts';
 import { Network } from './machine/network.ts';
 import { Recoveries } from './recoveries.ts';
-import { type Fault, hasDatabase, namespaces, plainSettings, type Scenario } from './scenario/scenario.ts';
+import { type Fault, hasDisks, namespaces, plainSettings, type Scenario } from './scenario/scenario.ts';
 import { User } from './user.ts';
 import { isRefresh } from './volumes/database.ts';
 
@@ -107,7 +107,7 @@ class ClusterRun {
     this.virtual = virtual;
     this.observer = observer;
     this.#scenario = scenario;
-    const volumes = hasDatabase(scenario) ? new VolumeChecks(observer, network).world : undefined;
+    const volumes = hasDisks(scenario) ? new VolumeChecks(observer, network).world : undefined;
     this.#cluster = new Cluster({ virtual, network, scenario, observer, volumes });
     this.#user = new User(this.#cluster, observer);
     this.#faults = new FaultInjector(this.#cluster, observer);
@@ -161,7 +161,7 @@ class ClusterRun {
     observer.objects.isTearingDown = true;
     this.#user.deleteNamespaces();
     createConcurrently(this.#cluster, observer, 'open');
-    const volumeTimers = hasDatabase(this.#scenario) ? 2 : 0;
+    const volumeTimers = hasDisks(this.#scenario) ? 2 : 0;
     const offlineTimers = this.#scenario.settings.startsOffline ? 1 : 0;
     const before = { namespaces, keys, agentTimers: idleAgentTimers + volumeTimers + offlineTimers };
     await this.#until('after the deletion of the namespaces', () => leftovers(this.#expectation, before));

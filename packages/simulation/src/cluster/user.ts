@@ -27,6 +27,7 @@ import {
   type VolumeOperation,
   type Workload,
 } from './scenario/scenario.ts';
+import { DataDeleter } from './volumes/data-deleter.ts';
 import {
   backupSchedule,
   backupTarget,
@@ -111,6 +112,7 @@ export class User {
       else if (change.kind === 'request') await this.#sendRequest(change);
       else if (change.kind === 'orphan') await this.#orphan(change.workload);
       else if (change.kind === 'maintain') await this.#maintain(change);
+      else if (change.kind === 'delete-data') await this.#deleteData(change);
       else if (change.kind === 'operate') await this.#operate(change);
       else if ('node' in change) await this.#cordon(change.node, { isCordoned: change.kind === 'cordon' });
       else await this.#disrupt(change);
@@ -179,6 +181,11 @@ export class User {
       for (const send of objectConfirmations(this.#observer.state))
         this.#enqueue(() => this.#request((registry) => send(registry, context), 404), 'restored objects');
     });
+  }
+
+  #deleteData(change: Change & { readonly kind: 'delete-data' }): Promise<void> {
+    const user = { context, apply: this.#apply.bind(this), request: this.#request.bind(this) };
+    return new DataDeleter(change, this.#cluster, this.#observer, user).run();
   }
 
   #enqueue(work: () => Promise<void>, subject = ''): void {
@@ -321,7 +328,7 @@ export class User {
 function subjectOf(change: Change): string {
   if ('workload' in change) return change.workload.name;
   if (change.kind === 'request') return JSON.stringify(change);
-  if (change.kind === 'maintain' || change.kind === 'operate') return change.name;
+  if ('name' in change) return change.name;
   return 'node' in change ? change.node : `pod ${change.pick}`;
 }
 

@@ -14,11 +14,13 @@ const progressSeeds = 25;
 const additions = Object.entries({
   operations: 'hasOperations',
   canaries: 'hasCanaries',
+  deletions: 'hasDeletions',
   wakes: 'hasWakes',
   recoveries: 'hasRecoveries',
   overload: 'hasOverload',
 } as const);
-const hashLine = /^(\d+) (short|full)((?:\+(?:operations|canaries|wakes|recoveries|overload))*) ([0-9a-f]{16})$/;
+const hashLine =
+  /^(\d+) (short|full)((?:\+(?:operations|canaries|deletions|wakes|recoveries|overload))*) ([0-9a-f]{16})$/;
 
 export interface ClusterOptions extends ScenarioOptions {
   readonly traces: boolean;

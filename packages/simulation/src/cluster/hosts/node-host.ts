@@ -170,7 +170,7 @@ export class NodeHost implements ClusterHost {
           podManager.networkChanged();
         },
         onRemoveFolder({ folder, name, uid }) {
-          disk?.remove(folder, 'deleted');
+          disk?.release(folder, uid, world.clock.wallMs());
           reports.folder({ name, uid, gone: true });
         },
         leftovers: () => process.later(1, () => [...this.podDirectories]),

@@ -32,6 +32,7 @@ export const invariantNames = {
   29: 'a lost standby copy is reported, and never used',
   30: 'copies leave space for the pods',
   31: 'overload ends, and replaces no healthy pod',
+  32: 'deleted data returns, and only by its restore',
 } as const;
 
 export type Invariant = keyof typeof invariantNames;

@@ -105,6 +105,8 @@ export class VolumeChecks implements VolumeObserver {
     const [from, to] = [before, after].map(localVolumeLocation);
     const subject = `claim ${after.spec?.claimRef?.name}`;
     observer.note(() => `VOLUME ${subject} on ${to?.nodeName} has the copies ${JSON.stringify(volumeCopiesOf(after))}`);
+    if (volumeHistoryOf(before).adoption?.isRestore && from?.directory !== to?.directory)
+      this.#expected.set(name, this.#contentAt(to));
     if (from?.nodeName !== to?.nodeName) {
       observer.note(() => `VOLUME ${subject} has ${was?.isFailingOver ? 'failed over' : 'moved'} to ${to?.nodeName}`);
       if (was?.isFailingOver) this.#failedOver(name, this.#contentAt(to));

@@ -129,3 +129,17 @@ export function drawShortages(seed: number, { nodes }: Settings, durationMs: num
   } as const;
   return random.chance(0.5) ? [...backups, full] : backups;
 }
+
+/** Draws applications that lose their claim or namespace once or twice. */
+export function drawDeletions(seed: number, durationMs: number): Step[] {
+  const random = new SeededRandom(seed, 'deletions');
+  return Array.from({ length: random.between(2, 3) }, (_, index): Step => {
+    const rounds = Array.from({ length: random.between(1, 2) }, () => ({
+      deletes: random.pick(['claim', 'namespace'] as const),
+      redeploys: random.chance(0.5),
+      restores: random.chance(0.75),
+      waitMs: random.between(0, 2_000),
+    }));
+    return { atMs: random.between(0, durationMs / 2), change: { kind: 'delete-data', name: `team-${index}`, rounds } };
+  });
+}

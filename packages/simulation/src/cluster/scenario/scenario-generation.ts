@@ -1,6 +1,6 @@
 import { SeededRandom } from '@berth/world';
 import { drawCanary } from './canary-generation.ts';
-import { drawDatabase, drawOperations, drawRecoveries, drawShortages } from './operation-generation.ts';
+import { drawDatabase, drawDeletions, drawOperations, drawRecoveries, drawShortages } from './operation-generation.ts';
 import { withOverload } from './overload-generation.ts';
 import {
   type Fault,
@@ -20,6 +20,7 @@ export interface ScenarioOptions {
   readonly isShort?: boolean;
   readonly hasOperations?: boolean;
   readonly hasCanaries?: boolean;
+  readonly hasDeletions?: boolean;
   readonly hasOverload?: boolean;
   readonly hasWakes?: boolean;
   readonly hasRecoveries?: boolean;
@@ -36,6 +37,7 @@ export function generateScenario(
   seed: number,
   {
     hasCanaries = false,
+    hasDeletions = false,
     hasOperations = false,
     hasOverload = false,
     hasRecoveries = false,
@@ -59,6 +61,7 @@ export function generateScenario(
     ...(hasRecoveries ? drawRecoveries(seed, settings, durationMs) : []),
     ...(hasRecoveries ? drawShortages(seed, settings, durationMs) : []),
     ...(hasCanaries ? drawCanary(seed, durationMs) : []),
+    ...(hasDeletions ? drawDeletions(seed, durationMs) : []),
     ...(hasWakes ? drawWakes(seed, settings, durationMs) : []),
   ];
   const offline = new SeededRandom(seed, 'offline start');

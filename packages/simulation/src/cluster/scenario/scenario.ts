@@ -127,6 +127,23 @@ export function hasDatabase({ steps }: Scenario): boolean {
   return steps.some((step) => 'change' in step && step.change.kind === 'apply' && step.change.workload.database);
 }
 
+export function hasDisks(scenario: Scenario): boolean {
+  return hasDatabase(scenario) || scenario.steps.some((step) => 'change' in step && step.change.kind === 'delete-data');
+}
+
+/** An application with a claim, in a namespace of this name that is deleted at the end. */
+export interface DataDeletion {
+  readonly kind: 'delete-data';
+  readonly name: string;
+  readonly rounds: readonly {
+    readonly deletes: 'claim' | 'namespace';
+    /** The application first starts on a new claim of the same name. */
+    readonly redeploys: boolean;
+    readonly restores: boolean;
+    readonly waitMs: number;
+  }[];
+}
+
 /** An operation on the claims of the database. `pick` selects the claim, the node or the backup. */
 export interface VolumeOperation {
   readonly kind: 'operate';
@@ -137,6 +154,7 @@ export interface VolumeOperation {
 
 /** What the user does. The user retries until a server acknowledges it, and keeps the order for each workload and node. */
 export type Change =
+  | DataDeletion
   | VolumeOperation
   | { readonly kind: 'apply'; readonly workload: Workload }
   | { readonly kind: 'delete'; readonly workload: Workload; readonly foreground?: true }

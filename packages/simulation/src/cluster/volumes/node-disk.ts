@@ -103,6 +103,15 @@ export class NodeDisk {
     if (agentParts.mayRemove(this.directories.get(name)?.record, reason, { knownMs })) this.directories.delete(name);
   }
 
+  /** For a deleted volume. No run is long enough for its data to expire. */
+  release(name: string, volume: string, nowMs: number): void {
+    const directory = this.directories.get(name);
+    if (directory === undefined) return;
+    const kept = agentParts.deletedRecord(directory.record, volume, nowMs);
+    if (kept !== undefined) directory.record = kept;
+    else if (agentParts.mayRemove(directory.record, 'deleted', { volume })) this.directories.delete(name);
+  }
+
   podsMounting(...names: readonly string[]): readonly string[] {
     return [...this.mounts].flatMap(([uid, mounts]) => (mounts.some(({ name }) => names.includes(name)) ? [uid] : []));
   }
