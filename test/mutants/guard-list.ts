@@ -501,6 +501,19 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: ['control-plane/test/security/signers.test.ts', 'control-plane/test/guards/node-authorization.test.ts'],
     },
     {
+      name: 'access to host directories',
+      code: {
+        'control-plane/src/backup/host-directory-access.ts': {},
+        'control-plane/src/backup/host-directory-copies.ts': {},
+      },
+      tests: ['control-plane/test/guards/host-directories.test.ts'],
+    },
+    {
+      name: 'paths of host directories',
+      code: { 'node-agent/src/volume/files/host-directory.ts': {} },
+      tests: ['node-agent/test/volume/host-directories.test.ts'],
+    },
+    {
       name: 'task credentials',
       code: {
         'control-plane/src/backup/task-credentials.ts': {},

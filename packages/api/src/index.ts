@@ -370,6 +370,26 @@ export type * from './core/v1/environment.ts';
 export type { EphemeralContainer } from './core/v1/ephemeral-container.ts';
 export type { Event, EventSeries, EventSource } from './core/v1/event.ts';
 export { event } from './core/v1/event.ts';
+export {
+  distinctCopies,
+  type HostDirectoryCopy,
+  hostDirectoriesAnnotation,
+  hostDirectoriesOf,
+  hostMountsOf,
+  isHostDirectory,
+  isHostDirectoryCopy,
+  isPinClaim,
+  isSystemPath,
+  isWithin,
+  lastHostBackupOf,
+  lastHostBackupsAnnotation,
+  normalHostPath,
+  outermostPaths,
+  parseHostDirectories,
+  type RestoredHostDirectory,
+  savedHostDirectory,
+  usesHostDirectory,
+} from './core/v1/host-directories.ts';
 export { type HostPort, hostPorts, portsConflict } from './core/v1/host-ports.ts';
 export { isImageReference } from './core/v1/image-reference.ts';
 export type * from './core/v1/limit-range.ts';
@@ -577,7 +597,7 @@ export {
   overlayVersionAnnotation,
   weightsVersionAnnotation,
 } from './earlier-releases/node-annotations.ts';
-export { earlierRestoreWarning, lacksObjectRestores } from './earlier-releases/object-restores.ts';
+export { earlierRestoreWarning, lacksObjectRestores, serversLack } from './earlier-releases/object-restores.ts';
 export { backupFailureIn, isCancellationText } from './earlier-releases/reported-texts.ts';
 export { afterRestore, refreshTarget, withRefreshAttempt } from './earlier-releases/stored-standbys.ts';
 export { historyLock, volumeLock } from './earlier-releases/volume-locks.ts';
@@ -1056,6 +1076,7 @@ export type * from './rbac/v1/role-binding.ts';
 export type * from './rbac/v1/subject.ts';
 export type { DeviceTaintRule, DeviceTaintRuleSpec } from './resource/v1/device-taint-rule.ts';
 export * as resources from './resources.ts';
+export { type MountCoverage, mountCoverage, omissionAdvice } from './restore/backup-coverage.ts';
 export { claimRestoration } from './restore/claim-restoration.ts';
 export { type DeletedVolume, deletedVolume, deletionAdvice } from './restore/deleted-volume.ts';
 export { hasRestorableResult, jobRestoration, jobResultOf } from './restore/job-restoration.ts';
@@ -1083,6 +1104,7 @@ export { plainRestoration, planRestoration, restoreObstacle, wouldBeRetaken } fr
 export { canHoldVolumes, mayCreate, requestRestore, restoresPath } from './restore/restore-request.ts';
 export { replacementDirectory, restoreTaskOf, restoreTaskSource } from './restore/restore-tasks.ts';
 export { replicaWarnings, restoreWarnings } from './restore/restore-warnings.ts';
+export { restoredDataLines } from './restore/restored-data.ts';
 export { awaitedOwners, mergedOwners, seededUid, withOwnerUids } from './restore/restored-owners.ts';
 export { revisionRestoration, stableRevisionIn } from './restore/revision-restoration.ts';
 export { completed, mapResumably, type Resumable } from './resumable-work.ts';
@@ -1282,6 +1304,8 @@ export {
 export type * from './storage/v1/storage-class.ts';
 export {
   type AssignedTask,
+  type HostRestore,
+  hostDirectoriesIgnored,
   isResticTask,
   type NodeTask,
   nodeTaskPath,

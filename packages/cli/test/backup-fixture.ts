@@ -163,6 +163,7 @@ export class BackupNodes implements AsyncDisposable {
         restic: { world: realWorld, temporaryDirectory: join(dataDir, 'temporary') },
         runningPods: () => this.running,
         removeTree: (path) => rm(path, { recursive: true }),
+        mountsBelow: async () => [],
         sync: done,
         applyQuota: done,
       });

@@ -43,6 +43,7 @@ afterAll(() => stack.disposeAsync());
 function tasksFor(pods: readonly TestPod[]): VolumeTasks {
   const done = async (): Promise<void> => undefined;
   return new VolumeTasks({
+    mountsBelow: async () => [],
     space: testSpace(dataDir),
     captures: testCaptures(dataDir, () => pods, { world }),
     directories: new PodDirectories({ root: '', dataDir, runtimeDir: dataDir }),
@@ -76,6 +77,25 @@ test.each([
 ])('without space %s, the backup is consistent and has the dump that the post hook removes', async (_when, scripts) => {
   expect(await backUp(scripts)).toMatchObject({ dump: 'all rows\n', isConsistent: true });
   expect(existsSync(inVolume('resumed'))).toBe(true);
+});
+
+test('a host directory that is too large for a capture is read in place, and marked as not consistent', async () => {
+  const path = join(dataDir, 'library');
+  await run('sh', ['-ec', 'mkdir -p "$0" "$1"; cd "$1"; fallocate -l 20M large; echo photos >index', inVolume(), path]);
+  const task = { ...backupTask(), volumes: [{ claim: 'data', directory: 'data', hostPaths: [path] }] };
+  const [copy] = (await tasksFor([]).run(task, { signal, progress: () => undefined })) as [CopiedVolume];
+  const index = await repository.read(copy.hostDirectories?.[0]?.snapshot ?? '', '/files/index');
+  expect([copy.isConsistent, index]).toEqual([false, 'photos\n']);
+});
+
+test('a link that appears after the check of a host directory stops the capture and restic', async () => {
+  const link = join(dataDir, 'link');
+  await run('sh', ['-ec', 'mkdir "$0-target"; ln -s "$0-target" "$0"', link]);
+  const host = { paths: [link], isUser: () => false };
+  await using capture = await testCaptures(dataDir, () => []).take({ directories: [], host, pauseSeconds: 0, signal });
+  expect(capture).toMatchObject({ method: 'Live', consistency: { reason: expect.stringContaining('symbolic link') } });
+  await expect(repository.backup(link, { tags: [], untrustedAs: 'files' })).rejects.toThrow('symbolic link');
+  await expect(repository.restoreUntrusted('latest', link, () => undefined)).rejects.toThrow('symbolic link');
 });
 
 test('a dump gets the space of the staging copy', async () => {

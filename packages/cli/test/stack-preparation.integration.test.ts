@@ -280,3 +280,17 @@ test('a completed Job runs again at each deploy only if it has bind mounts', asy
   expect((await deployed(file, { wait: true })).out).toContain(line);
   expect((await pods()).filter((name) => before.includes(name))).toEqual([expect.stringMatching(/^seed-/)]);
 });
+
+test('a deploy names the writable mounts that backups leave out, until x-berth-backup includes them', async () => {
+  const omitted = async (keys: string) => {
+    const said = await deployed(
+      `services: { app: { image: app, restart: always, volumes: ["./data:/d", "/srv/media:/m"], ${keys} } }`,
+    );
+    return Object.values(said)
+      .flat()
+      .filter((line) => line.startsWith('Not backed up'));
+  };
+  expect(await omitted('')).toEqual([`Not backed up: /srv/media (deployment/app in ${stack})`]);
+  expect(await omitted('x-berth-backup: { /m: true }')).toEqual([]);
+  expect(await omitted('x-berth-backup: { /d: false, /m: false }')).toHaveLength(2);
+});

@@ -9,6 +9,7 @@ import {
   type Feature,
   features,
   hasDockerResolver,
+  hostDirectoriesOf,
   isFinalPhase,
   isNotificationSecret,
   isRestoreFinished,
@@ -102,6 +103,7 @@ export const usedBy: Readonly<
   ],
   heldUpdates: [],
   deletedVolumes: [],
+  hostDirectories: [use(resources.persistentVolumeClaims, (claim) => hostDirectoriesOf(claim).length)],
   dockerBehavior: [],
   dockerNames: [use(resources.pods, (pod) => hasDockerResolver(pod) && !isFinalPhase(pod.status?.phase))],
 };

@@ -16,7 +16,7 @@ export { rotationMargin, rotationOrder, seriesLengthMax } from './backup/backup-
 export { targetQueueOf } from './backup/backup-slots.ts';
 export { namespacesInProgress, withVerification } from './backup/backup-status.ts';
 export { type TargetResult, type TargetTask, targetTasks, withTargetResult } from './backup/backup-target-tasks.ts';
-export { type SavedGroup, savedGroups } from './backup/saved-groups.ts';
+export { claimsSharingCopies, type SavedGroup, savedGroups } from './backup/saved-groups.ts';
 export { withCurrentConfiguration } from './config-rollout.ts';
 export type * from './controller.ts';
 export { everyKind } from './controller.ts';
@@ -79,6 +79,7 @@ export {
 } from './routes/table/route-compiler.ts';
 export { type ControllerSettings, defaultTimings, type NodeLossSettings } from './settings.ts';
 export { cloneTaskSources } from './snapshot/clone-tasks.ts';
+export { templatePods } from './template-pods.ts';
 export { claimSharing } from './volume/claim-sharing.ts';
 export { dataSourceOf, localProvisioningError, newLocalVolume } from './volume/local-provisioning.ts';
 export { isProvisionedExternally } from './volume/pending-claim.ts';

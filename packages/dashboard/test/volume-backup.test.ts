@@ -23,6 +23,16 @@ test.each([
   expect(volumeBackup(object, nowMs)).toMatchObject({ health, label });
 });
 
+test.each([
+  [{}, 'No data'],
+  [{ 'berth.dev/backup-host-directories': '["/srv/data"]' }, 'No backup'],
+])('the backup of an empty claim that pins a service does not count, with %j', (annotations, label) => {
+  const labels = { 'berth.dev/stack': 'shop' };
+  const metadata = { name: 'db-node-59d675c657', labels, annotations: { ...stored, ...annotations } };
+  const spec = { volumeName: 'v', resources: { requests: { storage: '1Mi' } } };
+  expect(volumeBackup(claim({}, { metadata, spec }), nowMs).label).toBe(label);
+});
+
 test('the size is known only if the backup recorded it', () => {
   expect(volumeBackup(claim({ ...stored, 'berth.dev/last-backup-bytes': '2048' }), nowMs).last?.bytes).toBe(2048);
   expect(volumeBackup(claim(stored), nowMs).last?.bytes).toBeUndefined();

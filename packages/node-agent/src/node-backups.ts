@@ -7,6 +7,7 @@ import type { Log } from './logging/log.ts';
 import type { NodeWork } from './node-work.ts';
 import { isMember, isRunningMember } from './pod-model/observed-container.ts';
 import { DirectoryQuota } from './volume/directory-quota.ts';
+import { MountTool } from './volume/mount-tool.ts';
 
 /** Backs up and restores the volumes of this node. */
 export function openVolumeTasks(options: AgentOptions, work: NodeWork, world: World, log: Log): VolumeTasks {
@@ -23,6 +24,7 @@ export function openVolumeTasks(options: AgentOptions, work: NodeWork, world: Wo
     directories,
     disk: work.storage.disk,
     runningPods: () => runningPods(work),
+    mountsBelow: (path) => new MountTool(commands).below(path),
     removeTree: (path) => work.storage.access.run('remove', path),
     sync: (path) => commands.runOnHost('sync', ['-f', path]),
     applyQuota: (path) =>

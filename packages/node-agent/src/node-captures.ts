@@ -46,9 +46,13 @@ export function createNodeCaptures(
     directories,
     suspension,
     space: storage.space,
-    async usersOf(names) {
+    async usersOf(names, isHostUser) {
       const mounting = await Promise.all(names.map((name) => podsMounting(commands, directories, name)));
-      const uids = [...new Set(mounting.flat())];
+      const onHost = containers.uids().filter((uid) => {
+        const pod = podOf(uid);
+        return pod !== undefined && isHostUser?.(pod);
+      });
+      const uids = [...new Set([...mounting.flat(), ...onHost])];
       const members = uids.flatMap(membersOf);
       // The table learns of a start only afterwards, so a created container may already be writing.
       const isStarting = members.some(({ removed, state }) => !removed && state.kind === 'created');

@@ -1,4 +1,5 @@
-import { lstat } from 'node:fs/promises';
+import { hash } from 'node:crypto';
+import { lstat, mkdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { PassThrough, type Readable } from 'node:stream';
 import { formatBytes } from '@berth/api';
@@ -25,6 +26,8 @@ interface BackupOptions {
   readonly tags: readonly string[];
   /** Others can change the directory while it is read. */
   readonly isUntrusted?: true;
+  /** Others can also replace the directory or a parent with a link. The snapshot contains it under this name. */
+  readonly untrustedAs?: string;
   /** Runs at normal priority, and fails instead of waiting for the lock of another process. */
   readonly isUrgent?: boolean;
   readonly onProgress?: (text: string) => void;
@@ -34,10 +37,20 @@ interface BackupOptions {
  * Makes restic see the directory through a private read-only mount that follows no symbolic link. Otherwise a pod could
  * replace a subdirectory with a link while restic walks it, and get files of the host into its backup.
  */
-const confinement = `
-mount --bind "$1" "$1" && mount -o remount,bind,ro,nosymfollow "$1" &&
+const confinement = (access: 'ro' | 'rw'): string => `
+mount --bind "$1" "$1" && mount -o remount,bind,${access},nosymfollow "$1" &&
   findmnt -n -o VFS-OPTIONS -T "$1" | tail -n 1 | grep -q nosymfollow ||
   { echo "the volume cannot be mounted with nosymfollow, which needs Linux 5.10 and util-linux 2.37" >&2; exit 1; }`;
+
+/** Mounts the directory `$1` at `$2`, and drops `$1`. The working directory holds on to it between check and mount. */
+const withoutLinks = `
+cd -P "$1" && [ "$(pwd -P)" = "$1" ] && mount --no-canonicalize --bind . "$2" ||
+  { echo "$1 cannot be opened without following a symbolic link" >&2; exit 1; }
+shift`;
+
+function privateMounts(): readonly string[] {
+  return ['unshare', '--mount', ...(process.geteuid?.() === 0 ? [] : ['--map-root-user'])];
+}
 
 const lockAttemptsMax = 30;
 const lockRetryMs = 10_000;
@@ -109,14 +122,16 @@ export class Repository {
   }
 
   /** The snapshot contains the directory under its own name, with its owner and mode. */
-  async backup(path: string, { isUntrusted, isUrgent = false, onProgress, tags }: BackupOptions): Promise<StoredCopy> {
-    const script = `${isUntrusted ? confinement : ''}\ncd "$2" && shift 2 && exec "$@"`;
-    const unshare = ['unshare', '--mount', ...(process.geteuid?.() === 0 ? [] : ['--map-root-user'])];
+  async backup(source: string, options: BackupOptions): Promise<StoredCopy> {
+    const { isUrgent = false, onProgress, tags, untrustedAs } = options;
+    const isUntrusted = options.isUntrusted ?? untrustedAs !== undefined;
+    const path = untrustedAs === undefined ? source : await this.#mountPoint(source, untrustedAs);
+    const script = `${untrustedAs === undefined ? 'shift' : withoutLinks}${isUntrusted ? confinement('ro') : ''}\ncd "$2" && shift 2 && exec "$@"`;
     const startedMs = this.#host.world.clock.wallMs();
     let copy: StoredCopy | undefined;
     const finished = await this.#write(
       {
-        wrapper: [...(isUntrusted ? unshare : []), 'sh', '-c', script, 'sh', path, dirname(path)],
+        wrapper: [...(isUntrusted ? privateMounts() : []), 'sh', '-c', script, 'sh', source, path, dirname(path)],
         keepsCache: true,
         // The second attempt follows the removal of stale locks, without a delay.
         ...(isUrgent ? { attemptsMax: 2 } : { isBackground: true }),
@@ -133,7 +148,7 @@ export class Repository {
           if (snapshot !== undefined) copy = { snapshot, files, bytes };
         },
       },
-      (ended) => hasOnlyVanishedFiles(ended, (this.#host.enter?.filePrefix ?? '') + dirname(path), startedMs),
+      (ended) => hasOnlyVanishedFiles(ended, (this.#host.enter?.filePrefix ?? '') + source, startedMs),
     );
     if (copy === undefined) throw this.#error(finished);
     return copy;
@@ -171,7 +186,30 @@ export class Repository {
   }
 
   /** Restores into `path`, then reads the files again and compares them with the snapshot. */
-  async restore(snapshot: string, path: string, onWritten?: (bytes: number) => void): Promise<void> {
+  restore(snapshot: string, path: string, onWritten?: (bytes: number) => void): Promise<void> {
+    return this.#restore(snapshot, path, [], onWritten);
+  }
+
+  /** As `restore`, into an existing directory in and above which others can create links. It follows none. */
+  async restoreUntrusted(snapshot: string, directory: string, onWritten: (bytes: number) => void): Promise<void> {
+    const path = await this.#mountPoint(directory, 'target');
+    const script = `${withoutLinks}${confinement('rw')}\nshift && exec "$@"`;
+    await this.#restore(snapshot, path, [...privateMounts(), 'sh', '-c', script, 'sh', directory, path], onWritten);
+  }
+
+  /** An empty directory for a private mount. restic finds the previous snapshot of `source` by its path. */
+  async #mountPoint(source: string, name: string): Promise<string> {
+    const path = join(this.#host.temporaryDirectory, 'mounts', hash('sha256', source), name);
+    await mkdir((this.#host.enter?.filePrefix ?? '') + path, { recursive: true, mode: 0o700 });
+    return path;
+  }
+
+  async #restore(
+    snapshot: string,
+    path: string,
+    wrapper: readonly string[],
+    onWritten?: (bytes: number) => void,
+  ): Promise<void> {
     const sparse = (await this.restoresHoles()) ? ['--sparse'] : [];
     using polling = new DisposableStack();
     // restic 0.14 reports no progress of a restore.
@@ -180,6 +218,7 @@ export class Repository {
       if (counted !== undefined && !polling.disposed) onWritten?.(counted.written);
     };
     const finished = await runRestic(this.#host, this.access, {
+      wrapper,
       args: ['restore', ...reading, ...sparse, '--verify', '--target', path, '--', snapshot],
       signal: this.#signal,
       onStart: (pid) => void polling.use(this.#host.world.timers.every(progressMs, () => void poll(pid))),
@@ -277,7 +316,7 @@ function backupMessage(line: string): BackupMessage {
  * Exit code 3 means that some files could not be read. That is normal for files that a running pod has just deleted.
  * restic 0.14 omits some causes, so a file also counts as deleted if it is missing now or was created again.
  */
-async function hasOnlyVanishedFiles({ errors, exitCode }: Finished, parent: string, sinceMs: number): Promise<boolean> {
+async function hasOnlyVanishedFiles({ errors, exitCode }: Finished, source: string, sinceMs: number): Promise<boolean> {
   const reported = errors
     .split('\n')
     .map(backupMessage)
@@ -286,7 +325,7 @@ async function hasOnlyVanishedFiles({ errors, exitCode }: Finished, parent: stri
   for (const { error: { Err: errno, message = '' } = {}, item = '' } of reported) {
     if (errno === 2 || message.includes('no such file or directory')) continue;
     if (errno !== undefined || message !== '' || item.startsWith('/')) return false;
-    const isReplaced = await lstat(join(parent, item)).then(
+    const isReplaced = await lstat(join(source, ...item.split('/').slice(1))).then(
       ({ birthtimeMs }) => birthtimeMs >= sinceMs,
       ({ code }: NodeJS.ErrnoException) => code === 'ENOENT',
     );

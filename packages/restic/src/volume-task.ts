@@ -1,4 +1,4 @@
-import type { ResticTask } from '@berth/api';
+import type { HostDirectoryCopy, ResticTask } from '@berth/api';
 import type { StoredCopy } from './repository.ts';
 import type { RepositoryAccess } from './restic-process.ts';
 
@@ -19,6 +19,7 @@ export type VolumeTask =
 export interface CopiedVolume extends StoredCopy {
   readonly claim: string;
   readonly directory: string;
+  readonly hostDirectories?: readonly HostDirectoryCopy[];
   /** Whether the copy shows the volume at one instant. Absent if the agent is too old to say. */
   readonly isConsistent?: boolean;
   /** Why the copy is not consistent. Present only if `isConsistent` is false. */

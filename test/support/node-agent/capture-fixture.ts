@@ -75,12 +75,13 @@ export function testCaptures(
     directories: new PodDirectories({ root: '', dataDir, runtimeDir: dataDir }),
     suspension: testSuspension(dataDir, pods, options),
     space: testSpace(dataDir),
-    usersOf: async (names) => ({
-      uids: pods(names).map(uidOf),
-      fingerprint: pods(names)
-        .flatMap(({ containers }) => [...containers.values()])
-        .join(),
-    }),
+    usersOf: async (names, isHostUser) => {
+      const users = [...pods(names), ...pods().filter(({ pod }) => isHostUser?.(pod))];
+      return {
+        uids: [...new Set(users.map(uidOf))],
+        fingerprint: users.flatMap(({ containers }) => [...containers.values()]).join(),
+      };
+    },
     removeTree: (path) => rm(path, { recursive: true }),
     world: realWorld,
     log,

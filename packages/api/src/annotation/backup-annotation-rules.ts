@@ -22,6 +22,11 @@ import {
   restoreProgressAnnotation,
   restoringAnnotation,
 } from '../core/v1/backup-annotations.ts';
+import {
+  hostDirectoriesAnnotation,
+  lastHostBackupsAnnotation,
+  parseHostDirectories,
+} from '../core/v1/host-directories.ts';
 import { type AnnotationRule, integer, kept, oneOf, state } from './annotation-rule.ts';
 
 const claim = ['PersistentVolumeClaim'];
@@ -62,9 +67,23 @@ export const backupRules: readonly AnnotationRule[] = [
     effect: 'Backups leave out the data of the claim.',
     ...byWriter,
   },
+  {
+    key: hostDirectoriesAnnotation,
+    kinds: claim,
+    schema: {
+      description: 'a JSON list of absolute paths',
+      validate: (value) =>
+        parseHostDirectories(value) === undefined
+          ? 'must be a JSON list of absolute, normalized paths outside /dev, /proc, /run and /sys, such as ["/srv/data"]'
+          : undefined,
+    },
+    effect: 'These [directories of its node](host-directories.md) are backed up and restored with the claim.',
+    ...byWriter,
+  },
   kept(lastBackupAnnotation, claim, 'The name of the newest backup with its data.'),
   kept(lastBackupTimeAnnotation, claim, 'When that backup began.'),
   kept(lastBackupBytesAnnotation, claim, 'The size of its files in that backup.'),
+  kept(lastHostBackupsAnnotation, claim, 'The host directories in that backup, each with its time.'),
   kept(lastBackupInconsistencyAnnotation, claim, 'Why its copy in the newest backup is not consistent.'),
   kept(lastBackupErrorAnnotation, claim, 'Why a later backup could not copy its data.'),
   state(restoreFromAnnotation, claim, 'The data in a backup that the claim waits for, signed by a server.'),

@@ -137,6 +137,12 @@ const rows = {
   },
   heldUpdates: { title: 'held requests during updates', since: '0.4.0', needs: 'both', earlier: 'harmless' },
   deletedVolumes: { title: 'restores of deleted volumes', since: '0.4.0', needs: 'both', earlier: 'harmless' },
+  hostDirectories: {
+    title: 'backups of host directories',
+    since: '0.4.0',
+    needs: 'both',
+    earlier: 'removes a protection',
+  },
   dockerBehavior: { title: "Docker's behavior in stacks", since: '0.4.0', needs: 'both', earlier: 'harmless' },
   dockerNames: { title: "Docker's names and addresses", since: '0.4.0', needs: 'both', earlier: 'stops serving' },
 } as const;

@@ -1,7 +1,13 @@
 import { isRestoreFinished, type Restore, type RestoreClaimStatus, restore } from '../berth/v1/restore.ts';
 import type { TaskReport } from '../berth/v1/task-report.ts';
 import { restoreSourceOf } from '../core/v1/backup-annotations.ts';
-import type { AssignedTask, ResticTask, TaskSource } from '../storage/v1/task-source.ts';
+import type { RestoredHostDirectory } from '../core/v1/host-directories.ts';
+import {
+  type AssignedTask,
+  hostDirectoriesIgnored,
+  type ResticTask,
+  type TaskSource,
+} from '../storage/v1/task-source.ts';
 import { formatTime } from '../text/time.ts';
 
 /** The directory that a restore writes, and then switches the volume to. */
@@ -20,10 +26,11 @@ export function restoreTaskOf(
   const { bytes, directory: saved, id, snapshot, target } = source;
   const repository = { target, namespace: source.namespace };
   const isNew = directory.endsWith(`-restored-${uid}`);
+  const host = source.hostDirectories && { host: { id: source.groupId ?? id, copies: source.hostDirectories } };
   const tasks: Readonly<Record<string, ResticTask>> = {
-    Staging: { kind: 'stage', directory, id, repository, snapshot, saved, bytes, isNew },
-    Committing: { kind: 'commit', directory, id, namespace, claim: name, isNew },
-    Discarding: { kind: 'discard', directory },
+    Staging: { kind: 'stage', directory, id, repository, snapshot, saved, bytes, isNew, ...host },
+    Committing: { kind: 'commit', directory, id, namespace, claim: name, isNew, ...host },
+    Discarding: { kind: 'discard', directory, ...host },
   };
   const task = tasks[step];
   return task && { id: `${uid}-${index}-${task.kind}-${attempt}`, nodeName, task };
@@ -36,12 +43,26 @@ export const restoreTaskSource: TaskSource<Restore, ResticTask> = {
     isRestoreFinished(object) ? [] : (object.status?.claims ?? []).flatMap((each) => restoreTaskOf(object, each) ?? []),
   withReports(object, _nodeName, reports, nowMs) {
     const before = object.status?.claims ?? [];
-    const claims = before.map((each) => withReport(each, reports.get(restoreTaskOf(object, each)?.id ?? ''), nowMs));
+    const claims = before.map((each) => {
+      const { id = '', task } = restoreTaskOf(object, each) ?? {};
+      const report = reports.get(id);
+      const copies = task !== undefined && 'host' in task ? task.host?.copies : undefined;
+      if (copies === undefined || report?.state !== 'done') return withReport(each, report, nowMs);
+      const hostDirectories = copies.flatMap(({ path }) => reportedDirectory(report.result, path) ?? []);
+      if (hostDirectories.length < copies.length)
+        return withReport(each, { state: 'failed', error: hostDirectoriesIgnored }, nowMs);
+      return withReport(each.step === 'Committing' ? { ...each, hostDirectories } : each, report, nowMs);
+    });
     return claims.every((each, at) => each === before[at])
       ? undefined
       : { ...object, status: { ...object.status, claims } };
   },
 };
+
+function reportedDirectory(result: unknown, path: string): RestoredHostDirectory | undefined {
+  const found = Array.isArray(result) ? result.find((each) => each?.path === path) : undefined;
+  return found && { path, ...(typeof found.previous === 'string' && { previous: found.previous }) };
+}
 
 function withReport(claim: RestoreClaimStatus, report: TaskReport | undefined, nowMs: number): RestoreClaimStatus {
   if (report === undefined) return claim;

@@ -14,6 +14,7 @@ import {
 import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';
+import { omissionLines, omittedMounts } from '../client/omitted-mounts.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import { type OutputFlags, printJson } from '../terminal/list-output.ts';
 import { formatTable } from '../terminal/table.ts';
@@ -81,6 +82,7 @@ export async function create(
   const body = { apiVersion: 'berth.dev/v1', kind: 'Backup', metadata: { name }, spec: contentOf(flags) };
   let backup = await withHint(flags, client.json<Backup>({ method: 'POST', path: pathOf('backups', namespace), body }));
   terminal.line(`backup ${name} started`);
+  for (const line of omissionLines(await omittedMounts(client, flags, terminal.error))) terminal.line(line);
   if (!flags.wait) return 0;
   const progress = progressLines(terminal, world);
   while (!isBackupFinished(backup)) {

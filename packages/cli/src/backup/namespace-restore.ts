@@ -11,11 +11,13 @@ import {
   findObject,
   forCreation,
   given,
+  isPinClaim,
   jobRestoration,
   jobResultOf,
   kindOf,
   lacksObjectRestores,
   type ObjectSource,
+  type PersistentVolumeClaim,
   plainRestoration,
   type Restoration,
   type RestoreObjects,
@@ -42,6 +44,7 @@ import { laterWorkloadLine, laterWorkloads } from './later-workloads.ts';
 import { checkSameTeam, isForeignLimit } from './namespace-owner.ts';
 import { newerCopies } from './newer-copies.ts';
 import { claimsOf, execute, type Plan } from './restore-execution.ts';
+import { plannedDirectories, sharedPathWarnings } from './restored-directories.ts';
 import { runningRevisions, savedWorkloads } from './running-revisions.ts';
 import { type ContentFlags, savedContent } from './saved-content.ts';
 
@@ -145,6 +148,8 @@ function dataWarnings(
   return [
     ...restoreWarnings(new Map(restored.map((name) => [name, contents.caveats?.[name]]))),
     ...replicaWarnings(claims, contents.caveats),
+    ...plannedDirectories(contents, restored),
+    ...(into !== contents.namespace.metadata.name && claim === undefined ? sharedPathWarnings(contents) : []),
     ...[...new Set(contents.replacedImages)].map(
       (image) =>
         `running containers keep the present build of ${image} until they restart. After the restore, run "kubectl rollout restart KIND/NAME -n ${into}" for each workload that uses it`,
@@ -292,6 +297,7 @@ async function planned(
   const { desired, past, present } = plain;
   if (kindOf(past) === 'Job') return jobResultOf(past) === undefined ? plain : await jobRestoration(client, plain);
   if (kindOf(past) !== 'PersistentVolumeClaim') return await revisionRestoration(client, plain, objects);
+  const pinNote = isPinClaim(past as unknown as PersistentVolumeClaim) ? 'it keeps a service on its node' : undefined;
   const hasFailed = Object.hasOwn(failed, past.metadata.name);
   const { [restoreErrorAnnotation]: _error, ...current } = annotationsOf(present ?? desired);
   const annotations = present === undefined ? withoutVolumeState(current) : current;
@@ -303,7 +309,7 @@ async function planned(
     },
   });
   if (present !== undefined) {
-    const note = 'its present data will be lost, and its pods will be restarted';
+    const note = pinNote ?? 'its present data will be lost, and its pods will be restarted';
     return { ...plain, desired: annotated(present, source), ...(source === undefined ? {} : { note }) };
   }
   // A claim that still waited for an earlier restore must not start empty either.
@@ -317,6 +323,6 @@ async function planned(
   return {
     ...plain,
     desired: withSpec(annotated(desired, from), { volumeName: undefined }),
-    note: 'its data will be restored',
+    note: pinNote ?? 'its data will be restored',
   };
 }

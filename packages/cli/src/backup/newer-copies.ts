@@ -3,11 +3,14 @@ import {
   copyStateOf,
   findObject,
   formatTime,
+  isPinClaim,
   localVolumeLocation,
   noneIfForbidden,
   type PersistentVolume,
   type PersistentVolumeClaim,
   parseTime,
+  type Restore,
+  restoresPath,
   type StoredBackup,
   standbyTimeMs,
   type VolumeSnapshot,
@@ -39,7 +42,7 @@ const namedBackupsMax = 5;
 /** The lines that name what may have writes that the backup lacks. A source that cannot be read is named too. */
 export async function newerCopies(client: ApiClient, data: RestoredData, moment: Moment): Promise<readonly string[]> {
   if (data.claims.length === 0) return [];
-  const sources = { volumes: volumeCopies, snapshots, backups };
+  const sources = { volumes: volumeCopies, 'host directories': hostDirectories, snapshots, backups };
   const found = Object.entries(sources).map(([name, list]) =>
     list(client, data, moment).catch((error: unknown) => {
       if (error instanceof ApiFailure) return [`${name} were not checked: ${failureLine(error)}`];
@@ -60,6 +63,7 @@ async function volumeCopies(client: ApiClient, data: RestoredData, moment: Momen
   for (const name of data.claims) {
     const path = claimPath({ namespace: data.into, name });
     const claim = (await findObject(client, path)) as PersistentVolumeClaim | undefined;
+    if (claim !== undefined && isPinClaim(claim)) continue;
     const own = volumes?.filter(({ spec }) => spec?.claimRef?.namespace === data.into && spec.claimRef.name === name);
     const bound = own?.find(({ metadata }) => metadata.name === claim?.spec?.volumeName);
     const retained = own?.filter((each) => each !== bound && each.spec?.persistentVolumeReclaimPolicy === 'Retain');
@@ -92,6 +96,21 @@ function directories(volume: PersistentVolume | undefined, data: RestoredData, m
   return moment === 'after'
     ? former
     : [`the present directory ${present.directory} on ${present.nodeName}, ${keeping}`, ...former];
+}
+
+/** What restores have set aside. Whether a user has removed it since is not checked. */
+async function hostDirectories(client: ApiClient, data: RestoredData): Promise<readonly string[]> {
+  const restores =
+    (await itemsOf<Restore>(client, restoresPath(data.into)).catch(noneIfForbidden).catch(ifStatus(404))) ?? [];
+  const lines = restores
+    .filter(({ metadata }) => isNewer(metadata.creationTimestamp, data))
+    .flatMap(({ status }) => status?.claims?.filter(({ name }) => data.claims.includes(name)) ?? [])
+    .flatMap(({ hostDirectories: restored = [], nodeName }) =>
+      restored.flatMap(({ path, previous }) =>
+        previous === undefined ? [] : `directory ${path}: ${previous} on ${nodeName}`,
+      ),
+    );
+  return [...new Set(lines)];
 }
 
 function standbyCopy(

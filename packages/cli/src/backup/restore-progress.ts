@@ -1,4 +1,5 @@
 import {
+  annotationsOf,
   findObject,
   isRestoreFinished,
   isRestoreRetrying,
@@ -15,6 +16,7 @@ import type { ApiClient } from '../client/api-client.ts';
 import { objectPath, type TargetRestoration } from '../restore/restoration.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { pollMs, progressLines } from './backups.ts';
+import { restoredLines } from './restored-directories.ts';
 
 /** Short, because the application is down from the switch until the objects are written. */
 const restorePollMs = 100;
@@ -51,7 +53,8 @@ export async function awaitRestore(
   started: Restore,
 ): Promise<boolean> {
   if (!(await follow(client, terminal, world, started, () => false))) return false;
-  for (const claim of started.spec.claims) terminal.line(`the data of claim ${claim.name} is restored`);
+  for (const line of await restoredLines(client, started.metadata.namespace ?? '', started.spec.claims))
+    terminal.line(line);
   return true;
 }
 
@@ -71,6 +74,7 @@ export async function awaitData(
 ): Promise<boolean> {
   const progress = progressLines(terminal, world);
   const waiting = new Set(filled.map(({ target }) => target));
+  const restored = new Set<TargetRestoration['target']>();
   let isIntact = true;
   let activeMs = world.clock.monotonicMs();
   while (waiting.size > 0 && world.clock.monotonicMs() - activeMs < podWaitMs) {
@@ -94,12 +98,16 @@ export async function awaitData(
       }
       waiting.delete(target);
       isIntact &&= error === undefined;
-      if (error === undefined) terminal.line(`the data of claim ${target.name} is restored`);
+      if (error === undefined) restored.add(target);
       else terminal.error(`claim ${target.name}: ${error}`);
     }
     progress(texts.join(' | '));
   }
   terminal.status('');
+  const claims = filled
+    .filter(({ target }) => restored.has(target))
+    .map(({ desired, target }) => ({ name: target.name, source: annotationsOf(desired)[restoreFromAnnotation] ?? '' }));
+  for (const line of await restoredLines(client, filled[0]?.target.namespace ?? '', claims)) terminal.line(line);
   for (const { name } of waiting)
     terminal.line(`claim ${name} has no pod yet: its data is restored before its first pod starts`);
   return isIntact;

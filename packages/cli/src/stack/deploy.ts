@@ -19,6 +19,7 @@ import {
   rejectForeignObjects,
   stackSurplus,
 } from '@berth/compose';
+import { omissionLines, omittedMounts } from '../client/omitted-mounts.ts';
 import { type OutgoingImage, outgoingImage, sendImages } from '../image/image-transfer.ts';
 import { NamespaceImages } from '../image/node-images.ts';
 import { confirmed } from '../terminal/confirmation.ts';
@@ -62,6 +63,8 @@ export async function deploy(given: StackContext, read: ReadStack, options: Depl
     ? await rollOut(given, plan.services, { isRelease: true, timeoutMs: options.timeoutSeconds * 1_000 })
     : undefined;
   await finishDeploy(context, plan, deferred, result && rolloutOutcomes[result.outcome]);
+  const { client, terminal } = context;
+  for (const line of omissionLines(await omittedMounts(client, context, terminal.error))) terminal.line(line);
   return result === undefined ? exitCodes.ready : await reportRollout(context, result, options);
 }
 

@@ -1,5 +1,5 @@
-import { readdirSync, readFileSync, statSync } from 'node:fs';
-import { join, relative, resolve } from 'node:path';
+import { lstatSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { dirname, join, relative, resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { formatYaml } from '@berth/api';
 import {
@@ -125,6 +125,11 @@ export function projectFiles(typed: Uint8Array | undefined): ProjectFiles {
       if (facts.isFile()) return 'file';
       if (facts.isDirectory()) return 'directory';
       return facts.isSocket() ? 'socket' : 'other';
+    },
+    hasLink(path) {
+      for (let each = path; each !== dirname(each); each = dirname(each))
+        if (lstatSync(each, { throwIfNoEntry: false })?.isSymbolicLink()) return true;
+      return false;
     },
     list(path) {
       if (statSync(path, { throwIfNoEntry: false })?.isDirectory() !== true) return undefined;

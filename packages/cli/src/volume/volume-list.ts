@@ -3,8 +3,11 @@ import {
   formatAge,
   formatBytes,
   formatTime,
+  hostDirectoriesOf,
+  isPinClaim,
   lastBackupInconsistencyAnnotation,
   lastBackupOf,
+  lastHostBackupOf,
   localVolumeLocation,
   movingCondition,
   type Node,
@@ -19,6 +22,7 @@ import {
   volumeFaultOf,
 } from '@berth/api';
 import { messageOf } from '@berth/world';
+import { omissionLines, omittedMounts } from '../client/omitted-mounts.ts';
 import { keptDeletion } from '../restore/claim-deletions.ts';
 import { type ListFlags, printJson } from '../terminal/list-output.ts';
 import { formatTable } from '../terminal/table.ts';
@@ -43,10 +47,20 @@ interface VolumeRow {
   readonly standby:
     | { readonly node: string | undefined; readonly time: string | undefined; readonly warning: string | undefined }
     | undefined;
+  /** The claim only keeps a service on its node. */
+  readonly isPin: true | undefined;
   readonly status: string;
 }
 
 type NodeDirectory = VolumeDirectory & { readonly node: string; readonly restoreCommand?: string | undefined };
+
+interface HostDirectoryRow {
+  readonly path: string;
+  readonly claim: string;
+  readonly node: string | undefined;
+  readonly lastBackupTime: string | undefined;
+  readonly lastBackupInconsistency: string | undefined;
+}
 
 const concurrentNodes = 16;
 
@@ -85,9 +99,17 @@ export async function listVolumes(context: VolumeContext, flags: ListFlags): Pro
   );
   const orphans: NodeDirectory[] = [];
   for (const orphan of unknown) orphans.push(await withRestoreCommand(context, orphan));
-  if (flags.output === 'json') printJson(terminal, { volumes, orphans });
+  const hostDirectories = claims.flatMap((claim) => hostDirectoryRows(claim, volumes));
+  const notBackedUp = await omittedMounts(client, { namespace }, terminal.error);
+  const omitted = omissionLines(notBackedUp);
+  if (flags.output === 'json') printJson(terminal, { volumes, orphans, hostDirectories, notBackedUp });
   else
-    for (const line of [...volumeTable(volumes, world.clock.wallMs()), ...orphanTable(orphans, claims)])
+    for (const line of [
+      ...volumeTable(volumes, world.clock.wallMs()),
+      ...hostDirectoryTable(hostDirectories, world.clock.wallMs()),
+      ...(omitted.length === 0 ? [] : ['', ...omitted]),
+      ...orphanTable(orphans, claims),
+    ])
       terminal.line(line);
   return 0;
 }
@@ -132,6 +154,7 @@ function rowOf(
     time: copyMs === undefined ? undefined : formatTime(copyMs),
     warning: claim && standbyWarning(claim),
   };
+  const isPin = (claim && isPinClaim(claim)) || undefined;
   const isDeleted = [claim, volume].some((each) => each?.metadata.deletionTimestamp !== undefined);
   return {
     claim: name === undefined ? undefined : `${namespace}/${name}`,
@@ -141,7 +164,8 @@ function rowOf(
     usedBytes: directories.find(
       ({ directory, node }) => node === location?.nodeName && directory === location.directory,
     )?.usedBytes,
-    lastBackupTime: claim && lastBackupOf(claim)?.time,
+    isPin,
+    lastBackupTime: isPin ? undefined : claim && lastBackupOf(claim)?.time,
     lastBackupInconsistency: claim?.metadata.annotations?.[lastBackupInconsistencyAnnotation],
     standby: claim && standbyRequestOf(claim) && standby,
     status: isDeleted
@@ -165,19 +189,39 @@ function volumeTable(rows: readonly VolumeRow[], nowMs: number): readonly string
     time === undefined ? otherwise : `${formatAge(time, nowMs)} ago`;
   return formatTable([
     ['CLAIM', 'NODE', 'SIZE', 'USED', 'LAST BACKUP', 'STANDBY NODE', 'STANDBY COPY', 'STATUS'],
-    ...rows.map(
-      ({ claim, lastBackupInconsistency, lastBackupTime, node, size, standby, status, usedBytes, volume }) => [
-        claim ?? `(volume ${volume})`,
-        node ?? '-',
-        size ?? '-',
-        usedBytes === undefined ? '-' : formatBytes(usedBytes),
-        age(lastBackupTime, 'never') + (lastBackupInconsistency === undefined ? '' : ', not consistent'),
-        standby?.node ?? '-',
-        standby === undefined ? '-' : [age(standby.time, 'none yet'), standby.warning].filter(Boolean).join(', '),
-        status,
-      ],
-    ),
+    ...rows.map(({ claim, isPin, node, size, standby, status, usedBytes, volume, ...backup }) => [
+      claim ?? `(volume ${volume})`,
+      node ?? '-',
+      size ?? '-',
+      usedBytes === undefined ? '-' : formatBytes(usedBytes),
+      isPin ? 'no data (pins a service)' : lastBackupText(backup, nowMs),
+      standby?.node ?? '-',
+      standby === undefined ? '-' : [age(standby.time, 'none yet'), standby.warning].filter(Boolean).join(', '),
+      status,
+    ]),
   ]);
+}
+
+function lastBackupText(
+  { lastBackupInconsistency, lastBackupTime }: Pick<VolumeRow, 'lastBackupInconsistency' | 'lastBackupTime'>,
+  nowMs: number,
+): string {
+  const age = lastBackupTime === undefined ? 'never' : `${formatAge(lastBackupTime, nowMs)} ago`;
+  return age + (lastBackupInconsistency === undefined ? '' : ', not consistent');
+}
+
+function hostDirectoryRows(owner: PersistentVolumeClaim, volumes: readonly VolumeRow[]): readonly HostDirectoryRow[] {
+  const claim = `${owner.metadata.namespace}/${owner.metadata.name}`;
+  return hostDirectoriesOf(owner).map((path) => {
+    const { lastBackupInconsistency, node } = volumes.find((row) => row.claim === claim) ?? {};
+    return { path, claim, node, lastBackupTime: lastHostBackupOf(owner, path), lastBackupInconsistency };
+  });
+}
+
+function hostDirectoryTable(rows: readonly HostDirectoryRow[], nowMs: number): readonly string[] {
+  if (rows.length === 0) return [];
+  const cells = rows.map((row) => [row.path, row.node ?? '-', lastBackupText(row, nowMs), row.claim]);
+  return ['', ...formatTable([['HOST DIRECTORY', 'NODE', 'LAST BACKUP', 'CLAIM'], ...cells])];
 }
 
 function orphanTable(orphans: readonly NodeDirectory[], claims: readonly PersistentVolumeClaim[]): readonly string[] {

@@ -42,6 +42,7 @@ export const annotationValues: Annotations = {
   ...each('Auto', 'service.kubernetes.io/topology-mode service.kubernetes.io/topology-aware-hints'),
   'autoscaling.alpha.kubernetes.io/behavior': '{}',
   'autoscaling.alpha.kubernetes.io/metrics': '[]',
+  'berth.dev/backup-host-directories': JSON.stringify([`/srv/${first}`]),
   'berth.dev/backup-pause-seconds': '1',
   'berth.dev/canary': '100%:manual',
   'berth.dev/canary-preview': 'host=shop.test',

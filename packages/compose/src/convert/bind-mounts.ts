@@ -113,7 +113,7 @@ function readOnlyCopy({ at, path }: BindMount, storage: StackStorage): ResolvedM
 }
 
 /** The path in the form that `ProjectFiles` accepts and that the user knows. */
-function localPath(path: string, { directory }: Conversion): string {
+export function localPath(path: string, { directory }: Conversion): string {
   return pathBelow(directory, path) === undefined ? path : relativePath(directory, path);
 }
 

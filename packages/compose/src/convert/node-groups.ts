@@ -1,6 +1,7 @@
 import {
   cpuMillis,
   hostnameLabel,
+  isSystemPath,
   podTemplateHash,
   type VolumePlacement,
   volumePlacementAnnotation,
@@ -8,6 +9,7 @@ import {
   wholeAmount,
 } from '@berth/api';
 import { pathBelow } from '../syntax/file-path.ts';
+import { listBackupDirectories } from './backup-directories.ts';
 import { isBound } from './cluster-facts.ts';
 import { type ComposeService, objectName, present } from './object-parts.ts';
 import { bytesText } from './resources.ts';
@@ -25,10 +27,6 @@ interface NodePath {
   readonly path: string;
   readonly isWritten: boolean;
 }
-
-/** Paths that exist on every node and hold no application data. */
-const systemPath =
-  /^\/(?:(?:dev|proc|sys|run|var\/run|(?:usr\/)?lib\/modules)(?:\/.*)?|etc\/(?:localtime|timezone)|)$|\.sock$/;
 
 /** The StorageClass of local volumes, which tie their pods to one node. */
 const nodeClass = 'standard';
@@ -63,6 +61,11 @@ export function placeWithData(given: readonly PlacedService[], storage: StackSto
         : {};
     for (const name of new Set(group.flatMap(({ claims }) => claims))) annotate(name, together, storage);
   }
+  const pods = placed.map(({ each, workload }) => ({
+    spec: workload.spec.template.spec ?? { containers: [] },
+    claimName: workload === each.workload ? undefined : pinName(workload, storage),
+  }));
+  listBackupDirectories(pods, storage);
   return placed.map(({ workload }) => workload);
 }
 
@@ -80,7 +83,7 @@ function mayBePinned({ service: { fields }, workload }: PlacedService): boolean 
 export function nodePaths({ spec: { template } }: Workload): readonly NodePath[] {
   const mounts = (template.spec?.containers ?? []).flatMap(({ volumeMounts = [] }) => volumeMounts);
   return (template.spec?.volumes ?? []).flatMap(({ hostPath, name }) => {
-    if (hostPath === undefined || systemPath.test(hostPath.path)) return [];
+    if (hostPath === undefined || isSystemPath(hostPath.path)) return [];
     const isWritten = mounts.some((mount) => mount.name === name && mount.readOnly !== true);
     return [{ path: hostPath.path, isWritten }];
   });
@@ -93,9 +96,9 @@ function overlap(one: NodePath, other: NodePath): boolean {
 
 /** The workload with a claim that no container mounts. It is bound with the first pod, or to the node where the service already runs. */
 function pinned({ service, workload }: PlacedService, storage: StackStorage): Workload {
-  const { cluster, problems, stack } = storage.conversion;
+  const { cluster, problems } = storage.conversion;
   const { name = '' } = workload.metadata;
-  const claimName = `${objectName(name.slice(0, 40))}-node-${podTemplateHash([stack, name])}`;
+  const claimName = pinName(workload, storage);
   const nodes = [...new Set(cluster?.workloads.get(name)?.pods.map(({ node }) => node))];
   if (nodes.length > 1 && cluster?.claims.has(claimName) !== true) {
     const found = `the replicas run on ${nodes.join(', ')}, and each node has its own data in the bind mounts`;
@@ -111,6 +114,11 @@ function pinned({ service, workload }: PlacedService, storage: StackStorage): Wo
     const volumes = [...(spec?.volumes ?? []), { name: 'node', persistentVolumeClaim: { claimName } }];
     return { ...rest, spec: { containers: [], ...spec, volumes } };
   });
+}
+
+/** `isPinClaim` recognizes the claim by this name and by its size. */
+function pinName({ metadata: { name = '' } }: Workload, { conversion: { stack } }: StackStorage): string {
+  return `${objectName(name.slice(0, 40))}-node-${podTemplateHash([stack, name])}`;
 }
 
 function ownClaims({ spec }: Workload, { claims }: StackStorage): readonly string[] {

@@ -25,6 +25,8 @@ export interface ProjectFiles {
   kindOf(path: string): FileKind | undefined;
   /** The files in a directory, recursively, as sorted relative paths; undefined if the path is not a directory. */
   list(path: string): readonly string[] | undefined;
+  /** Whether an absolute path, or one of its parents, is a symbolic link. Absent where there are no links. */
+  hasLink?(path: string): boolean;
   /** The owner and mode of a file. Absent where files have none. */
   attributesOf?(path: string): FileAttributes | undefined;
   /** Total size of a file or directory, and a digest of its contents. Absent where large contents cannot be sent to nodes. */

@@ -62,6 +62,7 @@ export interface SavedVolume extends CopiedVolume {
   readonly namespace: string;
   readonly claimUid: string;
   readonly node: string;
+  readonly isPin?: boolean;
 }
 
 /** A local volume whose data is not in the backup. */

@@ -3,6 +3,7 @@ import {
   type ApiObject,
   type BackupContents,
   type CopyCaveats,
+  distinctCopies,
   given,
   isNodeReady,
   type Kind,
@@ -15,7 +16,7 @@ import {
   type Secret,
   type Stored,
 } from '@berth/api';
-import { claimsToBackUp, claimUsers, type SavedGroup, savedGroups } from '@berth/controllers';
+import { claimsSharingCopies, claimsToBackUp, claimUsers, type SavedGroup, savedGroups } from '@berth/controllers';
 import type { Requester } from '@berth/registry';
 import type { Authorize } from '../authz/access.ts';
 import { recentSecretsMs } from '../rest/read-scope.ts';
@@ -30,6 +31,7 @@ import {
 } from './backup-catalog.ts';
 import type { BackupContext } from './backup-context.ts';
 import { followReferences, savedClaims } from './backup-references.ts';
+import { unfinishedGroup, withOwnHostDirectories, withoutKeptDirectories } from './host-directory-copies.ts';
 import type { OpenedTarget } from './opened-target.ts';
 import { deniedStatuses } from './saved-status.ts';
 
@@ -62,7 +64,12 @@ export async function backupContents(request: ContentsRequest): Promise<BackupCo
   const isWanted = (volume: Pick<SavedVolume, 'claim' | 'namespace'>): boolean =>
     volume.namespace === namespace && (claim?.from ?? volume.claim) === volume.claim;
   const lost = await dropLostSources(request, saved);
-  const volumes = manifest.volumes.filter(isWanted);
+  const { objects, volumes: all } = withOwnHostDirectories(
+    { objects: saved.objects, volumes: manifest.volumes.filter(isWanted) },
+    request,
+  );
+  const kept = request.replaces ? [] : cache.of(resources.persistentVolumeClaims).list(into);
+  const volumes = all.map((volume) => withoutKeptDirectories(volume, kept));
   const repository = target.volumes(namespace);
   if (volumes.length > 0)
     await context.exclusively(repository.access.url, () => target.checkVolumes(namespace, volumes));
@@ -71,17 +78,18 @@ export async function backupContents(request: ContentsRequest): Promise<BackupCo
   const companions = claim?.from === claim?.to ? companionsByClaim(request, saved) : undefined;
   const usedWith = (volume: SavedVolume) => companions?.get(volume.claim);
   const groupOf = companions && placementGroups(request, saved);
+  const groupId = unfinishedGroup(kept, entry.uid) ?? world.random.uuid();
   const sources = volumes.map((volume) => {
     const name = claim?.to ?? volume.claim;
     const present = request.replaces ? cache.of(resources.persistentVolumeClaims).get(`${into}/${name}`) : undefined;
-    const destination = { id: world.random.uuid(), claim: name, replaces: present?.metadata.uid ?? '' };
+    const destination = { id: world.random.uuid(), groupId, claim: name, replaces: present?.metadata.uid ?? '' };
     const others = { usedWith: present && usedWith(volume), ...groupOf?.(volume) };
     return [
       volume.claim,
       namespaceUid === undefined ? '' : signedSource(target, entry, volume, { ...destination, namespaceUid }, others),
     ];
   });
-  const readable = await readableObjects(request, saved.objects);
+  const readable = await readableObjects(request, objects);
   return {
     time: entry.time,
     snapshot: entry.snapshot,
@@ -90,6 +98,9 @@ export async function backupContents(request: ContentsRequest): Promise<BackupCo
     deniedStatus: await deniedStatuses(request, saved, readable.objects),
     sources: Object.fromEntries(sources),
     caveats: Object.fromEntries(volumes.map((volume) => [volume.claim, caveatsOf(volume, usedWith(volume))])),
+    hostPaths: Object.fromEntries(
+      volumes.map((volume) => [volume.claim, distinctCopies([volume]).map(({ path }) => path)]),
+    ),
     failed: Object.fromEntries(
       [...manifest.failed, ...lost].filter(isWanted).map((volume) => [volume.claim, volume.reason]),
     ),
@@ -119,9 +130,11 @@ function companionsByClaim(
   ]);
   const saved = objects.filter((each): each is Pod => each.apiVersion === 'v1' && each.kind === 'Pod');
   const companions = new Map<string, readonly string[]>();
+  const own = manifest.volumes.filter((each) => each.namespace === namespace);
   const users = [
     ...[...saved, ...cache.of(resources.pods).list(into)].map((pod) => podClaims(pod).map(({ name }) => name)),
     ...[...claimUsers(cache, into, [...withData])].map(({ names }) => names),
+    ...claimsSharingCopies(own),
   ];
   for (const mounted of users) {
     const names = mounted.filter((name) => withData.has(name));
@@ -162,11 +175,29 @@ export function signedSource(
   target: OpenedTarget,
   { name: backup, uid: backupUid }: CatalogEntry,
   volume: SavedVolume,
-  { claim, id, namespaceUid, replaces }: Readonly<Record<'claim' | 'id' | 'namespaceUid' | 'replaces', string>>,
+  {
+    claim,
+    groupId,
+    id,
+    namespaceUid,
+    replaces,
+  }: Readonly<Record<'claim' | 'groupId' | 'id' | 'namespaceUid' | 'replaces', string>>,
   { usedWith, ...group }: SavedGroup & { readonly usedWith?: readonly string[] | undefined },
 ): string {
-  const { bytes, directory, namespace, snapshot } = volume;
-  const source = { id, target: target.name, backup, backupUid, namespace, snapshot, directory, bytes, replaces };
+  const { bytes, directory, hostDirectories, namespace, snapshot } = volume;
+  const host = hostDirectories && { hostDirectories, groupId };
+  const source = {
+    id,
+    target: target.name,
+    backup,
+    backupUid,
+    namespace,
+    snapshot,
+    directory,
+    bytes,
+    replaces,
+    ...host,
+  };
   return JSON.stringify({
     ...source,
     ...caveatsOf(volume, usedWith),

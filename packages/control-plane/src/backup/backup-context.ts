@@ -30,6 +30,11 @@ export interface BackupDependencies {
   readonly log: Logger;
 }
 
+export const backupWrites: WriteContext = {
+  requester: { user: 'system:berth:backup', groups: [groups.servers, groups.masters] },
+  cause: 'controller:backup',
+};
+
 /** What the parts of the backup system share on one server. */
 export class BackupContext {
   readonly dependencies: BackupDependencies;
@@ -70,8 +75,7 @@ export class BackupContext {
 
   /** The writes of the leader carry its fence. */
   writer(fence?: Fence): ObjectWriter {
-    const requester = { user: 'system:berth:backup', groups: [groups.servers, groups.masters] };
-    return new ObjectWriter(this.dependencies, { requester, cause: 'controller:backup', ...(fence && { fence }) });
+    return new ObjectWriter(this.dependencies, { ...backupWrites, ...(fence && { fence }) });
   }
 }
 

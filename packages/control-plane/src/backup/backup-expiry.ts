@@ -19,6 +19,7 @@ import {
   scheduleOf,
   seriesOf,
 } from './backup-storage.ts';
+import { storedData } from './manifest-volumes.ts';
 import { findTarget } from './opened-target.ts';
 
 /** Earlier removals may have been interrupted, or the limit lowered. A schedule then catches up, or it would never run again. */
@@ -146,9 +147,9 @@ async function copiesOf(work: BackupWork, entry: CatalogEntry): Promise<readonly
     ? volumes.filter(({ state }) => state === 'Verified')
     : [];
   const manifest = await context.exclusively(target.catalog.access.url, () => readManifest(target.catalog, entry));
-  return manifest.volumes.map(({ bytes, claim, claimUid, isConsistent, namespace }) => ({
+  return manifest.volumes.map(({ claim, claimUid, isConsistent, namespace, ...copy }) => ({
     claim: `${namespace}/${claim}`,
-    bytes,
+    bytes: storedData([copy]).bytes,
     isConsistent,
     hasFailedVerification: hasFailedVerification(status) && !passed.some((each) => each.claimUid === claimUid),
   }));

@@ -10,6 +10,7 @@ import {
   lastBackupErrorAnnotation,
   lastBackupInconsistencyAnnotation,
   lastBackupTimeAnnotation,
+  lastHostBackupsAnnotation,
   parseTime,
   recoveredAtAnnotation,
   recoveryRetentionDays,
@@ -22,7 +23,7 @@ import { type CatalogEntry, contentFiles, isOfCluster, type Manifest, readManife
 import type { BackupContext, ObjectWriter } from './backup-context.ts';
 import { entryEpoch, isOfEpoch, ownEpoch, requireLiveEpoch } from './backup-epochs.ts';
 import { imagesText, lacksImages, missingImages, storeImages } from './backup-images.ts';
-import { manifestOf, resultsIn } from './manifest-volumes.ts';
+import { manifestOf, resultsIn, storedData } from './manifest-volumes.ts';
 import { findTarget, type OpenedTarget } from './opened-target.ts';
 import { type ObjectFiles, writeJson } from './saved-objects.ts';
 
@@ -37,6 +38,8 @@ export interface BackupWork {
 
 /** A longer reason is shortened, because it is stored. */
 export const reasonLengthMax = 1_024;
+/** With more host directories, a message gives only their number. */
+const pathsShownMax = 5;
 
 /** The namespace has as many backups as the target allows. */
 export class BackupLimitError extends Error {}
@@ -124,7 +127,7 @@ export async function storeBackup(work: BackupWork, files: ObjectFiles): Promise
     (each) => unfilledReason(work.context.dependencies.cache, each) === undefined,
   );
   // A backup of a namespace is worth little without any of its data. That of the cluster still has the state and keys.
-  const isUseless = spec.scope !== 'Cluster' && hasFailures && manifest.volumes.length === 0;
+  const isUseless = spec.scope !== 'Cluster' && hasFailures && storedData(manifest.volumes).count === 0;
   const stored: TargetResult = isUseless && batches === undefined ? {} : await writeWithImages(work, files, manifest);
   const settled = stored.volumes ?? volumes.filter(({ state }) => state === 'Stored' || state === 'Failed');
   const saved = new Set(files.volumes.map(({ claimUid }) => claimUid)).difference(earlier);
@@ -190,10 +193,12 @@ async function confirmed(
     const lacksAdvice = failureOf(volume) === 'NoRepository' && !message.endsWith(target.sharingAdvice);
     if (!isOpen(volume)) return lacksAdvice ? failed(volume, message + target.sharingAdvice) : volume;
     if (typeof listing === 'string') return failed(volume, listing);
-    const found = listing.find(({ id, tags }) => id.startsWith(snapshot) && tags['uid'] === backup.metadata.uid);
-    return found === undefined
+    const fullId = (start: string): string =>
+      listing.find(({ id, tags }) => id.startsWith(start) && tags['uid'] === backup.metadata.uid)?.id ?? '';
+    const hostDirectories = volume.hostDirectories?.map((copy) => ({ ...copy, snapshot: fullId(copy.snapshot) }));
+    return fullId(snapshot) === '' || hostDirectories?.some((copy) => copy.snapshot === '')
       ? failed(volume, `the copy of node ${node} is not in the target${target.sharingAdvice}`)
-      : { ...volume, state: 'Stored', snapshot: found.id };
+      : { ...volume, state: 'Stored', snapshot: fullId(snapshot), ...(hostDirectories && { hostDirectories }) };
   });
 }
 
@@ -233,13 +238,12 @@ async function writeEntry(
   const { backup, context, target } = work;
   const { world } = context.dependencies;
   const { name, uid } = backup.metadata;
-  const volumes = manifest.volumes.length;
-  const bytes = manifest.volumes.reduce((sum, volume) => sum + volume.bytes, 0);
+  const { bytes, count: volumes } = storedData(manifest.volumes);
   const inconsistent = manifest.volumes.filter(({ isConsistent }) => isConsistent === false);
   const byNamespace = [...Map.groupBy(inconsistent, ({ namespace }) => namespace)];
   const counts = {
-    inconsistentVolumes: inconsistent.length,
-    inconsistentByNamespace: new Map(byNamespace.map(([namespace, { length }]) => [namespace, length])),
+    inconsistentVolumes: storedData(inconsistent).count,
+    inconsistentByNamespace: new Map(byNamespace.map(([namespace, own]) => [namespace, storedData(own).count])),
   };
   // The time decides who may read the Secrets, so a status cannot move it into the future.
   const timeMs = Math.min(parseTime(backup.status?.startedAt ?? '') ?? 0, world.clock.wallMs());
@@ -263,12 +267,19 @@ async function writeEntry(
 }
 
 function storedText({ backup, context }: BackupWork, { volumes }: Manifest): string {
-  const bytes = volumes.reduce((sum, volume) => sum + volume.bytes, 0);
+  const { bytes, claims, paths } = storedData(volumes);
   const whole =
     context.dependencies.saveState === undefined
       ? 'the keys and namespaces (not the state in etcd)'
       : 'the state, the keys';
-  const count = `${volumes.length} ${volumes.length === 1 ? 'volume' : 'volumes'}`;
+  const named =
+    paths.length > pathsShownMax
+      ? `${paths.length} host directories`
+      : `the ${paths.length === 1 ? 'directory' : 'directories'} ${paths.join(', ')}`;
+  const count = [
+    ...(claims > 0 || paths.length === 0 ? [`${claims} ${claims === 1 ? 'volume' : 'volumes'}`] : []),
+    ...(paths.length > 0 ? [named] : []),
+  ].join(' and ');
   return `stored ${backup.spec.scope === 'Cluster' ? whole : 'the objects'} and ${count} (${formatBytes(bytes)})`;
 }
 
@@ -282,13 +293,16 @@ async function annotateClaim({ backup, context, writer }: BackupWork, volume: Ba
   const isOvertaken =
     recordedAt > startedAt && (parseTime(recordedAt) ?? Number.NaN) <= context.dependencies.world.clock.wallMs();
   if (isOvertaken) return;
+  const { bytes, paths } = storedData([volume]);
   const values =
     volume.state === 'Failed'
       ? { [lastBackupErrorAnnotation]: volume.message }
       : {
           [lastBackupAnnotation]: backup.metadata.name,
           [lastBackupTimeAnnotation]: startedAt,
-          [lastBackupBytesAnnotation]: String(volume.bytes ?? 0),
+          [lastBackupBytesAnnotation]: String(bytes),
+          [lastHostBackupsAnnotation]:
+            paths.length === 0 ? undefined : JSON.stringify(Object.fromEntries(paths.map((path) => [path, startedAt]))),
           [lastBackupInconsistencyAnnotation]: volume.consistency === 'Inconsistent' ? volume.inconsistency : undefined,
           [lastBackupErrorAnnotation]: undefined,
         };

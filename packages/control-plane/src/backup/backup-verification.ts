@@ -1,7 +1,17 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { formatBytes, isNodeReady, type PersistentVolumeClaim, resources, type VerificationEvent } from '@berth/api';
+import {
+  distinctCopies,
+  formatBytes,
+  isNodeReady,
+  isPinClaim,
+  type PersistentVolumeClaim,
+  resources,
+  savedHostDirectory,
+  type VerificationEvent,
+} from '@berth/api';
+import type { VolumeTask } from '@berth/restic';
 import { verifySnapshot } from '@berth/store';
 import { messageOf } from '@berth/world';
 import {
@@ -57,6 +67,7 @@ export async function verifyBackup(verification: Verification): Promise<readonly
     );
   const isCovered = (volume: { readonly namespace: string }): boolean =>
     (namespace ?? volume.namespace) === volume.namespace;
+  const copies = new Set(distinctCopies(manifest.volumes));
   for (const volume of manifest.volumes.filter(isCovered)) {
     const { bytes, directory: saved, files, snapshot } = volume;
     const claim = claims.get(volume.namespace)?.find(({ metadata }) => metadata.name === volume.claim);
@@ -69,9 +80,15 @@ export async function verifyBackup(verification: Verification): Promise<readonly
       bytes,
       owner,
     } as const;
-    await step(`claim ${volume.namespace}/${volume.claim} (${files} files, ${formatBytes(bytes)})`, (progress) =>
-      context.dependencies.runOnNode(nodeFor(context, volume), task, signal, progress),
-    );
+    const onNode = (each: VolumeTask) => (progress: (text: string) => void) =>
+      context.dependencies.runOnNode(nodeFor(context, volume), each, signal, progress);
+    if (claim === undefined || !isPinClaim(claim))
+      await step(`claim ${volume.namespace}/${volume.claim} (${files} files, ${formatBytes(bytes)})`, onNode(task));
+    for (const { path, ...copy } of volume.hostDirectories?.filter((each) => copies.has(each)) ?? [])
+      await step(
+        `directory ${path} of ${volume.namespace} (${formatBytes(copy.bytes)})`,
+        onNode({ kind: 'verify', repository: task.repository, saved: savedHostDirectory, ...copy }),
+      );
   }
   for (const image of (manifest.images ?? []).filter(isCovered))
     await step(`image ${image.spec.image} (${image.spec.architecture})`, () => verifyImage(verification, image));

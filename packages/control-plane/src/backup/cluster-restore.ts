@@ -3,6 +3,7 @@ import {
   type BackupTarget,
   backupExcludeAnnotation,
   directoryCreatedAnnotation,
+  distinctCopies,
   imageRecordKey,
   isBackupFinished,
   isFinalPhase,
@@ -107,6 +108,11 @@ function unbindClaims(state: StateChanges, restore: ClusterRestore, targetName: 
   const { entry, manifest, note, world } = restore;
   const target = restore.target.named(targetName);
   const groupOf = savedGroups((kind) => state.list(kind), manifest.volumes);
+  const groupId = world.random.uuid();
+  for (const { path } of distinctCopies(manifest.volumes))
+    note(
+      `the directory ${path} is restored before its first pod starts. If the node has files there, they move to ${path}.before-restore-ID`,
+    );
   const claims = new Map(state.list(resources.persistentVolumeClaims).map((claim) => [claim.metadata.uid, claim]));
   for (const volume of state
     .list(resources.persistentVolumes)
@@ -137,6 +143,7 @@ function unbindClaims(state: StateChanges, restore: ClusterRestore, targetName: 
     const destination = {
       claim: name,
       id: world.random.uuid(),
+      groupId,
       namespaceUid: manifest.namespaces[namespace] ?? '',
       replaces: '',
     };

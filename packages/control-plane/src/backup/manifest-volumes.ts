@@ -1,4 +1,4 @@
-import type { BackupVolume } from '@berth/api';
+import { type BackupVolume, distinctCopies, given } from '@berth/api';
 import type { Manifest, SavedVolume } from './backup-catalog.ts';
 
 export function manifestOf({ namespaces }: Pick<Manifest, 'namespaces'>, volumes: readonly BackupVolume[]): Manifest {
@@ -24,7 +24,8 @@ function savedVolume(volume: BackupVolume): SavedVolume {
     Inconsistent: { isConsistent: false, inconsistency },
     Unknown: {},
   };
-  return { namespace, claim, claimUid, node, directory, snapshot, files, bytes, ...verdicts[consistency] };
+  const host = given({ hostDirectories: volume.hostDirectories, isPin: volume.isPin });
+  return { namespace, claim, claimUid, node, directory, snapshot, files, bytes, ...host, ...verdicts[consistency] };
 }
 
 /** The claims that are `Stored` or `Failed`. */
@@ -38,4 +39,14 @@ export function resultsIn({ failed, volumes }: Manifest): readonly BackupVolume[
       claimUid === undefined ? [] : [{ ...claim, claimUid, state: 'Failed', message: reason }],
     ),
   ];
+}
+
+/** What counts as data: a shared directory once, and no claim that only pins a service. */
+export function storedData(
+  volumes: readonly Pick<BackupVolume, 'bytes' | 'hostDirectories' | 'isPin'>[],
+): Readonly<Record<'bytes' | 'claims' | 'count', number>> & { readonly paths: readonly string[] } {
+  const claims = volumes.filter(({ isPin }) => isPin !== true).length;
+  const copies = distinctCopies(volumes);
+  const bytes = [...volumes, ...copies].reduce((sum, each) => sum + (each.bytes ?? 0), 0);
+  return { bytes, claims, count: claims + copies.length, paths: copies.map(({ path }) => path) };
 }

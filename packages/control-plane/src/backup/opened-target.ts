@@ -104,7 +104,9 @@ export class OpenedTarget {
     const repository = this.volumes(namespace);
     await repository.check();
     const ids = new Set((await repository.snapshots()).map(({ id }) => id));
-    const lost = volumes.find(({ snapshot }) => !ids.has(snapshot));
+    const lost = volumes.find((volume) =>
+      [volume, ...(volume.hostDirectories ?? [])].some(({ snapshot }) => !ids.has(snapshot)),
+    );
     if (lost !== undefined)
       throw new Error(
         `the repository ${repository.access.url} is damaged: the snapshot of claim ${lost.claim} is missing`,
@@ -125,6 +127,8 @@ export class OpenedTarget {
       directory,
       bytes,
       replaces,
+      // A server of 0.3.0 computes another signature, so it refuses a source whose directories it would ignore.
+      ...(source.hostDirectories ? [JSON.stringify([source.groupId, source.hostDirectories])] : []),
     ]);
   }
 

@@ -43,7 +43,8 @@ export function checkRestoreTask(
     if (lock !== undefined) throw new Error(`the volume ${lock}`);
     if (restoreSourceOf(access.restore)?.id !== source.id) throw new Error('the volume is not locked for this restore');
   }
-  if (task.kind !== 'stage') return;
+  // The other steps take only their host paths from the source.
+  if (task.kind !== 'stage' && source.hostDirectories === undefined) return;
   const target = context.open(findTarget(cache, source.target), AbortSignal.abort());
   const namespaceUid = cache.of(resources.namespaces).get(namespace)?.metadata.uid ?? '';
   if (!isSigned(target, source, namespaceUid, name))

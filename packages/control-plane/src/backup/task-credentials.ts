@@ -6,6 +6,7 @@ import type { FastifyInstance } from 'fastify';
 import type { Authenticate } from '../authz/access.ts';
 import { identityOf } from '../pki/identity.ts';
 import type { BackupContext } from './backup-context.ts';
+import { requireHostAccess } from './host-directory-access.ts';
 import { findTarget } from './opened-target.ts';
 import { resticTaskSources } from './restic-task-sources.ts';
 import { taskOwner } from './task-owner.ts';
@@ -25,8 +26,18 @@ export async function taskWithCredentials(context: BackupContext, nodeName: stri
         if (!('repository' in task)) return task;
         const target = context.open(findTarget(cache, task.repository.target), AbortSignal.abort());
         const repository = target.nodeAccess(task.repository.namespace);
-        if (task.kind === 'backup') return { ...task, repository };
+        if (task.kind === 'backup') {
+          for (const { claim, hostPaths = [] } of task.volumes)
+            await requireHostAccess(context, { claim, namespace: task.namespace }, hostPaths);
+          return { ...task, repository };
+        }
         const { claim = '', namespace = '' } = claimOf(object, assigned) ?? {};
+        const { copies = [] } = ('host' in task && task.host) || {};
+        await requireHostAccess(
+          context,
+          { claim, namespace },
+          copies.map(({ path }) => path),
+        );
         return { ...task, repository, owner: taskOwner(context, namespace, claim) };
       } catch (error) {
         throw new ApiError('Conflict', messageOf(error));

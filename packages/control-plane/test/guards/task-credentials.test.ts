@@ -25,7 +25,11 @@ function contextWith(changes: GivenObjects): BackupContext {
     persistentVolumeClaims: [{ metadata: named('data'), spec: { volumeName: 'pv' }, status: { phase: 'Bound' } }],
   };
   return {
-    dependencies: { cache: givenCache(objects), catchUp: async () => Object.assign(objects, changes) },
+    dependencies: {
+      registry: { create: () => Promise.reject(new Error('denied')) },
+      cache: givenCache(objects),
+      catchUp: async () => Object.assign(objects, changes),
+    },
     open: () => ({
       nodeAccess: (namespace: string) => ({ password: `password of ${namespace}` }),
       signature: (_source: unknown, namespaceUid: string, claim: string) => `${namespaceUid}/${claim}`,
@@ -57,6 +61,7 @@ describe('a backup task', () => {
 
   test.each<[string, GivenObjects, string]>([
     ['the directory of its claim', {}, 'password of shop'],
+    ['a host path that admission denies', backup({ hostPaths: ['/srv/data'] }), 'may not mount /srv/data'],
     ['another directory', backup({ directory: 'other' }), 'was moved, restored or deleted'],
     ['a claim of another namespace', backup({ namespace: 'bank' }), 'has no current task'],
     ['another node', backup({ node: 'n2' }), 'has no current task'],
@@ -129,5 +134,17 @@ describe('a restore task', () => {
     const states = claims.map(({ name }) => ({ name, nodeName, directory, step: steps[kind], attempt: 1 }));
     const restores = [{ metadata: named('r'), spec: { claims }, status: { phase: 'Staging', claims: states } }];
     expect(await answer({ ...objects, restores }, nodeName, `r-1-${kind}-1`)).toContain(expected);
+  });
+
+  test.each([
+    ['stage', 'shop/data', 'may not mount /srv/data'],
+    ['commit', '', 'was not issued for this claim'],
+    ['discard', '', 'was not issued for this claim'],
+  ] as const)('to %s a host directory with the signature %j is refused', async (kind, signature, expected) => {
+    const hostDirectories = [{ path: '/srv/data', snapshot: '0123abcd', bytes: 1 }];
+    const source = JSON.stringify({ ...JSON.parse(sourceOf('own', signature)), hostDirectories });
+    const claims = [{ name: 'data', source, nodeName: 'n1', directory: 'pv', step: steps[kind], attempt: 1 }];
+    const restores = [{ metadata: named('r'), spec: { claims }, status: { claims } }];
+    expect(await answer({ ...locked('own'), restores }, 'n1', `r-0-${kind}-1`)).toContain(expected);
   });
 });

@@ -3,6 +3,7 @@ import {
   backupExcludeAnnotation,
   directoryCreatedAnnotation,
   isFinalPhase,
+  isPinClaim,
   type LocalVolumeLocation,
   localVolumeLocation,
   type PersistentVolume,
@@ -18,6 +19,7 @@ import {
 } from '@berth/api';
 import type { View } from '../controller.ts';
 import { templatePods } from '../template-pods.ts';
+import { hostDirectoryGroups } from './host-directory-groups.ts';
 
 type Objects = Pick<View, 'of'>;
 
@@ -67,7 +69,13 @@ export function expectedVolumes(view: Objects, namespace: string): readonly Back
     .of(resources.persistentVolumeClaims)
     .list(namespace)
     .filter((claim) => local.has(claim.metadata.uid) || awaitedSource(claim) !== undefined)
-    .map(({ metadata }) => ({ namespace, claim: metadata.name, claimUid: metadata.uid, state: 'Waiting' }));
+    .map((claim) => ({
+      namespace,
+      claim: claim.metadata.name,
+      claimUid: claim.metadata.uid,
+      state: 'Waiting',
+      ...(isPinClaim(claim) && { isPin: true }),
+    }));
 }
 
 /** Why a restored claim that has had no pod yet cannot be copied. Undefined for other claims. */
@@ -109,12 +117,13 @@ export function* claimUsers(view: Objects, namespace: string, names: readonly st
     if (workloadKind !== resources.cronJobs.kind) yield { names: namesIn(spec) };
 }
 
-/** Claims that share a pod are copied from one capture. */
+/** Claims that share a pod or a host directory are copied from one capture. */
 export function sharingPods(view: Objects, claims: readonly LocalClaim[]): readonly (readonly LocalClaim[])[] {
   const groupOf = new Map(claims.map((each) => [each.claim.metadata.name, [each]]));
   const groups = new Set(groupOf.values());
   const namespace = claims[0]?.claim.metadata.namespace ?? '';
-  for (const { names, nodeName: assigned } of claimUsers(view, namespace, [...groupOf.keys()])) {
+  const users = [...claimUsers(view, namespace, [...groupOf.keys()]), ...hostDirectoryGroups(claims)];
+  for (const { names, nodeName: assigned } of users) {
     const named = [...new Set(names.map((name) => groupOf.get(name)))].filter((group) => group !== undefined);
     // A pod that waits for its node can start between two captures.
     const node = assigned ?? named[0]?.[0]?.nodeName;

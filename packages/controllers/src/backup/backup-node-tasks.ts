@@ -2,7 +2,10 @@ import {
   type AssignedTask,
   type Backup,
   type BackupVolume,
+  distinctCopies,
   given,
+  hostDirectoriesIgnored,
+  isHostDirectoryCopy,
   type ResticTask,
   resources,
   sameValue,
@@ -23,7 +26,7 @@ export const backupTaskSource: TaskSource<Backup, ResticTask> = {
     const changed = new Map<BackupVolume, BackupVolume | undefined>();
     for (const { assigned, group } of workOf(backup)) {
       const report = assigned.nodeName === nodeName ? reports.get(assigned.id) : undefined;
-      const after = report === undefined ? group : withReport(group, report);
+      const after = report === undefined ? group : withReport(group, report, assigned.task);
       for (const [index, volume] of group.entries()) changed.set(volume, after[index]);
     }
     const volumes = volumesOf(backup).map((volume) => changed.get(volume) ?? volume);
@@ -41,6 +44,9 @@ function workOf(backup: Backup): readonly Work[] {
   const step = stepOf(backup);
   if (step !== 'Copying' && step !== 'VerifyingVolumes') return [];
   const { name, uid } = backup.metadata;
+  const verified = new Set(
+    distinctCopies(volumesOf(backup).filter(inState('Verified'))).map(({ snapshot }) => snapshot),
+  );
   const active = volumesOf(backup).filter(inState(step === 'Copying' ? 'Copying' : 'Verifying'));
   return [...Map.groupBy(active, ({ namespace, node }) => `${namespace} ${node}`).values()].map((group) => {
     const {
@@ -53,26 +59,40 @@ function workOf(backup: Backup): readonly Work[] {
       snapshot = '',
     } = group[0] as BackupVolume;
     const repository = { target: backup.spec.target, namespace };
-    const volumes = group.map(({ claim, directory = '' }) => ({ claim, directory }));
+    const volumes = group.map(({ claim, directory = '', hostPaths }) => given({ claim, directory, hostPaths }));
+    // A shared directory is verified with the first of its claims.
+    const hostDirectories = distinctCopies(group).filter((copy) => !verified.has(copy.snapshot));
     const task: ResticTask =
       step === 'Copying'
         ? { kind: 'backup', repository, namespace, tags: [`backup=${name}`, `uid=${uid}`], volumes }
-        : { kind: 'verify', repository, snapshot, saved, bytes };
+        : {
+            kind: 'verify',
+            repository,
+            snapshot,
+            saved,
+            bytes,
+            ...(hostDirectories.length > 0 && { hostDirectories }),
+          };
     const id = `${uid}-${backup.status?.attempts}-${task.kind}-${claimUid}${repeats === undefined ? '' : `-${repeats}`}`;
     return { assigned: { id, nodeName: node, task }, group };
   });
 }
 
-function withReport(group: readonly BackupVolume[], report: TaskReport): readonly BackupVolume[] {
+function withReport(group: readonly BackupVolume[], report: TaskReport, task: ResticTask): readonly BackupVolume[] {
   const isCopy = group.some(inState('Copying'));
   const failed = (error: string) =>
     group.map((each) => withState(each, isCopy ? 'Failed' : 'VerificationFailed', `node ${each.node}: ${error}`));
   if (report.state === 'running') return group.map((each) => withState(each, each.state, report.text || undefined));
   if (report.state === 'failed') return failed(report.error).map((each) => given({ ...each, reason: report.reason }));
-  if (!isCopy) return group.map((each) => withState(each, 'Verified'));
   const results: readonly unknown[] = Array.isArray(report.result) ? report.result : [];
+  if (task.kind === 'verify')
+    return results.length < (task.hostDirectories?.length ?? 0)
+      ? failed(hostDirectoriesIgnored)
+      : group.map((each) => withState(each, 'Verified'));
   const copies = group.flatMap((each, index) => uploaded(each, results[index]) ?? []);
-  return copies.length === group.length ? copies : failed('it reported no snapshot');
+  return copies.length === group.length
+    ? copies.map((each, index) => withHostCopies(each, results[index]))
+    : failed('it reported no snapshot');
 }
 
 function uploaded(volume: BackupVolume, result: unknown): BackupVolume | undefined {
@@ -82,4 +102,17 @@ function uploaded(volume: BackupVolume, result: unknown): BackupVolume | undefin
   const copy = given({ ...withState(volume, 'Uploaded'), snapshot, files: count(files), bytes: count(bytes) });
   if (isConsistent !== false) return { ...copy, consistency: isConsistent === true ? 'Consistent' : 'Unknown' };
   return { ...copy, consistency: 'Inconsistent', inconsistency: String(inconsistency).slice(0, reasonLengthMax) };
+}
+
+function withHostCopies(volume: BackupVolume, result: unknown): BackupVolume {
+  const { hostPaths, node } = volume;
+  if (hostPaths === undefined) return volume;
+  const { hostDirectories: reported } = result as Readonly<Record<string, unknown>>;
+  const copies = Array.isArray(reported) ? reported.filter(isHostDirectoryCopy) : [];
+  const hostDirectories = hostPaths
+    .flatMap((path) => copies.find((copy) => copy.path === path) ?? [])
+    .map(({ bytes, path, snapshot }) => ({ path, snapshot, bytes }));
+  return hostDirectories.length < hostPaths.length
+    ? withState(volume, 'Failed', `node ${node}: ${hostDirectoriesIgnored}`)
+    : { ...volume, hostDirectories };
 }

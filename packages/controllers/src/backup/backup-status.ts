@@ -60,10 +60,10 @@ export function withConsistency(status: BackupStatus, nowMs: number): BackupStat
   const doubtful = (status.volumes ?? []).filter(inState('Stored')).filter((each) => each.consistency !== 'Consistent');
   if (doubtful.length === 0)
     return withBackupCondition(status, 'Consistent', ['True', 'Consistent', 'each copy shows one instant'], nowMs);
-  const message = listed(doubtful, ({ claim, consistency, inconsistency, namespace, node }) =>
-    consistency === 'Inconsistent'
-      ? `the copy of claim ${namespace}/${claim} is not consistent: ${inconsistency}`
-      : `the agent of node ${node} is too old to say whether the copy of claim ${namespace}/${claim} is consistent`,
+  const message = listed(doubtful, (volume) =>
+    volume.consistency === 'Inconsistent'
+      ? `the copy of ${dataTitle(volume)} is not consistent: ${volume.inconsistency}`
+      : `the agent of node ${volume.node} is too old to say whether the copy of ${dataTitle(volume)} is consistent`,
   );
   const isKnown = doubtful.some(({ consistency }) => consistency === 'Inconsistent');
   const verdict = isKnown ? (['False', 'Inconsistent'] as const) : (['Unknown', 'NotReported'] as const);
@@ -80,10 +80,14 @@ export function finished(status: BackupStatus, nowMs: number): BackupStatus {
   return withBackupCondition({ ...rest, phase, finishedAt: formatTime(nowMs) }, 'Complete', verdict, nowMs);
 }
 
+function dataTitle({ claim, hostPaths, namespace }: BackupVolume): string {
+  return `claim ${namespace}/${claim}${hostPaths === undefined ? '' : ` with ${hostPaths.join(', ')}`}`;
+}
+
 export function failureText(volumes: readonly BackupVolume[]): string {
   return listed(
     volumes.filter(inState('Failed')),
-    ({ claim, message, namespace }) => `claim ${namespace}/${claim} was not backed up: ${message}`,
+    (volume) => `${dataTitle(volume)} was not backed up: ${volume.message}`,
   );
 }
 

@@ -1,5 +1,7 @@
 import {
   type ApiObject,
+  distinctCopies,
+  type HostDirectoryCopy,
   isVolumePlacement,
   type Kind,
   type ListObjects,
@@ -21,6 +23,7 @@ interface SavedClaim {
   readonly namespace: string;
   readonly claim: string;
   readonly node: string;
+  readonly hostDirectories?: readonly HostDirectoryCopy[];
 }
 
 export type SavedGroup = Pick<RestoreSource, 'needs' | 'placedWith'>;
@@ -43,8 +46,11 @@ export function savedGroups(list: ListObjects, claims: readonly SavedClaim[]): (
       .list(namespace)
       .filter((pod) => !isFinished(pod));
     const names = own.map(({ claim }) => claim);
-    for (const pod of [...pods, ...templatePods(namespace, names, view)]) {
-      const merged = [...new Set(podClaims(pod).flatMap(({ name }) => groups.get(keyOf(namespace, name)) ?? []))];
+    const ofPods = [...pods, ...templatePods(namespace, names, view)].map((pod) =>
+      podClaims(pod).map(({ name }) => name),
+    );
+    for (const together of [...ofPods, ...claimsSharingCopies(own)]) {
+      const merged = [...new Set(together.flatMap((name) => groups.get(keyOf(namespace, name)) ?? []))];
       // A pod whose claims were on several nodes could not run before the backup either.
       if (merged.every(({ node }) => node === merged[0]?.node))
         for (const { claim } of merged) groups.set(keyOf(namespace, claim), merged);
@@ -68,6 +74,13 @@ export function savedGroups(list: ListObjects, claims: readonly SavedClaim[]): (
     const hasOtherPods = running.length > podsOf(claim).size;
     return { placedWith, ...(hasOtherPods && { needs: needsOf(running) }) };
   };
+}
+
+/** For each saved host directory, the names of its claims. */
+export function claimsSharingCopies(own: readonly SavedClaim[]): readonly (readonly string[])[] {
+  return distinctCopies(own).map(({ snapshot }) =>
+    own.filter((each) => each.hostDirectories?.some((copy) => copy.snapshot === snapshot)).map(({ claim }) => claim),
+  );
 }
 
 function needsOf(pods: readonly Pod[]): NonNullable<SavedGroup['needs']> {

@@ -1,9 +1,10 @@
-import { type Backup, type BackupVolume, formatTime, volumeAccess } from '@berth/api';
+import { type Backup, type BackupVolume, formatTime, given, volumeAccess } from '@berth/api';
 import type { Now, View } from '../controller.ts';
 import { compareAge } from '../object-key.ts';
 import { isInPlace, presentClaim, sharingPods, unfilledReason } from './backup-claims.ts';
 import { freeSlots } from './backup-slots.ts';
 import { inState, isInProgress, namespacesInProgress, volumesOf, withState } from './backup-status.ts';
+import { hostDirectoryGroups } from './host-directory-groups.ts';
 import { withRepeats, withWait } from './moving-volumes.ts';
 
 export function isUncopied(volume: BackupVolume): boolean {
@@ -72,9 +73,13 @@ function withNextCopy(view: View, before: readonly BackupVolume[], now: Now): re
   if (volumes.some(({ state, waitingSince }) => state === 'Prepared' && waitingSince !== undefined)) return volumes;
   const ready = volumes.filter(inState('Prepared')).flatMap((each) => presentClaim(view, each) ?? []);
   const [group = []] = ready.length === 0 ? [] : sharingPods(view, ready);
+  const shared = hostDirectoryGroups(group);
   return volumes.map((each) => {
     const local = group.find(({ claim }) => claim.metadata.uid === each.claimUid);
-    return local === undefined ? each : { ...each, state: 'Copying', node: local.nodeName, directory: local.directory };
+    if (local === undefined) return each;
+    const paths = shared.filter(({ names }) => names.includes(each.claim)).map(({ path }) => path);
+    const place = { node: local.nodeName, directory: local.directory, hostPaths: paths.length > 0 ? paths : undefined };
+    return given({ ...withState(each, 'Copying', each.message), ...place, hostDirectories: undefined });
   });
 }
 

@@ -11,6 +11,7 @@ import {
   type RestoreStatus,
   resources,
   restoredAnnotation,
+  restoredDataLines,
   restoreErrorAnnotation,
   restoreFromAnnotation,
   restoreProgressAnnotation,
@@ -30,6 +31,7 @@ import { companionsOf, copiesWrite } from '../volume-copy/claimed-volume.ts';
 import { isFailingOver } from '../volume-copy/failover.ts';
 import { withKeptStandby } from '../volume-copy/last-copies.ts';
 import { podDeletion } from '../volume-copy/pod-stopping.ts';
+import { hostDirectoryObstacle } from './host-directory-users.ts';
 import { restoreHold } from './restore-hold.ts';
 import {
   hasOwnLock,
@@ -183,7 +185,11 @@ function failureOf(run: Run): Pick<RestoreStatus, 'message' | 'reason'> | undefi
     // A restore that waited for an adoption would replace the data that the administrator has just chosen.
     const access = volumeAccess(member.volume);
     const moving = pending.some(hasOwnLock) || access.state === 'outdated' ? switchReason(access) : undefined;
-    const why = errorOf(member, view) ?? replacementObstacle(member, view) ?? (moving && `its volume ${moving}`);
+    const why =
+      errorOf(member, view) ??
+      replacementObstacle(member, view) ??
+      hostDirectoryObstacle(member, pending, view) ??
+      (moving && `its volume ${moving}`);
     if (why !== undefined) return because(member.name, why);
   }
   return undefined;
@@ -251,17 +257,17 @@ function release(run: Run): readonly Write[] {
   const missing = missingClaims(run);
   const isAdopted = (member: Member) => isRestored(member) && volumeHistoryOf(member.volume).isCopy === false;
   const results = [
-    ...members.map((member) =>
+    ...members.flatMap((member) =>
       isAdopted(member)
         ? `claim ${member.name} keeps its adopted directory`
-        : `the data of claim ${member.name} is restored`,
+        : restoredDataLines(member.claim, member.state.hostDirectories),
     ),
     ...missing.map((name) => `claim ${name} was deleted or lost its volume during the restore`),
   ];
   const phase = missing.length === 0 && !members.some(isAdopted) ? 'Completed' : 'Failed';
   const status: RestoreStatus = {
     phase,
-    message: results.join('; ') || 'the new claims no longer wait for the workloads',
+    message: [...new Set(results)].join('; ') || 'the new claims no longer wait for the workloads',
     claims: members.map(({ state }) => state),
     podUids: [],
   };

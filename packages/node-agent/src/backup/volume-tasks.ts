@@ -1,7 +1,17 @@
 import { existsSync } from 'node:fs';
 import { mkdir, rename, writeFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
-import { backupPauseSecondsOf, checkDnsSubdomain, formatBytes, type Pod, podClaims, unreachable } from '@berth/api';
+import {
+  backupPauseSecondsOf,
+  checkDnsSubdomain,
+  formatBytes,
+  type HostDirectoryCopy,
+  type Pod,
+  podClaims,
+  savedHostDirectory,
+  unreachable,
+  usesHostDirectory,
+} from '@berth/api';
 import { type CopiedVolume, Repository, type ResticHost, type VolumeTask } from '@berth/restic';
 import { KeyedMutex } from '@berth/world';
 import { displaceDirectory } from '../earlier-releases/restore-exchange.ts';
@@ -11,13 +21,14 @@ import type { PodDirectories } from '../volume/pod-directories.ts';
 import { removeStagedFiles, removeVolumeData } from '../volume/records/data-removal.ts';
 import type { VolumeSpace } from '../volume/space/volume-space.ts';
 import type { VolumeDisk } from '../volume/volume-disk.ts';
+import { HostDirectories, type HostDirectoryPorts } from './host-directories.ts';
 
 /** A pod of this node with running containers. */
 export interface RunningPod {
   readonly pod: Pod;
 }
 
-export interface VolumeTasksOptions {
+export interface VolumeTasksOptions extends Pick<HostDirectoryPorts, 'mountsBelow'> {
   readonly captures: Pick<VolumeCaptures, 'take'>;
   readonly space: Pick<VolumeSpace, 'write'>;
   readonly runningPods: () => readonly RunningPod[];
@@ -45,6 +56,7 @@ const verificationName = '.verify-backup';
 /** Copies the local volumes of this node to and from restic repositories. */
 export class VolumeTasks {
   readonly #options: VolumeTasksOptions;
+  readonly #host: HostDirectories;
   /** A new attempt waits for the interrupted one. */
   readonly #mutex = new KeyedMutex();
   readonly #recovered: Promise<unknown>;
@@ -53,6 +65,7 @@ export class VolumeTasks {
 
   constructor(options: VolumeTasksOptions) {
     this.#options = options;
+    this.#host = new HostDirectories(options);
     this.#recovered = this.#removePartial().catch(() => undefined);
   }
 
@@ -78,11 +91,20 @@ export class VolumeTasks {
       case 'verify':
         return await this.#mutex.run(verificationName, () => this.#verify(task, context));
       case 'stage':
-        return await this.#mutex.run(volumeOf(task), () => this.#stage(task, context));
+        await this.#mutex.run(volumeOf(task), () => this.#stage(task, context));
+        return (
+          task.host &&
+          (await this.#host.stage(task.host, {
+            ...context,
+            repository: (signal) => this.#repository(task, { ...context, signal }),
+          }))
+        );
       case 'commit':
-        return await this.#mutex.run(volumeOf(task), () => this.#commit(task));
+        await this.#mutex.run(volumeOf(task), () => this.#commit(task));
+        return task.host && (await this.#host.commit(task.host, task.namespace));
       case 'discard':
-        return await this.#mutex.run(volumeOf(task), () => this.#discard(task));
+        await this.#mutex.run(volumeOf(task), () => this.#discard(task));
+        return task.host && (await this.#host.discard(task.host));
       default:
         return unreachable(task);
     }
@@ -103,18 +125,23 @@ export class VolumeTasks {
   ): Promise<readonly CopiedVolume[]> {
     const { captures, directories, runningPods } = this.#options;
     const claims = task.volumes.map(({ claim }) => claim);
-    const users = runningPods().filter((running) => usesClaim(running, task.namespace, claims));
+    const paths = hostPathsOf(task);
+    for (const path of paths) await this.#host.requireReadable(path);
+    const isUser = (pod: Pod): boolean => paths.some((path) => usesHostDirectory(pod, task.namespace, path));
+    const users = runningPods().filter((running) => usesClaim(running, task.namespace, claims) || isUser(running.pod));
     let direct: readonly CopiedVolume[] | undefined;
     await using capture = await captures.take({
       ...context,
       directories: task.volumes.map(({ directory }) => directory),
+      host: { paths, isUser },
       pauseSeconds: backupPauseSecondsOf(users.map(({ pod }) => pod)),
       hooks: true,
       otherCaptures,
       directReader: {
         prepare: () => this.#repository(task, context).untilWritable(context.progress),
         read: async (signal) => {
-          const pathOf = (directory: string): string => capturablePath(directories, directory);
+          const pathOf = (directory: string): string =>
+            paths.includes(directory) ? directory : capturablePath(directories, directory);
           direct = await this.#upload(task, { ...context, signal }, { pathOf, isUrgent: true });
         },
       },
@@ -131,23 +158,39 @@ export class VolumeTasks {
   ): Promise<readonly CopiedVolume[]> {
     const repository = this.#repository(task, context);
     const copied: CopiedVolume[] = [];
-    for (const { claim, directory } of task.volumes) {
+    const options = { isUntrusted: true, isUrgent: source.isUrgent === true, onProgress: context.progress } as const;
+    const hostCopies: HostDirectoryCopy[] = [];
+    for (const path of hostPathsOf(task)) {
+      context.progress(`copying ${path}`);
+      const { bytes, snapshot } = await repository.backup(source.pathOf(path), {
+        ...options,
+        // restic splits a tag at each comma.
+        tags: [...task.tags, `path=${path.replaceAll(',', '%2C')}`],
+        ...(source.pathOf(path) === path && { untrustedAs: savedHostDirectory }),
+      });
+      hostCopies.push({ path, snapshot, bytes });
+    }
+    for (const { claim, directory, hostPaths } of task.volumes) {
       context.progress('copying');
       const copy = await repository.backup(source.pathOf(directory), {
         tags: [...task.tags, `claim=${claim}`],
-        isUntrusted: true,
-        isUrgent: source.isUrgent === true,
-        onProgress: context.progress,
+        ...options,
       });
-      copied.push({ ...copy, claim, directory });
+      const host = hostPaths && { hostDirectories: hostCopies.filter(({ path }) => hostPaths.includes(path)) };
+      copied.push({ ...copy, claim, directory, ...host });
     }
     return copied;
   }
 
-  async #verify(task: Task<'verify'>, context: TaskContext): Promise<void> {
+  async #verify(task: Task<'verify'>, context: TaskContext): Promise<readonly HostDirectoryCopy[] | undefined> {
     const path = this.#options.directories.persistentVolume(verificationName);
     await this.#restoreInto(path, task, context);
+    const { hostDirectories, kind, repository } = task;
+    // The size of the claim does not limit a host directory.
+    for (const { bytes, snapshot } of hostDirectories ?? [])
+      await this.#restoreInto(path, { kind, repository, snapshot, bytes, saved: savedHostDirectory }, context);
     await this.#remove(path);
+    return hostDirectories;
   }
 
   async #stage(task: Task<'stage'>, context: TaskContext): Promise<void> {
@@ -243,6 +286,10 @@ export class VolumeTasks {
 /** The part of a directory's name that all restores of its volume share. */
 function volumeOf({ directory }: { readonly directory: string }): string {
   return directory.replace(/-restored-[\da-f-]+$/, '');
+}
+
+function hostPathsOf({ volumes }: Task<'backup'>): readonly string[] {
+  return [...new Set(volumes.flatMap(({ hostPaths = [] }) => hostPaths))];
 }
 
 function usesClaim({ pod }: RunningPod, namespace: string, claims: readonly string[]): boolean {

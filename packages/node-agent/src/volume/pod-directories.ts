@@ -41,6 +41,11 @@ export class PodDirectories {
     return join(this.#dataDir, 'volumes-marked');
   }
 
+  /** A record for each host directory that a restore has replaced. */
+  get hostRestores(): string {
+    return join(this.#dataDir, 'host-restores');
+  }
+
   /** The unpacked images of image volumes. */
   get imageVolumes(): string {
     return join(this.#dataDir, 'image-volumes');

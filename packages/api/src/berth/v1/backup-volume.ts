@@ -1,5 +1,6 @@
+import type { HostDirectoryCopy } from '../../core/v1/host-directories.ts';
 import { required } from '../../schema/field.ts';
-import { choice, int32, int64, text, time } from '../../schema/field-builder.ts';
+import { choice, flag, int32, int64, list, text, texts, time } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
 import type { TaskFailure } from './task-report.ts';
 
@@ -39,7 +40,20 @@ export interface BackupVolume {
   readonly reason?: TaskFailure;
   readonly repeats?: number;
   readonly waitingSince?: string;
+  readonly isPin?: boolean;
+  readonly hostPaths?: readonly string[];
+  readonly hostDirectories?: readonly HostDirectoryCopy[];
 }
+
+const hostDirectory: Message<HostDirectoryCopy> = message({
+  name: 'berth.v1.HostDirectoryCopy',
+  description: 'The copy of a directory of a node.',
+  fields: {
+    path: required(text(1, 'The path on the node.')),
+    snapshot: required(text(2, 'The ID of the restic snapshot.')),
+    bytes: required(int64<number>(3, 'The size of its files.', { min: 0 })),
+  },
+});
 
 export const backupVolume: Message<BackupVolume> = message({
   name: 'berth.v1.BackupVolume',
@@ -65,5 +79,8 @@ export const backupVolume: Message<BackupVolume> = message({
     reason: choice(16, 'Why the copy failed, if the cause is one of these.', {
       values: ['NoRepository', 'TargetFull'],
     }),
+    isPin: flag(17, 'The claim only keeps a service on its node, so its own volume does not count as data.'),
+    hostPaths: texts(18, 'The directories of the node that are to be copied with the claim.'),
+    hostDirectories: list(19, 'The copies of those directories.', hostDirectory),
   },
 });

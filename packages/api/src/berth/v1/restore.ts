@@ -1,4 +1,5 @@
 import { restoreSourceOf } from '../../core/v1/backup-annotations.ts';
+import type { RestoredHostDirectory } from '../../core/v1/host-directories.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
@@ -31,6 +32,7 @@ export interface RestoreClaimStatus {
   readonly progress?: string;
   readonly error?: string;
   readonly failedAt?: string;
+  readonly hostDirectories?: readonly RestoredHostDirectory[];
 }
 
 export interface RestoreStatus {
@@ -75,6 +77,15 @@ const spec: Message<RestoreSpec> = message({
   },
 });
 
+const hostDirectory: Message<RestoredHostDirectory> = message({
+  name: 'berth.v1.RestoredHostDirectory',
+  description: 'A directory that a node has restored.',
+  fields: {
+    path: required(text(1, 'The path on the node.')),
+    previous: text(2, 'Where its earlier contents are, if it had any.'),
+  },
+});
+
 const claimStatus: Message<RestoreClaimStatus> = message({
   name: 'berth.v1.RestoreClaimStatus',
   description: 'The progress of one claim.',
@@ -92,6 +103,7 @@ const claimStatus: Message<RestoreClaimStatus> = message({
     progress: text(7, 'How much of the data is on the node.'),
     error: text(8, 'Why the last attempt failed.'),
     failedAt: time(9, 'When it failed.'),
+    hostDirectories: list(10, 'The host directories that were restored with the claim.', hostDirectory),
   },
 });
 

@@ -53,6 +53,8 @@ export interface BackupContents {
   readonly sources: Readonly<Record<string, string>>;
   /** By claim. Servers of earlier releases omit it. */
   readonly caveats?: Readonly<Record<string, CopyCaveats>>;
+  /** By claim: the host directories that are restored with it. Servers before 0.4.0 omit it. */
+  readonly hostPaths?: Readonly<Record<string, readonly string[]>>;
   /** The loaded images that a second request with `images=true` restores. Servers before 0.3.0 omit it. */
   readonly images?: readonly string[];
   /** Those of `images` that overwrite another build with the same name. */

@@ -1,5 +1,6 @@
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 import { recordedState } from '../../text/recorded-state.ts';
+import { type HostDirectoryCopy, isHostDirectoryCopy } from './host-directories.ts';
 import { isFields, isListOf, isText } from './json-annotation.ts';
 import { isPlacement, type VolumePlacement, volumePlacementAnnotation, volumePlacementOf } from './volume-placement.ts';
 
@@ -109,6 +110,9 @@ export interface RestoreSource extends CopyCaveats {
   readonly bytes: number;
   /** The UID of the claim whose present data may be replaced. Empty for a new claim. */
   readonly replaces: string;
+  readonly hostDirectories?: readonly HostDirectoryCopy[];
+  /** Present with `hostDirectories`. Sources that were issued together have the same, and restore a directory once. */
+  readonly groupId?: string;
   readonly signature: string;
   /** The claims on whose node a new volume is created. This field and the next are not signed. */
   readonly placedWith?: readonly string[];
@@ -134,6 +138,7 @@ export function restoreSourceOf(text: string | undefined): RestoreSource | undef
       typeof value['bytes'] === 'number' &&
       texts.every((key) => typeof value[key] === 'string') &&
       typeof (value['inconsistency'] ?? '') === 'string' &&
+      isListOf(value['hostDirectories'] ?? [], isHostDirectoryCopy) &&
       isPlacement(value['needs'] ?? {}) &&
       ['usedWith', 'placedWith'].every((key) => isListOf(value[key] ?? [], isText))
     );

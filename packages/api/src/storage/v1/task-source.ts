@@ -1,4 +1,5 @@
 import type { TaskReport } from '../../berth/v1/task-report.ts';
+import type { HostDirectoryCopy } from '../../core/v1/host-directories.ts';
 import type { ApiObject } from '../../kind/api-object.ts';
 import type { Kind } from '../../kind/kind.ts';
 import type { Section } from '../../section/section.ts';
@@ -21,6 +22,16 @@ interface SavedDirectory<Repository> {
   readonly owner?: TaskOwner;
 }
 
+/** The host directories of a restore. The result of its `stage` and `commit` is a list of `RestoredHostDirectory`. */
+export interface HostRestore {
+  readonly id: string;
+  readonly copies: readonly HostDirectoryCopy[];
+}
+
+/** Earlier releases ignore the fields for host directories, so a task fails unless its result names them. */
+export const hostDirectoriesIgnored =
+  'host directories need release 0.4.0 on this node and on all servers: run "berth upgrade"';
+
 export type ResticTask<Repository = RepositoryName> =
   /** Copies the volumes between the hooks of the pods that use them. The result is a list of `CopiedVolume`. */
   | {
@@ -28,16 +39,21 @@ export type ResticTask<Repository = RepositoryName> =
       readonly repository: Repository;
       readonly namespace: string;
       readonly tags: readonly string[];
-      readonly volumes: readonly { readonly claim: string; readonly directory: string }[];
+      readonly volumes: readonly {
+        readonly claim: string;
+        readonly directory: string;
+        readonly hostPaths?: readonly string[];
+      }[];
     }
-  /** Restores into a temporary directory, compares the files with the snapshot, and removes them. */
-  | ({ readonly kind: 'verify' } & SavedDirectory<Repository>)
+  /** Restores into a temporary directory, compares the files with the snapshot, and removes them. The result is `hostDirectories`. */
+  | ({ readonly kind: 'verify'; readonly hostDirectories?: readonly HostDirectoryCopy[] } & SavedDirectory<Repository>)
   /** Restores beside the volume's directory, which stays as it is. */
   | ({
       readonly kind: 'stage';
       readonly directory: string;
       readonly id: string;
       readonly isNew?: boolean;
+      readonly host?: HostRestore;
     } & SavedDirectory<Repository>)
   /** Gives the staged files the name of the directory. Fails while a pod runs with the claim. */
   | {
@@ -46,10 +62,11 @@ export type ResticTask<Repository = RepositoryName> =
       readonly id: string;
       readonly namespace: string;
       readonly claim: string;
+      readonly host?: HostRestore;
       /** Only this restore uses the name, so an existing directory is its result. Otherwise that becomes an orphan. */
       readonly isNew?: boolean;
     }
-  | { readonly kind: 'discard'; readonly directory: string };
+  | { readonly kind: 'discard'; readonly directory: string; readonly host?: HostRestore };
 
 export type NodeTask = VolumeTask | SnapshotTask | ResticTask;
 

@@ -1,11 +1,14 @@
 import {
   backupExcludeAnnotation,
   formatDuration,
+  hostDirectoriesOf,
+  isPinClaim,
   isStandbyOlderThanRestore,
   lastBackupBytesAnnotation,
   lastBackupErrorAnnotation,
   lastBackupInconsistencyAnnotation,
   lastBackupOf,
+  lastHostBackupOf,
   type PersistentVolumeClaim,
   parseTime,
   standbyCondition,
@@ -28,7 +31,8 @@ export interface VolumeBackup extends Condition {
 export function volumeBackup(claim: PersistentVolumeClaim, nowMs: number): VolumeBackup {
   const { [lastBackupBytesAnnotation]: size = '', [lastBackupErrorAnnotation]: error } =
     claim.metadata.annotations ?? {};
-  const named = lastBackupOf(claim);
+  const isWhole = hostDirectoriesOf(claim).every((path) => lastHostBackupOf(claim, path) !== undefined);
+  const named = isWhole || !isPinClaim(claim) ? lastBackupOf(claim) : undefined;
   const last = named && { ...named, bytes: /^\d+$/.test(size) ? Number(size) : undefined };
   const skipped = skipReason(claim);
   if (skipped !== undefined) return { state: 'skipped', health: 'ended', last, ...skipped };
@@ -45,7 +49,13 @@ export function volumeBackup(claim: PersistentVolumeClaim, nowMs: number): Volum
     : { state: 'stored', health: 'good', label: age, last, reason: undefined };
 }
 
-function skipReason({ metadata, spec }: PersistentVolumeClaim): { label: string; reason: string } | undefined {
+function skipReason(claim: PersistentVolumeClaim): { label: string; reason: string } | undefined {
+  const { metadata, spec } = claim;
+  if (isPinClaim(claim) && hostDirectoriesOf(claim).length === 0)
+    return {
+      label: 'No data',
+      reason: 'The claim only keeps a service on its node. Backups leave out its bind mounts.',
+    };
   if (metadata.annotations?.[backupExcludeAnnotation] === 'true')
     return { label: 'Excluded', reason: `The claim has the annotation ${backupExcludeAnnotation}.` };
   if (metadata.ownerReferences?.some(({ controller, kind }) => kind === 'Pod' && controller === true))

@@ -1,4 +1,5 @@
 import { addAbortListener } from 'node:events';
+import type { Pod } from '@berth/api';
 import { messageOf, type World } from '@berth/world';
 import type { PodSuspension, Suspension, SuspensionRequest } from '../../suspension/pod-suspension.ts';
 import { SpaceRefusal, type VolumeSpace } from '../space/volume-space.ts';
@@ -16,6 +17,8 @@ interface DirectReader {
 export interface CaptureRequest {
   /** The names of the volumes' directories. */
   readonly directories: readonly string[];
+  /** Host directories that are captured at the same instant. */
+  readonly host?: { readonly paths: readonly string[]; readonly isUser: (pod: Pod) => boolean };
   /** The longest pause. With 0, the capture is consistent only if no file changes. */
   readonly pauseSeconds: number;
   /** What to raise if the pause is too short. The default is the annotation for backups or for standby copies. */

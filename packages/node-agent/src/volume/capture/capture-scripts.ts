@@ -80,16 +80,26 @@ rm -rf --one-file-system "./$name"
 if cp -a -x --reflink=always -T "$volumes/$name" "./$name"; then echo 0; else echo 23; fi
 `;
 
+/** A pod can replace a host directory or a parent with a link. The working directory holds on to it after the check. */
+const hostSource = `
+mkdir -p "$3/.source"
+cd -P "$source"
+[ "$(pwd -P)" = "$source" ] || { echo "$source leads through a symbolic link" >&2; exit 1; }
+mount -n --no-canonicalize --bind . "$3/.source"
+source=$3/.source
+`;
+
 const scripts = { scan, stage, probe, clone, remember: rememberList, sync: 'sync -f "$source"' };
 
 export type ScriptName = 'scan' | 'stage' | 'probe' | 'clone' | 'remember' | 'sync';
 
 /** The script is the first process of a PID namespace. It exits with all others when the agent's descriptor 3 closes. */
-export function captureScript(name: ScriptName): string {
+export function captureScript(name: ScriptName, { isOnHost }: { readonly isOnHost?: true }): string {
   return `
 set -eu
 source=$1 name=$2 mode=$4 recent=$5
 mkdir -p -m 700 "$(dirname "$3")" "$3"
+${isOnHost ? hostSource : ''}
 cd "$3"
 trap 'exit 1' TERM
 (read -r _ <&3 || kill $$) &

@@ -12,6 +12,8 @@ const vanishedFiles = 24;
 export interface CopyPlace {
   readonly name: string;
   readonly source: string;
+  /** `source` is a host directory, not a volume. */
+  readonly isOnHost?: true;
   /** Receives the copy, under `name`, and the lists of its files. */
   readonly workDirectory: string;
 }
@@ -54,6 +56,7 @@ export class LocalCopy {
     places: readonly CopyPlace[],
     signal: AbortSignal,
   ): Promise<LocalCopy> {
+    if (places.some(({ isOnHost }) => isOnHost)) return Promise.resolve(new LocalCopy(commands, places, 'Staging'));
     const cloned = new LocalCopy(commands, places, 'Reflink');
     return cloned.#runAll('probe', { mode: 'urgent', signal }).then(
       () => cloned,
@@ -90,7 +93,8 @@ export class LocalCopy {
     return await Promise.all(runs);
   }
 
-  async #run(script: ScriptName, { name, source, workDirectory }: CopyPlace, { mode, signal }: Step) {
+  async #run(script: ScriptName, place: CopyPlace, { mode, signal }: Step) {
+    const { name, source, workDirectory } = place;
     signal.throwIfAborted();
     // The times of files come from the real clock. The formats of `date` differ between GNU and uutils.
     const recent = `@${((realWorld.clock.wallMs() - timestampMarginMs) / 1_000).toFixed(3)}`;
@@ -98,7 +102,7 @@ export class LocalCopy {
     const child = this.#commands.startOnHost('nice', [
       ...['-n', mode === 'background' ? '10' : '0'],
       ...['unshare', '--mount', '--propagation', 'slave', '--pid', '--fork', '--kill-child'],
-      ...['sh', '-c', captureScript(script), 'sh', source, name, workDirectory, mode, recent],
+      ...['sh', '-c', captureScript(script, place), 'sh', source, name, workDirectory, mode, recent],
     ]);
     let [output, errors] = ['', ''];
     for (const stream of child.stdio) stream?.on('error', () => undefined);

@@ -1,5 +1,6 @@
+import { hash } from 'node:crypto';
 import { join, relative } from 'node:path';
-import { isSnapshotDirectory } from '@berth/api';
+import { isSnapshotDirectory, type Pod, savedHostDirectory } from '@berth/api';
 import { messageOf } from '@berth/world';
 import type { HostCommands } from '../../host/host-commands.ts';
 import type { Log } from '../../logging/log.ts';
@@ -18,14 +19,14 @@ import { type CopyPlace, LocalCopy } from './local-copy.ts';
 
 /** The files of several volumes. Disposing of it removes the copy, and never rejects. */
 export interface Capture extends CaptureResult, AsyncDisposable {
-  /** A path on the host whose last element is `directory`. */
+  /** A path on the host whose last element is `directory`. A host directory is given by its path. */
   pathOf(directory: string): string;
 }
 
 export interface VolumeCapturesOptions extends Pick<CaptureRunOptions, 'space' | 'suspension' | 'world'> {
   readonly commands: Pick<HostCommands, 'startOnHost'>;
   readonly directories: PodDirectories;
-  usersOf(directories: readonly string[]): Promise<VolumeUsers>;
+  usersOf(directories: readonly string[], isHostUser?: (pod: Pod) => boolean): Promise<VolumeUsers>;
   /** Removes a directory with files from pods, given as a path of the agent. */
   removeTree(path: string): Promise<unknown>;
   readonly log: Pick<Log, 'warn'>;
@@ -85,11 +86,16 @@ export class VolumeCaptures implements AsyncDisposable {
       await this.#remove(workDirectory);
       places.push({ name, source, workDirectory });
     }
+    for (const source of request.host?.paths ?? []) {
+      const workDirectory = this.#allocate('host', hash('sha256', source), stack);
+      await this.#remove(workDirectory);
+      places.push({ name: savedHostDirectory, source, workDirectory, isOnHost: true });
+    }
     const result = await new CaptureRun({
       ...this.#options,
       request,
       copy: await LocalCopy.open(commands, places, request.signal),
-      users: () => usersOf(request.directories),
+      users: () => usersOf(request.directories, request.host?.isUser),
       discard: async () => {
         for (const { workDirectory } of places) await this.#remove(workDirectory);
       },
@@ -98,9 +104,9 @@ export class VolumeCaptures implements AsyncDisposable {
     return {
       ...result,
       pathOf(directory) {
-        const place = places.find(({ name }) => name === directory);
+        const place = places.find(({ isOnHost, name, source }) => (isOnHost ? source : name) === directory);
         if (place === undefined) throw new Error(`the capture does not contain the directory ${directory}`);
-        return kept === undefined ? place.source : join(place.workDirectory, directory);
+        return kept === undefined ? place.source : join(place.workDirectory, place.name);
       },
       [Symbol.asyncDispose]: async () => await kept?.disposeAsync(),
     };

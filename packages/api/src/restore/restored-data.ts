@@ -1,0 +1,16 @@
+import { isPinClaim, type RestoredHostDirectory } from '../core/v1/host-directories.ts';
+import type { PersistentVolumeClaim } from '../core/v1/persistent-volume-claim.ts';
+
+/** What the restore of a claim has given back. `directories` are those that its node has reported. */
+export function restoredDataLines(
+  claim: PersistentVolumeClaim,
+  directories: readonly RestoredHostDirectory[] = [],
+): readonly string[] {
+  return [
+    ...(isPinClaim(claim) ? [] : [`the data of claim ${claim.metadata.name} is restored`]),
+    ...directories.map(
+      ({ path, previous }) =>
+        `the directory ${path} is restored${previous === undefined ? '' : `, and its previous contents are in ${previous}`}`,
+    ),
+  ];
+}

@@ -1,0 +1,62 @@
+import {
+  type BackupContents,
+  hostDirectoriesOf,
+  hostMountsOf,
+  isWithin,
+  type PersistentVolumeClaim,
+  type PodSpec,
+  type Restore,
+  restoredDataLines,
+  restoresPath,
+  valuesAtFields,
+} from '@berth/api';
+import type { ApiClient } from '../client/api-client.ts';
+
+/** What the user confirms for the host directories of these claims, which have their names in the backup. */
+export function plannedDirectories({ hostPaths = {} }: BackupContents, claims: readonly string[]): readonly string[] {
+  const paths = Object.entries(hostPaths).flatMap(([claim, own]) => (claims.includes(claim) ? own : []));
+  return [...new Set(paths)].map(
+    (path) => `the directory ${path} will be restored: files that it has now move to ${path}.before-restore-ID`,
+  );
+}
+
+/** A copy of a namespace has its own directories only for the host paths that backups include. */
+export function sharedPathWarnings({ objects }: BackupContents): readonly string[] {
+  const own = objects.flatMap(hostDirectoriesOf);
+  const paths = objects
+    .flatMap((object) =>
+      ['spec', 'spec.template.spec', 'spec.jobTemplate.spec.template.spec'].flatMap((field) =>
+        valuesAtFields(object, field),
+      ),
+    )
+    .filter((spec): spec is PodSpec => Array.isArray((spec as Partial<PodSpec> | undefined)?.containers))
+    .flatMap(hostMountsOf)
+    .flatMap(({ isWritten, path }) => (isWritten && !own.some((each) => isWithin(each, path)) ? path : []));
+  return [...new Set(paths)].map(
+    (path) => `the host path ${path} is not in the backup, so pods of the copy can write to the files of the source`,
+  );
+}
+
+/** The results for claims that have got their data. A directory is named once, and only if its node has reported it. */
+export async function restoredLines(
+  client: ApiClient,
+  namespace: string,
+  restored: Restore['spec']['claims'],
+): Promise<readonly string[]> {
+  if (restored.length === 0) return [];
+  const lines: string[] = [];
+  // A role may allow restores by annotation alone.
+  const { items } = await client
+    .json<{ readonly items: readonly Restore[] }>({ path: restoresPath(namespace) })
+    .catch(() => ({ items: [] }));
+  for (const { name, source } of restored) {
+    const claim = await client.json<PersistentVolumeClaim>({
+      path: `/api/v1/namespaces/${namespace}/persistentvolumeclaims/${name}`,
+    });
+    const directories = items
+      .filter(({ spec }) => spec.claims.some((each) => each.source === source))
+      .flatMap(({ status }) => status?.claims?.find((each) => each.name === name)?.hostDirectories ?? []);
+    lines.push(...restoredDataLines(claim, directories));
+  }
+  return [...new Set(lines)];
+}

@@ -1,0 +1,94 @@
+import {
+  hostDirectoriesAnnotation,
+  hostDirectoriesOf,
+  hostMountsOf,
+  isHostDirectory,
+  isWithin,
+  outermostPaths,
+  type PodSpec,
+  usesHostDirectory,
+} from '@berth/api';
+import { pathBelow, resolvePath } from '../syntax/file-path.ts';
+import { localPath } from './bind-mounts.ts';
+import { objectName } from './object-parts.ts';
+import type { StackStorage } from './stack-storage.ts';
+
+/** On a service: by path in the container, whether backups include the directory that is mounted there. */
+const backupKey = 'x-berth-backup';
+
+export interface PinnedPod {
+  readonly spec: PodSpec;
+  /** Undefined if no claim pins the service. */
+  readonly claimName: string | undefined;
+}
+
+interface Choice {
+  readonly path: string;
+  readonly isIncluded: boolean;
+  warn(message: string): void;
+}
+
+/** Lists each directory that is backed up on the claims of all services that use it, so that a restore stops them all. */
+export function listBackupDirectories(pods: readonly PinnedPod[], storage: StackStorage): void {
+  const { namespace } = storage.conversion;
+  const choices = pods.flatMap((pod) => choicesOf(pod, storage));
+  const written = pods
+    .flatMap(({ claimName, spec }) => (claimName === undefined ? [] : hostMountsOf(spec)))
+    .flatMap(({ isWritten, path }) => (isWritten && isHostDirectory(path) ? [path] : []));
+  const roots = outermostPaths(
+    written.filter((path) => {
+      const own = choices.filter((choice) => choice.path === path);
+      return own.length > 0 ? own.some(({ isIncluded }) => isIncluded) : isProjectData(path, storage);
+    }),
+  );
+  for (const { isIncluded, path, warn } of choices) {
+    const root = roots.find((each) => isWithin(each, path));
+    if (!isIncluded && root !== undefined) warn(`ignored: backups include all of ${root}`);
+  }
+  for (const { claimName = '', spec } of pods) {
+    const claim = storage.claims.get(claimName);
+    const own = roots.filter((root) => usesHostDirectory({ metadata: { namespace }, spec }, namespace, root));
+    if (claim === undefined || own.length === 0) continue;
+    const annotations = { ...claim.metadata.annotations, [hostDirectoriesAnnotation]: JSON.stringify(own) };
+    storage.claims.set(claimName, { ...claim, metadata: { ...claim.metadata, annotations } });
+  }
+}
+
+/** A directory below the project directory. One that a claim lists stays listed in a deploy from another place. */
+function isProjectData(path: string, { allMounts, conversion }: StackStorage): boolean {
+  const { cluster, directory, files, hasLocalNodes, project } = conversion;
+  const kind = files.kindOf(localPath(path, conversion));
+  if ((kind ?? 'directory') !== 'directory' || files.hasLink?.(path)) return false;
+  const isListed = cluster?.claims.values().some((claim) => hostDirectoriesOf(claim).includes(path)) === true;
+  if (isListed) return true;
+  if (!pathBelow(resolvePath(directory, project.dir), path)) return false;
+  const isLocal =
+    hasLocalNodes || allMounts.some((mount) => mount.type === 'bind' && mount.isRelative && mount.path === path);
+  return kind !== undefined || isLocal;
+}
+
+function choicesOf({ claimName, spec }: PinnedPod, { conversion }: StackStorage): readonly Choice[] {
+  const { files, project } = conversion;
+  return [...project.services].flatMap(([service, fields]) => {
+    const container = spec.containers.find(({ name }) => name === objectName(service));
+    const given = container && fields.fields(backupKey);
+    if (container === undefined || given === undefined) return [];
+    return given.names.flatMap((target) => {
+      const isIncluded = given.flag(target);
+      const warn = (message: string): void => given.warn(target, message);
+      const volumeMounts = (container.volumeMounts ?? []).filter(
+        ({ mountPath }) => resolvePath('/', mountPath) === resolvePath('/', target),
+      );
+      const [mount] = hostMountsOf({ ...spec, initContainers: [], containers: [{ ...container, volumeMounts }] });
+      if (volumeMounts.length === 0)
+        given.error(target, `expected the path of a mount in the container, got ${JSON.stringify(target)}`);
+      else if (mount?.isWritten !== true || files.kindOf(localPath(mount.path, conversion)) === 'file')
+        warn('ignored: it is not a writable directory of the node');
+      else if (isIncluded && files.hasLink?.(mount.path))
+        warn(`ignored: ${mount.path} leads through a symbolic link; mount the path of its target`);
+      else if (isIncluded && claimName === undefined) warn('ignored: no claim pins the service to one node');
+      else if (isIncluded !== undefined) return [{ path: mount.path, isIncluded, warn }];
+      return [];
+    });
+  });
+}

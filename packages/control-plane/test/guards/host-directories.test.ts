@@ -1,0 +1,101 @@
+import {
+  hostDirectoriesAnnotation,
+  hostDirectoriesOf,
+  hostMountsOf,
+  type Pod,
+  restoreFromAnnotation,
+} from '@berth/api';
+import { expect, test } from 'vitest';
+import type { SavedVolume } from '../../src/backup/backup-catalog.ts';
+import type { BackupContext } from '../../src/backup/backup-context.ts';
+import { requireHostAccess } from '../../src/backup/host-directory-access.ts';
+import {
+  unfinishedGroup,
+  withOwnHostDirectories,
+  withoutKeptDirectories,
+} from '../../src/backup/host-directory-copies.ts';
+import { type GivenObjects, givenCache } from './given-cache.ts';
+
+const volume = { hostDirectories: [{ path: '/srv/data', snapshot: '0123abcd', bytes: 1 }] } as unknown as SavedVolume;
+const claimWith = (path: string, others = {}) => ({
+  apiVersion: 'v1',
+  kind: 'PersistentVolumeClaim',
+  metadata: { annotations: { [hostDirectoriesAnnotation]: JSON.stringify([path]), ...others } },
+});
+const podWith = (path: string, readOnly = false, claimName = 'data'): Pod => ({
+  apiVersion: 'v1',
+  kind: 'Pod',
+  metadata: { namespace: 'shop', name: 'db' },
+  spec: {
+    containers: [{ name: 'db', volumeMounts: [{ name: 'v', mountPath: '/v', readOnly }] }],
+    volumes: [
+      { name: 'v', hostPath: { path } },
+      { name: 'c', persistentVolumeClaim: { claimName } },
+    ],
+  },
+});
+
+test.each<[string, GivenObjects, string]>([
+  ['a pod that writes it', { pods: [podWith('/srv/data')] }, 'db writes /srv/data'],
+  ['a pod that reads it', { pods: [podWith('/srv/data', true)] }, 'db writes /srv/data'],
+  ['a pod with another path', { pods: [podWith('/mnt')] }, 'db writes /mnt,/srv/data'],
+  ['a pod of another claim', { pods: [podWith('/mnt', false, 'other')] }, 'directories writes /srv/data'],
+  ['a finished pod', { pods: [{ ...podWith('/mnt'), status: { phase: 'Failed' } }] }, 'directories writes /srv/data'],
+  [
+    'a workload without pods',
+    { deployments: [{ metadata: { namespace: 'shop', name: 'db' }, spec: { template: podWith('/srv/data') } }] },
+    'db writes /srv/data',
+  ],
+])('admission decides on a writable mount of the directory, with %s', async (_title, objects, expected) => {
+  const create = async (_kind: unknown, _namespace: string, { spec }: Pod, { dryRun }: { dryRun: boolean }) => {
+    const written = hostMountsOf(spec).flatMap(({ isWritten, path }) => (isWritten ? path : []));
+    throw new Error(`${spec.containers[0]?.name} writes ${written}; dry run: ${dryRun}`);
+  };
+  const context = { dependencies: { cache: givenCache(objects), registry: { create } } } as unknown as BackupContext;
+  const claim = { namespace: 'shop', claim: 'data' };
+  await requireHostAccess(context, claim, []);
+  await expect(requireHostAccess(context, claim, ['/srv/data'])).rejects.toThrow(`${expected}; dry run: true`);
+});
+
+test.each([
+  ['shop', 'data', '/srv/data'],
+  ['trial', 'data', '/srv/data.copy-trial'],
+  ['shop', 'old', '/srv/data.copy-shop.old'],
+])('a restore into %s as %s uses %s', (into, to, path) => {
+  const other = {
+    ...podWith('/srv/database'),
+    data: { hostPath: 'text', nfs: { path: '/srv/data' }, [hostDirectoriesAnnotation]: 1 },
+  };
+  const saved = {
+    objects: [claimWith('/srv/data'), podWith('/srv/data/a'), other],
+    volumes: [volume, {} as SavedVolume],
+  };
+  const { objects, volumes } = withOwnHostDirectories(saved, { namespace: 'shop', into, claim: { from: 'data', to } });
+  expect([objects.flatMap(hostDirectoriesOf), ...objects.slice(1)]).toEqual([[path], podWith(`${path}/a`), other]);
+  expect(volumes).toMatchObject([{ hostDirectories: [{ path }] }, {}]);
+});
+
+test.each([
+  ['/srv', {}],
+  ['/srv/data/a', {}],
+  ['/srv/database', volume],
+])('beside an existing claim with %s, a new one gets %j', (path, expected) => {
+  expect(withoutKeptDirectories(volume, [claimWith(path), claimWith('/mnt')])).toEqual(expected);
+});
+
+test('a repeated command restores a directory in the group of the claims that still wait for it', () => {
+  const texts = {
+    id: '',
+    target: '',
+    backup: '',
+    namespace: '',
+    snapshot: '',
+    directory: '',
+    replaces: '',
+    signature: '',
+  };
+  const kept = [{ backupUid: 'a', groupId: 'other' }, { backupUid: 'b' }, { backupUid: 'b', groupId: 'own' }].map(
+    (each) => claimWith('/srv/data', { [restoreFromAnnotation]: JSON.stringify({ ...texts, bytes: 1, ...each }) }),
+  );
+  expect([withoutKeptDirectories(volume, kept), unfinishedGroup(kept, 'b')]).toEqual([volume, 'own']);
+});
