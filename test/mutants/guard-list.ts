@@ -132,7 +132,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       name: 'kept directories',
       code: {
         'node-agent/src/volume/local-volumes.ts': {
-          only: ['#removeDirectory', '#removeData', '#isOrphan', 'erase', 'kept'],
+          only: ['removeDirectory', 'removeData', 'isOrphan', 'erase', 'kept'],
         },
       },
       tests: ['node-agent/test/volume/volume-disk.test.ts'],

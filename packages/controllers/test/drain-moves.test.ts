@@ -1,4 +1,4 @@
-import { resources } from '@berth/api';
+import { claimFinalizer, resources } from '@berth/api';
 import { expect, test } from 'vitest';
 import { Loops } from '../../../test/support/controllers/loops.ts';
 import { nodeMaintenanceController } from '../src/index.ts';
@@ -65,4 +65,15 @@ test('a volume whose pod a budget protects moves after the others', () => {
     { name: 'data', state: 'Pending' },
     { name: 'wal', state: 'Moving' },
   ]);
+});
+
+test('a deleted claim that a pod still uses fails the drain before that pod is evicted', () => {
+  const { cluster, run, status } = drainWithVolumes();
+  const pod = cluster.at('pods', 'default/db');
+  cluster.edit('persistentvolumeclaims', 'default/wal', ({ metadata }) => ({
+    metadata: { ...metadata, deletionTimestamp: metadata.creationTimestamp, finalizers: [claimFinalizer] },
+  }));
+  run(30);
+  expect(status()).toMatchObject({ phase: 'Failed', message: expect.stringContaining('berth restore pvc/wal') });
+  expect(cluster.at('pods', 'default/db')).toEqual(pod);
 });
