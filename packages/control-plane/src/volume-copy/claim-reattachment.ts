@@ -10,8 +10,8 @@ import {
   type Stored,
   type VolumeDirectory,
 } from '@berth/api';
-import { decodeStored, type Registry, storageRange, type WriteContext } from '@berth/registry';
-import { type Revision, revision, type Store } from '@berth/store';
+import { decodeStored, type Registry, selectionOf, type WriteContext } from '@berth/registry';
+import { type Revision, revision } from '@berth/store';
 import type { World } from '@berth/world';
 import { type DeletionEvidence, reattachment } from './reattachment-rules.ts';
 
@@ -19,7 +19,6 @@ const { nodes, persistentVolumeClaims, persistentVolumes } = resources;
 
 export interface ReattachmentPorts {
   readonly registry: Registry;
-  readonly store: Pick<Store, 'range'>;
   readonly world: Pick<World, 'clock'>;
   /** Rejects if the node cannot tell. */
   findDirectory(location: LocalVolumeLocation): Promise<VolumeDirectory | undefined>;
@@ -35,9 +34,10 @@ export async function reattachClaim(
   at: Revision,
   context?: WriteContext,
 ): Promise<DeletedVolume> {
-  const { registry, store, world } = ports;
+  const { registry, world } = ports;
   const past = (await registry.history.read(persistentVolumeClaims, claim, at)).object();
-  const current = await store.range({ ...storageRange(persistentVolumes), consistency: { kind: 'linearizable' } });
+  const all = selectionOf(persistentVolumes, {});
+  const current = await registry.list(persistentVolumes, all, {}, { kind: 'linearizable' });
   const last = await lastState(registry, past.spec?.volumeName, at, current.revision);
   if (last === undefined) return { state: 'gone', message: 'it had no volume at that time' };
   const location = localVolumeLocation(last);
@@ -48,7 +48,7 @@ export async function reattachClaim(
     last,
     directory,
     present: await objectAt(registry, persistentVolumeClaims, claim, current.revision),
-    volumes: current.kvs.map((kv) => decodeStored<PersistentVolume>(kv)),
+    volumes: current.items.map((kv) => decodeStored<PersistentVolume>(kv)),
     node: location && (await objectAt(registry, nodes, { name: location.nodeName }, current.revision)),
     nowMs: Math.floor(world.clock.wallMs()),
   });

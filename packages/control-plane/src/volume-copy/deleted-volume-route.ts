@@ -20,7 +20,7 @@ const responseLengthMax = 2 ** 20;
 
 /** Lets a user who may write a claim give it the data of a deleted claim of that name, without any right to volumes. */
 export function deletedVolumeRoute(app: FastifyInstance, server: HandlerDependencies): void {
-  const { authorize, registry, store, world } = server;
+  const { authorize, registry, world } = server;
   app.post('/berth/v1/deleted-volumes/:namespace/:name', async (request, reply): Promise<DeletedVolume> => {
     const { requester, target } = stateOf(request);
     const access = target.equivalent;
@@ -43,12 +43,7 @@ export function deletedVolumeRoute(app: FastifyInstance, server: HandlerDependen
     };
     const context = action === 'attach' ? { requester, cause: userCause(requester) } : undefined;
     for (const endMs = world.clock.monotonicMs() + waitMsMax; ; await world.timers.sleep(pollMs)) {
-      const found = await reattachClaim(
-        { registry, store, world, findDirectory },
-        { namespace, name },
-        revision,
-        context,
-      );
+      const found = await reattachClaim({ registry, world, findDirectory }, { namespace, name }, revision, context);
       const isOver = presence.signal.aborted || world.clock.monotonicMs() >= endMs;
       if (found.state !== 'pending' || action === 'attach' || isOver) return found;
     }

@@ -86,14 +86,14 @@ export class DataDeleter {
     const { volumes } = this.#cluster.environment;
     let found: DeletedVolume = { state: 'pending', message: '' };
     await this.#user.request(async (registry) => {
-      const { process, running } = this.#cluster.servers.find((each) => each.running?.core.registry === registry) ?? {};
-      if (!process || !running || !volumes) return;
+      const { process } = this.#cluster.servers.find((each) => each.running?.core.registry === registry) ?? {};
+      if (!process || !volumes) return;
       const findDirectory = ({ directory, nodeName }: LocalVolumeLocation) =>
         volumes.callAgent(process, nodeName, async ({ ports: { disk } }) => {
           const { record } = disk.directories.get(directory) ?? {};
           return record && { directory, ...given({ volumeUid: agentParts.lastVolumeOf(record) }) };
         });
-      const ports = { registry, store: running.core.store, world: process.world, findDirectory };
+      const ports = { registry, world: process.world, findDirectory };
       // As in the route, this waits until the server has the revision.
       await registry.history.moment(String(at), { kind: 'linearizable' });
       found = await reattachClaim(ports, this.#place, at, this.#user.context);
