@@ -123,7 +123,7 @@ export const databaseClaims = ['data-database-0', 'wal-database-0'] as const;
 export const databaseHost = 'node-of-database';
 
 /** Only such a run has the contents of volumes, and the tasks that work on them. */
-export function hasDatabase({ steps }: Scenario): boolean {
+function hasDatabase({ steps }: Scenario): boolean {
   return steps.some((step) => 'change' in step && step.change.kind === 'apply' && step.change.workload.database);
 }
 
