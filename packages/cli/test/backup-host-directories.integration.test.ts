@@ -137,9 +137,8 @@ test('a namespace whose pods may not mount the directory can neither back it up 
       metadata: { labels: { 'pod-security.kubernetes.io/enforce': level } },
     });
   await enforce('baseline');
-  await expectRefusals('denied', `the pods of namespace shop may not mount ${data}`).finally(() =>
-    enforce('privileged'),
-  );
+  await expectRefusals('denied', `the pods of namespace shop may not mount ${data}`);
+  await enforce('privileged');
 });
 
 test('an agent that ignores host directories never has them reported as stored or restored', async () => {

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { temporaryDirectory } from '@berth/testing';
 import { afterAll, expect, test } from 'vitest';
 import { makePackageImage } from '../../images/package-image.ts';
-import { type Cluster } from '../../system/support/cluster.ts';
+import type { Cluster } from '../../system/support/cluster.ts';
 import { suiteWithCluster } from '../../system/support/cluster-suite.ts';
 import { root, run } from '../../system/support/command.ts';
 import { until } from '../../system/support/waiting.ts';

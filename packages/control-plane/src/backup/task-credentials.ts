@@ -1,5 +1,5 @@
 import type { TLSSocket } from 'node:tls';
-import { ApiError, nodeTaskPath, unauthorized } from '@berth/api';
+import { ApiError, type HostRestore, nodeTaskPath, unauthorized } from '@berth/api';
 import type { VolumeTask } from '@berth/restic';
 import { messageOf } from '@berth/world';
 import type { FastifyInstance } from 'fastify';
@@ -32,7 +32,7 @@ export async function taskWithCredentials(context: BackupContext, nodeName: stri
           return { ...task, repository };
         }
         const { claim = '', namespace = '' } = claimOf(object, assigned) ?? {};
-        const { copies = [] } = ('host' in task && task.host) || {};
+        const copies = (task as { readonly host?: HostRestore }).host?.copies ?? [];
         await requireHostAccess(
           context,
           { claim, namespace },

@@ -31,6 +31,7 @@ const podWith = (path: string, readOnly = false, claimName = 'data'): Pod => ({
     volumes: [
       { name: 'v', hostPath: { path } },
       { name: 'c', persistentVolumeClaim: { claimName } },
+      { name: 'w', persistentVolumeClaim: { claimName: 'wal' } },
     ],
   },
 });
@@ -98,4 +99,13 @@ test('a repeated command restores a directory in the group of the claims that st
     (each) => claimWith('/srv/data', { [restoreFromAnnotation]: JSON.stringify({ ...texts, bytes: 1, ...each }) }),
   );
   expect([withoutKeptDirectories(volume, kept), unfinishedGroup(kept, 'b')]).toEqual([volume, 'own']);
+});
+
+test.each([
+  ['its copy has failed', [claimWith('/srv/data')], []],
+  ['the saved claim did not list it yet', [], [volume]],
+])('the pods of a copy do not mount the directory of the source although %s', (_title, claims, volumes) => {
+  const saved = { objects: [podWith('/srv/data'), ...claims], volumes };
+  const { objects } = withOwnHostDirectories(saved, { namespace: 'shop', into: 'trial', claim: undefined });
+  expect(objects[0]).toEqual(podWith('/srv/data.copy-trial'));
 });
