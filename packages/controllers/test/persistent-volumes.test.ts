@@ -248,7 +248,7 @@ describe('a bound claim reports what it waits for, since when, until when, and w
     cluster.delete('nodes', 'n1');
     cluster.settle();
     expect(waits()).toMatch(
-      /was deleted or removed.*`berth token create --role agent`.*`berth backup restore --replace`/,
+      /was deleted or removed.*`berth token create --role agent`.*restore the claim from a backup/,
     );
   });
 

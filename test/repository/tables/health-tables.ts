@@ -12,6 +12,10 @@ export const healthTables: readonly TableSource[] = [
     problems.map(([name, { action, meaning }]) => [
       code(name),
       meaning,
-      action.replaceAll('{name}', 'NAME').replaceAll('{object}', 'KIND/NAME').replaceAll('"', '`'),
+      action
+        .replaceAll('{name}', 'NAME')
+        .replaceAll('{namespace}', 'NAMESPACE')
+        .replaceAll('{object}', 'KIND/NAME')
+        .replaceAll('"', '`'),
     ]),
 }));

@@ -15,6 +15,7 @@ import { formatBytes } from '../quantity/byte-text.ts';
 import { resourceAmount } from '../quantity/resource-amount.ts';
 import * as resources from '../resources.ts';
 import { formatAge } from '../text/age.ts';
+import { checkDnsSubdomain } from '../text/name-format.ts';
 import { formatTime, parseTime } from '../text/time.ts';
 import { type HealthProblem, healthProblem, type ListObjects, type ProblemSubject } from './health-problem.ts';
 
@@ -25,7 +26,9 @@ export function backupProblems(list: ListObjects, nowMs: number): readonly Healt
   return [
     ...failedBackups(list(resources.backups)),
     ...list(resources.restores).flatMap(unfinishedRestore),
-    ...list(resources.backupSchedules).flatMap((schedule) => overdue(schedule, nowMs)),
+    ...list(resources.backupSchedules).flatMap((schedule) =>
+      overdue(schedule, nowMs).map((each) => withSelection(each, schedule)),
+    ),
     ...list(resources.persistentVolumeClaims).flatMap((claim) => {
       const error = claim.metadata.annotations?.[restoreErrorAnnotation];
       const subject = subjectOf('PersistentVolumeClaim', claim);
@@ -34,6 +37,26 @@ export function backupProblems(list: ListObjects, nowMs: number): readonly Healt
     ...list(resources.persistentVolumeClaims).flatMap(inconsistentCopy),
     ...list(resources.persistentVolumeClaims).flatMap(oversizedCopy),
   ];
+}
+
+/** Gives the first command of the action the scope and the target of the object. No other backup ends its problem. */
+function withSelection(problem: HealthProblem, { metadata, spec }: Backup | BackupSchedule): HealthProblem {
+  const namespace = ` -n ${metadata.namespace}`;
+  const target = spec.target === 'default' ? '' : ` --target ${argument(spec.target, 'TARGET')}`;
+  return {
+    ...problem,
+    action: problem.action.replace(namespace, (spec.scope === 'Cluster' ? '' : namespace) + target),
+  };
+}
+
+/** Names the newest backup of the claim in the action, if it has one. */
+export function withLastBackup(problem: HealthProblem, claim: PersistentVolumeClaim): HealthProblem {
+  return { ...problem, action: problem.action.replace('BACKUP', argument(lastBackupOf(claim)?.name, 'BACKUP')) };
+}
+
+/** An administrator may paste the command, so a user's text gets into it only if it is a name. */
+function argument(text: string | undefined, placeholder: string): string {
+  return text && checkDnsSubdomain(text) === undefined ? text : placeholder;
 }
 
 function unfinishedRestore(restore: Restore): readonly HealthProblem[] {
@@ -79,7 +102,9 @@ function failedBackups(backups: readonly Backup[]): readonly HealthProblem[] {
     alike.slice(-1).flatMap((newest) => {
       const { finishedAt, message, phase, warning } = newest.status ?? {};
       const text = phase === 'Completed' ? warning : (message ?? phase);
-      return text === undefined ? [] : [healthProblem('BackupFailed', subjectOf('Backup', newest), text, finishedAt)];
+      return text === undefined
+        ? []
+        : [withSelection(healthProblem('BackupFailed', subjectOf('Backup', newest), text, finishedAt), newest)];
     }),
   );
 }

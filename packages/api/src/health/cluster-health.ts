@@ -6,7 +6,7 @@ import type { Kind } from '../kind/kind.ts';
 import * as resources from '../resources.ts';
 import { volumeFaultOf } from '../storage/v1/volume-faults.ts';
 import { formatTime } from '../text/time.ts';
-import { backupProblems } from './backup-health.ts';
+import { backupProblems, withLastBackup } from './backup-health.ts';
 import { claimsDeletedInUse } from './claim-health.ts';
 import {
   type HealthProblem,
@@ -178,13 +178,14 @@ function unavailableApis(list: ListObjects): readonly HealthProblem[] {
 function lostClaims(list: ListObjects): readonly HealthProblem[] {
   return list(resources.persistentVolumeClaims)
     .filter(({ status }) => status?.phase === 'Lost')
-    .map(({ metadata: { name = '', namespace = '' }, spec }) =>
-      healthProblem(
-        'ClaimLost',
-        { kind: 'PersistentVolumeClaim', namespace, name },
-        `volume ${spec?.volumeName} no longer exists or belongs to another claim`,
-      ),
-    );
+    .map((claim) => {
+      const { name, namespace = '' } = claim.metadata;
+      const message = `volume ${claim.spec?.volumeName} no longer exists or belongs to another claim`;
+      return withLastBackup(
+        healthProblem('ClaimLost', { kind: 'PersistentVolumeClaim', namespace, name }, message),
+        claim,
+      );
+    });
 }
 
 function unavailableVolumes(list: ListObjects): readonly HealthProblem[] {
@@ -194,7 +195,10 @@ function unavailableVolumes(list: ListObjects): readonly HealthProblem[] {
     const { name, namespace = '' } = claim.metadata;
     const subject = { kind: 'PersistentVolumeClaim', namespace, name };
     const code = fault.reason === 'DirectoryOutdated' ? 'VolumeOutdated' : 'VolumeUnavailable';
-    const problem = healthProblem(code, subject, `it waits ${fault.message}`, fault.lastTransitionTime);
+    const problem = withLastBackup(
+      healthProblem(code, subject, `it waits ${fault.message}`, fault.lastTransitionTime),
+      claim,
+    );
     return fault.reason === 'DirectoryMayBeMissing' ? { ...problem, severity: 'Warning' } : problem;
   });
 }

@@ -34,7 +34,7 @@ export interface HealthProblem {
 export interface ProblemType {
   readonly severity: Severity;
   readonly meaning: string;
-  /** `{name}` stands for the name of the subject, `{object}` for its kind, name and namespace as arguments of a command. */
+  /** `{name}` and `{namespace}` are those of the subject, and `{object}` has both and its kind as arguments of a command. */
   readonly action: string;
 }
 
@@ -272,11 +272,11 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   ),
   ClaimLost: critical(
     'The volume of a PersistentVolumeClaim no longer exists.',
-    'Restore the volume, or delete the claim and create it again for an empty volume.',
+    'Scale its workloads to zero, and run "berth delete {object}". Then ask an administrator to adopt its directory from "berth volume list -n {namespace}", or run "berth backup restore BACKUP -n {namespace} --claim {name}".',
   ),
   VolumeUnavailable: critical(
     'The directory or the disk of a local volume is missing, or its node was deleted or removed.',
-    'Ask an administrator to check the node, and to look for the data with "berth volume list". If the data is lost, fail over to a standby copy, run "berth backup restore --replace", or delete the claim.',
+    'Ask an administrator to check the node, and to look for the data with "berth volume list -n {namespace}". If the data is lost, fail over to a standby copy, run "berth backup restore BACKUP -n {namespace} --claim {name} --replace", or delete the claim.',
   ),
   VolumeOutdated: critical(
     'A node reports that the directory of a local volume may not have its latest data.',
@@ -284,7 +284,7 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   ),
   VolumeRestoreFailed: warning(
     'The data of a claim could not be restored from a backup.',
-    'Remove the cause, or restore another backup. If the claim kept its data, remove its annotation berth.dev/restore-error.',
+    'Remove the cause and repeat the restore, or restore another backup. If the claim kept its data, remove its annotation berth.dev/restore-error.',
   ),
   RestoreUnfinished: critical(
     'A restore keeps its volumes locked, because its command has not written the objects of the backup.',
@@ -296,19 +296,19 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   ),
   BackupFailed: warning(
     'The newest backup of the cluster or of a namespace failed, is incomplete, or failed its verification.',
-    'Remove the cause and run "berth backup create". To dismiss the problem, run "berth delete {object}".',
+    'Remove the cause and run "berth backup create -n {namespace}". To dismiss the problem, run "berth delete {object}".',
   ),
   BackupInconsistent: warning(
     'The copy of a claim in its newest backup is not consistent, so a database may not start from it.',
-    'Remove the cause in the message and run "berth backup create".',
+    'Remove the cause in the message and run "berth backup create -n {namespace}".',
   ),
   BackupExceedsClaim: warning(
     'The files of a claim in its newest backup are larger than the claim, so a node may refuse to restore them.',
-    'Raise spec.resources.requests.storage of the claim and run "berth backup create".',
+    'Raise spec.resources.requests.storage of the claim and run "berth backup create -n {namespace}".',
   ),
   BackupOverdue: warning(
     'A BackupSchedule has had no complete and consistent backup at its last two times.',
-    'Run "berth backup list" to see why its backups fail or do not finish.',
+    'Run "berth backup list -n {namespace}" to see why its backups fail or do not finish.',
   ),
   ImageUnavailable: warning(
     'No ready node has a loaded image that a workload or a retained revision names.',
@@ -336,7 +336,7 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   ),
   FailoverBlocked: warning(
     'The pods of a claim could not start on the node of its standby copy, so the claim would not fail over.',
-    'Remove the obstacle in the message. If the volume\'s node is lost, "berth volume failover --force" overrides it.',
+    'Remove the obstacle in the message. If the volume\'s node is lost, "berth volume failover {name} -n {namespace} --from NODE --force" overrides it.',
   ),
   Reported: warning(
     'A HealthReport states a problem. The report chooses the severity.',
@@ -371,7 +371,10 @@ export function healthProblem(
     subject,
     message,
     ...(since === undefined ? {} : { since }),
-    action: action.replace('{name}', () => name).replace('{object}', () => object),
+    action: action
+      .replace('{name}', () => name)
+      .replaceAll('{namespace}', () => namespace ?? '')
+      .replace('{object}', () => object),
   };
 }
 

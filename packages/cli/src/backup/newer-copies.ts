@@ -4,6 +4,7 @@ import {
   findObject,
   formatTime,
   isPinClaim,
+  isStandbyOlderThanRestore,
   localVolumeLocation,
   noneIfForbidden,
   type PersistentVolume,
@@ -17,6 +18,7 @@ import {
   volumeHistoryOf,
 } from '@berth/api';
 import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
+import { keptDeletion } from '../restore/claim-deletions.ts';
 import { claimPath, ifStatus, itemsOf } from '../volume/volume-access.ts';
 import { storedPath } from './backups.ts';
 
@@ -42,7 +44,7 @@ const namedBackupsMax = 5;
 /** The lines that name what may have writes that the backup lacks. A source that cannot be read is named too. */
 export async function newerCopies(client: ApiClient, data: RestoredData, moment: Moment): Promise<readonly string[]> {
   if (data.claims.length === 0) return [];
-  const sources = { volumes: volumeCopies, 'host directories': hostDirectories, snapshots, backups };
+  const sources = { volumes: volumeCopies, 'host directories': hostDirectories, 'deleted claims': deletedClaims, snapshots, backups };
   const found = Object.entries(sources).map(([name, list]) =>
     list(client, data, moment).catch((error: unknown) => {
       if (error instanceof ApiFailure) return [`${name} were not checked: ${failureLine(error)}`];
@@ -70,7 +72,8 @@ async function volumeCopies(client: ApiClient, data: RestoredData, moment: Momen
     const copies = [
       ...(data.replaced.includes(name) ? directories(bound, data, moment) : []),
       ...(retained ?? []).map(({ metadata }) => `the retained volume ${metadata.name}`),
-      ...standbyCopy(claim, bound, data),
+      // After its next refresh, a standby copy has the restored data.
+      ...(moment === 'before' || (claim && isStandbyOlderThanRestore(claim)) ? standbyCopy(claim, bound, data) : []),
     ];
     lines.push(...copies.map((copy) => `claim ${name}: ${copy}`));
   }
@@ -122,6 +125,16 @@ function standbyCopy(
   const timeMs = complete?.asOfMs ?? (claim && standbyTimeMs(claim));
   if (timeMs === undefined || !isNewer(timeMs, data)) return [];
   return [`the standby copy of ${formatTime(timeMs)}${nodeName ? ` on ${nodeName}` : ''}, until its next refresh`];
+}
+
+async function deletedClaims(client: ApiClient, data: RestoredData): Promise<readonly string[]> {
+  const lines: string[] = [];
+  for (const name of data.claims) {
+    const kept = await keptDeletion(client, { namespace: data.into, name });
+    if (kept !== undefined && isNewer(kept.deletedAt, data))
+      lines.push(`claim ${name}: the data that was deleted at ${kept.deletedAt}: "${kept.command}"`);
+  }
+  return lines;
 }
 
 async function snapshots(client: ApiClient, data: RestoredData): Promise<readonly string[]> {

@@ -123,6 +123,24 @@ test.concurrent('later workloads that can mount the data are stopped and named, 
   expect(output).toContain('deployment/other is not in the backup, and stays');
 });
 
+test.concurrent('of the runs of CronJobs, only that of a later template is deleted', async () => {
+  const team = await Team.create(cluster);
+  const cronJob = (name: string, image: string) => workload(image, { kind: 'CronJob', name, claims: [] });
+  await team.apply(claim(), workload('db:1'), cronJob('same', 'same:1'), cronJob('changed', 'changed:1'));
+  await team.until('db:1 on nothing');
+  await team.write('precious');
+  await team.backUp();
+  for (const [name, image] of Object.entries({ same: 'same:1', changed: 'changed:bad', added: 'added:1' })) {
+    await team.apply(cronJob(name, image));
+    const { apiVersion, kind, metadata } = await team.read(`/apis/batch/v1/namespaces/${team.name}/cronjobs/${name}`);
+    const ownerReferences = [{ apiVersion, kind, name, uid: metadata['uid'], controller: true }];
+    await team.apply({ ...workload(image, { kind: 'Job', name, claims: [] }), metadata: { name, ownerReferences } });
+  }
+  await team.until('added:1 changed:bad db:1 same:1 on damaged');
+  expect(await team.succeed(restoreOf(team))).toContain('job/changed is not in the backup, and was deleted');
+  await team.until('added:1 db:1 same:1 on precious');
+});
+
 test.concurrent('a failed staging changes no object', async () => {
   const team = await backedUp();
   await writeFile(join(team.directory(), 'large'), Buffer.alloc(4 * 2 ** 20, 1));
@@ -158,6 +176,19 @@ test.concurrent('the restore of one claim names the other revision and the newer
   await team.until('app:3 on precious');
   await cluster.succeed(commandIn(after, 'berth volume adopt'));
   await team.until('app:3 on newer');
+});
+
+test.concurrent('the kept data of a deleted claim is named with the command that brings it back', async () => {
+  const team = await backedUp();
+  await team.write('newer');
+  const volume = `/api/v1/persistentvolumes/${(await cluster.volumeOf(team.name, 'data')).metadata.name}`;
+  await team.succeed('berth delete deployment/app pvc/data');
+  await eventually(() => expect(team.read(volume)).rejects.toThrow('not found'));
+  const [before, after = ''] = (await team.succeed(restoreOf(team))).split('replaces the data');
+  expect(before).toContain('claim data: the data that was deleted at');
+  await team.until('app:1 on precious');
+  await team.succeed(`${commandIn(after, 'berth restore')} --yes`);
+  await team.until('app:1 on newer');
 });
 
 test.concurrent('a retained volume of a deleted claim is named', async () => {

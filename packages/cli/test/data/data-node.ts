@@ -168,7 +168,9 @@ async function openStorage({ agent, dataDir, server, started }: DataNodeOptions,
   const link = { identity: () => agent.identity, servers: () => [server], world, log };
   const { sender } = stack.use(await openVolumeCopies({ ...link, session: {}, volumeTasks, work } as never));
   const pages = createServer(async (request, response) => {
-    if (request.url === '/volumes') response.end(JSON.stringify(await volumeInventory(commands, directories)));
+    const { pathname, searchParams } = new URL(request.url ?? '', 'http://node');
+    const selection = { only: searchParams.get('directory') ?? undefined, retentionMs: volumes.retentionMs };
+    if (pathname === '/volumes') response.end(JSON.stringify(await volumeInventory(commands, directories, selection)));
     else await serveVolumeTask(volumeTasks, world.timers, request, response);
   });
   const addresses = { addressOf: () => server.apiAddress, failed: () => undefined };

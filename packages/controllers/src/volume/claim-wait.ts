@@ -124,7 +124,7 @@ function waitForVolumeNode(nodeName: string, volume: PersistentVolume, view: Vie
     const automatic = fence?.isConfirmed ? `, or wait for the automatic failover after ${2 * fence.seconds}s` : '';
     const outlook = hasCopy
       ? `the Node object was deleted, but the data is still on that machine. To bring the node back with its data, ${rejoin}. To continue on the standby copy without the latest writes, run ${failover}${automatic}`
-      : `the node was deleted or removed, which leaves the data on its machine. To bring the node back with its data, ${rejoin}. If the data is lost, run \`berth backup restore --replace\`, or delete the claim; a StatefulSet creates a new, empty one`;
+      : `the node was deleted or removed, which leaves the data on its machine. To bring the node back with its data, ${rejoin}. If the data is lost, restore the claim from a backup as \`berth status\` shows, or delete the claim; a StatefulSet creates a new, empty one`;
     return { reason: 'NodeRemoved', what, outlook };
   }
   if (!isUnreachable(node)) return waitForDirectory(node, volume);

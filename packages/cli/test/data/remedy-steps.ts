@@ -1,0 +1,90 @@
+import { randomUUID } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { rename, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { type PersistentVolumeClaim, standbyTimeMs } from '@berth/api';
+import { eventually } from '@berth/testing';
+import { realWorld } from '@berth/world';
+import { expect } from 'vitest';
+import type { DataCluster } from './data-cluster.ts';
+import { claim, commandIn, type Team } from './team.ts';
+
+/** The Deployment `app` runs on `node`, and its claim `data` has the rows `precious`. It could also run on `spare`. */
+export interface Scene {
+  readonly cluster: DataCluster;
+  readonly team: Team;
+  readonly node: string;
+  /** A node that has not joined yet. */
+  readonly spare: string;
+  deploy(image: string, options?: { readonly claims?: readonly string[]; readonly replicas?: number }): Promise<void>;
+}
+
+export const restoreOf = ({ name }: Team): string => `berth backup restore good -n ${name}`;
+export const hourly = { 'berth.dev/standby-interval': '1h' };
+export const annotate = (team: Team, annotations: object): Promise<void> =>
+  team.patch(team.claimPath, { metadata: { annotations } });
+export const exceedClaim = (team: Team): Promise<void> =>
+  writeFile(join(team.directory(), 'large'), Buffer.alloc(4 * 2 ** 20, 1));
+
+export async function expandClaim(team: Team, message: string): Promise<void> {
+  expect(message).toMatch(/raise spec.resources.requests.storage/i);
+  await team.apply(claim('data', '10Mi'));
+  await eventually(async () =>
+    expect(await team.read(team.claimPath)).toMatchObject({ status: { capacity: { storage: '10Mi' } } }),
+  );
+}
+
+export function untilCopied(team: Team): Promise<void> {
+  return eventually(
+    async () => expect(standbyTimeMs(await team.read<PersistentVolumeClaim>(team.claimPath))).toBeDefined(),
+    100,
+  );
+}
+
+export async function withStandby({ cluster, spare, team }: Scene, annotations: object = hourly): Promise<void> {
+  await cluster.startNode(spare);
+  await annotate(team, annotations);
+  await untilCopied(team);
+}
+
+export async function deleteNode({ cluster, node }: Scene): Promise<void> {
+  await cluster.stopNode(node);
+  await cluster.succeed(`berth delete node ${node}`);
+}
+
+/** The container keeps writing and restarting, so that no pause holds it. */
+export function restartLoop({ cluster, team }: Scene): Disposable {
+  return realWorld.timers.every(1, () => {
+    writeFileSync(join(team.directory(), 'log'), randomUUID());
+    for (const { containers } of cluster.running(team.name)) (containers as Map<string, string>).set('c', randomUUID());
+  });
+}
+
+/** Moves a directory away, as if its disk were not mounted, and returns the function that brings it back. */
+export async function unmount(path: string, { cluster }: Scene): Promise<() => Promise<void>> {
+  const aside = cluster.path(randomUUID());
+  await rename(path, aside);
+  return async () => {
+    await rm(path, { recursive: true, force: true });
+    await rename(aside, path);
+  };
+}
+
+/** Runs the backup that the message names, and shows that it brings the data back. */
+export async function backUpAndRestore(team: Team, message: string): Promise<void> {
+  await team.succeed(commandIn(message, 'berth backup create').replace('create', 'create again'));
+  await team.write('overwritten');
+  await team.succeed(`berth backup restore again -n ${team.name} --claim data --replace --yes`);
+}
+
+/** Deletes the PersistentVolume in spite of its finalizers, and then the claim, as the remedy says. */
+export async function loseVolume({ cluster, deploy, team }: Scene, reported: () => Promise<string>): Promise<string> {
+  const path = `/api/v1/persistentvolumes/${(await cluster.volumeOf(team.name, 'data')).metadata.name}`;
+  await cluster.fixture.client.json({ method: 'DELETE', path });
+  await team.patch(path, { metadata: { finalizers: null } });
+  const message = await reported();
+  await deploy('app:1', { replicas: 0 });
+  await team.succeed(commandIn(message, 'berth delete'));
+  await eventually(() => expect(team.read(team.claimPath)).rejects.toThrow('not found'));
+  return message;
+}
