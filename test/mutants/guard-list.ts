@@ -75,7 +75,10 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
     },
     {
       name: 'revisions after a restore',
-      code: { 'controllers/src/restore/later-revisions.ts': {}, 'controllers/src/restore/restore-hold.ts': {} },
+      code: {
+        'controllers/src/restore/later-revisions.ts': {},
+        'controllers/src/restore/restore-hold.ts': { except: ['lost', 'advice'] },
+      },
       tests: ['controllers/test/guards/restore-hold.test.ts', 'controllers/test/guards/later-revisions.test.ts'],
     },
     {

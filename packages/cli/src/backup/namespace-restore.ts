@@ -41,6 +41,7 @@ import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { storedPath } from './backups.ts';
 import { laterWorkloadLine, laterWorkloads } from './later-workloads.ts';
+import { movedTags, withImages } from './moved-tags.ts';
 import { checkSameTeam, isForeignLimit } from './namespace-owner.ts';
 import { newerCopies } from './newer-copies.ts';
 import { claimsOf, execute, type Plan } from './restore-execution.ts';
@@ -86,9 +87,12 @@ export async function restoreNamespace(
   const existing = await findObject(client, `/api/v1/namespaces/${encodeURIComponent(into)}`);
   const isNew = existing === undefined;
   if (!isNew && flags.into === undefined) await checkSameTeam(client, contents, existing);
+  const pinned = isNew ? [] : await movedTags(client, into, contents);
+  contents = withImages(contents, pinned);
   let planned = await plan(client, known, contents, into, flags);
   const withheld = claim === undefined ? contents.withheld : [];
   for (const line of [...planned.lines, ...withheld.map((reason) => `Not restored: ${reason}`)]) terminal.line(line);
+  for (const image of pinned) terminal.line(`The tag of an image has moved since the backup, which ran ${image}`);
   const { images = [] } = contents;
   for (const image of new Set(images)) terminal.line(`image ${image} will be restored`);
   if (planned.restorations.length + planned.replaced.size + images.length === 0 && !isNew) {
@@ -98,7 +102,7 @@ export async function restoreNamespace(
   for (const warning of dataWarnings(contents, planned, into, claim)) terminal.line(`Warning: ${warning}`);
   const objects = isNew
     ? undefined
-    : await planWorkloads(client, terminal, planned, { ...flags, backup, into, namespace });
+    : await planWorkloads(client, terminal, planned, { ...flags, backup, into, namespace }, pinned);
   const { snapshot, time } = contents;
   const replaced = [...planned.replaced.keys()].map((each) => each.target.name);
   const copies = { target, namespace, into, snapshot, time, replaced, claims: claimsOf(planned) };
@@ -163,6 +167,7 @@ async function planWorkloads(
   terminal: Terminal,
   planned: Plan,
   flags: NamespaceRestoreFlags & Readonly<Record<'backup' | 'into' | 'namespace', string>>,
+  images: readonly string[],
 ): Promise<RestoreObjects | undefined> {
   const { backup, includeSourceReferences, into, namespace, skipMissing, target } = flags;
   const { restorations, saved } = planned;
@@ -189,7 +194,7 @@ async function planWorkloads(
   );
   const written = restorations.map(({ past }) => past);
   const workloads = [...savedWorkloads(saved, written), ...daemonSets];
-  return { backup, target, namespace, workloads, ...given({ includeSourceReferences, skipMissing }) };
+  return { backup, target, namespace, workloads, images, ...given({ includeSourceReferences, skipMissing }) };
 }
 
 function checkData({ failed, sources }: BackupContents, { claim, skipMissing }: NamespaceRestoreFlags): void {

@@ -77,7 +77,9 @@ export async function runningRevisions(
     return (running.length > 0 ? running : [undefined]).map((revision) => {
       const template = revision ? revisionTemplate(revision) : workload.spec.template;
       const isFromBackup = templates.some((each) => sameTemplate(each, template, [configHashAnnotation]));
-      const origin = isFromBackup ? 'as in the backup' : `which differs from the backup's (${imagesOf(templates[0])})`;
+      const origin = isFromBackup
+        ? "with the backup's template"
+        : `which differs from the backup's (${imagesOf(templates[0])})`;
       const pods = revision ? podsOf(revision) : [];
       const ready = servingPods(pods, () => undefined).length;
       const readiness = pods.length === 0 ? 'it has no pod now' : `${ready} of ${pods.length} pods are ready now`;

@@ -71,7 +71,7 @@ test.concurrent.each(['exists', 'was deleted'])(
     await team.until('app:bad db:1 migration:bad worker:bad on damaged');
     if (state === 'was deleted') {
       await team.succeed('berth delete deployment/db pvc/data');
-      await eventually(() => expect(team.read(team.claimPath)).rejects.toThrow('not found'));
+      await team.untilGone(team.claimPath);
     }
     cluster.slowToStop.add(team.name);
     await team.succeed(`${restoreOf(team)} --no-wait`);
@@ -97,7 +97,7 @@ test.concurrent.each<readonly [string, WorkloadOptions]>([
   const team = await damaged(options);
   const output = await team.succeed(restoreOf(team));
   expect(output).toMatch(
-    /app:bad.* will be stopped.*data is restored\n\w+\/app runs revision \d+ \(app:1\), as in the backup/s,
+    /app:bad.* will be stopped.*data is restored\n\w+\/app runs revision \d+ \(app:1\), with the backup's template/s,
   );
   await team.until('app:1 on precious');
   await team.apply(workload('app:3', options));
@@ -139,6 +139,28 @@ test.concurrent('of the runs of CronJobs, only that of a later template is delet
   await team.until('added:1 changed:bad db:1 same:1 on damaged');
   expect(await team.succeed(restoreOf(team))).toContain('job/changed is not in the backup, and was deleted');
   await team.until('added:1 db:1 same:1 on precious');
+});
+
+test.concurrent('the image of the backup runs although its tag has moved, also after an interruption', async () => {
+  const digestOf = (start: string) => `sha256:${start.padEnd(64, '0')}`;
+  const team = await Team.create(cluster);
+  cluster.tags.set('app:latest', digestOf('1'));
+  await team.apply(claim(), workload('app:latest', { annotations }));
+  await team.until('app:latest on nothing');
+  await team.write('precious');
+  await team.backUp();
+  cluster.tags.set('app:latest', digestOf('bad'));
+  await team.succeed(`berth delete pod ${cluster.running(team.name)[0]?.pod.metadata.name}`);
+  await team.until('app:latest on damaged');
+  await team.run(restoreOf(team), { stopAt: /replaces the data/ });
+  await team.problem('RestoreUnfinished');
+  for (let run = 0; run < 2; run++) {
+    expect(await team.succeed(restoreOf(team))).toContain('has moved since the backup');
+    await team.until(`app:latest@${digestOf('1')} on precious`);
+  }
+  cluster.tags.set('app:latest', digestOf('3'));
+  await team.apply(workload('app:latest', { annotations }));
+  await team.until('app:latest on precious');
 });
 
 test.concurrent('a failed staging changes no object', async () => {
@@ -183,7 +205,7 @@ test.concurrent('the kept data of a deleted claim is named with the command that
   await team.write('newer');
   const volume = `/api/v1/persistentvolumes/${(await cluster.volumeOf(team.name, 'data')).metadata.name}`;
   await team.succeed('berth delete deployment/app pvc/data');
-  await eventually(() => expect(team.read(volume)).rejects.toThrow('not found'));
+  await team.untilGone(volume);
   const [before, after = ''] = (await team.succeed(restoreOf(team))).split('replaces the data');
   expect(before).toContain('claim data: the data that was deleted at');
   await team.until('app:1 on precious');
@@ -196,7 +218,7 @@ test.concurrent('a retained volume of a deleted claim is named', async () => {
   const { name } = (await cluster.volumeOf(team.name, 'data')).metadata;
   await team.patch(`/api/v1/persistentvolumes/${name}`, { spec: { persistentVolumeReclaimPolicy: 'Retain' } });
   await team.succeed('berth delete deployment/app pvc/data');
-  await eventually(() => expect(team.read(team.claimPath)).rejects.toThrow('not found'));
+  await team.untilGone(team.claimPath);
   // The second run finds a claim that the first one has created, and takes over from both Restores.
   expect(await cluster.run(restoreOf(team), { stopAt: /app created again/ })).toContain(`retained volume ${name}`);
   await eventually(async () => expect(await team.run('berth get restores')).toContain('waiting for the restore'), 200);

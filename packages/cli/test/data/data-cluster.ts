@@ -31,6 +31,9 @@ export class DataCluster implements AsyncDisposable {
   readonly fixture: ClusterFixture;
   /** In these namespaces, pods with the tag `bad` do not stop. */
   readonly slowToStop: Set<string> = new Set();
+  /** The digests that tags have in the registry. */
+  readonly tags: Map<string, string> = new Map();
+  readonly #imageIds = new Map<unknown, string>();
   readonly #started = new Map<string, StartedPod>();
   readonly #nodes = new Map<string, AsyncDisposable>();
 
@@ -72,6 +75,7 @@ export class DataCluster implements AsyncDisposable {
       started: this.#started,
       volumeOf: (namespace, claim) => this.volumeOf(namespace, claim),
       run: (pod) => this.#run(pod),
+      imageIdOf: (pod) => this.#imageIdOf(pod),
       mayStop: (pod) => !(imageOf(pod).endsWith(':bad') && this.slowToStop.has(pod.metadata.namespace ?? '')),
     });
     this.#nodes.set(name, node);
@@ -121,10 +125,17 @@ export class DataCluster implements AsyncDisposable {
     await this.fixture[Symbol.asyncDispose]();
   }
 
+  #imageIdOf(pod: Pod): string {
+    const id =
+      this.#imageIds.get(pod.metadata.uid) ?? [imageOf(pod), this.tags.get(imageOf(pod)) ?? []].flat().join('@');
+    this.#imageIds.set(pod.metadata.uid, id);
+    return id;
+  }
+
   #run(pod: Pod): PodState {
     const paths = this.running(pod.metadata.namespace).flatMap((each) => each.paths.filter(existsSync));
     const image = imageOf(pod);
-    if (image.endsWith(':bad')) for (const path of paths) writeFileSync(join(path, 'rows'), 'damaged');
+    if (this.#imageIdOf(pod).includes(':bad')) for (const path of paths) writeFileSync(join(path, 'rows'), 'damaged');
     else if (image.startsWith('app:') && (paths.length === 0 || paths.map(rowsIn).includes('damaged')))
       return 'crashing';
     return image.startsWith('once:') ? 'done' : 'healthy';

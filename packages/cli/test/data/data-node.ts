@@ -42,6 +42,8 @@ export interface DataNodeOptions {
   volumeOf(namespace: string, claim: string): Promise<PersistentVolume>;
   /** Stands for the containers. It is called repeatedly while the pod runs. */
   run(pod: Pod): PodState;
+  /** The ID of the image that the pod has started with. */
+  imageIdOf(pod: Pod): string;
   mayStop(pod: Pod): boolean;
 }
 
@@ -92,7 +94,11 @@ export async function openDataNode(options: DataNodeOptions): Promise<AsyncDispo
 }
 
 /** Undefined while the pod waits for a volume. */
-async function syncPod({ mayStop, run, started, volumeOf }: DataNodeOptions, volumes: LocalVolumes, pod: Stored<Pod>) {
+async function syncPod(
+  { imageIdOf, mayStop, run, started, volumeOf }: DataNodeOptions,
+  volumes: LocalVolumes,
+  pod: Stored<Pod>,
+) {
   const { deletionTimestamp, namespace = '', uid } = pod.metadata;
   if (deletionTimestamp !== undefined && (!started.has(uid) || mayStop(pod))) {
     started.delete(uid);
@@ -103,7 +109,7 @@ async function syncPod({ mayStop, run, started, volumeOf }: DataNodeOptions, vol
   const paths = started.get(uid)?.paths ?? (await Promise.all(podClaims(pod).map(mount)).catch(() => undefined));
   if (paths === undefined) return undefined;
   started.set(uid, { pod, paths, containers: new Map(pod.spec.containers.map(({ name }) => [name, uid])) });
-  const status = statusOf(pod, run(pod), (image) => image);
+  const status = statusOf(pod, run(pod), () => imageIdOf(pod));
   const containerStatuses = status?.containerStatuses?.map((each) => ({ ...each, containerID: `docker://${uid}` }));
   return { ...status, containerStatuses };
 }

@@ -63,6 +63,18 @@ test.concurrent('a refused restore and a refused adoption succeed with the flags
     );
   }));
 
+test.concurrent('a restore that waits for a pod on a lost node continues after the removal that it names', () =>
+  expectSurvival(async ({ spare, team }) => {
+    await team.backUp();
+    await cluster.startNode(spare);
+    await team.apply(workload('migration:bad', { kind: 'Job', claims: [], pod: { nodeName: spare } }));
+    await team.until('app:1 migration:bad on damaged');
+    await cluster.stopNode(spare);
+    await team.succeed(`${restoreOf(team)} --replace --yes --no-wait`);
+    const removal = await eventually(async () => commandIn(await team.run('berth get restores'), 'berth node'), 200);
+    await cluster.succeed(`${removal} --yes`);
+  }));
+
 test.concurrent('a role that cannot end the wait of a Restore is warned, and restores stopped workloads', () =>
   expectSurvival(async ({ deploy, team }) => {
     await team.backUp();

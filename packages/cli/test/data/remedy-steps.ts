@@ -85,6 +85,6 @@ export async function loseVolume({ cluster, deploy, team }: Scene, reported: () 
   const message = await reported();
   await deploy('app:1', { replicas: 0 });
   await team.succeed(commandIn(message, 'berth delete'));
-  await eventually(() => expect(team.read(team.claimPath)).rejects.toThrow('not found'));
+  await team.untilGone(team.claimPath);
   return message;
 }

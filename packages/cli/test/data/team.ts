@@ -1,6 +1,6 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { ComparedObject, HealthResponse, ProblemCode } from '@berth/api';
+import { type ComparedObject, findObject, type HealthResponse, type ProblemCode } from '@berth/api';
 import { eventually } from '@berth/testing';
 import { expect } from 'vitest';
 import { type CommandOptions, type DataCluster, imageOf, rowsIn } from './data-cluster.ts';
@@ -124,6 +124,10 @@ export class Team {
 
   until(state: string): Promise<void> {
     return eventually(async () => expect(this.state()).toBe(state));
+  }
+
+  untilGone(path: string): Promise<void> {
+    return eventually(async () => expect(await findObject(this.cluster.fixture.client, path)).toBeUndefined());
   }
 
   async backUp(name = 'good'): Promise<void> {

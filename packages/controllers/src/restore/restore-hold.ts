@@ -1,6 +1,7 @@
-import { hasUnwrittenObjects, type Restore, resources, type Stored } from '@berth/api';
+import { hasUnwrittenObjects, type Pod, type Restore, resources, type Stored } from '@berth/api';
 import type { View, Write } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';
+import { isUnreachable } from '../volume/claim-wait.ts';
 import { leftoversOf } from './later-revisions.ts';
 
 interface Hold {
@@ -24,5 +25,11 @@ export function restoreHold(restore: Stored<Restore>, locked: number, view: View
   if (hasUnwrittenObjects(restore)) return { message: 'waiting for the objects of the backup', writes: [] };
   const { objects: left, writes } = leftoversOf(namespace, objects.workloads ?? [], view);
   const names = left.map(({ metadata }) => metadata.name).join(', ');
-  return left.length === 0 ? undefined : { message: `stopping what is not in the backup: ${names}`, writes };
+  const lost = left
+    .map((each) => (each as Partial<Pod>).spec?.nodeName ?? '')
+    .find((name) => isUnreachable(view.of(resources.nodes).get(name)));
+  const advice = lost
+    ? `. Node ${lost} is unreachable: if it is permanently lost, run "berth node remove ${lost}"`
+    : '';
+  return left.length === 0 ? undefined : { message: `stopping what is not in the backup: ${names}${advice}`, writes };
 }

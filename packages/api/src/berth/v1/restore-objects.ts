@@ -18,6 +18,7 @@ export interface RestoreObjects {
   readonly skipMissing?: boolean;
   readonly includeSourceReferences?: boolean;
   readonly workloads?: readonly RestoreWorkload[];
+  readonly images?: readonly string[];
 }
 
 const workload: Message<RestoreWorkload> = message({
@@ -40,6 +41,7 @@ export const restoreObjects: Message<RestoreObjects> = message({
     skipMissing: flag(4, 'The command had --skip-missing.'),
     includeSourceReferences: flag(5, 'The command had --include-source-references.'),
     workloads: list(6, 'The workloads whose later revisions are stopped before the volumes are unlocked.', workload),
+    images: texts(7, 'The images whose tags have moved since the backup, as TAG@DIGEST. The workloads get these.'),
   },
 });
 
