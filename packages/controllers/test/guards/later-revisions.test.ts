@@ -1,4 +1,4 @@
-import { marksOf, type RestoreWorkload, revisionTemplate } from '@berth/api';
+import { marksOf, type RestoreWorkload, revisionTemplate, withWorkloadMarks } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { FakeCluster } from '../../../../test/support/controllers/fake-cluster.ts';
 import {
@@ -137,4 +137,43 @@ test('the pods of a stopped Deployment are waited for before its ReplicaSet has 
   const { change, web } = backedUp('Deployment');
   change({ replicas: 0 });
   expect(leftoversOf('default', [], web.cluster).objects).toHaveLength(3);
+});
+
+test.each([
+  ['apps/v1', 'DaemonSet'],
+  ['apps/v1', 'StatefulSet'],
+  ['v1', 'ReplicationController'],
+])('the pod of a deleted %s %s is waited for', (apiVersion, kind) => {
+  const cluster = new FakeCluster();
+  const ownerReferences = [{ apiVersion, kind, name: 'gone', uid: 'gone', controller: true }];
+  cluster.create('pods', { metadata: { name: 'a', namespace: 'default', ownerReferences }, spec: { containers: [] } });
+  expect(leftoversOf('default', [], cluster).objects).toHaveLength(1);
+});
+
+test('without saved revisions, only the template of the spec stays', () => {
+  const { web } = backedUp('Deployment', monitored);
+  const writes = () => leftoversOf('default', [{ kind: 'Deployment', name: 'web' }], web.cluster).writes;
+  expect(writes()).toEqual([]);
+  web.release('web', 'pinned');
+  expect(writes()).toMatchObject([{ kind: 'delete' }]);
+});
+
+test('the saved revision may restart with its restored configuration', () => {
+  const { leftovers, roll, web } = backedUp('Deployment', { ...monitored, 'berth.dev/follow-config': 'true' });
+  roll('crashing');
+  web.cluster.edit(web.resource, 'default/web', (old) => withWorkloadMarks(old, { stableHash: 'restored' }));
+  web.pass(2);
+  expect([web.pods('web').length, leftovers().objects]).toEqual([4, []]);
+});
+
+test('a revision and a pod that are being deleted are waited for without further writes', () => {
+  const { leftovers, revision, roll, web } = backedUp('StatefulSet', monitored);
+  roll('bad');
+  web.release('web', 'saved');
+  const key = `default/${revision('bad')?.metadata.name}`;
+  for (const finalizers of [['example.com/slow'], []]) {
+    web.cluster.edit('controllerrevisions.apps', key, ({ metadata }) => ({ metadata: { ...metadata, finalizers } }));
+    web.cluster.apply(leftovers());
+    expect([leftovers().objects.length, leftovers().writes]).toEqual([finalizers.length || 3, []]);
+  }
 });
