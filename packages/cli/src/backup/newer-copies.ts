@@ -44,7 +44,13 @@ const namedBackupsMax = 5;
 /** The lines that name what may have writes that the backup lacks. A source that cannot be read is named too. */
 export async function newerCopies(client: ApiClient, data: RestoredData, moment: Moment): Promise<readonly string[]> {
   if (data.claims.length === 0) return [];
-  const sources = { volumes: volumeCopies, 'host directories': hostDirectories, 'deleted claims': deletedClaims, snapshots, backups };
+  const sources = {
+    volumes: volumeCopies,
+    'host directories': hostDirectories,
+    'deleted claims': deletedClaims,
+    snapshots,
+    backups,
+  };
   const found = Object.entries(sources).map(([name, list]) =>
     list(client, data, moment).catch((error: unknown) => {
       if (error instanceof ApiFailure) return [`${name} were not checked: ${failureLine(error)}`];
