@@ -210,7 +210,6 @@ export {
   type RestoreStatus,
 } from './berth/v1/restore.ts';
 export {
-  objectsWrittenAnnotation,
   type RestoreObjects,
   type RestoreWorkload,
   restoreCommandOf,
@@ -269,6 +268,7 @@ export {
   lastBackupInconsistencyAnnotation,
   lastBackupOf,
   lastBackupTimeAnnotation,
+  objectsWrittenAnnotation,
   type RestoreSource,
   recoveredAtAnnotation,
   recoveryRetentionDays,

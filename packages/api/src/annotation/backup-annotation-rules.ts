@@ -1,4 +1,3 @@
-import { objectsWrittenAnnotation } from '../berth/v1/restore-objects.ts';
 import {
   backupExcludeAnnotation,
   backupHookError,
@@ -11,6 +10,7 @@ import {
   lastBackupErrorAnnotation,
   lastBackupInconsistencyAnnotation,
   lastBackupTimeAnnotation,
+  objectsWrittenAnnotation,
   postBackupPrefix,
   preBackupPrefix,
   recoveredAtAnnotation,

@@ -78,11 +78,8 @@ function laterRevisions(namespace: string, { kind, name, revisions = [] }: Resto
   const deletions = later
     .filter((each) => !isDeleting(each))
     .map((each): Write => ({ kind: 'delete', resource, key: objectKey(each), uid: each.metadata.uid }));
-  const isMarked = marked === undefined || marked === restored;
-  return {
-    objects: later,
-    writes: isMarked ? deletions : [{ kind: 'update', resource, object: marked }, ...deletions],
-  };
+  const object = marked === restored ? undefined : marked;
+  return { objects: later, writes: object ? [{ kind: 'update', resource, object }, ...deletions] : deletions };
 }
 
 /** Forgets the rollout from the later revision to this one, which ran without the data. */

@@ -2,9 +2,6 @@ import { required } from '../../schema/field.ts';
 import { choice, flag, list, text, texts } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
 
-/** On a Restore with `spec.objects`: its client has written the objects. */
-export const objectsWrittenAnnotation = 'berth.dev/objects-written';
-
 export interface RestoreWorkload {
   readonly kind: 'Deployment' | 'StatefulSet' | 'DaemonSet';
   readonly name: string;

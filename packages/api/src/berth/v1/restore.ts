@@ -1,4 +1,4 @@
-import { restoreSourceOf } from '../../core/v1/backup-annotations.ts';
+import { objectsWrittenAnnotation, restoreSourceOf } from '../../core/v1/backup-annotations.ts';
 import type { RestoredHostDirectory } from '../../core/v1/host-directories.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
@@ -9,7 +9,7 @@ import { choice, flag, int32, list, nested, text, texts, time } from '../../sche
 import { mergedBy } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
-import { objectsWrittenAnnotation, type RestoreObjects, restoreObjects } from './restore-objects.ts';
+import { type RestoreObjects, restoreObjects } from './restore-objects.ts';
 
 export interface RestoreClaim {
   readonly name: string;

@@ -25,6 +25,8 @@ export const restoreErrorAnnotation = 'berth.dev/restore-error';
 export const restoreIncompleteAnnotation = 'berth.dev/restore-incomplete';
 /** On such an object: the UIDs of the owners that the restore has yet to create, separated by commas. */
 export const restoreOwnersAnnotation = 'berth.dev/restore-owners';
+/** On a Restore with `spec.objects`: its client has written the objects. */
+export const objectsWrittenAnnotation = 'berth.dev/objects-written';
 /** On a volume: the `RestoreSource` that it is being filled from. No pod can mount it meanwhile. */
 export const restoringAnnotation = 'berth.dev/restoring';
 /** On a volume: the `id` of the last completed restore. */
