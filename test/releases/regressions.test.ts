@@ -47,6 +47,12 @@ const cases: readonly (readonly [string, Partial<Setup>, ...Step[]])[] = [
     { ...release, isHurried: true },
     { ...crash, with: 'prefix' },
   ],
+  [
+    'a migration fails before the verdict on the previous release',
+    stopFirst,
+    { ...release, fault: 'exits', isHurried: true },
+    badMigration,
+  ],
   ['a release without surge is refused', recreate, { do: 'release', fault: 'refused' }],
   ['a release without surge is never scheduled', recreate, { do: 'release', fault: 'unschedulable' }],
   ['a canary exits with 0', { strategy: 'timedCanary' }, { do: 'release', fault: 'exits' }],

@@ -1,5 +1,7 @@
 import {
   type HealthReport,
+  hasAutoRollback,
+  isProven,
   labelSelectorTerms,
   matchesLabels,
   monitorSeconds,
@@ -12,7 +14,7 @@ import {
 import type { AnyObject, Controller, ObjectKey, Plan, View } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
-import { looksUnhealthy } from '../replica-health.ts';
+import { looksUnhealthy, replicaHealth, replicaLimits } from '../replica-health.ts';
 import { dryRunWrites, proofWrites, recordWrites, refusalWrites } from '../rollout/revision-writes.ts';
 import { requeueAfter } from '../rollout/rollout.ts';
 import { type Phase, rolloutPhase } from '../rollout/rollout-phase.ts';
@@ -73,7 +75,7 @@ function planOf(rollout: DeploymentRollout, phase: Phase<Stored<ReplicaSet>>, se
       return starting(rollout, wokenRevision(rollout, rollout.view));
     case 'awaitingJob':
     case 'awaitingAdmission': {
-      if (phase.served === undefined || total(rollout.target.old, specSize) === 0)
+      if (phase.served === undefined || total(rollout.target.old, specSize) === 0 || runsOnlyFailedPods(rollout))
         return starting(rollout, phase.served);
       const writes = [...deploymentReport(rollout, phase).writes, ...dryRunWrites(rollout, phase)];
       return { writes, ...requeueAfter([phase.recheckInMs]) };
@@ -91,10 +93,19 @@ function planOf(rollout: DeploymentRollout, phase: Phase<Stored<ReplicaSet>>, se
   }
 }
 
+/** A release that has stopped the stable pods can be superseded before its verdict, by one that then waits. */
+function runsOnlyFailedPods({ deployment, now, podsOf, serving: { stable }, target, view }: DeploymentRollout): boolean {
+  if (!hasAutoRollback(deployment) || !isProven(stable) || specSize(stable) > 0) return false;
+  const pods = target.old.flatMap((set) => podsOf(set));
+  const limits = replicaLimits(deployment);
+  return pods.length > 0 && pods.every((pod) => replicaHealth(pod, limits, view, now).kind === 'failing');
+}
+
 /** Gives all replicas to an earlier revision. Without one, it writes nothing, because a status would call the rollout complete. */
 function starting(rollout: DeploymentRollout, set: AnyObject | undefined): Plan {
   if (set === undefined) return { writes: [], requeueAfterMs: stepPollMs };
-  const old = new Map([[set.metadata.name, specReplicasOf(rollout.deployment)]]);
+  const old = new Map(rollout.target.old.map(({ metadata }) => [metadata.name, 0]));
+  old.set(set.metadata.name, specReplicasOf(rollout.deployment));
   // The current revision gets its number last, so that it still counts as untried after an interruption.
   return { writes: updateWrites(rollout, { current: 0, old }).toReversed() };
 }
