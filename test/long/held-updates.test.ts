@@ -81,13 +81,9 @@ async function overHttp1(node: string, { body, ...line }: Message): Promise<Repl
 
 async function overHttp2(session: ClientHttp2Session, { body, method, path }: Message): Promise<Reply> {
   const stream = session.request({ ':authority': host, ':method': method, ':path': path }).end(body);
-  const [headers] = await once(stream, 'response');
-  return {
-    status: headers[':status'],
-    body: await text(stream).catch((cause: unknown) => {
-      throw new Error(`${method}: reset with code ${stream.rstCode} after ${JSON.stringify(headers)}`, { cause });
-    }),
-  };
+  // Node.js can end the stream of a short response before a later reader has seen its body.
+  const [[headers], received] = await Promise.all([once(stream, 'response'), text(stream)]);
+  return { status: headers[':status'], body: received };
 }
 
 const list = (node = 'node-1') => overHttp1(node, { method: 'GET', path: '/' });

@@ -5,7 +5,7 @@ import type { PodGroup } from './pods.ts';
 import { type Workload, withContainers } from './workloads.ts';
 
 /** A deploy fails if a routed port accepts no connection for this long after `healthcheck.start_period`. */
-export const portWaitSeconds = 120;
+const portWaitSeconds = 120;
 
 /** A Service that an Ingress leads to. */
 export interface Backend {
