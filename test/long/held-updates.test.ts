@@ -164,12 +164,15 @@ test('20 stop-first updates fail no request, and deliver none twice', async () =
 
 test('a release that listens on another port fails its deploy, and its requests stop waiting', async () => {
   const deploying = deploy(21, { port: 9090 });
-  await expect.poll(() => list(), { timeout: 120_000 }).toMatchObject({ status: 503 });
+  // Nodes on one machine share their connections among their proxies, and each proxy has its own time limit.
+  const statuses = async () =>
+    new Set((await Promise.all(Array.from({ length: 30 }, () => list()))).map(({ status }) => status));
+  await expect.poll(statuses, { timeout: 120_000, interval: 6_000 }).toEqual(new Set([503]));
   const { code, stderr, stdout } = await deploying;
   expect([code, stdout + stderr]).toEqual([1, expect.stringContaining('web accepts no connection on port 8080')]);
   // A request that waited would reach the corrected release.
-  const [reply, corrected] = await Promise.all([list(), deploy(22)]);
-  expect([reply.status, corrected.code]).toEqual([503, 0]);
+  const [later, corrected] = await Promise.all([statuses(), deploy(22)]);
+  expect([later, corrected.code]).toEqual([new Set([503]), 0]);
 });
 
 test('after that outage, a restart and the deletion of the pod fail no request', async () => {

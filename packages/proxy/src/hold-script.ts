@@ -95,7 +95,7 @@ core.register_action("hold", { "http-req", "tcp-req" }, function(txn, name)
   local backend, began_ms = by_name[name], clock_ms()
   local waited_ms = tonumber(txn:get_var("txn.waited")) or 0
   if backend.stays_awake then
-    backend.empty_since_ms = backend.empty_since_ms or began_ms
+    backend.empty_since_ms = backend.empty_since_ms or began_ms - waited_ms
     waited_ms = math.max(waited_ms, began_ms - backend.empty_since_ms)
   end
   if count(backend[2]) >= ${Math.min(heldRequestsMax, Math.ceil(totalMax / 2))} or count("all") >= ${totalMax} then return announce(backend) end

@@ -94,7 +94,14 @@ function planOf(rollout: DeploymentRollout, phase: Phase<Stored<ReplicaSet>>, se
 }
 
 /** A release that has stopped the stable pods can be superseded before its verdict, by one that then waits. */
-function runsOnlyFailedPods({ deployment, now, podsOf, serving: { stable }, target, view }: DeploymentRollout): boolean {
+function runsOnlyFailedPods({
+  deployment,
+  now,
+  podsOf,
+  serving: { stable },
+  target,
+  view,
+}: DeploymentRollout): boolean {
   if (!hasAutoRollback(deployment) || !isProven(stable) || specSize(stable) > 0) return false;
   const pods = target.old.flatMap((set) => podsOf(set));
   const limits = replicaLimits(deployment);
