@@ -184,3 +184,19 @@ test('an update that removes a routed port must answer requests, and succeeds on
   cluster.recentTraffic = { image: 'v2', requests: 10 };
   expect(await deployed(file('v2', [80]))).toBe(0);
 });
+
+test('a stop-first update never shows a failure after the rollback of a canary', async () => {
+  const { cluster, deployed } = await open();
+  const web = { image: 'web:1-80', 'x-berth-host': 'shop.test', 'x-berth-canary': '50%:60s' };
+  expect(await deployed({ web })).toBe(0);
+  expect(await deployed({ web: { ...web, image: 'web:2-80-crash' } })).toBe(3);
+  await cluster.world.runFor(30_000);
+  const failed = cluster.list(resources.deployments)[0]?.status?.observedGeneration;
+  const reasons = new Set<string | undefined>();
+  using _watch = cluster.core.cache.onChange(() => {
+    const { conditions = [], observedGeneration } = cluster.list(resources.deployments)[0]?.status ?? {};
+    if (observedGeneration !== failed) for (const { reason } of conditions) reasons.add(reason);
+  });
+  expect(await deployed({ web: { ...web, image: 'web:3-80', 'x-berth-canary': undefined } })).toBe(0);
+  expect(reasons).not.toContain('ProgressDeadlineExceeded');
+});

@@ -42,9 +42,18 @@ export function withProgress(conditions: Conditions, reason: Reason, message: st
     : renewed(conditions, reason, message, now);
 }
 
+/** With `Recreate`, a new template has no ReplicaSet until the old pods have stopped, and must not seem to have failed. */
+function withoutEarlierFailure({ current, deployment: { metadata, status }, serving }: DeploymentRollout): Conditions {
+  const conditions = status?.conditions ?? [];
+  const isNew = current === undefined && status?.observedGeneration !== metadata.generation;
+  const isOver = isNew || (serving.rejected === undefined && findCondition(conditions, rolledBack) !== undefined);
+  return isOver ? conditions.filter(({ reason }) => reason !== 'ProgressDeadlineExceeded') : conditions;
+}
+
 /** Records a pause or resume in the `Progressing` condition, so that the deadline does not run during the pause. */
-export function withPauseCondition({ deployment, now }: DeploymentRollout): Conditions {
-  const conditions = deployment.status?.conditions ?? [];
+export function withPauseCondition(rollout: DeploymentRollout): Conditions {
+  const { deployment, now } = rollout;
+  const conditions = withoutEarlierFailure(rollout);
   const { reason } = findCondition(conditions, progressing) ?? {};
   if (!hasDeadline(deployment) || reason === 'ProgressDeadlineExceeded') return conditions;
   if (deployment.spec.paused === true) return withProgress(conditions, 'DeploymentPaused', 'Deployment is paused', now);
