@@ -18,10 +18,10 @@ function release(image: string, container: object = {}) {
   running.pass(4);
   const key = `default/${running.pods('web').find((pod) => imageOf(pod) === image)?.metadata.name}`;
   const time = (seconds = 0) => formatTime(running.cluster.now.wallMs + seconds * 1_000);
-  const report = (restartCount: number, own: object): void => {
+  const report = (restartCount: number, own: object, lastState: object = {}): void => {
     running.cluster.editStatus('pods', key, {
       conditions: [{ type: 'Ready', status: 'False', lastTransitionTime: time() }, own],
-      containerStatuses: [{ name: 'c', restartCount, state: { running: { startedAt: time(-3) } } }],
+      containerStatuses: [{ name: 'c', restartCount, lastState, state: { running: { startedAt: time(-3) } } }],
     });
   };
   const rollbackAfter = (seconds: number) => {
@@ -43,6 +43,20 @@ test('quick restarts cause a rollback only once the crashes have gone on for 10 
   expect(rollbackAfter(6)).toBeUndefined();
   report(11, crashes(10));
   expect(rollbackAfter(6)).toMatchObject({ reason: 'Crash', message: expect.stringContaining('restarted 11 times') });
+});
+
+test('a second crash after a run of 10 s causes a rollback', () => {
+  const { report, rollbackAfter, time } = release('unready');
+  const crashAfter = (seconds: number) =>
+    report(
+      2,
+      { type: repeatedCrashesCondition, status: 'True', lastTransitionTime: time(), lastProbeTime: time() },
+      { terminated: { exitCode: 0, startedAt: time(-seconds), finishedAt: time() } },
+    );
+  crashAfter(9);
+  expect(rollbackAfter(6)).toBeUndefined();
+  crashAfter(10);
+  expect(rollbackAfter(6)).toMatchObject({ reason: 'Crash' });
 });
 
 test.each([

@@ -61,14 +61,23 @@ export function hasPendingRestart(pod: Pod): boolean {
  * The restart count for thresholds that assume Kubernetes' back-off. For a pod with Docker's much shorter delays, it is
  * the count that this back-off would have reached during the present series of crashes.
  */
-export function pacedRestartCount(pod: Pod, { restartCount = 0 }: ContainerStatus): number {
+export function pacedRestartCount(pod: Pod, { lastState, restartCount = 0 }: ContainerStatus): number {
   const crashes = restartCount === 0 ? undefined : podCondition(pod, repeatedCrashesCondition);
   if (crashes === undefined) return restartCount;
   if (crashes.status !== 'True') return 0;
-  const [firstMs = 0, lastMs = 0] = [crashes.lastTransitionTime, crashes.lastProbeTime].map((time) =>
-    parseTime(time ?? ''),
+  const { finishedAt, startedAt } = lastState?.terminated ?? {};
+  // The series begins at the second crash, so its times alone would miss two crashes that were far apart.
+  const spanMs = Math.max(
+    msBetween(crashes.lastTransitionTime, crashes.lastProbeTime),
+    msBetween(startedAt, finishedAt),
   );
-  return Math.min(restartCount, 1 + Math.floor(Math.log2(1 + Math.max(0, lastMs - firstMs) / kubernetesBackoffMs)));
+  return Math.min(restartCount, 1 + Math.floor(Math.log2(1 + spanMs / kubernetesBackoffMs)));
+}
+
+/** 0 if a time is unknown, or is the Unix epoch as for a container that never ran. */
+function msBetween(from = '', to = ''): number {
+  const [fromMs, toMs] = [parseTime(from), parseTime(to)];
+  return fromMs && toMs ? Math.max(0, toMs - fromMs) : 0;
 }
 
 /** How long a container may take to pass its startup probe: a health check's start period and retries. */
