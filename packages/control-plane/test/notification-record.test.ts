@@ -195,3 +195,9 @@ test("a user's text cannot add a line, a mention or a link", () => {
   expect(text).toContain('shop/a b: &lt;!channel&gt; @\u200bhere &amp; [a]\u200b(b) Resolved \n');
   expect(flags).toMatchObject({ mrkdwn: false, parse: 'none', link_names: false });
 });
+
+test('an outage does not wait for a problem that began later', () => {
+  const leader = new Leader();
+  const outage = healthProblem('WorkloadUnavailable', web, 'it has no ready replica');
+  expect([...leader.sees(1, [outage]), ...leader.sees(0.5, [outage, job('a')])]).toEqual(one('shop/web'));
+});

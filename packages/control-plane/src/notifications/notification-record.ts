@@ -132,8 +132,10 @@ function dueBeginnings(entries: readonly Entry[], { isRestarting, nodesOf, probl
     .filter((entry) => entry.state === 'pending')
     .filter((entry) => problems.has(entry.key) && !(followsFrom(losses, entry) && isExplained(entry.problem)));
   const lasted = waiting.filter(({ seen }) => seen > lasting);
-  // They wait up to a minute for the problems that began after them.
-  const isDue = lasted.length === waiting.length || lasted.some(({ seen }) => seen > lasting + minute);
+  // They wait up to a minute for the problems that began after them, unless a workload is down.
+  const isDue =
+    lasted.length === waiting.length ||
+    lasted.some(({ problem, seen }) => seen > lasting + minute || problem.code === 'WorkloadUnavailable');
   const worse = entries.filter(
     ({ key, problem, state }) =>
       state === 'announced' && problem.severity === 'Warning' && problems.get(key)?.severity === 'Critical',
