@@ -53,6 +53,13 @@ const cases: readonly (readonly [string, Partial<Setup>, ...Step[]])[] = [
     { ...release, fault: 'exits', isHurried: true },
     badMigration,
   ],
+  [
+    'a stack loses its host after an abort',
+    { tool: 'stack', strategy: 'timedCanary' },
+    release,
+    abort,
+    { do: 'removeField', field: 'host' },
+  ],
   ['a release without surge is refused', recreate, { do: 'release', fault: 'refused' }],
   ['a release without surge is never scheduled', recreate, { do: 'release', fault: 'unschedulable' }],
   ['a canary exits with 0', { strategy: 'timedCanary' }, { do: 'release', fault: 'exits' }],

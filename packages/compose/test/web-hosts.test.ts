@@ -79,7 +79,7 @@ test.each<[string, object, string | undefined, unknown]>([
     'a start period',
     { ...hosted, healthcheck: { start_period: '5m' } },
     'true',
-    { ...portProbe, failureThreshold: 420 },
+    { ...portProbe, failureThreshold: 300 },
   ],
   [
     'a health check',
@@ -89,7 +89,9 @@ test.each<[string, object, string | undefined, unknown]>([
   ],
   ['its own setting', { ...hosted, deploy: { labels: { 'berth.dev/hold-requests': 'false' } } }, 'false', portProbe],
 ])('the held requests and the startup probe of a service with %s', (_title, service, holds, probe) => {
-  const { metadata, spec } = withService(service).find<Deployment>('Deployment', 'web');
+  const converted = withService({ restart: 'always', ...service });
+  expect(converted.warnings.join()).not.toContain('no health check runs');
+  const { metadata, spec } = converted.find<Deployment>('Deployment', 'web');
   expect(metadata.annotations?.['berth.dev/hold-requests']).toBe(holds);
   expect(spec.template.spec?.containers[0]?.startupProbe).toEqual(probe);
 });

@@ -1,4 +1,4 @@
-import { deepEqual, monitorSeconds, waitsForPromotion, waitsForWorkloads } from '@berth/api';
+import { deepEqual, isPodReady, monitorSeconds, waitsForPromotion, waitsForWorkloads } from '@berth/api';
 import {
   hasAppliedTemplate,
   inStartOrder,
@@ -188,6 +188,8 @@ async function nextStep(
   const monitor = (workload.metadata.generation ?? 0) > 1 ? monitorSeconds(workload.metadata) : undefined;
   const hasFailed =
     state.phase === 'failed' && (monitor === undefined || nowMs - each.sinceMs > monitor * 1_000 + rollbackGraceMs);
+  // A check that has passed since does not explain a later failure.
+  if (before?.isStarting && pods.some(isPodReady) && !state.isStarting) each.logLines = [];
   // A rollback deletes the failed pods, so their output is read as soon as there is any.
   if (hasFailed || (monitor !== undefined && state.failingContainer !== undefined && before?.note !== state.note))
     each.logLines = await logTail({ ...context, namespace: each.namespace }, state);

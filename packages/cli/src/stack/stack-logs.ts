@@ -23,6 +23,8 @@ const pollIntervalMs = 1_000;
 const lastLines = 10;
 const slowStartAdvice =
   'the container has not been healthy yet; if it only starts slowly, raise healthcheck.start_period in the Compose file';
+const closedPortAdvice = (port: number | string): string =>
+  `the program must listen on 0.0.0.0:${port}; if it uses another port, set \`port\` in x-berth-host, or the port in the Traefik labels`;
 
 /** The last log lines and probe failure of a failed container, which usually show the cause. */
 export async function logTail(
@@ -37,7 +39,7 @@ export async function logTail(
       accept: '*/*',
       query: { container: failingContainer.container, tailLines: lastLines, previous },
     });
-  const { checkFailure } = failingContainer;
+  const { checkFailure, closedPort } = failingContainer;
   // The log of a container that still waits for its check is that of the present run.
   const text = await ask(checkFailure === undefined)
     .catch(() => ask(false))
@@ -47,6 +49,7 @@ export async function logTail(
   return [
     ...text.split('\n').filter((line) => line !== ''),
     ...(probeFailure === undefined ? [] : [probeFailure]),
+    ...(closedPort === undefined ? [] : [closedPortAdvice(closedPort)]),
     ...(checkFailure === undefined ? [] : [slowStartAdvice]),
   ];
 }

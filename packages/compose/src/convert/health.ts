@@ -3,6 +3,7 @@ import { describeValue } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
 import type { ImageFacts } from './cluster-facts.ts';
 import { commandOf } from './commands.ts';
+import { hostKey } from './web-hosts.ts';
 
 /** Docker's defaults, which also apply to a value of 0. */
 const defaults = { interval: 30, timeout: 30, retries: 3, startInterval: 5, startPeriod: 0 };
@@ -29,7 +30,8 @@ export function probesOf(
   const isDisabled = check?.flag('disable') === true;
   const command = isDisabled ? undefined : hasTest ? testOf(check) : commandOfTest(inherited?.test ?? []);
   if (command === undefined) {
-    if (!hasTest && !isDisabled) warnOfMissingCheck(fields, { image, isAwaited });
+    const timesPort = !isAwaited && fields.has(hostKey) && check?.has('start_period') === true;
+    if (!hasTest && !isDisabled && !timesPort) warnOfMissingCheck(fields, { image, isAwaited });
     return {};
   }
   const seconds = (name: string, key: Exclude<keyof typeof defaults, 'retries'>): number =>

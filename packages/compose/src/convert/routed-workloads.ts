@@ -4,7 +4,7 @@ import { objectName, serviceLabel } from './object-parts.ts';
 import type { PodGroup } from './pods.ts';
 import { type Workload, withContainers } from './workloads.ts';
 
-/** A deploy fails if a routed port accepts no connection for this long after `healthcheck.start_period`. */
+/** A deploy fails if a routed port accepts no connection for this long, unless `healthcheck.start_period` is set. */
 const portWaitSeconds = 120;
 
 /** A Service that an Ingress leads to. */
@@ -46,9 +46,17 @@ export function withHeldRequests(
     if (port === undefined || container.readinessProbe !== undefined) return container;
     const service = [main, ...members].find(({ name }) => objectName(name) === container.name);
     const startSeconds = Math.ceil(service?.fields.fields('healthcheck')?.seconds('start_period') ?? 0);
-    const failureThreshold = startSeconds + portWaitSeconds;
+    const failureThreshold = startSeconds || portWaitSeconds;
     return { ...container, startupProbe: { tcpSocket: { port }, periodSeconds: 1, failureThreshold } };
   };
   const annotations = { [holdRequestsAnnotation]: 'true', ...workload.metadata.annotations };
   return withContainers({ ...workload, metadata: { ...workload.metadata, annotations } }, probed);
+}
+
+/** The probes of a health check always run a command. */
+export function withoutPortProbes(workload: Workload): Workload {
+  return withContainers(workload, ({ startupProbe, ...container }) => ({
+    ...container,
+    ...(startupProbe?.exec && { startupProbe }),
+  }));
 }

@@ -7,6 +7,7 @@ import type { Stack, StackService } from '../convert/stack.ts';
 import { withUsableHostName } from '../earlier-releases/host-names.ts';
 import { withUnchangedTemplates } from '../earlier-releases/unchanged-templates.ts';
 import type { DeployContext } from './deploy-context.ts';
+import { withDeployedPortProbes } from './port-probes.ts';
 import { objectsOf, selectorOf } from './stack-objects.ts';
 import type { LiveService } from './stack-view.ts';
 
@@ -27,7 +28,9 @@ export async function withDeployedRevisions<T extends Plan>(context: DeployConte
     const live = plan.live.get(workload.metadata.name ?? '');
     if (live) ({ shared, workload } = withRevisionPorts({ workload, shared }, { ...live, shared: present }));
     if (live && !plan.forceRecreate) workload = withDeployedOwners(workload, live.workload);
-    adapted.push({ ...service, workload: await withUsableHostName(context, workload, live?.workload) });
+    workload = await withUsableHostName(context, workload, live?.workload);
+    if (live && !plan.forceRecreate) workload = withDeployedPortProbes(workload, live);
+    adapted.push({ ...service, workload });
   }
   const services = plan.forceRecreate
     ? adapted

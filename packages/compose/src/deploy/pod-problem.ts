@@ -1,6 +1,7 @@
 import {
   type ContainerStatus,
   healthCheckCondition,
+  memoryKillReason,
   type Pod,
   type PodCondition,
   podCondition,
@@ -21,6 +22,8 @@ export interface FailingContainer {
   readonly container: string;
   /** The last failure of its health check, with the output. */
   readonly checkFailure?: string;
+  /** The routed port, if the check only connects to that. */
+  readonly closedPort?: number | string;
 }
 
 /** Why a replica is not ready. */
@@ -62,16 +65,23 @@ export function podProblem(pod: Pod): PodProblem | undefined {
 const outputLengthMax = 100;
 
 function checkProblem(pod: Pod): PodProblem | undefined {
-  const { message, reason } = podCondition(pod, healthCheckCondition) ?? {};
+  const { message, reason, status } = podCondition(pod, healthCheckCondition) ?? {};
   const waiting = pod.status?.containerStatuses?.find(({ started, state }) => !started && state?.running !== undefined);
   if (message === undefined || waiting === undefined) return undefined;
   const outputAt = message.indexOf(': ') + 2;
   const isLong = message.length - outputAt > outputLengthMax;
+  const output = isLong ? `${message.slice(0, outputAt)}…${message.slice(-outputLengthMax)}` : message;
+  const closedPort = pod.spec.containers.find(({ name }) => name === waiting.name)?.startupProbe?.tcpSocket?.port;
   return {
-    note: isLong ? `${message.slice(0, outputAt)}…${message.slice(-outputLengthMax)}` : message,
+    note: closedPort && status === 'Unknown' ? `waiting for ${waiting.name} to listen on port ${closedPort}` : output,
     isPermanent: reason === startLimitReason,
     isStarting: true,
-    failingContainer: { pod: pod.metadata.name ?? '', container: waiting.name, checkFailure: message },
+    failingContainer: {
+      pod: pod.metadata.name ?? '',
+      container: waiting.name,
+      checkFailure: message,
+      ...(closedPort && { closedPort }),
+    },
   };
 }
 
@@ -106,5 +116,6 @@ type Termination = NonNullable<NonNullable<ContainerStatus['state']>['terminated
 
 function terminationText({ exitCode, message = '', reason }: Termination): string {
   if (reason === 'StartError') return `cannot be started: ${message}`;
+  if (reason === memoryKillReason) return 'was killed for lack of memory (`berth status` shows its limit)';
   return `exited with code ${exitCode}`;
 }

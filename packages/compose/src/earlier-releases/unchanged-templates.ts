@@ -12,9 +12,10 @@ import {
   type PodTemplateSpec,
 } from '@berth/api';
 import { appliedTemplate } from '../convert/cluster-facts.ts';
+import { withoutPortProbes } from '../convert/routed-workloads.ts';
 import type { Stack, StackService } from '../convert/stack.ts';
 import { inStartOrder, orderAnnotations } from '../convert/start-order.ts';
-import { type Workload, withContainers, withPodAnnotations, withTemplate } from '../convert/workloads.ts';
+import { type Workload, withPodAnnotations, withTemplate } from '../convert/workloads.ts';
 import { withShortHostName } from './host-names.ts';
 
 interface DeployedStack {
@@ -72,10 +73,7 @@ function deployedForm(
 }
 
 function withoutDockerBehavior({ withoutRoutes, workload }: StackService): Workload {
-  const unprobed = withContainers(workload, ({ startupProbe, ...container }) => ({
-    ...container,
-    ...(startupProbe?.exec && { startupProbe }),
-  }));
+  const unprobed = withoutPortProbes(workload);
   const template = withoutAnnotations(unprobed.spec.template, (key) => key.startsWith(dockerAnnotationPrefix));
   const guessed = withoutRoutes?.(template);
   if (guessed !== undefined && guessed.kind !== workload.kind) return guessed;

@@ -1,0 +1,54 @@
+import { type Deployment, healthCheckCondition, type Pod, withLastApplied } from '@berth/api';
+import { expect, test } from 'vitest';
+import { convert } from '../../../test/support/compose/converted.ts';
+import type { Workload } from '../src/convert/workloads.ts';
+import { podProblem } from '../src/deploy/pod-problem.ts';
+import { withDeployedPortProbes } from '../src/deploy/port-probes.ts';
+
+const hosts = (...ports: number[]) => ({ 'x-berth-host': ports.map((port) => ({ host: `h${port}.test`, port })) });
+
+function workloadOf(service: object): Workload {
+  const file = JSON.stringify({ services: { web: { image: 'web', restart: 'always', ...service } } });
+  return convert(file).find<Deployment>('Deployment', 'web') as Workload;
+}
+
+function podWith(status: object): Pod {
+  return { apiVersion: 'v1', kind: 'Pod', metadata: {}, spec: workloadOf(hosts(80)).spec.template.spec, status } as Pod;
+}
+
+const closed = podWith({
+  conditions: [
+    { type: healthCheckCondition, status: 'Unknown', message: 'web accepts no connection on port 80: refused' },
+  ],
+  containerStatuses: [{ name: 'web', state: { running: {} } }],
+});
+
+test.each([
+  { change: 'the first host', before: {}, after: hosts(80), isKept: true },
+  { change: 'the removal of the host', before: hosts(80), after: {}, isKept: true },
+  { change: 'another host', before: hosts(80), after: hosts(90, 80), isKept: true },
+  { change: 'a host and an image', before: {}, after: { ...hosts(80), image: 'other' }, isKept: false },
+  {
+    change: 'a start period',
+    before: hosts(80),
+    after: { ...hosts(80), healthcheck: { start_period: '5m' } },
+    isKept: false,
+  },
+  { change: 'the removal of a closed port', before: hosts(80), after: {}, pods: [closed], isKept: false },
+  { change: 'a removal after a rollback', before: hosts(80), after: {}, reason: 'NeverReady', isKept: false },
+])('the pod template stays after $change: $isKept', ({ after, before, isKept, pods = [], reason }) => {
+  const status = { conditions: reason === undefined ? [] : [{ type: 'RolledBack', status: 'True', reason }] };
+  const workload = { ...withLastApplied(workloadOf(before), undefined), status } as Workload;
+  const { spec } = withDeployedPortProbes(workloadOf(after), { workload, pods, allPods: pods });
+  expect(spec.template).toEqual(workloadOf(isKept ? before : after).spec.template);
+});
+
+test('a deploy names a port that is not open yet, and a kill for lack of memory', () => {
+  expect(podProblem(closed)).toMatchObject({
+    note: 'waiting for web to listen on port 80',
+    isPermanent: false,
+    failingContainer: { closedPort: 80 },
+  });
+  const killed = { name: 'web', restartCount: 1, lastState: { terminated: { exitCode: 137, reason: 'OOMKilled' } } };
+  expect(podProblem(podWith({ containerStatuses: [killed] }))?.note).toContain('web was killed for lack of memory');
+});
