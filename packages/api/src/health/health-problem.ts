@@ -135,7 +135,7 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   ),
   StoreDamaged: warning(
     "Files of a server's store are damaged.",
-    'Restart the server to repair the files from the other servers. Replace its disk if this happens again.',
+    'Restart the server to repair the files from the other servers. A single server can lose its state at a restart: first copy its snapshots elsewhere, and try to create a backup. Replace the disk if this happens again.',
   ),
   SnapshotOverdue: warning(
     'The last scheduled snapshot of a server failed, or is older than two intervals.',

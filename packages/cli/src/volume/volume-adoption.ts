@@ -66,7 +66,9 @@ export async function adoptDirectory(context: VolumeContext, directory: string, 
       `Warning: ${directory} was made for another claim (UID ${otherUid}) than the present ${orphan.claim}, so its data may belong to another team`,
     );
   if (bound !== undefined && flags.replace) return await switchVolume(context, bound, node, directory);
-  if (existing?.spec?.volumeName !== undefined)
+  // A claim that `berth restore` has created waits for a volume with its former name.
+  const volumeName = existing?.spec?.volumeName;
+  if (volumeName !== undefined && !(flags.replace && existing?.status?.phase === 'Pending'))
     throw new Error(
       `claim ${claim.namespace}/${claim.name} already has a volume: pass another name with --claim, or --replace to switch that volume to the directory`,
     );
@@ -79,7 +81,8 @@ export async function adoptDirectory(context: VolumeContext, directory: string, 
   } as const;
   if (existing === undefined) await client.json({ ...creation, query: { dryRun: 'All' } });
   // The volume comes first. Otherwise a waiting pod would get a new, empty one.
-  const body = volumeFor(node, directory, claim, { accessModes, storageClassName, capacity: { storage } });
+  const volume = volumeFor(node, directory, claim, { accessModes, storageClassName, capacity: { storage } });
+  const body = { ...volume, metadata: { ...volume.metadata, ...(volumeName && { name: volumeName }) } };
   const { metadata } = await client.json<PersistentVolume>({ method: 'POST', path: '/api/v1/persistentvolumes', body });
   if (existing === undefined) await client.json(creation).catch(ifStatus(409));
   terminal.line(

@@ -45,6 +45,7 @@ export async function reattachClaim(
     (location && (await ports.findDirectory(location).catch(() => 'unknown' as const))) ?? 'missing';
   const { write, ...result } = reattachment({
     past,
+    at,
     last,
     directory,
     present: await objectAt(registry, persistentVolumeClaims, claim, current.revision),

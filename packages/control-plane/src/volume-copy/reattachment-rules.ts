@@ -25,6 +25,8 @@ type Volume = Stored<PersistentVolume>;
 export interface DeletionEvidence {
   /** The deleted claim, from the history. */
   readonly past: Claim;
+  /** The revision at which it was read. */
+  readonly at: number;
   /** The last state of the volume that it named. */
   readonly last: Volume;
   /** The claim that has its name now. */
@@ -66,21 +68,24 @@ export function reattachment(evidence: DeletionEvidence): Reattachment {
   if (directory.volumeUid === undefined)
     return {
       state: 'blocked',
-      message: `node ${nodeName} cannot confirm whose data ${location.directory} has: ask an administrator to check it, and to run "berth volume adopt"`,
+      message: `node ${nodeName} cannot confirm whose data ${location.directory} has: ask an administrator to check it, and to run "berth volume adopt ${location.directory} --node ${nodeName} --claim ${past.metadata.name} -n ${past.metadata.namespace} --replace"`,
     };
   if (directory.volumeUid !== uid || volumes.some((each) => uses(each, location)))
     return gone('a later volume has taken over its directory (to undo a later deletion, omit --at)');
   const message = `the claim gets back the data that node ${nodeName} has kept since the deletion of volume ${name}`;
-  if (own !== undefined) return switching(own, location, message);
-  if (!mayBind(present, name)) return otherVolume;
+  if (own !== undefined)
+    return localVolumeLocation(own) === undefined ? otherVolume(evidence) : switching(own, location, message);
+  if (!mayBind(present, name)) return otherVolume(evidence);
   return { state: 'kept', message, write: present && recreated(evidence, present) };
 }
 
-const otherVolume: Reattachment = {
-  state: 'blocked',
-  message:
-    'the present claim names a volume that is missing or not local: delete that claim if you do not need its data, and repeat this command',
-};
+/** Without `--at`, the command would undo the deletion of the present claim. */
+function otherVolume({ at, past: { metadata } }: DeletionEvidence): Reattachment {
+  return {
+    state: 'blocked',
+    message: `the present claim names a volume that is missing or not local: delete that claim if you do not need its data, and run "berth restore pvc/${metadata.name} -n ${metadata.namespace} --at ${at}"`,
+  };
+}
 
 function claimUidOf({ spec }: Volume): string | undefined {
   return spec?.claimRef?.uid;
@@ -123,7 +128,6 @@ function rebinding(volume: Volume, present: Claim | undefined): Reattachment {
 }
 
 function switching(own: Volume, location: LocalVolumeLocation, message: string): Reattachment {
-  if (localVolumeLocation(own) === undefined) return otherVolume;
   const { reason } = volumeAccess(own);
   if (reason !== undefined)
     return {

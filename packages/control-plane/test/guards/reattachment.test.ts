@@ -45,6 +45,7 @@ const decide = (changes: Partial<DeletionEvidence>) =>
     volumes: [volume('unrelated', 'stranger')],
     node: {} as never,
     directory: { directory: 'old', volumeUid: 'uid-old' },
+    at: 3,
     nowMs: 7,
     ...changes,
   });
