@@ -36,7 +36,7 @@ const slowTests = [
   'packages/control-plane/test/tenancy/{can-reach,marker-leaks,shared-limits}.test.ts',
   'packages/control-plane/test/usage-history/usage-history.integration.test.ts',
   'packages/simulation/test/cluster/{fixed-searches,regressions,search}.test.ts',
-  'packages/store/test/embedded/{kill,membership,replication,stalls}.test.ts',
+  'packages/store/test/embedded/{kill,membership,replication,scrubbing,stalls}.test.ts',
   'test/rest-api/openapi-document.test.ts',
   'test/scale/small-size.test.ts',
 ];

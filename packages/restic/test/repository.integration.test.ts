@@ -1,12 +1,13 @@
 // Requires: root, restic
 
-import { execFile } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { mkdir, readdir, readlink, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { temporaryDirectory } from '@berth/testing';
-import { realWorld } from '@berth/world';
+import { messageOf, realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
 import { Repository, type ResticHost } from '../src/index.ts';
 
@@ -58,4 +59,26 @@ test('without restic, the error names the package to install', async () => {
   await expect(repository.backup(directory.path, { tags: [] })).rejects.toThrow(
     'restic is not installed: install the package restic',
   );
+});
+
+test('the lock of a lost machine is removed with the command that the error names', async () => {
+  await using directory = await temporaryDirectory('restic');
+  const { path } = directory;
+  const data = join(path, 'data');
+  await mkdir(join(data, 'rows'), { recursive: true });
+  const repository = repositoryIn(path);
+  await repository.create();
+  const env = { ...process.env, RESTIC_PASSWORD: 'p', RESTIC_CACHE_DIR: join(path, 'cache') };
+  // This command holds an exclusive lock while it waits for the new password. The host name is private to it.
+  const script = 'hostname lost && exec restic -r "$0" key passwd';
+  using holder = spawn('unshare', ['--uts', 'sh', '-c', script, repository.access.url], { env });
+  await expect.poll(() => readdir(join(path, 'target/locks'))).toEqual([expect.stringMatching(/^\w{64}$/)]);
+  holder.kill('SIGKILL');
+  await once(holder, 'exit');
+  const backUp = () => repository.backup(data, { tags: [], isUrgent: true });
+  const message = await backUp().then(() => '', messageOf);
+  expect(message).toMatch(/is locked by PID \d+ on lost/);
+  await run('restic', /"restic ([^"]*)"/.exec(message)?.[1]?.split(' ') ?? [], { env });
+  await repository.restore((await backUp()).snapshot, join(path, 'restored'));
+  expect(await readdir(join(path, 'restored/data'))).toEqual(['rows']);
 });

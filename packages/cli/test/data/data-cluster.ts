@@ -15,6 +15,7 @@ import { useCheapKeys } from '../cheap-restic-keys.ts';
 import { type ClusterFixture, openCluster, recordingTerminal } from '../cluster-fixture.ts';
 import type { PodState } from '../fake-nodes.ts';
 import { openDataNode, type StartedPod } from './data-node.ts';
+import { mountSmallDisk, type SmallDisk } from './small-disk.ts';
 
 export interface CommandOptions {
   readonly kubeconfig?: string;
@@ -33,9 +34,12 @@ export class DataCluster implements AsyncDisposable {
   readonly slowToStop: Set<string> = new Set();
   /** The digests that tags have in the registry. */
   readonly tags: Map<string, string> = new Map();
+  /** On these nodes, the work in a pause begins only when the function resolves. */
+  readonly pauseDelays: Map<string, () => Promise<void>> = new Map();
   readonly #imageIds = new Map<unknown, string>();
   readonly #started = new Map<string, StartedPod>();
   readonly #nodes = new Map<string, AsyncDisposable>();
+  readonly #disks = new AsyncDisposableStack();
 
   private constructor(fixture: ClusterFixture) {
     this.fixture = fixture;
@@ -57,12 +61,16 @@ export class DataCluster implements AsyncDisposable {
   }
 
   /** Saves the seconds that restic would spend on the keys of the namespace's repository. */
-  async prepareRepository(namespace: string): Promise<void> {
-    const access = { url: this.path('target'), password: 'right', credentials: {} };
+  async prepareRepository(namespace: string, target: string = this.path('target')): Promise<void> {
+    const access = { url: target, password: 'right', credentials: {} };
     const host = { world: realWorld, temporaryDirectory: this.path('temporary') };
     const { password, url } = new OpenedTarget('default', access, host, AbortSignal.abort()).nodeAccess(namespace);
     await cp(this.path('empty-repository'), url, { recursive: true });
     await useCheapKeys(url, ['right', password]);
+  }
+
+  async mountDisk(path: string): Promise<SmallDisk> {
+    return this.#disks.use(await mountSmallDisk(path));
   }
 
   async startNode(name: string, givenToken?: string): Promise<void> {
@@ -76,6 +84,7 @@ export class DataCluster implements AsyncDisposable {
       volumeOf: (namespace, claim) => this.volumeOf(namespace, claim),
       run: (pod) => this.#run(pod),
       imageIdOf: (pod) => this.#imageIdOf(pod),
+      pause: async () => await this.pauseDelays.get(name)?.(),
       mayStop: (pod) => !(imageOf(pod).endsWith(':bad') && this.slowToStop.has(pod.metadata.namespace ?? '')),
     });
     this.#nodes.set(name, node);
@@ -95,19 +104,7 @@ export class DataCluster implements AsyncDisposable {
 
   /** Runs a command line, as the administrator by default. The output ends with `exit CODE`. */
   async run(line: string, { kubeconfig = this.fixture.kubeconfig, stopAt }: CommandOptions = {}): Promise<string> {
-    const terminal = recordingTerminal();
-    const print = (text = ''): void => {
-      terminal.line(text);
-      if (stopAt?.test(text)) throw new Error('interrupted');
-    };
-    const berth = withoutExit(await berthCommand({ ...terminal, line: print, error: print }));
-    const args = ['--kubeconfig', kubeconfig, ...line.split(' ').slice(1)];
-    const end = await berth.parseAsync(args, { from: 'user' }).then(
-      () => `exit ${process.exitCode}`,
-      (error: unknown) => `${messageOf(error)}\nexit 1`,
-    );
-    process.exitCode = 0;
-    return [...terminal.take().out, end].join('\n');
+    return await runCommand(line, kubeconfig, stopAt);
   }
 
   async succeed(line: string, options?: CommandOptions): Promise<string> {
@@ -122,6 +119,7 @@ export class DataCluster implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     for (const name of this.#nodes.keys()) await this.stopNode(name);
+    await this.#disks.disposeAsync();
     await this.fixture[Symbol.asyncDispose]();
   }
 
@@ -140,6 +138,22 @@ export class DataCluster implements AsyncDisposable {
       return 'crashing';
     return image.startsWith('once:') ? 'done' : 'healthy';
   }
+}
+
+export async function runCommand(line: string, kubeconfig: string, stopAt?: RegExp): Promise<string> {
+  const terminal = recordingTerminal();
+  const print = (text = ''): void => {
+    terminal.line(text);
+    if (stopAt?.test(text)) throw new Error('interrupted');
+  };
+  const berth = withoutExit(await berthCommand({ ...terminal, line: print, error: print }));
+  const args = ['--kubeconfig', kubeconfig, ...line.split(' ').slice(1)];
+  const end = await berth.parseAsync(args, { from: 'user' }).then(
+    () => `exit ${process.exitCode}`,
+    (error: unknown) => `${messageOf(error)}\nexit 1`,
+  );
+  process.exitCode = 0;
+  return [...terminal.take().out, end].join('\n');
 }
 
 export function imageOf({ spec }: Pod): string {

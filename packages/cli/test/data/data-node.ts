@@ -4,7 +4,12 @@ import { buildVersionAnnotation, type PersistentVolume, type Pod, podClaims, typ
 import { ownBuild } from '@berth/upgrade';
 import { realWorld as world } from '@berth/world';
 import { objectOf, type ScriptedAgent } from '../../../../test/support/control-plane/scripted-agent.ts';
-import { type TestPod, testCaptures, testSpace } from '../../../../test/support/node-agent/capture-fixture.ts';
+import {
+  localEngine,
+  type TestPod,
+  testCaptures,
+  testSpace,
+} from '../../../../test/support/node-agent/capture-fixture.ts';
 import { serveVolumeTask } from '../../../node-agent/src/backup/task-endpoint.ts';
 import { EarlierServerState } from '../../../node-agent/src/earlier-releases/earlier-servers.ts';
 import { HostCommands } from '../../../node-agent/src/host/host-commands.ts';
@@ -45,6 +50,7 @@ export interface DataNodeOptions {
   /** The ID of the image that the pod has started with. */
   imageIdOf(pod: Pod): string;
   mayStop(pod: Pod): boolean;
+  pause(): Promise<void>;
 }
 
 const tickMs = 100;
@@ -132,7 +138,7 @@ function factsOf(name: string): NodeFacts {
   };
 }
 
-async function openStorage({ agent, dataDir, server, started }: DataNodeOptions, stack: AsyncDisposableStack) {
+async function openStorage({ agent, dataDir, pause, server, started }: DataNodeOptions, stack: AsyncDisposableStack) {
   const directories = new PodDirectories({ root: '', dataDir, runtimeDir: dataDir });
   const commands = new HostCommands(undefined);
   const disk = new VolumeDisk(directories, world.timers);
@@ -158,6 +164,10 @@ async function openStorage({ agent, dataDir, server, started }: DataNodeOptions,
   });
   const usersOf = (names?: readonly string[]) =>
     [...started.values()].filter(({ paths }) => paths.some((path) => names?.includes(basename(path)) ?? true));
+  const setPaused = async (_id: string, state: string): Promise<boolean> => {
+    if (state === 'paused') await pause();
+    return true;
+  };
   const work = {
     ...{
       host: { commands, directories },
@@ -165,7 +175,7 @@ async function openStorage({ agent, dataDir, server, started }: DataNodeOptions,
       sections,
       storage: { ...storage, localVolumes: volumes },
     },
-    captures: stack.use(testCaptures(dataDir, usersOf)),
+    captures: stack.use(testCaptures(dataDir, usersOf, { engine: { ...localEngine, setPaused } })),
     containers: { subscribe: () => undefined },
     podManager: { pods: () => [] },
     watch: { health: { engineResponds: true } },
@@ -177,6 +187,8 @@ async function openStorage({ agent, dataDir, server, started }: DataNodeOptions,
     const { pathname, searchParams } = new URL(request.url ?? '', 'http://node');
     const selection = { only: searchParams.get('directory') ?? undefined, retentionMs: volumes.retentionMs };
     if (pathname === '/volumes') response.end(JSON.stringify(await volumeInventory(commands, directories, selection)));
+    else if (request.method === 'DELETE')
+      response.end(JSON.stringify({ refusal: await volumes.erase(basename(pathname)) }));
     else await serveVolumeTask(volumeTasks, world.timers, request, response);
   });
   const addresses = { addressOf: () => server.apiAddress, failed: () => undefined };

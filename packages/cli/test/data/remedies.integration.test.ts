@@ -3,9 +3,12 @@
 import type { ProblemCode } from '@berth/api';
 import { eventually } from '@berth/testing';
 import { afterAll, expect, test } from 'vitest';
+import { fullNodeCases } from './copy-cases.ts';
 import { DataCluster } from './data-cluster.ts';
+import { errorCases } from './error-cases.ts';
 import { problemCases } from './remedy-cases.ts';
 import { restoreOf, type Scene } from './remedy-steps.ts';
+import type { SmallDisk } from './small-disk.ts';
 import { claim, commandIn, Team, workload } from './team.ts';
 
 // This node stays, so that the loss of another is never an outage of all nodes.
@@ -13,7 +16,10 @@ const cluster = await DataCluster.open(['idle']);
 afterAll(() => cluster[Symbol.asyncDispose]());
 
 /** After the events, the application must have its data, and the next deploy must work. */
-async function expectSurvival(events: (scene: Scene) => Promise<unknown>): Promise<void> {
+async function expectSurvival(
+  events: (scene: Scene) => Promise<unknown>,
+  prepare?: (node: string) => Promise<void>,
+): Promise<void> {
   const team = await Team.create(cluster);
   const [node, spare] = [`${team.name}-a`, `${team.name}-b`];
   const matchExpressions = [{ key: 'kubernetes.io/hostname', operator: 'In', values: [node, spare] }];
@@ -22,6 +28,7 @@ async function expectSurvival(events: (scene: Scene) => Promise<unknown>): Promi
   };
   const deploy: Scene['deploy'] = (image, { claims = ['data'], replicas = 1 } = {}) =>
     team.apply(workload(image, { claims, pod: { affinity: { nodeAffinity } }, spec: { replicas } }));
+  await prepare?.(node);
   await cluster.startNode(node);
   await team.apply(claim());
   await deploy('app:1');
@@ -46,6 +53,18 @@ test.concurrent.each(cases)('%s ends when %s', (code, _title, remedy) =>
     await eventually(async () => expect(await scene.team.problems(code)).toBe(''), 200);
   }),
 );
+
+test.concurrent.each(Object.entries(errorCases))('%s', (_title, events) => expectSurvival(events));
+
+test.concurrent.each(Object.entries(fullNodeCases))('%s', async (_title, events) => {
+  let disk: SmallDisk;
+  await expectSurvival(
+    (scene) => events(scene, disk),
+    async (node) => {
+      disk = await cluster.mountDisk(cluster.path(node));
+    },
+  );
+});
 
 test.concurrent('a refused restore and a refused adoption succeed with the flags that they name', () =>
   expectSurvival(async ({ team }) => {

@@ -2,9 +2,11 @@ import { formatTime, localVolumeLocation, type ProblemCode } from '@berth/api';
 import { eventually } from '@berth/testing';
 import { expect } from 'vitest';
 import { run } from '../backup-fixture.ts';
+import { refusedMoveCases, shortPauseCase, slowRefreshCase } from './copy-cases.ts';
 import {
   annotate,
   backUpAndRestore,
+  type Case,
   deleteNode,
   exceedClaim,
   expandClaim,
@@ -12,7 +14,6 @@ import {
   loseVolume,
   restartLoop,
   restoreOf,
-  type Scene,
   unmount,
   untilCopied,
   withStandby,
@@ -40,10 +41,7 @@ type DataProblem = Exclude<
   | ('LoadBalancerCondition' | 'PublicDnsDegraded' | 'PolicyOverLimit')
 >;
 
-/** Provokes a problem and follows its remedy. `reported` waits for the problem, and returns its message and action. */
-type Remedy = (scene: Scene, reported: () => Promise<string>) => Promise<unknown>;
 type Cases = readonly [Case, ...Case[]];
-type Case = readonly [title: string, remedy: Remedy];
 
 export const problemCases: Readonly<Record<DataProblem, Cases>> = {
   ClaimLost: [
@@ -220,6 +218,7 @@ export const problemCases: Readonly<Record<DataProblem, Cases>> = {
         await untilCopied(team);
       },
     ],
+    ...refusedMoveCases,
   ],
   BackupFailed: [
     [
@@ -301,6 +300,7 @@ export const problemCases: Readonly<Record<DataProblem, Cases>> = {
         await untilCopied(team);
       },
     ],
+    slowRefreshCase,
   ],
   StandbyInconsistent: [
     [
@@ -311,6 +311,7 @@ export const problemCases: Readonly<Record<DataProblem, Cases>> = {
         expect(await reported()).toContain('container');
       },
     ],
+    shortPauseCase,
   ],
   StandbyIncomplete: [
     [

@@ -19,6 +19,10 @@ export interface Scene {
   deploy(image: string, options?: { readonly claims?: readonly string[]; readonly replicas?: number }): Promise<void>;
 }
 
+/** Provokes a problem and follows its remedy. `reported` waits for the problem, and returns its message and action. */
+type Remedy = (scene: Scene, reported: () => Promise<string>) => Promise<unknown>;
+export type Case = readonly [title: string, remedy: Remedy];
+
 export const restoreOf = ({ name }: Team): string => `berth backup restore good -n ${name}`;
 export const hourly = { 'berth.dev/standby-interval': '1h' };
 export const annotate = (team: Team, annotations: object): Promise<void> =>
@@ -72,9 +76,10 @@ export async function unmount(path: string, { cluster }: Scene): Promise<() => P
 
 /** Runs the backup that the message names, and shows that it brings the data back. */
 export async function backUpAndRestore(team: Team, message: string): Promise<void> {
-  await team.succeed(commandIn(message, 'berth backup create').replace('create', 'create again'));
+  const command = commandIn(message, 'berth backup create');
+  await team.succeed(command.replace('create', 'create again'));
   await team.write('overwritten');
-  await team.succeed(`berth backup restore again -n ${team.name} --claim data --replace --yes`);
+  await team.succeed(`${command.replace('create', 'restore again')} --claim data --replace --yes`);
 }
 
 /** Deletes the PersistentVolume in spite of its finalizers, and then the claim, as the remedy says. */

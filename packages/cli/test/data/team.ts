@@ -29,8 +29,8 @@ export function workload(image: string, options: WorkloadOptions = {}): object {
   };
 }
 
-export function claim(name = 'data', storage = '1Mi'): object {
-  const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage } } };
+export function claim(name = 'data', storage = '1Mi', fields: object = {}): object {
+  const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage } }, ...fields };
   return { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name }, spec };
 }
 

@@ -1,7 +1,8 @@
 import { open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { until } from '@berth/testing';
+import { eventually, until } from '@berth/testing';
 import { expect, test } from 'vitest';
+import { prefixRange } from '../../src/index.ts';
 import { EmbeddedCluster } from '../embedded-cluster.ts';
 
 test('a file that is corrupted under a running server is reported once, in a message and in the metrics', async () => {
@@ -29,4 +30,28 @@ test('a file that is corrupted under a running server is reported once, in a mes
   await until(() => store.metrics().scrub.filesChecked >= goal);
   expect(reported).toEqual([expect.stringContaining(path)]);
   expect(store.metrics().scrub.damage).toEqual(reported);
+});
+
+test.each(['log', 'state-1'])('a restart repairs a damaged file in %s from the other servers', async (name) => {
+  const log = { checkpointEntries: 5, trailingEntries: 2 };
+  await using cluster = await EmbeddedCluster.start(3, { scrubPauseMs: 10, onDamage: () => undefined, log });
+  const put = (key: string) =>
+    eventually(() => cluster.at(2).txn({ compare: [], success: [{ kind: 'put', key, value: Buffer.from('x') }] }));
+  for (let i = 0; i < 15; i++) await put(`/t/${i}`);
+  await cluster.stop(2);
+  const damaged = await cluster.restart(2);
+  const directory = join(cluster.optionsOf(2).dataDirectory, name);
+  for (const table of (await readdir(directory)).filter((each) => each.endsWith('.ldb'))) {
+    await using file = await open(join(directory, table), 'r+');
+    await file.write(Buffer.from([0xff, 0xff, 0xff]), 0, 3, 20);
+  }
+  await until(() => damaged.metrics().scrub.damage.length > 0);
+  await cluster.stop(2);
+  const store = await cluster.restart(2);
+  expect(store.storage.reasons.join()).toMatch(/\.ldb|the state is lost/);
+  await put('/t/next');
+  const { kvs } = await store.range({ ...prefixRange('/t/'), consistency: { kind: 'linearizable' } });
+  expect(kvs).toHaveLength(16);
+  await cluster.stop(2);
+  expect((await cluster.restart(2)).storage.reasons.join()).not.toMatch(/\.ldb|the state is lost/);
 });
