@@ -3,7 +3,14 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile, rename, rm, stat, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { awaitsRestore, type Deployment, hostDirectoriesAnnotation, type Pod, patchForRestore } from '@berth/api';
+import {
+  awaitsRestore,
+  type Deployment,
+  hostDirectoriesAnnotation,
+  type PersistentVolumeClaim,
+  type Pod,
+  patchForRestore,
+} from '@berth/api';
 import { eventually, until } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -121,6 +128,8 @@ test('a backup stores a shared directory once, between the hooks of all its pods
   const said = output();
   expect(said).toContain(`the keys and the directory ${data} (3`);
   expect([exitCode, said.match(/^Not backed up.*/gm)]).toEqual([0, omitted]);
+  const { metadata } = await admin.json<PersistentVolumeClaim>({ path: claimPath(web) });
+  expect(Number(metadata.annotations?.['berth.dev/last-backup-bytes'])).toBeLessThan(2 ** 20);
   await rm(join(data, 'dump'));
   expect(await verify(admin, terminal, 'all', shop)).toBe(0);
   expect(output().match(/✓ (?:claim|directory) .*/g)).toEqual([expect.stringContaining(`directory ${data} of shop`)]);
@@ -170,7 +179,7 @@ test('a restore needs pods without its claims stopped, and then keeps the previo
   const exitCode = await restore({ replace: true });
   const said = output();
   expect(exitCode, said).toBe(0);
-  expect(said).not.toMatch(/data of claim|data will be lost|volume adopt/);
+  expect(said).not.toMatch(/data of claim|data will be replaced|volume adopt/);
   const previous = said.match(/(?<=my data is restored, and its previous contents are in ).*/g) ?? [];
   expect([await orders(), ...(await Promise.all(previous.map((each) => orders(each))))]).toEqual(['saved', 'later']);
   expect([(await readdir(data)).toSorted(), (await stat(data)).mode & 0o777]).toEqual([

@@ -121,6 +121,18 @@ test('a namespace is restored with its data, which no empty volume replaces whil
   expect([await follow(command), await files('whole')]).toEqual([0, ['rows']]);
 });
 
+test('the command in the volume list brings a deleted namespace back with its other objects', async () => {
+  await deploy('listed', 'rows');
+  await create(`${home('listed')}/configmaps`, { metadata: { name: 'settings' } });
+  const volume = await volumePath('listed');
+  await remove(home('listed'));
+  await untilGone(volume);
+  printed();
+  await listVolumes(context(), { namespace: 'listed' });
+  expect([await follow(printed()), await files('listed')]).toEqual([0, ['rows']]);
+  expect(await read(`${home('listed')}/configmaps/settings`)).toBeDefined();
+});
+
 test('the command that stack rm prints brings its volumes back', async () => {
   await deploy('shop', 'rows');
   await remove(`${home('shop')}/pods/db`);

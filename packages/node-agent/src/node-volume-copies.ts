@@ -135,7 +135,12 @@ function reportDirectories({ work: { host, sections, storage }, world }: VolumeC
     clock: world.clock,
   });
   const stack = new DisposableStack();
-  stack.use(sections.subscribe(directorySection, (roles) => reporter.assign(roles)));
+  stack.use(
+    sections.subscribe(directorySection, (roles) => {
+      storage.disk.learnRoles(roles);
+      reporter.assign(roles);
+    }),
+  );
   stack.use(onSharedTick(world.timers, directoryCheckMs, () => void reporter.check()));
   return stack;
 }

@@ -8,6 +8,7 @@ import type { ApiObject } from '../kind/api-object.ts';
 import * as resources from '../resources.ts';
 import { servingPods } from '../rollout/serving-revisions.ts';
 import { hasDeferred, workloadMarksOf } from '../rollout/workload-marks.ts';
+import { withMissingClaim } from './claim-health.ts';
 import {
   type HealthProblem,
   healthProblem,
@@ -92,7 +93,11 @@ export function inspectWorkloads(list: ListObjects, nowMs: number, outage?: Heal
     problems.push(...own);
   }
   problems.push(...deferredRoutes(list), ...killed);
-  return { workloads, problems: [...problems, ...failedJobs(list, ownerOf), ...[...podProblems.values()].flat()] };
+  const all = [...problems, ...failedJobs(list, ownerOf), ...[...podProblems.values()].flat()];
+  return {
+    workloads,
+    problems: all.map((each) => withMissingClaim(each, podsByOwner.get(keyOf(each.subject)) ?? [], list)),
+  };
 }
 
 /** The earlier routes are correct while a service of the stack rolls out, and after a rollback. */

@@ -314,7 +314,7 @@ async function planned(
     },
   });
   if (present !== undefined) {
-    const note = pinNote ?? 'its present data will be lost, and its pods will be restarted';
+    const note = pinNote ?? 'its present data will be replaced, and its pods will be restarted';
     return { ...plain, desired: annotated(present, source), ...(source === undefined ? {} : { note }) };
   }
   // A claim that still waited for an earlier restore must not start empty either.

@@ -15,6 +15,7 @@ import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
 import { writeAll } from '../restore/object-writes.ts';
 import type { TargetRestoration } from '../restore/restoration.ts';
+import { stopCompletedJobs } from '../restore/stack-jobs.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { laterWorkloadLine, laterWorkloads, stopWorkloads } from './later-workloads.ts';
 import { awaitData, awaitRestore, awaitSwitch } from './restore-progress.ts';
@@ -33,6 +34,8 @@ export interface Plan {
 
 interface Execution {
   readonly into: string;
+  /** The name of a copy, which no workload uses. */
+  readonly as?: string;
   readonly source: ObjectSource;
   /** Set if the volumes stay locked until the workloads are those of the backup. */
   readonly objects: RestoreObjects | undefined;
@@ -54,7 +57,7 @@ export async function execute(
   terminal: Terminal,
   world: World,
   shown: Plan,
-  { into, objects, planAgain, podWaitMs = podWaitMsDefault, source, wait }: Execution,
+  { as, into, objects, planAgain, podWaitMs = podWaitMsDefault, source, wait }: Execution,
 ): Promise<boolean> {
   const restore = await replaceData(client, terminal, into, shown, objects);
   const isSwitchAwaited = restore !== undefined && (objects !== undefined || shown.restorations.length > 0);
@@ -82,7 +85,7 @@ export async function execute(
     for (const each of later) terminal.line(laterWorkloadLine(each, 'was'));
     const annotations = { [objectsWrittenAnnotation]: 'true' };
     await patchForRestore(client, `${restoresPath(into)}/${name}`, { metadata: { annotations } });
-  }
+  } else if (as === undefined) await stopCompletedJobs(client, terminal, [...replaced.keys(), ...filled], restorations);
   if (failures.length > 0 || !wait) return failures.length === 0;
   if (restore !== undefined && !(await awaitRestore(client, terminal, world, restore))) return false;
   const annotated = restore === undefined ? [...replaced.keys(), ...filled] : filled;
@@ -103,7 +106,8 @@ async function replaceData(
     objects === undefined && restorations.length === 0
       ? ', and continues if you stop this command'
       : ', and this command then writes the objects: if you stop it, run it again';
-  if (restore !== undefined) terminal.line(`restore/${restore.metadata.name} replaces the data${sequel}`);
+  const outage = objects === undefined ? '' : '. The workloads stop even then, and stay stopped until you do';
+  if (restore !== undefined) terminal.line(`restore/${restore.metadata.name} replaces the data${sequel}${outage}`);
   else if (claims.length > 1)
     terminal.line(
       'The claims may be replaced separately, because the server or your role does not allow restores.berth.dev.',

@@ -16,7 +16,8 @@ import type { ApiClient } from '../client/api-client.ts';
 export function plannedDirectories({ hostPaths = {} }: BackupContents, claims: readonly string[]): readonly string[] {
   const paths = Object.entries(hostPaths).flatMap(([claim, own]) => (claims.includes(claim) ? own : []));
   return [...new Set(paths)].map(
-    (path) => `the directory ${path} will be restored: files that it has now move to ${path}.before-restore-ID`,
+    (path) =>
+      `the directory ${path} will be restored: files that it has now move to ${path}.before-restore-ID. Add "**/*.before-restore-*" to .dockerignore and .gitignore`,
   );
 }
 

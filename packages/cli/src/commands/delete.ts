@@ -113,7 +113,9 @@ async function findTargets(
 
 interface NameList {
   readonly metadata: { readonly resourceVersion: string };
-  readonly items: readonly { readonly metadata: { readonly name: string; readonly uid: string } }[];
+  readonly items: readonly {
+    readonly metadata: { readonly name: string; readonly uid: string; readonly deletionTimestamp?: string };
+  }[];
 }
 
 async function listedNames(
@@ -129,14 +131,18 @@ async function listedNames(
 async function waitUntilGone(client: ApiClient, target: Target, uid: string | undefined): Promise<void> {
   const path = pathOf(target.resource, target.namespace);
   const fieldSelector = `metadata.name=${target.name}`;
+  // Only the deletion of a claim can be cancelled.
+  const isClaim = target.resource.kind === 'PersistentVolumeClaim';
   for (;;) {
     const { items, metadata } = await client.json<NameList>({ path, query: { fieldSelector } });
     const [item] = items;
     if (item === undefined || (uid !== undefined && item.metadata.uid !== uid)) return;
+    if (isClaim && item.metadata.deletionTimestamp === undefined)
+      throw new Error(`the deletion of claim ${target.name} was cancelled`);
     const { resourceVersion } = metadata;
     const stream = await client.open({ path, query: { fieldSelector, watch: true, resourceVersion } });
     for await (const line of lines(stream)) {
-      if ((JSON.parse(line) as { readonly type: string }).type === 'DELETED') break;
+      if (isClaim || (JSON.parse(line) as { readonly type: string }).type === 'DELETED') break;
     }
     stream.destroy();
   }

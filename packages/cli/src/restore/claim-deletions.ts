@@ -1,4 +1,12 @@
-import { type ChangeRecord, type ComparedObject, deletedVolume, findObject, specOf } from '@berth/api';
+import {
+  type ChangeRecord,
+  type ComparedObject,
+  deletedVolume,
+  findObject,
+  isPinClaim,
+  type PersistentVolumeClaim,
+  specOf,
+} from '@berth/api';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 
 interface ClaimName {
@@ -12,7 +20,8 @@ interface ClaimDeletion {
   readonly deletedAt: string;
 }
 
-const claimsPath = (namespace: string) => `/api/v1/namespaces/${encodeURIComponent(namespace)}/persistentvolumeclaims`;
+const namespacePath = (name: string) => `/api/v1/namespaces/${encodeURIComponent(name)}`;
+const claimsPath = (namespace: string) => `${namespacePath(namespace)}/persistentvolumeclaims`;
 const pathOf = ({ name, namespace }: ClaimName) => `${claimsPath(namespace)}/${encodeURIComponent(name)}`;
 
 /** The deletions of the claims with this name that the user may see, newest first. */
@@ -44,6 +53,18 @@ export async function revisionBeforeDeletion(client: ApiClient, claim: ClaimName
   );
 }
 
+/** The last revision at which a namespace had all its content, if it was being deleted at the revision `at`. */
+async function revisionBeforeTermination(client: ApiClient, name: string, at: string): Promise<string | undefined> {
+  const path = namespacePath(name);
+  const isTerminating = async (revision: string) =>
+    (await client.asOf(revision).json<ComparedObject>({ path })).metadata['deletionTimestamp'] !== undefined;
+  if (!(await isTerminating(at))) return undefined;
+  const query = { history: true, limit: 500, before: Number(at) + 1 };
+  const { items } = await client.json<{ readonly items: readonly ChangeRecord[] }>({ path, query });
+  for (const { revision } of items) if (!(await isTerminating(String(revision - 1)))) return String(revision - 1);
+  return undefined;
+}
+
 /** The command that brings deleted claims back, with their namespace if that is deleted too. */
 export async function restoreCommand(
   client: ApiClient,
@@ -51,17 +72,19 @@ export async function restoreCommand(
   names: readonly string[],
   at: string,
 ): Promise<string> {
-  const isDeleted = await findObject(client, `/api/v1/namespaces/${encodeURIComponent(namespace)}`).then(
+  const isDeleted = await findObject(client, namespacePath(namespace)).then(
     (found) => found === undefined || found.metadata['deletionTimestamp'] !== undefined,
     unlessUnreadable,
   );
+  const whole = isDeleted ? await revisionBeforeTermination(client, namespace, at).catch(unlessUnreadable) : undefined;
+  if (whole !== undefined) return `berth restore namespace/${namespace} --content --at ${whole}`;
   const objects = [...(isDeleted ? [`namespace/${namespace}`] : []), ...names.map((name) => `pvc/${name}`)];
   return `berth restore ${objects.join(' ')} -n ${namespace} --at ${at}`;
 }
 
 /**
  * The claim's last deletion if its data is kept, or the deletion that has released the volume with the given UID.
- * Undefined also if the history does not reach back to it.
+ * Undefined also if the history does not reach back to it, and for a claim that only pins a service.
  */
 export async function keptDeletion(
   client: ApiClient,
@@ -71,6 +94,7 @@ export async function keptDeletion(
   try {
     for await (const { at, deletedAt } of deletionsOf(client, claim)) {
       const past = await client.asOf(at).json<ComparedObject>({ path: pathOf(claim) });
+      if (isPinClaim(past as unknown as PersistentVolumeClaim)) break;
       const volumePath = `/api/v1/persistentvolumes/${specOf(past)['volumeName']}`;
       if (volumeUid === undefined) {
         if ((await deletedVolume(client, past, { at, action: 'inspect' })).state !== 'kept') break;

@@ -20,6 +20,7 @@ import { revisionBeforeDeletion } from './claim-deletions.ts';
 import { contentAt, inCreationOrder, type NamespaceContent, type PastObject } from './namespace-content.ts';
 import { isIncomplete, resumptionNote, withOrphans, writeAll } from './object-writes.ts';
 import { objectPath, type TargetRestoration, titleOf } from './restoration.ts';
+import { stopCompletedJobs } from './stack-jobs.ts';
 
 export interface RestoreOptions {
   readonly namespace?: string;
@@ -83,6 +84,8 @@ export async function restore(
   const count = writes.length === 1 ? 'This object' : `These ${writes.length} objects`;
   if (!(await confirmed(terminal, `${count} will be restored as shown.`, options.yes === true))) return 1;
   failures.push(...(await writeAll(client, terminal, writes, uids, { source: { restoreAt: options.at } })));
+  const switched = writes.filter(({ present, settle }) => present !== undefined && settle !== undefined);
+  await stopCompletedJobs(client, terminal, switched, writes);
   // All switches are requested first, so that the claims of a pod switch while it stops once.
   for (const { settle, target } of writes) {
     const failure = await settle?.();

@@ -22,6 +22,7 @@ import {
 import { omissionLines, omittedMounts } from '../client/omitted-mounts.ts';
 import { type OutgoingImage, outgoingImage, sendImages } from '../image/image-transfer.ts';
 import { NamespaceImages } from '../image/node-images.ts';
+import { keptDeletion } from '../restore/claim-deletions.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import { outgoingCopy } from './directory-copies.ts';
 import { buildImages } from './image-builds.ts';
@@ -29,6 +30,7 @@ import { knownNodes, planLocally } from './local-plan.ts';
 import { rollOut } from './rollout.ts';
 import { exitCodes, reportRollout, type WaitOptions } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';
+import { warnOfUnusedPins } from './unused-pins.ts';
 
 export interface DeployOptions extends WaitOptions {
   readonly dryRun: boolean | 'client';
@@ -63,6 +65,7 @@ export async function deploy(given: StackContext, read: ReadStack, options: Depl
     ? await rollOut(given, plan.services, { isRelease: true, timeoutMs: options.timeoutSeconds * 1_000 })
     : undefined;
   await finishDeploy(context, plan, deferred, result && rolloutOutcomes[result.outcome]);
+  if (result?.outcome === 'ready') await warnOfUnusedPins(context);
   const { client, terminal } = context;
   for (const line of omissionLines(await omittedMounts(client, context, terminal.error))) terminal.line(line);
   return result === undefined ? exitCodes.ready : await reportRollout(context, result, options);
@@ -117,6 +120,7 @@ async function prepare(
   });
   if (plan === undefined) return undefined;
   const checked = await checkPlan(context, plan);
+  await warnOfKeptData(context, checked);
   const { terminal } = context;
   const asks = plan.emptyVolumes.length > 0 && terminal.isInteractive && process.stdin.isTTY === true;
   if (asks && !(await confirmed(terminal, 'The services in the warnings above will start without their data.', false)))
@@ -126,6 +130,19 @@ async function prepare(
     plan.copies.map((copy) => ({ ...outgoingCopy(copy), origin: copy.origin })),
   );
   return checked;
+}
+
+async function warnOfKeptData({ client, namespace, terminal }: StackContext, { results }: CheckedPlan): Promise<void> {
+  for (const { after, outcome } of results.values()) {
+    if (after['kind'] !== 'PersistentVolumeClaim' || outcome !== 'created') continue;
+    const { name } = after.metadata;
+    // A deploy does not depend on the history, or on the node of a deleted volume.
+    const kept = await keptDeletion(client, { namespace, name }).catch(() => undefined);
+    if (kept !== undefined)
+      terminal.error(
+        `Warning: claim ${name} starts empty, but its node still has the data that was deleted at ${kept.deletedAt}. To bring it back, run "${kept.command}"`,
+      );
+  }
 }
 
 async function send(context: StackContext, images: readonly (OutgoingImage & { readonly origin: string })[]) {

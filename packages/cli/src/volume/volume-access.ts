@@ -2,6 +2,7 @@ import {
   conflictOf,
   copyLocations,
   copyStateOf,
+  directoryRoles,
   isSameLocation,
   localVolumeLocation,
   type PersistentVolume,
@@ -71,4 +72,14 @@ export function namesakeUid(
   if (claim !== `${namespace}/${name}` || volumeName === spec?.volumeName) return undefined;
   const madeFor = volumeName?.slice('pvc-'.length);
   return madeFor === uid ? undefined : madeFor;
+}
+
+/** Whether the directory has replaced data of a volume whose restore has not finished. */
+export function isHeldByRestore(volumes: readonly PersistentVolume[], node: string, name: string): boolean {
+  return volumes
+    .flatMap(directoryRoles)
+    .some(
+      ({ directory, nodeName, role }) =>
+        nodeName === node && directory === name && role.kind === 'former' && role.isHeld,
+    );
 }

@@ -8,7 +8,7 @@ import {
   volumeAccess,
 } from '@berth/api';
 import { confirmed } from '../terminal/confirmation.ts';
-import { directoriesOf, itemsOf, knownDirectories, type VolumeContext } from './volume-access.ts';
+import { directoriesOf, isHeldByRestore, itemsOf, knownDirectories, type VolumeContext } from './volume-access.ts';
 
 export interface ErasureFlags {
   readonly node: string;
@@ -33,6 +33,8 @@ export async function eraseDirectory(
     throw new Error(`${title} is not orphaned: it belongs to a volume`);
   if (volumes.some((each) => isSameLocation({ nodeName: node, directory }, conflictOf(volumeAccess(each))?.newer)))
     throw new Error(`${title} has the latest data of a volume: see "berth status"`);
+  if (found.keptUntil === undefined && isHeldByRestore(volumes, node, directory))
+    throw new Error(`${title} has the data that an unfinished restore replaces: see "berth status"`);
   const size = found.usedBytes === undefined ? 'unknown size' : formatBytes(found.usedBytes);
   const warning = `${title} (${size}, last claim: ${found.claim ?? 'unknown'}) will be erased. This cannot be undone.`;
   if (!(await confirmed(terminal, warning, yes === true))) return 1;

@@ -29,6 +29,7 @@ import { formatTable } from '../terminal/table.ts';
 import {
   directoriesOf,
   ifStatus,
+  isHeldByRestore,
   itemsOf,
   knownDirectories,
   namesakeUid,
@@ -108,7 +109,7 @@ export async function listVolumes(context: VolumeContext, flags: ListFlags): Pro
       ...volumeTable(volumes, world.clock.wallMs()),
       ...hostDirectoryTable(hostDirectories, world.clock.wallMs()),
       ...(omitted.length === 0 ? [] : ['', ...omitted]),
-      ...orphanTable(orphans, claims),
+      ...orphanTable(orphans, claims, later),
     ])
       terminal.line(line);
   return 0;
@@ -224,7 +225,11 @@ function hostDirectoryTable(rows: readonly HostDirectoryRow[], nowMs: number): r
   return ['', ...formatTable([['HOST DIRECTORY', 'NODE', 'LAST BACKUP', 'CLAIM'], ...cells])];
 }
 
-function orphanTable(orphans: readonly NodeDirectory[], claims: readonly PersistentVolumeClaim[]): readonly string[] {
+function orphanTable(
+  orphans: readonly NodeDirectory[],
+  claims: readonly PersistentVolumeClaim[],
+  volumes: readonly PersistentVolume[],
+): readonly string[] {
   if (orphans.length === 0) return [];
   const origin = (orphan: VolumeDirectory): string =>
     claims.some((claim) => namesakeUid(orphan, claim) !== undefined) ? 'made for another claim of this name' : '';
@@ -235,7 +240,14 @@ function orphanTable(orphans: readonly NodeDirectory[], claims: readonly Persist
       node,
       usedBytes === undefined ? '-' : formatBytes(usedBytes),
       claim,
-      [orphanNote(state), origin({ claim, directory })].filter(Boolean).join('; '),
+      [
+        isHeldByRestore(volumes, node, directory) && !state.keptUntil
+          ? 'replaced by an unfinished restore; do not erase it'
+          : orphanNote(state),
+        origin({ claim, directory }),
+      ]
+        .filter(Boolean)
+        .join('; '),
     ]),
   ]);
   return [
@@ -246,7 +258,9 @@ function orphanTable(orphans: readonly NodeDirectory[], claims: readonly Persist
       restoreCommand === undefined ? [] : `To undo the deletion of ${claim} at ${deletedAt}, run "${restoreCommand}".`,
     ),
     'To use one again, run "berth volume adopt DIRECTORY --node NODE".',
-    'To remove one now, run "berth volume erase DIRECTORY --node NODE".',
+    ...(orphans.every(({ directory, node }) => isHeldByRestore(volumes, node, directory))
+      ? []
+      : ['To remove one now, run "berth volume erase DIRECTORY --node NODE".']),
   ];
 }
 

@@ -1,7 +1,7 @@
 // Requires: root, restic, rsync
 
 import { writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { eventually } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, expect, test } from 'vitest';
@@ -35,7 +35,7 @@ async function damaged(options: WorkloadOptions = {}): Promise<Team> {
   return team;
 }
 
-async function deployStack(team: Team, tag: string, more = ''): Promise<void> {
+async function deployStack(team: Team, tag: string, more = ''): Promise<string> {
   const text = `volumes: {data: {}}
 services:
   db: {image: "db:1", restart: always, volumes: ["data:/data"], healthcheck: {test: "true"}}
@@ -54,7 +54,9 @@ ${more}`;
   const context = { client, terminal, world: realWorld, stack: team.name, namespace: team.name };
   const code =
     project && (await deploy(context, project, { dryRun: false, push: false, wait: true, timeoutSeconds: 100 }));
-  expect(code, JSON.stringify(terminal.take())).toBe(0);
+  const output = Object.values(terminal.take()).flat().join('\n');
+  expect(code, output).toBe(0);
+  return output;
 }
 
 test.concurrent.each(['exists', 'was deleted'])(
@@ -225,4 +227,78 @@ test.concurrent('a retained volume of a deleted claim is named', async () => {
   expect(await cluster.succeed(restoreOf(team))).toMatch(new RegExp(`data is restored.*retained volume ${name}`, 's'));
   await team.until('app:1 on precious');
   expect(await team.problems('RestoreUnfinished')).toBe('');
+});
+
+async function stackWithData(): Promise<Team> {
+  const team = await Team.create(cluster);
+  await deployStack(team, '1');
+  await team.write('precious');
+  return team;
+}
+
+async function expectOneMoreMigration(team: Team): Promise<void> {
+  await team.until('app:1 db:1 on precious');
+  expect(await deployStack(team, '1')).toMatch(/migrate .*runs again/);
+  expect(await deployStack(team, '1')).not.toContain('again');
+}
+
+test.concurrent('a deploy refuses to complete the deletion of a claim, and status names a missing one', async () => {
+  const team = await stackWithData();
+  const deletion = team.run('berth delete pvc/data');
+  await team.problem('ClaimDeletedInUse');
+  const refusal = await deployStack(team, '3').catch(String);
+  expect(refusal).toContain('nothing was changed');
+  await team.succeed(`${commandIn(refusal, 'berth restore')} --yes`);
+  expect(await deletion).toMatch(/was cancelled\nexit 1/);
+  await team.succeed('berth delete pvc/data --no-wait');
+  await team.succeed('berth delete pods -l berth.dev/service=db');
+  await team.untilGone(team.claimPath);
+  const command = await eventually(
+    async () => commandIn(await team.problems('WorkloadUnavailable'), 'berth restore'),
+    200,
+  );
+  await team.succeed(`${command} --yes`);
+  await team.until('app:1 db:1 on precious');
+  expect(await deployStack(team, '1')).not.toContain('runs again');
+});
+
+test.concurrent('a deploy names the kept data of a new claim, and migrates it once it is back', async () => {
+  const team = await stackWithData();
+  const volume = `/api/v1/persistentvolumes/${(await cluster.volumeOf(team.name, 'data')).metadata.name}`;
+  await team.succeed('berth delete deployment/db pvc/data');
+  await team.untilGone(volume);
+  await team.succeed(`${commandIn(await deployStack(team, '1'), 'berth restore')} --yes`);
+  await expectOneMoreMigration(team);
+});
+
+test.concurrent('a deploy migrates a claim that was restored without its Jobs', async () => {
+  const team = await stackWithData();
+  await team.backUp();
+  await team.succeed(`${restoreOf(team)} --claim data`);
+  await expectOneMoreMigration(team);
+});
+
+test.concurrent('a deploy and the erasure of the replaced data are refused during an unfinished restore', async () => {
+  const team = await stackWithData();
+  const erase = `berth volume erase ${basename(team.directory())} --node n1 --yes`;
+  await team.backUp();
+  expect(await team.run(restoreOf(team), { stopAt: /replaces the data/ })).toContain('stay stopped');
+  await team.problem('RestoreUnfinished');
+  expect(await cluster.succeed(`berth volume list -n ${team.name}`)).not.toContain('berth volume erase');
+  expect(await cluster.run(erase)).toMatch(/unfinished restore.*exit 1/s);
+  const refusal = await deployStack(team, '3').catch(String);
+  expect(refusal).toContain('nothing was changed');
+  await team.succeed(`${commandIn(refusal, 'berth backup restore')} --yes`);
+  await deployStack(team, '3');
+  await team.until('app:3 db:1 on precious');
+});
+
+test.concurrent('a deploy names the claim of a removed bind mount, and never offers it as kept data', async () => {
+  const team = await Team.create(cluster);
+  const worker = (mounts: string) =>
+    `  worker: {image: "worker:1", restart: always, healthcheck: {test: "true"}, volumes: [${mounts}]}`;
+  expect(await deployStack(team, '1', worker('"./media:/media"'))).not.toContain('no service uses');
+  await team.succeed(commandIn(await deployStack(team, '1', worker('')), 'berth delete pvc/worker-node'));
+  await team.backUp();
+  expect(await deployStack(team, '1', worker('"./media:/media"'))).not.toContain('berth restore');
 });

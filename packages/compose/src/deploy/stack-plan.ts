@@ -5,6 +5,7 @@ import { withPodAnnotations } from '../convert/workloads.ts';
 import { addressFacts } from './address-facts.ts';
 import { withStartingReplicas } from './autoscaled-replicas.ts';
 import { type Content, isContent, withContentVersions } from './content-versions.ts';
+import { deletedClaimObstacles, restoreObstacles } from './data-obstacles.ts';
 import type { DeployContext, DeployingProgram, ReadStack } from './deploy-context.ts';
 import { withDeployedRevisions } from './deployed-revisions.ts';
 import { imageObstacles } from './image-checks.ts';
@@ -34,7 +35,7 @@ export interface StackPlan extends Stack {
   /** The objects of the stack before this deploy. */
   readonly members: readonly StackObject[];
   readonly forceRecreate: boolean;
-  /** Why the stack cannot be deployed: images and external objects that are missing. */
+  /** Why the stack cannot be deployed: missing images and external objects, and data that is being deleted or restored. */
   readonly obstacles: readonly string[];
 }
 
@@ -105,8 +106,13 @@ export async function planStack(
   const shared: readonly ApiObject[] = [...(auth === undefined ? [] : [auth.secret]), ...own, ...versions];
   const members = await stackMembers(context);
   const plan = await withDeployedRevisions(context, { ...stack, shared, services, live, members, forceRecreate });
-  const missing = await missingObjects(context, plan.expected);
-  return { ...plan, obstacles: [...missing, ...(await imageObstacles({ context, plan, inspections, options }))] };
+  const obstacles = [
+    ...deletedClaimObstacles([...services, ...live.values()], claims),
+    ...(await restoreObstacles(context)),
+    ...(await missingObjects(context, plan.expected)),
+    ...(await imageObstacles({ context, plan, inspections, options })),
+  ];
+  return { ...plan, obstacles };
 }
 
 function deployedWorkloads(live: ReadonlyMap<string, LiveService>): ClusterFacts['workloads'] {

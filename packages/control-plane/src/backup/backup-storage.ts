@@ -293,14 +293,15 @@ async function annotateClaim({ backup, context, writer }: BackupWork, volume: Ba
   const isOvertaken =
     recordedAt > startedAt && (parseTime(recordedAt) ?? Number.NaN) <= context.dependencies.world.clock.wallMs();
   if (isOvertaken) return;
-  const { bytes, paths } = storedData([volume]);
+  const { paths } = storedData([volume]);
   const values =
     volume.state === 'Failed'
       ? { [lastBackupErrorAnnotation]: volume.message }
       : {
           [lastBackupAnnotation]: backup.metadata.name,
           [lastBackupTimeAnnotation]: startedAt,
-          [lastBackupBytesAnnotation]: String(bytes),
+          // The size of the claim does not limit its host directories.
+          [lastBackupBytesAnnotation]: String(volume.bytes ?? 0),
           [lastHostBackupsAnnotation]:
             paths.length === 0 ? undefined : JSON.stringify(Object.fromEntries(paths.map((path) => [path, startedAt]))),
           [lastBackupInconsistencyAnnotation]: volume.consistency === 'Inconsistent' ? volume.inconsistency : undefined,

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { checkDnsSubdomain, isSnapshotDirectory, missingDirectoriesText } from '@berth/api';
+import { checkDnsSubdomain, type DirectoryRole, isSnapshotDirectory, missingDirectoriesText } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import type { Timers } from '@berth/world';
 import { boundedCall } from '../concurrency/bounded-call.ts';
@@ -33,6 +33,7 @@ export class VolumeDisk {
   readonly #state: () => Promise<DiskState | undefined>;
   /** The volumes of this node; undefined until a server has listed them, which earlier versions do not do. */
   #volumes: readonly agentV1.NodeVolume[] | undefined;
+  #roles: ReadonlyMap<string, DirectoryRole> = new Map();
   /** What was written to the claim files, by directory. */
   readonly #claimTexts = new Map<string, string>();
 
@@ -47,6 +48,10 @@ export class VolumeDisk {
 
   learn({ volumes }: agentV1.NodeVolumes): void {
     this.#volumes = volumes;
+  }
+
+  learnRoles(roles: ReadonlyMap<string, DirectoryRole>): void {
+    this.#roles = roles;
   }
 
   /** Rejects, with what to do, unless the disk is there. */
@@ -136,6 +141,8 @@ export class VolumeDisk {
   async #orphanProblem(orphans: readonly string[]): Promise<NodeProblem | undefined> {
     const names: string[] = [];
     for (const name of orphans) {
+      const role = this.#roles.get(name);
+      if (role?.kind === 'former' && role.isHeld) continue;
       // Replaced and deleted data expires by itself.
       if ((await replacedMsOf(this.#directories, name)) !== undefined) continue;
       const claim = (await readText(this.#own(claimsName, name)).catch(() => undefined))?.trim() ?? '';

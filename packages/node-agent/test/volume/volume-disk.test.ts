@@ -217,6 +217,16 @@ test('replaced data is removed after a day, unless a volume names it again, and 
   expect(await disk.list()).toEqual(['abandoned', 'named']);
 });
 
+test('the data that an unfinished restore has replaced is no orphan', async () => {
+  await volumes.open(volume('old'));
+  disk.learn({ volumes: [] });
+  const role = { kind: 'former', volume: 'old', generation: 1, isReplaced: false } as const;
+  disk.learnRoles(new Map([['old', { ...role, isHeld: true }]]));
+  expect((await disk.problems()).OrphanedVolumes).toBeUndefined();
+  disk.learnRoles(new Map([['old', role]]));
+  expect((await disk.problems()).OrphanedVolumes).toBeDefined();
+});
+
 test('on a full disk, a pod mounts a copy, which release 0.2.0 then also takes for used', async () => {
   for (const name of ['copy', '.copies']) mkdirSync(join(directory, name));
   writeFileSync(join(directory, '.copies/copy'), 'complete task true {}');

@@ -24,7 +24,14 @@ export type DirectoryRole =
       readonly isCopy: boolean;
       readonly isOriginal?: true;
     }
-  | { readonly kind: 'former'; readonly volume: string; readonly generation: number; readonly isReplaced: boolean }
+  | {
+      readonly kind: 'former';
+      readonly volume: string;
+      readonly generation: number;
+      readonly isReplaced: boolean;
+      /** The data is replaced, and a restore of the volume has not finished. */
+      readonly isHeld?: boolean;
+    }
   | { readonly kind: 'standby'; readonly volume: string; readonly asOfMs: number }
   | { readonly kind: 'snapshot'; readonly volume: string; readonly taskId: string };
 
@@ -83,7 +90,13 @@ export function directoryRoles(stored: PersistentVolume): readonly (CopyLocation
     ...former.map(({ directory, generation, isReplaced = false, nodeName }) => ({
       nodeName,
       directory,
-      role: { kind: 'former', volume, generation, isReplaced: isReplaced && isSettled } as const,
+      role: {
+        kind: 'former',
+        volume,
+        generation,
+        isReplaced: isReplaced && isSettled,
+        ...(isReplaced && access.restore !== undefined && { isHeld: true }),
+      } as const,
     })),
     ...(complete
       ? [

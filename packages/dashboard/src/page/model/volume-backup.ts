@@ -33,7 +33,7 @@ export function volumeBackup(claim: PersistentVolumeClaim, nowMs: number): Volum
     claim.metadata.annotations ?? {};
   const isWhole = hostDirectoriesOf(claim).every((path) => lastHostBackupOf(claim, path) !== undefined);
   const named = isWhole || !isPinClaim(claim) ? lastBackupOf(claim) : undefined;
-  const last = named && { ...named, bytes: /^\d+$/.test(size) ? Number(size) : undefined };
+  const last = named && { ...named, bytes: /^\d+$/.test(size) && !isPinClaim(claim) ? Number(size) : undefined };
   const skipped = skipReason(claim);
   if (skipped !== undefined) return { state: 'skipped', health: 'ended', last, ...skipped };
   const age = last && agoText(last.time, nowMs);

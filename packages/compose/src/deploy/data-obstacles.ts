@@ -1,0 +1,43 @@
+import {
+  deletionAdvice,
+  hasUnwrittenObjects,
+  isRestoreFinished,
+  noneIfForbidden,
+  type Restore,
+  resources,
+  restoreCommandOf,
+} from '@berth/api';
+import { ApiFailure } from '@berth/client';
+import type { Workload } from '../convert/workloads.ts';
+import type { DeployContext } from './deploy-context.ts';
+import { objectsOf, type StackObject } from './stack-objects.ts';
+
+/** Replacing a pod would complete the deletion of its claim. */
+export function deletedClaimObstacles(
+  services: readonly { readonly workload: Workload }[],
+  claims: readonly StackObject[],
+): readonly string[] {
+  const mounted = services
+    .flatMap(({ workload }) => workload.spec.template.spec?.volumes ?? [])
+    .map(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName);
+  return claims
+    .filter(({ metadata }) => 'deletionTimestamp' in metadata && mounted.includes(metadata.name))
+    .map(
+      ({ kind, metadata }) =>
+        `claim ${metadata.name} ${deletionAdvice({ kind, metadata: { ...metadata } })}. To complete the deletion, delete the pods that use it`,
+    );
+}
+
+/** Such a restore keeps the volumes locked, and would overwrite what a deploy writes. */
+export async function restoreObstacles(context: DeployContext): Promise<readonly string[]> {
+  const restores = await objectsOf<StackObject & Restore>(context, resources.restores).catch((error: unknown) =>
+    error instanceof ApiFailure && error.code === 404 ? [] : noneIfForbidden(error),
+  );
+  return restores
+    .filter((each) => hasUnwrittenObjects(each) && !isRestoreFinished(each) && each.status?.phase !== 'Aborting')
+    .flatMap(({ metadata, spec: { objects } }) =>
+      objects === undefined
+        ? []
+        : `restore/${metadata.name} has not written the objects of its backup: unless its command is still running, run "${restoreCommandOf(objects, context.namespace)}"`,
+    );
+}
