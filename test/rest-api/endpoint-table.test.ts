@@ -82,7 +82,8 @@ describe('the callers of a real cluster', () => {
 
   test('the role view adds the endpoints that a permission on objects allows', async () => {
     const admitted = await admitting(clusters.real, own, await newUser('viewer', 'view'));
-    expect(admitted).toEqual(withCallers(own, 'anyone', 'users', 'objects'));
+    const reading = own.filter(({ id }) => id !== 'restoreDeletedVolume');
+    expect(admitted).toEqual(withCallers(reading, 'anyone', 'users', 'objects'));
   });
 
   const roleOf = ({ callers }: Endpoint) => (callers.kind === 'path' ? callers.defaultRole : undefined);

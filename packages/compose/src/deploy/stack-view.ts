@@ -55,6 +55,7 @@ export async function liveServices(
     ...daemonSets.map((each) => ({ ...each, apiVersion: 'apps/v1', kind: 'DaemonSet' as const })),
     ...jobs.map((each) => ({ ...each, apiVersion: 'batch/v1', kind: 'Job' as const })),
   ];
+  const history = [...replicaSets, ...revisions];
   const services = new Map<string, LiveService>();
   for (const workload of workloads) {
     const { name = '' } = workload.metadata;
@@ -69,7 +70,7 @@ export async function liveServices(
     );
     const autoscaler = autoscalers.find(({ spec }) => spec.scaleTargetRef.name === name);
     const hasProvenRevision =
-      workload.kind !== 'Job' && isProven(servingRevisions(workload, [...replicaSets, ...revisions], own).stable);
+      workload.kind !== 'Job' && history.some(isProven) && isProven(servingRevisions(workload, history, own).stable);
     services.set(name, { ...liveServiceOf(workload, own, { replicaSets, revisions }), autoscaler, hasProvenRevision });
   }
   return services;

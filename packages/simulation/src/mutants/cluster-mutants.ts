@@ -129,7 +129,7 @@ const wakeBugs: readonly Mutant[] = [
   ]),
   mutant('W2', 'the proxies do not learn that a Service can be woken', [
     'control-plane/src/ingress/proxy-provider.ts',
-    '...(wakes && { wakes }),',
+    '...(reason && { [reason]: true }),',
     '',
   ]),
   mutant('W3', 'only held requests keep a workload awake', [
