@@ -685,6 +685,8 @@ test('every problem of the health model is provoked by a test', () => {
     'ImageUnavailable',
     // See loaded-images.test.ts of the package rehearsal.
     'ImageMissing',
+    // See data/remedy-cases.ts.
+    'ClaimDeletedInUse',
   ];
   expect(provoked.toSorted()).toEqual(Object.keys(problemCodes).toSorted());
 });

@@ -109,7 +109,7 @@ export class DataCluster implements AsyncDisposable {
 
   async succeed(line: string, options?: CommandOptions): Promise<string> {
     const output = await this.run(line, options);
-    expect(output, line).toMatch(/exit 0$/);
+    expect(output, `${line}: ${output.split('\n').slice(-4).join(' | ')}`).toMatch(/exit 0$/);
     return output;
   }
 
