@@ -703,6 +703,7 @@ export {
 export { isPodReady, memoryKillReason, standalonePodProblems } from './health/pod-health.ts';
 export { inspectStandbys } from './health/standby-health.ts';
 export { type ChangeRecord, requestsDeletion } from './history/change-record.ts';
+export { type IsLiteral, maskedPair } from './history/masked-values.ts';
 export {
   type FieldDifference,
   type ObjectDifference,

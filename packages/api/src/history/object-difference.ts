@@ -1,4 +1,5 @@
 import { deepEqual } from '../schema/deep-equal.ts';
+import { maskedPair } from './masked-values.ts';
 
 /** One field that differs between two versions of an object. */
 export interface FieldDifference {
@@ -41,7 +42,7 @@ type Fields = Readonly<Record<string, unknown>>;
 
 /**
  * Lists up to `fieldsMax` fields that differ between two versions of an object, for display. For the data of a Secret,
- * only sizes are reported. Either version may be absent.
+ * only sizes are reported, and the variables of a stack are masked. Either version may be absent.
  */
 export function objectDifference(
   before: object | undefined,
@@ -51,7 +52,7 @@ export function objectDifference(
   const found: FieldDifference[] = [];
   const kind = (after ?? before ?? {}) as { readonly kind?: unknown };
   const show = kind.kind === 'Secret' ? secretText : shortText;
-  compare('', before ?? {}, after ?? {}, (field, old, now) => {
+  compare('', ...maskedPair(before ?? {}, after ?? {}), (field, old, now) => {
     if (!ignoredFields.has(field) && !field.endsWith('.observedGeneration'))
       found.push(difference(field, old, now, show));
   });

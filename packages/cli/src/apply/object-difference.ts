@@ -1,4 +1,4 @@
-import { type ComparedObject, formatYaml } from '@berth/api';
+import { type ComparedObject, formatYaml, type IsLiteral, maskedPair } from '@berth/api';
 import { createTwoFilesPatch } from 'diff';
 import type { Terminal } from '../terminal/terminal.ts';
 
@@ -11,11 +11,10 @@ export function objectDiff(
   title: string,
   before: { readonly label: string; readonly object: ComparedObject | undefined },
   after: { readonly label: string; readonly object: ComparedObject | undefined },
+  isLiteral?: IsLiteral,
 ): readonly string[] {
-  const [old, now] = [
-    yamlOf(withoutSecrets(before.object, after.object, 'before')),
-    yamlOf(withoutSecrets(after.object, before.object, 'after')),
-  ];
+  const [first, second] = maskedPair(before.object, after.object, isLiteral);
+  const [old, now] = [yamlOf(withoutSecrets(first, second, 'before')), yamlOf(withoutSecrets(second, first, 'after'))];
   if (old === now) return [];
   const patch = createTwoFilesPatch(title, title, old, now, before.label, after.label, { context: contextLines });
   return patch.trimEnd().split('\n').slice(1);

@@ -35,7 +35,12 @@ export async function showChanges(
   let changes = 0;
   const show = (title: string, before: LiveObject | undefined, after: LiveObject): void => {
     const [old, next] = [before, after].map((object) => (object === undefined ? undefined : comparable(object)));
-    const lines = objectDiff(title, { label: 'now', object: old }, { label: 'after deploy', object: next });
+    const lines = objectDiff(
+      title,
+      { label: 'now', object: old },
+      { label: 'after deploy', object: next },
+      read.isLiteral,
+    );
     if (lines.length > 0) changes++;
     printDiff(terminal, lines);
   };

@@ -1,11 +1,12 @@
 import { lstatSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { formatYaml } from '@berth/api';
+import { formatYaml, type IsLiteral } from '@berth/api';
 import {
   type ClusterFacts,
   checkStackName,
   type FileKind,
+  literalValues,
   loadProject,
   Problems,
   type ProjectFiles,
@@ -55,14 +56,14 @@ export async function readStack(
   const variables: NodeJS.ProcessEnv = { ...process.env, COMPOSE_PROJECT_NAME: name };
   const environment = { get: (key: string) => (Object.hasOwn(variables, key) ? variables[key] : undefined) };
   const directory = resolve('.');
-  const convert = (cluster?: ClusterFacts): Stack | undefined => {
+  const convert = (cluster?: ClusterFacts): { readonly stack: Stack; readonly isLiteral: IsLiteral } | undefined => {
     const problems = new Problems();
     const project = loadProject(
       { files, environment, profiles, directory, ...(envFiles && { envFiles }) },
       port,
       problems,
     );
-    const stack = stackOf({
+    const conversion = {
       stack: name,
       namespace,
       project,
@@ -72,17 +73,18 @@ export async function readStack(
       hasLocalNodes,
       repeatsWarnings,
       ...(cluster && { cluster }),
-    });
+    };
+    const stack = stackOf(conversion);
     const { errors, warnings } = problems;
     if (isFinal || cluster !== undefined || errors.length > 0)
       for (const problem of warnings) terminal.error(`Warning: ${problemText(problem)}`);
-    if (errors.length === 0) return stack;
+    if (errors.length === 0) return { stack, isLiteral: literalValues(conversion) };
     for (const problem of errors) terminal.error(problemText(problem));
     terminal.error(`berth: nothing was changed: ${errors.length} of the problems above must be fixed first`);
     return undefined;
   };
-  const stack = convert();
-  return stack === undefined ? undefined : { ...stack, convertFor: convert };
+  const read = convert();
+  return read && { ...read.stack, isLiteral: read.isLiteral, convertFor: (cluster) => convert(cluster)?.stack };
 }
 
 /** `berth stack convert`: prints the objects in the order in which `deploy` creates them. */

@@ -1,4 +1,4 @@
-import type { ImageInspection, InspectedImage } from '@berth/api';
+import type { ImageInspection, InspectedImage, IsLiteral } from '@berth/api';
 import type { JsonClient } from '@berth/client';
 import type { ClusterFacts } from '../convert/cluster-facts.ts';
 import type { Stack } from '../convert/stack.ts';
@@ -21,6 +21,8 @@ export interface DeployContext {
 export interface ReadStack extends Stack {
   /** Converts the stack again for a cluster. Reports any errors and returns undefined in that case. */
   convertFor(cluster: ClusterFacts): Stack | undefined;
+  /** Without it, a diff masks all variables and commands. */
+  readonly isLiteral?: IsLiteral;
 }
 
 /** An entry of Docker's `config.json`. */

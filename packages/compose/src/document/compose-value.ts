@@ -16,6 +16,8 @@ export interface Origin {
   readonly start: number;
   /** `services.web.ports[0]`. */
   readonly path: string;
+  /** A variable was substituted into the text at this location. */
+  readonly hasVariables?: boolean;
 }
 
 /** The YAML tags `!reset` and `!override`, which control how a value is merged. */

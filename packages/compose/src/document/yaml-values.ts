@@ -38,7 +38,12 @@ function composeValue(node: YamlNode, at: Origin, reading: Reading): ComposeValu
       if (node.isPlain && nothing.has(node.text)) return { ...marked, kind: 'nothing' };
       if (node.isPlain && !node.text.includes('$'))
         return { ...marked, kind: 'text', text: node.text, isUnquoted: true };
-      return { ...marked, kind: 'text', text: textOf(node.text, at, reading) };
+      return {
+        ...marked,
+        ...(node.text.replaceAll('$$', '').includes('$') && { at: { ...at, hasVariables: true } }),
+        kind: 'text',
+        text: textOf(node.text, at, reading),
+      };
   }
 }
 
