@@ -49,7 +49,7 @@ const exceptions: Readonly<Record<string, readonly string[]>> = {
   'The texts are our own, and still need fields. They choose what is reported, and change no data.': [
     'api/src/health/space-health.ts',
     'api/src/health/wildcard-health.ts',
-    'cli/src/stack/rollout-report.ts',
+    'cli/src/stack/host-report.ts',
     'compose/src/convert/traefik-backends.ts',
     'compose/src/deploy/address-facts.ts',
     'compose/src/deploy/single-file.ts',

@@ -271,3 +271,12 @@ volumes:
     path: '/export',
   });
 });
+
+test('x-berth-size gives the size of a claim, and is reported on a volume that has none', () => {
+  const { find, warnings } = convert(`
+services: {web: {image: a, volumes: ["data:/data", "other:/other"]}}
+volumes: {data: {x-berth-size: 50g}, other: {external: true, x-berth-size: 1g}}`);
+  const { spec } = find<PersistentVolumeClaim>('PersistentVolumeClaim', 'data');
+  expect(spec?.resources?.requests).toEqual({ storage: '50Gi' });
+  expect(warnings).toContainEqual(expect.stringContaining('volumes.other.x-berth-size: ignored'));
+});

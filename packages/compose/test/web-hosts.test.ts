@@ -101,3 +101,36 @@ test('in a shared network, the container with the host name waits for its port',
   const { spec } = convert(JSON.stringify({ services })).find<Deployment>('Deployment', 'vpn');
   expect(spec.template.spec?.containers.map(({ startupProbe }) => startupProbe)).toEqual([undefined, portProbe]);
 });
+
+test('each route keeps its own timeout and upload limit, and a redirected name gets a certificate', () => {
+  const converted = withService({
+    'x-berth-host': [
+      { host: 'a.test', redirect_from: ['WWW.a.test', 'old.test'] },
+      { host: 'a.test', path: '/upload', timeout: '5m', max_upload: '2m' },
+    ],
+  });
+  const ingresses = converted.stack.shared.filter(({ kind }) => kind === 'Ingress');
+  expect([converted.errors, new Set(ingresses.map(({ metadata }) => metadata.name)).size]).toEqual([[], 3]);
+  expect(routesOf(converted).map((route) => route.split(' ')[0])).toEqual([
+    'https://a.test/',
+    'https://www.a.test/',
+    'https://old.test/',
+    'https://a.test/upload',
+  ]);
+  expect(ingresses.map(({ metadata }) => Object.values(metadata.annotations ?? {}))).toEqual([
+    ['true'],
+    ['$scheme://a.test$request_uri', '308', 'true'],
+    ['300', '2097152', 'true'],
+  ]);
+});
+
+test.each([
+  [{ timeout: '0s' }, 'timeout: expected a duration from 1s to 24h, got "0s"'],
+  [{ max_upload: 'big' }, 'max_upload: expected a size such as 512m, got "big"'],
+  [{ redirect_from: 'www' }, 'expected a host name such as www.a.test, got "www"'],
+  [{ redirect_from: 'a.test' }, 'does not serve or redirect elsewhere, got a.test'],
+  [{ host: '*.a.test', redirect_from: 'b.test' }, 'expected one host as the target, got *.a.test'],
+])('the host setting %j is refused', (setting, message) => {
+  const { errors } = withService({ 'x-berth-host': { host: 'a.test', ...setting } });
+  expect(errors).toEqual([expect.stringContaining(message)]);
+});

@@ -45,7 +45,8 @@ export function stackCommand(stack: Command, commands: ObjectCommands): void {
     withClient(async (client) => {
       const { namespaceOf } = await import('../stack/stack-context.ts');
       const namespace = await namespaceOf(client, name, flags.namespace);
-      return work({ client, terminal, world, stack: name, namespace });
+      const { webClient: web } = await import('../stack/web-client.ts');
+      return work({ client, terminal, web, world, stack: name, namespace });
     });
   addFileCommands(stack, commands, withStack);
   withListFlags(stack.command('ls'))

@@ -1,5 +1,6 @@
-import { type Ingress, resources, type Service } from '@berth/api';
+import { resources, type Service } from '@berth/api';
 import { objectsOf, type StackObject, selectorOf } from '@berth/compose';
+import { showHosts } from './host-report.ts';
 import type { RolloutResult } from './rollout.ts';
 import type { StackContext } from './stack-context.ts';
 
@@ -73,20 +74,4 @@ async function showAddresses(context: StackContext): Promise<boolean> {
   }
   if (services.some(({ metadata }) => /-ingress(?:-\d+)?$/.test(metadata.name))) await showHosts(context);
   return isOpen;
-}
-
-/** Prints the URLs of host names, and the problems that the built-in ingress has recorded. */
-async function showHosts(context: StackContext): Promise<void> {
-  const ingresses = await objectsOf<StackObject & Ingress>(context, resources.ingresses, selectorOf(context.stack));
-  for (const { metadata, spec } of ingresses) {
-    const name = metadata.name.replace(/-ingress(?:\..*)?$/, '');
-    const [state, ...problems] = metadata.annotations?.['berth.dev/ingress-status']?.split('\n') ?? [];
-    // HTTP is redirected once a host has a certificate.
-    const urls = (spec?.rules ?? []).map(({ host = '*', http }) => `http://${host}${http?.paths[0]?.path ?? ''}`);
-    if (state !== undefined && state !== 'NotServed')
-      context.terminal.line(`${name} is available at ${urls.join(', ')}`);
-    // The status may not yet show the pods that have just become ready.
-    for (const problem of problems.filter((each) => !each.includes('has no ready endpoint')))
-      context.terminal.error(`berth: warning: ${name}: ${problem}`);
-  }
 }

@@ -3,12 +3,15 @@ import { type DeployContext, hasNamespace } from '@berth/compose';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Terminal } from '../terminal/terminal.ts';
+import type { WebClient } from './web-client.ts';
 
 /** A stack's name and namespace, and the dependencies of its commands. */
 export interface StackContext extends DeployContext {
   readonly client: ApiClient;
   readonly terminal: Terminal;
   readonly world: World;
+  /** Without it, host names are listed but not requested. */
+  readonly web?: WebClient;
 }
 
 /**

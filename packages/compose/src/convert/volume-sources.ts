@@ -10,6 +10,7 @@ import type { ResolvedMount, StackStorage } from './stack-storage.ts';
 
 /** Compose volumes have no size, but claims need one. */
 const defaultClaimBytes = 10 * 2 ** 30;
+const sizeKey = 'x-berth-size';
 
 interface ClaimOptions {
   /** The size that the file asks for. */
@@ -46,8 +47,9 @@ export function namedVolume({ at, source: key, subPath }: NamedMount, storage: S
   const base = { hint: key, subPath };
   const { dockerName = '', name: claimName = '' } = storage.volumeClaims.get(key) ?? {};
   const mount = { ...base, source: { persistentVolumeClaim: { claimName } } };
-  if (volume !== undefined && isExternal(volume)) return mount;
-  const other = volume === undefined ? undefined : otherSource(volume, conversion);
+  const other = volume && (isExternal(volume) ? mount : otherSource(volume, conversion));
+  if (other !== undefined && volume?.has(sizeKey))
+    volume.warn(sizeKey, 'ignored: the stack creates no claim for this volume');
   if (other !== undefined) return { ...base, ...other };
   const existing = cluster?.claims.get(claimName);
   if (existing === undefined || existing.metadata.labels?.[stackLabel] === stack) {
@@ -55,7 +57,8 @@ export function namedVolume({ at, source: key, subPath }: NamedMount, storage: S
       ...annotationsOf(volume?.pairs('labels') ?? [], problems),
       [volumeNameAnnotation]: dockerName,
     };
-    const bytes = volume?.fields('driver_opts')?.bytes('size');
+    // Docker refuses `driver_opts.size` on most file systems, so a file that both run needs the extension.
+    const bytes = volume?.bytes(sizeKey) ?? volume?.fields('driver_opts')?.bytes('size');
     storage.claims.set(claimName, claimOf(claimName, conversion, { annotations, bytes }));
   } else {
     const message = `the claim ${claimName} does not belong to this stack: it is used as if it had \`external: true\``;

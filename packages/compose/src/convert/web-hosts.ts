@@ -3,16 +3,18 @@ import {
   checkDnsSubdomain,
   type Ingress,
   type ObjectMeta,
+  podTemplateHash,
   type Service,
   tlsAcmeAnnotation,
 } from '@berth/api';
-import { describeValue } from '../document/compose-value.ts';
+import { describeValue, type Origin } from '../document/compose-value.ts';
 import { Fields } from '../document/fields.ts';
 import { type ComposeService, type Conversion, metadataOf, serviceObjectName } from './object-parts.ts';
 import { knownPorts } from './ports.ts';
 
 export const hostKey = 'x-berth-host';
-const longFormKeys = ['host', 'path', 'port', 'https'];
+const longFormKeys = ['host', 'path', 'port', 'https', 'timeout', 'max_upload', 'redirect_from'];
+const nginxPrefix = 'nginx.ingress.kubernetes.io/';
 
 /** A host and path under which a service is published. */
 export interface WebRoute {
@@ -25,7 +27,13 @@ export interface WebRoute {
   readonly https: boolean;
 }
 
-/** The Ingress of a service with `x-berth-host`, and the Service behind it. */
+interface DeclaredRoute extends WebRoute {
+  readonly annotations: Readonly<Record<string, string>>;
+  /** For a name in `redirect_from`: where it is written. */
+  readonly redirectedAt?: Origin;
+}
+
+/** The Ingresses of a service with `x-berth-host`, and the Service behind them. */
 export function webObjects(
   service: ComposeService,
   selector: Readonly<Record<string, string>>,
@@ -41,21 +49,42 @@ export function webObjects(
   }
   const routes = declared.map((route) => ({ ...route, port: route.port ?? defaultPort }));
   const metadata = metadataOf(conversion, ingressName(service), { service: service.name });
+  checkRedirects(declared, conversion);
+  // Annotations apply to a whole Ingress, so routes with other settings get their own.
+  const groups = [...Map.groupBy(routes, ({ annotations }) => JSON.stringify(annotations)).values()];
+  const ingresses = groups.map((own, index) => {
+    const { annotations = {}, host, path } = own[0] ?? {};
+    const name = index === 0 ? ingressName(service) : `${ingressName(service)}.${podTemplateHash([host, path])}`;
+    return ingressOf(
+      metadataOf(conversion, name, { service: service.name, annotations }),
+      ingressName(service),
+      own,
+      'berth',
+    );
+  });
   return [
     serviceOf(
       metadata,
       selector,
       routes.map(({ port }) => port),
     ),
-    ingressOf(metadata, ingressName(service), routes, 'berth'),
+    ...ingresses,
   ];
 }
 
+function checkRedirects(own: readonly DeclaredRoute[], { problems, project }: Conversion): void {
+  if (own.every(({ redirectedAt }) => redirectedAt === undefined)) return;
+  const all = Map.groupBy([...project.services.values()].flatMap(declaredRoutes), ({ host }) => host);
+  for (const { host, redirectedAt } of own)
+    if (redirectedAt !== undefined && all.get(host)?.length !== 1)
+      problems.error(redirectedAt, `expected a name that the stack does not serve or redirect elsewhere, got ${host}`);
+}
+
 /** The key has a host name, a map, or a list of these. */
-export function declaredRoutes(fields: Fields): readonly WebRoute[] {
+export function declaredRoutes(fields: Fields): readonly DeclaredRoute[] {
   const { problems } = fields;
   const value = fields.find(hostKey);
-  return (value?.kind === 'map' ? [value] : fields.list(hostKey)).flatMap((item): readonly WebRoute[] => {
+  return (value?.kind === 'map' ? [value] : fields.list(hostKey)).flatMap((item): readonly DeclaredRoute[] => {
     const long = item.kind === 'map' ? new Fields(item, problems) : undefined;
     for (const name of long?.names.filter((each) => !longFormKeys.includes(each)) ?? [])
       long?.error(name, `unknown key; expected one of ${longFormKeys.join(', ')}`);
@@ -69,7 +98,36 @@ export function declaredRoutes(fields: Fields): readonly WebRoute[] {
     if (!path.startsWith('/')) long?.error('path', `expected a path that starts with /, got ${JSON.stringify(path)}`);
     if (port !== undefined && (port < 1 || port > 65_535))
       long?.error('port', `expected a port from 1 to 65535, got ${port}`);
-    return [{ host, path, pathType: 'Prefix', port, https }];
+    const route = { host, path, pathType: 'Prefix', port, https, annotations: long ? limitsOf(long) : {} } as const;
+    return [route, ...(long ? redirectsTo(route, long) : [])];
+  });
+}
+
+function limitsOf(long: Fields): Readonly<Record<string, string>> {
+  const [seconds, bytes] = [long.seconds('timeout'), long.bytes('max_upload')];
+  if (seconds !== undefined && (seconds < 1 || seconds > 86_400))
+    long.error('timeout', `expected a duration from 1s to 24h, got ${describeValue(long.find('timeout'))}`);
+  if (bytes !== undefined && bytes < 0)
+    long.error('max_upload', `expected a size such as 100m, or 0 for no limit, got ${bytes}`);
+  return {
+    ...(seconds !== undefined && { [`${nginxPrefix}proxy-read-timeout`]: String(Math.ceil(seconds)) }),
+    ...(bytes !== undefined && { [`${nginxPrefix}proxy-body-size`]: String(bytes) }),
+  };
+}
+
+/** A redirect keeps the scheme, because its target may have no certificate yet. */
+function redirectsTo(target: WebRoute, long: Fields): readonly DeclaredRoute[] {
+  const annotations = {
+    [`${nginxPrefix}permanent-redirect`]: `$scheme://${target.host}$request_uri`,
+    [`${nginxPrefix}permanent-redirect-code`]: '308',
+  };
+  return long.texts('redirect_from').flatMap(({ at, text }) => {
+    const host = text.toLowerCase();
+    if (target.host.startsWith('*')) long.problems.error(at, `expected one host as the target, got ${target.host}`);
+    else if (checkDnsSubdomain(host) !== undefined || !host.includes('.'))
+      long.problems.error(at, `expected a host name such as www.${target.host}, got ${JSON.stringify(text)}`);
+    else return { ...target, host, path: '/', annotations, redirectedAt: at };
+    return [];
   });
 }
 

@@ -1,0 +1,82 @@
+import { type Deployment, type Ingress, resources } from '@berth/api';
+import { objectsOf, type StackObject, selectorOf, serviceLabel } from '@berth/compose';
+import { checkHost } from './host-check.ts';
+import type { StackContext } from './stack-context.ts';
+
+type StackIngress = StackObject & Ingress;
+
+interface Report {
+  readonly lines: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+/** The first Ingress of a cluster starts its proxies. After this time, they are reported as not listening. */
+const proxyStartMs = 5_000;
+const pollMs = 250;
+const addressesMax = 2;
+
+/** Requests each host name of the stack through the proxy, and prints its final URL or why it does not answer. */
+export async function showHosts(context: StackContext): Promise<void> {
+  const { stack, terminal, web, world } = context;
+  const read = () => objectsOf<StackIngress>(context, resources.ingresses, selectorOf(stack));
+  const isPending = (each: StackIngress): boolean =>
+    each.spec?.ingressClassName === 'berth' && addressesOf(each).length === 0 && statusOf(each)[0] !== 'NotServed';
+  let ingresses = await read();
+  for (let waitedMs = 0; web && waitedMs < proxyStartMs && ingresses.some(isPending); waitedMs += pollMs) {
+    await world.timers.sleep(pollMs);
+    ingresses = await read();
+  }
+  const hosts = new Set(ingresses.flatMap(({ spec }) => spec?.rules ?? []).flatMap(({ host }) => host ?? []));
+  const deployments = await objectsOf<StackObject & Deployment>(context, resources.deployments, selectorOf(stack));
+  const idle = deployments.filter(({ spec }) => spec.replicas === 0).map(serviceOf);
+  const reports = await Promise.all(ingresses.map((each) => reportsOf(each, context, { hosts, idle })));
+  for (const line of new Set(reports.flat().flatMap(({ lines }) => lines))) terminal.line(line);
+  for (const warning of new Set(reports.flat().flatMap(({ warnings }) => warnings)))
+    terminal.error(`berth: warning: ${warning}`);
+}
+
+async function reportsOf(
+  ingress: StackIngress,
+  { client, namespace, stack, web, world }: StackContext,
+  { hosts, idle }: { readonly hosts: ReadonlySet<string>; readonly idle: readonly string[] },
+): Promise<readonly Report[]> {
+  const name = serviceOf(ingress);
+  const report = (lines: readonly string[], warnings: readonly string[] = []): Report => ({
+    lines,
+    warnings: warnings.map((warning) => `${name}: ${warning}`),
+  });
+  const [state, ...problems] = statusOf(ingress);
+  const own = addressesOf(ingress).slice(0, addressesMax);
+  const logs = `berth stack logs ${stack} ${name}${namespace === stack ? '' : ` -n ${namespace}`}`;
+  const rules = state === 'NotServed' ? [] : (ingress.spec?.rules ?? []);
+  const checks = rules.map(async ({ host = '*', http }) => {
+    const { path = '/', pathType } = http?.paths[0] ?? {};
+    const text = `http://${host}${path}`;
+    const isPattern = host.startsWith('*') || pathType === 'ImplementationSpecific' || !URL.canParse(text);
+    // A request would wake a sleeping service.
+    if (web === undefined || isPattern || idle.includes(name))
+      return report([`${name} has the URL ${text} (not requested)`]);
+    if (own.length === 0) return report([], [`${text} does not answer: no proxy listens yet; see \`berth status\``]);
+    // Behind NAT, a node's own address is private, and the server's may be the only one that this machine reaches.
+    const server = new URL(client.server).hostname;
+    const addresses = [...new Set([...own, ...(/^(?:localhost$|127\.|\[)/.test(server) ? [] : [server])])];
+    const { url, warnings } = await checkHost(new URL(text), { web, world, addresses, hosts, logs });
+    if (url === undefined) return report([], warnings);
+    return report([url.hostname === host ? `${name} is available at ${url}` : `${host} redirects to ${url}`], warnings);
+  });
+  // The status may not yet show the pods that have just become ready.
+  const recorded = problems.filter((each) => !each.includes('has no ready endpoint'));
+  return [...(await Promise.all(checks)), report([], recorded)];
+}
+
+function serviceOf({ metadata }: StackObject): string {
+  return metadata.labels?.[serviceLabel] ?? metadata.name;
+}
+
+function statusOf({ metadata }: Ingress): readonly string[] {
+  return metadata.annotations?.['berth.dev/ingress-status']?.split('\n') ?? [];
+}
+
+function addressesOf({ status }: Ingress): readonly string[] {
+  return (status?.loadBalancer?.ingress ?? []).flatMap(({ hostname, ip }) => ip ?? hostname ?? []);
+}
