@@ -83,7 +83,7 @@ export function resticError(url: string, output: string, { isRestore }: { readon
     'wrong-password': `the password is wrong for the repository ${url}`,
     full: isRestore
       ? `the disk is too full for the restored files (${detail})`
-      : `the target ${url} is full: add space, ${url.startsWith('/') ? 'or' : 'after which you can also'} delete backups with "berth backup delete"`,
+      : `the target ${url} is full: add space, ${url.startsWith('/') ? 'or' : 'after which you can also'} delete backups with "berth backup delete", as an administrator`,
     locked: `the repository ${url} is locked by ${holder}: try again when it has finished. If it was killed, its lock expires after 30 minutes; while nothing else uses the repository, "restic -r ${url} unlock --remove-all" removes it at once`,
     'no-repository': `there is no repository at ${url}`,
     damaged: /no matching ID/i.test(detail)

@@ -18,7 +18,7 @@ export function restoreWarnings(
       ...(others.length === 0
         ? []
         : [
-            `claim ${claim} is restored without ${without}, which its pods also use, and a database may not start with data from different times. To restore them together, run "berth backup restore" with --replace and without --claim`,
+            `claim ${claim} is restored without ${without}, which its pods also use, and a database may not start with data from different times. If the backup has them all, restore them together: run "berth backup restore" with --replace and without --claim`,
           ]),
     ];
   });

@@ -6,14 +6,19 @@ import {
   kindOf,
   managingOwner,
   noneIfForbidden,
+  type Pod,
   type PodSpec,
   patchForRestore,
   type StatefulSet,
   specOf,
+  usesHostDirectory,
   workloadMarksPatch,
 } from '@berth/api';
-import { stackLabel } from '@berth/compose';
+import { serviceLabel } from '@berth/compose';
+import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
+import { stackOf } from '../restore/stack-jobs.ts';
+import type { Terminal } from '../terminal/terminal.ts';
 import { itemsOf } from '../volume/volume-access.ts';
 
 /** How each kind is stopped. A deploy sets the numbers again, whereas it would leave a Job suspended. */
@@ -65,7 +70,6 @@ export async function laterWorkloads(
   saved: readonly ComparedObject[],
   claims: readonly string[],
 ): Promise<readonly LaterWorkload[]> {
-  const stackOf = ({ metadata }: ComparedObject) => (metadata['labels'] as Record<string, string>)?.[stackLabel];
   const stacks = new Set<string | undefined>(saved.flatMap((each) => stackOf(each) ?? []));
   const found: LaterWorkload[] = [];
   for (const kind of Object.keys(stops) as WorkloadKind[])
@@ -134,4 +138,35 @@ export async function stopWorkloads(
     }
   }
   return failures;
+}
+
+/** After this time, the Restore fails without a change, and names the pod that has not stopped. */
+const stopWaitMs = 120_000;
+const pollMs = 250;
+
+/**
+ * Stops the later services of a stack that mount one of these host directories, and waits for their pods. No lock of a
+ * restored claim would keep them stopped, so they cannot run until the data is staged, as other workloads do.
+ */
+export async function stopDirectoryUsers(
+  { client, terminal, world }: { readonly client: ApiClient; readonly terminal: Terminal; readonly world: World },
+  namespace: string,
+  later: readonly LaterWorkload[],
+  directories: readonly string[],
+): Promise<void> {
+  const users = later.filter(({ action, object }) => {
+    const pod = { metadata: { namespace }, spec: podSpecOf(object) ?? { containers: [] } };
+    return action !== 'keep' && stackOf(object) && directories.some((path) => usesHostDirectory(pod, namespace, path));
+  });
+  if (users.length === 0) return;
+  const [failure] = await stopWorkloads(client, namespace, users);
+  if (failure !== undefined) throw new Error(`no data was changed, because a service cannot be stopped: ${failure}`);
+  const services = users.map(({ object }) => (object.metadata['labels'] as Record<string, string>)[serviceLabel]);
+  terminal.line(`stopping ${services.join(', ')} first. If the restore fails, deploy the stack to start them again`);
+  const isRunning = ({ metadata, status }: Pod): boolean =>
+    services.includes(metadata.labels?.[serviceLabel] ?? '') && !['Succeeded', 'Failed'].includes(status?.phase ?? '');
+  for (let waitedMs = 0; waitedMs < stopWaitMs; waitedMs += pollMs) {
+    if (!(await listKind<Pod>(client, 'Pod', namespace)).some(isRunning)) return;
+    await world.timers.sleep(pollMs);
+  }
 }

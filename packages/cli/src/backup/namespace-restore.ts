@@ -40,12 +40,12 @@ import { objectPath, type TargetRestoration, titleOf } from '../restore/restorat
 import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { storedPath } from './backups.ts';
-import { laterWorkloadLine, laterWorkloads } from './later-workloads.ts';
+import { laterWorkloadLine, laterWorkloads, stopDirectoryUsers } from './later-workloads.ts';
 import { movedTags, withImages } from './moved-tags.ts';
 import { checkSameTeam, isForeignLimit } from './namespace-owner.ts';
 import { newerCopies } from './newer-copies.ts';
 import { claimsOf, execute, type Plan } from './restore-execution.ts';
-import { plannedDirectories, sharedPathWarnings } from './restored-directories.ts';
+import { directoriesOf, plannedDirectories, sharedPathWarnings } from './restored-directories.ts';
 import { runningRevisions, savedWorkloads } from './running-revisions.ts';
 import { type ContentFlags, savedContent } from './saved-content.ts';
 
@@ -105,7 +105,8 @@ export async function restoreNamespace(
     : await planWorkloads(client, terminal, planned, { ...flags, backup, into, namespace }, pinned);
   const { snapshot, time } = contents;
   const replaced = [...planned.replaced.keys()].map((each) => each.target.name);
-  const copies = { target, namespace, into, snapshot, time, replaced, claims: claimsOf(planned) };
+  const directories = directoriesOf(contents, replaced);
+  const copies = { directories, target, namespace, into, snapshot, time, replaced, claims: claimsOf(planned) };
   for (const line of await newerCopies(client, copies, 'before')) terminal.line(line);
   const isEarlier = await lacksObjectRestores(client);
   if (isEarlier) terminal.line(`Warning: ${earlierRestoreWarning}`);
@@ -131,6 +132,10 @@ export async function restoreNamespace(
     planned = await plan(client, known, contents, into, { ...flags, isNew });
   }
   if (images.length > 0) await client.json({ method: 'POST', path, query: { target, into, replace, images: true } });
+  if (objects !== undefined && directories.length > 0) {
+    const later = await laterWorkloads(client, into, planned.saved, claimsOf(planned));
+    await stopDirectoryUsers({ client, terminal, world }, into, later, directories);
+  }
   const planAgain = () => plan(client, known, contents, into, flags);
   if (!(await execute(client, terminal, world, planned, { ...flags, into, objects, planAgain, source: source() })))
     return 1;

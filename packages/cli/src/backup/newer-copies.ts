@@ -30,6 +30,8 @@ interface RestoredData {
   readonly claims: readonly string[];
   /** Those of the claims that had a volume. */
   readonly replaced: readonly string[];
+  /** The host directories that are restored with the claims. */
+  readonly directories: readonly string[];
   /** When the backup began, and its ID. */
   readonly time: string;
   readonly snapshot: string | undefined;
@@ -108,18 +110,26 @@ function directories(volume: PersistentVolume | undefined, data: RestoredData, m
 }
 
 /** What restores have set aside. Whether a user has removed it since is not checked. */
-async function hostDirectories(client: ApiClient, data: RestoredData): Promise<readonly string[]> {
+async function hostDirectories(client: ApiClient, data: RestoredData, moment: Moment): Promise<readonly string[]> {
   const restores =
     (await itemsOf<Restore>(client, restoresPath(data.into)).catch(noneIfForbidden).catch(ifStatus(404))) ?? [];
   const lines = restores
     .filter(({ metadata }) => isNewer(metadata.creationTimestamp, data))
-    .flatMap(({ status }) => status?.claims?.filter(({ name }) => data.claims.includes(name)) ?? [])
-    .flatMap(({ hostDirectories: restored = [], nodeName }) =>
+    .flatMap(
+      ({ metadata, status }) => status?.claims?.map((each) => ({ ...each, time: metadata.creationTimestamp })) ?? [],
+    )
+    .filter(({ name }) => data.claims.includes(name))
+    .flatMap(({ hostDirectories: restored = [], nodeName, time }) =>
       restored.flatMap(({ path, previous }) =>
-        previous === undefined ? [] : `directory ${path}: ${previous} on ${nodeName}`,
+        previous === undefined
+          ? []
+          : `directory ${path}: ${previous} on ${nodeName}, set aside by the restore of ${time}: to use it, stop the services and exchange the two with "mv"`,
       ),
     );
-  return [...new Set(lines)];
+  const present = (moment === 'before' ? data.directories : []).map(
+    (path) => `directory ${path}: its present files, if it has any`,
+  );
+  return [...new Set([...present, ...lines])];
 }
 
 function standbyCopy(

@@ -12,10 +12,14 @@ import {
 } from '@berth/api';
 import type { ApiClient } from '../client/api-client.ts';
 
-/** What the user confirms for the host directories of these claims, which have their names in the backup. */
-export function plannedDirectories({ hostPaths = {} }: BackupContents, claims: readonly string[]): readonly string[] {
-  const paths = Object.entries(hostPaths).flatMap(([claim, own]) => (claims.includes(claim) ? own : []));
-  return [...new Set(paths)].map(
+/** The host directories of these claims, which have their names in the backup. */
+export function directoriesOf({ hostPaths = {} }: BackupContents, claims: readonly string[]): readonly string[] {
+  return [...new Set(Object.entries(hostPaths).flatMap(([claim, own]) => (claims.includes(claim) ? own : [])))];
+}
+
+/** What the user confirms for the host directories of these claims. */
+export function plannedDirectories(contents: BackupContents, claims: readonly string[]): readonly string[] {
+  return directoriesOf(contents, claims).map(
     (path) =>
       `the directory ${path} will be restored: files that it has now move to ${path}.before-restore-ID. Add "**/*.before-restore-*" to .dockerignore and .gitignore`,
   );

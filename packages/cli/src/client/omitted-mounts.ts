@@ -4,6 +4,7 @@ import {
   localVolumeLocation,
   type MountCoverage,
   mountCoverage,
+  noneIfForbidden,
   omissionAdvice,
   type PersistentVolume,
   type PersistentVolumeClaim,
@@ -13,7 +14,7 @@ import {
   valuesAtFields,
 } from '@berth/api';
 import { messageOf } from '@berth/world';
-import { type ApiClient, ApiFailure } from './api-client.ts';
+import type { ApiClient } from './api-client.ts';
 
 export interface OmittedMount {
   readonly namespace: string;
@@ -101,11 +102,9 @@ async function readOmitted(client: ApiClient, { namespace: only, stack }: Scope)
 
 /** Decides by the volume, or by the class if the claim has none yet or the user may not list volumes. */
 async function localityTest(client: ApiClient): Promise<(claim: PersistentVolumeClaim) => boolean> {
-  const ifForbidden = (error: unknown) =>
-    error instanceof ApiFailure && error.code === 403 ? [] : Promise.reject(error);
   const [volumes, classes] = await Promise.all([
-    list<PersistentVolume>(client, '/api/v1/persistentvolumes').catch(ifForbidden),
-    list<StorageClass>(client, '/apis/storage.k8s.io/v1/storageclasses').catch(ifForbidden),
+    list<PersistentVolume>(client, '/api/v1/persistentvolumes').catch(noneIfForbidden),
+    list<StorageClass>(client, '/apis/storage.k8s.io/v1/storageclasses').catch(noneIfForbidden),
   ]);
   const byName = new Map(volumes.map((volume) => [volume.metadata.name, volume]));
   return ({ metadata, spec: { storageClassName, volumeName } = {} }) => {

@@ -14,7 +14,6 @@ export async function stopCompletedJobs(
   claims: readonly TargetRestoration[],
   restored: readonly TargetRestoration[],
 ): Promise<void> {
-  const stackOf = ({ metadata }: ComparedObject) => (metadata['labels'] as Record<string, string>)?.[stackLabel];
   for (const [namespace, own] of Map.groupBy(claims, ({ target }) => target.namespace))
     for (const stack of new Set(own.flatMap(({ past }) => stackOf(past) ?? [])))
       try {
@@ -36,4 +35,8 @@ export async function stopCompletedJobs(
           `Warning: the Jobs of stack ${stack} run on the restored data only with "berth stack deploy --force-recreate": ${failureLine(error)}`,
         );
       }
+}
+
+export function stackOf({ metadata }: ComparedObject): string | undefined {
+  return (metadata['labels'] as Record<string, string> | undefined)?.[stackLabel];
 }

@@ -1,6 +1,6 @@
 // Requires: root, restic, rsync
 
-import { writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { eventually } from '@berth/testing';
 import { realWorld } from '@berth/world';
@@ -301,4 +301,34 @@ test.concurrent('a deploy names the claim of a removed bind mount, and never off
   await team.succeed(commandIn(await deployStack(team, '1', worker('')), 'berth delete pvc/worker-node'));
   await team.backUp();
   expect(await deployStack(team, '1', worker('"./media:/media"'))).not.toContain('berth restore');
+});
+
+test.concurrent('a later service that shares ./data is stopped, and the claims of removed mounts can be deleted', async () => {
+  const team = await Team.create(cluster);
+  const directory = `${team.name}-uploads`;
+  const sharing = (...names: readonly string[]): string =>
+    names
+      .map(
+        (name) =>
+          `  ${name}: {image: "${name}:1", restart: always, volumes: ["./${directory}:/u"], healthcheck: {test: "true"}}`,
+      )
+      .join('\n');
+  const file = await cluster.fixture.file(directory, '');
+  await rm(file);
+  await mkdir(file);
+  await writeFile(join(file, 'photo'), 'saved');
+  await deployStack(team, '1', sharing('files'));
+  await team.backUp();
+  await deployStack(team, '1', sharing('files', 'thumbs'));
+  await writeFile(join(file, 'photo'), 'later');
+  const output = await team.succeed(restoreOf(team));
+  expect(output).toMatch(/its present files.*stopping thumbs first.*set aside by the restore of/s);
+  expect(output).not.toContain('restored without');
+  expect([await readFile(join(file, 'photo'), 'utf8'), team.state().includes('thumbs')]).toEqual(['saved', false]);
+  const warnings = (await deployStack(team, '1')).split('\n').filter((line) => line.includes('no service uses claim'));
+  expect(warnings).not.toEqual([]);
+  for (const warning of warnings) await team.succeed(commandIn(warning, 'berth delete'));
+  expect(await readFile(join(file, 'photo'), 'utf8')).toBe('saved');
+  await rm(file, { recursive: true });
+  await team.backUp('next');
 });

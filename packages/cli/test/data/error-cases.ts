@@ -9,6 +9,7 @@ import { run } from '../backup-fixture.ts';
 import { useCheapKeys } from '../cheap-restic-keys.ts';
 import { repeatSnapshot } from './copy-cases.ts';
 import { backUpAndRestore, type Scene, unmount } from './remedy-steps.ts';
+import { serveBucket } from './s3-bucket.ts';
 import { claim, commandIn } from './team.ts';
 
 const mebibyte = 2 ** 20;
@@ -89,6 +90,33 @@ export const errorCases: Readonly<Record<string, (scene: Scene) => Promise<unkno
     await useCheapKeys(join(path, 'cluster'), ['right']);
     await cluster.prepareRepository(team.name, path);
     await backUpAndRestore(team, await team.problem('BackupFailed'));
+  },
+  'an S3 target takes a backup after its credentials are replaced, and after an outage': async (scene) => {
+    const { cluster, team } = scene;
+    const { create, flags, path, set } = targetOf(scene);
+    await create();
+    await using bucket = await serveBucket(path, 'old');
+    const access = () =>
+      `${set.replace(/.* set \S+/, bucket.url)} --s3-key-id ${bucket.keyId} --s3-secret-file ${cluster.path('password')}`;
+    await cluster.succeed(`berth backup target set ${access()}`);
+    bucket.keyId = 'new';
+    const denial = await team.run(`berth backup create ${flags}`);
+    expect(denial).toMatch(/denies access.*exit 1$/s);
+    await cluster.succeed(`${commandIn(denial, 'berth backup target set')} ${access()}`);
+    bucket.isDown = true;
+    expect(await team.run(`berth backup create ${flags}`)).toMatch(/check that it is running.*exit 1$/s);
+    bucket.isDown = false;
+    await backUpAndRestore(team, await team.problem('BackupFailed'));
+  },
+  'a damaged target replaces no data, and a new target takes a backup': async (scene) => {
+    const { cluster, team } = scene;
+    const { create, flags, path, set } = targetOf(scene);
+    await create();
+    await cluster.succeed(set);
+    await team.succeed(`berth backup create old ${flags}`);
+    await run('find', [join(path, 'volumes', team.name, 'data'), '-type', 'f', '-delete']);
+    expect(await team.run(`berth backup restore old ${flags} --replace --yes`)).toMatch(/use a new target.*exit 1$/s);
+    await backUpAndRestore(team, `"berth backup create -n ${team.name}"`);
   },
   'a read-only target is enabled': async (scene) => {
     const { cluster, team } = scene;

@@ -225,7 +225,14 @@ export const problemCases: Readonly<Record<DataProblem, Cases>> = {
       'the backup is repeated',
       async (scene, reported) => {
         const { team } = scene;
-        await team.apply(claim('log'), workload('logger:1', { name: 'logger', claims: ['log'] }));
+        await team.apply(
+          claim('log'),
+          workload('logger:1', {
+            name: 'logger',
+            claims: ['log'],
+            pod: { nodeSelector: { 'kubernetes.io/hostname': scene.node } },
+          }),
+        );
         await team.until('app:1 logger:1 on precious');
         await team.succeed('berth delete deployment logger');
         await team.until('app:1 on precious');

@@ -6,6 +6,7 @@ import {
   distinctCopies,
   given,
   isNodeReady,
+  isPinClaim,
   type Kind,
   type ListObjects,
   type Pod,
@@ -126,7 +127,7 @@ function companionsByClaim(
   const { cache } = dependencies;
   const withData = new Set([
     ...[...manifest.volumes, ...manifest.failed].flatMap((each) => (each.namespace === namespace ? each.claim : [])),
-    ...claimsToBackUp(cache, into).map(({ claim }) => claim.metadata.name),
+    ...claimsToBackUp(cache, into).flatMap(({ claim }) => (isPinClaim(claim) ? [] : claim.metadata.name)),
   ]);
   const saved = objects.filter((each): each is Pod => each.apiVersion === 'v1' && each.kind === 'Pod');
   const companions = new Map<string, readonly string[]>();

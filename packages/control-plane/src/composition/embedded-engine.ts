@@ -25,7 +25,11 @@ export async function openEmbeddedEngine(context: ServerContext): Promise<Server
     retention: options.retention ?? {},
     onRemoved: (reason) => log.warn({ reason }, 'this server is no longer a member of the cluster'),
     onNotice: (notice) => log.debug({ notice }, 'consensus'),
-    onDamage: (damage) => log.error({ damage }, 'a store file is damaged: it will be repaired at the next start'),
+    onDamage: (damage) =>
+      log.error(
+        { damage },
+        'a store file is damaged: read the remedy in "berth status" before you restart this server',
+      ),
     onFatal(reason) {
       log.fatal({ reason }, 'the store can no longer guarantee durability: aborting the server');
       process.abort();

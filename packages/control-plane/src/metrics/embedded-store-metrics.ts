@@ -30,7 +30,7 @@ const storeGauges: Readonly<Record<string, { readonly help: string; read(metrics
     read: ({ pendingWrites }) => pendingWrites,
   },
   berth_store_damaged_files: {
-    help: 'Files found damaged since the server started. Restart the server to repair them from its peers.',
+    help: 'Files found damaged since the server started. A restart repairs them from its peers, but a single server can lose its state.',
     read: ({ scrub }) => scrub.damage.length,
   },
   berth_store_pending_reads: { help: 'Pending linearizable reads.', read: ({ pendingReads }) => pendingReads },
