@@ -1,7 +1,7 @@
 import { chmod } from 'node:fs/promises';
 import { imageRecordKey, type PersistentVolumeClaim, type Pod, type Service } from '@berth/api';
 import { found } from '@berth/client';
-import { applyObject, liveServices } from '@berth/compose';
+import { applyObject, liveServices, templateOf, type Workload } from '@berth/compose';
 import { realWorld as world } from '@berth/world';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
@@ -234,7 +234,7 @@ test('a claim of 0.3.0 that is marked as external under its Docker name stays mo
   await deployed(file('pg_data', ''));
   await patch(pathOf('/persistentvolumeclaims/pg-data'), { metadata: { annotations: null } });
   for (const _attempt of [1, 2]) await deployed(file('rows', `external: true, name: ${stack}_pg_data`));
-  const { spec } = (await liveServices(context())).get('web')?.workload.spec.template ?? {};
+  const { spec } = templateOf((await liveServices(context())).get('web')?.workload as Workload);
   expect(spec?.volumes?.map(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName)).toEqual(['pg-data']);
   expect(await refused(file('rows', 'external: true, name: other'))).toContain('other does not exist');
 });

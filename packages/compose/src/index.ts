@@ -10,6 +10,7 @@ export { type ServiceImage, type Stack, type StackService, stackOf } from './con
 export type { DirectoryCopy, Handover } from './convert/stack-storage.ts';
 export { type Condition, type Dependency, inStartOrder } from './convert/start-order.ts';
 export type { RouterResult } from './convert/traefik-stack.ts';
+export { templateOf } from './convert/workload-template.ts';
 export { type Workload, withPodAnnotations, withTemplate } from './convert/workloads.ts';
 export {
   type Content,
@@ -34,6 +35,7 @@ export {
 } from './deploy/plan-checks.ts';
 export { removals, surplusObjects, unusedContents } from './deploy/pruning-exports.ts';
 export { accountPullSecrets, type RegistryAuth, registryAuth, registryOfServer } from './deploy/registry-auth.ts';
+export { type ScheduleState, scheduleState } from './deploy/schedule-state.ts';
 export { canRestartInPlace, type RestartFailure, replacePods, restartInPlace } from './deploy/service-restart.ts';
 export { type RolledOutWorkload, rollbackOf, type ServiceState, serviceState } from './deploy/service-state.ts';
 export { convertSingleFile, type SingleFile } from './deploy/single-file.ts';

@@ -1,6 +1,7 @@
 import { hostDirectoriesOf, isPinClaim, mountCoverage, type PersistentVolumeClaim } from '@berth/api';
 import { expect, test } from 'vitest';
 import { type Converted, convert, deployed } from '../../../test/support/compose/converted.ts';
+import { templateOf, type Workload } from '../src/index.ts';
 
 const file = (...services: readonly string[]) => ({
   'compose.yaml': `services:\n${services.map((each, at) => `  s${at}: { image: app, restart: always, ${each} }`).join('\n')}`,
@@ -24,7 +25,10 @@ test.each([
 ])('backups of %s', (service, expected) => {
   const converted = convert(file(service));
   const facts = { claims: claimsOf(converted), isLocal: () => true, isOfStack: true, hasEarlierServers: false };
-  const mounts = mountCoverage(converted.stack.services[0]?.workload.spec.template.spec ?? { containers: [] }, facts);
+  const mounts = mountCoverage(
+    templateOf(converted.stack.services[0]?.workload as Workload).spec ?? { containers: [] },
+    facts,
+  );
   expect([...converted.errors, ...mounts.map(({ reason = 'included', source }) => `${source} ${reason}`)]).toEqual(
     expected,
   );

@@ -2,7 +2,7 @@ import { dockerContainersOf, type FileAttributes, withLastApplied } from '@berth
 import { expect, test } from 'vitest';
 import { type ConversionOptions, convert, deployed } from '../../../test/support/compose/converted.ts';
 import { withDeployedOwners } from '../src/convert/docker-containers.ts';
-import type { Workload } from '../src/index.ts';
+import { templateOf, type Workload } from '../src/index.ts';
 
 const top = `
 secrets: {key: {file: key.pem}, word: {environment: WORD}, outside: {external: true}}
@@ -14,7 +14,7 @@ function converted(keys: string, options: ConversionOptions = {}) {
   const result = convert(files, { variables: { WORD: 'x' }, attributes: owner(1000, 0o644), ...options });
   expect(result.errors).toEqual([]);
   const workload = result.stack.services[0]?.workload as Workload;
-  return { ...result, workload, containers: dockerContainersOf(workload.spec.template.metadata) };
+  return { ...result, workload, containers: dockerContainersOf(templateOf(workload).metadata) };
 }
 
 test.each([
@@ -83,7 +83,7 @@ test.each([
       'shop',
     ) as object as Workload;
     const { workload } = converted(`configs: [{source: app, ${after}}]`, { attributes });
-    const { template } = withDeployedOwners(workload, live).spec;
-    expect(template).toEqual((is ? workload : live).spec.template);
+    const template = templateOf(withDeployedOwners(workload, live));
+    expect(template).toEqual(templateOf(is ? workload : live));
   },
 );

@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { behavesAsDocker, dockerAnnotationPrefix, restartAnnotationKey } from '@berth/api';
 import { expect, test } from 'vitest';
 import { convert, convertFiles } from '../../../test/support/compose/converted.ts';
-import type { ProjectFiles, Workload } from '../src/index.ts';
+import { type ProjectFiles, templateOf, type Workload } from '../src/index.ts';
 import { outline } from './outline.ts';
 
 const dir = fileURLToPath(new URL('files/', import.meta.url));
@@ -46,7 +46,8 @@ const released = readFileSync(`${dir}workloads-0.3.0.jsonl`, 'utf8')
 
 test.each(released)('the pods of %s differ from those of 0.3.0 only in the annotations for Docker', (name, before) => {
   const { services } = convertFiles(files, { files: [name], variables }).stack;
-  const parts = ({ spec: { template } }: Workload) => {
+  const parts = (workload: Workload) => {
+    const template = templateOf(workload);
     const { annotations = {}, labels } = template.metadata ?? {};
     return [
       labels,
@@ -54,8 +55,8 @@ test.each(released)('the pods of %s differ from those of 0.3.0 only in the annot
       template.spec,
     ];
   };
-  expect(services.filter(({ workload }) => !behavesAsDocker(workload.spec.template.metadata))).toEqual([]);
-  const guessed = services.map(({ withoutRoutes, workload }) => withoutRoutes?.(workload.spec.template) ?? workload);
+  expect(services.filter(({ workload }) => !behavesAsDocker(templateOf(workload).metadata))).toEqual([]);
+  const guessed = services.map(({ withoutRoutes, workload }) => withoutRoutes?.(templateOf(workload)) ?? workload);
   expect(guessed.map(parts)).toEqual(before.map(parts));
 });
 
@@ -71,5 +72,5 @@ test.each([
   ['x-berth-host: a.test}, b: {image: a, depends_on: {a: {condition: service_completed_successfully}}', 'Job'],
 ])('a service with %s is a %s', (keys, form) => {
   const { kind, spec } = convert(`services: {a: {image: a, ${keys}}}`).stack.services[0]?.workload ?? {};
-  expect(spec?.template.metadata?.annotations?.[restartAnnotationKey('a')] ? 'script' : kind).toBe(form);
+  expect(spec && templateOf({ spec }).metadata?.annotations?.[restartAnnotationKey('a')] ? 'script' : kind).toBe(form);
 });

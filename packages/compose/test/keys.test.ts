@@ -1,6 +1,7 @@
 import type { PodSpec } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { convert } from '../../../test/support/compose/converted.ts';
+import { templateOf, type Workload } from '../src/index.ts';
 
 /** The workload of a service named web. `rest` is added at the top level of the file. */
 function workloadOf(lines: string, rest = '') {
@@ -10,7 +11,7 @@ function workloadOf(lines: string, rest = '') {
 }
 
 function podOf(lines: string, rest = ''): PodSpec | undefined {
-  return workloadOf(lines, rest)?.spec.template.spec;
+  return templateOf(workloadOf(lines, rest) as Workload).spec;
 }
 
 test.each<[string, object]>([

@@ -1,7 +1,7 @@
 import { type ConnectionEnd, type NetworkPolicy, policyDirections, policyVerdict, proxyPeer } from '@berth/api';
 import { expect, test } from 'vitest';
 import { convert } from '../../../test/support/compose/converted.ts';
-import type { Stack } from '../src/index.ts';
+import { type Stack, templateOf, type Workload } from '../src/index.ts';
 
 const internet: ConnectionEnd = { kind: 'address', address: '192.0.2.1' };
 
@@ -23,7 +23,7 @@ function podOf({ services }: Stack, name: string, namespace = 'shop'): Connectio
   return podEnd(
     namespace,
     name,
-    services.find((service) => service.name === name)?.workload.spec.template.metadata?.labels,
+    templateOf(services.find((service) => service.name === name)?.workload as Workload).metadata?.labels,
   );
 }
 

@@ -1,5 +1,5 @@
 import type { Service, Volume } from '@berth/api';
-import type { Stack, StackService } from '../src/index.ts';
+import { type Stack, type StackService, templateOf } from '../src/index.ts';
 
 /** Summarizes a stack in a few lines per service. */
 export function outline(stack: Stack): string {
@@ -7,7 +7,7 @@ export function outline(stack: Stack): string {
 }
 
 function serviceLines({ name, waitsFor, workload }: StackService, stack: Stack): readonly string[] {
-  const spec = workload.spec.template.spec;
+  const spec = templateOf(workload).spec;
   const replicas = 'replicas' in workload.spec && workload.spec.replicas !== 1 ? ` x${workload.spec.replicas}` : '';
   const images = (spec?.containers ?? []).map(({ image }) => image).join(' + ');
   const volumes = new Map((spec?.volumes ?? []).map((volume) => [volume.name, volume]));

@@ -4,6 +4,7 @@ import { convert } from '../../../test/support/compose/converted.ts';
 import type { Workload } from '../src/convert/workloads.ts';
 import { podProblem } from '../src/deploy/pod-problem.ts';
 import { withDeployedPortProbes } from '../src/deploy/port-probes.ts';
+import { templateOf } from '../src/index.ts';
 
 const hosts = (...ports: number[]) => ({ 'x-berth-host': ports.map((port) => ({ host: `h${port}.test`, port })) });
 
@@ -13,7 +14,7 @@ function workloadOf(service: object): Workload {
 }
 
 function podWith(status: object): Pod {
-  return { apiVersion: 'v1', kind: 'Pod', metadata: {}, spec: workloadOf(hosts(80)).spec.template.spec, status } as Pod;
+  return { apiVersion: 'v1', kind: 'Pod', metadata: {}, spec: templateOf(workloadOf(hosts(80))).spec, status } as Pod;
 }
 
 const closed = podWith({
@@ -40,7 +41,7 @@ test.each([
   const status = { conditions: reason === undefined ? [] : [{ type: 'RolledBack', status: 'True', reason }] };
   const workload = { ...withLastApplied(workloadOf(before), undefined), status } as Workload;
   const { spec } = withDeployedPortProbes(workloadOf(after), { workload, pods, allPods: pods });
-  expect(spec.template).toEqual(workloadOf(isKept ? before : after).spec.template);
+  expect(templateOf({ spec })).toEqual(templateOf(workloadOf(isKept ? before : after) as Workload));
 });
 
 test('a deploy names a port that is not open yet, and a kill for lack of memory', () => {

@@ -15,6 +15,7 @@ import { convert } from '../../../test/support/compose/converted.ts';
 import { objectErrors } from '../src/convert/object-check.ts';
 import { type WorkloadObjects, withRevisionPorts } from '../src/convert/revision-ports.ts';
 import { type Workload, withTemplate } from '../src/convert/workloads.ts';
+import { templateOf } from '../src/index.ts';
 
 const other = { image: 'a', ports: ['70:70'], 'x-berth-host': 'other' };
 
@@ -42,7 +43,7 @@ function reached(state: WorkloadObjects, { workload }: WorkloadObjects): string 
   const resolve = (service: Service | undefined, number?: number) =>
     (service?.spec.ports ?? [])
       .filter(({ port }) => port === (number ?? port))
-      .map((port) => `${port.port}>${targetPort(workload.spec.template as Stored<Pod>, port, service)}`);
+      .map((port) => `${port.port}>${targetPort(templateOf(workload) as Stored<Pod>, port, service)}`);
   const routes = own<Ingress>(state, 'Ingress')
     .flatMap(({ spec }) => spec?.rules ?? [])
     .map(({ host, http }) => {
@@ -58,7 +59,7 @@ function reached(state: WorkloadObjects, { workload }: WorkloadObjects): string 
 function openPorts(state: WorkloadObjects, { workload }: WorkloadObjects): readonly unknown[] {
   const ports = own<NetworkPolicy>(state, 'NetworkPolicy')
     .filter(({ spec }) =>
-      matchesLabels(labelSelectorTerms(spec?.podSelector), workload.spec.template.metadata?.labels ?? {}),
+      matchesLabels(labelSelectorTerms(spec?.podSelector), templateOf(workload).metadata?.labels ?? {}),
     )
     .flatMap(({ spec }) => spec?.ingress?.flatMap((rule) => rule.ports ?? []) ?? []);
   return [...new Set(ports.map(({ port }) => port))].sort();
@@ -143,12 +144,12 @@ test('an earlier file gives its earlier template, and overrules an undo', () => 
   const second = deploy(hosts({ a: 90 }), first);
   const third = deploy(hosts({ a: 80 }), second);
   expect([third.workload, reached(third, second)]).toEqual([first.workload, 'a:80>90']);
-  const undone = { ...third, workload: withTemplate(third.workload, () => second.workload.spec.template) };
+  const undone = { ...third, workload: withTemplate(third.workload, () => templateOf(second.workload)) };
   const fourth = deploy(hosts({ a: 80 }), undone);
-  expect(fourth.workload.spec.template.metadata?.labels?.['berth.dev/port-index']).toBe('0');
+  expect(templateOf(fourth.workload).metadata?.labels?.['berth.dev/port-index']).toBe('0');
   expect(deploy(hosts({ a: 80 }), fourth)).toEqual(fourth);
-  expect(deploy({ restart: 'always' }, second).workload.spec.template.metadata).toEqual(
-    second.workload.spec.template.metadata,
+  expect(templateOf(deploy({ restart: 'always' }, second).workload).metadata).toEqual(
+    templateOf(second.workload).metadata,
   );
 });
 

@@ -1,6 +1,7 @@
 import type { ConfigMap, Container, Deployment, Job, PersistentVolumeClaim, PodSpec, Service } from '@berth/api';
 import { expect, test } from 'vitest';
 import { type ConversionOptions, convert } from '../../../test/support/compose/converted.ts';
+import { templateOf, type Workload } from '../src/index.ts';
 
 /** The pod of one service called web, of which only a part is given. */
 function podOf(lines: string, options?: ConversionOptions): PodSpec {
@@ -175,7 +176,7 @@ test.each([
   ['deploy: {mode: global}', 'OnFailure'],
 ])('{%s}: a service that does not look like a server may exit', (lines, restart) => {
   const { stack } = convert(`services: {web: {image: a, ${lines}}}`);
-  const { metadata } = stack.services[0]?.workload.spec.template ?? {};
+  const { metadata } = templateOf(stack.services[0]?.workload as Workload) ?? {};
   expect(metadata?.annotations?.['restart.berth.dev/web']).toBe(restart);
 });
 

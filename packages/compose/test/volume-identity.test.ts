@@ -1,6 +1,7 @@
 import type { PersistentVolumeClaim } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { type Converted, convert, deployed } from '../../../test/support/compose/converted.ts';
+import { templateOf, type Workload } from '../src/index.ts';
 
 type Cluster = ReturnType<typeof deployed>;
 
@@ -12,7 +13,7 @@ function file(volumes: Readonly<Record<string, object>>, path?: string): string 
 
 function claimsOf({ errors, stack }: Converted): readonly (string | undefined)[] {
   expect(errors).toEqual([]);
-  const { containers = [], volumes = [] } = stack.services[0]?.workload.spec.template.spec ?? {};
+  const { containers = [], volumes = [] } = templateOf(stack.services[0]?.workload as Workload).spec ?? {};
   return (containers[0]?.volumeMounts ?? []).map(
     ({ name }) => volumes.find((each) => each.name === name)?.persistentVolumeClaim?.claimName,
   );
@@ -118,7 +119,7 @@ describe('a service that gets an empty volume', () => {
     const [, name, mount = 'kept:/data'] = /`(?:name: (.+?)|(.+?))`/.exec(warning) ?? [];
     const remedied = next.replace(/\[".*"\]/, `["${mount}"]`).replace('old: , new: ', `kept: {name: ${name}}`);
     const sources = ({ stack: { services } }: Converted) =>
-      services[0]?.workload.spec.template.spec?.volumes?.map(({ name: _, ...source }) => source);
+      templateOf(services[0]?.workload as Workload).spec?.volumes?.map(({ name: _, ...source }) => source);
     expect(sources(update(before, remedied))).toEqual(sources(convert(withData(before))));
   });
 

@@ -10,7 +10,7 @@ import {
   wakingAutoscaler,
 } from '@berth/api';
 import { type LiveObject, noneIfForbidden, pathOf, type Target, targetName } from '@berth/client';
-import { type LiveService, liveServiceOf, type RolledOutWorkload } from '@berth/compose';
+import { type LiveService, liveServiceOf, type RolledOutWorkload, templateOf } from '@berth/compose';
 import type { ApiClient } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';
 import { dependencyOf } from './deployed-services.ts';
@@ -55,7 +55,7 @@ export async function awaitWorkloads(
       name: nameOf(workload.kind, target.namespace, target.name),
       target,
       workload,
-      waitsFor: startDependencies(workload.spec.template).map((each) =>
+      waitsFor: startDependencies(templateOf(workload)).map((each) =>
         dependencyOf(each, nameOf(each.kind, target.namespace, each.name)),
       ),
       steadyMs: workload.kind === 'Job' ? Infinity : followsConfig ? followConfigMs : 0,

@@ -1,5 +1,5 @@
 import { type StartDependency, startDependencies } from '@berth/api';
-import { type Dependency, type LiveService, liveServices, objectName } from '@berth/compose';
+import { type Dependency, type LiveService, liveServices, objectName, templateOf } from '@berth/compose';
 import { type FollowedService, rollOut } from './rollout.ts';
 import { exitCodes, reportRollout, type WaitOptions } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';
@@ -17,7 +17,7 @@ export function serviceNamed(
   { stack }: StackContext,
 ): LiveService {
   const found = [...live.values()].find(({ workload }) =>
-    workload.spec.template.spec?.containers.some((container) => container.name === objectName(name)),
+    templateOf(workload).spec?.containers.some((container) => container.name === objectName(name)),
   );
   if (found === undefined)
     throw new Error(`the stack ${stack} has no service ${name}; it has ${[...live.keys()].join(', ')}`);
@@ -31,7 +31,7 @@ export function dependencyOf({ isOptional, kind, until }: StartDependency, servi
 }
 
 export function followed({ workload }: LiveService): FollowedService & Pick<LiveService, 'workload'> {
-  const waitsFor = startDependencies(workload.spec.template).map((each) => dependencyOf(each, each.name));
+  const waitsFor = startDependencies(templateOf(workload)).map((each) => dependencyOf(each, each.name));
   return { name: workload.metadata.name ?? '', workload, waitsFor };
 }
 

@@ -8,6 +8,7 @@ import {
   type ServiceState,
   type StackService,
   serviceState,
+  templateOf,
 } from '@berth/compose';
 import { isTransient } from '../client/api-client.ts';
 import { type ProgressRow, progressDisplay } from '../terminal/progress-display.ts';
@@ -82,7 +83,8 @@ export function rejectReplaced(name: string, applied: RolledOutWorkload | undefi
     throw new Error(`${name}: a later change has replaced the pod template that was applied`);
 }
 
-function revisionOf({ spec: { template } }: RolledOutWorkload): unknown {
+function revisionOf(workload: RolledOutWorkload): unknown {
+  const template = templateOf(workload);
   const annotations = Object.entries(template.metadata?.annotations ?? {});
   const own = Object.fromEntries(annotations.filter(([key]) => !restartAnnotations.includes(key)));
   return [template.metadata?.labels, own, template.spec];

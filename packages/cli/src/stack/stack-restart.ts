@@ -8,6 +8,7 @@ import {
   restartInPlace,
   restartsWith,
   serviceState,
+  templateOf,
 } from '@berth/compose';
 import { awaitServices, deployedServices, followed, serviceNamed } from './deployed-services.ts';
 import { rollOut } from './rollout.ts';
@@ -88,7 +89,7 @@ function chosenServices(
 }
 
 function hasContents({ workload }: LiveService): boolean {
-  const { volumes = [] } = workload.spec.template.spec ?? {};
+  const { volumes = [] } = templateOf(workload).spec ?? {};
   return volumes.some(({ configMap, projected, secret }) => (configMap ?? projected ?? secret) !== undefined);
 }
 

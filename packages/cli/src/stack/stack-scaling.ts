@@ -1,5 +1,12 @@
 import { resources } from '@berth/api';
-import { anonymousVolumeAnnotation, type LiveService, objectsOf, patchWorkload, type Workload } from '@berth/compose';
+import {
+  anonymousVolumeAnnotation,
+  type LiveService,
+  objectsOf,
+  patchWorkload,
+  templateOf,
+  type Workload,
+} from '@berth/compose';
 import { awaitServices, deployedServices, followed, serviceNamed } from './deployed-services.ts';
 import type { WaitOptions } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';
@@ -67,7 +74,7 @@ function replicasOf(workload: Workload): number {
 }
 
 function claimsOf({ spec }: Workload): readonly string[] {
-  return (spec.template.spec?.volumes ?? []).flatMap(
+  return (templateOf({ spec }).spec?.volumes ?? []).flatMap(
     ({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? [],
   );
 }

@@ -10,6 +10,7 @@ import {
   serviceLabel,
   serviceState,
   stackLabel,
+  templateOf,
   type Workload,
 } from '@berth/compose';
 import { isForbidden } from '../image/node-images.ts';
@@ -73,7 +74,7 @@ export async function showStack(context: StackContext, { output }: OutputFlags =
 
 function serviceItem(name: string, live: LiveService, published: readonly (StackObject & Service)[]) {
   const { note, phase } = stateOf(live);
-  const images = live.workload.spec.template.spec?.containers.map(({ image }) => image) ?? [];
+  const images = templateOf(live.workload).spec?.containers.map(({ image }) => image) ?? [];
   const pods = live.allPods.map((pod) => {
     const { ready, restarts, status, total } = podSummary(pod);
     const { creationTimestamp = '', name: podName = '' } = pod.metadata;
@@ -104,19 +105,16 @@ function stateOf({ autoscaler, pods, workload }: LiveService): ReturnType<typeof
   return serviceState(workload, pods, autoscaler);
 }
 
-function portsOf(
-  { metadata, spec: { template } }: Workload,
-  published: readonly (StackObject & Service)[],
-): readonly string[] {
+function portsOf(workload: Workload, published: readonly (StackObject & Service)[]): readonly string[] {
   const everywhere = published
-    .filter(({ spec }) => spec.selector?.[serviceLabel] === metadata.name)
+    .filter(({ spec }) => spec.selector?.[serviceLabel] === workload.metadata.name)
     .filter(({ spec }) => ['LoadBalancer', 'NodePort'].includes(spec.type ?? ''))
     .flatMap(({ spec }) =>
       (spec.ports ?? []).map(
         ({ nodePort, port, targetPort }) => `${spec.type === 'NodePort' ? nodePort : port}→${targetPort}`,
       ),
     );
-  const onOwnNode = (template.spec?.containers ?? [])
+  const onOwnNode = (templateOf(workload).spec?.containers ?? [])
     .flatMap(({ ports = [] }) => ports)
     .flatMap(({ containerPort, hostIP, hostPort }) =>
       hostPort === undefined ? [] : [`${hostIP === undefined ? '' : `${hostIP}:`}${hostPort}→${containerPort}`],

@@ -1,5 +1,5 @@
 import { hostDirectoriesOf, isPinClaim, type PersistentVolumeClaim, resources } from '@berth/api';
-import { liveServices, objectsOf, type StackObject, selectorOf } from '@berth/compose';
+import { liveServices, objectsOf, type StackObject, selectorOf, templateOf } from '@berth/compose';
 import type { StackContext } from './stack-context.ts';
 
 /** The claim of a removed bind mount stays, because only the user knows whether its directories still need backups. */
@@ -13,7 +13,7 @@ export async function warnOfUnusedPins(context: StackContext): Promise<void> {
   const pins = claims.filter((claim) => isPinClaim(claim) && hostDirectoriesOf(claim).length > 0);
   if (pins.length === 0) return;
   const mounted = [...(await liveServices(context)).values()]
-    .flatMap(({ workload }) => workload.spec.template.spec?.volumes ?? [])
+    .flatMap(({ workload }) => templateOf(workload).spec?.volumes ?? [])
     .map(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName);
   for (const pin of pins.filter(({ metadata }) => !mounted.includes(metadata.name)))
     terminal.error(

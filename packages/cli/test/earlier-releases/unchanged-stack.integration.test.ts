@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { behavesAsDocker } from '@berth/api';
-import { applyObject, liveServices } from '@berth/compose';
+import { applyObject, liveServices, templateOf } from '@berth/compose';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { loadKubeconfig } from '../../src/client/kubeconfig.ts';
@@ -43,7 +43,7 @@ async function read(text: string) {
 
 const workloads = async () => [...(await liveServices(contextOf())).values()].map(({ workload }) => workload);
 const revisions = async () =>
-  (await workloads()).map(({ metadata, spec }) => JSON.stringify([metadata.uid, spec.template]));
+  (await workloads()).map(({ metadata, spec }) => JSON.stringify([metadata.uid, templateOf({ spec })]));
 
 /** Returns the workloads whose pods are replaced, and the services that the deploy reports as left behind. */
 async function deployed(text: string, options: Partial<DeployOptions> = {}) {
@@ -52,7 +52,7 @@ async function deployed(text: string, options: Partial<DeployOptions> = {}) {
   expect(await deploy(contextOf(), await read(text), flags)).toBe(0);
   const after = await revisions();
   const replaced = (await workloads()).filter((_, index) => !before.includes(after[index] ?? ''));
-  expect(replaced.filter(({ spec }) => !behavesAsDocker(spec.template.metadata))).toEqual([]);
+  expect(replaced.filter(({ spec }) => !behavesAsDocker(templateOf({ spec }).metadata))).toEqual([]);
   const [, kept = ''] = /until their next update: (.*)\. .*--force-recreate/.exec(terminal.take().err.join('\n')) ?? [];
   return {
     replaced: replaced.map(({ kind, metadata }) => `${kind}/${metadata.name}`).sort(),

@@ -11,6 +11,7 @@ import type { AnonymousMount } from './declared-mounts.ts';
 import { objectName } from './object-parts.ts';
 import type { ResolvedMount, StackStorage } from './stack-storage.ts';
 import { claimOf } from './volume-sources.ts';
+import { templateOf } from './workload-template.ts';
 import { hasSeveralReplicas } from './workloads.ts';
 
 /**
@@ -57,7 +58,7 @@ function holderOf(
 ): DeployedWorkload['pods'][number] | undefined {
   if (deployed?.pods.length !== 1) return undefined;
   const { metadata, spec } = deployed.workload;
-  if (spec.template.spec?.containers.some(({ name }) => name === container) !== true) return undefined;
+  if (templateOf({ spec }).spec?.containers.some(({ name }) => name === container) !== true) return undefined;
   const volume = mountedVolume(deployed, container, path);
   const holdsData =
     volume === undefined
@@ -70,7 +71,7 @@ function holderOf(
 export function deployedSeed(claimName: string, { conversion: { cluster } }: StackStorage): VolumeSeed | undefined {
   if (cluster?.claims.has(claimName) !== true) return undefined;
   for (const { workload } of cluster.workloads.values()) {
-    const { metadata = {}, spec } = workload.spec.template;
+    const { metadata = {}, spec } = templateOf(workload);
     const volume = spec?.volumes?.find(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName === claimName);
     if (volume === undefined) continue;
     for (const { name } of spec?.containers ?? []) {

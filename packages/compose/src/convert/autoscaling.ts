@@ -3,6 +3,7 @@ import type { Fields } from '../document/fields.ts';
 import { type Conversion, metadataOf, objectName } from './object-parts.ts';
 import type { PodGroup } from './pods.ts';
 import type { Backend } from './routed-workloads.ts';
+import { templateOf } from './workload-template.ts';
 import { autoscaleKey, type Workload, withContainers } from './workloads.ts';
 
 const keys = ['min', 'max', 'requests', 'cpu', 'idle'];
@@ -104,7 +105,9 @@ function cpuMetrics(given: Fields, { metadata, spec }: Workload): readonly Metri
   const text = given.text('cpu');
   if (text === undefined) return [];
   const { name: container = '' } = metadata;
-  const reserved = spec.template.spec?.containers.find(({ name }) => name === container)?.resources?.requests?.['cpu'];
+  const reserved = templateOf({ spec }).spec?.containers.find(({ name }) => name === container)?.resources?.requests?.[
+    'cpu'
+  ];
   if (!/^[1-9]\d{0,3}%?$/.test(text))
     given.error('cpu', `expected a percentage of the reserved CPUs, such as 70%, got ${JSON.stringify(text)}`);
   else if ((reserved ?? '0') === '0')

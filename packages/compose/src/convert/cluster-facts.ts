@@ -1,4 +1,5 @@
 import {
+  type ApiObject,
   type ImageHealthcheck,
   lastApplied,
   type PersistentVolumeClaim,
@@ -6,6 +7,7 @@ import {
   type Volume,
 } from '@berth/api';
 import { type ComposeService, type Conversion, imageName, objectName } from './object-parts.ts';
+import { templateOf } from './workload-template.ts';
 import type { Workload } from './workloads.ts';
 
 /** The settings of an image that a Compose file does not show. */
@@ -68,7 +70,7 @@ export function imageFactsOf(service: ComposeService, conversion: Conversion): I
   const inspected = images?.get(imageName(service, conversion));
   if (inspected !== undefined) return inspected;
   for (const { workload } of workloads?.values() ?? []) {
-    const containers = workload.spec.template.spec?.containers ?? [];
+    const containers = templateOf(workload).spec?.containers ?? [];
     const own = containers.find(({ name }) => name === objectName(service.name));
     // A built image has another name in the record, which lists the images in the order of the containers.
     const position = [...new Set(containers.map(({ image }) => image))].indexOf(own?.image);
@@ -79,7 +81,7 @@ export function imageFactsOf(service: ComposeService, conversion: Conversion): I
 
 /** The volume that a container of a deployed workload mounts at a path. */
 export function mountedVolume({ workload }: DeployedWorkload, container: string, path: string): Volume | undefined {
-  const { containers = [], volumes = [] } = workload.spec.template.spec ?? {};
+  const { containers = [], volumes = [] } = templateOf(workload).spec ?? {};
   const mounts = containers.find(({ name }) => name === container)?.volumeMounts ?? [];
   const mount = mounts.find(({ mountPath }) => mountPath.replace(/(?<=.)\/+$/, '') === path);
   return volumes.find(({ name }) => name === mount?.name);
@@ -87,7 +89,7 @@ export function mountedVolume({ workload }: DeployedWorkload, container: string,
 
 /** The volumes of all deployed workloads of the stack. */
 export function deployedVolumes(cluster: ClusterFacts | undefined): readonly Volume[] {
-  return [...(cluster?.workloads.values() ?? [])].flatMap(({ workload }) => workload.spec.template.spec?.volumes ?? []);
+  return [...(cluster?.workloads.values() ?? [])].flatMap(({ workload }) => templateOf(workload).spec?.volumes ?? []);
 }
 
 export function isBound(claim: PersistentVolumeClaim | undefined): boolean {
@@ -95,6 +97,7 @@ export function isBound(claim: PersistentVolumeClaim | undefined): boolean {
 }
 
 /** The pod template as the last deploy wrote it, without defaults and later changes. */
-export function appliedTemplate(workload: Workload): PodTemplateSpec | undefined {
-  return (lastApplied(workload) as Partial<Workload> | undefined)?.spec?.template;
+export function appliedTemplate(workload: ApiObject): PodTemplateSpec | undefined {
+  const { spec } = (lastApplied(workload) ?? {}) as Partial<Workload>;
+  return spec && templateOf({ spec });
 }

@@ -1,5 +1,6 @@
 // Every intended difference from Docker Compose. The warnings and the manual's list are made from this table, and the
 // comparison in test/long/compose fails on any other difference.
+
 import { type Container, restartAnnotationKey, type Volume } from '@berth/api';
 import type { Origin } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
@@ -9,6 +10,7 @@ import { hasOnlyInternalNetworks } from './networks.ts';
 import type { ComposeService, Conversion } from './object-parts.ts';
 import type { StackStorage } from './stack-storage.ts';
 import { isTraefik } from './traefik-stack.ts';
+import { templateOf } from './workload-template.ts';
 import { hasSeveralReplicas, restartsAlways, type Workload } from './workloads.ts';
 
 /** A service's container, as it is deployed or as it would be. */
@@ -77,7 +79,7 @@ export const differences: Readonly<Record<DifferenceId, Difference>> = {
     places: ({ fields, workload }) =>
       workload.kind === 'Job' || restartsAlways(fields) ? [] : [atKey(fields, 'restart')],
     shows: ({ container, workload }) =>
-      workload.spec.template.metadata?.annotations?.[restartAnnotationKey(container.name)] !== undefined,
+      templateOf(workload).metadata?.annotations?.[restartAnnotationKey(container.name)] !== undefined,
   },
   'one-off-services': {
     compose: 'Compose runs a finished service again at every `up`, and first stops the dependents that it updates.',
@@ -208,7 +210,7 @@ function mountPlaces(
 }
 
 function volumesOf({ container, workload }: ServiceContainer): readonly Volume[] {
-  const { volumes = [] } = workload.spec.template.spec ?? {};
+  const { volumes = [] } = templateOf(workload).spec ?? {};
   return volumes.filter((volume) => container.volumeMounts?.some(({ name }) => name === volume.name));
 }
 

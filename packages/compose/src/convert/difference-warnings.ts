@@ -2,6 +2,7 @@ import { resolvePath } from '../syntax/file-path.ts';
 import { type ConvertedService, type Difference, differences, type ServiceContainer } from './difference-table.ts';
 import { type ComposeService, objectName } from './object-parts.ts';
 import type { StackStorage } from './stack-storage.ts';
+import { templateOf } from './workload-template.ts';
 import type { Workload } from './workloads.ts';
 
 /** Warns at each place of the file that depends on a difference from Compose. */
@@ -27,9 +28,7 @@ function isKnown({ shows }: Difference, wanted: ServiceContainer, deployed: Serv
 
 function containerOf({ name }: ComposeService, workloads: readonly Workload[]): ServiceContainer | undefined {
   return workloads
-    .flatMap((workload) =>
-      (workload.spec.template.spec?.containers ?? []).map((container) => ({ container, workload })),
-    )
+    .flatMap((workload) => (templateOf(workload).spec?.containers ?? []).map((container) => ({ container, workload })))
     .find(({ container }) => container.name === objectName(name));
 }
 
@@ -40,7 +39,7 @@ function convertedService(
 ): ConvertedService | undefined {
   const found = containerOf(service, workloads);
   if (found === undefined) return undefined;
-  const { volumes = [] } = found.workload.spec.template.spec ?? {};
+  const { volumes = [] } = templateOf(found.workload).spec ?? {};
   const mounts = storage.mountsOf(service.name).map((mount) => {
     const own = found.container.volumeMounts?.find(({ mountPath }) => resolvePath('/', mountPath) === mount.target);
     return { ...mount, volume: volumes.find(({ name }) => name === own?.name) };

@@ -17,6 +17,7 @@ import { unsetVariables } from './commands.ts';
 import { type ContentItem, itemsOf, secretsDirectory } from './contents.ts';
 import { type ComposeService, type Conversion, isExternal, objectName, present } from './object-parts.ts';
 import type { StackStorage } from './stack-storage.ts';
+import { templateOf } from './workload-template.ts';
 import { type Workload, withTemplate } from './workloads.ts';
 
 /** The annotation for what the containers of a pod have in Docker beyond their spec. */
@@ -102,7 +103,7 @@ function warnOfUnknownReader(
   const hasUser = /^[^:]/.test(fields.text('user') ?? '');
   if (file.source === undefined || file.uid !== undefined || isReadableForAll(attributes) || hasUser) return;
   const deployed = [...(cluster?.workloads.values() ?? [])].map(
-    ({ workload }) => dockerContainersOf(workload.spec.template.metadata)[objectName(name)]?.files?.[path],
+    ({ workload }) => dockerContainersOf(templateOf(workload).metadata)[objectName(name)]?.files?.[path],
   );
   if (deployed.some((each) => deepEqual(each, file))) return;
   const { gid, mode, uid } = attributes;
@@ -118,7 +119,7 @@ function warnOfUnknownReader(
  */
 export function withDeployedOwners(workload: Workload, deployed: Workload): Workload {
   const applied = appliedTemplate(deployed);
-  const isSame = applied !== undefined && deepEqual(comparable(applied), comparable(workload.spec.template));
+  const isSame = applied !== undefined && deepEqual(comparable(applied), comparable(templateOf(workload)));
   return isSame ? withTemplate(workload, () => applied) : workload;
 }
 

@@ -6,6 +6,7 @@ import { nodePaths } from './node-groups.ts';
 import { type ComposeService, type Conversion, objectName, stackLabel } from './object-parts.ts';
 import type { StackStorage } from './stack-storage.ts';
 import { dockerNameOf } from './volume-claims.ts';
+import { templateOf } from './workload-template.ts';
 import type { Workload } from './workloads.ts';
 
 /** A volume of a container. */
@@ -83,7 +84,7 @@ function warnOfKeptVolumes(
 }
 
 function mountsIn(workload: Workload): readonly Mount[] {
-  const { metadata = {}, spec } = workload.spec.template;
+  const { metadata = {}, spec } = templateOf(workload);
   const written = nodePaths(workload).flatMap(({ isWritten, path }) => (isWritten ? [path] : []));
   return (spec?.containers ?? []).flatMap(({ name: container, volumeMounts = [] }) =>
     volumeMounts.map(({ mountPath, name, subPath }) => {

@@ -15,6 +15,7 @@ import { type ComposeService, objectName, present } from './object-parts.ts';
 import { bytesText } from './resources.ts';
 import type { StackStorage } from './stack-storage.ts';
 import { claimOf } from './volume-sources.ts';
+import { templateOf } from './workload-template.ts';
 import { hasSeveralReplicas, type Workload, withTemplate } from './workloads.ts';
 
 /** A workload and the service that it is named after. */
@@ -62,7 +63,7 @@ export function placeWithData(given: readonly PlacedService[], storage: StackSto
     for (const name of new Set(group.flatMap(({ claims }) => claims))) annotate(name, together, storage);
   }
   const pods = placed.map(({ each, workload }) => ({
-    spec: workload.spec.template.spec ?? { containers: [] },
+    spec: templateOf(workload).spec ?? { containers: [] },
     claimName: workload === each.workload ? undefined : pinName(workload, storage),
   }));
   listBackupDirectories(pods, storage);
@@ -72,7 +73,7 @@ export function placeWithData(given: readonly PlacedService[], storage: StackSto
 /** False where the file itself says which nodes the replicas run on, or where they cannot share a node. */
 function mayBePinned({ service: { fields }, workload }: PlacedService): boolean {
   if (workload.kind === 'DaemonSet' || fields.flag('x-berth-pin') === false) return false;
-  const { containers = [], hostNetwork, topologySpreadConstraints } = workload.spec.template.spec ?? {};
+  const { containers = [], hostNetwork, topologySpreadConstraints } = templateOf(workload).spec ?? {};
   if (requirementsOf(workload).some(({ key, operator }) => key === hostnameLabel && operator === 'In')) return false;
   const hasNodePorts = containers.some(({ ports = [] }) => ports.some(({ hostPort }) => hostPort !== undefined));
   const isSpread = hostNetwork === true || hasNodePorts || topologySpreadConstraints !== undefined;
@@ -80,7 +81,8 @@ function mayBePinned({ service: { fields }, workload }: PlacedService): boolean 
 }
 
 /** The paths of the node that a workload mounts, without those of the system. */
-export function nodePaths({ spec: { template } }: Workload): readonly NodePath[] {
+export function nodePaths(workload: Workload): readonly NodePath[] {
+  const template = templateOf(workload);
   const mounts = (template.spec?.containers ?? []).flatMap(({ volumeMounts = [] }) => volumeMounts);
   return (template.spec?.volumes ?? []).flatMap(({ hostPath, name }) => {
     if (hostPath === undefined || isSystemPath(hostPath.path)) return [];
@@ -122,7 +124,9 @@ function pinName({ metadata: { name = '' } }: Workload, { conversion: { stack } 
 }
 
 function ownClaims({ spec }: Workload, { claims }: StackStorage): readonly string[] {
-  const names = (spec.template.spec?.volumes ?? []).flatMap((volume) => volume.persistentVolumeClaim?.claimName ?? []);
+  const names = (templateOf({ spec }).spec?.volumes ?? []).flatMap(
+    (volume) => volume.persistentVolumeClaim?.claimName ?? [],
+  );
   return names.filter((name) => claims.has(name));
 }
 
@@ -159,18 +163,18 @@ function totalRequest(
 ): number {
   const totals = workloads.map(({ kind, spec }) => {
     const replicas = ('replicas' in spec ? spec.replicas : 'parallelism' in spec ? spec.parallelism : 1) ?? 1;
-    const containers = spec.template.spec?.containers ?? [];
+    const containers = templateOf({ spec }).spec?.containers ?? [];
     return {
       kind,
       total: replicas * containers.reduce((sum, { resources }) => sum + amountOf(resources?.requests ?? {}), 0),
     };
   });
-  const lasting = totals.reduce((sum, { kind, total }) => sum + (kind === 'Job' ? 0 : total), 0);
+  const lasting = totals.reduce((sum, { kind, total }) => sum + (kind === 'Job' || kind === 'CronJob' ? 0 : total), 0);
   return Math.max(lasting, ...totals.map(({ total }) => total));
 }
 
 function requirementsOf({ spec }: Workload): NonNullable<VolumePlacement['requirements']> {
-  const selector = spec.template.spec?.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
+  const selector = templateOf({ spec }).spec?.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
   return selector?.nodeSelectorTerms[0]?.matchExpressions ?? [];
 }
 

@@ -10,6 +10,7 @@ import {
 import { appliedTemplate } from './cluster-facts.ts';
 import { policyName, portRanges } from './networks.ts';
 import { type PortUse, portUses, predecessors } from './port-uses.ts';
+import { templateOf } from './workload-template.ts';
 import { type Workload, withTemplate } from './workloads.ts';
 
 /** A workload, and the shared objects of its stack. */
@@ -29,14 +30,14 @@ interface ContinuedUse extends PortUse {
  */
 export function withRevisionPorts(wanted: WorkloadObjects, deployed: WorkloadObjects): WorkloadObjects {
   const { name = '' } = wanted.workload.metadata;
-  const usesIn = ({ shared, workload }: WorkloadObjects) => portUses(name, workload.spec.template, shared);
+  const usesIn = ({ shared, workload }: WorkloadObjects) => portUses(name, templateOf(workload), shared);
   const [own, earlier] = [usesIn(wanted), usesIn(deployed)];
   const before = predecessors(own, earlier);
   const portAt = (use: PortUse, at: number): number => {
     const { recorded, target } = before.get(use) ?? use;
     return recorded[at] ?? target;
   };
-  const current = portIndexOf(deployed.workload.spec.template.metadata);
+  const current = portIndexOf(templateOf(deployed.workload).metadata);
   const count = earlier.reduce((most, { recorded }) => Math.max(most, recorded.length), current + 1);
   const known = Array.from({ length: count }, (_, at) => at);
   const index = [current, ...known].find((at) => own.every((use) => portAt(use, at) === use.target)) ?? count;
@@ -143,7 +144,7 @@ function revisionPolicies(policy: NetworkPolicy, uses: readonly PortUse[]): read
 }
 
 function withIndex(workload: Workload, index: number, deployed: Workload): Workload {
-  const [live, applied] = [deployed.spec.template, appliedTemplate(deployed)].map(
+  const [live, applied] = [templateOf(deployed), appliedTemplate(deployed)].map(
     (template) => template?.metadata?.labels?.[portIndexLabel],
   );
   // An apply does not remove a label that `rollout undo` has brought back, so that one is overwritten.

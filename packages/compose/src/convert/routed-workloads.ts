@@ -40,7 +40,7 @@ export function withHeldRequests(
   { main, members }: PodGroup,
   backends: readonly Backend[],
 ): Workload {
-  if (backends.length === 0 || workload.kind === 'Job') return workload;
+  if (backends.length === 0 || workload.kind === 'Job' || workload.kind === 'CronJob') return workload;
   const probed = (container: Container): Container => {
     const port = backends.find((each) => each.container === container.name)?.targetPort;
     if (port === undefined || container.readinessProbe !== undefined) return container;

@@ -34,6 +34,7 @@ import {
 import { type RouterResult, servicesWithRoutes, traefikStack } from './traefik-stack.ts';
 import { withTrafficDistribution } from './traffic.ts';
 import { hostKey, webObjects } from './web-hosts.ts';
+import { templateOf } from './workload-template.ts';
 import { isServer, mayBeServer, type Workload, withPodAnnotations, workloadOf } from './workloads.ts';
 
 /** The image of one container of a service. */
@@ -221,7 +222,8 @@ function imageRecord({ main, members }: PodGroup, conversion: Conversion): Reado
 function withRunningMembers(conversion: Conversion): Conversion {
   const { cluster, project } = conversion;
   const containers = [...project.services.keys()]
-    .flatMap((name) => cluster?.workloads.get(objectName(name))?.workload.spec.template.spec?.containers ?? [])
+    .flatMap((name) => cluster?.workloads.get(objectName(name)) ?? [])
+    .flatMap(({ workload }) => templateOf(workload).spec?.containers ?? [])
     .map(({ name }) => name);
   const { running = [], others = [] } = Object.groupBy(project.inactive, ([name]) =>
     containers.includes(objectName(name)) ? 'running' : 'others',

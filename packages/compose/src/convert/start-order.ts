@@ -82,7 +82,7 @@ export function orderAnnotations(
   return dependencyAnnotations(
     waitsFor.flatMap(({ condition, isRequired, service }): readonly StartDependency[] => {
       const workload = workloadOf(service);
-      if (workload === undefined) return [];
+      if (workload === undefined || workload.kind === 'CronJob') return [];
       const { kind, metadata } = workload;
       const isReadyJob = kind === 'Job' && condition === 'service_healthy';
       const until = condition === 'service_started' ? 'started' : isReadyJob ? 'ready' : undefined;

@@ -1,6 +1,7 @@
 import {
   autoRollbackAnnotation,
   type Container,
+  type CronJob,
   type DaemonSet,
   type Deployment,
   type DeploymentStrategy,
@@ -21,14 +22,16 @@ import {
   objectName,
 } from './object-parts.ts';
 import type { PodGroup } from './pods.ts';
+import { templateOf } from './workload-template.ts';
 
 /** A union discriminated by `kind`. */
 export type Workload =
   | (Deployment & { readonly kind: 'Deployment' })
   | (DaemonSet & { readonly kind: 'DaemonSet' })
-  | (Job & { readonly kind: 'Job' });
+  | (Job & { readonly kind: 'Job' })
+  | (CronJob & { readonly kind: 'CronJob' });
 
-type Form = Workload['kind'];
+type Form = Exclude<Workload['kind'], 'CronJob'>;
 
 export const autoscaleKey = 'x-berth-autoscale';
 
@@ -210,7 +213,11 @@ export function withTemplate<T extends Workload>(
   workload: T,
   change: (template: PodTemplateSpec) => PodTemplateSpec,
 ): T {
-  return { ...workload, spec: { ...workload.spec, template: change(workload.spec.template) } };
+  const template = change(templateOf(workload));
+  if (workload.kind !== 'CronJob') return { ...workload, spec: { ...workload.spec, template } };
+  const { jobTemplate } = workload.spec;
+  const changed = { ...jobTemplate, spec: { ...jobTemplate.spec, template } };
+  return { ...workload, spec: { ...workload.spec, jobTemplate: changed } };
 }
 
 /** The workload with other containers. */

@@ -1,4 +1,5 @@
 import { type ApiObject, type ConfigMap, deepEqual, type PodSpec, type Secret, type Volume } from '@berth/api';
+import { templateOf } from '../convert/workload-template.ts';
 import { type Workload, withPodAnnotations, withTemplate } from '../convert/workloads.ts';
 import type { DeployContext } from './deploy-context.ts';
 
@@ -100,7 +101,7 @@ export function withContentVersions(
 
 /** The workload with the versions that these external configs and secrets have now. */
 export function withExternalVersions(workload: Workload, changed: readonly ApiObject[]): Workload {
-  const entries = workload.spec.template.metadata?.annotations?.[contentsAnnotation]?.split(' ');
+  const entries = templateOf(workload).metadata?.annotations?.[contentsAnnotation]?.split(' ');
   const current = entries?.map((entry) => {
     const object = changed.find((each) => entry.startsWith(`${contentKey(each)}@`));
     return object === undefined ? entry : `${contentKey(object)}@${object.metadata.resourceVersion}`;

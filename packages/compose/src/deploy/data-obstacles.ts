@@ -8,6 +8,7 @@ import {
   restoreCommandOf,
 } from '@berth/api';
 import { ApiFailure } from '@berth/client';
+import { templateOf } from '../convert/workload-template.ts';
 import type { Workload } from '../convert/workloads.ts';
 import type { DeployContext } from './deploy-context.ts';
 import { objectsOf, type StackObject } from './stack-objects.ts';
@@ -18,7 +19,7 @@ export function deletedClaimObstacles(
   claims: readonly StackObject[],
 ): readonly string[] {
   const mounted = services
-    .flatMap(({ workload }) => workload.spec.template.spec?.volumes ?? [])
+    .flatMap(({ workload }) => templateOf(workload).spec?.volumes ?? [])
     .map(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName);
   return claims
     .filter(({ metadata }) => 'deletionTimestamp' in metadata && mounted.includes(metadata.name))

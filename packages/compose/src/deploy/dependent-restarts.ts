@@ -8,6 +8,7 @@ import {
 } from '@berth/api';
 import { appliedTemplate } from '../convert/cluster-facts.ts';
 import { inStartOrder } from '../convert/start-order.ts';
+import { templateOf } from '../convert/workload-template.ts';
 import type { Workload } from '../convert/workloads.ts';
 import type { DeployContext } from './deploy-context.ts';
 import { canRestartInPlace, replacePods, restartInPlace } from './service-restart.ts';
@@ -96,7 +97,7 @@ function dependenciesOf(dependent: string, plan: StackPlan, live: ReadonlyMap<st
 
 /** A Job that the dependent waits for must have completed, and not only be running. */
 function isUpdated({ name, service }: Dependency, { workload }: LiveService): boolean {
-  const awaitsEnd = startDependencies(workload.spec.template).some(
+  const awaitsEnd = startDependencies(templateOf(workload)).some(
     (each) => each.kind === 'Job' && each.name === name && each.until === undefined,
   );
   return awaitsEnd ? serviceState(service.workload, service.pods).isCompleted : isRolledOut(service);

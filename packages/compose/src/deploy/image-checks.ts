@@ -2,6 +2,7 @@ import { deepEqual, type ImageNode, imageNamespace, imageRecordKey, resources, s
 import { ApiFailure, found, inParallel, pathOf } from '@berth/client';
 import { appliedTemplate } from '../convert/cluster-facts.ts';
 import type { ServiceImage, StackService } from '../convert/stack.ts';
+import { templateOf } from '../convert/workload-template.ts';
 import type { Workload } from '../convert/workloads.ts';
 import type { DeployContext } from './deploy-context.ts';
 import { askedNodesMax, faultText, type ImageFault, type ImageInspections } from './image-inspection.ts';
@@ -92,7 +93,7 @@ function possibleNodes(
   own: readonly string[],
   all: readonly ImageNode[],
 ): readonly string[] {
-  const { affinity, volumes = [] } = wanted.spec.template.spec ?? {};
+  const { affinity, volumes = [] } = templateOf(wanted).spec ?? {};
   // Which nodes satisfy new constraints is unknown to a user who may not read nodes.
   if (!deepEqual(affinity, appliedTemplate(deployed)?.spec?.affinity)) return [];
   const isTied =
@@ -106,7 +107,7 @@ function possibleNodes(
 }
 
 function referenceOf({ container, name }: ServiceImage, { workload }: StackService): string {
-  return workload.spec.template.spec?.containers.find((each) => each.name === container)?.image ?? name;
+  return templateOf(workload).spec?.containers.find((each) => each.name === container)?.image ?? name;
 }
 
 /**

@@ -1,8 +1,10 @@
 // Everything that can stop a deploy is checked here, before its first write.
+
 import { type ApiObject, deepEqual, resources } from '@berth/api';
 import { ApiFailure, type Applied, podOf, type Surplus, surplusText, valuesAt } from '@berth/client';
 import { stackLabel } from '../convert/object-parts.ts';
 import type { Stack } from '../convert/stack.ts';
+import { templateOf } from '../convert/workload-template.ts';
 import type { Workload } from '../convert/workloads.ts';
 import { contentKey } from './content-versions.ts';
 import type { DeployContext } from './deploy-context.ts';
@@ -97,7 +99,9 @@ export async function checkPlan(context: DeployContext, plan: StackPlan): Promis
     const own = isRouting(object) ? quiet : context;
     const result = await applyObject(own, manifestOf(object), { dryRun: true }).catch(rejected(name));
     results.set(contentKey(object), result);
-    const [before, after] = [result.before, result.after].map((each) => valuesAt(each, 'spec.template'));
+    const [before, after] = [result.before, result.after].map((each) =>
+      ['spec.template', 'spec.jobTemplate'].flatMap((path) => valuesAt(each, path)),
+    );
     if (podOf(object) === undefined || !plan.live.has(result.after.metadata.name)) continue;
     if (deepEqual(before, after)) unchanged.add(result.after.metadata.name);
     else await checkPod(quiet, object as Workload).catch(rejected(`the pods of ${name}`));
@@ -113,7 +117,8 @@ export async function checkPlan(context: DeployContext, plan: StackPlan): Promis
 }
 
 /** The server accepts a workload whose pods it refuses, and an update may stop the old pod before it creates the new one. */
-async function checkPod(context: DeployContext, { metadata, spec: { template } }: Workload): Promise<void> {
+async function checkPod(context: DeployContext, workload: Workload): Promise<void> {
+  const [{ metadata }, template] = [workload, templateOf(workload)];
   if (!(await mayCreate(context, resources.pods))) return;
   const pod = { ...template, metadata: { ...template.metadata, generateName: `${metadata.name}-` } };
   await checkCreation(context, resourceOf(resources.pods), { apiVersion: 'v1', kind: 'Pod', ...pod });

@@ -11,7 +11,7 @@ import { hasSameTemplate } from './unchanged-services.ts';
  */
 export function withDeployedPortProbes(wanted: Workload, { allPods, workload: live }: LiveService): Workload {
   if (allPods.some((pod) => podCondition(pod, healthCheckCondition)?.message !== undefined)) return wanted;
-  if (live.status?.conditions?.some(({ reason }) => reason === 'NeverReady')) return wanted;
+  if (live.kind !== 'CronJob' && live.status?.conditions?.some(({ reason }) => reason === 'NeverReady')) return wanted;
   const deployed = appliedTemplate(live)?.spec?.containers ?? [];
   const probed = withContainers(wanted, (container) => {
     const before = deployed.find(({ name }) => name === container.name)?.startupProbe;

@@ -61,7 +61,8 @@ export async function restartInPlace(
 ): Promise<RestartFailure | undefined> {
   const replicas = pods.filter(isActive).sort((one, other) => Number(isPodReady(one)) - Number(isPodReady(other)));
   // Without a health check, a replica is ready before its program listens.
-  const steadyMs = workload.kind === 'Job' ? 0 : 1_000 * (workload.spec.minReadySeconds ?? 0);
+  const steadyMs =
+    workload.kind === 'Job' || workload.kind === 'CronJob' ? 0 : 1_000 * (workload.spec.minReadySeconds ?? 0);
   for (const [index, { metadata }] of replicas.entries()) {
     const path = `/api/v1/namespaces/${context.namespace}/pods/${metadata.name}`;
     const pod = await found<Pod>(context.client, path);

@@ -37,6 +37,9 @@ export function serviceState(
   pods: readonly Pod[],
   autoscaler?: HorizontalPodAutoscaler,
 ): ServiceState {
+  // The result of a run says nothing about a release.
+  if (workload.kind === 'CronJob')
+    return { phase: 'ready', isStarted: false, isCompleted: false, isRolledBack: false, note: 'scheduled' };
   const activePods = pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
   const problems = activePods.flatMap((pod) => podProblem(pod) ?? []);
   const problem = hostPortConflict(workload, activePods) ?? problems.find((each) => each.isPermanent) ?? problems[0];
@@ -118,7 +121,8 @@ interface Count {
 
 /** Why the controller has rolled the present template back; undefined when it has not. */
 export function rollbackOf({ kind, metadata, status }: RolledOutWorkload): string | undefined {
-  if (kind === 'Job' || (status?.observedGeneration ?? 0) < (metadata.generation ?? 0)) return undefined;
+  if (kind === 'Job' || kind === 'CronJob' || (status?.observedGeneration ?? 0) < (metadata.generation ?? 0))
+    return undefined;
   const condition = status?.conditions?.find((each) => each.type === 'RolledBack' && each.status === 'True');
   return condition === undefined ? undefined : (condition.message ?? condition.reason ?? '');
 }
@@ -140,7 +144,7 @@ function readyCount(pods: readonly Pod[]): number {
 }
 
 /** `pods` are those of the newest revision. The available replicas in a status include old ones. */
-function countOf(workload: RolledOutWorkload, pods: readonly Pod[]): Count {
+function countOf(workload: Exclude<RolledOutWorkload, { kind: 'CronJob' }>, pods: readonly Pod[]): Count {
   const generation = workload.metadata.generation ?? 0;
   if (workload.kind === 'Job') return countOfJob(workload);
   const waiting = workload.status?.conditions?.find(({ type }) => type === 'Waiting');

@@ -1,6 +1,8 @@
 import { type ApiObject, deepEqual, hasDeferred, lastApplied, waitsForPromotion, withLastApplied } from '@berth/api';
 import { podOf, pruneWaitSeconds, type RolloutOutcome, valuesAt } from '@berth/client';
+import { appliedTemplate } from '../convert/cluster-facts.ts';
 import { serviceLabel } from '../convert/object-parts.ts';
+import { templateOf } from '../convert/workload-template.ts';
 import { contentKey, isContent } from './content-versions.ts';
 import { hasDueRestarts, restartDependents } from './dependent-restarts.ts';
 import type { DeployContext } from './deploy-context.ts';
@@ -132,7 +134,8 @@ function isNew(object: ApiObject, { members }: StackPlan): boolean {
 }
 
 function isUpdated({ workload: { metadata, spec } }: LiveService, { live }: StackPlan): boolean {
-  return !deepEqual(spec.template, live.get(metadata.name ?? '')?.workload.spec.template);
+  const before = live.get(metadata.name ?? '')?.workload;
+  return !deepEqual(templateOf({ spec }), before && templateOf(before));
 }
 
 function isEntrance({ kind }: ApiObject): boolean {
@@ -192,8 +195,7 @@ function isOvertaken(plan: StackPlan, written: readonly ApiObject[], members: re
 
 /** Whether the last apply of a stored object had the pod template of `own`. */
 export function hasAppliedTemplate(stored: ApiObject, own: ApiObject): boolean {
-  const templateOf = (object: ApiObject) => valuesAt(lastApplied(object), 'spec.template');
-  return deepEqual(templateOf(stored), templateOf(withLastApplied(own, undefined)));
+  return deepEqual(appliedTemplate(stored), appliedTemplate(withLastApplied(own, undefined)));
 }
 
 async function awaitOutcome(context: DeployContext, { services }: StackPlan): Promise<RolloutOutcome> {

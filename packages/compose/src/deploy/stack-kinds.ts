@@ -1,9 +1,9 @@
-import { type Kind, resources } from '@berth/api';
+import { type ApiObject, type Kind, resources } from '@berth/api';
 import { found, pathOf } from '@berth/client';
 import type { DeployContext } from './deploy-context.ts';
 import { objectsOf, replaceableKinds, resourceOf, type StackObject, selectorOf } from './stack-objects.ts';
 
-const { horizontalPodAutoscalers, ingresses, networkPolicies, routeMiddlewares } = resources;
+const { cronJobs, horizontalPodAutoscalers, ingresses, networkPolicies, routeMiddlewares } = resources;
 
 /** An administrator may reserve NetworkPolicies for themselves. The user's stacks then have none. */
 export function mayWritePolicies(context: Pick<DeployContext, 'client' | 'namespace'>): Promise<boolean> {
@@ -25,16 +25,18 @@ export async function mayCreate(
 
 /** The kinds that this user's deploys create and delete, except volumes. */
 export async function managedKinds(context: DeployContext): Promise<readonly Kind[]> {
-  const [hasAutoscalers, hasIngresses, hasMiddlewares, hasPolicies] = await Promise.all([
+  const [hasAutoscalers, hasIngresses, hasMiddlewares, hasPolicies, hasSchedules] = await Promise.all([
     mayCreate(context, horizontalPodAutoscalers),
     mayCreate(context, ingresses),
     mayWriteMiddlewares(context),
     mayWritePolicies(context),
+    mayCreate(context, cronJobs),
   ]);
   return [
     ...(hasIngresses ? [ingresses] : []),
     ...(hasMiddlewares ? [routeMiddlewares] : []),
     ...(hasAutoscalers ? [horizontalPodAutoscalers] : []),
+    ...(hasSchedules ? [cronJobs] : []),
     ...replaceableKinds,
     ...(hasPolicies ? [networkPolicies] : []),
   ];
@@ -43,7 +45,13 @@ export async function managedKinds(context: DeployContext): Promise<readonly Kin
 /** The stored objects of the stack, except volumes. */
 export async function stackMembers(context: DeployContext): Promise<readonly StackObject[]> {
   const kinds = await managedKinds(context);
-  return (await Promise.all(kinds.map((kind) => objectsOf(context, kind, selectorOf(context.stack))))).flat();
+  const lists = await Promise.all(kinds.map((kind) => objectsOf(context, kind, selectorOf(context.stack))));
+  return lists.flat().filter((object) => !isRun(object));
+}
+
+/** The Job of a scheduled run has the labels of its service, but no deploy writes or prunes it. */
+export function isRun({ metadata }: ApiObject): boolean {
+  return metadata.ownerReferences?.[0]?.kind === cronJobs.kind;
 }
 
 /** Earlier servers lack the kind. */

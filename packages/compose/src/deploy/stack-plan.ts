@@ -1,6 +1,7 @@
 import { type ApiObject, type ImageNode, namespaceImage, type PersistentVolumeClaim, resources } from '@berth/api';
 import type { ClusterFacts, ImageFacts } from '../convert/cluster-facts.ts';
 import type { Stack } from '../convert/stack.ts';
+import { templateOf } from '../convert/workload-template.ts';
 import { withPodAnnotations } from '../convert/workloads.ts';
 import { addressFacts } from './address-facts.ts';
 import { withStartingReplicas } from './autoscaled-replicas.ts';
@@ -89,10 +90,11 @@ export async function planStack(
   );
   const services = stack.services.map((service, index) => {
     const { name = '' } = service.workload.metadata;
+    const deployed = live.get(name)?.workload;
     const id =
-      inspections.newer.get(name) ?? live.get(name)?.workload.spec.template.metadata?.annotations?.[imageIdAnnotation];
+      inspections.newer.get(name) ?? (deployed && templateOf(deployed).metadata?.annotations?.[imageIdAnnotation]);
     const workload = withPodAnnotations(
-      withStartingReplicas(workloads[index] ?? service.workload, stack.shared, live.get(name)?.workload),
+      withStartingReplicas(workloads[index] ?? service.workload, stack.shared, deployed),
       id === undefined ? {} : { [imageIdAnnotation]: id },
     );
     return { ...service, workload };
@@ -147,7 +149,8 @@ function builtReferences(
   if (built !== undefined) return new Map([...built].map(([name, { reference }]) => [name, reference]));
   const references = new Map<string, string>();
   for (const { images, workload } of services) {
-    const running = live.get(workload.metadata.name ?? '')?.workload.spec.template.spec?.containers ?? [];
+    const deployed = live.get(workload.metadata.name ?? '')?.workload;
+    const running = (deployed && templateOf(deployed).spec?.containers) ?? [];
     for (const { container, name } of images.filter((each) => builds.some(({ image }) => image === each.name))) {
       const present = running.find((each) => each.name === container)?.image ?? '';
       const repositories = [name, namespaceImage(namespace, name)].map(repositoryOf);

@@ -1,5 +1,6 @@
 import {
   type ControllerRevision,
+  type CronJob,
   type DaemonSet,
   type Deployment,
   deepEqual,
@@ -18,6 +19,7 @@ import { serviceLabel } from '../convert/object-parts.ts';
 import type { Workload } from '../convert/workloads.ts';
 import type { DeployContext } from './deploy-context.ts';
 import { type RolledOutWorkload, rollbackOf } from './service-state.ts';
+import { isRun } from './stack-kinds.ts';
 import { resourceOf, selectorOf } from './stack-objects.ts';
 
 /** A service as it is in the cluster, by the name of its workload. */
@@ -28,10 +30,13 @@ export interface LiveService<T extends RolledOutWorkload = Workload> {
   readonly allPods: readonly Pod[];
   /** A revision has completed, and serves again if an update fails. */
   readonly hasProvenRevision?: boolean;
+  /** The Jobs of a scheduled service. */
+  readonly runs?: readonly Job[];
   /** Absent also if the user may not list autoscalers. */
   readonly autoscaler?: HorizontalPodAutoscaler | undefined;
 }
 
+const podOwners = { Deployment: 'ReplicaSet', DaemonSet: 'DaemonSet', Job: 'Job', CronJob: 'Job' } as const;
 const hashLabel = 'pod-template-hash';
 const revisionLabel = 'controller-revision-hash';
 
@@ -40,10 +45,11 @@ export async function liveServices(
   context: Pick<DeployContext, 'client' | 'namespace' | 'stack'>,
   wanted: readonly { readonly workload: RolledOutWorkload }[] = [],
 ): Promise<ReadonlyMap<string, LiveService>> {
-  const [deployments, daemonSets, jobs, replicaSets, revisions, pods, autoscalers] = await Promise.all([
+  const [deployments, daemonSets, jobs, cronJobs, replicaSets, revisions, pods, autoscalers] = await Promise.all([
     listOf<Deployment>(context, resources.deployments),
     listOf<DaemonSet>(context, resources.daemonSets),
     listOf<Job>(context, resources.jobs),
+    listOf<CronJob>(context, resources.cronJobs).catch(noneIfForbidden),
     listOf<ReplicaSet>(context, resources.replicaSets),
     listOf<ControllerRevision>(context, resources.controllerRevisions),
     listOf<Pod>(context, resources.pods),
@@ -53,7 +59,8 @@ export async function liveServices(
   const workloads: readonly Workload[] = [
     ...deployments.map((each) => ({ ...each, apiVersion: 'apps/v1', kind: 'Deployment' as const })),
     ...daemonSets.map((each) => ({ ...each, apiVersion: 'apps/v1', kind: 'DaemonSet' as const })),
-    ...jobs.map((each) => ({ ...each, apiVersion: 'batch/v1', kind: 'Job' as const })),
+    ...jobs.filter((each) => !isRun(each)).map((each) => ({ ...each, apiVersion: 'batch/v1', kind: 'Job' as const })),
+    ...cronJobs.map((each) => ({ ...each, apiVersion: 'batch/v1', kind: 'CronJob' as const })),
   ];
   const history = [...replicaSets, ...revisions];
   const services = new Map<string, LiveService>();
@@ -63,15 +70,24 @@ export async function liveServices(
       ({ workload: { kind, metadata } }) => kind === workload.kind && metadata.name === name,
     );
     if (services.has(name) && !isWanted) continue;
-    const owner = workload.kind === 'Deployment' ? 'ReplicaSet' : workload.kind;
+    const owner = podOwners[workload.kind];
     const own = pods.filter(
       ({ metadata }) =>
         metadata.labels?.[serviceLabel] === name && (metadata.ownerReferences?.[0]?.kind ?? owner) === owner,
     );
     const autoscaler = autoscalers.find(({ spec }) => spec.scaleTargetRef.name === name);
     const hasProvenRevision =
-      workload.kind !== 'Job' && history.some(isProven) && isProven(servingRevisions(workload, history, own).stable);
-    services.set(name, { ...liveServiceOf(workload, own, { replicaSets, revisions }), autoscaler, hasProvenRevision });
+      workload.kind !== 'Job' &&
+      workload.kind !== 'CronJob' &&
+      history.some(isProven) &&
+      isProven(servingRevisions(workload, history, own).stable);
+    const runs = jobs.filter(({ metadata }) => metadata.ownerReferences?.[0]?.uid === workload.metadata.uid);
+    services.set(name, {
+      ...liveServiceOf(workload, own, { replicaSets, revisions }),
+      autoscaler,
+      hasProvenRevision,
+      runs,
+    });
   }
   return services;
 }
@@ -108,7 +124,7 @@ function presentPodTest(
   { kind, metadata, spec, status }: RolledOutWorkload,
   { replicaSets, revisions }: Revisions,
 ): (pod: Pod) => boolean {
-  if (kind === 'Job') return () => true;
+  if (kind === 'Job' || kind === 'CronJob') return () => true;
   if (kind === 'Deployment') {
     const present = replicaSets.filter((set) => deepEqual(comparable(set.spec.template), comparable(spec.template)));
     return (pod) => present.some((set) => set.metadata.labels?.[hashLabel] === pod.metadata.labels?.[hashLabel]);

@@ -9,6 +9,7 @@ import {
 import { pathOf } from '@berth/client';
 import type { StackService } from '../convert/stack.ts';
 import { inStartOrder } from '../convert/start-order.ts';
+import { templateOf } from '../convert/workload-template.ts';
 import type { Workload } from '../convert/workloads.ts';
 import { autoscalerOf, isAutoscaler, replicasRelease } from './autoscaled-replicas.ts';
 import { contentKey, contentsOf, isVersion, plainKey, withExternalVersions } from './content-versions.ts';
@@ -63,7 +64,11 @@ async function writeObjects(
   options: WaitOptions,
 ): Promise<readonly ApiObject[]> {
   for (const { name, workload } of plan.services)
-    if (hasAutoRollback(workload) && plan.members.some((each) => startsBeside(workload, each)))
+    if (
+      workload.kind !== 'CronJob' &&
+      hasAutoRollback(workload) &&
+      plan.members.some((each) => startsBeside(workload, each))
+    )
       context.terminal.error(`Warning: ${name}: deploy.mode changes, so failed requests cause no rollback`);
   const routes = heldRoutes(context, plan);
   for (const copy of earlierCopies(plan, interimObjects(plan, routes))) await write(context, copy);
@@ -116,9 +121,9 @@ async function applyShared(
     const { annotations, name = '' } = workload.metadata;
     const live = plan.live.get(name)?.workload;
     if (annotations?.[autoRollbackAnnotation] === undefined || live === undefined) return [];
-    const mounted = new Set(wait ? contentsOf(workload.spec.template.spec) : []);
+    const mounted = new Set(wait ? contentsOf(templateOf(workload).spec) : []);
     const plain = versions.filter((version) => mounted.has(contentKey(version))).map(plainKey);
-    return [...plain, ...contentsOf({ containers: [], volumes: live.spec.template.spec?.volumes ?? [] })];
+    return [...plain, ...contentsOf({ containers: [], volumes: templateOf(live).spec?.volumes ?? [] })];
   });
   const { later = [], now = [] } = Object.groupBy(plan.shared, (object) =>
     held.includes(contentKey(object)) && !isVersion(object) ? 'later' : 'now',

@@ -2,6 +2,7 @@ import { type ApiObject, behavesAsDocker, deepEqual, formatMicroTime } from '@be
 import { appliedTemplate } from '../convert/cluster-facts.ts';
 import { nodePaths } from '../convert/node-groups.ts';
 import type { StackService } from '../convert/stack.ts';
+import { templateOf } from '../convert/workload-template.ts';
 import { type Workload, withPodAnnotations } from '../convert/workloads.ts';
 import type { DeployContext } from './deploy-context.ts';
 import { serviceState } from './service-state.ts';
@@ -10,9 +11,7 @@ import type { StackPlan } from './stack-plan.ts';
 
 /** Whether the last deploy wrote the pod template of `wanted`. */
 export function hasSameTemplate(wanted: Workload, live: Workload | undefined): boolean {
-  return (
-    live?.kind === wanted.kind && deepEqual(appliedTemplate(live), JSON.parse(JSON.stringify(wanted.spec.template)))
-  );
+  return live?.kind === wanted.kind && deepEqual(appliedTemplate(live), JSON.parse(JSON.stringify(templateOf(wanted))));
 }
 
 /** Why a deploy starts the service again although its template is unchanged; undefined if it does not. */
@@ -21,13 +20,13 @@ export function restartReason(
   { isServer, mayBeServer, workload }: StackService,
 ): string | undefined {
   const live = plan.live.get(workload.metadata.name ?? '');
-  if (live === undefined) return undefined;
+  if (live === undefined || live.workload.kind === 'CronJob' || workload.kind === 'CronJob') return undefined;
   if (plan.forceRecreate) return 'is unchanged: it is recreated because of --force-recreate';
   const { isCompleted, isRolledBack, isStarting, phase } = serviceState(live.workload, live.pods);
   // A repeated deploy must not overrule the user who aborted the revision.
   if (isRolledBack && live.workload.status?.conditions?.some(({ reason }) => reason === 'Aborted')) return undefined;
   // A completed service of 0.3.0 stays as it is, unless the file says that it is a server.
-  const isCurrent = behavesAsDocker(workload.spec.template.metadata);
+  const isCurrent = behavesAsDocker(templateOf(workload).metadata);
   const shouldRun = (isServer && workload.kind === 'Job') || (mayBeServer && isCurrent);
   if ((phase === 'failed' && !isStarting) || isRolledBack || (isCompleted && shouldRun))
     return 'is unchanged but was not running: it is started again';

@@ -2,6 +2,7 @@
 
 import type { PodTemplateSpec } from '@berth/api';
 import { ApiFailure, type JsonClient } from '@berth/client';
+import { templateOf } from '../convert/workload-template.ts';
 import { type Workload, withTemplate } from '../convert/workloads.ts';
 
 interface Context {
@@ -16,8 +17,8 @@ export async function withUsableHostName(
   workload: Workload,
   deployed: Workload | undefined,
 ): Promise<Workload> {
-  const name = workload.spec.template.spec?.hostnameOverride;
-  const isNew = name !== undefined && name !== deployed?.spec.template.spec?.hostnameOverride;
+  const name = templateOf(workload).spec?.hostnameOverride;
+  const isNew = name !== undefined && name !== (deployed && templateOf(deployed).spec?.hostnameOverride);
   if (!isNew || !(await rejectsOverride(context, workload))) return workload;
   context.terminal.error(
     `Warning: the service ${workload.metadata.name} gets the host name ${name} only with its first change after all servers and agents are upgraded`,

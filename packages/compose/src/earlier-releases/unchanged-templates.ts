@@ -15,6 +15,7 @@ import { appliedTemplate } from '../convert/cluster-facts.ts';
 import { withoutPortProbes } from '../convert/routed-workloads.ts';
 import type { Stack, StackService } from '../convert/stack.ts';
 import { inStartOrder, orderAnnotations } from '../convert/start-order.ts';
+import { templateOf } from '../convert/workload-template.ts';
 import { type Workload, withPodAnnotations, withTemplate } from '../convert/workloads.ts';
 import { withShortHostName } from './host-names.ts';
 
@@ -42,9 +43,7 @@ export function withUnchangedTemplates(
     const live = deployed.workloads.get(workload.metadata.name ?? '')?.workload;
     // 0.2.0 recorded a full host name only in the DNS aliases.
     const [hasAlias, hadAlias] = [wanted, deployed].map(({ shared }) =>
-      shared.some(({ metadata }) =>
-        dnsAliasesOf(metadata).includes(workload.spec.template.spec?.hostnameOverride ?? ''),
-      ),
+      shared.some(({ metadata }) => dnsAliasesOf(metadata).includes(templateOf(workload).spec?.hostnameOverride ?? '')),
     );
     const same = live && deployedForm({ ...service, workload }, live, { hasNewName: hasAlias !== hadAlias });
     chosen.set(service.name, same ?? workload);
@@ -68,16 +67,16 @@ function deployedForm(
   const short = withTemplate(newest, withShortHostName);
   const oldest = withTemplate(short, (template) => withoutAnnotations(template, (key) => key === ownNamesAnnotation));
   return [newest, ...(hasNewName ? [] : [short, oldest])].find(
-    ({ kind, spec }) => kind === live.kind && deepEqual(JSON.parse(JSON.stringify(spec.template)), applied),
+    ({ kind, spec }) => kind === live.kind && deepEqual(JSON.parse(JSON.stringify(templateOf({ spec }))), applied),
   );
 }
 
 function withoutDockerBehavior({ withoutRoutes, workload }: StackService): Workload {
   const unprobed = withoutPortProbes(workload);
-  const template = withoutAnnotations(unprobed.spec.template, (key) => key.startsWith(dockerAnnotationPrefix));
+  const template = withoutAnnotations(templateOf(unprobed), (key) => key.startsWith(dockerAnnotationPrefix));
   const guessed = withoutRoutes?.(template);
   if (guessed !== undefined && guessed.kind !== workload.kind) return guessed;
-  return withTemplate(workload, () => guessed?.spec.template ?? template);
+  return withTemplate(workload, () => (guessed ? templateOf(guessed) : template));
 }
 
 function withoutAnnotations(template: PodTemplateSpec, isOmitted: (key: string) => boolean): PodTemplateSpec {

@@ -1,0 +1,41 @@
+import { type CronJob, formatTime, type Job, nextCronTime, parseCronSchedule, parseTime } from '@berth/api';
+
+export interface ScheduledRun {
+  /** The name of its Job. */
+  readonly name: string;
+  readonly startTime: string;
+  readonly result: 'running' | 'succeeded' | 'failed';
+}
+
+export interface ScheduleState {
+  readonly cron: string;
+  readonly timeZone: string;
+  /** Absent before the first run. */
+  readonly lastRun?: ScheduledRun;
+  /** Absent while the service is stopped. */
+  readonly nextRunTime?: string;
+}
+
+/** The last and next run of a scheduled service. `jobs` may include those of other services. */
+export function scheduleState({ metadata, spec, status }: CronJob, jobs: readonly Job[], nowMs: number): ScheduleState {
+  const { schedule: cron, suspend, timeZone = 'UTC' } = spec;
+  const lastRun = jobs
+    .filter((job) => job.metadata.ownerReferences?.some(({ uid }) => uid === metadata.uid))
+    .map(runOf)
+    .toSorted((one, other) => one.startTime.localeCompare(other.startTime))
+    .at(-1);
+  const state = { cron, timeZone, ...(lastRun && { lastRun }) };
+  const schedule = parseCronSchedule(cron);
+  if (suspend === true || typeof schedule === 'string') return state;
+  // An interval counts from the last scheduled time.
+  const lastMs = parseTime(status?.lastScheduleTime ?? metadata.creationTimestamp ?? '') ?? nowMs;
+  const elapsedMs = schedule.kind === 'interval' ? (nowMs - lastMs) % schedule.everyMs : 0;
+  const nextMs = nextCronTime(schedule, timeZone, nowMs - elapsedMs);
+  return nextMs === undefined ? state : { ...state, nextRunTime: formatTime(nextMs) };
+}
+
+function runOf({ metadata: { creationTimestamp = '', name = '' }, status }: Job): ScheduledRun {
+  const has = (type: string) => status?.conditions?.some((each) => each.type === type && each.status === 'True');
+  const result = has('Complete') ? 'succeeded' : has('Failed') ? 'failed' : 'running';
+  return { name, startTime: creationTimestamp, result };
+}
