@@ -69,6 +69,7 @@ export class RegistryClient extends ApiClient {
     if (root === 'apis/berth.dev') return { features: Object.keys(features) };
     const path = parseResourcePath(request.path);
     if (path?.plural === 'selfsubjectaccessreviews') return { status: { allowed: true } };
+    if (path?.plural === 'selfsubjectreviews') return { status: { userInfo: { username: requester.user } } };
     if (path?.plural === nodeImages.plural) return { items: [] };
     const kind = path && kinds.at(path.group, path.version, path.plural);
     if (path === undefined || kind === undefined) throw new ApiFailure(404, 'NotFound', `${root} is not served`);

@@ -735,6 +735,7 @@ export {
   withImage,
 } from './images/image-records.ts';
 export { imageUserKinds, imageUses, loadedImagesOf, usesOfRecords } from './images/image-uses.ts';
+export { releaseSecretType } from './images/release-images.ts';
 export {
   type AcmeSettings,
   acmeObjectNames,

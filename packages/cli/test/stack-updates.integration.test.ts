@@ -93,7 +93,8 @@ configs: {plan: {content: daily}}`;
   await deployed('profiles', file, atOnce);
   expect([await all(), await plans()]).toEqual(before);
   await deployed('profiles', 'services: {web: {image: a}}', atOnce);
-  expect([await names('profiles', 'services'), await plans()]).toEqual([['web'], []]);
+  // The first release keeps its version of the config.
+  expect([await names('profiles', 'services'), await plans()]).toEqual([['web'], [expect.stringMatching(/^plan-/)]]);
 });
 
 test('the controllers keep the start order with --no-wait', async () => {
@@ -202,7 +203,9 @@ test("private images get the user's docker login for their registries only, and 
   const file =
     'services: {a: {image: plain.example/a}, b: {image: "helped.example:5000/b"}, c: {image: public.example/c}}';
   const stored = async () =>
-    (await listed<Secret>('private', 'secrets')).map(({ data }) => JSON.parse(atob(data?.['.dockerconfigjson'] ?? '')));
+    (await listed<Secret>('private', 'secrets'))
+      .filter(({ type }) => type !== 'berth.dev/release')
+      .map(({ data }) => JSON.parse(atob(data?.['.dockerconfigjson'] ?? '')));
   const wanted = [
     {
       auths: {

@@ -5,6 +5,7 @@ import { valuesAtFields } from '../json-path/path-values.ts';
 import type { ApiObject, Stored } from '../kind/api-object.ts';
 import type { Kind } from '../kind/kind.ts';
 import * as resources from '../resources.ts';
+import { releaseImages } from './release-images.ts';
 
 export interface ImageUse {
   readonly usedBy: 'Revision' | 'Workload';
@@ -13,11 +14,19 @@ export interface ImageUse {
 }
 
 const { controllerRevisions, cronJobs, daemonSets, deployments, jobs, pods } = resources;
-const { replicaSets, replicationControllers, statefulSets } = resources;
+const { replicaSets, replicationControllers, secrets, statefulSets } = resources;
 const workloads: readonly Kind[] = [daemonSets, deployments, replicationControllers, statefulSets];
 
 /** The kinds that `imageUses` reads. */
-export const imageUserKinds: readonly Kind[] = [...workloads, controllerRevisions, cronJobs, jobs, pods, replicaSets];
+export const imageUserKinds: readonly Kind[] = [
+  ...workloads,
+  controllerRevisions,
+  cronJobs,
+  jobs,
+  pods,
+  replicaSets,
+  secrets,
+];
 
 /** The uses of the recorded images of one namespace. All namespaces can use the shared ones. */
 export function usesOfRecords(
@@ -43,6 +52,8 @@ export function imageUses(
       if (nodeName !== undefined) use.podNodes.add(nodeName);
     }
   };
+  for (const secret of list(secrets))
+    add({ spec: { containers: releaseImages(secret).map((image) => ({ image })) } }, 'Revision');
   for (const { data } of list(controllerRevisions)) add(valuesAtFields(data, 'spec.template')[0], 'Revision');
   for (const kind of workloads)
     for (const each of list(kind)) add(valuesAtFields(each, 'spec.template')[0], 'Workload');

@@ -18,6 +18,11 @@ interface WaitFlags extends NamespaceFlags {
   readonly wait: boolean;
 }
 
+interface RollbackFlags extends WaitFlags {
+  readonly dryRun: boolean;
+  readonly yes: boolean;
+}
+
 interface DiffFlags extends ProjectFlags {
   readonly registryAuth: boolean;
 }
@@ -63,6 +68,7 @@ export function stackCommand(stack: Command, commands: ObjectCommands): void {
       withStack(name, flags, async (context) => (await import('../stack/stack-tables.ts')).showStack(context, flags)),
     );
   addLogs(stack.command('logs <name> [services...]'), withStack);
+  addReleases(stack, withStack);
   addChanges(stack, withStack);
 }
 
@@ -83,15 +89,17 @@ function addFileCommands(stack: Command, { terminal }: ObjectCommands, withStack
       return read === undefined ? 1 : work(context, read);
     });
   const noAuth = ['--no-registry-auth', 'do not store your docker login in the namespace'] as const;
-  withDryRunFlag(withWaitFlags(withProjectFlags(stack.command('deploy <name>'))))
-    .description('create or update a stack from Compose files and wait until it is ready')
+  withDryRunFlag(withWaitFlags(withProjectFlags(stack.command('deploy <name> [services...]'))))
+    .description('create or update a stack, or the given services, from Compose files and wait until it is ready')
     .option('--push', 'push locally built images to their registries', false)
     .option('--force-recreate', 'replace the pods of unchanged services too, and run their Jobs again', false)
     .option(...noAuth)
-    .action(async (name: string, flags: DeployFlags) =>
+    .action(async (name: string, services: readonly string[], flags: DeployFlags) =>
       withFiles(name, { ...flags, repeatsWarnings: dryRunOf(flags.dryRun) !== false }, async (context, read) =>
         (await import('../stack/deploy.ts')).deploy(context, read, {
           ...flags,
+          services,
+          details: { commit: await (await import('../stack/git-commit.ts')).gitCommit(flags.composeFile?.[0]) },
           dryRun: dryRunOf(flags.dryRun),
           timeoutSeconds: flags.timeout,
         }),
@@ -110,6 +118,27 @@ function addFileCommands(stack: Command, { terminal }: ObjectCommands, withStack
       withFiles(name, flags, async (context, read) => {
         const { showChanges } = await import('../stack/stack-changes.ts');
         return showChanges({ ...context, client: context.client.withRetries(context.world) }, read, flags);
+      }),
+    );
+}
+
+function addReleases(stack: Command, withStack: WithStack): void {
+  withJsonFlag(withNamespaceFlag(stack.command('history <name>')))
+    .description('list the releases of a stack with their result, user, Git commit and images')
+    .action(async (name: string, flags: ListFlags) =>
+      withStack(name, flags, async (context) =>
+        (await import('../stack/stack-history.ts')).showHistory(context, flags),
+      ),
+    );
+  withWaitFlags(withNamespaceFlag(stack.command('rollback <name>')))
+    .description('return services, routes and configuration to a release that has served, without running a migration')
+    .argument('[release]', 'number of the release; default: the last other one that has served', wholeNumber)
+    .option('--dry-run', 'only show what would change', false)
+    .option('--yes', 'do not ask for confirmation', false)
+    .action(async (name: string, number: number | undefined, flags: RollbackFlags) =>
+      withStack(name, flags, async (context) => {
+        const { rollBackStack } = await import('../stack/stack-rollback.ts');
+        return rollBackStack(context, { ...flags, number, timeoutSeconds: flags.timeout });
       }),
     );
 }

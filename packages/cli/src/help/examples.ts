@@ -45,8 +45,14 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'rollout status': ['berth rollout status deployment/web --timeout 5m'],
   'rollout promote': ['berth rollout promote deployment/web'],
   'rollout abort': ['berth rollout abort deployment/web'],
+  'stack history': ['berth stack history shop'],
+  'stack rollback': [
+    'berth stack rollback shop',
+    'berth stack rollback shop 7 --dry-run # Show the difference to release 7',
+  ],
   'stack deploy': [
     'berth stack deploy shop -c compose.yaml',
+    'berth stack deploy shop web # Build and update only this service',
     'berth stack deploy shop -c compose.yaml -c production.yaml --env-file production.env',
   ],
   'stack ps': ['berth stack ps shop'],

@@ -10,10 +10,9 @@ import {
   wakingAutoscaler,
 } from '@berth/api';
 import { type LiveObject, noneIfForbidden, pathOf, type Target, targetName } from '@berth/client';
-import { type LiveService, liveServiceOf, type RolledOutWorkload, templateOf } from '@berth/compose';
+import { dependencyOf, type LiveService, liveServiceOf, type RolledOutWorkload, templateOf } from '@berth/compose';
 import type { ApiClient } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';
-import { dependencyOf } from './deployed-services.ts';
 import { type FollowedService, followRollouts, type RolloutContext, rejectReplaced } from './rollout.ts';
 import { exitCodes, reportOutcome } from './rollout-report.ts';
 

@@ -16,7 +16,9 @@ import {
   plannedRestarts,
   prepareInNamespace,
   type ReadStack,
+  type ReleaseDetails,
   rejectForeignObjects,
+  selectServices,
   stackSurplus,
 } from '@berth/compose';
 import { omissionLines, omittedMounts } from '../client/omitted-mounts.ts';
@@ -40,6 +42,9 @@ export interface DeployOptions extends WaitOptions {
   readonly registryAuth?: boolean;
   /** Replace the pods of unchanged services too. */
   readonly forceRecreate?: boolean;
+  /** Deploy only these services. */
+  readonly services?: readonly string[];
+  readonly details?: ReleaseDetails;
 }
 
 const rolloutOutcomes = {
@@ -55,11 +60,21 @@ const rolloutOutcomes = {
  * validated everything. Then all objects are written at once, and the controllers start the services in order and roll
  * back failed updates, whether or not this command waits.
  */
-export async function deploy(given: StackContext, read: ReadStack, options: DeployOptions): Promise<number> {
+export async function deploy(given: StackContext, whole: ReadStack, options: DeployOptions): Promise<number> {
   const context = { ...given, client: given.client.withRetries(given.world) };
+  const read = await selectServices(context, whole, options.services ?? []);
   if (options.dryRun) return await dryRun(context, read, options);
   const checked = await prepareInNamespace(context, read, () => prepare(context, read, options));
-  if (checked === undefined) return exitCodes.failed;
+  return checked === undefined ? exitCodes.failed : await release(given, checked, options);
+}
+
+/** Writes the plan of a deploy or a rollback, follows its rollout, and returns the exit code. */
+export async function release(
+  given: StackContext,
+  checked: CheckedPlan,
+  options: WaitOptions & Pick<DeployOptions, 'details'>,
+): Promise<number> {
+  const context = { ...given, client: given.client.withRetries(given.world) };
   const { deferred, plan } = await beginDeploy(context, checked, options);
   const result = options.wait
     ? await rollOut(given, plan.services, { isRelease: true, timeoutMs: options.timeoutSeconds * 1_000 })

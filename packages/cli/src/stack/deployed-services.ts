@@ -1,5 +1,5 @@
-import { type StartDependency, startDependencies } from '@berth/api';
-import { type Dependency, type LiveService, liveServices, objectName, templateOf } from '@berth/compose';
+import { startDependencies } from '@berth/api';
+import { dependencyOf, type LiveService, liveServices, objectName, templateOf } from '@berth/compose';
 import { type FollowedService, rollOut } from './rollout.ts';
 import { exitCodes, reportRollout, type WaitOptions } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';
@@ -22,12 +22,6 @@ export function serviceNamed(
   if (found === undefined)
     throw new Error(`the stack ${stack} has no service ${name}; it has ${[...live.keys()].join(', ')}`);
   return found;
-}
-
-/** `service` is the name under which the dependency is followed. */
-export function dependencyOf({ isOptional, kind, until }: StartDependency, service: string): Dependency {
-  const usual = kind === 'Job' && until === undefined ? 'service_completed_successfully' : 'service_healthy';
-  return { service, condition: until === 'started' ? 'service_started' : usual, isRequired: isOptional !== true };
 }
 
 export function followed({ workload }: LiveService): FollowedService & Pick<LiveService, 'workload'> {

@@ -32,9 +32,13 @@ export function planLocally(
   read: ReadStack,
   options: Omit<PlanOptions, 'program'>,
 ): Promise<StackPlan | undefined> {
+  return planStack(context, read, { ...options, program: localProgram(context, options.nodes) });
+}
+
+export function localProgram(context: StackContext, nodes: readonly ImageNode[]): DeployingProgram {
   const { client, namespace, terminal, world } = context;
   const images = new NamespaceImages(client, namespace);
-  const program: DeployingProgram = {
+  return {
     async inspectImage(node, inspection, timeoutMs) {
       if (timeoutMs === undefined) return await images.inspect(node, inspection);
       const late = new AbortController();
@@ -47,7 +51,6 @@ export function planLocally(
       );
     },
     logins: (registries) => ownLogins(context, registries),
-    ...(areLocal(options.nodes) && { localImage }),
+    ...(areLocal(nodes) && { localImage }),
   };
-  return planStack(context, read, { ...options, program });
 }

@@ -10,6 +10,7 @@ import {
   objectsOfNewStack,
   plannedRestarts,
   type ReadStack,
+  type StackPlan,
   stackSurplus,
 } from '@berth/compose';
 import { objectDiff, printDiff } from '../apply/object-difference.ts';
@@ -32,15 +33,26 @@ export async function showChanges(
   const plan = await planLocally(context, read, { nodes: (await knownNodes(context)) ?? [], registryAuth });
   if (plan === undefined) return 1;
   for (const obstacle of plan.obstacles) terminal.error(`Warning: deploy would fail: ${obstacle}`);
+  return Number(
+    await printChanges(context, plan, { label: 'after deploy', source: 'the file', isLiteral: read.isLiteral }),
+  );
+}
+
+/** Prints the difference between the cluster and a plan from `source`. Returns whether there is one. */
+export async function printChanges(
+  context: StackContext,
+  plan: StackPlan,
+  {
+    isLiteral,
+    label,
+    source,
+  }: { readonly label: string; readonly source: string; readonly isLiteral?: ReadStack['isLiteral'] },
+): Promise<boolean> {
+  const { terminal } = context;
   let changes = 0;
   const show = (title: string, before: LiveObject | undefined, after: LiveObject): void => {
     const [old, next] = [before, after].map((object) => (object === undefined ? undefined : comparable(object)));
-    const lines = objectDiff(
-      title,
-      { label: 'now', object: old },
-      { label: 'after deploy', object: next },
-      read.isLiteral,
-    );
+    const lines = objectDiff(title, { label: 'now', object: old }, { label, object: next }, isLiteral);
     if (lines.length > 0) changes++;
     printDiff(terminal, lines);
   };
@@ -50,8 +62,8 @@ export async function showChanges(
   }
   for (const line of plannedRestarts(context, plan).values()) terminal.line(line);
   const surplus = await stackSurplus(context, plan);
-  for (const each of surplus) terminal.line(surplusText(each, 'will be deleted: it is not in the file'));
-  return changes > 0 || surplus.some(({ action }) => action === 'prune') ? 1 : 0;
+  for (const each of surplus) terminal.line(surplusText(each, `will be deleted: it is not in ${source}`));
+  return changes > 0 || surplus.some(({ action }) => action === 'prune');
 }
 
 const serverManaged = /^(?:kubectl|deployment|deprecated\.daemonset)\.kubernetes\.io\//;

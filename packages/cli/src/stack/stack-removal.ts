@@ -10,6 +10,7 @@ import {
   nameOf,
   objectsOf,
   removeObject,
+  removeReleases,
   type StackObject,
   selectorOf,
   stackLabel,
@@ -44,6 +45,7 @@ export async function removeStack(given: StackContext, { volumes }: { readonly v
     object.kind === 'PersistentVolumeClaim' || isContent(object) || isPolicy(object) || isRouting(object);
   await Promise.all(objects.filter((object) => !isLast(object)).map(remove));
   await Promise.all(objects.filter(isLast).map(remove));
+  await removeReleases(context);
   const claims = (await objectsOf(context, resources.persistentVolumeClaims, selectorOf(stack))).filter(
     (claim) => !isTerminating(claim),
   );

@@ -7,6 +7,7 @@ import {
   type ServicePort,
   targetPortsAnnotation,
 } from '@berth/api';
+import { podOf, valuesAt } from '@berth/client';
 import { appliedTemplate } from './cluster-facts.ts';
 import { policyName, portRanges } from './networks.ts';
 import { type PortUse, portUses, predecessors } from './port-uses.ts';
@@ -65,6 +66,20 @@ export function withRevisionPorts(wanted: WorkloadObjects, deployed: WorkloadObj
     ];
   });
   return { shared, workload: withIndex(wanted.workload, index, deployed.workload) };
+}
+
+/** The objects without the indexes of `withRevisionPorts`, which do not cover the revisions that were deployed since. */
+export function withoutRevisionPorts(objects: readonly ApiObject[]): readonly ApiObject[] {
+  return objects.flatMap((object): ApiObject | [] => {
+    if (valuesAt(object, 'spec.podSelector.matchExpressions.key').includes(portIndexLabel)) return [];
+    if (podOf(object) !== undefined)
+      return withTemplate(object as Workload, ({ metadata, ...rest }) => {
+        const { [portIndexLabel]: _index, ...labels } = metadata?.labels ?? {};
+        return { ...rest, metadata: { ...metadata, labels } };
+      });
+    const { annotations: { [targetPortsAnnotation]: _ports, ...annotations } = {}, ...metadata } = object.metadata;
+    return { ...object, metadata: { ...metadata, ...(Object.keys(annotations).length > 0 && { annotations }) } };
+  });
 }
 
 /** Routes and node ports are tied to a port of their Service, so its number stays when the container port changes. */

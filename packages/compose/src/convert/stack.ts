@@ -78,6 +78,8 @@ export interface Stack extends ExternalObjects {
   readonly emptyVolumes: readonly string[];
   /** Values of the service label for the services of other profiles, whose objects a deploy leaves alone. */
   readonly inactive: ReadonlySet<string>;
+  /** If only some services are deployed, the values of their service label. */
+  readonly selected?: ReadonlySet<string>;
 }
 
 /** Converts a project. Unsupported settings are added to `problems`; the stack is valid only if there are no errors. */

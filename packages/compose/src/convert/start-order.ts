@@ -91,6 +91,12 @@ export function orderAnnotations(
   );
 }
 
+/** `service` is the name under which the dependency is followed. */
+export function dependencyOf({ isOptional, kind, until }: StartDependency, service: string): Dependency {
+  const usual = kind === 'Job' && until === undefined ? 'service_completed_successfully' : 'service_healthy';
+  return { service, condition: until === 'started' ? 'service_started' : usual, isRequired: isOptional !== true };
+}
+
 /** Records `depends_on.restart` outside the pod template, so that changing it replaces no pod. */
 export function withRestartOrder(workload: Workload, waitsFor: readonly Dependency[]): Workload {
   const names = waitsFor.flatMap(({ restart, service }) => (restart ? objectName(service) : []));

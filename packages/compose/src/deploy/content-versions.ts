@@ -109,7 +109,7 @@ export function withExternalVersions(workload: Workload, changed: readonly ApiOb
   return withPodAnnotations(workload, current === undefined ? {} : { [contentsAnnotation]: current.join(' ') });
 }
 
-function dataOf(content: Content): readonly object[] {
+export function dataOf(content: Content): readonly object[] {
   return [content.data ?? {}, ('binaryData' in content ? content.binaryData : undefined) ?? {}];
 }
 

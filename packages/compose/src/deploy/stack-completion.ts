@@ -7,6 +7,7 @@ import { contentKey, isContent } from './content-versions.ts';
 import { hasDueRestarts, restartDependents } from './dependent-restarts.ts';
 import type { DeployContext } from './deploy-context.ts';
 import { deferredChanges, type HeldRoute, heldRoutes, interimObjects, referencesOf } from './held-routes.ts';
+import { settleRelease } from './release-history.ts';
 import { isRolledOut, serviceState } from './service-state.ts';
 import { isPolicy, isRouting, stackMembers } from './stack-kinds.ts';
 import { manifestOf, nameOf, removeObject, type StackObject, targetOfObject } from './stack-objects.ts';
@@ -41,6 +42,7 @@ export async function finishDeploy(
   const held = heldRoutes(context, plan);
   if (isOvertaken(plan, interimObjects(plan, held), members))
     return context.terminal.error('Warning: another deploy has changed the stack meanwhile; nothing was pruned');
+  if (outcome !== undefined) await settleRelease(context, plan, outcome);
   const decided = await planRemoval(context, surplus, outcome ?? 'unknown', outcome === 'succeeded' ? deferred : []);
   const displaced = displacedObjects(surplusObjects(context, plan, plan.members), plan);
   const stopped = displaced.filter(podOf);

@@ -13,6 +13,7 @@ import { imageObstacles } from './image-checks.ts';
 import { type ImageInspections, inspectImages } from './image-inspection.ts';
 import { ingressFacts } from './ingress-facts.ts';
 import { accountPullSecrets, registryAuth } from './registry-auth.ts';
+import type { ReleaseSummary } from './release-records.ts';
 import { isPolicy, mayWritePolicies, stackMembers } from './stack-kinds.ts';
 import { missingObjects, objectsOf, type StackObject } from './stack-objects.ts';
 import { type LiveService, liveServices } from './stack-view.ts';
@@ -38,6 +39,10 @@ export interface StackPlan extends Stack {
   readonly forceRecreate: boolean;
   /** Why the stack cannot be deployed: missing images and external objects, and data that is being deleted or restored. */
   readonly obstacles: readonly string[];
+  /** The release that a rollback deploys. */
+  readonly returnsTo?: ReleaseSummary;
+  /** The number of its own release, once the deploy has begun. */
+  readonly release?: number | undefined;
 }
 
 /** A pod annotation that changes when a tag points to a different image, so that the pods are replaced. */
@@ -58,6 +63,9 @@ export async function planStack(
   const names = read.services.flatMap(({ images }) => images.map(({ name }) => name));
   // A built image needs credentials only if it is in a registry, where its digest names it.
   const pulled = names.filter((name) => references.get(name)?.includes('@') ?? true);
+  // The services that are not selected keep their credentials.
+  for (const { workload } of read.selected ? live.values() : [])
+    pulled.push(...(templateOf(workload).spec?.containers ?? []).flatMap(({ image }) => image ?? []));
   const auth = options.registryAuth ? await registryAuth(context, program, pulled) : undefined;
   const secrets = [...(auth === undefined ? [] : [auth.secret]), ...(await accountPullSecrets(context))];
   const inspections = await inspectImages(program, {

@@ -2,14 +2,15 @@ import { type ApiObject, kindOfName, kinds, volumeNameAnnotation } from '@berth/
 import { found, pathOf, planPruning, prune, type RolloutOutcome, type Surplus, surplusText } from '@berth/client';
 import { objectName, serviceLabel, stackLabel } from '../convert/object-parts.ts';
 import type { Stack } from '../convert/stack.ts';
-import { isVersion } from './content-versions.ts';
+import { contentKey, isVersion } from './content-versions.ts';
 import type { DeployContext } from './deploy-context.ts';
+import { storedReleases } from './release-records.ts';
 import { nameOf, resourceOf, type StackObject, targetOfObject } from './stack-objects.ts';
 import { objectsIn, type StackPlan } from './stack-plan.ts';
 
 const pollIntervalMs = 100;
 
-/** The members that the file no longer has. External objects and the services of other profiles are not among them. */
+/** The members that the file no longer has. External objects and the services that are not deployed are not among them. */
 export function surplusObjects(
   context: DeployContext,
   stack: Stack,
@@ -18,19 +19,25 @@ export function surplusObjects(
   const wanted = new Set(objectsIn(stack).map((object) => nameOf(object, context)));
   return members.filter((object) => {
     const { labels, name } = object.metadata;
+    if (stack.selected?.has(labels?.[serviceLabel] ?? '') === false && !isVersion(object)) return false;
     const isExternal = stack.external.some((each) => each.kind === object.kind && each.name === name);
     return !wanted.has(nameOf(object, context)) && !isExternal && !stack.inactive.has(labels?.[serviceLabel] ?? '');
   });
 }
 
-export function planRemoval(
-  { client, namespace }: DeployContext,
+/** The config and secret versions of the recorded releases are no candidates. */
+export async function planRemoval(
+  context: DeployContext,
   objects: readonly StackObject[],
   rollout: RolloutOutcome,
   unwritten?: readonly ApiObject[],
 ): Promise<readonly Surplus[]> {
-  const candidates = objects.map((object) => ({ object, target: targetOfObject(object, namespace) }));
-  return planPruning(client, { known: kinds.map(resourceOf), candidates, rollout, unwritten });
+  const { client, namespace } = context;
+  const kept = objects.some(isVersion) ? (await storedReleases(context)).flatMap(({ versions }) => versions) : [];
+  const candidates = objects
+    .filter((object) => !kept.includes(contentKey(object)))
+    .map((object) => ({ object, target: targetOfObject(object, namespace) }));
+  return await planPruning(client, { known: kinds.map(resourceOf), candidates, rollout, unwritten });
 }
 
 /** What a successful deploy would report as deleted or kept. */

@@ -3,10 +3,11 @@ import {
   autoRollbackAnnotation,
   hasAutoRollback,
   volumeHandoverAnnotation,
+  waitsForWorkloads,
   workloadMarksOf,
   workloadMarksPatch,
 } from '@berth/api';
-import { pathOf } from '@berth/client';
+import { pathOf, podOf } from '@berth/client';
 import type { StackService } from '../convert/stack.ts';
 import { inStartOrder } from '../convert/start-order.ts';
 import { templateOf } from '../convert/workload-template.ts';
@@ -16,11 +17,19 @@ import { contentKey, contentsOf, isVersion, plainKey, withExternalVersions } fro
 import type { DeployContext } from './deploy-context.ts';
 import { deferredChanges, type HeldRoute, heldRoutes, interimObjects } from './held-routes.ts';
 import { type CheckedPlan, checkPlan } from './plan-checks.ts';
+import { isLogin } from './release-content.ts';
+import { recordRelease } from './release-history.ts';
+import type { ReleaseDetails } from './release-records.ts';
 import { applyObject, manifestOf, nameOf, removeObject, targetOfObject } from './stack-objects.ts';
 import type { StackPlan } from './stack-plan.ts';
-import { pruneStack, releaseExternal } from './stack-pruning.ts';
+import { pruneStack, releaseExternal, surplusObjects } from './stack-pruning.ts';
 import { earlierCopies, startsBeside, widened } from './stack-transition.ts';
+import { liveServices } from './stack-view.ts';
 import { restartAnnotations, restartReason } from './unchanged-services.ts';
+
+const pollIntervalMs = 100;
+/** After this time, a rollback continues although pods of other revisions still wait. */
+const waitingPodsLimitMs = 10_000;
 
 interface WaitOptions {
   /** Whether the caller waits for the rollout before it calls `finishDeploy`. */
@@ -43,18 +52,19 @@ export async function writeStack(
   return await writeObjects(context, await checkPlan(context, plan), options);
 }
 
-/** Makes all changes of a deploy that precede its rollout. */
+/** Records the release, and makes all changes of a deploy that precede its rollout. */
 export async function beginDeploy(
   context: DeployContext,
   checked: CheckedPlan,
-  options: WaitOptions,
+  options: WaitOptions & { readonly details?: ReleaseDetails },
 ): Promise<WrittenStack> {
   const released = await releaseExternal(context, checked.plan);
   const services = checked.plan.services.map((each) => ({
     ...each,
     workload: withExternalVersions(each.workload, released),
   }));
-  const plan = { ...checked.plan, services };
+  const release = await recordRelease(context, { ...checked.plan, services }, options.details);
+  const plan = { ...checked.plan, services, release };
   return { plan, deferred: await writeObjects(context, { ...checked, plan }, options) };
 }
 
@@ -100,8 +110,7 @@ export async function recordDeferred(
 export async function write(context: DeployContext, object: ApiObject): Promise<void> {
   const { outcome } = await applyObject(context, manifestOf(object), { dryRun: false });
   if (outcome === 'unchanged' || isVersion(object)) return;
-  const isLogin = 'type' in object && object.type === 'kubernetes.io/dockerconfigjson';
-  const note = isLogin ? ' from your `docker login`; `--no-registry-auth` keeps that out of the namespace' : '';
+  const note = isLogin(object) ? ' from your `docker login`; `--no-registry-auth` keeps that out of the namespace' : '';
   context.terminal.line(`${nameOf(object, context)} ${outcome}${note}`);
 }
 
@@ -161,7 +170,12 @@ async function applyWorkloads(
   await Promise.all(
     replaced.map(({ workload }) => removeObject(context, targetOfObject(manifestOf(workload), namespace))),
   );
-  for (const service of inStartOrder(plan.services)) {
+  // A Job that a rollback skips is complete at once, which would start the pods of a release whose migration has failed.
+  const { others = [], skipped = [] } = Object.groupBy(inStartOrder(plan.services), ({ name, workload }) =>
+    workload.kind === 'Job' && plan.returnsTo?.oneOff.includes(name) ? 'skipped' : 'others',
+  );
+  for (const service of [...others, ...skipped]) {
+    if (service === skipped[0]) await removeWaitingPods(context, plan);
     const { workload } = service;
     const { outcome } = await applyObject(context, manifestOf(workload), { dryRun: false });
     const release = autoscalerOf(workload, plan.shared) && replicasRelease(workload, namespace);
@@ -169,6 +183,20 @@ async function applyWorkloads(
     if (isRetried(service) && workload.kind !== 'Job') await restartPods(context, workload);
     if (isRetried(service)) terminal.line(`${nameOf(workload, context)} ${restartReason(plan, service)}`);
     else if (!wait) terminal.line(`${nameOf(workload, context)} ${outcome}`);
+  }
+}
+
+/** Waits until no pod outside the plan waits for a dependency. Deletes the surplus services that have only such pods. */
+async function removeWaitingPods(context: DeployContext, plan: StackPlan): Promise<void> {
+  for (const { metadata } of surplusObjects(context, plan, plan.members).filter(podOf)) {
+    const live = plan.live.get(metadata.name);
+    if (live !== undefined && live.allPods.length > 0 && live.allPods.every(waitsForWorkloads))
+      await removeObject(context, targetOfObject(manifestOf(live.workload), context.namespace));
+  }
+  for (let waitedMs = 0; waitedMs < waitingPodsLimitMs; waitedMs += pollIntervalMs) {
+    const live = [...(await liveServices(context, plan.services)).values()];
+    if (!live.some(({ allPods, pods }) => allPods.some((pod) => waitsForWorkloads(pod) && !pods.includes(pod)))) return;
+    await context.world.timers.sleep(pollIntervalMs);
   }
 }
 

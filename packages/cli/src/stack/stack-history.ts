@@ -1,0 +1,20 @@
+import { releaseCells, stackReleases, summaryOf } from '@berth/compose';
+import { type OutputFlags, printJson } from '../terminal/list-output.ts';
+import { formatTable } from '../terminal/table.ts';
+import { deployedServices } from './deployed-services.ts';
+import type { StackContext } from './stack-context.ts';
+
+const columns = ['release', 'result', 'time', 'user', 'commit', 'images'] as const;
+
+/** `berth stack history`: lists the releases, oldest first. */
+export async function showHistory(context: StackContext, { output }: OutputFlags): Promise<number> {
+  const { stack, terminal } = context;
+  const releases = await stackReleases(context);
+  // This fails if the stack does not exist.
+  if (releases.length === 0) await deployedServices(context);
+  const rows = releases.map(releaseCells).map((cells) => columns.map((column) => cells[column]));
+  if (output === 'json') printJson(terminal, { items: releases.map(summaryOf) });
+  else if (rows.length === 0) terminal.line(`the stack ${stack} has no recorded release; its next deploy records one`);
+  else for (const line of formatTable([columns.map((each) => each.toUpperCase()), ...rows])) terminal.line(line);
+  return 0;
+}

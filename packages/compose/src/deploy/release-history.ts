@@ -1,0 +1,145 @@
+import { deepEqual, formatTime, noneIfForbidden } from '@berth/api';
+import { ApiFailure, type RolloutOutcome } from '@berth/client';
+import { templateOf } from '../convert/workload-template.ts';
+import { isVersion } from './content-versions.ts';
+import type { DeployContext } from './deploy-context.ts';
+import { asApplied, isSameContent, type ReleaseContent, releaseContent } from './release-content.ts';
+import {
+  createRecord,
+  type Release,
+  type ReleaseDetails,
+  type ReleaseSummary,
+  removeRecord,
+  type StackAccess,
+  storedReleases,
+  updateRecord,
+} from './release-records.ts';
+import { isDeployed, observed, workloadsOf } from './release-results.ts';
+import { expiredReleases } from './release-retention.ts';
+import { objectsIn, type StackPlan } from './stack-plan.ts';
+import { surplusObjects } from './stack-pruning.ts';
+import { liveServices } from './stack-view.ts';
+
+/**
+ * The releases of a stack, oldest first. The result of the newest one is settled from the cluster's state, and is
+ * stored unless this is a dry run or the user may only read.
+ */
+export async function stackReleases(
+  context: StackAccess,
+  { dryRun = false }: { readonly dryRun?: boolean } = {},
+): Promise<readonly Release[]> {
+  const stored = await storedReleases(context);
+  const newest = stored.at(-1);
+  if (newest === undefined) return [];
+  const wanted = workloadsOf(newest).map((workload) => ({ workload }));
+  const settled = observed(newest, await liveServices(context, wanted), stored);
+  if (!dryRun && !deepEqual(settled, newest)) await updateRecord(context, settled).catch(noneIfForbidden);
+  return [...stored.slice(0, -1).map(superseded), settled];
+}
+
+function superseded(release: Release): Release {
+  return release.result === 'pending' ? { ...release, result: 'superseded' } : release;
+}
+
+/** Stores the result of a deploy's rollout. A success counts only if the whole stack shows it. */
+export async function settleRelease(context: StackAccess, plan: StackPlan, outcome: RolloutOutcome): Promise<void> {
+  if (outcome !== 'failed') return void (await stackReleases(context));
+  const own = (await storedReleases(context)).find(({ number }) => number === plan.release);
+  if (own?.result === 'pending') await updateRecord(context, { ...own, result: 'failed' });
+}
+
+/**
+ * Records a plan before its first write, and returns the number of its release. A plan that changes nothing continues
+ * the newest release. Undefined if the server refuses the record, for example because of a quota.
+ */
+export async function recordRelease(
+  context: DeployContext,
+  plan: StackPlan,
+  details: ReleaseDetails = {},
+): Promise<number | undefined> {
+  try {
+    const releases = await withRunningRelease(context, plan, await stackReleases(context));
+    const surplus = surplusObjects(context, plan, plan.members);
+    const remaining = plan.members.filter((each) => isVersion(each) || !surplus.includes(each));
+    const content = releaseContent([...objectsIn(plan), ...asApplied(remaining)]);
+    const newest = releases.at(-1);
+    if (newest && isSameContent(newest.content, content) && isDeployed(newest, plan.live) && !details.snapshots)
+      return newest.number;
+    const { returnsTo } = plan;
+    const summary: ReleaseSummary = {
+      ...nextSummary(releases, content),
+      ...details,
+      user: await userName(context),
+      time: formatTime(context.world.clock.wallMs()),
+      ...(returnsTo && {
+        rollbackOf: returnsTo.rollbackOf ?? returnsTo.number,
+        commit: returnsTo.commit,
+        oneOff: returnsTo.oneOff,
+      }),
+    };
+    const release = await createRecord(context, summary, content);
+    for (const each of expiredReleases([...releases, release])) await removeRecord(context, each);
+    return release.number;
+  } catch (error) {
+    // Without a record, nothing would lead to the snapshots.
+    if (!(error instanceof ApiFailure && [403, 413, 422].includes(error.code)) || details.snapshots) throw error;
+    context.terminal.error(`Warning: the release history of this stack cannot be updated: ${error.message}`);
+    return undefined;
+  }
+}
+
+/** Adds a record for a stack that serves without one, as after a deploy with 0.3.0. */
+async function withRunningRelease(
+  context: StackAccess,
+  { live, members }: StackPlan,
+  releases: readonly Release[],
+): Promise<readonly Release[]> {
+  if (live.size === 0 || releases.some((each) => isDeployed(each, live))) return releases;
+  const content = releaseContent(asApplied(members));
+  const { content: _content, ...summary } = observed({ ...nextSummary(releases, content), content }, live, releases);
+  const isUseful = workloadsOf({ content }).length > 0 && (summary.result === 'served' || releases.length === 0);
+  return isUseful ? [...releases, await createRecord(context, summary, content)] : releases;
+}
+
+function nextSummary(releases: readonly Release[], content: ReleaseContent): ReleaseSummary {
+  const containers = workloadsOf({ content }).flatMap((each) => templateOf(each).spec?.containers ?? []);
+  return {
+    number: (releases.at(-1)?.number ?? 0) + 1,
+    result: 'pending',
+    images: Object.fromEntries(containers.map(({ image = '' }) => [image, ''])),
+    oneOff: [],
+    versions: [...new Set(Object.values(content.dataFrom))],
+  };
+}
+
+async function userName({ client }: StackAccess): Promise<string | undefined> {
+  const { status } = await client.json<{ readonly status?: { readonly userInfo?: { readonly username?: string } } }>({
+    method: 'POST',
+    path: '/apis/authentication.k8s.io/v1/selfsubjectreviews',
+    body: { apiVersion: 'authentication.k8s.io/v1', kind: 'SelfSubjectReview' },
+  });
+  return status?.userInfo?.username;
+}
+
+/** The cells of a release in the tables of the command and the dashboard. */
+export function releaseCells({
+  commit,
+  images,
+  number,
+  result,
+  rollbackOf,
+  time,
+  user,
+}: ReleaseSummary): Readonly<Record<'release' | 'result' | 'time' | 'user' | 'commit' | 'images', string>> {
+  const origin = time === undefined ? ' (found running)' : rollbackOf ? ` (rollback to ${rollbackOf})` : '';
+  return {
+    release: `${number}${origin}`,
+    result,
+    time: time ?? '-',
+    user: user ?? '-',
+    commit: commit?.replace(/(?<=^[\da-f]{8})[\da-f]+/, '') ?? '-',
+    images: Object.keys(images)
+      .map((name) => name.replace(/^berth\.local\/[^/]+\//, '').replace(/(?<=@sha256:.{12}).*/, ''))
+      .join(', '),
+  };
+}

@@ -1,0 +1,138 @@
+import { base64Decode, base64Encode, loadedImagesOf, releaseSecretType, resources, type Secret } from '@berth/api';
+import { pathOf } from '@berth/client';
+import { templateOf } from '../convert/workload-template.ts';
+import type { DeployContext } from './deploy-context.ts';
+import { isWorkload, type ReleaseContent } from './release-content.ts';
+import { beginRemoval, created, objectsOf, resourceOf, type StackObject } from './stack-objects.ts';
+
+/** Records lack the stack's own label, because a deploy with 0.3.0 would prune them. */
+const releaseLabel = 'berth.dev/release-of';
+/** The format of the key `plan`. The key `release` only ever gains fields. */
+const planFormat = '1';
+
+export type StackAccess = Pick<DeployContext, 'client' | 'namespace' | 'stack'>;
+
+/** What the deploying program knows of a release. */
+export interface ReleaseDetails {
+  /** The Git commit of the Compose file, with the suffix `-dirty` if there were uncommitted changes. */
+  readonly commit?: string | undefined;
+  /** By claim, the VolumeSnapshots that were taken before the release. */
+  readonly snapshots?: Readonly<Record<string, string>> | undefined;
+}
+
+export interface ReleaseSummary extends ReleaseDetails {
+  readonly number: number;
+  /** `superseded`: the next release began before this one was seen to serve or fail. */
+  readonly result: 'pending' | 'served' | 'failed' | 'superseded';
+  /** The user and time are unknown for a release that was found running. */
+  readonly user?: string | undefined;
+  readonly time?: string;
+  /** The release that first had the content to which this one returned. */
+  readonly rollbackOf?: number;
+  /** For each image name, the `imageID` that its containers reported. Empty if none has. */
+  readonly images: Readonly<Record<string, string>>;
+  /** The workloads that run to completion. */
+  readonly oneOff: readonly string[];
+  /** The `contentKey` of each config and secret version that the release mounts. */
+  readonly versions: readonly string[];
+}
+
+export interface Release extends ReleaseSummary {
+  /** The UID of its Secret. */
+  readonly uid: string;
+  /** Undefined if the plan is damaged, or has a later format. */
+  readonly content: ReleaseContent | undefined;
+}
+
+const encodeText = (text: string): string => base64Encode(new TextEncoder().encode(text));
+const decodeText = (data = ''): string => new TextDecoder().decode(base64Decode(data));
+const recordName = (stack: string, number: number): string => `${stack}.release.${number}`;
+
+function secretPath({ namespace }: StackAccess, name?: string): string {
+  return pathOf(resourceOf(resources.secrets), namespace, name);
+}
+
+function recordsOf(context: StackAccess): Promise<readonly (StackObject & Secret)[]> {
+  return objectsOf(context, resources.secrets, `${releaseLabel}=${context.stack}`);
+}
+
+/** The releases as they are stored, oldest first. A Secret without a readable summary is left out. */
+export async function storedReleases(context: StackAccess): Promise<readonly Release[]> {
+  const releases: Release[] = [];
+  for (const { data = {}, metadata } of await recordsOf(context)) {
+    const summary = summaryIn(data['release']);
+    if (summary === undefined || metadata.name !== recordName(context.stack, summary.number)) continue;
+    const isKnown = decodeText(data['format']) === planFormat;
+    const content = isKnown ? await decompressed(data['plan']).catch(() => undefined) : undefined;
+    releases.push({ ...summary, uid: metadata.uid, content });
+  }
+  return releases.sort((one, other) => one.number - other.number);
+}
+
+function summaryIn(data: string | undefined): ReleaseSummary | undefined {
+  try {
+    return { images: {}, oneOff: [], versions: [], ...JSON.parse(decodeText(data)) };
+  } catch {
+    return undefined;
+  }
+}
+
+async function decompressed(data = ''): Promise<ReleaseContent> {
+  const stream = new Blob([base64Decode(data).slice()]).stream().pipeThrough(new DecompressionStream('gzip'));
+  return (await new Response(stream).json()) as ReleaseContent;
+}
+
+async function compressed(content: ReleaseContent): Promise<string> {
+  const stream = new Blob([JSON.stringify(content)]).stream().pipeThrough(new CompressionStream('gzip'));
+  return base64Encode(new Uint8Array(await new Response(stream).arrayBuffer()));
+}
+
+/** If another deploy has taken the number, the release gets the next free one. */
+export async function createRecord(
+  context: StackAccess,
+  summary: ReleaseSummary,
+  content: ReleaseContent,
+): Promise<Release> {
+  const { client, namespace, stack } = context;
+  const images = content.objects.filter(isWorkload).flatMap((each) => loadedImagesOf(namespace, templateOf(each)));
+  const body: Secret = {
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: { name: recordName(stack, summary.number), labels: { [releaseLabel]: stack } },
+    type: releaseSecretType,
+    data: {
+      format: encodeText(planFormat),
+      release: encodeText(JSON.stringify(summary)),
+      images: encodeText([...new Set(images)].join('\n')),
+      plan: await compressed(content),
+    },
+  };
+  const stored = await created<StackObject>(client, { path: secretPath(context), body });
+  if (stored === undefined) return await createRecord(context, { ...summary, number: summary.number + 1 }, content);
+  return { ...summary, uid: stored.metadata.uid, content };
+}
+
+export function summaryOf({ content: _content, uid: _uid, ...summary }: Release): ReleaseSummary {
+  return summary;
+}
+
+export async function updateRecord(context: StackAccess, release: Release): Promise<void> {
+  await context.client.json({
+    method: 'PATCH',
+    path: secretPath(context, recordName(context.stack, release.number)),
+    contentType: 'application/merge-patch+json',
+    body: { data: { release: encodeText(JSON.stringify(summaryOf(release))) } },
+  });
+}
+
+export async function removeRecord(context: StackAccess, { number, uid }: Release): Promise<void> {
+  await beginRemoval(context.client, secretPath(context, recordName(context.stack, number)), {
+    preconditions: { uid },
+  });
+}
+
+/** Deletes all records of the stack, also damaged ones. */
+export async function removeReleases(context: StackAccess): Promise<void> {
+  for (const { metadata } of await recordsOf(context))
+    await beginRemoval(context.client, secretPath(context, metadata.name));
+}

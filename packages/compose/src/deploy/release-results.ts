@@ -1,0 +1,60 @@
+// What the cluster's state shows of a release.
+import { deepEqual, waitsForPromotion } from '@berth/api';
+import { templateOf } from '../convert/workload-template.ts';
+import type { Workload } from '../convert/workloads.ts';
+import { isAwaited, isWorkload } from './release-content.ts';
+import type { Release } from './release-records.ts';
+import { serviceState } from './service-state.ts';
+import type { LiveService } from './stack-view.ts';
+import { hasSameTemplate } from './unchanged-services.ts';
+
+type LiveServices = ReadonlyMap<string, LiveService>;
+
+export function workloadsOf(release: Pick<Release, 'content'> | undefined): readonly Workload[] {
+  return release?.content?.objects.filter(isWorkload) ?? [];
+}
+
+/** Whether each workload of the release was last deployed with the release's pod template. */
+export function isDeployed(release: Pick<Release, 'content'>, live: LiveServices): boolean {
+  return (
+    release.content !== undefined &&
+    workloadsOf(release).every((each) => hasSameTemplate(each, live.get(each.metadata.name ?? '')?.workload))
+  );
+}
+
+/** The release with the result, image IDs and one-off services that the cluster shows. One that has served stays so. */
+export function observed<T extends Omit<Release, 'uid'>>(release: T, live: LiveServices, all: readonly Release[]): T {
+  if (!isDeployed(release, live)) return release;
+  const workloads = workloadsOf(release);
+  const proven = all.filter(({ result }) => result === 'served').flatMap(workloadsOf);
+  const images = { ...release.images };
+  const oneOff = new Set(release.oneOff);
+  const results = workloads.map((wanted): Release['result'] => {
+    const { name = '' } = wanted.metadata;
+    const { autoscaler, pods, workload } = live.get(name) as LiveService;
+    // The runs of a schedule have results of their own.
+    if (workload.kind === 'CronJob') return 'served';
+    const { isCompleted, isRolledBack, isStarted, phase } = serviceState(workload, pods, autoscaler);
+    const mustComplete = isAwaited(wanted, workloads);
+    const hasEnded = isCompleted || (phase === 'failed' && templateOf(wanted).spec?.restartPolicy === 'Never');
+    if (hasEnded || mustComplete) oneOff.add(name);
+    else if (phase === 'ready' && isStarted) oneOff.delete(name);
+    if (isRolledBack || phase === 'failed') return 'failed';
+    if (isStopped(workload) && !isStopped(wanted) && autoscaler === undefined)
+      return proven.some((each) => deepEqual(templateOf(each), templateOf(wanted))) ? 'served' : 'pending';
+    const isOpen = workload.kind === 'Deployment' ? waitsForPromotion(workload) : mustComplete && !isCompleted;
+    if (phase !== 'ready' || isOpen) return 'pending';
+    for (const { image = '', name: container } of templateOf(wanted).spec?.containers ?? [])
+      images[image] ||=
+        pods.flatMap(({ status }) => status?.containerStatuses ?? []).find((each) => each.name === container)
+          ?.imageID ?? '';
+    return 'served';
+  });
+  const hasServed = release.result === 'served' || results.every((each) => each === 'served');
+  const result = hasServed ? 'served' : results.includes('failed') ? 'failed' : release.result;
+  return { ...release, result, images, oneOff: [...oneOff] };
+}
+
+function isStopped({ spec }: Workload): boolean {
+  return 'replicas' in spec && spec.replicas === 0;
+}
