@@ -4,7 +4,8 @@ ARG BASE_IMAGE=node:24-bookworm-slim
 
 FROM ${BASE_IMAGE} AS build
 WORKDIR /opt/berth
-COPY package.json package-lock.json tsconfig.json berth LICENSE ./
+COPY package.json package-lock.json tsconfig.json berth LICENSE CHANGELOG.md GLOSSARY.md ./
+COPY docs docs
 COPY packages packages
 COPY scripts scripts
 # The optional dependencies of the command are Node.js, which the base image has. The dashboard's Vite brings rolldown.

@@ -1,5 +1,5 @@
 // Builds what the npm package, the Debian package and the container image contain: the bundle (bundle.mjs), the
-// dashboard, Node.js and the licence notices. npm runs this script when it packs. A checkout needs no build.
+// dashboard, the manual, Node.js and the licence notices. npm runs this script when it packs. A checkout needs no build.
 // `--image DIRECTORY` copies the result there, without Node.js and the build's identity, which the image gets from its
 // base and its environment.
 
@@ -61,6 +61,7 @@ const { copyBuild } = await import('./package-files.mjs');
 
 const bundled = await writeBundle();
 run(process.execPath, [join(packages, 'dashboard/src/build-page.ts')]);
+run(process.execPath, [join(packages, 'dashboard/src/build-manual.ts')]);
 if (!isImage) {
   await writeIdentity();
   // npm does not see the files at this path, so it does not build, replace or download anything.

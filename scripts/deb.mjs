@@ -119,6 +119,7 @@ export function writeDeb(installation, architecture, target, env = {}) {
   cpSync(installation, join(tree, home), { recursive: true });
   removePrebuilds(join(tree, home), (name) => !name.startsWith('linux-'));
   write('usr/share/doc/berth/copyright', copyright);
+  symlinkSync('../../../lib/berth/docs', join(tree, 'usr/share/doc/berth/manual'));
   for (const [name, text] of Object.entries(scripts)) write(`DEBIAN/${name}`, `#!/bin/sh\nset -e\n${text}\n`, 0o755);
   for (const role of serviceRoles)
     write(join(machineDirectories.packagedUnits, unitName(role)), unitText(role, program));

@@ -46,9 +46,9 @@ function nativeLibraries(directory) {
   }));
 }
 
-/** The dashboard's build has written one section for each of its libraries and fonts. */
-function dashboardLibraries() {
-  const [, ...fields] = read(root, 'packages/dashboard/lib/page/licences.md').split(/^## (\S+) - (\S+) \((.+)\)$/m);
+/** The builds of the dashboard and the manual have written one section for each of their libraries and fonts. */
+function dashboardLibraries(build) {
+  const [, ...fields] = read(root, 'packages/dashboard/lib', build, 'licences.md').split(/^## (\S+) - (\S+) \((.+)\)$/m);
   return Array.from({ length: fields.length / 4 }, (_, index) => {
     const [name, version, license, text] = fields.slice(4 * index);
     return { name, version, license, source: 'npm', part: 'dashboard', text: text.trim() };
@@ -62,7 +62,7 @@ export function writeNotices(files, nodeDirectory) {
     library(directory, own.sort()),
     ...(existsSync(join(directory, 'deps/leveldb')) ? nativeLibraries(directory) : []),
   ]);
-  all.push(...dashboardLibraries());
+  all.push(...['page', 'manual'].flatMap(dashboardLibraries));
   if (nodeDirectory !== undefined)
     all.push({ ...library(nodeDirectory, []), name: 'node', source: 'nodejs', part: 'runtime' });
   const keyOf = ({ name, part, version }) => `${name} ${version} ${part}`;

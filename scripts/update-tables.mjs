@@ -2,6 +2,7 @@
 // them.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { tablesOf } from '../test/repository/markdown.ts';
+import { commandsPage, withCommandSections } from '../test/repository/tables/command-tables.ts';
 import { derivedSchemasFile, derivedSchemasText } from '../test/repository/tables/derived-schemas.ts';
 import { pageTables } from '../test/repository/tables/page-tables.ts';
 import { root } from './setup.mjs';
@@ -26,4 +27,5 @@ for (const { heading, page, rows } of pageTables) {
   writeFileSync(file, withRows(text, heading, await rows(present)));
 }
 writeFileSync(`${root}${derivedSchemasFile}`, derivedSchemasText());
+writeFileSync(root + commandsPage, await withCommandSections(readFileSync(root + commandsPage, 'utf8')));
 process.exit(0);

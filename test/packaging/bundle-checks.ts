@@ -22,6 +22,7 @@ export function bundleChecks(home: string): void {
   test('the package has the files that the release e44af5d reads or starts in a newer package', () => {
     const paths = [
       ...['upgrade/lib/build.json', 'cli/lib/main.js', 'cli/package.json', 'dashboard/lib/page/index.html'],
+      ...['dashboard/lib/manual/reference/stacks.html', '../docs/operations/upgrade.md'],
       ...[`node_modules/node-linux-${process.arch}/bin/node`, 'rehearsal/lib/plan/plan-worker.js'],
       ...['policy/connect', 'tunnel/dialer', 'suspension/watchdog', 'volume/files/worker'].map(
         (name) => `node-agent/lib/${name}-program.js`,

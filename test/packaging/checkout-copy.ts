@@ -5,9 +5,11 @@ import { root, run } from '../system/support/command.ts';
 const parts = [
   '.gitignore',
   'CHANGELOG.md',
+  'GLOSSARY.md',
   'LICENSE',
   'README.md',
   'berth',
+  'docs',
   'package-lock.json',
   'package.json',
   'packages',

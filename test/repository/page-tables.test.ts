@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { tablesOf } from './markdown.ts';
 import { readSource } from './source-tree.ts';
+import { commandsPage, withCommandSections } from './tables/command-tables.ts';
 import { derivedSchemasFile, derivedSchemasText } from './tables/derived-schemas.ts';
 import { pageTables } from './tables/page-tables.ts';
 
@@ -13,4 +14,10 @@ test.each(pageTables)('the table "$heading" in $page matches the code', async ({
 test('the schemas of the responses of /berth/v1 match the types of their handlers', () => {
   const lines = readSource(derivedSchemasFile).split('\n');
   expect(lines, 'run `npm run tables` to regenerate them').toEqual(derivedSchemasText().split('\n'));
+});
+
+test('each command has a section with its help and examples', async () => {
+  const page = readSource(commandsPage);
+  expect(page, 'run `npm run tables` to regenerate them').toBe(await withCommandSections(page));
+  expect(page).not.toContain('```sh\n```');
 });

@@ -1,18 +1,11 @@
-import { parseServerOptions } from '@berth/control-plane';
-import { parseAgentOptions } from '@berth/node-agent';
 import type { Command } from 'commander';
 import { expect, test } from 'vitest';
 import { berthCommand } from '../src/command-line.ts';
 import { commandGroups, commandPath } from '../src/help/command-groups.ts';
 import { argumentSources, flagSources } from '../src/help/completion-sources.ts';
 import { examples, examplesOf } from '../src/help/examples.ts';
-import { shellWords } from '../src/help/typed-line.ts';
 import { recordingTerminal } from './cluster-fixture.ts';
-
-function visibleTree(command: Command): readonly Command[] {
-  const below = command.createHelp().visibleCommands(command);
-  return [command, ...below.filter((each) => each.name() !== 'help').flatMap(visibleTree)];
-}
+import { parsed, visibleTree } from './parsed-command.ts';
 
 function helpOf(command: Command): string {
   let text = '';
@@ -43,35 +36,6 @@ test('the help of every command ends with one to three examples of that command'
     expect(again).toBeUndefined();
   }
 });
-
-/** Parses a shell line as `berth` would, and returns the path of the command that would run. */
-async function parsed(line: string): Promise<string | undefined> {
-  const [, own = ''] = /berth (.*?)(?: [>|] .*|\))?$/.exec(line) ?? [];
-  const root = await berthCommand(recordingTerminal());
-  const args = shellWords(`${own} `).before;
-  const service = (role: string, flags: readonly string[]): string => {
-    if (role === 'server') parseServerOptions(flags, { readFile: () => 'token' });
-    else parseAgentOptions(['--name=node', ...flags, '--token=token']);
-    return role;
-  };
-  const [role = '', second] = args;
-  if (/^(server|agent)$/.test(role) && second !== 'install') return service(role, args.slice(1));
-  let ran: string | undefined;
-  for (const command of visibleTree(root))
-    command
-      .exitOverride()
-      .configureOutput({ writeErr: () => undefined })
-      .action(() => {
-        ran = commandPath(command);
-        if (second === 'install') service(role, command.args);
-        if (ran === 'node add') service('agent', command.args.slice(1));
-      });
-  await root.parseAsync(
-    args.filter((arg) => arg !== '--help'),
-    { from: 'user' },
-  );
-  return ran;
-}
 
 test.each(Object.keys(examples))('the examples of "berth %s" are valid command lines', async (path) => {
   expect(commands.has(path)).toBe(true);

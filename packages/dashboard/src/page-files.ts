@@ -1,8 +1,9 @@
 import { hash } from 'node:crypto';
 import { readdir, readFile } from 'node:fs/promises';
-import { extname, join, relative } from 'node:path';
-import { gzipSync } from 'node:zlib';
-import { builtPage } from './built-page.ts';
+import { extname, join } from 'node:path';
+import { promisify } from 'node:util';
+import { gzip } from 'node:zlib';
+import { builtPage, dashboard, manual, type StaticBuild } from './built-page.ts';
 
 /** One file that the browser loads. */
 export interface PageFile {
@@ -21,43 +22,54 @@ const contentTypes: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
   '.js': 'text/javascript; charset=utf-8',
   '.md': 'text/plain; charset=utf-8',
+  '.png': 'image/png',
   '.svg': 'image/svg+xml',
   '.woff2': 'font/woff2',
 };
 
-/** The dashboard's static files. They are few and small, so they are cached in memory on the first request. */
+/** The static files of the dashboard, and below `manual/` those of the manual. */
 export class PageFiles {
-  #files: Promise<ReadonlyMap<string, PageFile>> | undefined;
+  /** The dashboard's files are few and small, so they are all cached on the first request. */
+  readonly #dashboard = untilResolved(async () => {
+    const files = [...(await listBuild(dashboard))].map(async ([name, read]) => [name, await read()] as const);
+    return new Map(await Promise.all(files));
+  });
+  readonly #manual = untilResolved(() => listBuild(manual));
 
   /** `name` is the URL path without a leading slash. Throws if a checkout cannot build the page. */
   async find(name: string): Promise<PageFile | undefined> {
-    this.#files ??= readPage().catch((error: unknown) => {
-      this.#files = undefined;
-      throw error;
-    });
-    return (await this.#files).get(name);
+    if (!name.startsWith('manual/')) return (await this.#dashboard()).get(name);
+    return (await this.#manual()).get(name.slice('manual/'.length) || 'index.html')?.();
   }
 }
 
-async function readPage(): Promise<ReadonlyMap<string, PageFile>> {
-  const directory = await builtPage();
-  const entries = await readdir(directory, { recursive: true, withFileTypes: true });
-  const paths = entries.filter((entry) => entry.isFile()).map(({ name, parentPath }) => join(parentPath, name));
-  const files = await Promise.all(
-    paths.map(async (path) => {
-      const name = relative(directory, path);
+/** Caches the first result of `load`, but no failure. */
+function untilResolved<T>(load: () => Promise<T>): () => Promise<T> {
+  let result: Promise<T> | undefined;
+  return () => {
+    result ??= load().catch((error: unknown) => {
+      result = undefined;
+      throw error;
+    });
+    return result;
+  };
+}
+
+async function listBuild(build: StaticBuild): Promise<ReadonlyMap<string, () => Promise<PageFile>>> {
+  const directory = await builtPage(build);
+  const names = await readdir(directory, { recursive: true });
+  return new Map(
+    names.flatMap((name) => {
       const contentType = contentTypes[extname(name)];
-      if (contentType === undefined) return [];
-      const bytes = await readFile(path);
-      const isNamedByContent = name.startsWith('assets/');
-      const scripts = name.endsWith('.html')
-        ? [...bytes.toString().matchAll(/<script type="module">(.*?)<\/script>/gs)]
-        : [];
-      const scriptHashes = scripts.map(([, code = '']) => `'sha256-${hash('sha256', code, 'base64')}'`);
-      return [
-        [name, { contentType, bytes, zipped: gzipSync(bytes, { level: 9 }), isNamedByContent, scriptHashes }] as const,
-      ];
+      return contentType ? [[name, untilResolved(() => readPageFile(directory, name, contentType))] as const] : [];
     }),
   );
-  return new Map(files.flat());
+}
+
+async function readPageFile(directory: string, name: string, contentType: string): Promise<PageFile> {
+  const bytes = await readFile(join(directory, name));
+  const scripts = name.endsWith('.html') ? [...bytes.toString().matchAll(/<script\b[^>]*>(.*?)<\/script>/gs)] : [];
+  const scriptHashes = scripts.flatMap(([, code]) => (code ? `'sha256-${hash('sha256', code, 'base64')}'` : []));
+  const zipped = await promisify(gzip)(bytes, { level: 9 });
+  return { contentType, bytes, zipped, isNamedByContent: name.startsWith('assets/'), scriptHashes };
 }

@@ -91,3 +91,8 @@ export function sourceCommit(): string | undefined {
 export function appliesEntrances(build: Build | undefined): boolean {
   return build !== undefined && build.clusterVersionMax >= 3;
 }
+
+/** The path of a page of the manual in this checkout or installation, for messages. */
+export function manualPage(name: string): string {
+  return join(root, 'docs', name);
+}

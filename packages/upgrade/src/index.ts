@@ -1,4 +1,4 @@
-export { appliesEntrances, type Build, buildOf, ownBuild, sourceCommit } from './build.ts';
+export { appliesEntrances, type Build, buildOf, manualPage, ownBuild, sourceCommit } from './build.ts';
 export { BuildDirectory } from './build-directory.ts';
 export { hasOwnCordon } from './earlier-releases/reboot-cordon.ts';
 export { hostReboot, type RebootOptions } from './host-reboot.ts';

@@ -1,5 +1,5 @@
 import { type Feature, features, formatDuration } from '@berth/api';
-import type { Build } from './build.ts';
+import { type Build, manualPage } from './build.ts';
 import { isUnfinished, type Machine, type UpgradeStatus } from './upgrade-state.ts';
 
 export interface PlanInput extends UpgradeStatus {
@@ -27,7 +27,7 @@ export interface UpgradePlan {
 
 const backupAgeMsMax = 24 * 3_600_000;
 const namedObjectsMax = 50;
-const manualSteps = 'upgrade it manually (docs/operations/upgrade.md)';
+const manualSteps = `upgrade it manually (${manualPage('operations/upgrade.md')})`;
 
 export function planUpgrade(input: PlanInput): UpgradePlan {
   const { machines, slots, target } = input;

@@ -1,5 +1,5 @@
 /**
- * One to three examples for each command, as shell lines with an optional comment. The reference page shows the first.
+ * One to three examples for each command, as shell lines with an optional comment. The reference page shows them too.
  * A command that only has subcommands shows the first example of the first three that are listed here.
  */
 export const examples: Readonly<Record<string, readonly string[]>> = {

@@ -1,4 +1,4 @@
-import { type Machine, ownBuild, type Reboot, type UpgradePlan, type UpgradeStatus } from '@berth/upgrade';
+import { type Machine, manualPage, ownBuild, type Reboot, type UpgradePlan, type UpgradeStatus } from '@berth/upgrade';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { continuedText } from '../terminal/plain-text.ts';
 import { formatTable } from '../terminal/table.ts';
@@ -11,7 +11,7 @@ export async function askUpgrade<T>(client: ApiClient, path = '', body?: object)
   } catch (error) {
     if (!(error instanceof ApiFailure && error.code === 404) || error.resource === 'nodes') throw error;
     throw new Error(
-      `${client.server} is simulated, or runs a release that reports no versions and cannot be upgraded by command: follow the manual steps in docs/operations/upgrade.md`,
+      `${client.server} is simulated, or runs a release that reports no versions and cannot be upgraded by command: follow the manual steps in ${manualPage('operations/upgrade.md')}`,
       { cause: error },
     );
   }

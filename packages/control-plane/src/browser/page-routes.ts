@@ -4,18 +4,19 @@ import { messageOf } from '@berth/world';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 
 /** Forbids external resources, framing, and inline code other than the page's loader. */
-const contentSecurityPolicy = ({ scriptHashes }: PageFile): string =>
+const contentSecurityPolicy = ({ scriptHashes }: PageFile, name: string): string =>
   [
     "default-src 'none'",
     ["script-src 'self'", ...scriptHashes].join(' '),
-    "style-src 'self'",
     "font-src 'self'",
-    "img-src 'self'",
     "connect-src 'self'",
     "base-uri 'none'",
     "form-action 'none'",
     "frame-ancestors 'none'",
-    "require-trusted-types-for 'script'",
+    // The manual shows no data of the cluster. Its generator uses inline styles and icons, and assigns HTML.
+    ...(name.startsWith('manual/')
+      ? ["style-src 'self' 'unsafe-inline'", "img-src 'self' data:"]
+      : ["style-src 'self'", "img-src 'self'", "require-trusted-types-for 'script'"]),
   ].join('; ');
 
 const headers = {
@@ -39,7 +40,7 @@ export function pageRoutes(app: FastifyInstance, files: PageFiles): void {
       .headers(headers)
       .headers({
         'cache-control': file.isNamedByContent ? 'public, max-age=31536000, immutable' : 'no-cache',
-        'content-security-policy': contentSecurityPolicy(file),
+        'content-security-policy': contentSecurityPolicy(file, name),
         'content-type': file.contentType,
         vary: 'accept-encoding',
         ...(isZipped ? { 'content-encoding': 'gzip' } : {}),

@@ -40,6 +40,11 @@ export function PageFrame({ children, onSignOut, sessionUser, routing }: PageFra
             <p>
               Signed in as <strong>{sessionUser.user}</strong>, served by {sessionUser.servedBy}.
             </p>
+            <p>
+              <a href="/dashboard/manual/" target="_blank" rel="noreferrer">
+                Manual
+              </a>
+            </p>
             <button type="button" onClick={onSignOut}>
               Sign out
             </button>
