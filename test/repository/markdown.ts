@@ -71,11 +71,6 @@ export function linksOf(page: string): readonly PageLink[] {
   return [...matches].map(({ groups }) => ({ text: groups?.['text'] ?? '', target: groups?.['target'] ?? '' }));
 }
 
-/** Replaces each link and image with its text. */
-export function withoutLinkTargets(text: string): string {
-  return text.replaceAll(link, '$<text>');
-}
-
 function headingsOf(page: string): readonly string[] {
   return proseOf(page)
     .split('\n')

@@ -1,7 +1,6 @@
 import { annotationTables } from './annotation-tables.ts';
 import { apiTables } from './api-tables.ts';
 import { commandTables } from './command-tables.ts';
-import { decisionTables } from './decision-tables.ts';
 import { endpointTables } from './endpoint-tables.ts';
 import { errorTables } from './error-tables.ts';
 import { featureTables } from './feature-tables.ts';
@@ -18,7 +17,6 @@ export const pageTables: readonly TableSource[] = [
   ...annotationTables,
   ...apiTables,
   ...commandTables,
-  ...decisionTables,
   ...endpointTables,
   ...errorTables,
   ...featureTables,

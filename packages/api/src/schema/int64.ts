@@ -6,7 +6,7 @@ export type Int64 = number | bigint;
 
 const int64End = 2n ** 63n;
 
-// Objects are written with JSON.stringify in many places, which throws on a bigint unless it has this method (decision 61).
+// Objects are written with JSON.stringify in many places, which throws on a bigint unless it has this method (docs/internals/api.md).
 Object.defineProperty(BigInt.prototype, 'toJSON', {
   configurable: true,
   writable: true,

@@ -23,7 +23,8 @@ import type { StateChanges } from './state-changes.ts';
 
 /**
  * Unfinished work in a recovered or restored state may since have been finished or withdrawn, so a new epoch destroys
- * or replaces no data on its authority. Returns what the operator has to know. Decision 244 covers the other kinds.
+ * or replaces no data on its authority. Returns what the operator has to know.
+ * docs/internals/restores.md covers the other kinds.
  */
 export function stopUnfinishedWork(state: StateChanges, nowMs: number): readonly string[] {
   const deletions = new PendingDeletions(state);

@@ -23,7 +23,7 @@ export interface LagTransferPort {
 /**
  * Transfers leadership from a leader whose thread lags continuously to a voter that does not lag, before the followers
  * time out. Isolated pauses do not justify a leader change
- * ([decision](../../../../docs/decisions/0021-leadership-transfer-on-overload.md)).
+ * ([design](../../../../docs/internals/store.md#leader-election)).
  */
 export class LagTransfer {
   readonly #port: LagTransferPort;

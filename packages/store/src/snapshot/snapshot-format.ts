@@ -7,7 +7,8 @@ import { type MetaText, metaOf, metaText, type StateMeta } from '../state/state-
  *
  * The magic, which has the same length for all forms, identifies the form. `records` holds the records of the state
  * database and is used for snapshot files. `files` holds the pieces of the database's own files, in order and keyed by
- * file name. It is sent between members, which then need not iterate over or rebuild a database (decision 0023).
+ * file name. It is sent between members, which then need not iterate over or rebuild a database
+ * (docs/internals/store.md).
  */
 export type SnapshotForm = 'records' | 'files';
 
