@@ -33,7 +33,7 @@ export interface HoldTarget {
 /**
  * Holds the requests for Services whose workloads scale to zero or replace their pod. A request waits after all its
  * filters. After a reload, the old worker gets no new servers, so it passes the request to the same backend of the new
- * one, which skips them.
+ * one, which skips them. For a TLS stream, the time limit then begins again.
  */
 export class HeldRequests {
   /** By backend. */
