@@ -33,9 +33,7 @@ export const copyCleanupController: Controller = {
     const { move, obsolete = [], standby } = copies;
     const isClaimed = claimedVolume(view.of(persistentVolumeClaims).get(claimKeyOf(volume)), view)?.volume === volume;
     if (!isClaimed && (move ?? standby) !== undefined) {
-      const all = copyLocations(copies);
-      const discarded =
-        volume.spec?.persistentVolumeReclaimPolicy === 'Delete' ? all : removableCopies(volume, all, view);
+      const discarded = removableCopies(volume, copyLocations(copies), view);
       return { writes: [copiesWrite(volume, { move: undefined, standby: undefined, obsolete: discarded })] };
     }
     const removable = obsolete.filter(({ nodeName }) => view.of(nodes).get(nodeName) !== undefined);

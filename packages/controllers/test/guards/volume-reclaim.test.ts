@@ -101,8 +101,9 @@ describe('the copies of a volume', () => {
     [{ spec: retain, nodeName: 'lost' }, ['spare']],
     [{ spec: retain, nodeName: 'b' }, ['spare']],
     [{ spec: retain }, ['spare', 'copy']],
-    [{ nodeName: 'lost' }, ['spare', 'copy']],
-  ])('are discarded with its claim, except the last copy of retained data: %j', (given, directories) => {
+    [{ nodeName: 'lost' }, ['spare']],
+    [{}, ['spare', 'copy']],
+  ])('are discarded with its claim, except the last copy of its data: %j', (given, directories) => {
     const obsolete = directories.map((directory) => ({ nodeName: 'b', directory }));
     expect(cleaned({ ...given, copies, claim: null }).cluster.copies()).toEqual({ obsolete });
   });
