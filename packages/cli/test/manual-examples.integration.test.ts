@@ -6,7 +6,8 @@ import { parseAllDocuments } from 'yaml';
 import { blocksOf } from '../../../test/repository/markdown.ts';
 import { readSource, sourceFiles } from '../../../test/repository/source-tree.ts';
 import { convertFiles } from '../../../test/support/compose/converted.ts';
-import { openCluster } from './cluster-fixture.ts';
+import { setCeiling } from '../src/drill/cluster-drill.ts';
+import { openCluster, recordingTerminal } from './cluster-fixture.ts';
 import { parsed } from './parsed-command.ts';
 
 // Most examples of the reference need objects or machines that the page does not create. They are checked as far as
@@ -14,6 +15,8 @@ import { parsed } from './parsed-command.ts';
 
 const cluster = await openCluster();
 afterAll(() => cluster[Symbol.asyncDispose]());
+await setCeiling(cluster.client, recordingTerminal(), { nodes: '100%', duration: '24h' });
+await cluster.client.json({ method: 'POST', path: '/api/v1/namespaces', body: { metadata: { name: 'shop' } } });
 const known = await discover(cluster.client);
 
 // The examples of cli.md come from the help, whose test parses them.

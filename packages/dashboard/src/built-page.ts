@@ -9,7 +9,6 @@ import { manualFiles } from './manual/manual-pages.ts';
 
 const directory = fileURLToPath(new URL('..', import.meta.url));
 export const checkoutDirectory: string = join(directory, '../..');
-export const builtDirectory: string = join(directory, 'lib/page');
 export const sourceDirectory: string = join(directory, 'src/page');
 /** The file in a build that holds the hash of its sources. */
 const stampName = 'sources.sha256';
@@ -26,7 +25,7 @@ const ownFiles = (pattern: string): readonly string[] =>
   globSync(`packages/dashboard/{package.json,${pattern}}`, { cwd: checkoutDirectory }).sort();
 
 export const dashboard: StaticBuild = {
-  directory: builtDirectory,
+  directory: join(directory, 'lib/page'),
   program: join(directory, 'src/build-page.ts'),
   sources: () => ownFiles('src/page/**/*.*,src/loader-plugin.ts'),
 };

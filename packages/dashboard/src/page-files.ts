@@ -38,7 +38,7 @@ export class PageFiles {
 
   /** `name` is the URL path without a leading slash. Throws if a checkout cannot build the page. */
   async find(name: string): Promise<PageFile | undefined> {
-    if (!name.startsWith('manual/')) return (await this.#dashboard()).get(name);
+    if (name.split('/')[0] !== 'manual') return (await this.#dashboard()).get(name);
     return (await this.#manual()).get(name.slice('manual/'.length) || 'index.html')?.();
   }
 }

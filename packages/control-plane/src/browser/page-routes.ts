@@ -14,7 +14,7 @@ const contentSecurityPolicy = ({ scriptHashes }: PageFile, name: string): string
     "form-action 'none'",
     "frame-ancestors 'none'",
     // The manual shows no data of the cluster. Its generator uses inline styles and icons, and assigns HTML.
-    ...(name.startsWith('manual/')
+    ...(name.split('/')[0] === 'manual'
       ? ["style-src 'self' 'unsafe-inline'", "img-src 'self' data:"]
       : ["style-src 'self'", "img-src 'self'", "require-trusted-types-for 'script'"]),
   ].join('; ');
