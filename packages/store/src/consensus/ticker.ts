@@ -1,9 +1,7 @@
 import type { Event } from '@berth/raft';
 import type { World } from '@berth/world';
 
-/**
- * More ticks than this at once are a stall (rule 4.5.2 of the consensus notes): queued messages are processed first.
- */
+/** More ticks than this at once are a stall. Queued messages are then processed first, as they may be heartbeats. */
 const stallTicks = 3;
 /** An idle leader sends at least this many heartbeats in an election timeout. */
 const idleHeartbeatsMin = 5;
