@@ -22,7 +22,7 @@ export function tickLeader(state: RaftState, leader: Leader, ticks: number, elap
   leader.quorumElapsed += ticks;
   for (const progress of leader.progress.values()) progress.contactTicks += ticks;
   if (elapsed > options.stallTicks) {
-    // After a stall, the peers get one heartbeat round to respond before the quorum check (rule 4.5.2).
+    // After a stall, the peers get one heartbeat round to respond before the quorum check.
     leader.quorumElapsed = Math.min(leader.quorumElapsed, options.electionTicks - 2 * options.heartbeatTicks);
   }
   if (leader.quorumElapsed >= options.electionTicks && !keepsQuorum(state, leader)) {

@@ -34,7 +34,7 @@ export interface RaftState {
   role: Role;
   /** State of the generator of election timeouts. */
   random: number;
-  /** Ticks since the election timer was reset; a stall counts as one (rule 4.5.2). */
+  /** Ticks since the election timer was reset; a stall counts as one. */
   electionElapsed: number;
   electionTimeout: number;
   /** Ticks since the last message from a leader, including stalls. */

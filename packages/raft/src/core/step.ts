@@ -69,7 +69,7 @@ const handlers: Handlers = {
 
 /**
  * After a stall the election timer advances by only one tick, because the leader's messages may be queued. Everything
- * that expires counts the full time (rule 4.5.2).
+ * that expires counts the full time.
  */
 function onTick(state: RaftState, elapsed: number): void {
   const ticks = elapsed > state.options.stallTicks ? 1 : elapsed;
