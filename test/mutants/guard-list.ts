@@ -428,6 +428,11 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
   ],
   'grant access': [
     {
+      name: 'users of commands',
+      code: { 'control-plane/src/rest/connections/exec-settings.ts': {} },
+      tests: ['control-plane/test/guards/exec-settings.test.ts'],
+    },
+    {
       name: 'pods on earlier agents',
       code: { 'control-plane/src/earlier-releases/unsupported-pods.ts': { only: ['podForAgent'] } },
       tests: ['control-plane/test/scheduling/pod-features.test.ts'],

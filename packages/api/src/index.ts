@@ -149,6 +149,7 @@ export { type CronSchedule, parseCronSchedule } from './batch/cron-schedule.ts';
 export { latestCronTime, nextCronTime } from './batch/cron-time.ts';
 export type * from './batch/v1/cron-job.ts';
 export { scheduleSinceAnnotation } from './batch/v1/cron-job.ts';
+export { isTimeZone } from './batch/v1/cron-job-rules.ts';
 export type * from './batch/v1/job.ts';
 export type * from './batch/v1/job-spec.ts';
 export type * from './batch/v1/pod-failure-policy.ts';
@@ -423,6 +424,13 @@ export type * from './core/v1/node-affinity.ts';
 export { nodeRequirement, selectsNode } from './core/v1/node-selector-match.ts';
 export type * from './core/v1/node-status.ts';
 export type { LocalObjectReference, ObjectReference } from './core/v1/object-reference.ts';
+export {
+  awaitsAttach,
+  awaitsAttachAnnotation,
+  clientSeenAnnotation,
+  isOneOff,
+  oneOffLabel,
+} from './core/v1/one-off-pods.ts';
 export type * from './core/v1/persistent-volume.ts';
 export { volumeFinalizer } from './core/v1/persistent-volume.ts';
 export type * from './core/v1/persistent-volume-claim.ts';
@@ -1190,6 +1198,7 @@ export {
   sumOfRequests,
   trafficShortage,
 } from './rollout/step-traffic.ts';
+export { isStopped, stoppedAnnotation, stoppedByRestore } from './rollout/stopped-workloads.ts';
 export { type EndpointSplit, endpointSplits, isStandby, splitAnnotations } from './rollout/traffic-split.ts';
 export {
   configSeenAnnotation,
@@ -1201,6 +1210,7 @@ export {
   stableHashAnnotation,
   stableSeenAnnotation,
   type WorkloadMarks,
+  withAnnotationPatch,
   withWorkloadMarks,
   workloadMarksOf,
   workloadMarksPatch,

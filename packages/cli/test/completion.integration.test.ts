@@ -99,6 +99,9 @@ test.each([
   ['volume move data --to ', 'node-1'],
   ['stack deploy --dry-run ', 'shop'],
   ['stack logs shop ', 'web worker'],
+  ['stack exec shop ', 'web worker'],
+  ['stack run shop -T ', 'web worker'],
+  ['stack cp shop we', 'web:'],
   ['stack scale shop we', 'web='],
   ['--context missing get ', ''],
 ])('"%s" completes from the cluster to "%s"', async (line, words) => {

@@ -25,6 +25,7 @@ export {
 export { restartsWith } from './deploy/dependent-restarts.ts';
 export type { DeployContext, DeployingProgram, Login, ReadStack } from './deploy/deploy-context.ts';
 export { type ImageInspections, type InspectionRequest, inspectImages } from './deploy/image-inspection.ts';
+export { createOneOff } from './deploy/one-off-pod.ts';
 export {
   type CheckedPlan,
   checkPlan,
@@ -33,6 +34,7 @@ export {
   prepareInNamespace,
   rejectForeignObjects,
 } from './deploy/plan-checks.ts';
+export { podProblem } from './deploy/pod-problem.ts';
 export { removals, surplusObjects, unusedContents } from './deploy/pruning-exports.ts';
 export { accountPullSecrets, type RegistryAuth, registryAuth, registryOfServer } from './deploy/registry-auth.ts';
 export { releaseCells, stackReleases } from './deploy/release-history.ts';
@@ -40,9 +42,16 @@ export { type Release, type ReleaseDetails, removeReleases, summaryOf } from './
 export { rollbackNotes } from './deploy/rollback-notes.ts';
 export { prepareRollback } from './deploy/rollback-plan.ts';
 export { type ScheduleState, scheduleState } from './deploy/schedule-state.ts';
+export { type ResolvedService, resolveService, serviceNames } from './deploy/service-lookup.ts';
 export { canRestartInPlace, type RestartFailure, replacePods, restartInPlace } from './deploy/service-restart.ts';
 export { selectServices } from './deploy/service-selection.ts';
-export { type RolledOutWorkload, rollbackOf, type ServiceState, serviceState } from './deploy/service-state.ts';
+export {
+  isStoppedService,
+  type RolledOutWorkload,
+  rollbackOf,
+  type ServiceState,
+  serviceState,
+} from './deploy/service-state.ts';
 export { convertSingleFile, type SingleFile } from './deploy/single-file.ts';
 export { finishDeploy, hasAppliedTemplate } from './deploy/stack-completion.ts';
 export { isPolicy, isRouting, managedKinds, mayWritePolicies } from './deploy/stack-kinds.ts';
@@ -79,6 +88,7 @@ export {
   restartPods,
   writeStack,
 } from './deploy/stack-writes.ts';
+export { startServices, stopServices } from './deploy/stopped-services.ts';
 export { objectsWithRetries, plannedRestarts } from './deploy/unchanged-services.ts';
 export { type Problem, Problems, problemText } from './document/problems.ts';
 export { type KeySupport, keyRows } from './keys/key-support.ts';

@@ -4,6 +4,7 @@ import {
   type Deployment,
   type HorizontalPodAutoscaler,
   holdRequestsAnnotation,
+  isStopped,
   resources,
   type StatefulSet,
   type Stored,
@@ -42,6 +43,6 @@ export function servicesHeldBy(view: Objects, object: AnyObject): readonly Objec
 
 /** A workload that a user has stopped gets no new pod, so a request would wait in vain. */
 function holdsRequests({ metadata, spec }: Workload): boolean {
-  if (metadata.annotations?.[holdRequestsAnnotation] !== 'true') return false;
+  if (metadata.annotations?.[holdRequestsAnnotation] !== 'true' || isStopped({ metadata, spec })) return false;
   return metadata.deletionTimestamp === undefined && !('replicas' in spec && spec.replicas === 0);
 }

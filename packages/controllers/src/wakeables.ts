@@ -1,6 +1,7 @@
 import {
   type DaemonSet,
   type HorizontalPodAutoscaler,
+  isStopped,
   resources,
   type Stored,
   selecting,
@@ -33,7 +34,9 @@ export function wakeableOf(view: Objects, autoscaler: Stored<HorizontalPodAutosc
   const { kind, name } = autoscaler.spec.scaleTargetRef;
   const key = keyOf(autoscaler.metadata.namespace, name);
   const workload = kind === deployments.kind ? view.of(deployments).get(key) : view.of(statefulSets).get(key);
-  return workload && workload.metadata.deletionTimestamp === undefined ? { autoscaler, workload } : undefined;
+  return workload && workload.metadata.deletionTimestamp === undefined && !isStopped(workload)
+    ? { autoscaler, workload }
+    : undefined;
 }
 
 /** The autoscaler that wakes the workload, if any. */

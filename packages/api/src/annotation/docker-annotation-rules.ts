@@ -2,6 +2,7 @@ import { isDnsAlias } from '../core/v1/dns-aliases.ts';
 import { dockerBehaviorAnnotation } from '../core/v1/docker-behavior.ts';
 import { dockerContainersAnnotation, dockerContainersError } from '../core/v1/docker-containers.ts';
 import { restartedForAnnotation, restartRequestAnnotation, restartWithAnnotation } from '../core/v1/docker-restarts.ts';
+import { awaitsAttachAnnotation, clientSeenAnnotation } from '../core/v1/one-off-pods.ts';
 import {
   addressRecordAnnotation,
   containerNameAnnotation,
@@ -13,6 +14,7 @@ import {
   stackListLengthMax,
   staticAddressesAnnotation,
 } from '../core/v1/stack-names.ts';
+import { stoppedAnnotation } from '../rollout/stopped-workloads.ts';
 import { type AnnotationRule, type AnnotationSchema, matching, oneOf, state } from './annotation-rule.ts';
 
 function listOf(items: string, isValid: (item: string) => boolean): AnnotationSchema {
@@ -54,6 +56,13 @@ export const dockerRules: readonly AnnotationRule[] = [
     onInvalid: 'refuse',
     setBy: 'writer',
   },
+  state(
+    stoppedAnnotation,
+    ['Deployment', 'DaemonSet', 'Job', 'CronJob'],
+    'It is [stopped](stack-commands.md#stopping-and-starting-services): the replicas with which it starts again, or `restore`. A DaemonSet with this annotation has no pods.',
+  ),
+  state(awaitsAttachAnnotation, ['Pod'], 'The container of `berth stack run` waits until its client has attached.'),
+  state(clientSeenAnnotation, ['Pod'], 'The age of the pod, in seconds, at which `berth stack run` was last attached.'),
   state(
     restartWithAnnotation,
     ['Deployment', 'DaemonSet', 'Job'],

@@ -1,6 +1,7 @@
 import type { Deployment } from '../apps/v1/deployment.ts';
 import type { StatefulSet } from '../apps/v1/stateful-set.ts';
 import type { Service } from '../core/v1/service.ts';
+import { isStopped } from '../rollout/stopped-workloads.ts';
 import type { HorizontalPodAutoscaler } from './v2/horizontal-pod-autoscaler.ts';
 
 /** The custom metrics that come from the ingress proxies. */
@@ -45,9 +46,11 @@ export function wakesOnRequest({ metadata, spec }: HorizontalPodAutoscaler): boo
 /** The autoscaler that wakes the workload, if any. */
 export function wakingAutoscaler<Autoscaler extends HorizontalPodAutoscaler>(
   kind: string,
-  { metadata: { name, namespace } }: Pick<WakeableWorkload, 'metadata'>,
+  workload: Pick<WakeableWorkload, 'metadata'>,
   autoscalers: readonly Autoscaler[],
 ): Autoscaler | undefined {
+  if (isStopped(workload)) return undefined;
+  const { name, namespace } = workload.metadata;
   return autoscalers.find((each) => {
     const target = each.spec.scaleTargetRef;
     return (

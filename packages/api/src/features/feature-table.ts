@@ -143,6 +143,18 @@ const rows = {
     needs: 'both',
     earlier: 'removes a protection',
   },
+  stoppedServices: {
+    title: 'stopped services of stacks',
+    since: '0.4.0',
+    needs: 'servers',
+    earlier: 'removes a protection',
+  },
+  stackCommands: {
+    title: 'commands in the services of stacks',
+    since: '0.4.0',
+    needs: 'both',
+    earlier: 'removes a protection',
+  },
   dockerBehavior: { title: "Docker's behavior in stacks", since: '0.4.0', needs: 'both', earlier: 'harmless' },
   dockerNames: { title: "Docker's names and addresses", since: '0.4.0', needs: 'both', earlier: 'stops serving' },
 } as const;

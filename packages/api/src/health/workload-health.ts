@@ -4,9 +4,12 @@ import type { StatefulSet } from '../apps/v1/stateful-set.ts';
 import { sleepStateOf, type WakeableWorkload, wakingAutoscaler } from '../autoscaling/scale-to-zero.ts';
 import type { Job } from '../batch/v1/job.ts';
 import { logsCommand } from '../core/ended-runs.ts';
+import { isOneOff } from '../core/v1/one-off-pods.ts';
+import { stackServiceOf } from '../core/v1/stack-names.ts';
 import type { ApiObject } from '../kind/api-object.ts';
 import * as resources from '../resources.ts';
 import { servingPods } from '../rollout/serving-revisions.ts';
+import { isStopped } from '../rollout/stopped-workloads.ts';
 import { hasDeferred, workloadMarksOf } from '../rollout/workload-marks.ts';
 import { withMissingClaim } from './claim-health.ts';
 import {
@@ -26,6 +29,8 @@ export interface WorkloadReplicas extends ProblemSubject {
   readonly rollout?: string;
   /** It has no replicas until a request wakes it. */
   readonly sleeping?: true;
+  /** A user or a restore has stopped it. */
+  readonly stopped?: true;
 }
 
 export interface WorkloadFindings {
@@ -46,7 +51,8 @@ export function inspectWorkloads(list: ListObjects, nowMs: number, outage?: Heal
   const ownerOf = topOwners(list);
   const events = list(resources.events);
   const warnings = lastPodWarnings(events);
-  const podsByOwner = Map.groupBy(list(resources.pods), (pod) => keyOf(ownerOf('Pod', pod)));
+  const replicas = list(resources.pods).filter((pod) => !isOneOff(pod));
+  const podsByOwner = Map.groupBy(replicas, (pod) => keyOf(ownerOf('Pod', pod)));
   const podProblems = new Map(
     [...podsByOwner].map(([key, pods]) => [key, siblingProblems(pods, (pod) => ownerOf('Pod', pod), warnings, nowMs)]),
   );
@@ -75,6 +81,7 @@ export function inspectWorkloads(list: ListObjects, nowMs: number, outage?: Heal
       desired,
       ...(rollout === undefined ? {} : { rollout }),
       ...(sleeping && { sleeping }),
+      ...(isStopped(workload) && { stopped: true }),
     });
     const own = conditionProblems(subject, workload);
     const cause =
@@ -160,6 +167,11 @@ function failedJobs(list: ListObjects, ownerOf: TopOwner): readonly HealthProble
     if (failed === undefined) return [];
     const message = `job ${newest.metadata.name} failed: ${failed.message ?? failed.reason}`;
     const problem = healthProblem('JobFailed', ownerOf('Job', newest), message, failed.lastTransitionTime);
+    const scheduled = problem.subject.kind === 'CronJob' && stackServiceOf(newest.metadata.labels);
+    if (scheduled) {
+      const command = `berth stack logs ${scheduled.stack} ${scheduled.service} -n ${newest.metadata.namespace}`;
+      return [{ ...problem, action: `Run "${command}". The problem ends when a scheduled run succeeds.` }];
+    }
     // The subject may be the CronJob, whose other Jobs have not failed.
     return [{ ...problem, action: problem.action.replace('berth logs job/NAME', logsCommand('Job', newest.metadata)) }];
   });

@@ -11,6 +11,8 @@ import {
   patchForRestore,
   type StatefulSet,
   specOf,
+  stoppedAnnotation,
+  stoppedByRestore,
   usesHostDirectory,
   workloadMarksPatch,
 } from '@berth/api';
@@ -32,10 +34,7 @@ const stops = {
     how: 'spec.replicas: 0 and whenScaled: Retain',
     spec: { replicas: 0, persistentVolumeClaimRetentionPolicy: { whenScaled: 'Retain' } },
   },
-  DaemonSet: {
-    how: 'the node selector stopped-by-restore',
-    spec: { template: { spec: { nodeSelector: { 'stopped-by-restore': 'true' } } } },
-  },
+  DaemonSet: { how: 'the annotation berth.dev/stopped', spec: {} },
 } as const;
 
 type WorkloadKind = keyof typeof stops;
@@ -122,8 +121,9 @@ export async function stopWorkloads(
   for (const { action, kind, object } of workloads) {
     const { name, uid } = object.metadata;
     const path = `${collectionOf(kind, namespace)}/${name}`;
+    const mark = /^(?:Deployment|DaemonSet|Job|CronJob)$/.test(kind) && { [stoppedAnnotation]: stoppedByRestore };
     // A request would wake a sleeping workload.
-    const metadata = { uid, annotations: workloadMarksPatch({ isSleeping: false }) };
+    const metadata = { uid, annotations: { ...workloadMarksPatch({ isSleeping: false }), ...mark } };
     try {
       if (action === 'stop') await patchForRestore(client, path, { metadata, spec: stops[kind].spec });
       if (action === 'delete')

@@ -1,12 +1,15 @@
 import { ChannelWebSocket, channel } from '@berth/wire';
-import type { ApiClient } from './api-client.ts';
+import type { ApiClient, WebSocketRequest } from './api-client.ts';
 import { podPath } from './pod-choice.ts';
 
 export interface PodCommandRequest {
   readonly namespace: string;
   readonly pod: string;
   readonly container?: string | undefined;
-  readonly command: readonly string[];
+  /** If absent, the streams are those of the container's main process, and the exit code is always 0. */
+  readonly command?: readonly string[];
+  /** The parameters that Berth adds for the pods of a stack. */
+  readonly settings?: WebSocketRequest['query'];
   readonly stdin: boolean;
   readonly tty: boolean;
 }
@@ -16,6 +19,8 @@ export interface PodCommand {
   /** Returns a promise to wait for if there is backpressure, otherwise undefined. */
   write(bytes: Uint8Array): Promise<void> | undefined;
   endInput(): void;
+  /** Drops the connection. */
+  close(): void;
   resize(size: { readonly columns: number; readonly rows: number }): void;
   /** Yields output as it arrives and returns the exit code. */
   readonly output: AsyncGenerator<{ readonly isError: boolean; readonly bytes: Buffer }, number>;
@@ -30,10 +35,10 @@ interface Outcome {
 
 /** Throws `ApiFailure` if the server rejects the request. */
 export async function startPodCommand(client: ApiClient, request: PodCommandRequest): Promise<PodCommand> {
-  const { command, container, namespace, pod, stdin, tty } = request;
+  const { command, container, namespace, pod, settings, stdin, tty } = request;
   const socket = await client.webSocket({
-    path: podPath(namespace, pod, 'exec'),
-    query: { command, container, stdin, stdout: true, stderr: !tty, tty },
+    path: podPath(namespace, pod, command === undefined ? 'attach' : 'exec'),
+    query: { ...settings, command, container, stdin, stdout: true, stderr: !tty, tty },
     protocol: 'v5.channel.k8s.io',
   });
   const streams = new ChannelWebSocket(socket, 'v5.channel.k8s.io');
@@ -42,6 +47,7 @@ export async function startPodCommand(client: ApiClient, request: PodCommandRequ
     endInput: () => void streams.send(channel.closed, Buffer.from([channel.input])),
     resize: ({ columns, rows }) =>
       void streams.send(channel.size, Buffer.from(`${JSON.stringify({ Width: columns, Height: rows })}\n`)),
+    close: () => socket.terminate(),
     output: outputOf(streams),
   };
 }

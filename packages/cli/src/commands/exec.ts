@@ -1,8 +1,8 @@
-import { once } from 'node:events';
-import type { ReadStream, WriteStream } from 'node:tty';
-import type { ApiClient } from '../client/api-client.ts';
-import { containerFor, podOf } from '../client/pod-choice.ts';
-import { type PodCommand, startPodCommand } from '../client/pod-command.ts';
+import { type Pod, stackServiceOf } from '@berth/api';
+import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+import { containerFor, podOf, podPath } from '../client/pod-choice.ts';
+import { startPodCommand } from '../client/pod-command.ts';
+import { connectStreams } from '../client/pod-streams.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
 export interface ExecOptions {
@@ -24,36 +24,31 @@ export async function exec(
   const namespace = options.namespace ?? client.namespace;
   if (tty && !process.stdin.isTTY) throw new Error('--tty: standard input is not a terminal');
   const pod = await podOf(client, terminal, namespace, target);
-  const container = options.container ?? (await containerFor(client, terminal, namespace, pod));
+  const container =
+    options.container ??
+    (await containerFor(client, terminal, namespace, pod).catch(async (error: unknown) => {
+      throw (await serviceHint(client, namespace, pod, error)) ?? error;
+    }));
   const running = await startPodCommand(client, { namespace, pod, container, command, stdin, tty });
-  using _terminal = tty ? attachTerminal(process.stdin, process.stdout, running) : undefined;
-  if (stdin) void passInput(running).catch(() => undefined);
-  for (;;) {
-    const next = await running.output.next();
-    if (next.done === true) {
-      process.stdin.destroy();
-      return next.value;
-    }
-    const stream = next.value.isError ? process.stderr : process.stdout;
-    if (!stream.write(next.value.bytes)) await once(stream, 'drain');
+  return await connectStreams(running, { stdin, tty });
+}
+
+/** A user of Compose expects the name of a service to work here. */
+async function serviceHint(
+  client: ApiClient,
+  namespace: string,
+  name: string,
+  cause: unknown,
+): Promise<Error | undefined> {
+  if (!(cause instanceof ApiFailure) || cause.code !== 404) return undefined;
+  const query = { labelSelector: `berth.dev/service=${name}`, limit: 1 };
+  for (const path of [podPath(namespace), '/api/v1/pods']) {
+    const list = await client.json<{ readonly items: readonly Pod[] }>({ path, query }).catch(() => undefined);
+    const { labels, namespace: own } = list?.items[0]?.metadata ?? {};
+    const { stack } = stackServiceOf(labels) ?? {};
+    if (stack === undefined) continue;
+    const command = `berth stack exec ${own === stack ? '' : `-n ${own} `}${stack} ${name} COMMAND`;
+    return new Error(`there is no pod ${name}; for the service of the stack ${stack}, run \`${command}\``, { cause });
   }
-}
-
-async function passInput(running: PodCommand): Promise<void> {
-  for await (const bytes of process.stdin) await running.write(bytes as Buffer);
-  running.endInput();
-}
-
-/** Puts the terminal in raw mode, so that keys such as Ctrl-C reach the remote command, and forwards resizes. */
-function attachTerminal(input: ReadStream, output: WriteStream, running: PodCommand): Disposable {
-  const sendSize = (): void => running.resize({ columns: output.columns, rows: output.rows });
-  input.setRawMode(true);
-  output.on('resize', sendSize);
-  sendSize();
-  return {
-    [Symbol.dispose]() {
-      output.off('resize', sendSize);
-      input.setRawMode(false);
-    },
-  };
+  return undefined;
 }

@@ -8,6 +8,7 @@ import { type DryRun, dryRunOf, withDryRunFlag } from './dry-run-flag.ts';
 import { collected, seconds, wholeNumber } from './flag-values.ts';
 import { withJsonFlag, withListFlags } from './list-flags.ts';
 import type { ObjectCommands } from './object-commands.ts';
+import { stackServiceCommands } from './stack-service-commands.ts';
 
 interface NamespaceFlags {
   readonly namespace?: string;
@@ -69,6 +70,7 @@ export function stackCommand(stack: Command, commands: ObjectCommands): void {
     );
   addLogs(stack.command('logs <name> [services...]'), withStack);
   addReleases(stack, withStack);
+  stackServiceCommands(stack, withStack);
   addChanges(stack, withStack);
 }
 

@@ -83,9 +83,14 @@ function printSummary(terminal: Terminal, health: HealthResponse, limit: number)
     terminal.line(`Nodes: ${nodes.filter(({ ready }) => ready).length} of ${nodes.length} ready`);
   const healthy = workloads.filter(({ state }) => state === 'Healthy').length;
   terminal.line(`Workloads: ${healthy} of ${workloads.length} healthy`);
-  const sleepers = workloads.filter(({ sleeping }) => sleeping === true).map(subjectText);
-  const further = sleepers.length > limit ? ` and ${sleepers.length - limit} more` : '';
-  if (sleepers.length > 0) terminal.line(continuedText(`Sleeping: ${sleepers.slice(0, limit).join(', ')}${further}`));
+  for (const [title, field] of [
+    ['Sleeping', 'sleeping'],
+    ['Stopped', 'stopped'],
+  ] as const) {
+    const names = workloads.filter((each) => each[field]).map(subjectText);
+    const further = names.length > limit ? ` and ${names.length - limit} more` : '';
+    if (names.length > 0) terminal.line(continuedText(`${title}: ${names.slice(0, limit).join(', ')}${further}`));
+  }
   const counts = Object.entries(pods).map(([state, count]) => `${count} ${state}`);
   terminal.line(`Pods: ${counts.length === 0 ? 'none' : counts.join(', ')}`);
   printStandbys(terminal, health, limit);

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { CopyOptions } from './copy.ts';
+import type { CopyOptions } from '../client/pod-files.ts';
 import type { ExecOptions } from './exec.ts';
 import type { ObjectCommands } from './object-commands.ts';
 import type { PortForwardOptions } from './port-forward.ts';
@@ -40,6 +40,6 @@ export function streamCommands(berth: Command, { terminal, withClient }: ObjectC
     .option('-n, --namespace <name>', 'namespace to use')
     .option('-c, --container <name>', 'container name, if the pod has several')
     .action(async (from: string, to: string, flags: CopyOptions) =>
-      withClient(async (client) => (await import('./copy.ts')).copy(client, terminal, from, to, flags)),
+      withClient(async (client) => (await import('../client/pod-files.ts')).copy(client, terminal, from, to, flags)),
     );
 }

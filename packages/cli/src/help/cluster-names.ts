@@ -83,7 +83,7 @@ export class ClusterNames implements Disposable {
 
   /** Searches where `berth stack ls` does. */
   async #workloadLabels(selector: string, label: string): Promise<readonly string[]> {
-    const kinds = [resources.deployments, resources.daemonSets, resources.jobs].map(resourceOf);
+    const kinds = [resources.deployments, resources.daemonSets, resources.jobs, resources.cronJobs].map(resourceOf);
     const listIn = (namespace: string | undefined) =>
       Promise.all(kinds.map((kind) => this.#list(kind, namespace, selector)));
     const lists = await listIn(this.#flags.get('--namespace')).catch((error: unknown) => {

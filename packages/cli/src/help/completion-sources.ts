@@ -9,7 +9,7 @@ interface Request extends TypedLine {
   readonly cluster: ClusterNames;
 }
 
-type Lookup = (request: Request) => readonly string[] | Promise<readonly string[]>;
+type Lookup = (request: Request) => readonly string[] | Promise<readonly string[] | 'files'>;
 
 /** Where the values of an argument or flag come from. The caller drops those that do not match what has been typed. */
 export type Source = 'files' | 'directories' | Lookup;
@@ -61,6 +61,10 @@ const members: Lookup = ({ cluster }) => cluster.members();
 const stacks: Lookup = ({ cluster }) => cluster.stacks();
 const services = async ({ cluster, operands: [stack = ''] }: Request) => cluster.services(stack);
 const replicas: Lookup = async (request) => (await services(request)).map((name) => `${name}=`);
+const servicePaths: Lookup = async (request) => {
+  const names = (await services(request)).filter((name) => name.startsWith(request.current));
+  return names.length === 0 || request.operands[1]?.includes(':') ? 'files' : names.map((name) => `${name}:`);
+};
 const containers: Lookup = ({ cluster, operands: [name] }) => (name === undefined ? [] : cluster.containers(name));
 const deployment: readonly Source[] = [
   target('deployment'),
@@ -93,6 +97,12 @@ export const argumentSources: Readonly<Record<string, readonly Source[]>> = {
   'stack rollback': [stacks],
   'stack diff': [stacks],
   'stack ps': [stacks],
+  'stack exec': [stacks, services, words()],
+  'stack run': [stacks, services, words()],
+  'stack cp': [stacks, servicePaths, servicePaths],
+  'stack top': [stacks, services],
+  'stack stop': [stacks, services],
+  'stack start': [stacks, services],
   'stack logs': [stacks, services],
   'stack restart': [stacks, services],
   'stack scale': [stacks, replicas],

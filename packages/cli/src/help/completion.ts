@@ -51,7 +51,7 @@ async function completeWord(typed: TypedLine, current: string, settings: Cluster
     using cluster = new ClusterNames(typed.values, settings);
     try {
       const words = await source({ ...typed, cluster, current: current.slice(prefix.length) });
-      return words.map((word) => ({ word: prefix + word }));
+      return words === 'files' ? words : words.map((word) => ({ word: prefix + word }));
     } catch {
       // A message would appear in the middle of the user's line. The command reports the error when it runs.
       return [];

@@ -87,7 +87,7 @@ export const shells: Readonly<Record<Shell, ShellSupport>> = {
 
 export function replyLines(shell: Shell, completion: Completion, line: string, replaced: string): readonly string[] {
   if (typeof completion === 'string') return [completion];
-  const kind = completion.some(({ word }) => /[/=]$/.test(word)) ? 'prefixes' : 'words';
+  const kind = completion.some(({ word }) => /[/=:]$/.test(word)) ? 'prefixes' : 'words';
   return [kind, ...completion.map((candidate) => shells[shell].format(candidate, line, replaced))];
 }
 

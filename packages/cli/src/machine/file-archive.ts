@@ -19,7 +19,8 @@ async function addEntry(archive: Pack, path: string, name: string): Promise<void
   const head = { name, mode: facts.mode & 0o7777, mtime: facts.mtime };
   if (facts.isSymbolicLink()) archive.entry({ ...head, type: 'symlink', linkname: await readlink(path) });
   else if (facts.isDirectory()) {
-    archive.entry({ ...head, type: 'directory' });
+    // An entry for `.` would change the owner and mode of the destination.
+    if (name !== '.') archive.entry({ ...head, type: 'directory' });
     for (const child of await readdir(path)) await addEntry(archive, join(path, child), `${name}/${child}`);
   } else if (facts.isFile()) {
     const entry = archive.entry({ ...head, size: facts.size });

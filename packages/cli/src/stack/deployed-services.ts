@@ -1,5 +1,5 @@
 import { startDependencies } from '@berth/api';
-import { dependencyOf, type LiveService, liveServices, objectName, templateOf } from '@berth/compose';
+import { dependencyOf, type LiveService, liveServices, templateOf } from '@berth/compose';
 import { type FollowedService, rollOut } from './rollout.ts';
 import { exitCodes, reportRollout, type WaitOptions } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';
@@ -8,20 +8,6 @@ export async function deployedServices(context: StackContext): Promise<ReadonlyM
   const live = await liveServices(context);
   if (live.size === 0) throw new Error(`there is no stack ${context.stack} in the namespace ${context.namespace}`);
   return live;
-}
-
-/** A service that shares the network of another one is found in that one's pod. */
-export function serviceNamed(
-  name: string,
-  live: ReadonlyMap<string, LiveService>,
-  { stack }: StackContext,
-): LiveService {
-  const found = [...live.values()].find(({ workload }) =>
-    templateOf(workload).spec?.containers.some((container) => container.name === objectName(name)),
-  );
-  if (found === undefined)
-    throw new Error(`the stack ${stack} has no service ${name}; it has ${[...live.keys()].join(', ')}`);
-  return found;
 }
 
 export function followed({ workload }: LiveService): FollowedService & Pick<LiveService, 'workload'> {

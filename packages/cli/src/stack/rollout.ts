@@ -60,9 +60,19 @@ const givenUp: ReadonlySet<Step> = new Set<Step>(['failed', 'rolling back', 'rol
 /** Follows the services of a stack. With `isRelease`, it throws if their templates are replaced. */
 export function rollOut(
   context: StackContext,
-  services: readonly FollowedService[],
+  all: readonly FollowedService[],
   { isRelease, timeoutMs }: { readonly isRelease?: boolean; readonly timeoutMs: number },
 ): Promise<RolloutResult> {
+  // A scheduled service has no rollout, but the Jobs that it waits for must complete.
+  const { others = [], scheduled = [] } = Object.groupBy(all, ({ workload }) =>
+    workload.kind === 'CronJob' ? 'scheduled' : 'others',
+  );
+  const awaited = scheduled
+    .flatMap(({ waitsFor }) => waitsFor)
+    .filter(({ condition }) => condition === 'service_completed_successfully');
+  const services = others.map((each) =>
+    awaited.some(({ service }) => service === each.name) ? { ...each, steadyMs: Infinity } : each,
+  );
   let first: ReadonlyMap<string, LiveService> | undefined;
   const read = async (): Promise<LiveLookup> => {
     const live = await liveServices(context, services);

@@ -1,6 +1,14 @@
-import { type EndedRun, type Event, resources } from '@berth/api';
+import { type EndedRun, type Event, isFinalPhase, oneOffLabel, resources } from '@berth/api';
 import { pathOf } from '@berth/client';
-import { liveServices, objectName, resourceOf, type ServiceState, serviceLabel, stackLabel } from '@berth/compose';
+import {
+  type LiveService,
+  liveServices,
+  objectName,
+  resourceOf,
+  type ServiceState,
+  serviceLabel,
+  stackLabel,
+} from '@berth/compose';
 import { type ApiClient, ApiFailure, isTransient } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';
 import { currentRuns, endedRuns, type LogPlace, runKey } from '../client/log-history.ts';
@@ -94,9 +102,12 @@ export async function stackLogs(
     if (isFirst) {
       // As in `berth logs`: with `--since`, or for a service without pods.
       const needsHistory = (service: string): boolean =>
-        isWanted(service) && (options.since !== undefined || !pods.some((each) => each.service === service));
+        isWanted(service) &&
+        (options.since !== undefined ||
+          hasLostRun(services.get(service)) ||
+          !pods.some((each) => each.service === service));
       const expected = wanted.length > 0 ? wanted : [...services.keys()];
-      const labelSelector = `${stackLabel}=${context.stack},${serviceLabel}${wanted.length > 0 ? ` in (${wanted})` : ''}`;
+      const labelSelector = `${stackLabel}=${context.stack},!${oneOffLabel},${serviceLabel}${wanted.length > 0 ? ` in (${wanted})` : ''}`;
       const isAsked = options.since !== undefined || expected.some(needsHistory);
       const runs = isAsked ? await endedRuns(context, { labelSelector, sinceSeconds: options.since }) : [];
       const ended = runs.map((run) => ({ ...run, service: run.labels[serviceLabel] ?? '' }));
@@ -110,12 +121,20 @@ export async function stackLogs(
         if (needsHistory(run.service)) await follower.take({ ...run, style: styleOf(run.service) });
     }
     for (const { pod, service } of pods.filter((each) => isWanted(each.service)))
-      for (const run of currentRuns(pod))
-        if (pod.spec.containers.some(({ name }) => name === run.container))
-          void follower.take({ ...run, service, style: styleOf(service) });
+      for (const run of currentRuns(pod)) {
+        if (!pod.spec.containers.some(({ name }) => name === run.container)) continue;
+        const printed = follower.take({ ...run, service, style: styleOf(service) });
+        // The runs of a schedule appear in their order.
+        if (isFinalPhase(pod.status?.phase)) await printed;
+      }
     if (options.follow !== true) return await follower.ended();
     await Promise.race([context.world.timers.sleep(pollIntervalMs), follower.failed]);
   }
+}
+
+/** A scheduled run that has used up its retries deletes its pod. */
+function hasLostRun({ allPods = [], runs = [] }: Partial<LiveService> = {}): boolean {
+  return runs.some((job) => !allPods.some((pod) => pod.metadata.ownerReferences?.[0]?.uid === job.metadata.uid));
 }
 
 interface Source extends Pick<EndedRun, 'container' | 'pod' | 'podUid' | 'restartCount'> {

@@ -1,16 +1,18 @@
 import {
   canRestartInPlace,
   inStartOrder,
+  isStoppedService,
   type LiveService,
   objectName,
   type RestartFailure,
   replacePods,
+  resolveService,
   restartInPlace,
   restartsWith,
   serviceState,
   templateOf,
 } from '@berth/compose';
-import { awaitServices, deployedServices, followed, serviceNamed } from './deployed-services.ts';
+import { awaitServices, deployedServices, followed } from './deployed-services.ts';
 import { rollOut } from './rollout.ts';
 import { exitCodes, reportRollout, type WaitOptions } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';
@@ -73,19 +75,30 @@ function chosenServices(
   live: ReadonlyMap<string, LiveService>,
   names: readonly string[],
 ): ReadonlyMap<LiveService, ReadonlySet<string> | undefined> {
-  const unfinished = [...live.values()].filter(
-    ({ pods, workload }) => workload.kind !== 'Job' || !serviceState(workload, pods).isCompleted,
-  );
+  const unfinished = [...live.values()]
+    .filter(({ workload }) => workload.kind !== 'CronJob' && !isStoppedService(workload))
+    .filter(({ pods, workload }) => workload.kind !== 'Job' || !serviceState(workload, pods).isCompleted);
+  const stopped = [...live].flatMap(([name, { workload }]) => (isStoppedService(workload) ? name : []));
+  if (names.length === 0 && stopped.length > 0)
+    context.terminal.error(`Warning: stopped services stay stopped until \`berth stack start\`: ${stopped.join(', ')}`);
   if (names.length === 0) return new Map(unfinished.map((service) => [service, undefined]));
   const containers = new Set(names.map(objectName));
   const chosen = new Map<LiveService, ReadonlySet<string> | undefined>(
-    names.map((name) => [serviceNamed(name, live, context), containers]),
+    names.map((name) => [restartable(resolveService(context, live, name).live), containers]),
   );
   // The iteration also visits the entries that it adds.
   for (const { workload } of chosen.keys())
     for (const other of unfinished)
       if (restartsWith(other.workload).includes(workload.metadata.name ?? '')) chosen.set(other, undefined);
   return chosen;
+}
+
+function restartable(service: LiveService): LiveService {
+  const { kind, metadata } = service.workload;
+  if (isStoppedService(service.workload))
+    throw new Error(`${metadata.name} is stopped; \`berth stack start\` starts it`);
+  if (kind === 'CronJob') throw new Error(`${metadata.name} runs on a schedule; \`berth stack run\` runs it now`);
+  return service;
 }
 
 function hasContents({ workload }: LiveService): boolean {

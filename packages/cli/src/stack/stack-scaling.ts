@@ -1,13 +1,15 @@
 import { resources } from '@berth/api';
 import {
   anonymousVolumeAnnotation,
+  isStoppedService,
   type LiveService,
   objectsOf,
   patchWorkload,
+  resolveService,
   templateOf,
   type Workload,
 } from '@berth/compose';
-import { awaitServices, deployedServices, followed, serviceNamed } from './deployed-services.ts';
+import { awaitServices, deployedServices, followed } from './deployed-services.ts';
 import type { WaitOptions } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';
 
@@ -61,7 +63,7 @@ export async function scaleStack(given: StackContext, args: readonly string[], o
 function parseTarget(word: string, live: ReadonlyMap<string, LiveService>, context: StackContext) {
   const [, name, count] = /^([^=]+)=(\d{1,9})$/.exec(word) ?? [];
   if (name === undefined) throw new Error(`expected SERVICE=REPLICAS, such as web=3, got ${JSON.stringify(word)}`);
-  return { service: serviceNamed(name, live, context), replicas: Number(count) };
+  return { service: resolveService(context, live, name).live, replicas: Number(count) };
 }
 
 /** Only the factor 0 stops a service. */
@@ -85,6 +87,8 @@ function obstacleOf(
   replicas: number,
   anonymous: ReadonlyMap<string, string | undefined>,
 ): string | undefined {
+  if (workload.kind === 'CronJob') return 'it runs on a schedule';
+  if (isStoppedService(workload)) return 'it is stopped; run `berth stack start` first';
   if (workload.kind === 'Job') return 'it is a Job';
   if (workload.kind === 'DaemonSet') return 'it runs once on every node';
   const [own] = claimsOf(workload).flatMap((claim) => anonymous.get(claim) ?? []);

@@ -1,11 +1,14 @@
 import { formatAge, podSummary, resources, type Service } from '@berth/api';
 import { pathOf } from '@berth/client';
 import {
+  isStoppedService,
   type LiveService,
   liveServices,
   objectsOf,
   resourceOf,
+  type ScheduleState,
   type StackObject,
+  scheduleState,
   selectorOf,
   serviceLabel,
   serviceState,
@@ -24,7 +27,7 @@ type ListContext = Pick<StackContext, 'client' | 'terminal' | 'world'>;
 /** `berth stack ls`: the stacks of one namespace or of the cluster. A user who may not list all namespaces gets that of the current context. */
 export async function listStacks({ client, terminal }: ListContext, flags: ListFlags = {}): Promise<number> {
   const workloadsIn = async (namespace: string | undefined): Promise<readonly StackObject[]> => {
-    const lists = [resources.deployments, resources.daemonSets, resources.jobs].map((kind) =>
+    const lists = [resources.deployments, resources.daemonSets, resources.jobs, resources.cronJobs].map((kind) =>
       client.json<{ readonly items: readonly StackObject[] }>({
         path: pathOf(resourceOf(kind), namespace),
         query: { labelSelector: stackLabel },
@@ -66,13 +69,13 @@ export async function showStack(context: StackContext, { output }: OutputFlags =
   const services = await liveServices(context);
   if (services.size === 0) throw new Error(`there is no stack ${stack} in the namespace ${context.namespace}`);
   const published = await objectsOf<StackObject & Service>(context, resources.services, selectorOf(stack));
-  const items = [...services].map(([name, live]) => serviceItem(name, live, published));
+  const items = [...services].map(([name, live]) => serviceItem(name, live, published, world.clock.wallMs()));
   if (output === 'json') printJson(terminal, { items });
   else for (const line of serviceTables(items, world.clock.wallMs())) terminal.line(line);
   return items.every(({ state }) => state === 'ready') ? 0 : 1;
 }
 
-function serviceItem(name: string, live: LiveService, published: readonly (StackObject & Service)[]) {
+function serviceItem(name: string, live: LiveService, published: readonly (StackObject & Service)[], nowMs: number) {
   const { note, phase } = stateOf(live);
   const images = templateOf(live.workload).spec?.containers.map(({ image }) => image) ?? [];
   const pods = live.allPods.map((pod) => {
@@ -81,7 +84,8 @@ function serviceItem(name: string, live: LiveService, published: readonly (Stack
     const node = pod.spec.nodeName;
     return { name: podName, status, readyContainers: ready, containers: total, restarts, node, creationTimestamp };
   });
-  return { name, state: phase, replicas: note, ports: portsOf(live.workload, published), images, pods };
+  const schedule = live.workload.kind === 'CronJob' ? scheduleState(live.workload, live.runs ?? [], nowMs) : undefined;
+  return { name, state: phase, replicas: note, ports: portsOf(live.workload, published), images, pods, schedule };
 }
 
 function serviceTables(items: readonly ReturnType<typeof serviceItem>[], nowMs: number): readonly string[] {
@@ -94,14 +98,28 @@ function serviceTables(items: readonly ReturnType<typeof serviceItem>[], nowMs: 
       return [service, name, status, `${readyContainers}/${containers}`, String(restarts), node, age].map(cellText);
     }),
   );
+  const schedules = items.flatMap(({ name, schedule }) =>
+    schedule ? [[name, ...scheduleCells(schedule)].map(cellText)] : [],
+  );
   return [
     ...formatTable([['SERVICE', 'STATE', 'COPIES', 'PORTS', 'IMAGE'], ...rows]),
     '',
+    ...(schedules.length === 0
+      ? []
+      : [...formatTable([['SERVICE', 'SCHEDULE', 'TIME ZONE', 'LAST RUN', 'RESULT', 'NEXT RUN'], ...schedules]), '']),
     ...formatTable([['SERVICE', 'POD', 'STATUS', 'READY', 'RESTARTS', 'NODE', 'AGE'], ...podRows]),
   ];
 }
 
-function stateOf({ autoscaler, pods, workload }: LiveService): ReturnType<typeof serviceState> {
+function scheduleCells({ cron, lastRun, nextRunTime, timeZone }: ScheduleState): readonly string[] {
+  // This locale writes 2026-01-31 03:00.
+  const format = new Intl.DateTimeFormat('sv-SE', { timeZone, dateStyle: 'short', timeStyle: 'short' });
+  const local = (time: string | undefined): string => (time === undefined ? '<none>' : format.format(new Date(time)));
+  return [cron, timeZone, local(lastRun?.startTime), lastRun?.result ?? '<none>', local(nextRunTime)];
+}
+
+function stateOf({ autoscaler, pods, workload }: LiveService): { readonly phase: string; readonly note: string } {
+  if (isStoppedService(workload)) return { phase: 'stopped', note: '0' };
   return serviceState(workload, pods, autoscaler);
 }
 

@@ -77,7 +77,7 @@ export const differences: Readonly<Record<DifferenceId, Difference>> = {
       'Berth restarts it after every failure, and fails a deploy if it keeps failing. After exit code 0, a deploy starts it again only if it has changed, exposes a port or has a bind mount.',
     reason: better('a server whose file lacks `restart` survives a crash and a reboot'),
     places: ({ fields, workload }) =>
-      workload.kind === 'Job' || restartsAlways(fields) ? [] : [atKey(fields, 'restart')],
+      ['Job', 'CronJob'].includes(workload.kind) || restartsAlways(fields) ? [] : [atKey(fields, 'restart')],
     shows: ({ container, workload }) =>
       templateOf(workload).metadata?.annotations?.[restartAnnotationKey(container.name)] !== undefined,
   },

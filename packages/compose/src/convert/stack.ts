@@ -21,6 +21,7 @@ import { type ComposeService, type Conversion, imageName, labelsOf, objectName }
 import { isRefreshed, type PodGroup, podTemplate, sharedService } from './pods.ts';
 import { publishingServices } from './ports.ts';
 import { backendsOf, withHeldRequests } from './routed-workloads.ts';
+import { scheduled } from './schedules.ts';
 import { type DirectoryCopy, type Handover, StackStorage } from './stack-storage.ts';
 import {
   type Condition,
@@ -155,7 +156,7 @@ function convertServices(
     .map((group) => ({ group, template: podTemplate(group, context) }))
     .map(({ group, template }) => ({
       service: group.main,
-      workload: workloadOf(group, template, conversion, optionsOf(group)),
+      workload: scheduled(group, workloadOf(group, template, conversion, optionsOf(group)), { routed, waitsFor }),
     }));
   const workloads = new Map(placeWithData(placed, storage).map((workload) => [workload.metadata.name, workload]));
   const dependencies = podDependencies(groups, waitsFor);

@@ -100,7 +100,7 @@ export function dependencyOf({ isOptional, kind, until }: StartDependency, servi
 /** Records `depends_on.restart` outside the pod template, so that changing it replaces no pod. */
 export function withRestartOrder(workload: Workload, waitsFor: readonly Dependency[]): Workload {
   const names = waitsFor.flatMap(({ restart, service }) => (restart ? objectName(service) : []));
-  if (names.length === 0) return workload;
+  if (names.length === 0 || workload.kind === 'CronJob') return workload;
   const annotations = { ...workload.metadata.annotations, [restartWithAnnotation]: names.join(',') };
   return { ...workload, metadata: { ...workload.metadata, annotations } };
 }

@@ -34,7 +34,10 @@ export type Workload =
 type Form = Exclude<Workload['kind'], 'CronJob'>;
 
 export const autoscaleKey = 'x-berth-autoscale';
+export const scheduleKey = 'x-berth-schedule';
 
+/** A run that is retried for ever would never be reported, and would block the next ones. */
+const scheduledRetries = 3;
 /** The `backoffLimit` of a Job that is retried until it succeeds. */
 const unlimitedRetries = 1_000_000;
 /** The Kubernetes default. It is raised only for a long `minReadySeconds`. */
@@ -173,6 +176,7 @@ function workloadKindOf(
   const deploy = fields.fields('deploy');
   const mode = deploy?.oneOf('mode', ['replicated', 'global', 'replicated-job', 'global-job']);
   if (mode === 'global-job') deploy?.error('mode', 'not supported: global-job');
+  if (fields.has(scheduleKey)) return 'Job';
   if (mode === 'global') return 'DaemonSet';
   return mode === 'replicated-job' || isAwaited || lifetimeOf(fields, { isRouted }) === 'ends' ? 'Job' : 'Deployment';
 }
@@ -300,5 +304,5 @@ function backoffLimitOf(fields: Fields): number {
   const attempts = fields.fields('deploy')?.fields('restart_policy')?.whole('max_attempts');
   const written = /^on-failure:(\d+)$/.exec(fields.text('restart') ?? '')?.[1];
   // In Docker, 0 means no limit.
-  return (attempts ?? Number(written ?? 0)) || unlimitedRetries;
+  return (attempts ?? Number(written ?? 0)) || (fields.has(scheduleKey) ? scheduledRetries : unlimitedRetries);
 }

@@ -1,4 +1,11 @@
-import { type ApiObject, type HorizontalPodAutoscaler, lastApplied, resources, withLastApplied } from '@berth/api';
+import {
+  type ApiObject,
+  type HorizontalPodAutoscaler,
+  isStopped,
+  lastApplied,
+  resources,
+  withLastApplied,
+} from '@berth/api';
 import type { Workload } from '../convert/workloads.ts';
 
 export function isAutoscaler(object: ApiObject): object is HorizontalPodAutoscaler {
@@ -22,7 +29,8 @@ export function withStartingReplicas(
   const least = autoscalerOf(workload, objects)?.spec.minReplicas;
   if (least === undefined || workload.kind !== 'Deployment') return workload;
   const sized = (replicas: number): Workload => ({ ...workload, spec: { ...workload.spec, replicas } });
-  if (live?.kind !== 'Deployment' || (live.spec.replicas === 0 && least > 0)) return sized(Math.max(1, least));
+  if (live?.kind !== 'Deployment' || (live.spec.replicas === 0 && least > 0) || isStopped(live))
+    return sized(Math.max(1, least));
   // An apply resets a field that the previous one has set and it omits.
   const { spec } = (lastApplied(live) ?? {}) as { readonly spec?: { readonly replicas?: number } };
   return spec?.replicas === undefined ? workload : sized(live.spec.replicas ?? 1);

@@ -21,7 +21,11 @@ export function scheduleState({ metadata, spec, status }: CronJob, jobs: readonl
   const { schedule: cron, suspend, timeZone = 'UTC' } = spec;
   const lastRun = jobs
     .filter((job) => job.metadata.ownerReferences?.some(({ uid }) => uid === metadata.uid))
-    .map(runOf)
+    .map((job) => ({
+      name: job.metadata.name ?? '',
+      startTime: job.metadata.creationTimestamp ?? '',
+      result: runResult(job),
+    }))
     .toSorted((one, other) => one.startTime.localeCompare(other.startTime))
     .at(-1);
   const state = { cron, timeZone, ...(lastRun && { lastRun }) };
@@ -34,8 +38,7 @@ export function scheduleState({ metadata, spec, status }: CronJob, jobs: readonl
   return nextMs === undefined ? state : { ...state, nextRunTime: formatTime(nextMs) };
 }
 
-function runOf({ metadata: { creationTimestamp = '', name = '' }, status }: Job): ScheduledRun {
+export function runResult({ status }: Job): ScheduledRun['result'] {
   const has = (type: string) => status?.conditions?.some((each) => each.type === type && each.status === 'True');
-  const result = has('Complete') ? 'succeeded' : has('Failed') ? 'failed' : 'running';
-  return { name, startTime: creationTimestamp, result };
+  return has('Complete') ? 'succeeded' : has('Failed') ? 'failed' : 'running';
 }

@@ -1,6 +1,7 @@
 import {
   type HorizontalPodAutoscaler,
   isPodReady,
+  isStopped,
   type Job,
   type Pod,
   type StatefulSet,
@@ -9,6 +10,7 @@ import {
 } from '@berth/api';
 import type { Workload } from '../convert/workloads.ts';
 import { type FailingContainer, isDoneContainer, type PodProblem, podProblem } from './pod-problem.ts';
+import { runResult } from './schedule-state.ts';
 
 /** A stack has no StatefulSet, but `berth apply --wait` follows one in the same way. */
 export type RolledOutWorkload = Workload | (StatefulSet & { readonly kind: 'StatefulSet' });
@@ -29,6 +31,11 @@ export interface ServiceState {
   readonly failingContainer?: FailingContainer;
   /** A replica runs and has not been healthy yet. Even in the phase `failed`, it may only be slow. */
   readonly isStarting?: true;
+}
+
+/** Whether a user or a restore has stopped the service. A Job that has finished keeps its result. */
+export function isStoppedService(workload: Workload): boolean {
+  return isStopped(workload) && (workload.kind !== 'Job' || runResult(workload) === 'running');
 }
 
 /** Derives the state from a workload and its newest pods. */
@@ -62,6 +69,7 @@ export function serviceState(
     return { ...common, phase: 'failed', note: count.failure, ...failedContainerOf(activePods) };
   const sleep =
     autoscaler &&
+    !isStopped(workload) &&
     wakesOnRequest(autoscaler) &&
     (workload.kind === 'Deployment' || workload.kind === 'StatefulSet') &&
     sleepStateOf({ autoscaler, workload });

@@ -7,6 +7,7 @@ import { contentKey, isContent } from './content-versions.ts';
 import { hasDueRestarts, restartDependents } from './dependent-restarts.ts';
 import type { DeployContext } from './deploy-context.ts';
 import { deferredChanges, type HeldRoute, heldRoutes, interimObjects, referencesOf } from './held-routes.ts';
+import { isHeldSchedule, releasedSchedules } from './held-schedules.ts';
 import { settleRelease } from './release-history.ts';
 import { isRolledOut, serviceState } from './service-state.ts';
 import { isPolicy, isRouting, stackMembers } from './stack-kinds.ts';
@@ -23,7 +24,7 @@ import {
   widened,
 } from './stack-transition.ts';
 import { type LiveService, liveServices } from './stack-view.ts';
-import { recordDeferred, write } from './stack-writes.ts';
+import { applyStarted, recordDeferred, write } from './stack-writes.ts';
 
 const pollIntervalMs = 500;
 
@@ -42,6 +43,8 @@ export async function finishDeploy(
   const held = heldRoutes(context, plan);
   if (isOvertaken(plan, interimObjects(plan, held), members))
     return context.terminal.error('Warning: another deploy has changed the stack meanwhile; nothing was pruned');
+  for (const workload of outcome === undefined ? [] : await releasedSchedules(context, plan, outcome))
+    context.terminal.line(`${nameOf(workload, context)} ${await applyStarted(context, workload)}`);
   if (outcome !== undefined) await settleRelease(context, plan, outcome);
   const decided = await planRemoval(context, surplus, outcome ?? 'unknown', outcome === 'succeeded' ? deferred : []);
   const displaced = displacedObjects(surplusObjects(context, plan, plan.members), plan);
@@ -54,6 +57,7 @@ export async function finishDeploy(
       serviceState(workload, allPods).isStarted || valuesAt(workload, 'spec.replicas').includes(0),
   );
   const isOpen =
+    plan.services.some(({ workload }) => isHeldSchedule(workload, plan)) ||
     decided.some(({ action }) => action === 'postpone') ||
     (hasStarted && ![...deferred, ...moved, ...stopped].every(isContent));
   if (outcome === undefined && (isOpen || (await hasDueRestarts(context, plan))))
@@ -188,6 +192,7 @@ function isOvertaken(plan: StackPlan, written: readonly ApiObject[], members: re
   return members.some((member) => {
     const own = wanted.get(contentKey(member));
     if (own === undefined) return !earlier.has(contentKey(member)) && lastApplied(member) !== undefined;
+    if (isHeldSchedule(own, plan)) return !hasAppliedTemplate(member, previous(own, plan) ?? own);
     if (!isRouting(member)) return !hasAppliedTemplate(member, own);
     const interim = written.filter((each) => contentKey(each) === contentKey(own)).map((each) => widened(each, plan));
     const stored = appliedRouting(member);
@@ -200,7 +205,8 @@ export function hasAppliedTemplate(stored: ApiObject, own: ApiObject): boolean {
   return deepEqual(appliedTemplate(stored), appliedTemplate(withLastApplied(own, undefined)));
 }
 
-async function awaitOutcome(context: DeployContext, { services }: StackPlan): Promise<RolloutOutcome> {
+async function awaitOutcome(context: DeployContext, plan: StackPlan): Promise<RolloutOutcome> {
+  const services = plan.services.filter(({ workload }) => workload.kind !== 'CronJob');
   context.terminal.line(`waiting up to ${pruneWaitSeconds} s for the rollout, to complete the deploy`);
   for (let waitedMs = 0; waitedMs < pruneWaitSeconds * 1_000; waitedMs += pollIntervalMs) {
     await context.world.timers.sleep(pollIntervalMs);

@@ -12,6 +12,7 @@ import {
   type PodTemplateSpec,
   type ReplicaSet,
   resources,
+  revisionTemplate,
   servingRevisions,
 } from '@berth/api';
 import { noneIfForbidden, pathOf } from '@berth/client';
@@ -30,6 +31,8 @@ export interface LiveService<T extends RolledOutWorkload = Workload> {
   readonly allPods: readonly Pod[];
   /** A revision has completed, and serves again if an update fails. */
   readonly hasProvenRevision?: boolean;
+  /** The stable revision, whose template differs from that of the spec during and after a failed update. */
+  readonly serving?: { readonly template: PodTemplateSpec; readonly pods: readonly Pod[] } | undefined;
   /** The Jobs of a scheduled service. */
   readonly runs?: readonly Job[];
   /** Absent also if the user may not list autoscalers. */
@@ -76,20 +79,26 @@ export async function liveServices(
         metadata.labels?.[serviceLabel] === name && (metadata.ownerReferences?.[0]?.kind ?? owner) === owner,
     );
     const autoscaler = autoscalers.find(({ spec }) => spec.scaleTargetRef.name === name);
-    const hasProvenRevision =
-      workload.kind !== 'Job' &&
-      workload.kind !== 'CronJob' &&
-      history.some(isProven) &&
-      isProven(servingRevisions(workload, history, own).stable);
+    const stable =
+      workload.kind === 'Job' || workload.kind === 'CronJob' || history.length === 0
+        ? undefined
+        : servingRevisions(workload, history, own).stable;
+    const serving = stable && { template: revisionTemplate(stable), pods: own.filter((pod) => isOf(stable, pod)) };
     const runs = jobs.filter(({ metadata }) => metadata.ownerReferences?.[0]?.uid === workload.metadata.uid);
     services.set(name, {
       ...liveServiceOf(workload, own, { replicaSets, revisions }),
       autoscaler,
-      hasProvenRevision,
+      hasProvenRevision: isProven(stable),
+      serving,
       runs,
     });
   }
   return services;
+}
+
+function isOf(revision: ControllerRevision | ReplicaSet, pod: Pod): boolean {
+  const label = 'revision' in revision ? revisionLabel : hashLabel;
+  return pod.metadata.labels?.[label] === revision.metadata.labels?.[label];
 }
 
 interface Revisions {

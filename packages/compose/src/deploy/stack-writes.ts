@@ -2,6 +2,7 @@ import {
   type ApiObject,
   autoRollbackAnnotation,
   hasAutoRollback,
+  stoppedAnnotation,
   volumeHandoverAnnotation,
   waitsForWorkloads,
   workloadMarksOf,
@@ -16,6 +17,7 @@ import { autoscalerOf, isAutoscaler, replicasRelease } from './autoscaled-replic
 import { contentKey, contentsOf, isVersion, plainKey, withExternalVersions } from './content-versions.ts';
 import type { DeployContext } from './deploy-context.ts';
 import { deferredChanges, type HeldRoute, heldRoutes, interimObjects } from './held-routes.ts';
+import { isHeldSchedule } from './held-schedules.ts';
 import { type CheckedPlan, checkPlan } from './plan-checks.ts';
 import { isLogin } from './release-content.ts';
 import { recordRelease } from './release-history.ts';
@@ -177,12 +179,14 @@ async function applyWorkloads(
   for (const service of [...others, ...skipped]) {
     if (service === skipped[0]) await removeWaitingPods(context, plan);
     const { workload } = service;
-    const { outcome } = await applyObject(context, manifestOf(workload), { dryRun: false });
+    if (isHeldSchedule(workload, plan)) continue;
+    const outcome = await applyStarted(context, workload);
     const release = autoscalerOf(workload, plan.shared) && replicasRelease(workload, namespace);
     if (release !== undefined) await patchWorkload(context, workload, '', release);
     if (isRetried(service) && workload.kind !== 'Job') await restartPods(context, workload);
     if (isRetried(service)) terminal.line(`${nameOf(workload, context)} ${restartReason(plan, service)}`);
-    else if (!wait) terminal.line(`${nameOf(workload, context)} ${outcome}`);
+    else if (!wait || (workload.kind === 'CronJob' && outcome !== 'unchanged'))
+      terminal.line(`${nameOf(workload, context)} ${outcome}`);
   }
 }
 
@@ -198,6 +202,14 @@ async function removeWaitingPods(context: DeployContext, plan: StackPlan): Promi
     if (!live.some(({ allPods, pods }) => allPods.some((pod) => waitsForWorkloads(pod) && !pods.includes(pod)))) return;
     await context.world.timers.sleep(pollIntervalMs);
   }
+}
+
+/** A deploy also starts a stopped service. The new template comes first, so that the old one does not run meanwhile. */
+export async function applyStarted(context: DeployContext, workload: Workload): Promise<string> {
+  const { after, outcome } = await applyObject(context, manifestOf(workload), { dryRun: false });
+  if (after.metadata.annotations?.[stoppedAnnotation] === undefined) return outcome;
+  await patchWorkload(context, workload, '', { metadata: { annotations: { [stoppedAnnotation]: null } } });
+  return 'started';
 }
 
 /** As `kubectl rollout restart` does it. A later deploy keeps the annotation. */

@@ -109,7 +109,7 @@ function failureOf(bytes: Buffer): ReturnType<typeof statusError> {
 function message(request: StreamRequest): agentV1.OpenTunnel['request'] {
   switch (request.kind) {
     case 'exec':
-      return { $case: 'exec', value: { ...request, command: [...request.command] } };
+      return { $case: 'exec', value: { ...request, command: [...request.command], settings: request.settings } };
     case 'attach':
       return { $case: 'attach', value: request };
     case 'connect':

@@ -1,4 +1,4 @@
-import type { ChannelEnd } from '@berth/wire';
+import { type agentV1, type ChannelEnd } from '@berth/wire';
 import type { LogsTunnel } from './tunnel-port.ts';
 
 /** Mirrors berth.agent.v1.ExecRequest. */
@@ -11,7 +11,10 @@ export interface ExecStream {
   readonly stdout: boolean;
   readonly stderr: boolean;
   readonly tty: boolean;
+  readonly settings?: ExecSettings | undefined;
 }
+
+export type ExecSettings = agentV1.ExecSettings;
 
 /** Mirrors berth.agent.v1.AttachRequest. */
 export interface AttachStream {

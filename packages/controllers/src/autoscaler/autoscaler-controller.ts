@@ -1,5 +1,6 @@
 import {
   type HorizontalPodAutoscaler,
+  isStopped,
   matchesLabels,
   type Pod,
   parseTime,
@@ -7,9 +8,11 @@ import {
   type Stored,
   scaledToZeroCondition,
   scalingDecisionText,
+  stoppedAnnotation,
   type WakeableWorkload,
   wakeFailedReason,
   wakesOnRequest,
+  withAnnotationPatch,
   withWorkloadMarks,
 } from '@berth/api';
 import { findCondition } from '../conditions.ts';
@@ -142,7 +145,7 @@ function evaluate(autoscaler: Autoscaler, view: View, now: Now): readonly Write[
   }
   const { maxReplicas, minReplicas = 1 } = autoscaler.spec;
   const { replicas } = target;
-  if (replicas === 0 && minReplicas !== 0) {
+  if (replicas === 0 && (minReplicas !== 0 || isStopped(target.resized(0)))) {
     const why = 'scaling is disabled since the replica count of the target is zero';
     const conditions = [gotScale, inactive('ScalingDisabled', why)];
     return evaluationWrites(autoscaler, { conditions, currentReplicas: 0, desiredReplicas: 0 }, now);
@@ -330,7 +333,10 @@ function rescale({
     {
       kind: 'update',
       resource,
-      object: withWorkloadMarks(target.resized(to), { isSleeping: to === 0 && wakesOnRequest(autoscaler) }),
+      // A user who starts a stopped workload by scaling it leaves the annotation behind.
+      object: withWorkloadMarks(withAnnotationPatch(target.resized(to), { [stoppedAnnotation]: null }), {
+        isSleeping: to === 0 && wakesOnRequest(autoscaler),
+      }),
       event,
     },
     ...evaluationWrites(autoscaler, findings, now),

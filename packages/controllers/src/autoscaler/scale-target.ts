@@ -1,6 +1,7 @@
 import {
   type ApiObject,
   type HorizontalPodAutoscaler,
+  isOneOff,
   type LabelRequirements,
   type LabelSelector,
   matchesLabels,
@@ -86,5 +87,5 @@ export function podsOf({ selector }: ScaleTarget, namespace: string | undefined,
   return view
     .of(resources.pods)
     .list(namespace)
-    .filter(({ metadata }) => matchesLabels(selector, metadata.labels));
+    .filter((pod) => matchesLabels(selector, pod.metadata.labels) && !isOneOff(pod));
 }

@@ -1,4 +1,4 @@
-import { type CronJob, formatTime, parseTime, type Stored, scheduleSinceAnnotation } from '@berth/api';
+import { type CronJob, formatTime, isStopped, parseTime, type Stored, scheduleSinceAnnotation } from '@berth/api';
 import type { Now } from '../controller.ts';
 import { isInFuture } from '../stored-time.ts';
 
@@ -11,7 +11,8 @@ export interface SchedulePeriod {
 }
 
 export function schedulePeriod({ metadata, spec, status }: Stored<CronJob>, now: Now): SchedulePeriod {
-  const schedule = `${spec.timeZone ?? 'UTC'} ${spec.schedule}`;
+  // A stopped service does not make up for its runs when it starts again.
+  const schedule = isStopped({ metadata, spec }) ? 'stopped' : `${spec.timeZone ?? 'UTC'} ${spec.schedule}`;
   // A CronJob without the annotation is new, or was stored by an earlier release.
   const recorded = metadata.annotations?.[scheduleSinceAnnotation] ?? `${metadata.creationTimestamp} ${schedule}`;
   const [since = ''] = recorded.split(' ', 1);

@@ -1,6 +1,7 @@
 import {
   type DaemonSet,
   type DaemonSetStatus,
+  isStopped,
   type Pod,
   type PodTemplateSpec,
   resources,
@@ -45,7 +46,7 @@ export const daemonSetController: Controller = setController<Stored<DaemonSet>>(
   kind: daemonSets,
   watches: [{ resource: nodes.resource, keys: daemonSetsOfNode }],
   replace,
-  wantsReplica: (_set, templates, view) => templates.some((each) => fitsAnyNode(each, view)),
+  wantsReplica: (set, templates, view) => !isStopped(set) && templates.some((each) => fitsAnyNode(each, view)),
   podOf: (set, label, template) => daemonPod(set, 'dry-run', label, template),
   rejectionText: (_set, _pod, why) => `Error creating: ${why}`,
 });
@@ -109,7 +110,7 @@ function outdatedOnTaintedNodes(daemonSet: Stored<DaemonSet>, nodeStates: readon
     .flatMap((nodeState) => nodeState.pods.filter(({ isUpdated }) => !isUpdated).map(({ pod }) => pod));
 }
 
-function podsByNode({ pods, replicas, template, view }: Target): readonly NodePods[] {
+function podsByNode({ pods, replicas, template, view, workload }: Target): readonly NodePods[] {
   const active = replicas.filter(({ pod }) => isActive(pod)).toSorted((one, other) => compareAge(one.pod, other.pod));
   const byNode = Map.groupBy(active, ({ pod }) => targetNode(pod));
   const left = new Set(pods.filter((pod) => isFinished(pod) !== isDeleting(pod)).map(targetNode));
@@ -118,7 +119,7 @@ function podsByNode({ pods, replicas, template, view }: Target): readonly NodePo
     .list()
     .map((node) => ({
       name: node.metadata.name,
-      ...nodeFit(template, node),
+      ...(isStopped(workload) ? { shouldRun: false, mayStay: false } : nodeFit(template, node)),
       isNodeReady: isUp(node),
       hasLeftoverPod: left.has(node.metadata.name),
       pods: byNode.get(node.metadata.name) ?? [],

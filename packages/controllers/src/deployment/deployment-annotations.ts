@@ -7,6 +7,7 @@ import {
   restoreIncompleteAnnotation,
   revisionAnnotation,
   type Stored,
+  stoppedAnnotation,
   workloadMarksPatch,
 } from '@berth/api';
 import { type Annotations, revisionIn } from '../deployment-revision.ts';
@@ -26,6 +27,7 @@ const notCopied: ReadonlySet<string> = new Set([
   maxReplicasAnnotation,
   restoreIncompleteAnnotation,
   imageDigestsAnnotation,
+  stoppedAnnotation,
   ...Object.keys(workloadMarksPatch({ isSleeping: false, stableHash: '', stableSeen: '', deferred: '' })),
 ]);
 

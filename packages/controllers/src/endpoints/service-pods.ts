@@ -1,6 +1,7 @@
 import {
   checkEndpointAddress,
   isIpAddress,
+  isOneOff,
   type Pod,
   resources,
   type Service,
@@ -26,7 +27,10 @@ export function podsBehind(service: Stored<Service>, view: Pick<View, 'of'>): re
 }
 
 function selectedPods({ metadata, spec }: Stored<Service>, view: Pick<View, 'of'>): readonly Stored<Pod>[] {
-  return view.of(resources.pods).labelled(metadata.namespace ?? '', spec.selector ?? {});
+  return view
+    .of(resources.pods)
+    .labelled(metadata.namespace ?? '', spec.selector ?? {})
+    .filter((pod) => !isOneOff(pod));
 }
 
 /** A Service without ports only gives its pods a name. */

@@ -1,4 +1,5 @@
 import {
+  behavesAsDocker,
   configHashAnnotation,
   type DaemonSet,
   type Deployment,
@@ -87,6 +88,11 @@ export function hasPassedJobs(revision: AnyObject | undefined): boolean {
 export function hasRevisionStarted(pod: Stored<Pod>, view: View): boolean {
   const owner = controllerOf(pod);
   if (owner === undefined) return false;
+  if (owner.kind === 'Job') {
+    // A deploy writes the CronJob of a stack only after the stack's Jobs have succeeded.
+    const job = view.of(resources.jobs).get(keyOf(pod.metadata.namespace, owner.name));
+    return behavesAsDocker(pod.metadata) && job !== undefined && controllerOf(job)?.kind === 'CronJob';
+  }
   const label = revisionOfPod(pod);
   const revision =
     owner.kind === 'ReplicaSet'

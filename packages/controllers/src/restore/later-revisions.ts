@@ -1,5 +1,7 @@
 import {
   type Deployment,
+  isOneOff,
+  isStopped,
   type RestoreWorkload,
   recordsProof,
   resources,
@@ -35,10 +37,14 @@ export function leftoversOf(namespace: string, workloads: readonly RestoreWorklo
   const stopping = view
     .of(pods)
     .list(namespace)
-    .filter((pod) => !isFinished(pod) && hasStoppedOwner(pod, view));
+    .filter((pod) => !isFinished(pod) && (isOneOff(pod) || hasStoppedOwner(pod, view)));
+  const oneOffs = stopping.filter((pod) => isOneOff(pod) && !isDeleting(pod));
   return {
     objects: [...new Set([...later.flatMap(({ objects }) => objects), ...stopping])],
-    writes: later.flatMap(({ writes }) => writes),
+    writes: [
+      ...later.flatMap(({ writes }) => writes),
+      ...oneOffs.map((pod) => podDeletion(pod, 'VolumeRestore', 'A one-off command is not in the restored backup')),
+    ],
   };
 }
 
@@ -101,7 +107,7 @@ function hasStoppedOwner(object: AnyObject, view: View): boolean {
   return owners.some((each) => {
     if (typeof each !== 'object') return each === 'deleted';
     const spec = (each as Stored<Deployment>).spec as { readonly replicas?: number; readonly parallelism?: number };
-    return (spec.replicas ?? spec.parallelism) === 0;
+    return (spec.replicas ?? spec.parallelism) === 0 || isStopped(each);
   });
 }
 

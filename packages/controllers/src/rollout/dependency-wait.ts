@@ -1,6 +1,7 @@
 import {
   isLastProven,
   isProven,
+  isStopped,
   marksOf,
   type PodDependency,
   type RevisionMarks,
@@ -31,7 +32,12 @@ export function dependencyHold<R extends Revision>(rollout: Rollout<R>): Hold<R>
   const { now, revisions, serving, view, workload } = rollout;
   const { restart, stable } = serving;
   const [next, template] = restart ? [serving.candidate, restart] : [serving.current, workload.spec.template];
-  if (workload.spec.replicas === 0 || verdictOf(next) !== undefined || startDependencies(template).length === 0)
+  if (
+    workload.spec.replicas === 0 ||
+    isStopped(workload) ||
+    verdictOf(next) !== undefined ||
+    startDependencies(template).length === 0
+  )
     return undefined;
   const { job } = marksOf(next);
   // The command that has returned to this revision may still create its Job.

@@ -1,4 +1,11 @@
-import { marksOf, type RestoreWorkload, revisionTemplate, withWorkloadMarks } from '@berth/api';
+import {
+  marksOf,
+  oneOffLabel,
+  type RestoreWorkload,
+  revisionTemplate,
+  stoppedAnnotation,
+  withWorkloadMarks,
+} from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { FakeCluster } from '../../../../test/support/controllers/fake-cluster.ts';
 import {
@@ -176,4 +183,24 @@ test('a revision and a pod that are being deleted are waited for without further
     web.cluster.apply(leftovers());
     expect([leftovers().objects.length, leftovers().writes]).toEqual([finalizers.length || 3, []]);
   }
+});
+
+test('the pods of a stopped DaemonSet are waited for', () => {
+  const { web } = backedUp('DaemonSet');
+  web.cluster.edit(web.resource, 'default/web', (old) => ({
+    spec: { template: old.spec.template },
+    metadata: { ...old.metadata, annotations: { [stoppedAnnotation]: 'restore' } },
+  }));
+  expect(leftoversOf('default', [], web.cluster).objects).toHaveLength(3);
+});
+
+test('a one-off pod is deleted once, and waited for', () => {
+  const cluster = new FakeCluster();
+  const metadata = { name: 'a', namespace: 'default', labels: { [oneOffLabel]: 'true' }, finalizers: ['a.test/keep'] };
+  cluster.create('pods', { metadata, spec: { containers: [] } });
+  cluster.apply(leftoversOf('default', [], cluster));
+  expect(leftoversOf('default', [], cluster)).toMatchObject({
+    objects: [{ metadata: { deletionTimestamp: expect.any(String) } }],
+    writes: [],
+  });
 });

@@ -2,6 +2,7 @@
 import {
   defaultHostname,
   hasDockerResolver,
+  isOneOff,
   type Pod,
   parseIpv4,
   replicaNumber,
@@ -18,6 +19,8 @@ export interface DockerClient {
   readonly namespace: string;
   readonly podName: string;
   readonly replicaOf: StackServiceName | undefined;
+  /** It has the networks of `replicaOf`, but none of its names. */
+  readonly isOneOff?: boolean;
   /** They replace the node's upstream servers. */
   readonly relays: readonly DnsRelay[] | undefined;
 }
@@ -26,7 +29,14 @@ export interface DockerClient {
 export function dockerClientOf(pod: Pod, address: string): DockerClient | undefined {
   if (!hasDockerResolver(pod)) return undefined;
   const { labels, name = '', namespace = '' } = pod.metadata;
-  return { address, namespace, podName: name, replicaOf: stackServiceOf(labels), relays: dnsRelaysOf(pod) };
+  return {
+    address,
+    namespace,
+    podName: name,
+    replicaOf: stackServiceOf(labels),
+    isOneOff: isOneOff(pod),
+    relays: dnsRelaysOf(pod),
+  };
 }
 
 /** The entry of a name of the cluster domain. A replica finds itself there before the servers list it. */
@@ -145,7 +155,7 @@ function isOnNetwork(service: agentV1.ServiceEntry | undefined, network: string)
 }
 
 function selects({ namespace, stack }: agentV1.ServiceEntry, client: DockerClient): boolean {
-  if (stack === undefined || namespace !== client.namespace) return false;
+  if (stack === undefined || namespace !== client.namespace || client.isOneOff) return false;
   return stack.stack === client.replicaOf?.stack && stack.service === client.replicaOf.service;
 }
 

@@ -5,6 +5,7 @@ import type { World } from '@berth/world';
 import type Docker from 'dockerode';
 import { belongsToContainer } from '../host/process-owner.ts';
 import type { AttachRequest, LiveProcess, LogChunk, OpenExecRequest, TerminalSize } from './engine.ts';
+import { finishedProcess } from './finished-process.ts';
 
 /** The bounds of the polling interval for a command's exit, after its output has closed. */
 const pollMsMin = 5;
@@ -26,15 +27,24 @@ export async function openDockerExec(
   docker: Docker,
   world: World,
   containerId: string,
-  { command, stdin, stdout, stderr, tty }: OpenExecRequest,
+  { command, settings, stdin, stdout, stderr, tty }: OpenExecRequest,
 ): Promise<LiveProcess> {
+  if (settings?.listsProcesses) {
+    const { Processes: rows, Titles: titles } = await docker.getContainer(containerId).top();
+    return finishedProcess(JSON.stringify([titles, ...(rows ?? [])]), 0);
+  }
   const exec = await docker.getContainer(containerId).exec({
     Cmd: [...command],
     AttachStdin: stdin,
     AttachStdout: stdout,
     AttachStderr: stderr && !tty,
     Tty: tty,
+    ...(settings && { Env: [...settings.environment], WorkingDir: settings.workingDirectory, User: settings.user }),
   });
+  if (settings?.isDetached) {
+    (await exec.start({ Detach: true })).resume();
+    return finishedProcess('', 0);
+  }
   const stream = await exec.start({ hijack: true, stdin, Tty: tty });
   return {
     ...streamsOf(stream, tty),

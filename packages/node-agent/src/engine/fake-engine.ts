@@ -20,7 +20,8 @@ import type {
   RegistryCredentials,
 } from './engine.ts';
 import { EngineError } from './engine-error.ts';
-import { type FakeProgram, finishedProcess } from './fake-process.ts';
+import type { FakeProgram } from './fake-process.ts';
+import { finishedProcess } from './finished-process.ts';
 
 export interface FakeEngineOptions {
   readonly world: World;

@@ -1,4 +1,4 @@
-import type { ExecResult, LiveProcess } from './engine.ts';
+import type { ExecResult } from './engine.ts';
 
 /** How the program of an image behaves. */
 export interface FakeProgram {
@@ -11,19 +11,4 @@ export interface FakeProgram {
   readonly ignoresSignals?: boolean;
   readonly output?: string;
   exec?(command: readonly string[]): ExecResult;
-}
-
-/** A process that has already written all of its output and exited. */
-export function finishedProcess(output: string, exitCode: number | undefined): LiveProcess {
-  return {
-    output: (async function* () {
-      yield { stream: 'stdout' as const, bytes: new TextEncoder().encode(output) };
-    })(),
-    outlivesClient: false,
-    write: () => undefined,
-    endInput: () => undefined,
-    resize: async () => undefined,
-    exitCode: async () => exitCode,
-    abandon: async () => undefined,
-  };
 }

@@ -1,4 +1,4 @@
-import { type Pod, stackServiceOf } from '@berth/api';
+import { isOneOff, type Pod, stackServiceOf } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import { anyPortRules } from './endpoint-chains.ts';
 import type { Reach } from './endpoint-choice.ts';
@@ -48,7 +48,7 @@ export class StackAddresses {
   /** The addresses of the pod's service, the most recently used first. */
   addressesFor(pod: Pod | undefined): readonly string[] {
     const { labels, namespace } = pod?.metadata ?? {};
-    const name = stackServiceOf(labels);
+    const name = isOneOff(pod) ? undefined : stackServiceOf(labels);
     const [entry] = name === undefined ? [] : this.#index.get(`service ${namespace}/${name.stack}/${name.service}`);
     return entry?.stack?.own?.addresses.toReversed() ?? [];
   }
@@ -59,7 +59,11 @@ export class StackAddresses {
         const name = stackServiceOf(metadata.labels);
         return name === undefined
           ? []
-          : { address, service: name.service, stack: `${metadata.namespace}/${name.stack}` };
+          : {
+              address,
+              service: isOneOff({ metadata }) ? '' : name.service,
+              stack: `${metadata.namespace}/${name.stack}`,
+            };
       })
       .sort((left, right) => (left.address < right.address ? -1 : 1));
     return [...Map.groupBy(members, ({ stack }) => stack)].flatMap(([stack, own]) =>

@@ -1,4 +1,4 @@
-import { backoffDelay, type Pod, secondsToMs } from '@berth/api';
+import { awaitsAttach, backoffDelay, type Pod, secondsToMs } from '@berth/api';
 import { matchesSpec } from '../pod-model/config-hash.ts';
 import type { ObservedMember } from '../pod-model/observed-container.ts';
 import { isRunningMember, type ObservedSandbox } from '../pod-model/observed-container.ts';
@@ -248,7 +248,8 @@ function planStart(
   if (usable === undefined || isStarting(situation, member)) return;
   const isCurrent = member.identity.sandboxId === usable.sandbox.id && matchesSpec(member, container.spec);
   if (!isCurrent) draft.add({ kind: 'remove', containerId: member.id });
-  else if (usable.isOpen) draft.add({ kind: 'start-container', containerId: member.id, container });
+  else if (usable.isOpen && !awaitsAttach(situation.goal.pod))
+    draft.add({ kind: 'start-container', containerId: member.id, container });
 }
 
 /** A running container stays unless it belongs to another sandbox, has been redefined, is unhealthy or is to be restarted. */

@@ -1,6 +1,6 @@
 import type { Server } from 'node:http';
 import { type Duplex, duplexPair } from 'node:stream';
-import { ApiError, badRequest } from '@berth/api';
+import { ApiError, awaitsAttach, badRequest } from '@berth/api';
 import { type agentV1, type ChannelSocket, channel } from '@berth/wire';
 import type { World } from '@berth/world';
 import type { LogChunk } from '../engine/engine.ts';
@@ -70,9 +70,14 @@ async function dispatch(options: StreamRequestOptions, client: ChannelSocket, re
     case 'exec':
       await options.untilResumed?.(runningId(options, request.value));
       return serveProcess(client, engine.openExec(runningId(options, request.value), request.value));
-    case 'attach':
+    case 'attach': {
+      const { container, podUid } = request.value;
+      const [newest] = options.members(podUid, container);
+      if (newest?.state.kind === 'created' && awaitsAttach(options.find(podUid)?.pod))
+        return serveProcess(client, engine.attach(newest.id, request.value));
       await options.untilResumed?.(runningId(options, request.value));
       return serveProcess(client, engine.attach(runningId(options, request.value), request.value));
+    }
     case 'connect': {
       const { podUid, port } = request.value;
       if (podUid === '' && port === 0) return serveConnection(client, connectionTo(options.pages));

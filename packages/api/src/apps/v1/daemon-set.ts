@@ -6,6 +6,7 @@ import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../..
 import { ageColumn, nameColumn, numberColumn, orNone, textColumn } from '../../kind/table-column.ts';
 import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.ts';
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
+import { isStopped } from '../../rollout/stopped-workloads.ts';
 import { deepEqual } from '../../schema/deep-equal.ts';
 import { filled, required } from '../../schema/field.ts';
 import { int32, int64, intOrString, list, nested, text, time } from '../../schema/field-builder.ts';
@@ -188,7 +189,8 @@ export const daemonSet: Kind<DaemonSet> = kind({
     const generation = templateGeneration(old.metadata) + Number(!deepEqual(spec.template, old.spec.template));
     metadata.annotations = { ...metadata.annotations, [templateGenerationAnnotation]: String(generation) };
   },
-  specChanged: specDiffers,
+  // Dependents must not take the status of a stopped DaemonSet for that of the started one.
+  specChanged: (one, other) => specDiffers(one, other) || isStopped(one) !== isStopped(other),
   checkClientStatus: checkCollisionCount,
   checkCreate: (object, errors) => checkRolloutAnnotations('DaemonSet', object, errors),
   checkUpdate: (object, old, errors) => checkRolloutAnnotations('DaemonSet', object, errors, old),

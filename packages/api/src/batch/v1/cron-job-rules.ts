@@ -16,7 +16,7 @@ export function checkCronJob(
     errors.invalid('timeZone', timeZone, `unknown time zone ${timeZone}`);
 }
 
-function isTimeZone(name: string): boolean {
+export function isTimeZone(name: string): boolean {
   if (name === '' || name.toLowerCase() === 'local') return false;
   try {
     new Intl.DateTimeFormat('en', { timeZone: name });

@@ -1,4 +1,4 @@
-import { badRequest } from '@berth/api';
+import { agentLacks, badRequest, resources } from '@berth/api';
 import { type Query, queryFlag, queryText } from '@berth/registry';
 import type { ApiResponse } from '../../http/api-response.ts';
 import type { AttachStream, ExecStream } from '../../http/stream-port.ts';
@@ -14,6 +14,7 @@ import type { ApiCall } from '../api-call.ts';
 import { podOf } from '../objects/object-handlers.ts';
 import { takeNodeStream } from '../request-shares.ts';
 import { acceptPodSocket, admitConnection } from './connection-request.ts';
+import { execSettingsOf } from './exec-settings.ts';
 import { chosenContainer } from './pod-container.ts';
 
 /** The streams that a client requests, as in Kubernetes' PodExecOptions. */
@@ -63,8 +64,14 @@ async function serveProgram(
   const requested = requestedStreamsOf(call.query);
   const upgrade = upgradeOf(call.request.raw);
   if (upgrade === undefined) throw badRequest('Upgrade request required');
-  await admitConnection(call, { ...options, container, ...requested });
-  const request = requestOf({ podUid: pod.metadata.uid ?? '', container }, requested);
+  const settings = options.command && execSettingsOf(call.query, pod, container);
+  if (settings && agentLacks(call.server.cache.of(resources.nodes).get(nodeOf(pod)), 'stackCommands'))
+    throw badRequest(`the agent of the node ${nodeOf(pod)} is too old for this command; upgrade it to 0.4.0`);
+  await admitConnection(call, { ...options, container, ...requested, ...settings });
+  const request = {
+    ...requestOf({ podUid: pod.metadata.uid ?? '', container }, requested),
+    ...(settings && { settings }),
+  };
   using _share = takeNodeStream(call, nodeOf(pod));
   using presence = clientPresence(call);
   const node = await call.server.openStream(nodeOf(pod), request, presence.signal);

@@ -793,6 +793,21 @@ export interface ExecRequest {
   stdout: boolean;
   stderr: boolean;
   tty: boolean;
+  /** Older agents would ignore it, so servers refuse such a request for them. */
+  settings?: ExecSettings | undefined;
+}
+
+/** The options of `docker exec` that Kubernetes lacks. An empty field keeps the container's setting. */
+export interface ExecSettings {
+  /** `NAME=value` */
+  environment: string[];
+  workingDirectory: string;
+  /** `USER[:GROUP]` */
+  user: string;
+  /** The stream ends when the command has started. */
+  isDetached: boolean;
+  /** No command runs. The output is the table of `docker top`, as a JSON array of rows that begins with the titles. */
+  listsProcesses: boolean;
 }
 
 /** Attaches to the standard streams of a running container's main process. */
@@ -6005,7 +6020,16 @@ export const OpenTunnel: MessageFns<OpenTunnel> = {
 };
 
 function createBaseExecRequest(): ExecRequest {
-  return { podUid: "", container: "", command: [], stdin: false, stdout: false, stderr: false, tty: false };
+  return {
+    podUid: "",
+    container: "",
+    command: [],
+    stdin: false,
+    stdout: false,
+    stderr: false,
+    tty: false,
+    settings: undefined,
+  };
 }
 
 export const ExecRequest: MessageFns<ExecRequest> = {
@@ -6030,6 +6054,9 @@ export const ExecRequest: MessageFns<ExecRequest> = {
     }
     if (message.tty !== false) {
       writer.uint32(56).bool(message.tty);
+    }
+    if (message.settings !== undefined) {
+      ExecSettings.encode(message.settings, writer.uint32(66).fork()).join();
     }
     return writer;
   },
@@ -6101,6 +6128,104 @@ export const ExecRequest: MessageFns<ExecRequest> = {
             }
 
             message.tty = reader.bool();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.settings = ExecSettings.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseExecSettings(): ExecSettings {
+  return { environment: [], workingDirectory: "", user: "", isDetached: false, listsProcesses: false };
+}
+
+export const ExecSettings: MessageFns<ExecSettings> = {
+  encode(message: ExecSettings, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.environment) {
+      writer.uint32(10).string(v!);
+    }
+    if (message.workingDirectory !== "") {
+      writer.uint32(18).string(message.workingDirectory);
+    }
+    if (message.user !== "") {
+      writer.uint32(26).string(message.user);
+    }
+    if (message.isDetached !== false) {
+      writer.uint32(32).bool(message.isDetached);
+    }
+    if (message.listsProcesses !== false) {
+      writer.uint32(40).bool(message.listsProcesses);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ExecSettings {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseExecSettings();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.environment.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.workingDirectory = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.user = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.isDetached = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.listsProcesses = reader.bool();
             continue;
           }
         }

@@ -1,15 +1,17 @@
 import { lstat, stat } from 'node:fs/promises';
 import { basename, posix, resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import type { ApiClient } from '../client/api-client.ts';
-import { containerFor, podOf } from '../client/pod-choice.ts';
-import { type PodCommandRequest, startPodCommand } from '../client/pod-command.ts';
 import { packFiles, unpackFiles } from '../machine/file-archive.ts';
 import type { Terminal } from '../terminal/terminal.ts';
+import type { ApiClient } from './api-client.ts';
+import { containerFor, podOf } from './pod-choice.ts';
+import { startPodCommand } from './pod-command.ts';
 
 export interface CopyOptions {
   readonly namespace?: string;
   readonly container?: string;
+  /** Copies what is in the source directory, instead of the directory itself. */
+  readonly onlyContents?: boolean;
 }
 
 interface RemotePlace {
@@ -36,28 +38,29 @@ export async function copy(
   const container = options.container ?? (await containerFor(client, terminal, namespace, pod));
   const run = (stdin: boolean, ...command: readonly string[]) =>
     startPodCommand(client, { namespace, pod, container, command, stdin, tty: false });
-  if (source !== undefined) await download(run, source.path, to);
-  else await upload(run, from, remote.path);
+  if (source !== undefined) await download(run, source.path, to, options);
+  else await upload(run, from, remote.path, options);
   return 0;
 }
 
-type Run = (stdin: boolean, ...command: PodCommandRequest['command']) => ReturnType<typeof startPodCommand>;
+type Run = (stdin: boolean, ...command: readonly string[]) => ReturnType<typeof startPodCommand>;
 
 /** Returns undefined for a local path. */
-function remotePlace(text: string): RemotePlace | undefined {
+export function remotePlace(text: string): RemotePlace | undefined {
   const colon = text.indexOf(':');
   if (colon <= 0 || text.startsWith('.') || text.startsWith('/')) return undefined;
   return { target: text.slice(0, colon), path: text.slice(colon + 1) || '.' };
 }
 
 /** Copies into `path` if it is a directory, and otherwise to that name. */
-async function upload(run: Run, local: string, path: string): Promise<void> {
+async function upload(run: Run, local: string, path: string, { onlyContents }: CopyOptions): Promise<void> {
   await lstat(local).catch(() => {
     throw new Error(`${local}: no such file or directory`);
   });
   const isDirectory = path.endsWith('/') || (await waitForExit(await run(false, 'test', '-d', path))).code === 0;
   const directory = isDirectory ? path : posix.dirname(path);
-  const name = isDirectory ? basename(resolve(local)) : posix.basename(path);
+  const ownName = onlyContents ? '.' : basename(resolve(local));
+  const name = isDirectory ? ownName : posix.basename(path);
   const command = await run(true, 'tar', '-xmf', '-', '-C', directory);
   const over = waitForExit(command);
   await pipeline(packFiles(resolve(local), name), async (bytes: AsyncIterable<Buffer>) => {
@@ -67,7 +70,7 @@ async function upload(run: Run, local: string, path: string): Promise<void> {
   throwIfFailed('tar', await over);
 }
 
-async function download(run: Run, path: string, local: string): Promise<void> {
+async function download(run: Run, path: string, local: string, { onlyContents }: CopyOptions): Promise<void> {
   const isDirectory = await stat(local).then(
     (facts) => facts.isDirectory(),
     () => false,
@@ -87,7 +90,7 @@ async function download(run: Run, path: string, local: string): Promise<void> {
       else yield next.value.bytes;
     }
   };
-  const target = isDirectory ? resolve(local, name) : resolve(local);
+  const target = isDirectory && !onlyContents ? resolve(local, name) : resolve(local);
   const count = await unpackFiles(archive(), posix.basename(path), target).catch((error: Error) => {
     // If tar is missing, the output is the engine's error message instead of an archive.
     if (!isMissing(code)) throw error;
@@ -103,7 +106,7 @@ interface ExitResult {
   readonly outputText: string;
 }
 
-async function waitForExit({ output }: Awaited<ReturnType<Run>>): Promise<ExitResult> {
+export async function waitForExit({ output }: Awaited<ReturnType<Run>>): Promise<ExitResult> {
   const outputText: Buffer[] = [];
   for (;;) {
     const next = await output.next();

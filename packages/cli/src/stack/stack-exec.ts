@@ -1,0 +1,140 @@
+// The commands that use the running containers of a stack.
+import type { Pod } from '@berth/api';
+import { isStoppedService, type ResolvedService, resolveService, serviceNames } from '@berth/compose';
+import { startPodCommand } from '../client/pod-command.ts';
+import { copy, remotePlace, waitForExit } from '../client/pod-files.ts';
+import { connectStreams } from '../client/pod-streams.ts';
+import { requireFeature } from '../client/server-features.ts';
+import { cellText } from '../terminal/plain-text.ts';
+import { formatTable } from '../terminal/table.ts';
+import { deployedServices } from './deployed-services.ts';
+import type { StackContext } from './stack-context.ts';
+
+export interface ProcessFlags {
+  readonly detach?: boolean;
+  readonly env?: readonly string[];
+  readonly user?: string;
+  readonly workdir?: string;
+  readonly tty?: boolean;
+}
+
+export interface ExecFlags extends ProcessFlags {
+  readonly index?: number;
+}
+
+interface ProcessSettings {
+  readonly tty: boolean;
+  readonly variables: ReadonlyMap<string, string>;
+}
+
+/** Validates the flags that `exec` and `run` share. A terminal would change the bytes of redirected output. */
+export function processSettings({ detach, env = [], tty, workdir }: ProcessFlags): ProcessSettings {
+  if (tty && detach) throw new Error('--tty cannot be combined with --detach');
+  if (tty && !process.stdin.isTTY) throw new Error('--tty: standard input is not a terminal');
+  if (workdir?.startsWith('/') === false)
+    throw new Error(`--workdir: expected an absolute path, got ${JSON.stringify(workdir)}`);
+  const variables = new Map<string, string>();
+  for (const text of env) {
+    const [, name = '', value = process.env[name]] = /^([^=]+)(?:=(.*))?$/s.exec(text) ?? [];
+    if (name === '') throw new Error(`--env: expected NAME=VALUE or NAME, got ${JSON.stringify(text)}`);
+    if (value !== undefined) variables.set(name, value);
+  }
+  return { tty: tty ?? Boolean(!detach && process.stdin.isTTY && process.stdout.isTTY), variables };
+}
+
+/** `berth stack exec`: returns the command's exit code. */
+export async function execInService(
+  context: StackContext,
+  name: string,
+  command: readonly string[],
+  flags: ExecFlags,
+): Promise<number> {
+  const { client, namespace } = context;
+  if (command.length === 0) throw new Error(`expected a command after ${name}`);
+  const { tty, variables } = processSettings(flags);
+  const service = resolveService(context, await deployedServices(context), name);
+  const pod = replicaOf(context, service, flags).metadata.name ?? '';
+  const { detach, user, workdir } = flags;
+  const env = [...variables].map((pair) => pair.join('='));
+  if ((detach ?? user ?? workdir ?? env[0]) !== undefined) await requireFeature(client, 'stackCommands');
+  const request = { namespace, pod, container: service.container.name, command, stdin: !detach, tty };
+  return await connectStreams(
+    await startPodCommand(client, { ...request, settings: { detach, env, user, workdir } }),
+    request,
+  );
+}
+
+/** `berth stack cp`: as in Compose, a file is copied to all replicas, and from one. */
+export async function copyWithService(
+  context: StackContext,
+  from: string,
+  to: string,
+  flags: Pick<ExecFlags, 'index'>,
+): Promise<number> {
+  const { client, namespace, terminal } = context;
+  if (from === '-' || to === '-')
+    throw new Error('"-" is not supported: to stream an archive, run tar with `berth stack exec`');
+  const [source, destination] = [remotePlace(from), remotePlace(to)];
+  const remote = source ?? destination;
+  if (remote === undefined || (source && destination))
+    throw new Error('exactly one of source and destination must be SERVICE:PATH, such as web:/tmp/file');
+  const service = resolveService(context, await deployedServices(context), remote.target);
+  const replica = replicaOf(context, service, flags);
+  for (const { metadata } of source || flags.index !== undefined ? [replica] : service.replicas) {
+    // Docker resolves a relative path from the root, not from the working directory.
+    const place = `${metadata.name}:${remote.path.replace(/^\/?/, '/')}`;
+    await copy(client, terminal, source ? place : from, source ? to : place, {
+      namespace,
+      container: service.container.name,
+      onlyContents: from.endsWith('/.'),
+    });
+  }
+  return 0;
+}
+
+/** `berth stack top`: the engine lists the processes, so the image needs no `ps`. Exit code 1 if a replica is missing. */
+export async function showProcesses(context: StackContext, names: readonly string[]): Promise<number> {
+  const { client, namespace, terminal } = context;
+  const all = await deployedServices(context);
+  const services = (names.length > 0 ? names : serviceNames(all)).map((name) => resolveService(context, all, name));
+  await requireFeature(client, 'stackCommands');
+  const table: (readonly string[])[] = [];
+  let code = 0;
+  for (const {
+    container: { name: container },
+    replicas,
+  } of services)
+    for (const [index, { metadata }] of replicas.entries())
+      try {
+        const request = { namespace, pod: metadata.name ?? '', container, command: ['ps'], stdin: false, tty: false };
+        const { outputText } = await waitForExit(
+          await startPodCommand(client, { ...request, settings: { top: true } }),
+        );
+        const [titles = [], ...rows] = JSON.parse(outputText) as readonly (readonly string[])[];
+        table[0] = ['SERVICE', '#', ...titles];
+        table.push(...rows.map((row) => [container, String(index + 1), ...row]));
+      } catch (error) {
+        terminal.error(`berth: replica ${index + 1} of ${container}: ${(error as Error).message}`);
+        code = 1;
+      }
+  for (const line of formatTable(table.map((row) => row.map(cellText)))) terminal.line(line);
+  return code;
+}
+
+function replicaOf(
+  { namespace, stack }: StackContext,
+  { container: { name }, live, replica, replicas }: ResolvedService,
+  { index }: Pick<ExecFlags, 'index'>,
+): Pod {
+  const target = `${namespace === stack ? '' : `-n ${namespace} `}${stack} ${name}`;
+  if (replica === undefined)
+    throw new Error(
+      isStoppedService(live.workload)
+        ? `the service ${name} is stopped; start it with \`berth stack start ${target}\``
+        : `the service ${name} is not running; \`berth stack run ${target} COMMAND\` starts a new container`,
+    );
+  const chosen = index === undefined ? replica : replicas[index - 1];
+  if (chosen === undefined)
+    throw new Error(`--index: expected 1 to ${replicas.length} for the running replicas of ${name}, got ${index}`);
+  return chosen;
+}
