@@ -43,6 +43,7 @@ export {
 } from './annotation/canary.ts';
 export { providerIdError, removeAfterAnnotation, removeAfterError, removeAfterMs } from './annotation/node-removal.ts';
 export { shareWeightOf } from './annotation/share-weight.ts';
+export { isStopped, stoppedAnnotation, stoppedByRestore } from './annotation/stopped-workloads.ts';
 export { customKinds, type WebhookConverter } from './apiextensions/custom-kind.ts';
 export type { WebhookConversion } from './apiextensions/v1/custom-resource-conversion.ts';
 export {
@@ -1198,7 +1199,6 @@ export {
   sumOfRequests,
   trafficShortage,
 } from './rollout/step-traffic.ts';
-export { isStopped, stoppedAnnotation, stoppedByRestore } from './rollout/stopped-workloads.ts';
 export { type EndpointSplit, endpointSplits, isStandby, splitAnnotations } from './rollout/traffic-split.ts';
 export {
   configSeenAnnotation,

@@ -14,8 +14,8 @@ import {
   stackListLengthMax,
   staticAddressesAnnotation,
 } from '../core/v1/stack-names.ts';
-import { stoppedAnnotation } from '../rollout/stopped-workloads.ts';
 import { type AnnotationRule, type AnnotationSchema, matching, oneOf, state } from './annotation-rule.ts';
+import { stoppedAnnotation } from './stopped-workloads.ts';
 
 function listOf(items: string, isValid: (item: string) => boolean): AnnotationSchema {
   const description = `at most ${stackListLengthMax} ${items}, separated by commas`;

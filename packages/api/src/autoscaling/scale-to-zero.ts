@@ -1,7 +1,7 @@
+import { isStopped } from '../annotation/stopped-workloads.ts';
 import type { Deployment } from '../apps/v1/deployment.ts';
 import type { StatefulSet } from '../apps/v1/stateful-set.ts';
 import type { Service } from '../core/v1/service.ts';
-import { isStopped } from '../rollout/stopped-workloads.ts';
 import type { HorizontalPodAutoscaler } from './v2/horizontal-pod-autoscaler.ts';
 
 /** The custom metrics that come from the ingress proxies. */

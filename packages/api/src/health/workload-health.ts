@@ -1,3 +1,4 @@
+import { isStopped } from '../annotation/stopped-workloads.ts';
 import type { DaemonSet } from '../apps/v1/daemon-set.ts';
 import type { Deployment } from '../apps/v1/deployment.ts';
 import type { StatefulSet } from '../apps/v1/stateful-set.ts';
@@ -9,7 +10,6 @@ import { stackServiceOf } from '../core/v1/stack-names.ts';
 import type { ApiObject } from '../kind/api-object.ts';
 import * as resources from '../resources.ts';
 import { servingPods } from '../rollout/serving-revisions.ts';
-import { isStopped } from '../rollout/stopped-workloads.ts';
 import { hasDeferred, workloadMarksOf } from '../rollout/workload-marks.ts';
 import { withMissingClaim } from './claim-health.ts';
 import {

@@ -1,6 +1,6 @@
 import type { Readable } from 'node:stream';
 import type { ImageHealthcheck } from '@berth/api';
-import { type agentV1 } from '@berth/wire';
+import type { agentV1 } from '@berth/wire';
 import type { ContainerRecord } from './container-record.ts';
 import type { ContainerLimits, ContainerSpec } from './container-spec.ts';
 import type { EngineLogFile } from './log-format.ts';

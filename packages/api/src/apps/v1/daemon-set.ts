@@ -1,3 +1,4 @@
+import { isStopped } from '../../annotation/stopped-workloads.ts';
 import { type PodTemplateSpec, podTemplateSpec } from '../../core/v1/pod-template.ts';
 import { templateColumns } from '../../core/v1/template-columns.ts';
 import { checkCollisionCount } from '../../core/v1/workload-status.ts';
@@ -6,7 +7,6 @@ import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../..
 import { ageColumn, nameColumn, numberColumn, orNone, textColumn } from '../../kind/table-column.ts';
 import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.ts';
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
-import { isStopped } from '../../rollout/stopped-workloads.ts';
 import { deepEqual } from '../../schema/deep-equal.ts';
 import { filled, required } from '../../schema/field.ts';
 import { int32, int64, intOrString, list, nested, text, time } from '../../schema/field-builder.ts';
