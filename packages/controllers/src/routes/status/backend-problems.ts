@@ -13,6 +13,7 @@ import { serviceNameLabel } from '../../endpoints/slice-labels.ts';
 import { type StoredWakeable, wakeablesBehind } from '../../wakeables.ts';
 import type { ProxyAccess } from '../inputs/proxy-access.ts';
 import { type RouteProblem, reachesAllPorts, servicePort } from '../inputs/route-inputs.ts';
+import { isStoppedBackend } from './stopped-backends.ts';
 
 /** Why the proxy gets no response from a port of a Service. Each message follows the name of the Service. */
 export function backendProblem(
@@ -38,6 +39,7 @@ export function backendProblem(
     if (serving.length > 0 || lacksNamedPort(view, namespace, name, declared.targetPort)) return missingPort(declared);
     const wakeables = wakeablesBehind(view, `${namespace}/${name}`);
     if (wakeables.length > 0) return wakeProblem(view, access, wakeables, declared, `${namespace}/${name}`);
+    if (isStoppedBackend(view, namespace, name)) return undefined;
     return {
       reason: 'NoEndpoints',
       message: 'has no ready endpoint; check its selector and the readiness of its pods',

@@ -26,6 +26,7 @@ import { ingressWrites, releaseWrites } from './ingress-status.ts';
 import { dependencyKeys, dependentsOf, type RouteObject } from './route-needs.ts';
 import { endpointsPrefix, RouteProblems } from './route-problems.ts';
 import { StatusProgress } from './status-progress.ts';
+import { servicesStoppedBy } from './stopped-backends.ts';
 
 const { configMaps, endpointSlices, ingressClasses, ingresses, networkPolicies, nodes, pods, secrets, services } =
   resources;
@@ -106,10 +107,12 @@ export function routeStatusController(reachOf: ReachOf): Controller {
         keys: (object: AnyObject, view: View) =>
           known === undefined ? [] : changedDependencies(object, view, resource),
       })),
-      ...wakeInputs.map((resource) => ({
+      ...[...wakeInputs, resources.daemonSets.resource].map((resource) => ({
         resource,
         keys: (object: AnyObject, view: View) =>
-          known === undefined ? [] : servicesWokenBy(view, object).map(dependencyKeys.service),
+          known === undefined
+            ? []
+            : [...servicesWokenBy(view, object), ...servicesStoppedBy(view, object)].map(dependencyKeys.service),
       })),
     ],
     reconcile,
