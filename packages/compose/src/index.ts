@@ -38,7 +38,13 @@ export { podProblem } from './deploy/pod-problem.ts';
 export { removals, surplusObjects, unusedContents } from './deploy/pruning-exports.ts';
 export { accountPullSecrets, type RegistryAuth, registryAuth, registryOfServer } from './deploy/registry-auth.ts';
 export { releaseCells, stackReleases } from './deploy/release-history.ts';
-export { type Release, type ReleaseDetails, removeReleases, summaryOf } from './deploy/release-records.ts';
+export {
+  type Release,
+  type ReleaseDetails,
+  releaseSelector,
+  removeReleases,
+  summaryOf,
+} from './deploy/release-records.ts';
 export { rollbackNotes } from './deploy/rollback-notes.ts';
 export { prepareRollback } from './deploy/rollback-plan.ts';
 export { type ScheduleState, scheduleState } from './deploy/schedule-state.ts';

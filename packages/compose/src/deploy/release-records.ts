@@ -52,8 +52,12 @@ function secretPath({ namespace }: StackAccess, name?: string): string {
   return pathOf(resourceOf(resources.secrets), namespace, name);
 }
 
+export function releaseSelector(stack: string): string {
+  return `${releaseLabel}=${stack}`;
+}
+
 function recordsOf(context: StackAccess): Promise<readonly (StackObject & Secret)[]> {
-  return objectsOf(context, resources.secrets, `${releaseLabel}=${context.stack}`);
+  return objectsOf(context, resources.secrets, releaseSelector(context.stack));
 }
 
 /** The releases as they are stored, oldest first. A Secret without a readable summary is left out. */

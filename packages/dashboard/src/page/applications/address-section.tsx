@@ -1,5 +1,6 @@
 import type { Service, Stored } from '@berth/api';
 import type { ReactElement } from 'react';
+import type { ApplicationUrl } from '../model/application-urls.ts';
 import type { NetworkRoute } from '../model/routes.ts';
 import { ConditionText } from '../shell/mark.tsx';
 import { ObjectLink } from '../shell/object-link.tsx';
@@ -41,6 +42,24 @@ export function AddressSection({ routes, routing, services }: AddressSectionProp
         ))}
       </ul>
     </section>
+  );
+}
+
+export function UrlList({ urls }: { readonly urls: readonly ApplicationUrl[] }): ReactElement {
+  return (
+    <>
+      {urls.map(({ isLink, text }) => (
+        <p className="name url" key={text}>
+          {isLink ? (
+            <a href={text} target="_blank" rel="noreferrer">
+              {text}
+            </a>
+          ) : (
+            text
+          )}
+        </p>
+      ))}
+    </>
   );
 }
 

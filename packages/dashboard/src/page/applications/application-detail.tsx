@@ -17,11 +17,12 @@ import {
   servicesOf,
   withWholePods,
 } from '../model/applications.ts';
+import { stackNameOf } from '../model/stacks.ts';
 import { EventList } from '../resources/event-list.tsx';
 import { Part } from '../shell/data-table.tsx';
 import { onDemand } from '../shell/on-demand.tsx';
 import type { Routing } from '../shell/routing.ts';
-import { AddressSection } from './address-section.tsx';
+import { AddressSection, UrlList } from './address-section.tsx';
 import { AutoscalerSection } from './autoscaler-section.tsx';
 import { HealthSection } from './health-section.tsx';
 import { LogPanel } from './log-panel.tsx';
@@ -132,28 +133,19 @@ function Header({ application, routing, urls }: HeaderProps): ReactElement {
   const apiKind = useApiKinds()?.find(
     ({ group, resource }) => resource === kind && ['', 'apps', 'batch'].includes(group),
   );
+  const stack = stackNameOf(application);
   const hasRollouts = kind === 'deployments' || kind === 'statefulsets' || kind === 'daemonsets';
   return (
     <header className="opening">
-      <a className="back" href={routing.href({ chosen: [] })}>
-        All applications
+      <a className="back" href={routing.href({ chosen: stack === undefined ? [] : ['stacks', namespace, stack] })}>
+        {stack === undefined ? 'All applications' : `Stack ${stack}`}
       </a>
       <h1>
         {name} <small>{`${label} in ${namespace}, ${readyText(application)}`}</small>
       </h1>
       <div>
         <p className="images">{images.join(', ')}</p>
-        {urls.slice(0, urlsMax).map(({ isLink, text }) => (
-          <p className="name url" key={text}>
-            {isLink ? (
-              <a href={text} target="_blank" rel="noreferrer">
-                {text}
-              </a>
-            ) : (
-              text
-            )}
-          </p>
-        ))}
+        <UrlList urls={urls.slice(0, urlsMax)} />
       </div>
       {apiKind === undefined ? null : (
         <div className="tools">

@@ -1,15 +1,20 @@
-import { type ReactElement, useState } from 'react';
-import { type Application, readyText } from '../model/applications.ts';
-import { Mark } from '../shell/mark.tsx';
+import { type ReactElement, useMemo, useState } from 'react';
+import type { Application } from '../model/applications.ts';
+import { withStacks } from '../model/stacks.ts';
 import { Empty, Loading, noticeOf } from '../shell/notice.tsx';
+import { onDemand } from '../shell/on-demand.tsx';
 import type { Routing } from '../shell/routing.ts';
 import { ApplicationDetail } from './application-detail.tsx';
+import { ApplicationList } from './application-list.tsx';
 import { useApplications } from './use-applications.ts';
 
-/** Lists the workloads by their top-level objects. */
+const StackDetail = onDemand('the stack', async () => (await import('./stack-detail.tsx')).StackDetail);
+
+/** Lists the stacks, and the other workloads by their top-level objects. */
 export function ApplicationsView({ routing }: { readonly routing: Routing }): ReactElement {
   const { applications, isLoading, pods } = useApplications();
   const [searchText, setSearchText] = useState('');
+  const entries = useMemo(() => withStacks(applications), [applications]);
   const notice = noticeOf('pods', pods);
   const chosen = chosenAmong(applications, routing.route.chosen);
   if (chosen !== undefined)
@@ -21,6 +26,11 @@ export function ApplicationsView({ routing }: { readonly routing: Routing }): Re
         routing={routing}
       />
     );
+  const stack = entries.find(
+    ({ kind, name, namespace }) => [kind, namespace, name].join() === routing.route.chosen.join(),
+  );
+  if (stack?.kind === 'stacks')
+    return <StackDetail key={routing.route.chosen.join()} stack={stack} routing={routing} />;
   const [, , sought] = routing.route.chosen;
   if (notice !== undefined && (applications.length === 0 || sought !== undefined)) return notice;
   if (sought !== undefined)
@@ -43,13 +53,15 @@ export function ApplicationsView({ routing }: { readonly routing: Routing }): Re
       </Empty>
     );
   const text = searchText.trim().toLowerCase();
-  const shown = applications.filter(({ images, name }) =>
-    [name, ...images].some((each) => each.toLowerCase().includes(text)),
+  const shown = entries.filter((entry) =>
+    [entry, ...(entry.kind === 'stacks' ? entry.services : [])]
+      .flatMap(({ images, name }) => [name, ...images])
+      .some((each) => each.toLowerCase().includes(text)),
   );
   return (
     <>
       <header className="opening">
-        <h1>{summaryOf(applications)}</h1>
+        <h1>{summaryOf(entries)}</h1>
         <div className="tools">
           <input
             type="search"
@@ -65,13 +77,7 @@ export function ApplicationsView({ routing }: { readonly routing: Routing }): Re
         .map(([namespace, inside]) => (
           <section className="namespace-part" key={namespace} aria-label={namespace}>
             <h2>{namespace}</h2>
-            <ul className="applications">
-              {inside.map((application) => (
-                <li key={`${application.kind}/${application.name}`}>
-                  <ApplicationRow application={application} routing={routing} />
-                </li>
-              ))}
-            </ul>
+            <ApplicationList applications={inside} routing={routing} />
           </section>
         ))
         .toArray()}
@@ -79,34 +85,7 @@ export function ApplicationsView({ routing }: { readonly routing: Routing }): Re
   );
 }
 
-/** Replicas beyond this number are counted, not drawn. */
-const marksMax = 60;
-
-function ApplicationRow({
-  application,
-  routing,
-}: {
-  readonly application: Application;
-  readonly routing: Routing;
-}): ReactElement {
-  const { replicas, images, kind, name, namespace, label } = application;
-  return (
-    <a className="application" href={routing.href({ chosen: [kind, namespace, name] })}>
-      <span className="name">{name}</span>
-      <small>{label}</small>
-      <span className="copies" aria-hidden="true">
-        {replicas.slice(0, marksMax).map((replica) => (
-          <Mark key={replica.pod.metadata.uid} health={replica.health} />
-        ))}
-        {replicas.length > marksMax ? `+${replicas.length - marksMax}` : null}
-      </span>
-      <span className="figure">{readyText(application)}</span>
-      <span className="images">{images.join(', ')}</span>
-    </a>
-  );
-}
-
-function summaryOf(applications: readonly Application[]): string {
+function summaryOf(applications: readonly Pick<Application, 'health'>[]): string {
   const unhealthy = applications.filter(({ health }) => health === 'bad' || health === 'unknown').length;
   const all = `${applications.length.toLocaleString('en')} application${applications.length === 1 ? '' : 's'}`;
   return unhealthy === 0 ? `${all}, all healthy` : `${all}, ${unhealthy} unhealthy`;

@@ -84,7 +84,7 @@ function PlanSection({ body }: { readonly body: PlanBody }): ReactElement {
   );
 }
 
-function Change({
+export function Change({
   change,
   isOpen,
   showSecrets,
@@ -116,7 +116,7 @@ function written(object: object | undefined): object | undefined {
   return object && { ...rest, metadata: { ...fieldsOf(metadata), uid: undefined, creationTimestamp: undefined } };
 }
 
-function Warnings({ texts }: { readonly texts: readonly string[] }): ReactElement | null {
+export function Warnings({ texts }: { readonly texts: readonly string[] }): ReactElement | null {
   if (texts.length === 0) return null;
   return (
     <ul className="consequences" aria-label="Warnings">

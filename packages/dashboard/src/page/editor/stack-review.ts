@@ -16,6 +16,7 @@ import {
   objectsIn,
   objectsOfNewStack,
   objectsWithRetries,
+  type PlanOptions,
   type Problem,
   plannedRestarts,
   planStack,
@@ -29,7 +30,7 @@ import { messageOf } from '../cluster/api-request.ts';
 import { jsonClient } from '../cluster/json-client.ts';
 import { pause } from '../cluster/use-task.ts';
 import { problemOf, type TextProblem } from '../model/text-problem.ts';
-import type { AppliedStep, ObjectChange, Review } from './review.ts';
+import type { AppliedStep, ObjectChange, ReadyReview, Review } from './review.ts';
 
 /** A node pulls each new image before the deploy, to find its `VOLUME`s. After this time the deploy fails. */
 const pullTimeoutMs = 300_000;
@@ -62,24 +63,56 @@ function problemsOf({
   ];
 }
 
+export function deployContext(
+  { namespace, stack }: Pick<DeployContext, 'namespace' | 'stack'>,
+  report: (step: AppliedStep) => void,
+  signal?: AbortSignal,
+): DeployContext {
+  const warn = (text: string): void => report({ outcome: 'warning', text: text.replace(/^Warning: /, '') });
+  return {
+    client: jsonClient({ onWarning: warn, ...(signal && { signal }) }),
+    terminal: { line: (text) => report({ outcome: 'applied', text }), error: warn },
+    world: { clock: { wallMs: Date.now }, timers: { sleep: pause }, random: { uuid: () => crypto.randomUUID() } },
+    stack,
+    namespace,
+  };
+}
+
+/** How the page asks nodes about images. They pull none in a dry run. */
+export async function imageAccess(
+  context: DeployContext,
+  { dryRun }: { readonly dryRun: boolean },
+): Promise<Pick<PlanOptions, 'nodes' | 'program' | 'pullTimeoutMs'>> {
+  const path = `/apis/${nodeImages.group}/v1/namespaces/${encodeURIComponent(context.namespace)}/${nodeImages.plural}`;
+  const { items: nodes } = await context.client
+    .json<{ readonly items: readonly ImageNode[] }>({ path })
+    .catch((error: unknown) => {
+      if (error instanceof ApiFailure && error.code === 403) return { items: [] };
+      throw error;
+    });
+  const program: DeployingProgram = {
+    inspectImage: (node, body, timeoutMs) => {
+      if (timeoutMs !== undefined) context.terminal.line(`pulling ${body.name} on ${node}`);
+      const client = timeoutMs === undefined ? context.client : jsonClient({ signal: AbortSignal.timeout(timeoutMs) });
+      return client.json<InspectedImage | undefined>({
+        method: 'POST',
+        path: `${path}/${encodeURIComponent(node)}/inspect`,
+        body,
+      });
+    },
+  };
+  return { nodes, program, ...(!dryRun && { pullTimeoutMs }) };
+}
+
 /** One attempt to deploy a file, with the problems of its latest conversion. */
 class StackRun {
   problems: readonly TextProblem[] = [];
   readonly context: DeployContext;
   readonly #file: SingleFile;
-  readonly #report: (step: AppliedStep) => void;
 
   constructor(file: SingleFile, report: (step: AppliedStep) => void, signal?: AbortSignal) {
-    const warn = (text: string): void => report({ outcome: 'warning', text: text.replace(/^Warning: /, '') });
     this.#file = file;
-    this.#report = report;
-    this.context = {
-      client: jsonClient({ onWarning: warn, ...(signal && { signal }) }),
-      terminal: { line: (text) => report({ outcome: 'applied', text }), error: warn },
-      world: { clock: { wallMs: Date.now }, timers: { sleep: pause }, random: { uuid: () => crypto.randomUUID() } },
-      stack: file.stack,
-      namespace: file.namespace,
-    };
+    this.context = deployContext(file, report, signal);
   }
 
   read(): ReadStack {
@@ -99,31 +132,7 @@ class StackRun {
 
   async #plan(read: ReadStack, dryRun: boolean): Promise<CheckedPlan | undefined> {
     const { context } = this;
-    const path = `/apis/${nodeImages.group}/v1/namespaces/${encodeURIComponent(context.namespace)}/${nodeImages.plural}`;
-    const { items: nodes } = await context.client
-      .json<{ readonly items: readonly ImageNode[] }>({ path })
-      .catch((error: unknown) => {
-        if (error instanceof ApiFailure && error.code === 403) return { items: [] };
-        throw error;
-      });
-    const program: DeployingProgram = {
-      inspectImage: (node, body, timeoutMs) => {
-        if (timeoutMs !== undefined) this.#report({ outcome: 'applied', text: `pulling ${body.name} on ${node}` });
-        const client =
-          timeoutMs === undefined ? context.client : jsonClient({ signal: AbortSignal.timeout(timeoutMs) });
-        return client.json<InspectedImage | undefined>({
-          method: 'POST',
-          path: `${path}/${encodeURIComponent(node)}/inspect`,
-          body,
-        });
-      },
-    };
-    const plan = await planStack(context, read, {
-      program,
-      nodes,
-      registryAuth: true,
-      ...(!dryRun && { pullTimeoutMs }),
-    });
+    const plan = await planStack(context, read, { ...(await imageAccess(context, { dryRun })), registryAuth: true });
     return plan && (await checkPlan(context, plan));
   }
 
@@ -142,7 +151,7 @@ export async function reviewStack(file: SingleFile, signal: AbortSignal): Promis
   const run = new StackRun(file, ({ text }) => warnings.add(text), signal);
   try {
     const { changes, steps } = (await hasNamespace(run.context))
-      ? await changesInNamespace(run)
+      ? await changesOfPlan(run.context, await run.prepare({ dryRun: true }))
       : changesOfNewStack(run);
     for (const { message, position } of run.problems)
       warnings.add(position === undefined ? message : `Line ${position.line}: ${message}`);
@@ -173,9 +182,10 @@ function changesOfNewStack(run: StackRun) {
   };
 }
 
-async function changesInNamespace(run: StackRun) {
-  const { context } = run;
-  const { plan, results } = await run.prepare({ dryRun: true });
+export async function changesOfPlan(
+  context: DeployContext,
+  { plan, results }: CheckedPlan,
+): Promise<Pick<ReadyReview, 'changes'> & Pick<ReadyReview['plan'], 'steps'>> {
   const changes = objectsIn(plan).flatMap((object) => {
     const result = results.get(contentKey(object));
     return result === undefined || isVersion(object) ? [] : [changeOf(object, result)];
