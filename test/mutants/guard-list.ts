@@ -21,6 +21,11 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: ['controllers/test/loaded-images.test.ts'],
     },
     {
+      name: 'releases of stacks',
+      code: { 'compose/src/deploy/release-retention.ts': {} },
+      tests: ['compose/test/releases.test.ts'],
+    },
+    {
       name: 'retained logs',
       code: {
         'node-agent/src/retained-logs/log-retention.ts': { only: ['logsToRemove', 'trim'] },

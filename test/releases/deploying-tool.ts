@@ -7,7 +7,8 @@ import type { Finding } from '@berth/scenario';
 import type { VirtualWorld, World } from '@berth/world';
 import { apply } from '../../packages/cli/src/commands/apply.ts';
 import { type PlanFlags, planRequestOf } from '../../packages/cli/src/plan/plan-request.ts';
-import { deploy } from '../../packages/cli/src/stack/deploy.ts';
+import { type DeployOptions, deploy } from '../../packages/cli/src/stack/deploy.ts';
+import type { StackContext } from '../../packages/cli/src/stack/stack-context.ts';
 import { readStack } from '../../packages/cli/src/stack/stack-project.ts';
 import type { Terminal } from '../../packages/cli/src/terminal/terminal.ts';
 import { openFork, planForks } from '../../packages/rehearsal/src/forks.ts';
@@ -16,7 +17,7 @@ import type { Moment, ReleaseCluster } from './release-cluster.ts';
 import type { Setup } from './sequences.ts';
 import { type Commit, composeFile, manifests } from './shop-files.ts';
 
-const timeoutSeconds = 30;
+export const timeoutSeconds = 30;
 /** Commands poll this often instead of twice a second, which saves time. */
 const pollMs = 3_000;
 
@@ -49,11 +50,17 @@ export class DeployingTool {
     this.#directory = directory;
   }
 
-  async deploy(commit: Commit, { wait = true }: { readonly wait?: boolean } = {}): Promise<void> {
+  get stackContext(): StackContext {
+    const { client, world } = this.#cluster;
+    return { client, terminal: this.terminal, world: commandWorld(world), stack: namespace, namespace };
+  }
+
+  async deploy(
+    commit: Commit,
+    { services = [], wait = true }: Partial<Pick<DeployOptions, 'services' | 'wait'>> = {},
+  ): Promise<void> {
     if (this.#setup.tool === 'gitOps') return await this.#synchronize(commit);
-    const { terminal } = this;
-    const { client } = this.#cluster;
-    const world = commandWorld(this.#cluster.world);
+    const { client, terminal, world } = this.stackContext;
     const flags = this.filesOf(commit);
     if (this.#setup.tool === 'applySet') {
       await apply(client, terminal, world, { ...flags, dryRun: false, ...(wait && { wait, timeout: timeoutSeconds }) });
@@ -61,8 +68,8 @@ export class DeployingTool {
     }
     const read = await readStack(namespace, flags, terminal, { hasLocalNodes: false });
     if (read === undefined) throw new Error('the Compose file has errors');
-    const options = { dryRun: false, push: false, registryAuth: false, wait, timeoutSeconds };
-    await deploy({ client, terminal, world, stack: namespace, namespace }, read, options);
+    const options = { dryRun: false, push: false, registryAuth: false, services, wait, timeoutSeconds };
+    await deploy(this.stackContext, read, options);
   }
 
   /** Writes the files of a commit, and returns the flags that name them. */

@@ -18,7 +18,16 @@ import type { Setup } from './sequences.ts';
 import { canaryShare } from './shop-files.ts';
 
 export class Violation extends Error {
-  readonly invariant: 'served' | 'share' | 'openSteps' | 'kept' | 'unchanged' | 'planned' | 'verdict';
+  readonly invariant:
+    | 'served'
+    | 'share'
+    | 'openSteps'
+    | 'kept'
+    | 'unchanged'
+    | 'planned'
+    | 'verdict'
+    | 'history'
+    | 'rollback';
 
   constructor(invariant: Violation['invariant'], text: string) {
     super(`${invariant}: ${text}`);

@@ -40,13 +40,15 @@ export type Step =
       readonly failsMigration?: boolean;
       readonly with?: (typeof releaseParts)[number];
       readonly isHurried?: boolean;
+      /** `berth stack deploy shop web`. */
+      readonly isPartial?: boolean;
     }
   | { readonly do: 'configure'; readonly crashes?: boolean }
   | { readonly do: 'scale'; readonly replicas: number }
   | { readonly do: 'deletePod' | 'evict' | 'drain'; readonly index: number }
   | { readonly do: 'restore'; readonly what: 'workload' | 'namespace' }
   | { readonly do: 'removeField'; readonly field: (typeof mistakes)[number] }
-  | { readonly do: keyof typeof plainWeights };
+  | { readonly do: keyof typeof plainWeights | 'rollBack' };
 
 export interface Sequence {
   readonly setup: Setup;
@@ -158,6 +160,16 @@ function withMigrations(setup: Setup, plain: readonly Step[], failures: readonly
   return { setup: { ...setup, hasMigration: true }, steps: plain.map(failing) };
 }
 
+const stackSteps = fc.oneof(
+  weighted(3, fc.constant({ do: 'rollBack' })),
+  weighted(
+    2,
+    releases.map((step) => ({ ...step, isPartial: true })),
+  ),
+);
+/** For each position, the step that follows it if the tool is `berth stack`. */
+const insertions = fc.array(rarely(2, stackSteps), { minLength: 11, maxLength: 11 });
+
 /** A sequence begins with a change, because the faults of interest need two revisions. */
 export const sequences: fc.Arbitrary<Sequence> = fc
   .tuple(
@@ -167,11 +179,15 @@ export const sequences: fc.Arbitrary<Sequence> = fc
     fc.array(steps, { maxLength: 9, size: 'max' }),
     rarely(20, fc.record({ do: fc.constant('removeField'), field: fc.constantFrom(...mistakes) })),
     migrations,
+    insertions,
   )
-  .map(([setup, first, second, rest, last, failures]) =>
+  .map(([setup, first, second, rest, last, failures, inserted]) =>
     withMigrations(
       setup,
-      [first, ...second, ...rest, ...last].filter((step) => isPossible(setup, step)),
+      [first, ...second, ...rest]
+        .flatMap((step, index) => [step, ...((setup.tool === 'stack' && inserted[index]) || [])])
+        .concat(last)
+        .filter((step) => isPossible(setup, step)),
       failures,
     ),
   );

@@ -4,6 +4,8 @@ import { faults, type mistakes, type Setup } from './sequences.ts';
 
 /** One commit of the shop's repository. */
 export interface Commit {
+  /** In a Compose file, the backends have another image. */
+  readonly changesBackends?: boolean;
   /** Counts the pod templates that the user has written. Pods have it in the variable `RELEASE`. */
   readonly release: number;
   /** The tag says what the program does: `web:3-8080` listens on port 8080, `web:3-8080-crash` crashes, and see `faultOf`. */
@@ -77,6 +79,8 @@ function variables({ backends, release }: Commit): Readonly<Record<string, strin
   return { RELEASE: String(release), ...(backends.length > 0 && { BACKEND: `http://${backends.at(-1)}:6379` }) };
 }
 
+export const isBroken = ({ config, image, migration }: Commit): boolean => [config, image, migration].some(isFailing);
+
 export function composeFile(setup: Setup, commit: Commit): object {
   const { kind, sleeps, strategy } = setup;
   const update = {
@@ -111,7 +115,10 @@ export function composeFile(setup: Setup, commit: Commit): object {
     'x-berth-canary': canaries[strategy],
     ...(sleeps && { 'x-berth-autoscale': { min: 0, max: 2, requests: 50, idle: '5s' } }),
   };
-  const backends = commit.backends.map((name) => [name, { image: 'cache:1-6379', expose: [6379] }]);
+  const backends = commit.backends.map((name) => [
+    name,
+    { image: `cache:${commit.changesBackends ? 2 : 1}-6379`, expose: [6379] },
+  ]);
   return {
     services: {
       web,

@@ -8,12 +8,21 @@ import { backendOf, backendOfHost, history, releaseOf, rollbackOf, sitePods, wor
 import { namespace } from './registry-client.ts';
 import type { ReleaseCluster } from './release-cluster.ts';
 import { hasSteps, type Setup, type Step } from './sequences.ts';
-import { type Commit, faultOf, firstCommit, isFailing, manifests, object, timedStepSeconds } from './shop-files.ts';
+import {
+  type Commit,
+  faultOf,
+  firstCommit,
+  isBroken,
+  isFailing,
+  manifests,
+  object,
+  timedStepSeconds,
+} from './shop-files.ts';
+import { StackSteps } from './stack-steps.ts';
 
 /** Long enough for a rollout of three replicas, or for a rollback. */
 export const settleMs = 35_000;
 const web = { namespace, name: 'web' };
-const isBroken = ({ config, image, migration }: Commit): boolean => [config, image, migration].some(isFailing);
 
 /** Performs steps, and tells the invariants what each one has decided. Calls of `allow` are the downtime that a user chooses. */
 export class ShopUser {
@@ -27,12 +36,14 @@ export class ShopUser {
   readonly #cluster: ReleaseCluster;
   readonly #setup: Setup;
   readonly #path: string;
+  readonly #stack: StackSteps;
   readonly #commits: Commit[] = [];
   #counter = 1;
 
   constructor(cluster: ReleaseCluster, setup: Setup, directory: string, log: string[]) {
     this.invariants = new Invariants(cluster, setup);
     this.tool = new DeployingTool(cluster, setup, directory, log);
+    this.#stack = new StackSteps(cluster, this.tool, this.invariants);
     this.commit = firstCommit(setup);
     this.#cluster = cluster;
     this.#setup = setup;
@@ -70,7 +81,9 @@ export class ShopUser {
         if (step.hangs && this.#keepsOldPods) return await this.#hangThroughPause(this.#released(step, next));
         if (step.hangs && this.#setup.strategy === 'timedCanary')
           this.#cluster.hangingImages.add(this.#released(step, next).image);
-        return await this.#deploy(this.#released(step, next), { wait: step.isHurried !== true });
+        return await this.#deploy(this.#released(step, next), { ...step, wait: step.isHurried !== true });
+      case 'rollBack':
+        return await this.#rollBack();
       case 'configure':
         return await this.#deploy({ ...commit, ...generated, config: `c${next}${step.crashes ? '-crash' : ''}` });
       case 'rotateSecret':
@@ -182,7 +195,10 @@ export class ShopUser {
     return { ...good, backends: [...added, ...good.backends], hasDatabase: this.commit.hasDatabase };
   }
 
-  async #deploy(commit: Commit, options: { readonly wait?: boolean } = {}): Promise<void> {
+  async #deploy(
+    commit: Commit,
+    options: { readonly wait?: boolean; readonly isPartial?: boolean } = {},
+  ): Promise<void> {
     const { invariants } = this;
     const isTimed = this.#setup.strategy === 'timedCanary' && !this.#cluster.hangingImages.has(commit.image);
     const stepMs = isTimed ? timedStepSeconds * 1_000 : Number.POSITIVE_INFINITY;
@@ -196,7 +212,20 @@ export class ShopUser {
     const assume = [commit.image, `migrate:${commit.migration}`].filter(isFailing).map((image) => `${image}=never`);
     // No program runs in a plan, so it cannot know which configuration is bad.
     if (!commit.config.endsWith('crash')) this.planFlags = () => ({ ...this.tool.filesOf(commit), assume });
-    await this.tool.deploy(commit, options);
+    // The file does not say that the site depends on its backends, so the user deploys a new one with it.
+    if (options.isPartial && commit.backends.every((name) => this.#cluster.get(resources.deployments, name)))
+      await this.#stack.deploySite(commit, options);
+    else await this.tool.deploy(commit, options);
+    if (this.#setup.tool === 'stack') await this.#stack.checkHistory(commit);
+  }
+
+  async #rollBack(): Promise<void> {
+    this.#changeTemplate(undefined);
+    if (sitePods(this.#cluster).length === 0) this.#stopPods();
+    const target = await this.#stack.rollBack(this.commit);
+    if (target === undefined) return;
+    this.commit = target;
+    this.hasDrifted = false;
   }
 
   /** The new pods answer no request, the clients and the rollout pause, and the pods are replaced before they recover. */

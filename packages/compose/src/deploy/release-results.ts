@@ -14,11 +14,13 @@ export function workloadsOf(release: Pick<Release, 'content'> | undefined): read
   return release?.content?.objects.filter(isWorkload) ?? [];
 }
 
-/** Whether each workload of the release was last deployed with the release's pod template. */
+/** Whether the workloads were last deployed with the release's pod templates. A schedule may be written later. */
 export function isDeployed(release: Pick<Release, 'content'>, live: LiveServices): boolean {
   return (
     release.content !== undefined &&
-    workloadsOf(release).every((each) => hasSameTemplate(each, live.get(each.metadata.name ?? '')?.workload))
+    workloadsOf(release).every(
+      (each) => each.kind === 'CronJob' || hasSameTemplate(each, live.get(each.metadata.name ?? '')?.workload),
+    )
   );
 }
 
@@ -31,9 +33,9 @@ export function observed<T extends Omit<Release, 'uid'>>(release: T, live: LiveS
   const oneOff = new Set(release.oneOff);
   const results = workloads.map((wanted): Release['result'] => {
     const { name = '' } = wanted.metadata;
-    const { autoscaler, pods, workload } = live.get(name) as LiveService;
     // The runs of a schedule have results of their own.
-    if (workload.kind === 'CronJob') return 'served';
+    if (wanted.kind === 'CronJob') return 'served';
+    const { autoscaler, pods, workload } = live.get(name) as LiveService;
     const { isCompleted, isRolledBack, isStarted, phase } = serviceState(workload, pods, autoscaler);
     const mustComplete = isAwaited(wanted, workloads);
     const hasEnded = isCompleted || (phase === 'failed' && templateOf(wanted).spec?.restartPolicy === 'Never');

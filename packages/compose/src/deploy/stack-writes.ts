@@ -24,7 +24,7 @@ import { recordRelease } from './release-history.ts';
 import type { ReleaseDetails } from './release-records.ts';
 import { applyObject, manifestOf, nameOf, removeObject, targetOfObject } from './stack-objects.ts';
 import type { StackPlan } from './stack-plan.ts';
-import { pruneStack, releaseExternal, surplusObjects } from './stack-pruning.ts';
+import { planRemoval, pruneStack, releaseExternal, surplusObjects } from './stack-pruning.ts';
 import { earlierCopies, startsBeside, widened } from './stack-transition.ts';
 import { liveServices } from './stack-view.ts';
 import { restartAnnotations, restartReason } from './unchanged-services.ts';
@@ -192,11 +192,11 @@ async function applyWorkloads(
 
 /** Waits until no pod outside the plan waits for a dependency. Deletes the surplus services that have only such pods. */
 async function removeWaitingPods(context: DeployContext, plan: StackPlan): Promise<void> {
-  for (const { metadata } of surplusObjects(context, plan, plan.members).filter(podOf)) {
-    const live = plan.live.get(metadata.name);
-    if (live !== undefined && live.allPods.length > 0 && live.allPods.every(waitsForWorkloads))
-      await removeObject(context, targetOfObject(manifestOf(live.workload), context.namespace));
-  }
+  const unstarted = surplusObjects(context, plan, plan.members).filter((each) => {
+    const pods = plan.live.get(each.metadata.name)?.allPods ?? [];
+    return podOf(each) !== undefined && pods.length > 0 && pods.every(waitsForWorkloads);
+  });
+  await pruneStack(context, await planRemoval(context, unstarted, 'succeeded'));
   for (let waitedMs = 0; waitedMs < waitingPodsLimitMs; waitedMs += pollIntervalMs) {
     const live = [...(await liveServices(context, plan.services)).values()];
     if (!live.some(({ allPods, pods }) => allPods.some((pod) => waitsForWorkloads(pod) && !pods.includes(pod)))) return;
