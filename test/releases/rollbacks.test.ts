@@ -115,6 +115,21 @@ test.each([
   expect(user.running).toEqual(['web:1']);
 });
 
+test('a release is recognized in the form in which the server stores it', async () => {
+  const user = await StackUser.open();
+  const amounts = {
+    cpus: 1,
+    mem_limit: '1000000000',
+    mem_reservation: '1024k',
+    tmpfs: ['/run:size=1000000'],
+    shm_size: '1g',
+  };
+  await user.deploy(
+    site('web:1', { ...amounts, user: '0', read_only: false, command: ['a', ''], stop_grace_period: '0s' }),
+  );
+  expect(await user.history()).toBe('1 served');
+});
+
 test('the first deploy over a stack without records keeps a way back', async () => {
   const user = await StackUser.open();
   await user.deploy(shop(1));

@@ -1,5 +1,5 @@
 // What the cluster's state shows of a release.
-import { deepEqual, waitsForPromotion } from '@berth/api';
+import { cpuMillis, deepEqual, waitsForPromotion } from '@berth/api';
 import { templateOf } from '../convert/workload-template.ts';
 import type { Workload } from '../convert/workloads.ts';
 import { isAwaited, isWorkload } from './release-content.ts';
@@ -36,6 +36,8 @@ export function observed<T extends Omit<Release, 'uid'>>(release: T, live: LiveS
     // The runs of a schedule have results of their own.
     if (wanted.kind === 'CronJob') return 'served';
     const { autoscaler, pods, workload } = live.get(name) as LiveService;
+    // `kubectl rollout undo` changes the template, but not the record of the last apply.
+    if (!contains(templateOf(workload), templateOf(wanted))) return 'pending';
     const { isCompleted, isRolledBack, isStarted, phase } = serviceState(workload, pods, autoscaler);
     const mustComplete = isAwaited(wanted, workloads);
     const hasEnded = isCompleted || (phase === 'failed' && templateOf(wanted).spec?.restartPolicy === 'Never');
@@ -59,4 +61,15 @@ export function observed<T extends Omit<Release, 'uid'>>(release: T, live: LiveS
 
 function isStopped({ spec }: Workload): boolean {
   return 'replicas' in spec && spec.replicas === 0;
+}
+
+/** Whether a stored value has all that was written. The server adds defaults, omits empty values and respells amounts. */
+function contains(stored: unknown, written: unknown, path = ''): boolean {
+  if (Array.isArray(written))
+    return written.every((item) => Array.isArray(stored) && stored.some((each) => contains(each, item, path)));
+  if (typeof written === 'object' && written !== null)
+    return Object.entries(written).every(([key, value]) => contains(Object(stored)[key], value, `${path}.${key}`));
+  if (stored === undefined) return !written;
+  const isAmount = /^\.spec\..*\.(?:limits|requests|sizeLimit)\b/.test(path);
+  return stored === written || (isAmount && cpuMillis(String(stored)) === cpuMillis(String(written)));
 }
