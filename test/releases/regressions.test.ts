@@ -26,6 +26,13 @@ const startCluster = { do: 'startCluster' } as const;
 
 const cases: readonly (readonly [string, Partial<Setup>, ...Step[]])[] = [
   [
+    'a release that kubectl has undone does not count as served',
+    { tool: 'stack' },
+    crash,
+    { do: 'undo' },
+    { do: 'rollBack' },
+  ],
+  [
     'a waiting canary goes through two slow starts of the cluster',
     { strategy: 'manualCanary' },
     release,

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { behavesAsDocker } from '@berth/api';
-import { applyObject, liveServices, templateOf } from '@berth/compose';
+import { applyObject, liveServices, stackReleases, templateOf } from '@berth/compose';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { loadKubeconfig } from '../../src/client/kubeconfig.ts';
@@ -65,6 +65,8 @@ test('an unchanged stack of 0.3.0 keeps all its pods', async () => {
   expect(await deployed(original, { dryRun: true })).toEqual(unchanged);
   expect(await deployed(original)).toEqual(unchanged);
   expect([await showChanges(contextOf(), await read(original)), terminal.take().out]).toEqual([0, []]);
+  const [found] = await stackReleases(contextOf());
+  expect([found?.number, found?.time]).toEqual([1, undefined]);
 });
 
 let file = original;

@@ -33,7 +33,8 @@ export function asApplied(members: readonly ApiObject[]): readonly ApiObject[] {
     if (member.metadata.ownerReferences?.length) return [];
     const applied = isContent(member) ? member : (lastApplied(member) as ApiObject | undefined);
     if (applied === undefined) return [];
-    const { annotations = {}, labels = {}, name = '', namespace = '' } = applied.metadata;
+    const { annotations = {}, labels = {} } = applied.metadata;
+    const { name = '', namespace = '' } = member.metadata;
     const { type, ...rest } = applied as ApiObject & { readonly type?: string };
     const metadata = { name, namespace, labels, ...(Object.keys(annotations).length > 0 && { annotations }) };
     return { ...rest, ...(type !== undefined && type !== 'Opaque' && { type }), metadata };

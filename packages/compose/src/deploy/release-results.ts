@@ -1,5 +1,5 @@
 // What the cluster's state shows of a release.
-import { cpuMillis, deepEqual, waitsForPromotion } from '@berth/api';
+import { canonicalQuantity, deepEqual, waitsForPromotion } from '@berth/api';
 import { templateOf } from '../convert/workload-template.ts';
 import type { Workload } from '../convert/workloads.ts';
 import { isAwaited, isWorkload } from './release-content.ts';
@@ -71,5 +71,5 @@ function contains(stored: unknown, written: unknown, path = ''): boolean {
     return Object.entries(written).every(([key, value]) => contains(Object(stored)[key], value, `${path}.${key}`));
   if (stored === undefined) return !written;
   const isAmount = /^\.spec\..*\.(?:limits|requests|sizeLimit)\b/.test(path);
-  return stored === written || (isAmount && cpuMillis(String(stored)) === cpuMillis(String(written)));
+  return stored === written || (isAmount && stored === canonicalQuantity(String(written)));
 }

@@ -127,6 +127,12 @@ async function storedObjects(
     throw notPrepared([
       `the record of release ${number} is damaged, or a later version of Berth wrote it; use that version, or choose another release`,
     ]);
+  // A restore with `--into` renames the images and the namespace only outside the records.
+  const foreign = content.objects.find(({ metadata }) => metadata.namespace !== context.namespace);
+  if (foreign !== undefined)
+    throw notPrepared([
+      `release ${number} was deployed in the namespace ${foreign.metadata.namespace}, not in ${context.namespace}; deploy its files instead`,
+    ]);
   const external = contents.filter(({ metadata }) => metadata.labels?.[stackLabel] === undefined).map(contentKey);
   const isIsolated = await mayWritePolicies(context);
   return withoutRevisionPorts(objectsOfContent(content, contents)).filter(
