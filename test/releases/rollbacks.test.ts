@@ -44,7 +44,8 @@ test('a rollback skips the failed release, and returns services, routes and secr
   expect(user.output).toMatch(/^\+.* image: "?web:1/m);
   expect(user.output).toContain('These secrets return to an earlier value: token\n');
   expect(user.output).toContain('These variables return to an earlier value: PASSWORD (web)\n');
-  expect(user.output).not.toContain('private');
+  expect(user.output).toContain('migrate: skipped');
+  expect(user.output).not.toMatch(/private|controller-uid/);
   expect(user.cluster.list(resources.ingresses)).toMatchObject([{ spec: { rules: [{ host: 'v1.example.com' }] } }]);
   expect(Object.values(user.cluster.get(resources.secrets, 'token')?.data ?? {})).toEqual([btoa('private-token-1')]);
   await showHistory(user.context, {});

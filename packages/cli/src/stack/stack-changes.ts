@@ -1,4 +1,4 @@
-import type { ComparedObject } from '@berth/api';
+import { type ComparedObject, lastApplied, withLastApplied } from '@berth/api';
 import { type LiveObject, surplusText } from '@berth/client';
 import {
   applyObject,
@@ -51,7 +51,9 @@ export async function printChanges(
   const { terminal } = context;
   let changes = 0;
   const show = (title: string, before: LiveObject | undefined, after: LiveObject): void => {
-    const [old, next] = [before, after].map((object) => (object === undefined ? undefined : comparable(object)));
+    const [old, next] = comparedForms(before, after).map((object) =>
+      object === undefined ? undefined : comparable(object),
+    );
     const lines = objectDiff(title, { label: 'now', object: old }, { label, object: next }, isLiteral);
     if (lines.length > 0) changes++;
     printDiff(terminal, lines);
@@ -64,6 +66,13 @@ export async function printChanges(
   const surplus = await stackSurplus(context, plan);
   for (const each of surplus) terminal.line(surplusText(each, `will be deleted: it is not in ${source}`));
   return changes > 0 || surplus.some(({ action }) => action === 'prune');
+}
+
+/** The replacement of an immutable object, such as a Job, has no defaults yet, so both are shown as they are written. */
+function comparedForms(before: LiveObject | undefined, after: LiveObject): readonly (LiveObject | undefined)[] {
+  const written = before && lastApplied(before);
+  if (written === undefined || 'uid' in after.metadata) return [before, after];
+  return [written, lastApplied(withLastApplied(after, undefined))] as LiveObject[];
 }
 
 const serverManaged = /^(?:kubectl|deployment|deprecated\.daemonset)\.kubernetes\.io\//;

@@ -205,10 +205,11 @@ function countOfJob({ spec, status }: Job): Count {
   const condition = (type: string) => status?.conditions?.find((each) => each.type === type && each.status === 'True');
   const failed = condition('Failed');
   const isCompleted = condition('Complete') !== undefined;
+  const end = wanted === 0 ? 'skipped' : 'done';
   return {
     isReady: isCompleted || ready + succeeded >= wanted,
     isCompleted,
-    note: isCompleted ? 'done' : succeeded > 0 ? `${succeeded}/${wanted} done` : ready > 0 ? 'running' : 'starting',
+    note: isCompleted ? end : succeeded > 0 ? `${succeeded}/${wanted} done` : ready > 0 ? 'running' : 'starting',
     ...(failed !== undefined && { failure: `failed: ${failed.message ?? failed.reason ?? 'unknown reason'}` }),
   };
 }
