@@ -27,7 +27,9 @@ export class Violation extends Error {
     | 'planned'
     | 'verdict'
     | 'history'
-    | 'rollback';
+    | 'rollback'
+    | 'stopped'
+    | 'oneOff';
 
   constructor(invariant: Violation['invariant'], text: string) {
     super(`${invariant}: ${text}`);

@@ -42,11 +42,12 @@ export function workloadOf(cluster: ReleaseCluster, { kind }: Setup): Stored<Dep
   return cluster.get({ DaemonSet, Deployment, StatefulSet }[kind] as Kind<Deployment>, 'web');
 }
 
-/** The pods of the site that are not terminating, those of the oldest release first. */
+/** The pods of the site that are neither terminating nor one-off, those of the oldest release first. */
 export function sitePods(cluster: ReleaseCluster): readonly Stored<Pod>[] {
   return cluster
     .list(resources.pods)
     .filter(({ metadata, spec }) => releaseOf(spec) > 0 && metadata.deletionTimestamp === undefined)
+    .filter(({ spec }) => spec.restartPolicy !== 'Never')
     .sort((one, other) => releaseOf(one.spec) - releaseOf(other.spec));
 }
 

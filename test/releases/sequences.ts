@@ -48,7 +48,8 @@ export type Step =
   | { readonly do: 'deletePod' | 'evict' | 'drain'; readonly index: number }
   | { readonly do: 'restore'; readonly what: 'workload' | 'namespace' }
   | { readonly do: 'removeField'; readonly field: (typeof mistakes)[number] }
-  | { readonly do: keyof typeof plainWeights | 'rollBack' };
+  | { readonly do: keyof typeof plainWeights | 'rollBack' | 'run' }
+  | { readonly do: 'stopStack'; readonly until: 'start' | 'rollBack' };
 
 export interface Sequence {
   readonly setup: Setup;
@@ -162,6 +163,8 @@ function withMigrations(setup: Setup, plain: readonly Step[], failures: readonly
 
 const stackSteps = fc.oneof(
   weighted(3, fc.constant({ do: 'rollBack' })),
+  weighted(1, fc.constant({ do: 'run' })),
+  weighted(2, fc.record({ do: fc.constant('stopStack'), until: fc.constantFrom('start', 'start', 'rollBack') })),
   weighted(
     2,
     releases.map((step) => ({ ...step, isPartial: true })),

@@ -84,6 +84,8 @@ export class ShopUser {
         return await this.#deploy(this.#released(step, next), { ...step, wait: step.isHurried !== true });
       case 'rollBack':
         return await this.#rollBack();
+      case 'run':
+        return await this.#stack.run(this.#setup);
       case 'configure':
         return await this.#deploy({ ...commit, ...generated, config: `c${next}${step.crashes ? '-crash' : ''}` });
       case 'rotateSecret':
@@ -123,7 +125,8 @@ export class ShopUser {
       case 'startCluster':
         return await this.#startCluster();
       case 'stopAndStart':
-        return await this.#stopAndStart();
+      case 'stopStack':
+        return await this.#stopAndStart(step);
       case 'deletePod':
       case 'evict':
       case 'drain':
@@ -348,7 +351,7 @@ export class ShopUser {
     if (isGood && waited && rollback !== undefined) throw new Violation('verdict', `the start caused ${rollback}`);
   }
 
-  async #stopAndStart(): Promise<void> {
+  async #stopAndStart(step: Step): Promise<void> {
     const { client, world } = this.#cluster;
     const scale = (replicas: number) =>
       client.json({ method: 'PUT', path: `${this.#path}/scale`, body: { spec: { replicas } } });
@@ -356,6 +359,11 @@ export class ShopUser {
     // Without automatic rollback, only the newest template starts again, as in Kubernetes.
     const { image } = workloadOf(this.#cluster, this.#setup)?.spec.template.spec?.containers[0] ?? {};
     if (this.#setup.strategy === 'plain' && (this.crashes || isFailing(image))) this.invariants.allow('lasting');
+    if (step.do === 'stopStack') {
+      await this.#stack.stop();
+      if (step.until === 'rollBack') await this.#rollBack();
+      return await this.#stack.start();
+    }
     await scale(0);
     await world.runFor(5_000);
     await scale(this.commit.replicas);

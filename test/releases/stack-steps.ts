@@ -1,10 +1,19 @@
 import { type Pod, resources, type Stored } from '@berth/api';
-import { stackReleases } from '@berth/compose';
+import {
+  createOneOff,
+  liveServices,
+  manifestOf,
+  resolveService,
+  stackReleases,
+  startServices,
+  stopServices,
+} from '@berth/compose';
 import { rollBackStack } from '../../packages/cli/src/stack/stack-rollback.ts';
-import { type DeployingTool, timeoutSeconds } from './deploying-tool.ts';
+import { type DeployingTool, pathOfObject, timeoutSeconds } from './deploying-tool.ts';
 import { type Invariants, Violation } from './invariants.ts';
-import { releaseOf, sitePods } from './observations.ts';
+import { entrances, releaseOf, sitePods } from './observations.ts';
 import type { ReleaseCluster } from './release-cluster.ts';
+import type { Setup } from './sequences.ts';
 import { type Commit, isBroken } from './shop-files.ts';
 
 const waiting = { wait: true, timeoutSeconds };
@@ -82,6 +91,37 @@ export class StackSteps {
     const job = this.#cluster.get(resources.jobs, 'migrate')?.spec;
     const runs = job?.completions === 1 && job.template.spec?.containers[0]?.image === `migrate:${commit.migration}`;
     if (commit.migration !== undefined && !runs) throw new Violation('served', `${commit.image} skips its migration`);
+  }
+
+  /** No pod runs afterwards, although clients may still send requests. */
+  async stop(): Promise<void> {
+    await stopServices(this.#tool.stackContext, [], { timeoutMs: 120_000 });
+    await this.#cluster.world.runFor(20_000);
+    const running = this.#cluster.list(resources.pods).find(({ status }) => status?.phase === 'Running');
+    if (running !== undefined) throw new Violation('stopped', `${imageOf(running)} runs`);
+  }
+
+  async start(): Promise<void> {
+    await startServices(this.#tool.stackContext, [], { timeoutMs: 0, wait: false });
+  }
+
+  /** A one-off container has the code of a release that gets requests, and gets none itself. */
+  async run(setup: Setup): Promise<void> {
+    const [cluster, context] = [this.#cluster, this.#tool.stackContext];
+    const reached = () => entrances(cluster, setup).flatMap((each) => each ?? []);
+    const serving = reached().flatMap(({ pod, share }) => (share > 0 ? imageOf(pod) : []));
+    const service = resolveService(context, await liveServices(context), 'web');
+    const own = await createOneOff(context, service, { command: ['report'] });
+    const isUnapproved = releaseOf(own.spec) === this.#invariants.openRelease;
+    if (
+      isUnapproved ||
+      (this.#invariants.presentOutage === undefined && serving.length > 0 && !serving.includes(imageOf(own)))
+    )
+      throw new Violation('oneOff', `it runs ${imageOf(own)}, but ${serving} serves`);
+    await cluster.world.runFor(5_000);
+    if (reached().some(({ pod }) => pod.metadata.uid === own.metadata.uid))
+      throw new Violation('oneOff', 'it gets requests');
+    await cluster.client.json({ method: 'DELETE', path: pathOfObject(manifestOf(own)) });
   }
 
   #releases(): ReturnType<typeof stackReleases> {

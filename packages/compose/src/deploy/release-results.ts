@@ -4,7 +4,7 @@ import { templateOf } from '../convert/workload-template.ts';
 import type { Workload } from '../convert/workloads.ts';
 import { isAwaited, isWorkload } from './release-content.ts';
 import type { Release } from './release-records.ts';
-import { serviceState } from './service-state.ts';
+import { isStoppedService, serviceState } from './service-state.ts';
 import type { LiveService } from './stack-view.ts';
 import { hasSameTemplate } from './unchanged-services.ts';
 
@@ -44,7 +44,7 @@ export function observed<T extends Omit<Release, 'uid'>>(release: T, live: LiveS
     if (hasEnded || mustComplete) oneOff.add(name);
     else if (phase === 'ready' && isStarted) oneOff.delete(name);
     if (isRolledBack || phase === 'failed') return 'failed';
-    if (isStopped(workload) && !isStopped(wanted) && autoscaler === undefined)
+    if (isStoppedService(workload) || (isAtZero(workload) && !isAtZero(wanted) && autoscaler === undefined))
       return proven.some((each) => deepEqual(templateOf(each), templateOf(wanted))) ? 'served' : 'pending';
     const isOpen = workload.kind === 'Deployment' ? waitsForPromotion(workload) : mustComplete && !isCompleted;
     if (phase !== 'ready' || isOpen) return 'pending';
@@ -59,7 +59,7 @@ export function observed<T extends Omit<Release, 'uid'>>(release: T, live: LiveS
   return { ...release, result, images, oneOff: [...oneOff] };
 }
 
-function isStopped({ spec }: Workload): boolean {
+function isAtZero({ spec }: Workload): boolean {
   return 'replicas' in spec && spec.replicas === 0;
 }
 
