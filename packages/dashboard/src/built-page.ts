@@ -27,7 +27,10 @@ const ownFiles = (pattern: string): readonly string[] =>
 export const dashboard: StaticBuild = {
   directory: join(directory, 'lib/page'),
   program: join(directory, 'src/build-page.ts'),
-  sources: () => ownFiles('src/page/**/*.*,src/loader-plugin.ts'),
+  sources: () => [
+    ...ownFiles('src/page/**/*.*,src/loader-plugin.ts'),
+    ...globSync('packages/{api,client,compose,scenario}/src/**/*.ts', { cwd: checkoutDirectory }).sort(),
+  ],
 };
 
 export const manual: StaticBuild = {
