@@ -114,6 +114,11 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: ['controllers/test/guards/snapshot-contents.test.ts', 'controllers/test/volume-snapshots.test.ts'],
     },
     {
+      name: 'snapshots of deploys',
+      code: { 'compose/src/deploy/release-snapshots.ts': {} },
+      tests: ['compose/test/release-snapshots.test.ts'],
+    },
+    {
       name: 'standby refreshes',
       code: {
         'controllers/src/volume-copy/standby-refresh.ts': {
@@ -532,6 +537,8 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'control-plane/src/backup/task-credentials.ts': {},
         'control-plane/src/backup/backup-task-check.ts': {},
         'control-plane/src/backup/restore-task-check.ts': {},
+        'control-plane/src/backup/local-tasks.ts': {},
+        'controllers/src/snapshot/snapshot-parts.ts': { only: ['snapshotFiles'] },
       },
       tests: ['control-plane/test/guards/task-credentials.test.ts'],
     },

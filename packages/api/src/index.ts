@@ -270,6 +270,7 @@ export {
   lastBackupInconsistencyAnnotation,
   lastBackupOf,
   lastBackupTimeAnnotation,
+  localRestoreSource,
   objectsWrittenAnnotation,
   type RestoreSource,
   recoveredAtAnnotation,
@@ -1284,8 +1285,14 @@ export {
   type CloneTask,
   cloneRecordOf,
   isSnapshotDirectory,
+  parseSnapshotGroup,
+  type SnapshotGroup,
+  type SnapshotPart,
   type SnapshotTask,
+  snapshotCheck,
   snapshotDirectory,
+  snapshotGroupAnnotation,
+  snapshotPartsDirectory,
   type TaskOwner,
   withCloneRecord,
 } from './storage/v1/clone-record.ts';
@@ -1319,12 +1326,14 @@ export {
   type HostRestore,
   hostDirectoriesIgnored,
   isResticTask,
+  type LocalStageTask,
   type NodeTask,
   nodeTaskPath,
   nodeTasksSection,
   type ResticTask,
   resticSupportId,
   type TaskSource,
+  volumeArchivesPath,
 } from './storage/v1/task-source.ts';
 export type * from './storage/v1/volume-attachment.ts';
 export type * from './storage/v1/volume-attributes-class.ts';

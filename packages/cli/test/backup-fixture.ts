@@ -17,6 +17,7 @@ import { eventually, until } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { type TestPod, testCaptures, testSpace } from '../../../test/support/node-agent/capture-fixture.ts';
 import { VolumeTasks } from '../../node-agent/src/backup/volume-tasks.ts';
+import { HostCommands } from '../../node-agent/src/host/host-commands.ts';
 import { joinAt } from '../../node-agent/src/identity/join-cluster.ts';
 import type { KnownServer } from '../../node-agent/src/identity/node-identity.ts';
 import { PodDirectories } from '../../node-agent/src/volume/pod-directories.ts';
@@ -72,6 +73,7 @@ export class BackupNodes implements AsyncDisposable {
     const key = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'pkcs8', format: 'pem' });
     const identity = await joinAt(`https://${this.#server.apiAddress}`, { nodeName, token, privateKey: String(key) });
     const agent = new TaskAgent(identity, this.#server, {
+      requireReadable: async () => undefined,
       run: async (task, { progress, signal }) => await this.#run?.(nodeName, task, signal, progress),
     });
     this.#agents.set(nodeName, agent);
@@ -154,6 +156,7 @@ export class BackupNodes implements AsyncDisposable {
     const tasks =
       this.#tasks.get(node) ??
       new VolumeTasks({
+        commands: new HostCommands(undefined),
         space: testSpace(dataDir),
         captures: testCaptures(dataDir, (names) =>
           this.running.filter((each) => names?.some((name) => this.#mounts(each, name)) ?? true),

@@ -14,6 +14,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type TestPod, testCaptures, testSpace } from '../../../test/support/node-agent/capture-fixture.ts';
 import { mountLoopDisk } from '../../../test/support/node-agent/loop-disk.ts';
 import { VolumeTasks } from '../../node-agent/src/backup/volume-tasks.ts';
+import { HostCommands } from '../../node-agent/src/host/host-commands.ts';
 import { PodDirectories } from '../../node-agent/src/volume/pod-directories.ts';
 import { run } from './backup-fixture.ts';
 import { useCheapKeys } from './cheap-restic-keys.ts';
@@ -43,6 +44,7 @@ afterAll(() => stack.disposeAsync());
 function tasksFor(pods: readonly TestPod[]): VolumeTasks {
   const done = async (): Promise<void> => undefined;
   return new VolumeTasks({
+    commands: new HostCommands(undefined),
     mountsBelow: async () => [],
     space: testSpace(dataDir),
     captures: testCaptures(dataDir, () => pods, { world }),

@@ -153,7 +153,11 @@ async function agentOf(nodeName: string): Promise<(assigned: AssignedTask) => Pr
   const { identity } = await nodes.agent(admin, nodeName);
   const known = [{ name: 's1', apiAddress: new URL(serverUrl).host, gatewayAddress: '' }];
   const { run } = withResticTasks(
-    { identity: () => identity, servers: () => known, volumeTasks: { run: async (task) => task } },
+    {
+      identity: () => identity,
+      servers: () => known,
+      volumeTasks: { run: async (task) => task, requireReadable: async () => undefined },
+    },
     { run: async () => undefined, resourceOf: () => '', report: () => undefined, timers: realWorld.timers },
   );
   return ({ id, task }) => run(task, { id, signal, progress: () => undefined });

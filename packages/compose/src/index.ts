@@ -45,6 +45,7 @@ export {
   removeReleases,
   summaryOf,
 } from './deploy/release-records.ts';
+export { type SnapshotSet, snapshotSets } from './deploy/release-snapshots.ts';
 export { rollbackNotes } from './deploy/rollback-notes.ts';
 export { prepareRollback } from './deploy/rollback-plan.ts';
 export { type ScheduleState, scheduleState } from './deploy/schedule-state.ts';
@@ -60,7 +61,7 @@ export {
 } from './deploy/service-state.ts';
 export { convertSingleFile, type SingleFile } from './deploy/single-file.ts';
 export { finishDeploy, hasAppliedTemplate } from './deploy/stack-completion.ts';
-export { isPolicy, isRouting, managedKinds, mayWritePolicies } from './deploy/stack-kinds.ts';
+export { isPolicy, isRouting, managedKinds, mayWritePolicies, stackMembers } from './deploy/stack-kinds.ts';
 export { checkStackName } from './deploy/stack-name.ts';
 export {
   applyObject,

@@ -24,6 +24,7 @@ import {
   podFeatures,
   type RouteSource,
   resources,
+  restoreSourceOf,
   type Service,
   type Stored,
   snapshotResources,
@@ -104,6 +105,13 @@ export const usedBy: Readonly<
   claimLimits: [],
   heldRestores: [
     use(resources.restores, (each) => each.spec.objects !== undefined && !isRestoreFinished(each), 'spec.objects'),
+  ],
+  localRestores: [
+    use(
+      resources.restores,
+      (each) => !isRestoreFinished(each) && each.spec.claims.some(({ source }) => restoreSourceOf(source)?.local),
+      'spec.claims',
+    ),
   ],
   heldUpdates: [],
   deletedVolumes: [],

@@ -78,7 +78,9 @@ export {
   untilRoutesCompiled,
 } from './routes/table/route-compiler.ts';
 export { type ControllerSettings, defaultTimings, type NodeLossSettings } from './settings.ts';
+export { claimSource } from './snapshot/clone-source.ts';
 export { cloneTaskSources } from './snapshot/clone-tasks.ts';
+export { snapshotFiles } from './snapshot/snapshot-parts.ts';
 export { templatePods } from './template-pods.ts';
 export { claimSharing } from './volume/claim-sharing.ts';
 export { dataSourceOf, localProvisioningError, newLocalVolume } from './volume/local-provisioning.ts';

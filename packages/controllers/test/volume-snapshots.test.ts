@@ -276,3 +276,21 @@ test('with another snapshot controller, Berth only fills the content', () => {
   finish();
   expect(cluster.all(contents)).toEqual([]);
 });
+
+test.each([
+  ['{"data":[],"absent":[]}', 'claim absent does not exist'],
+  ['{"data":["relative"]}', 'must have the form'],
+])('a snapshot with the group %s is not taken', (group, reason) => {
+  snapshot({}, { annotations: { 'berth.dev/snapshot-group': group } });
+  expect(tasks()).toEqual([]);
+  expect(status()).toMatchObject(failure(reason));
+});
+
+test('one task captures all claims of a group, and each host directory once', () => {
+  const made = { annotations: { 'folder.berth.dev/made': 'yes' } };
+  cluster.have(volume('w', { csi: { ...csi, volumeHandle: 'wal-dir' } }, made), claim('wal'));
+  snapshot({}, { annotations: { 'berth.dev/snapshot-group': '{"data":["/srv/a"],"wal":["/srv/a"]}' } });
+  expect(tasks()).toMatchObject([
+    { source: { directory: 'dir' }, parts: [{ path: '/srv/a' }, { directory: 'wal-dir' }] },
+  ]);
+});

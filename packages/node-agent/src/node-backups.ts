@@ -21,6 +21,7 @@ export function openVolumeTasks(options: AgentOptions, work: NodeWork, world: Wo
   return new VolumeTasks({
     captures: work.captures,
     space: work.storage.space,
+    commands,
     directories,
     disk: work.storage.disk,
     runningPods: () => runningPods(work),

@@ -20,7 +20,7 @@ const retryMs = 2_000;
 const fetchAttemptsMax = 30;
 
 export interface ResticTaskOptions {
-  readonly volumeTasks: Pick<VolumeTasks, 'run'>;
+  readonly volumeTasks: Pick<VolumeTasks, 'requireReadable' | 'run'>;
   readonly admit?: AdmitServer;
   readonly identity: () => NodeIdentity;
   readonly servers: () => readonly KnownServer[];
@@ -33,10 +33,16 @@ export function withResticTasks(
 ): TaskRunnerOptions<NodeTask> {
   return {
     ...copies,
-    run: async (task, context) =>
-      isResticTask(task)
-        ? await options.volumeTasks.run(await fetchTask(options, context, copies.timers), context)
-        : await copies.run(task, context),
+    async run(task, context) {
+      const confirm = () => fetchTask(options, context, copies.timers);
+      if (isResticTask(task)) return await options.volumeTasks.run(await confirm(), context);
+      const parts = task.kind === 'clone' && task.source !== undefined ? (task.parts ?? []) : [];
+      const paths = parts.flatMap((part) => ('path' in part ? part.path : []));
+      // The server refuses host paths that the snapshot's namespace may not mount.
+      if (paths.length > 0) await confirm();
+      for (const path of paths) await options.volumeTasks.requireReadable(path);
+      return await copies.run(task, context);
+    },
     // `VolumeTasks` orders its own tasks.
     resourceOf: (task) => (isResticTask(task) ? JSON.stringify(task) : copies.resourceOf(task)),
     reasonOf,

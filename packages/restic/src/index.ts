@@ -3,6 +3,8 @@ export { ResticError } from './restic-error.ts';
 export { credentialKeys, type RepositoryAccess, type ResticHost } from './restic-process.ts';
 export { SpaceReserve } from './space-reserve.ts';
 export {
+  type ArchiveTask,
+  archiveRequest,
   type CopiedVolume,
   heartbeatMs,
   type TaskEvent,

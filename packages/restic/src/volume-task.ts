@@ -30,3 +30,17 @@ export type TaskEvent =
   | { readonly kind: 'progress'; readonly text: string }
   | { readonly kind: 'done'; readonly result?: unknown }
   | { readonly kind: 'failed'; readonly message: string };
+
+/** How a server sends an archive to an agent, or asks for one. The query parameter `task` is an `ArchiveTask` as JSON. */
+export const archiveRequest = { method: 'REPORT', path: '/volume-archive' } as const;
+
+export type ArchiveTask =
+  /** The body is for the `stage-local` task with this directory. */
+  | { readonly kind: 'upload'; readonly directory: string }
+  /** With `isNested`, the names in the archive begin with `volume` instead of a dot. */
+  | {
+      readonly kind: 'download';
+      readonly directory: string;
+      readonly pauseSeconds: number;
+      readonly isNested: boolean;
+    };

@@ -10,6 +10,14 @@ export const snapshotRules: readonly AnnotationRule[] = [
     setBy: 'writer',
   },
   {
+    key: 'berth.dev/snapshot-group',
+    kinds: ['VolumeSnapshot'],
+    schema: anyText(),
+    effect: 'Captures these claims and their host directories at one instant: `{"data": [], "wal": ["/srv/files"]}`.',
+    onInvalid: 'warn',
+    setBy: 'writer',
+  },
+  {
     key: 'folder.berth.dev/clone',
     kinds: ['PersistentVolume', 'VolumeSnapshotContent'],
     schema: anyText(),

@@ -135,6 +135,12 @@ const rows = {
     needs: 'servers',
     earlier: 'removes a protection',
   },
+  localRestores: {
+    title: 'imports, exports and restores of snapshots',
+    since: '0.4.0',
+    needs: 'both',
+    earlier: 'stops serving',
+  },
   heldUpdates: { title: 'held requests during updates', since: '0.4.0', needs: 'both', earlier: 'harmless' },
   deletedVolumes: { title: 'restores of deleted volumes', since: '0.4.0', needs: 'both', earlier: 'harmless' },
   hostDirectories: {

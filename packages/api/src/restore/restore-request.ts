@@ -79,5 +79,7 @@ function isProgressing(restore: Restore): boolean {
 
 function dataOf(claims: readonly RestoreClaim[]): string {
   const sources = claims.map(({ source }) => restoreSourceOf(source));
-  return String(sources.map((source) => `${source?.replaces} ${source?.snapshot}`).toSorted());
+  return String(
+    sources.map((source) => `${source?.replaces} ${source?.snapshot} ${JSON.stringify(source?.local)}`).toSorted(),
+  );
 }

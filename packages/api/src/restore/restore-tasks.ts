@@ -28,7 +28,9 @@ export function restoreTaskOf(
   const isNew = directory.endsWith(`-restored-${uid}`);
   const host = source.hostDirectories && { host: { id: source.groupId ?? id, copies: source.hostDirectories } };
   const tasks: Readonly<Record<string, ResticTask>> = {
-    Staging: { kind: 'stage', directory, id, repository, snapshot, saved, bytes, isNew, ...host },
+    Staging: source.local
+      ? { kind: 'stage-local', directory, id, source: source.local, bytes, isNew, ...host }
+      : { kind: 'stage', directory, id, repository, snapshot, saved, bytes, isNew, ...host },
     Committing: { kind: 'commit', directory, id, namespace, claim: name, isNew, ...host },
     Discarding: { kind: 'discard', directory, ...host },
   };

@@ -101,7 +101,7 @@ async function readOmitted(client: ApiClient, { namespace: only, stack }: Scope)
 }
 
 /** Decides by the volume, or by the class if the claim has none yet or the user may not list volumes. */
-async function localityTest(client: ApiClient): Promise<(claim: PersistentVolumeClaim) => boolean> {
+export async function localityTest(client: ApiClient): Promise<(claim: PersistentVolumeClaim) => boolean> {
   const [volumes, classes] = await Promise.all([
     list<PersistentVolume>(client, '/api/v1/persistentvolumes').catch(noneIfForbidden),
     list<StorageClass>(client, '/apis/storage.k8s.io/v1/storageclasses').catch(noneIfForbidden),

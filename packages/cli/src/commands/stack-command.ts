@@ -20,6 +20,8 @@ interface WaitFlags extends NamespaceFlags {
 }
 
 interface RollbackFlags extends WaitFlags {
+  readonly data: boolean;
+  readonly before?: number;
   readonly dryRun: boolean;
   readonly yes: boolean;
 }
@@ -52,7 +54,8 @@ export function stackCommand(stack: Command, commands: ObjectCommands): void {
       const { namespaceOf } = await import('../stack/stack-context.ts');
       const namespace = await namespaceOf(client, name, flags.namespace);
       const { webClient: web } = await import('../stack/web-client.ts');
-      return work({ client, terminal, web, world, stack: name, namespace });
+      const { dockerVolumes } = await import('../volume/docker-volumes.ts');
+      return work({ client, dockerVolumes, terminal, web, world, stack: name, namespace });
     });
   addFileCommands(stack, commands, withStack);
   withListFlags(stack.command('ls'))
@@ -95,6 +98,7 @@ function addFileCommands(stack: Command, { terminal }: ObjectCommands, withStack
     .description('create or update a stack, or the given services, from Compose files and wait until it is ready')
     .option('--push', 'push locally built images to their registries', false)
     .option('--force-recreate', 'replace the pods of unchanged services too, and run their Jobs again', false)
+    .option('--snapshot', 'take snapshots of the data before the first change, for "rollback --data"', false)
     .option(...noAuth)
     .action(async (name: string, services: readonly string[], flags: DeployFlags) =>
       withFiles(name, { ...flags, repeatsWarnings: dryRunOf(flags.dryRun) !== false }, async (context, read) =>
@@ -135,12 +139,20 @@ function addReleases(stack: Command, withStack: WithStack): void {
   withWaitFlags(withNamespaceFlag(stack.command('rollback <name>')))
     .description('return services, routes and configuration to a release that has served, without running a migration')
     .argument('[release]', 'number of the release; default: the last other one that has served', wholeNumber)
+    .option('--data', 'also return the data to the snapshots of "deploy --snapshot"; later writes are set aside', false)
+    .option(
+      '--before <release>',
+      'with --data, use the snapshots from before this release; default: the first attempt at the last update',
+      wholeNumber,
+    )
     .option('--dry-run', 'only show what would change', false)
     .option('--yes', 'do not ask for confirmation', false)
     .action(async (name: string, number: number | undefined, flags: RollbackFlags) =>
       withStack(name, flags, async (context) => {
-        const { rollBackStack } = await import('../stack/stack-rollback.ts');
-        return rollBackStack(context, { ...flags, number, timeoutSeconds: flags.timeout });
+        const options = { ...flags, number, timeoutSeconds: flags.timeout };
+        if (flags.data) return (await import('../stack/data-rollback.ts')).rollBackData(context, options);
+        if (flags.before !== undefined) throw new Error('--before chooses snapshots, so it needs --data');
+        return (await import('../stack/stack-rollback.ts')).rollBackStack(context, options);
       }),
     );
 }

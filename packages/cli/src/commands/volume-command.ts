@@ -5,14 +5,18 @@ import type { ErasureFlags } from '../volume/volume-erasure.ts';
 import type { FailoverFlags, MoveFlags } from '../volume/volume-requests.ts';
 import { withListFlags } from './list-flags.ts';
 import type { ObjectCommands } from './object-commands.ts';
+import { volumeTransferCommands } from './volume-transfer-commands.ts';
 
-/** `berth volume list|move|failover|adopt|erase`. */
-export function volumeCommand(volume: Command, { terminal, withClient, world }: ObjectCommands): void {
+/** `berth volume list|import|export|move|failover|adopt|erase`. */
+export function volumeCommand(volume: Command, commands: ObjectCommands): void {
+  const { terminal, withClient, world } = commands;
   const namespace = [
     '-n, --namespace <name>',
     "the claim's namespace; default: that of the kubeconfig context",
   ] as const;
-  volume.description('list, move, adopt and erase local volumes, and fail over to their standby copies');
+  volume.description(
+    'list, import, export, move, adopt and erase local volumes, and fail over to their standby copies',
+  );
   withListFlags(volume.command('list'))
     .description('show the node, size, last backup and standby copy of each local volume, and orphaned directories')
     .option('-n, --namespace <name>', 'only the claims of this namespace; default: all that you may list')
@@ -21,6 +25,7 @@ export function volumeCommand(volume: Command, { terminal, withClient, world }: 
         (await import('../volume/volume-list.ts')).listVolumes({ client, terminal, world }, flags),
       ),
     );
+  volumeTransferCommands(volume, commands);
   volume
     .command('move <claim>')
     .description('move a volume to another node: copy it while its pods run, stop them, verify, and start them there')

@@ -120,6 +120,8 @@ export const argumentSources: Readonly<Record<string, readonly Source[]>> = {
   'network status': [nodes],
   'network rotate-keys': [nodes],
   'network acme': [words('letsencrypt', 'letsencrypt-staging', 'off')],
+  'volume import': [claims],
+  'volume export': [claims],
   'volume move': [claims],
   'volume failover': [claims],
   'backup target set': ['directories'],

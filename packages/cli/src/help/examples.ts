@@ -49,6 +49,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'stack rollback': [
     'berth stack rollback shop',
     'berth stack rollback shop 7 --dry-run # Show the difference to release 7',
+    'berth stack rollback shop --data # Also return to the data of `deploy --snapshot`',
   ],
   'stack deploy': [
     'berth stack deploy shop -c compose.yaml',
@@ -154,6 +155,11 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'network dns': ['berth network dns apps.example.com # Set the zone', 'berth network dns # Check the delegation'],
   'network set': ['berth network set policies=audit', 'berth network set # Show the settings'],
   'volume list': ['berth volume list -n shop'],
+  'volume import': [
+    'berth volume import data -n shop --from-volume shop_data',
+    'berth volume import uploads -n shop --from uploads.tar.gz',
+  ],
+  'volume export': ['berth volume export data -n shop --to data.tar.gz'],
   'volume move': ['berth volume move data-db-0 --to node-2 -n shop'],
   'volume failover': ['berth volume failover data-db-0 --from node-1 -n shop'],
   'volume erase': ['berth volume erase DIRECTORY --node node-1 # Take DIRECTORY from `berth volume list`'],

@@ -18,6 +18,7 @@ import {
   type ReadStack,
   type ReleaseDetails,
   rejectForeignObjects,
+  type StackPlan,
   selectServices,
   stackSurplus,
 } from '@berth/compose';
@@ -25,14 +26,16 @@ import { omissionLines, omittedMounts } from '../client/omitted-mounts.ts';
 import { type OutgoingImage, outgoingImage, sendImages } from '../image/image-transfer.ts';
 import { NamespaceImages } from '../image/node-images.ts';
 import { keptDeletion } from '../restore/claim-deletions.ts';
-import { confirmed } from '../terminal/confirmation.ts';
+import { confirmed, questioner } from '../terminal/confirmation.ts';
 import { outgoingCopy } from './directory-copies.ts';
 import { buildImages } from './image-builds.ts';
 import { knownNodes, planLocally } from './local-plan.ts';
 import { rollOut } from './rollout.ts';
 import { exitCodes, reportRollout, type WaitOptions } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';
+import { pruneSnapshots, takeSnapshots } from './stack-snapshots.ts';
 import { warnOfUnusedPins } from './unused-pins.ts';
+import { offerImports } from './volume-offers.ts';
 
 export interface DeployOptions extends WaitOptions {
   readonly dryRun: boolean | 'client';
@@ -45,6 +48,13 @@ export interface DeployOptions extends WaitOptions {
   /** Deploy only these services. */
   readonly services?: readonly string[];
   readonly details?: ReleaseDetails;
+  /** Take snapshots of the stack's data before the first change. */
+  readonly snapshot?: boolean;
+}
+
+interface ReleaseOptions extends WaitOptions, Pick<DeployOptions, 'details'> {
+  /** Runs between the writes and the wait for the rollout. */
+  readonly afterWrites?: (plan: StackPlan) => Promise<void>;
 }
 
 const rolloutOutcomes = {
@@ -65,17 +75,19 @@ export async function deploy(given: StackContext, whole: ReadStack, options: Dep
   const read = await selectServices(context, whole, options.services ?? []);
   if (options.dryRun) return await dryRun(context, read, options);
   const checked = await prepareInNamespace(context, read, () => prepare(context, read, options));
-  return checked === undefined ? exitCodes.failed : await release(given, checked, options);
+  if (checked === undefined) return exitCodes.failed;
+  // An import can take hours, and touches only claims that no service uses yet.
+  await offerImports(context, checked.plan, questioner(context.terminal));
+  const snapshots = options.snapshot ? await takeSnapshots(context, checked.plan) : undefined;
+  const afterWrites = async () => snapshots && (await pruneSnapshots(context, snapshots));
+  return await release(given, checked, { ...options, details: { ...options.details, snapshots }, afterWrites });
 }
 
 /** Writes the plan of a deploy or a rollback, follows its rollout, and returns the exit code. */
-export async function release(
-  given: StackContext,
-  checked: CheckedPlan,
-  options: WaitOptions & Pick<DeployOptions, 'details'>,
-): Promise<number> {
+export async function release(given: StackContext, checked: CheckedPlan, options: ReleaseOptions): Promise<number> {
   const context = { ...given, client: given.client.withRetries(given.world) };
   const { deferred, plan } = await beginDeploy(context, checked, options);
+  await options.afterWrites?.(plan);
   const result = options.wait
     ? await rollOut(given, plan.services, { isRelease: true, timeoutMs: options.timeoutSeconds * 1_000 })
     : undefined;

@@ -3,6 +3,7 @@ import { type DeployContext, hasNamespace } from '@berth/compose';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Terminal } from '../terminal/terminal.ts';
+import type { DockerVolume } from '../volume/docker-volumes.ts';
 import type { WebClient } from './web-client.ts';
 
 /** A stack's name and namespace, and the dependencies of its commands. */
@@ -12,6 +13,8 @@ export interface StackContext extends DeployContext {
   readonly world: World;
   /** Without it, host names are listed but not requested. */
   readonly web?: WebClient;
+  /** Without it, a deploy offers no imports. */
+  readonly dockerVolumes?: () => Promise<readonly DockerVolume[] | undefined>;
 }
 
 /**

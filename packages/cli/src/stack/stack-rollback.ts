@@ -1,4 +1,4 @@
-import { prepareRollback, releaseCells, rollbackNotes } from '@berth/compose';
+import { type CheckedPlan, prepareRollback, releaseCells, rollbackNotes } from '@berth/compose';
 import { confirmed } from '../terminal/confirmation.ts';
 import { release } from './deploy.ts';
 import { knownNodes, localProgram } from './local-plan.ts';
@@ -15,11 +15,31 @@ export interface RollbackOptions extends WaitOptions {
 /** `berth stack rollback`: shows the difference to a release that has served, and deploys that release. */
 export async function rollBackStack(given: StackContext, options: RollbackOptions): Promise<number> {
   const context = { ...given, client: given.client.withRetries(given.world) };
+  const { terminal } = context;
+  const { dryRun, yes } = options;
+  const { checked, summary: target } = await showRollback(context, options);
+  const summary = `${target} The data in its volumes stays as it is.`;
+  if (dryRun) {
+    terminal.line(`${summary} (dry run)`);
+    return exitCodes.ready;
+  }
+  // A rollback of code destroys nothing, so a pipeline needs no --yes.
+  const asks = !yes && terminal.isInteractive && process.stdin.isTTY === true;
+  if (!(await confirmed(terminal, summary, !asks))) return exitCodes.failed;
+  return await release(given, checked, options);
+}
+
+/** Plans a rollback and prints its difference. It changes nothing. */
+export async function showRollback(
+  context: StackContext,
+  options: RollbackOptions & { readonly withData?: boolean },
+): Promise<{ readonly checked: CheckedPlan; readonly summary: string }> {
   const { stack, terminal } = context;
-  const { dryRun, number, timeoutSeconds, yes } = options;
+  const { dryRun, number, timeoutSeconds, withData } = options;
   const nodes = (await knownNodes(context)) ?? [];
   const prepared = await prepareRollback(context, {
     number,
+    withData,
     nodes,
     program: localProgram(context, nodes),
     ...(!dryRun && { pullTimeoutMs: timeoutSeconds * 1_000 }),
@@ -29,13 +49,5 @@ export async function rollBackStack(given: StackContext, options: RollbackOption
   await printChanges(context, checked.plan, { label: source, source });
   for (const line of rollbackNotes(prepared)) terminal.line(line);
   const commit = target.commit === undefined ? '' : ` (commit ${releaseCells(target).commit})`;
-  const summary = `The stack ${stack} returns to ${source}${commit}. The data in its volumes stays as it is.`;
-  if (dryRun) {
-    terminal.line(`${summary} (dry run)`);
-    return exitCodes.ready;
-  }
-  // A rollback of code destroys nothing, so a pipeline needs no --yes.
-  const asks = !yes && terminal.isInteractive && process.stdin.isTTY === true;
-  if (!(await confirmed(terminal, summary, !asks))) return exitCodes.failed;
-  return await release(given, checked, options);
+  return { checked, summary: `The stack ${stack} returns to ${source}${commit}.` };
 }

@@ -14,3 +14,15 @@ export async function confirmed(terminal: Terminal, warning: string, yes: boolea
   terminal.line('nothing was changed');
   return false;
 }
+
+/** Asks until the answer is yes or no. Undefined without an interactive terminal. */
+export function questioner(terminal: Terminal): ((question: string) => Promise<boolean>) | undefined {
+  if (!terminal.isInteractive || process.stdin.isTTY !== true) return undefined;
+  return async (question) => {
+    using asking = createInterface({ input: process.stdin, output: process.stdout });
+    for (;;) {
+      const answer = (await asking.question(`${question} Type yes or no: `)).trim().toLowerCase();
+      if (/^(?:y|yes|n|no)$/.test(answer)) return answer.startsWith('y');
+    }
+  };
+}

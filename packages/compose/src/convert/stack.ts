@@ -81,6 +81,8 @@ export interface Stack extends ExternalObjects {
   readonly inactive: ReadonlySet<string>;
   /** If only some services are deployed, the values of their service label. */
   readonly selected?: ReadonlySet<string>;
+  /** What Docker Compose names the project after: `name` in the file, or else the project directory. */
+  readonly project?: { readonly name: string | undefined; readonly dir: string };
 }
 
 /** Converts a project. Unsupported settings are added to `problems`; the stack is valid only if there are no errors. */
@@ -124,6 +126,7 @@ export function stackOf(given: Conversion): Stack {
     handovers: [...storage.handovers.values()],
     emptyVolumes: warnOfEmptyVolumes(services, converted, storage),
     inactive: new Set([...project.inactive.keys()].map(objectName)),
+    project: { name: project.top.text('name'), dir: project.dir },
     ...externalObjects(services, storage),
   };
 }

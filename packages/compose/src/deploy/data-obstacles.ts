@@ -30,15 +30,18 @@ export function deletedClaimObstacles(
 }
 
 /** Such a restore keeps the volumes locked, and would overwrite what a deploy writes. */
-export async function restoreObstacles(context: DeployContext): Promise<readonly string[]> {
+export async function restoreObstacles(
+  context: DeployContext,
+  { withData }: { readonly withData?: boolean | undefined } = {},
+): Promise<readonly string[]> {
   const restores = await objectsOf<StackObject & Restore>(context, resources.restores).catch((error: unknown) =>
     error instanceof ApiFailure && error.code === 404 ? [] : noneIfForbidden(error),
   );
   return restores
     .filter((each) => hasUnwrittenObjects(each) && !isRestoreFinished(each) && each.status?.phase !== 'Aborting')
     .flatMap(({ metadata, spec: { objects } }) =>
-      objects === undefined
+      objects === undefined || (withData && objects.stack === context.stack)
         ? []
-        : `restore/${metadata.name} has not written the objects of its backup: unless its command is still running, run "${restoreCommandOf(objects, context.namespace)}"`,
+        : `restore/${metadata.name} has not written the objects of its ${objects.stack ? 'release' : 'backup'}: unless its command is still running, run "${restoreCommandOf(objects, context.namespace)}"`,
     );
 }

@@ -1,4 +1,5 @@
 import type { ReleaseSummary } from './release-records.ts';
+import { snapshotSets } from './release-snapshots.ts';
 
 /** Beyond this number, the oldest releases of a stack are deleted. */
 const releasesMax = 10;
@@ -6,7 +7,12 @@ const releasesMax = 10;
 const reservedReleases = 5;
 
 /** The releases that are no longer kept. `releases` has the oldest first. */
-export function expiredReleases<T extends Pick<ReleaseSummary, 'result'>>(releases: readonly T[]): readonly T[] {
+export function expiredReleases<T extends Pick<ReleaseSummary, 'result' | 'snapshots'>>(
+  releases: readonly T[],
+): readonly T[] {
   const served = releases.filter(({ result }) => result === 'served').slice(-reservedReleases);
-  return releases.filter((each) => !served.includes(each)).slice(0, served.length - releasesMax);
+  const kept = new Set([...served, ...snapshotSets(releases).flatMap((set) => [set.release, set.served])]);
+  const others = releases.filter((each) => !kept.has(each));
+  // The newest of the others stays in any case.
+  return others.slice(0, -Math.max(1, releasesMax - kept.size));
 }

@@ -29,6 +29,8 @@ import { hasSameTemplate } from './unchanged-services.ts';
 interface RollbackRequest extends Pick<PlanOptions, 'nodes' | 'program' | 'pullTimeoutMs'> {
   /** By default, the newest release that has served and differs from the deployed one. */
   readonly number?: number | undefined;
+  /** The caller restores the data too, and so finishes an interrupted rollback of that kind. */
+  readonly withData?: boolean | undefined;
 }
 
 export interface PreparedRollback {
@@ -110,7 +112,7 @@ async function planRollback(context: DeployContext, target: Release, request: Ro
   const inspections = await inspectImages(request.program, { ...request, ...plan, pullSecrets, references: new Map() });
   const obstacles = [
     ...deletedClaimObstacles([...services, ...live.values()], claims),
-    ...(await restoreObstacles(context)),
+    ...(await restoreObstacles(context, request)),
     ...services.flatMap((service) => missingMounts(service, [...shared, ...contents, ...claims])),
     ...(await imageObstacles({ context, plan, inspections, options: { ...request, registryAuth: false } })),
   ];

@@ -35,7 +35,7 @@ export function checkRestoreTask(
   const isLost = location !== undefined && cache.of(resources.nodes).get(location.nodeName) === undefined;
   const isReplacement =
     directory === replacementDirectory(restore, volume.metadata.name) &&
-    (task.kind === 'discard' || (task.kind === 'stage' && (isLost || location?.nodeName === nodeName)));
+    (task.kind === 'discard' || (task.kind !== 'commit' && (isLost || location?.nodeName === nodeName)));
   if (!isOwn && !isReplacement) throw new Error('the volume was moved meanwhile');
   if (task.kind === 'commit') {
     const access = volumeAccess(volume);
@@ -43,6 +43,8 @@ export function checkRestoreTask(
     if (lock !== undefined) throw new Error(`the volume ${lock}`);
     if (restoreSourceOf(access.restore)?.id !== source.id) throw new Error('the volume is not locked for this restore');
   }
+  // `localRestoreTask` checks the sources that have no signature.
+  if (source.local !== undefined) return;
   // The other steps take only their host paths from the source.
   if (task.kind !== 'stage' && source.hostDirectories === undefined) return;
   const target = context.open(findTarget(cache, source.target), AbortSignal.abort());

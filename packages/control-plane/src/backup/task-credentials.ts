@@ -1,5 +1,5 @@
 import type { TLSSocket } from 'node:tls';
-import { ApiError, type HostRestore, nodeTaskPath, unauthorized } from '@berth/api';
+import { ApiError, type HostRestore, nodeTaskPath, type Restore, type Stored, unauthorized } from '@berth/api';
 import type { VolumeTask } from '@berth/restic';
 import { messageOf } from '@berth/world';
 import type { FastifyInstance } from 'fastify';
@@ -7,6 +7,7 @@ import type { Authenticate } from '../authz/access.ts';
 import { identityOf } from '../pki/identity.ts';
 import type { BackupContext } from './backup-context.ts';
 import { requireHostAccess } from './host-directory-access.ts';
+import { admittedSnapshot, localRestoreTask } from './local-tasks.ts';
 import { findTarget } from './opened-target.ts';
 import { resticTaskSources } from './restic-task-sources.ts';
 import { taskOwner } from './task-owner.ts';
@@ -23,7 +24,8 @@ export async function taskWithCredentials(context: BackupContext, nodeName: stri
       try {
         check(object, assigned, context);
         const { task } = assigned;
-        if (!('repository' in task)) return task;
+        if (!('repository' in task))
+          return await localRestoreTask(context, object as Stored<Restore>, { ...assigned, task });
         const target = context.open(findTarget(cache, task.repository.target), AbortSignal.abort());
         const repository = target.nodeAccess(task.repository.namespace);
         if (task.kind === 'backup') {
@@ -53,6 +55,9 @@ export function nodeTaskRoute(app: FastifyInstance, context: BackupContext, auth
     const requester = await authenticate({ socket, authorization: request.headers.authorization, path: request.url });
     const identity = requester === undefined ? undefined : identityOf(requester);
     if (identity?.kind !== 'node') throw unauthorized();
-    return await taskWithCredentials(context, identity.name, request.params.task);
+    const { task: id } = request.params;
+    return (
+      (await admittedSnapshot(context, identity.name, id)) ?? (await taskWithCredentials(context, identity.name, id))
+    );
   });
 }

@@ -27,6 +27,7 @@ import { secretKeyRoutes } from '../secrets/secret-key-routes.ts';
 import { commonFeatures } from '../upgrade/server-features.ts';
 import { packageRoute, type UpgradeContext, upgradeRoutes } from '../upgrade/upgrade-routes.ts';
 import { deletedVolumeRoute } from '../volume-copy/deleted-volume-route.ts';
+import { volumeArchiveRoutes } from '../volume-copy/volume-archive-routes.ts';
 import { volumeCopyRoute } from '../volume-copy/volume-copy-route.ts';
 import { clusterDirectory } from './cluster-directory.ts';
 import { openCoreApi } from './core-api.ts';
@@ -155,6 +156,7 @@ function serverOnlyRoutes(
       memberRoutes(app, { group, self, store, ...identities });
       snapshotRoutes(app, { group });
       deletedVolumeRoute(app, server);
+      volumeArchiveRoutes(app, server, backups);
       upgradeRoutes(app, upgrades);
       backupRoutes(app, { ...server, context: backups });
     },

@@ -82,16 +82,25 @@ function resourceLabels(path: ResourcePath): Omit<RequestLabels, 'verb'> {
 }
 
 function nonResourceTarget(method: string, path: string): RequestTarget {
+  const archive = volumeArchive(path);
   const equivalent =
-    method === 'GET'
+    archive ??
+    (method === 'GET'
       ? (explainedPod(path) ?? listedLogs(path) ?? measuredObjects(path) ?? apiSchemas(path))
-      : restoredClaim(path);
+      : restoredClaim(path));
   return {
     attributes: { verb: method.toLowerCase(), path },
     ...(equivalent === undefined ? {} : { equivalent }),
     labels: { verb: method, ...noResource },
-    kind: method === 'GET' || method === 'HEAD' ? 'readOnly' : 'mutating',
+    kind: archive ? 'longRunning' : method === 'GET' || method === 'HEAD' ? 'readOnly' : 'mutating',
   };
+}
+
+/** A user who may create pods can read and write each claim of the namespace. */
+function volumeArchive(path: string): Access | undefined {
+  const [, namespace] = /^\/berth\/v1\/volume-archives\/([-a-z0-9]+)\/[-.a-z0-9]+\/?$/.exec(path) ?? [];
+  if (namespace === undefined) return undefined;
+  return { verb: 'create', path, resource: { group: '', version: 'v1', plural: 'pods', namespace } };
 }
 
 /** A user who may get a pod may have its placement explained. Valid names need no percent-encoding, so the router reads the same names. */

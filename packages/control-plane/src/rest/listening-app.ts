@@ -1,6 +1,6 @@
 import { constants } from 'node:crypto';
 import type { Http2SecureServer, Http2Server, Http2ServerRequest, ServerHttp2Session } from 'node:http2';
-import { nodeImages, serviceUnavailable } from '@berth/api';
+import { nodeImages, serviceUnavailable, volumeArchivesPath } from '@berth/api';
 import { packagesPath } from '@berth/upgrade';
 import { aeadCipherSuites } from '@berth/wire';
 import type { Timers } from '@berth/world';
@@ -49,7 +49,7 @@ export function listeningApp(options: ApiServerOptions, limits: ServerLimits): F
 }
 
 /**
- * Aborts a request whose body is incomplete after the timeout. Uploads of images, of packages and through a proxy may continue while
+ * Aborts a request whose body is incomplete after the timeout. Uploads of images, packages and volumes, and through a proxy may continue while
  * their target keeps reading.
  */
 function limitBodyTime(request: FastifyRequest, reply: FastifyReply, timers: Timers): void {
@@ -64,7 +64,8 @@ function limitBodyTime(request: FastifyRequest, reply: FastifyReply, timers: Tim
     const hasResponded = reply.raw.writableEnded;
     const { group, subresource } = stateOf(request).target.path ?? {};
     if (!hasResponded && (subresource === 'proxy' || (group === nodeImages.group && subresource === 'load'))) return;
-    if (!hasResponded && request.method === 'PUT' && request.routeOptions.url?.startsWith(packagesPath)) return;
+    const isUpload = [packagesPath, volumeArchivesPath].some((path) => request.routeOptions.url?.startsWith(path));
+    if (!hasResponded && request.method === 'PUT' && isUpload) return;
     timer[Symbol.dispose]();
     if (raw.complete || (raw as unknown as Partial<Http2ServerRequest>).stream?.endAfterHeaders === true) return;
     if (reply.raw.headersSent) raw.destroy();

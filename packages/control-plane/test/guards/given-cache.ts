@@ -1,4 +1,4 @@
-import { type Kind, keysOfSubjects, type ObjectMeta, type RoleBinding, resources } from '@berth/api';
+import { type Kind, keysOfSubjects, type ObjectMeta, type RoleBinding, resources, snapshotResources } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 
 interface Given extends Pick<RoleBinding, 'subjects'> {
@@ -6,7 +6,15 @@ interface Given extends Pick<RoleBinding, 'subjects'> {
   readonly spec?: { readonly nodeName?: string };
 }
 
-export type GivenObjects = { -readonly [Name in keyof typeof resources]?: readonly object[] };
+export type GivenObjects = {
+  -readonly [Name in keyof typeof resources | 'contents' | 'snapshots']?: readonly object[];
+};
+
+const kinds = {
+  ...resources,
+  contents: { resource: snapshotResources.contents },
+  snapshots: { resource: snapshotResources.snapshots },
+};
 
 /** A cache that reads `objects` at each call, with the indexes of pods by node and of bindings by subject. */
 export function givenCache(objects: GivenObjects): Pick<ObjectCache, 'of'> {
@@ -19,7 +27,7 @@ export function givenCache(objects: GivenObjects): Pick<ObjectCache, 'of'> {
   const of = (kind: Kind | string) => {
     const resource = typeof kind === 'string' ? kind : kind.resource;
     const all = Object.entries(objects).flatMap(([name, own]) =>
-      resources[name as keyof GivenObjects].resource === resource ? (own as readonly Given[]) : [],
+      kinds[name as keyof GivenObjects].resource === resource ? (own as readonly Given[]) : [],
     );
     return {
       list: () => all,

@@ -1,4 +1,11 @@
-import { localVolumeDriver, nodeTaskPath, restoringAnnotation, volumeCopiesAnnotation } from '@berth/api';
+import {
+  localRestoreSource,
+  localVolumeDriver,
+  nodeTaskPath,
+  restoringAnnotation,
+  volumeCopiesAnnotation,
+  withCloneRecord,
+} from '@berth/api';
 import { fastify } from 'fastify';
 import { describe, expect, test } from 'vitest';
 import type { BackupContext } from '../../src/backup/backup-context.ts';
@@ -146,5 +153,86 @@ describe('a restore task', () => {
     const claims = [{ name: 'data', source, nodeName: 'n1', directory: 'pv', step: steps[kind], attempt: 1 }];
     const restores = [{ metadata: named('r'), spec: { claims }, status: { claims } }];
     expect(await answer({ ...locked('own'), restores }, 'n1', `r-0-${kind}-1`)).toContain(expected);
+  });
+});
+
+describe('a task without a backup', () => {
+  const fromSnapshot = { kind: 'snapshot', name: 's' } as const;
+  const host = { hostDirectories: [{ path: '/srv/data', snapshot: '0123abcd', bytes: 0 }] };
+  const part = (claim: string) => ({ claim, directory: claim, claimBytes: 1 });
+
+  function snapshot({
+    first = 'data',
+    kind = 'clone',
+    namespace = 'shop',
+    nodeName = 'n1',
+    parts = [] as object[],
+  } = {}): GivenObjects {
+    const metadata = { ...named('s'), namespace };
+    const content = {
+      metadata: { name: 'snapcontent-s' },
+      spec: { driver: localVolumeDriver, volumeSnapshotRef: metadata },
+      status: { readyToUse: true },
+    };
+    const task = { kind, directory: '.snapshot-s', owner: { namespace }, parts };
+    return {
+      snapshots: [{ metadata, spec: { source: { persistentVolumeClaimName: first } } }],
+      contents: [withCloneRecord(content as never, { id: 'clone-s', nodeName, task } as never)],
+    };
+  }
+
+  function restore(
+    local: typeof fromSnapshot | { kind: 'upload' },
+    fields: object = {},
+    step = 'Staging',
+  ): GivenObjects {
+    const source = localRestoreSource(local, { id: 'own', replaces: 'data', ...fields });
+    const own = { name: 'data', source, nodeName: 'n1', directory: 'pv-restored-r', step, attempt: 1 };
+    const claims = [{ ...own, name: 'wal', source: '' }, own];
+    return { restores: [{ metadata: named('r'), spec: { claims }, status: { claims } }] };
+  }
+
+  const [stage, discard] = ['r-1-stage-local-1', 'r-1-discard-1'];
+  const denied = 'may not mount /srv/data';
+  test.each<[string, string, GivenObjects, string]>([
+    ['a snapshot of its claim', stage, {}, '"saved":{"claim":".snapshot-s"'],
+    [
+      'a part of a snapshot',
+      stage,
+      snapshot({ first: 'wal', parts: [part('logs'), part('data')] }),
+      '.snapshot-s-parts/1',
+    ],
+    [
+      'a snapshot of another claim',
+      stage,
+      snapshot({ first: 'wal', parts: [{ claim: 'data', path: '/srv' }] }),
+      'does not contain data',
+    ],
+    ['a snapshot in another namespace', stage, snapshot({ namespace: 'bank' }), 'does not exist in namespace shop'],
+    ['a snapshot on another node', stage, snapshot({ nodeName: 'n2' }), 'berth volume move data -n shop --to n2'],
+    ['a denied host path', stage, restore(fromSnapshot, host), denied],
+    ['the cleanup of a denied host path', discard, restore(fromSnapshot, host, 'Discarding'), denied],
+    [
+      'the cleanup after a deleted snapshot',
+      discard,
+      { ...restore(fromSnapshot, {}, 'Discarding'), snapshots: [] },
+      '"kind":"discard"',
+    ],
+    ['an upload', stage, restore({ kind: 'upload' }), '"owner":{"namespace":"shop"'],
+    ['an upload to a host path', stage, restore({ kind: 'upload' }, host), 'cannot replace a host directory'],
+    ['the capture of volumes', 'clone-s', snapshot({ parts: [part('wal')] }), '"kind":"clone"'],
+    [
+      'the capture of a denied host path',
+      'clone-s',
+      snapshot({ parts: [{ claim: 'data', path: '/srv/data' }] }),
+      denied,
+    ],
+    ["another node's capture", 'clone-s', snapshot({ nodeName: 'n2' }), 'has no current task'],
+    ['the removal of a snapshot', 'clone-s', snapshot({ kind: 'remove-snapshot' }), 'has no current task'],
+  ])('for %s', async (_what, id, changes, expected) => {
+    await using app = fastify();
+    const context = contextWith({ ...snapshot(), ...restore(fromSnapshot), ...changes });
+    nodeTaskRoute(app, context, async () => ({ user: 'system:node:n1', groups: ['system:nodes'] }));
+    expect((await app.inject(nodeTaskPath + id)).body).toContain(expected);
   });
 });

@@ -57,8 +57,9 @@ function isLeaving(
 
 /** The data in another backup that a claim waits for, unless backups leave the claim out. */
 export function awaitedSource(claim: PersistentVolumeClaim): RestoreSource | undefined {
-  return isCovered(claim) && claim.metadata.deletionTimestamp === undefined
-    ? restoreSourceOf(claim.metadata.annotations?.[restoreFromAnnotation])
+  const source = restoreSourceOf(claim.metadata.annotations?.[restoreFromAnnotation]);
+  return isCovered(claim) && claim.metadata.deletionTimestamp === undefined && source?.local === undefined
+    ? source
     : undefined;
 }
 

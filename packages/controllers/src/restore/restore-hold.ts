@@ -22,7 +22,8 @@ export function restoreHold(restore: Stored<Restore>, locked: number, view: View
       .find(({ spec, status }) => spec.objects !== undefined && status?.phase === 'Committing');
     return holder && { message: `waiting for the restore ${holder.metadata.name}`, writes: [] };
   }
-  if (hasUnwrittenObjects(restore)) return { message: 'waiting for the objects of the backup', writes: [] };
+  const origin = objects.stack ? 'release' : 'backup';
+  if (hasUnwrittenObjects(restore)) return { message: `waiting for the objects of the ${origin}`, writes: [] };
   const { objects: left, writes } = leftoversOf(namespace, objects.workloads ?? [], view);
   const names = left.map(({ metadata }) => metadata.name).join(', ');
   const lost = left
@@ -31,5 +32,7 @@ export function restoreHold(restore: Stored<Restore>, locked: number, view: View
   const advice = lost
     ? `. Node ${lost} is unreachable: if it is permanently lost, run "berth node remove ${lost}"`
     : '';
-  return left.length === 0 ? undefined : { message: `stopping what is not in the backup: ${names}${advice}`, writes };
+  return left.length === 0
+    ? undefined
+    : { message: `stopping what is not in the ${origin}: ${names}${advice}`, writes };
 }

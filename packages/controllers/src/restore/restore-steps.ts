@@ -31,6 +31,7 @@ import { companionsOf, copiesWrite } from '../volume-copy/claimed-volume.ts';
 import { isFailingOver } from '../volume-copy/failover.ts';
 import { withKeptStandby } from '../volume-copy/last-copies.ts';
 import { podDeletion } from '../volume-copy/pod-stopping.ts';
+import { firstVolumeWrites } from './first-volume.ts';
 import { hostDirectoryObstacle } from './host-directory-users.ts';
 import { restoreHold } from './restore-hold.ts';
 import {
@@ -81,6 +82,8 @@ export function planRestore(restore: Stored<Restore>, view: View, now: Now): Pla
   const { phase, claims } = restore.status ?? {};
   if (phase === undefined && view.earlierServers?.('directoryRecords') === 'unknown')
     return { writes: [], requeueAfterMs: versionsRecheckMs };
+  const provisioning = firstVolumeWrites(restore, view, now);
+  if (provisioning !== undefined) return { writes: provisioning, requeueAfterMs: recheckMs };
   const present = membersOf(restore, view)
     // A claim that was created again under the same name is another claim.
     .filter((member) => phase !== 'Committing' || mayReplace(member) || isRestored(member));
@@ -106,10 +109,20 @@ function stateOf(
   const { directory, nodeName } = placement?.kind === 'placed' ? placement.location : member.location;
   const wasLocked = before === undefined ? lockOf(member) !== undefined : before.wasLocked === true;
   const attempt = (before?.attempt ?? 0) + 1;
+  const hasData = member.volume.metadata.annotations?.[directoryCreatedAnnotation] !== undefined;
+  const kept = member.source.local && hasData && { replaced: member.location.directory };
   const state =
     before?.nodeName === nodeName && before.directory === directory
       ? before
-      : { name: member.name, nodeName, directory, step: 'Staging' as const, attempt, ...(wasLocked && { wasLocked }) };
+      : {
+          name: member.name,
+          nodeName,
+          directory,
+          step: 'Staging' as const,
+          attempt,
+          ...(wasLocked && { wasLocked }),
+          ...kept,
+        };
   return isRestored(member) ? { ...state, step: 'Committed' } : state;
 }
 

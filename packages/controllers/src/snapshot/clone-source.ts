@@ -6,6 +6,7 @@ import {
   localVolumeDriver,
   resourceAmount,
   resources,
+  type SnapshotPart,
   snapshotResources,
   switchReason,
   type TaskOwner,
@@ -27,14 +28,19 @@ export interface CloneSource {
   readonly pauseSeconds: number;
   /** The capacity of the original volume; 0 if it is not known. */
   readonly sizeBytes: number;
+  readonly parts?: readonly SnapshotPart[];
 }
 
-export function localClaim(namespace: string | undefined, name: string, view: View): ClaimedVolume | undefined {
+export function localClaim(
+  namespace: string | undefined,
+  name: string,
+  view: Pick<View, 'of'>,
+): ClaimedVolume | undefined {
   return claimedVolume(view.of(resources.persistentVolumeClaims).get(keyOf(namespace, name)), view);
 }
 
 /** A string says why the claim cannot be copied now. */
-export function claimSource(namespace: string | undefined, name: string, view: View): CloneSource | string {
+export function claimSource(namespace: string | undefined, name: string, view: Pick<View, 'of'>): CloneSource | string {
   if (view.of(resources.persistentVolumeClaims).get(keyOf(namespace, name)) === undefined)
     return `claim ${name} does not exist in namespace ${namespace}`;
   const claimed = localClaim(namespace, name, view);
@@ -50,7 +56,11 @@ export function claimSource(namespace: string | undefined, name: string, view: V
 }
 
 /** A string says why the snapshot cannot be copied now. */
-export function snapshotSource(namespace: string | undefined, name: string, view: View): CloneSource | string {
+export function snapshotSource(
+  namespace: string | undefined,
+  name: string,
+  view: Pick<View, 'of'>,
+): CloneSource | string {
   const snapshot = view.of(snapshotResources.snapshots).get(keyOf(namespace, name));
   if (snapshot === undefined) return `VolumeSnapshot ${name} does not exist in namespace ${namespace}`;
   if (isDeleting(snapshot)) return `VolumeSnapshot ${name} is being deleted`;
@@ -70,7 +80,10 @@ export function cloneOf(
   owner: TaskOwner,
 ): Pick<CloneRecord, 'nodeName' | 'task'> {
   const source = { directory: from.directory, pauseSeconds: from.pauseSeconds };
-  return { nodeName: from.nodeName, task: { kind: 'clone', directory, source, owner } };
+  return {
+    nodeName: from.nodeName,
+    task: { kind: 'clone', directory, source, owner, ...(from.parts && { parts: from.parts }) },
+  };
 }
 
 /** The directory that a running task reads. */

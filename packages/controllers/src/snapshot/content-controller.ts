@@ -5,6 +5,7 @@ import {
   isSnapshotDirectory,
   parseTime,
   resources,
+  snapshotCheck,
   snapshotDirectory,
   snapshotResources,
   withCloneRecord,
@@ -13,10 +14,11 @@ import type { Controller, Now, Plan, View, Write } from '../controller.ts';
 import { isDeleting, withFinalizers } from '../ownership.ts';
 import { nodeReturnMs } from '../volume/volume-controller.ts';
 import { isReady } from '../volume-copy/claimed-volume.ts';
-import { claimSource, cloneOf, directoryReadBy, localClaim, lostNode, lostSource, recheckMs } from './clone-source.ts';
+import { cloneOf, directoryReadBy, localClaim, lostNode, lostSource, recheckMs } from './clone-source.ts';
 import { failedRecord } from './clone-tasks.ts';
 import { type Content, contentNameOf, isLocalContent, type Snapshot, snapshotOf } from './snapshot-binding.ts';
 import { snapshotStatusWrites } from './snapshot-controller.ts';
+import { groupSource } from './snapshot-parts.ts';
 
 const { contents, snapshots } = snapshotResources;
 /** The snapshot controller of Kubernetes adds the same finalizer, and expects the driver to remove it. */
@@ -77,9 +79,9 @@ function start(content: Content, snapshot: Snapshot | undefined, view: View, now
     return { writes: notReady(content, error, now) };
   }
   const claim = snapshot?.spec?.source?.persistentVolumeClaimName;
-  if (claim === undefined)
+  if (snapshot === undefined || claim === undefined)
     return { writes: notReady(content, 'no VolumeSnapshot names a claim for this content', now) };
-  const source = claimSource(snapshot?.metadata.namespace, claim, view);
+  const source = groupSource(snapshot, claim, view);
   if (typeof source === 'string') return { writes: notReady(content, source, now), requeueAfterMs: recheckMs };
   const writes = snapshotStatusWrites(
     contents,
@@ -88,7 +90,7 @@ function start(content: Content, snapshot: Snapshot | undefined, view: View, now
     undefined,
     now,
   );
-  const owner = { namespace: snapshot?.metadata.namespace ?? '', claimBytes: source.sizeBytes };
+  const owner = { namespace: snapshot.metadata.namespace ?? '', claimBytes: source.sizeBytes };
   return writes.length > 0
     ? { writes }
     : assign(content, cloneOf(source, snapshotDirectory(content.metadata.uid), owner));
@@ -114,7 +116,7 @@ function follow(content: Content, record: CloneRecord, snapshot: Snapshot | unde
       ? { writes: notReady(content, `${outcome.error}. To try again, create a new snapshot`, now) }
       : retry(content, record, now);
   // A node that registers with this name again may have a new disk.
-  if (lost !== undefined) return assign(content, { nodeName, task: { kind: 'clone', directory: task.directory } });
+  if (lost !== undefined) return assign(content, { nodeName, task: snapshotCheck(task) });
   const ready = {
     readyToUse: true,
     snapshotHandle: `${nodeName}/${task.directory}`,

@@ -37,13 +37,13 @@ export function isLocalContent({ spec }: Content): boolean {
 }
 
 /** The snapshot that the content names, if that names the content too. Its status, which a team may write, is not read. */
-export function snapshotOf(content: Content, view: View): Snapshot | undefined {
+export function snapshotOf(content: Content, view: Pick<View, 'of'>): Snapshot | undefined {
   const snapshot = view.of(snapshots).get(snapshotKeyOf(content));
   if (snapshot === undefined || contentNameOf(snapshot) !== content.metadata.name) return undefined;
   return ['', snapshot.metadata.uid].includes(content.spec?.volumeSnapshotRef?.uid ?? '') ? snapshot : undefined;
 }
 
-export function contentOf(snapshot: Snapshot, view: View): Content | undefined {
+export function contentOf(snapshot: Snapshot, view: Pick<View, 'of'>): Content | undefined {
   const content = view.of(contents).get(contentNameOf(snapshot));
   return content && snapshotOf(content, view)?.metadata.uid === snapshot.metadata.uid ? content : undefined;
 }

@@ -53,7 +53,7 @@ export interface ClaimedVolume {
 }
 
 /** Undefined unless the claim is bound to a local volume. */
-export function claimedVolume(claim: Claim | undefined, view: View): ClaimedVolume | undefined {
+export function claimedVolume(claim: Claim | undefined, view: Pick<View, 'of'>): ClaimedVolume | undefined {
   const volume = view.of(persistentVolumes).get(claim?.spec?.volumeName ?? '');
   const location = volume && localVolumeLocation(volume);
   if (claim === undefined || volume === undefined || location === undefined || !isReservedFor(volume, claim))
@@ -66,7 +66,7 @@ export function claimKeyOf({ spec }: PersistentVolume): string {
 }
 
 /** The pods that use one of the claims and have not finished, whether they are scheduled or not. */
-export function usersOf(members: readonly ClaimedVolume[], view: View): readonly Stored<Pod>[] {
+export function usersOf(members: readonly ClaimedVolume[], view: Pick<View, 'of'>): readonly Stored<Pod>[] {
   const users = new Set(members.flatMap(({ claim }) => view.of(pods).by('claim', objectKey(claim))));
   // A pod that was deleted without a grace period remains only for its finalizers.
   return [...users].filter((pod) => !isFinished(pod) && pod.metadata.deletionGracePeriodSeconds !== 0);
@@ -168,13 +168,13 @@ export function isConnected(nodeName: string, view: View): boolean {
   return view.nodeSession(nodeName)?.connected === true;
 }
 
-export function isReady(nodeName: string, view: View): boolean {
+export function isReady(nodeName: string, view: Pick<View, 'of'>): boolean {
   const node = view.of(nodes).get(nodeName);
   return node !== undefined && isNodeReady(node);
 }
 
 /** Why the valid copy cannot be read now. */
-export function sourceObstacle({ location, volume }: ClaimedVolume, view: View): string | undefined {
+export function sourceObstacle({ location, volume }: ClaimedVolume, view: Pick<View, 'of'>): string | undefined {
   if (!isReady(location.nodeName, view)) return `node ${location.nodeName} is not ready`;
   const { annotations = {}, name } = volume.metadata;
   const { reason, restore, state } = volumeAccess(volume);

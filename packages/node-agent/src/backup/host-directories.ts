@@ -38,7 +38,8 @@ export interface HostDirectoryPorts {
 }
 
 interface Download {
-  readonly repository: (signal: AbortSignal) => Pick<Repository, 'restoreUntrusted'>;
+  /** Gives the source of the files of a path: a repository, or a snapshot on this node. */
+  readonly repository: (signal: AbortSignal, path: string) => Pick<Repository, 'restoreUntrusted'>;
   readonly signal: AbortSignal;
   readonly progress: (text: string) => void;
 }
@@ -160,7 +161,7 @@ export class HostDirectories {
         throw new Error(
           `${request.title} needs ${formatBytes(bytes)}, but ${dirname(path)} has ${formatBytes(bavail * bsize)} free: free some space there`,
         );
-      await repository(grant.signal).restoreUntrusted(snapshot, staging, (written) =>
+      await repository(grant.signal, path).restoreUntrusted(snapshot, staging, (written) =>
         progress(`${path}: ${formatBytes(Math.min(written, bytes))} of ${formatBytes(bytes)}`),
       );
     });

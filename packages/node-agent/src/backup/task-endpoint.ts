@@ -1,16 +1,17 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { json } from 'node:stream/consumers';
-import { heartbeatMs, type TaskEvent, type VolumeTask } from '@berth/restic';
+import { archiveRequest, heartbeatMs, type TaskEvent, type VolumeTask } from '@berth/restic';
 import { messageOf, type Timers } from '@berth/world';
 import type { VolumeTasks } from './volume-tasks.ts';
 
-/** Serves a server's `volumeTaskRequest`. The task stops when the server disconnects. Never rejects. */
+/** Serves a server's `volumeTaskRequest` or `archiveRequest`. The task stops when the server disconnects. Never rejects. */
 export async function serveVolumeTask(
-  tasks: Pick<VolumeTasks, 'run'>,
+  tasks: Pick<VolumeTasks, 'archives' | 'run'>,
   timers: Timers,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
+  if (request.url?.startsWith(`${archiveRequest.path}?`)) return await tasks.archives.serve(request, response);
   const left = new AbortController();
   response.once('close', () => left.abort(new Error('the server has cancelled the task')));
   const lineOf = (event: TaskEvent): string => `${JSON.stringify(event)}\n`;

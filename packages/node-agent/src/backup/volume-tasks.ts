@@ -6,6 +6,7 @@ import {
   checkDnsSubdomain,
   formatBytes,
   type HostDirectoryCopy,
+  type HostRestore,
   type Pod,
   podClaims,
   savedHostDirectory,
@@ -15,13 +16,17 @@ import {
 import { type CopiedVolume, Repository, type ResticHost, type VolumeTask } from '@berth/restic';
 import { KeyedMutex } from '@berth/world';
 import { displaceDirectory } from '../earlier-releases/restore-exchange.ts';
+import type { HostCommands } from '../host/host-commands.ts';
 import { type Capture, capturablePath, type VolumeCaptures } from '../volume/capture/volume-captures.ts';
 import { listNames } from '../volume/files/agent-files.ts';
+import { unpackVolume } from '../volume/files/unpack-volume.ts';
 import type { PodDirectories } from '../volume/pod-directories.ts';
 import { removeStagedFiles, removeVolumeData } from '../volume/records/data-removal.ts';
 import type { VolumeSpace } from '../volume/space/volume-space.ts';
 import type { VolumeDisk } from '../volume/volume-disk.ts';
 import { HostDirectories, type HostDirectoryPorts } from './host-directories.ts';
+import { SnapshotFiles } from './snapshot-files.ts';
+import { VolumeArchives } from './volume-archives.ts';
 
 /** A pod of this node with running containers. */
 export interface RunningPod {
@@ -35,6 +40,7 @@ export interface VolumeTasksOptions extends Pick<HostDirectoryPorts, 'mountsBelo
   readonly directories: PodDirectories;
   readonly disk: Pick<VolumeDisk, 'mark' | 'require'>;
   readonly restic: ResticHost;
+  readonly commands: Pick<HostCommands, 'startOnHost'>;
   /** Removes a directory that pods have written to, if it exists. */
   readonly removeTree: (path: string) => Promise<unknown>;
   /** Writes the file system of a path to disk. */
@@ -55,6 +61,8 @@ const verificationName = '.verify-backup';
 
 /** Copies the local volumes of this node to and from restic repositories. */
 export class VolumeTasks {
+  readonly archives: VolumeArchives;
+  readonly #snapshots: SnapshotFiles;
   readonly #options: VolumeTasksOptions;
   readonly #host: HostDirectories;
   /** A new attempt waits for the interrupted one. */
@@ -65,6 +73,8 @@ export class VolumeTasks {
 
   constructor(options: VolumeTasksOptions) {
     this.#options = options;
+    this.archives = new VolumeArchives({ ...options, timers: options.restic.world.timers });
+    this.#snapshots = new SnapshotFiles(options);
     this.#host = new HostDirectories(options);
     this.#recovered = this.#removePartial().catch(() => undefined);
   }
@@ -99,6 +109,9 @@ export class VolumeTasks {
             repository: (signal) => this.#repository(task, { ...context, signal }),
           }))
         );
+      case 'stage-local':
+        await this.#mutex.run(volumeOf(task), () => this.#stage(task, context));
+        return task.host && (await this.#stageHostSnapshots(task.host, task, context));
       case 'commit':
         await this.#mutex.run(volumeOf(task), () => this.#commit(task));
         return task.host && (await this.#host.commit(task.host, task.namespace));
@@ -108,6 +121,11 @@ export class VolumeTasks {
       default:
         return unreachable(task);
     }
+  }
+
+  /** Rejects unless a capture would get all files of the host directory. */
+  requireReadable(path: string): Promise<void> {
+    return this.#host.requireReadable(path);
   }
 
   /** Backups of a namespace to different targets run at the same time, if there is space for all their captures. */
@@ -193,17 +211,54 @@ export class VolumeTasks {
     return hostDirectories;
   }
 
-  async #stage(task: Task<'stage'>, context: TaskContext): Promise<void> {
+  async #stage(task: Task<'stage' | 'stage-local'>, context: TaskContext): Promise<void> {
     const { directories, disk } = this.#options;
     const path = this.#staging(task.directory);
     const marker = directories.own(join(path, `complete-${checked(task.id)}`));
     if (existsSync(marker) || this.#isCommitted(task)) return;
     await disk.mark();
     await removeStagedFiles(this.#options, volumeOf(task), task.directory);
-    await this.#restoreInto(path, task, context);
-    await rename(directories.own(join(path, 'files', task.saved)), directories.own(join(path, 'new')));
+    if (task.kind === 'stage') {
+      await this.#restoreInto(path, task, context);
+      await rename(directories.own(join(path, 'files', task.saved)), directories.own(join(path, 'new')));
+    } else await this.#copyInto(path, task, context);
     await this.#options.sync(path);
     await writeFile(marker, '', { flush: true });
+  }
+
+  /** Writes the directory `new` below `path`, which only root can enter. It is removed if the copy fails. */
+  async #copyInto(path: string, task: Task<'stage-local'>, { signal }: TaskContext): Promise<void> {
+    const { directories, space } = this.#options;
+    const { owner, saved } = task;
+    const target = join(path, 'new');
+    await this.#remove(path);
+    const write = (title: string, bytes: number, fill: (granted: AbortSignal) => Promise<void>) => {
+      const files = { path, claimBytes: owner?.claimBytes };
+      const turn = { namespace: owner?.namespace, kind: 'restore' } as const;
+      const request = { title, ...(bytes > 0 && { bytes }), files, turn, discard: () => this.#remove(path), signal };
+      return space.write(request, async (grant) => {
+        await mkdir(directories.own(path), { recursive: true, mode: 0o700 });
+        await fill(grant.signal);
+      });
+    };
+    // With reflinks, the copy of a snapshot takes no space, so it has no estimate.
+    if (saved !== undefined)
+      await write('the restore', 0, (granted) => this.#snapshots.copy(saved.claim, target, granted));
+    else
+      await this.archives.receive(task.directory, signal, (archive) =>
+        write('the import', task.bytes, (granted) => unpackVolume(archive(granted), directories.own(target))),
+      );
+  }
+
+  async #stageHostSnapshots(host: HostRestore, { saved }: Task<'stage-local'>, context: TaskContext): Promise<unknown> {
+    const placeOf = (path: string): string => saved?.host[path] ?? '';
+    const copies: HostDirectoryCopy[] = [];
+    for (const copy of host.copies)
+      copies.push({ ...copy, bytes: await this.#snapshots.sizeOf(placeOf(copy.path), context.signal) });
+    const repository = (signal: AbortSignal, path: string) => ({
+      restoreUntrusted: (_id: string, staging: string) => this.#snapshots.copyUntrusted(placeOf(path), staging, signal),
+    });
+    return await this.#host.stage({ ...host, copies }, { ...context, repository });
   }
 
   /** Includes the files of a restore whose place this one has taken. */
@@ -235,7 +290,7 @@ export class VolumeTasks {
   }
 
   /** A restored state repeats a restore whose backup may be gone by now. */
-  #isCommitted({ directory, isNew }: Task<'commit' | 'stage'>): boolean {
+  #isCommitted({ directory, isNew }: Task<'commit' | 'stage' | 'stage-local'>): boolean {
     const { directories } = this.#options;
     return isNew === true && existsSync(directories.own(directories.persistentVolume(checked(directory))));
   }

@@ -1,6 +1,6 @@
 import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { volumeTaskRequest } from '@berth/restic';
+import { archiveRequest, volumeTaskRequest } from '@berth/restic';
 import type { Registry } from 'prom-client';
 import { type ImageEndpointsOptions, serveImages } from '../image/image-endpoints.ts';
 import { type PolicyEndpointsOptions, servePolicies } from '../policy/policy-endpoints.ts';
@@ -48,7 +48,8 @@ export function agentEndpoints({
     }
     if (policies !== undefined && request.url?.startsWith('/network-policies'))
       return void servePolicies(policies, request, response);
-    if (backups !== undefined && request.method === volumeTaskRequest.method && request.url === volumeTaskRequest.path)
+    const isVolumeTask = request.url === volumeTaskRequest.path || request.url?.startsWith(`${archiveRequest.path}?`);
+    if (backups !== undefined && request.method === volumeTaskRequest.method && isVolumeTask)
       return backups(request, response);
     if (endedRuns !== undefined && request.method === 'POST' && request.url?.startsWith('/ended-runs?'))
       return endedRuns(request, response);

@@ -12,6 +12,7 @@ test('a restore whose directory is in place needs no backup, and keeps the later
   mkdirSync(join(path, 'later'), { recursive: true });
   const none = async () => undefined;
   const tasks = new VolumeTasks({
+    restic: { world: {} },
     directories,
     disk: { require: none },
     runningPods: () => [],

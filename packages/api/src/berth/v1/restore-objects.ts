@@ -9,9 +9,10 @@ export interface RestoreWorkload {
 }
 
 export interface RestoreObjects {
-  readonly backup: string;
-  readonly target: string;
-  readonly namespace: string;
+  readonly backup?: string;
+  readonly target?: string;
+  readonly namespace?: string;
+  readonly stack?: string;
   readonly skipMissing?: boolean;
   readonly includeSourceReferences?: boolean;
   readonly workloads?: readonly RestoreWorkload[];
@@ -32,18 +33,20 @@ export const restoreObjects: Message<RestoreObjects> = message({
   name: 'berth.v1.RestoreObjects',
   description: 'The objects that a client writes after the volumes have switched, and the arguments of its command.',
   fields: {
-    backup: required(text(1, 'The name of the backup.')),
-    target: required(text(2, 'The name of its BackupTarget.')),
-    namespace: required(text(3, 'The namespace that was backed up.')),
+    backup: text(1, 'The name of the backup. This field and the next two are required without stack.'),
+    target: text(2, 'The name of its BackupTarget.'),
+    namespace: text(3, 'The namespace that was backed up.'),
     skipMissing: flag(4, 'The command had --skip-missing.'),
     includeSourceReferences: flag(5, 'The command had --include-source-references.'),
     workloads: list(6, 'The workloads whose later revisions are stopped before the volumes are unlocked.', workload),
     images: texts(7, 'The images whose tags have moved since the backup, as TAG@DIGEST. The workloads get these.'),
+    stack: text(8, 'The stack that is rolled back with its data. The objects are then those of a release.'),
   },
 });
 
 /** The command that writes the objects into the namespace `into`. Validation keeps shell syntax out of the names. */
 export function restoreCommandOf(objects: RestoreObjects, into: string): string {
+  if (objects.stack) return `berth stack rollback ${objects.stack} -n ${into} --data`;
   const { backup, includeSourceReferences, namespace, skipMissing, target } = objects;
   const flags = [
     into !== namespace && `--into ${into}`,

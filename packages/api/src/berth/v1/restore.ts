@@ -28,6 +28,7 @@ export interface RestoreClaimStatus {
   readonly directory: string;
   readonly step: 'Staging' | 'Staged' | 'Committing' | 'Committed' | 'Failed' | 'Discarding' | 'Discarded';
   readonly attempt: number;
+  readonly replaced?: string;
   readonly wasLocked?: boolean;
   readonly progress?: string;
   readonly error?: string;
@@ -56,7 +57,12 @@ const claim: Message<RestoreClaim> = message({
   description: 'A claim and the data that it gets.',
   fields: {
     name: required(text(1, 'The name of a PersistentVolumeClaim with a local volume.')),
-    source: required(text(2, 'The data in a backup, as storedbackups/restore has signed it for this claim.')),
+    source: required(
+      text(
+        2,
+        'The data in a backup, as storedbackups/restore has signed it for this claim, or a snapshot or an upload.',
+      ),
+    ),
   },
 });
 
@@ -104,6 +110,7 @@ const claimStatus: Message<RestoreClaimStatus> = message({
     error: text(8, 'Why the last attempt failed.'),
     failedAt: time(9, 'When it failed.'),
     hostDirectories: list(10, 'The host directories that were restored with the claim.', hostDirectory),
+    replaced: text(11, 'The directory that keeps the data which a snapshot or an upload replaces.'),
   },
 });
 
@@ -126,7 +133,8 @@ const status: Message<RestoreStatus> = message({
 
 const restoreMessage: Message<Restore> = message({
   name: 'berth.v1.Restore',
-  description: 'Replaces the data of claims with that of a backup. Deleting it cancels it until data is replaced.',
+  description:
+    'Replaces the data of claims with that of a backup, a snapshot or an upload. Deleting it cancels it until data is replaced.',
   fields: {
     ...apiObjectFields,
     spec: required(nested(2, 'What to restore.', spec)),
@@ -171,8 +179,9 @@ export const restore: Kind<Restore> = kind({
   },
   checkCreate({ spec: { claims, objects } }, errors) {
     if (objects === undefined && claims.length === 0) errors.required('spec.claims');
-    for (const field of ['backup', 'target', 'namespace'] as const) {
+    for (const field of ['backup', 'target', 'namespace', 'stack'] as const) {
       const value = objects?.[field];
+      if (objects && !objects.stack && field !== 'stack' && !value) errors.required(`spec.objects.${field}`);
       if (value)
         errors.invalidIf(
           `spec.objects.${field}`,

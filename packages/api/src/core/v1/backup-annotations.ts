@@ -97,8 +97,26 @@ export interface CopyCaveats {
   readonly usedWith?: readonly string[];
 }
 
+/** A VolumeSnapshot in the namespace of the Restore, or a tar archive that its client sends. */
+export type LocalSource = { readonly kind: 'snapshot'; readonly name: string } | { readonly kind: 'upload' };
+
+function isLocalSource(value: unknown): value is LocalSource {
+  return isFields(value) && (value['kind'] === 'upload' || (value['kind'] === 'snapshot' && isText(value['name'])));
+}
+
+/** The text of a source that is not a backup. It needs no signature, because it reaches only its own namespace. */
+export function localRestoreSource(
+  local: LocalSource,
+  fields: Partial<RestoreSource> & Pick<RestoreSource, 'id' | 'replaces'>,
+): string {
+  const noBackup = { target: '', backup: '', backupUid: '', namespace: '', snapshot: '', directory: '', signature: '' };
+  return JSON.stringify({ ...noBackup, bytes: 0, ...fields, local } satisfies RestoreSource);
+}
+
 /** The data in a backup that a claim is to be filled with. A server signs it for one claim, except for the caveats. */
 export interface RestoreSource extends CopyCaveats {
+  /** Present if the data is not in a backup. The fields of the backup and the signature are then empty. */
+  readonly local?: LocalSource;
   /** Identifies this restore. */
   readonly id: string;
   readonly target: string;
@@ -141,6 +159,7 @@ export function restoreSourceOf(text: string | undefined): RestoreSource | undef
       texts.every((key) => typeof value[key] === 'string') &&
       typeof (value['inconsistency'] ?? '') === 'string' &&
       isListOf(value['hostDirectories'] ?? [], isHostDirectoryCopy) &&
+      (value['local'] === undefined || isLocalSource(value['local'])) &&
       isPlacement(value['needs'] ?? {}) &&
       ['usedWith', 'placedWith'].every((key) => isListOf(value[key] ?? [], isText))
     );

@@ -1,4 +1,5 @@
-import { isFields, isText } from '../../core/v1/json-annotation.ts';
+import { isHostDirectory } from '../../core/v1/host-directories.ts';
+import { isFields, isListOf, isText } from '../../core/v1/json-annotation.ts';
 import type { ApiObject } from '../../kind/api-object.ts';
 import { recordedState } from '../../text/recorded-state.ts';
 
@@ -18,6 +19,37 @@ export interface CloneTask {
   /** If absent, the task only confirms that `directory` exists. */
   readonly source?: { readonly directory: string; readonly pauseSeconds: number };
   readonly owner?: TaskOwner;
+  /** What a snapshot captures at the same instant as `source`. */
+  readonly parts?: readonly SnapshotPart[];
+}
+
+/** Another volume, or a host directory that is backed up with `claim`. */
+export type SnapshotPart =
+  | { readonly claim: string; readonly directory: string; readonly claimBytes: number }
+  | { readonly claim: string; readonly path: string };
+
+/** On a VolumeSnapshot: a `SnapshotGroup` as JSON. */
+export const snapshotGroupAnnotation = 'berth.dev/snapshot-group';
+
+/** The claims that a snapshot captures together, each with its host directories. */
+export type SnapshotGroup = Readonly<Record<string, readonly string[]>>;
+
+export function parseSnapshotGroup(text: string | undefined): SnapshotGroup | undefined {
+  return recordedState(
+    text,
+    (value): value is SnapshotGroup =>
+      isFields(value) && Object.values(value).every((paths) => isListOf(paths, isHostDirectory)),
+  );
+}
+
+/** Has a subdirectory for each part of the snapshot, which is named after its index. */
+export function snapshotPartsDirectory(directory: string): string {
+  return `${directory}-parts`;
+}
+
+/** The task that confirms the directory of another. Without a source, it cannot fill a snapshot with newer data. */
+export function snapshotCheck(task: SnapshotTask): CloneTask {
+  return { kind: 'clone', directory: task.directory, ...('parts' in task && { parts: task.parts }) };
 }
 
 export interface SnapshotRemovalTask {

@@ -12,7 +12,7 @@ import {
 import type { ApiObject } from '../../kind/api-object.ts';
 import type { Section } from '../../section/section.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
-import { cloneRecordOf, isSnapshotDirectory, withCloneRecord } from './clone-record.ts';
+import { cloneRecordOf, isSnapshotDirectory, snapshotCheck, withCloneRecord } from './clone-record.ts';
 import { localVolumeLocation } from './local-volume.ts';
 
 /** What the stored state says about a directory. `volume` is the UID of the PersistentVolume or VolumeSnapshotContent. */
@@ -127,11 +127,11 @@ export function withSnapshotFinding<T extends ApiObject>(
   failedAtMs: number,
 ): T {
   const [stored] = snapshotRoles(content);
-  if (stored?.nodeName !== nodeName || cloneRecordOf(content)?.id !== id) return content;
+  const record = cloneRecordOf(content);
+  if (stored?.nodeName !== nodeName || record?.id !== id) return content;
   const { directory } = stored;
   const error = `node ${nodeName} does not have the directory ${directory}: check its disk, or delete the snapshot`;
-  // Without its source, the task cannot fill the snapshot with newer data.
-  const task = { kind: 'clone', directory } as const;
+  const task = snapshotCheck(record.task);
   return withCloneRecord(content, { id, nodeName, task, outcome: { state: 'failed', error, failedAtMs } });
 }
 

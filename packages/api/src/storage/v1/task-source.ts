@@ -1,4 +1,5 @@
 import type { TaskReport } from '../../berth/v1/task-report.ts';
+import type { LocalSource } from '../../core/v1/backup-annotations.ts';
 import type { HostDirectoryCopy } from '../../core/v1/host-directories.ts';
 import type { ApiObject } from '../../kind/api-object.ts';
 import type { Kind } from '../../kind/kind.ts';
@@ -32,6 +33,22 @@ export interface HostRestore {
 export const hostDirectoriesIgnored =
   'host directories need release 0.4.0 on this node and on all servers: run "berth upgrade"';
 
+/** As `stage`, from a snapshot on the node or from an upload. */
+export interface LocalStageTask {
+  readonly kind: 'stage-local';
+  readonly directory: string;
+  readonly id: string;
+  readonly isNew: boolean;
+  readonly host?: HostRestore;
+  readonly source: LocalSource;
+  /** The expected size of an upload; 0 if it is not known. */
+  readonly bytes: number;
+  /** A server adds this field and the next when the node starts the task. */
+  readonly owner?: TaskOwner;
+  /** Where a snapshot has the files of the claim, and those of each host path, relative to `volumes`. */
+  readonly saved?: { readonly claim: string; readonly host: Readonly<Record<string, string>> };
+}
+
 export type ResticTask<Repository = RepositoryName> =
   /** Copies the volumes between the hooks of the pods that use them. The result is a list of `CopiedVolume`. */
   | {
@@ -55,6 +72,7 @@ export type ResticTask<Repository = RepositoryName> =
       readonly isNew?: boolean;
       readonly host?: HostRestore;
     } & SavedDirectory<Repository>)
+  | LocalStageTask
   /** Gives the staged files the name of the directory. Fails while a pod runs with the claim. */
   | {
       readonly kind: 'commit';
@@ -71,7 +89,7 @@ export type ResticTask<Repository = RepositoryName> =
 export type NodeTask = VolumeTask | SnapshotTask | ResticTask;
 
 export function isResticTask(task: NodeTask): task is ResticTask {
-  return ['backup', 'verify', 'stage', 'commit', 'discard'].includes(task.kind);
+  return ['backup', 'verify', 'stage', 'stage-local', 'commit', 'discard'].includes(task.kind);
 }
 
 /** The section `volume-tasks`, with the tasks of all sources. */
@@ -84,6 +102,9 @@ export const resticSupportId = 'supports-restic';
 
 /** Followed by the ID of a restic task. It returns the task with its credentials, to the node that it is assigned to. */
 export const nodeTaskPath = '/berth/v1/node-tasks/';
+
+/** Followed by `NAMESPACE/CLAIM`. It takes the archive of an import, and returns that of an export. */
+export const volumeArchivesPath = '/berth/v1/volume-archives/';
 
 export interface AssignedTask<Task extends NodeTask = NodeTask> {
   /** Unique in the cluster. An agent runs an ID once, so a new attempt needs a new one. */

@@ -1,12 +1,20 @@
-import { dirname } from 'node:path';
-import { type CloneTask, isSnapshotDirectory, type SnapshotTask } from '@berth/api';
+import { basename, dirname } from 'node:path';
+import {
+  type CloneTask,
+  isSnapshotDirectory,
+  type Pod,
+  type SnapshotPart,
+  type SnapshotTask,
+  snapshotPartsDirectory,
+  usesHostDirectory,
+} from '@berth/api';
 import type { HostCommands } from '../../host/host-commands.ts';
 import { flush } from '../copy/rsync.ts';
 import type { DirectoryQuota } from '../directory-quota.ts';
 import { ignoring, OpenPath } from '../files/open-path.ts';
 import { removeVolumeData } from '../records/data-removal.ts';
 import type { VolumeDisk } from '../volume-disk.ts';
-import { capturablePath, type VolumeCaptures, type VolumeCapturesOptions } from './volume-captures.ts';
+import { type Capture, capturablePath, type VolumeCaptures, type VolumeCapturesOptions } from './volume-captures.ts';
 
 export interface VolumeClonesOptions extends Pick<VolumeCapturesOptions, 'directories' | 'removeTree' | 'space'> {
   readonly captures: Pick<VolumeCaptures, 'take'>;
@@ -29,7 +37,7 @@ export class VolumeClones {
     return task.kind === 'clone' ? await this.#clone(task, signal) : await this.#remove(task.directory);
   }
 
-  async #clone({ directory, owner, source }: CloneTask, signal: AbortSignal): Promise<number> {
+  async #clone({ directory, owner, parts = [], source }: CloneTask, signal: AbortSignal): Promise<number> {
     const { captures, commands, directories, quota, space } = this.#options;
     const path = capturablePath(directories, directory);
     // A repeated task changes nothing, because a pod may be using the directory by now.
@@ -47,11 +55,19 @@ export class VolumeClones {
       turn: { namespace: owner?.namespace, kind: 'clone' },
       signal,
     } as const;
+    const paths = parts.flatMap((part) => ('path' in part ? part.path : []));
+    const isUser = (pod: Pod) => paths.some((each) => usesHostDirectory(pod, owner?.namespace ?? '', each));
     const wanted = {
-      directories: [source.directory],
+      directories: [source.directory, ...parts.flatMap((part) => ('path' in part ? [] : part.directory))],
+      host: { paths, isUser },
       pauseSeconds: source.pauseSeconds,
       pauseSetting: 'berth.dev/backup-pause-seconds on the pod',
     };
+    // This only measures the other volumes, each against its own claim.
+    for (const part of parts.filter((each) => 'directory' in each)) {
+      const files = { path: capturablePath(directories, part.directory), claimBytes: part.claimBytes };
+      await space.write({ ...request, title: `the snapshot of claim ${part.claim}`, files }, async () => undefined);
+    }
     await using stack = new AsyncDisposableStack();
     const capture = await space.write(request, async (grant) =>
       stack.use(await captures.take({ ...wanted, signal: grant.signal })),
@@ -60,6 +76,7 @@ export class VolumeClones {
     if (!consistency.isConsistent) throw new Error(`there is no consistent copy, because ${consistency.reason}`);
     const copy = capture.pathOf(source.directory);
     if (!isSnapshotDirectory(directory)) await quota.includeFiles(copy, path);
+    if (parts.length > 0) await this.#keepParts(snapshotPartsDirectory(directory), parts, capture);
     await flush(commands, copy, signal);
     await using from = await OpenPath.trusted(directories.own(dirname(copy)));
     await using volumes = await OpenPath.trusted(directories.own(directories.persistent));
@@ -69,8 +86,23 @@ export class VolumeClones {
     return capture.takenAtMs;
   }
 
+  /** The parts count only once the snapshot's own directory exists, so those of an interrupted attempt are replaced. */
+  async #keepParts(name: string, parts: readonly SnapshotPart[], capture: Capture): Promise<void> {
+    const { directories } = this.#options;
+    await removeVolumeData(this.#options, name, 'deleted');
+    await using volumes = await OpenPath.trusted(directories.own(directories.persistent));
+    await volumes.makeDirectory(name, 0o700);
+    await using kept = await volumes.directory(name);
+    for (const [index, part] of parts.entries()) {
+      const copy = capture.pathOf('path' in part ? part.path : part.directory);
+      await using from = await OpenPath.trusted(directories.own(dirname(copy)));
+      await from.move(basename(copy), kept, String(index));
+    }
+  }
+
   async #remove(directory: string): Promise<void> {
     if (!isSnapshotDirectory(directory)) throw new Error(`${JSON.stringify(directory)} is not a snapshot`);
     await removeVolumeData(this.#options, directory, 'deleted');
+    await removeVolumeData(this.#options, snapshotPartsDirectory(directory), 'deleted');
   }
 }

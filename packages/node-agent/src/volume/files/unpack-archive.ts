@@ -59,7 +59,8 @@ async function createEntry(place: EntryLocation, header: Header, content: AsyncI
   } else if (header.type === 'symlink') {
     await parent.createSymbolicLink(name, linkname);
     await using link = await parent.entry(name);
-    await link?.chown(header.uid ?? 0, header.gid ?? 0);
+    await link?.chown(...ownerOf(header));
+    if (header.mtime !== undefined) await link?.setTime(header.mtime);
   } else if (header.type === 'link') {
     const existing = rules.place(safeParts(linkname), header) ?? [];
     await using source = new DirectoryCursor(target);
@@ -68,11 +69,17 @@ async function createEntry(place: EntryLocation, header: Header, content: AsyncI
 }
 
 async function setAttributes(entry: OpenPath, header: Header, modeMask: number): Promise<void> {
-  const { gid = 0, mode = 0o755, mtime, uid = 0 } = header;
+  const { mode = 0o755, mtime } = header;
   // In this order, because a change of the owner clears the setuid and setgid bits.
-  await entry.chown(uid, gid);
+  await entry.chown(...ownerOf(header));
   await entry.chmod(mode & modeMask);
   if (mtime !== undefined) await entry.setTime(mtime);
+}
+
+/** IDs above 2,097,151 are in an extended header. */
+function ownerOf(header: Header): readonly [number, number] {
+  const { gid = 0, uid = 0 } = { ...header, ...(header.pax as object | null) };
+  return [Number(uid), Number(gid)];
 }
 
 function safeParts(name: string): readonly string[] {

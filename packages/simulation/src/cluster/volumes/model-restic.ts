@@ -43,7 +43,7 @@ export class ModelRestic {
     if (task.kind === 'verify') return this.#transfer(signal);
     if (task.kind === 'backup') return this.#mutex.run(task.namespace, () => this.#backup(task, signal));
     return this.#mutex.run(task.directory, async () => {
-      if (task.kind === 'stage') await this.#stage(task, signal);
+      if (task.kind === 'stage' || task.kind === 'stage-local') await this.#stage(task, signal);
       else if (task.kind === 'commit') await this.#commit(task);
       else disk.staged.delete(task.directory);
     });
@@ -64,7 +64,9 @@ export class ModelRestic {
     return copies;
   }
 
-  async #stage({ directory, id, isNew, snapshot }: Task<'stage'>, signal: AbortSignal): Promise<void> {
+  async #stage(task: Task<'stage' | 'stage-local'>, signal: AbortSignal): Promise<void> {
+    const { directory, id, isNew } = task;
+    const snapshot = task.kind === 'stage' ? task.snapshot : id.slice(id.indexOf(' ') + 1);
     const { directories, staged, world } = this.#agent.ports.disk;
     if (staged.get(directory)?.id === id || (isNew && directories.has(directory))) return;
     staged.delete(directory);

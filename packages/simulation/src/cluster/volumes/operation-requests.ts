@@ -72,6 +72,8 @@ function restoreRequest({ name, pick }: VolumeOperation, state: StoredState): Re
       backupUid: backup.metadata.uid,
       bytes: 1,
       replaces: claimUid,
+      // The user uploads the files of the backup. The modelled node finds them by the ID.
+      ...(pick % 7 === 6 && { local: { kind: 'upload' }, id: `${name}-${claim} ${snapshot}` }),
     };
     return { name: claim, source: JSON.stringify(source) };
   });

@@ -1,0 +1,135 @@
+import { basename, resolve } from 'node:path';
+import {
+  noneIfForbidden,
+  type PersistentVolumeClaim,
+  type PodSpec,
+  type Restore,
+  restoreSourceOf,
+  restoresPath,
+  volumeNameAnnotation,
+} from '@berth/api';
+import { applyObject, manifestOf, type StackPlan } from '@berth/compose';
+import { requireLocalRestores } from '../volume/archive-transfer.ts';
+import type { DockerVolume } from '../volume/docker-volumes.ts';
+import { dockerSource } from '../volume/import-sources.ts';
+import { claimPath, ifStatus, itemsOf } from '../volume/volume-access.ts';
+import { importInto } from '../volume/volume-import.ts';
+import { claimsIn, podSpecsOf } from './pod-claims.ts';
+import type { StackContext } from './stack-context.ts';
+
+interface Offer {
+  readonly claim: string;
+  readonly volume: string;
+}
+
+/** The volume that Compose has made for a claim of the stack. `projects` are the other names that it may have used. */
+function matchingVolume(
+  dockerName: string,
+  stack: string,
+  projects: readonly string[],
+  volumes: readonly DockerVolume[],
+): string | undefined {
+  // A volume with its own `name` has that in every project.
+  const keys = dockerName.startsWith(`${stack}_`) ? [dockerName.slice(stack.length + 1)] : [];
+  const normalized = projects.map((name) =>
+    name
+      .toLowerCase()
+      .replaceAll(/[^-_a-z0-9]/g, '')
+      .replace(/^[-_]+/, ''),
+  );
+  const others = keys.flatMap((key) =>
+    [stack, ...normalized].flatMap((project) =>
+      volumes.filter((each) => each.name === `${project}_${key}` || (each.project === project && each.key === key)),
+    ),
+  );
+  return (volumes.find(({ name }) => name === dockerName) ?? others[0])?.name;
+}
+
+/**
+ * Fills the new claims of a deploy from the project's Docker volumes, if the user agrees. Without `ask`, it only warns.
+ * A failed import rejects, so that no service starts without its data.
+ */
+export async function offerImports(
+  context: StackContext,
+  plan: StackPlan,
+  ask: ((question: string) => Promise<boolean>) | undefined,
+): Promise<void> {
+  const { client, dockerVolumes, namespace, stack, terminal } = context;
+  if (dockerVolumes === undefined) return;
+  const { dir = '.', name: given } = plan.project ?? {};
+  const projects = [given ?? [], basename(resolve(dir))].flat();
+  const empty = await emptyClaims(context, plan);
+  const volumes = (empty.length === 0 ? undefined : await dockerVolumes()) ?? [];
+  const offers = empty.flatMap(({ metadata: { annotations, name = '' } }): readonly Offer[] => {
+    const volume = matchingVolume(annotations?.[volumeNameAnnotation] ?? '', stack, projects, volumes);
+    return volume === undefined ? [] : [{ claim: name, volume }];
+  });
+  if (offers.length === 0) return;
+  if (ask === undefined) return warn(context, offers);
+  for (const { claim, volume } of offers)
+    terminal.line(`This machine has the Docker volume ${volume}, which matches the claim ${claim}.`);
+  if (!(await ask('Import this data before the services start? The Docker volumes stay as they are.')))
+    return warn(context, offers);
+  await requireLocalRestores(client, 'an import');
+  const imports = [];
+  for (const { claim, volume } of offers) imports.push({ name: claim, source: await dockerSource(volume) });
+  // Another claim of the same pod may name the node.
+  for (const claim of empty) await applyObject(context, manifestOf(claim), { dryRun: false });
+  const specs = podSpecsOf(plan.services.map(({ workload }) => workload));
+  for (const { name, source } of imports) {
+    const users = specs.filter((spec) => claimsIn(spec).includes(name));
+    const placement = { placedWith: users.flatMap(claimsIn), needs: { requirements: users.flatMap(requirementsOf) } };
+    await importInto(context, await client.json({ path: claimPath({ name, namespace }) }), source, placement);
+  }
+}
+
+function requirementsOf({ affinity }: PodSpec) {
+  const [term] = affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms ?? [];
+  return (term?.matchExpressions ?? []).filter(({ operator }) => operator === 'In' || operator === 'NotIn');
+}
+
+function warn({ namespace, stack, terminal }: StackContext, offers: readonly Offer[]): void {
+  for (const { claim, volume } of offers)
+    terminal.error(
+      `Warning: claim ${claim} starts empty, but this machine has the Docker volume ${volume}. To replace the claim's data with it, stop its containers and run "berth volume import ${claim} -n ${namespace} --from-volume ${volume} --yes"`,
+    );
+  if (offers.length > 1)
+    terminal.error(
+      `So that no service runs on a part of the data, run "berth stack stop ${stack} -n ${namespace}" before these imports, and "berth stack start ${stack} -n ${namespace}" after them`,
+    );
+}
+
+/** The claims that no deployed service mounts, and that have no volume or only that of a failed import. */
+async function emptyClaims(
+  { client, namespace }: StackContext,
+  plan: StackPlan,
+): Promise<readonly PersistentVolumeClaim[]> {
+  const mounted = podSpecsOf(plan.members).flatMap(claimsIn);
+  const found: PersistentVolumeClaim[] = [];
+  for (const claim of plan.shared) {
+    const { name = '' } = claim.metadata;
+    if (claim.kind !== 'PersistentVolumeClaim' || mounted.includes(name)) continue;
+    const live = await client
+      .json<PersistentVolumeClaim>({ path: claimPath({ name, namespace }) })
+      .catch(ifStatus(404));
+    if (live?.spec?.volumeName === undefined || (await hasOnlyFailedImports(client, live))) found.push(claim);
+  }
+  return found;
+}
+
+async function hasOnlyFailedImports(
+  client: StackContext['client'],
+  { metadata }: PersistentVolumeClaim,
+): Promise<boolean> {
+  const restores = await itemsOf<Restore>(client, restoresPath(metadata.namespace ?? ''))
+    .catch(ifStatus(404))
+    .catch(noneIfForbidden);
+  const imports = (restores ?? []).filter(({ spec }) => {
+    const source = restoreSourceOf(spec.claims[0]?.source);
+    return source?.local?.kind === 'upload' && source.replaces === metadata.uid;
+  });
+  return (
+    imports.length > 0 &&
+    imports.every(({ status }) => status?.phase !== 'Completed' && status?.claims?.[0]?.replaced === undefined)
+  );
+}

@@ -1,0 +1,45 @@
+import { formatBytes, serversLack, volumeArchivesPath } from '@berth/api';
+import type { ApiClient } from '../client/api-client.ts';
+import type { Bytes } from './archive-programs.ts';
+import type { ClaimName, VolumeContext } from './volume-access.ts';
+
+const barWidth = 30;
+const redrawMs = 100;
+
+export function archivePath({ name, namespace }: ClaimName): string {
+  return `${volumeArchivesPath}${encodeURIComponent(namespace)}/${encodeURIComponent(name)}`;
+}
+
+export async function requireLocalRestores(client: ApiClient, subject: string): Promise<void> {
+  if (await serversLack(client, 'localRestores'))
+    throw new Error(`nothing was changed: ${subject} needs release 0.4.0 on all servers: run "berth upgrade"`);
+}
+
+/** Shows how many bytes have passed, with a bar unless `totalBytes` is 0. */
+export async function* withProgress(
+  { terminal, world }: VolumeContext,
+  bytes: Bytes,
+  totalBytes: number,
+): AsyncGenerator<Uint8Array> {
+  let [passedBytes, shownMs] = [0, Number.NEGATIVE_INFINITY];
+  for await (const chunk of bytes) {
+    passedBytes += chunk.length;
+    if (world.clock.monotonicMs() - shownMs >= redrawMs) {
+      shownMs = world.clock.monotonicMs();
+      const total = Math.max(totalBytes, passedBytes);
+      const bar = '='.repeat(Math.floor((barWidth * passedBytes) / total)).padEnd(barWidth);
+      const passed = formatBytes(passedBytes);
+      terminal.status(totalBytes === 0 ? `${passed} copied` : `[${bar}] ${passed} of ${formatBytes(total)}`);
+    }
+    yield chunk;
+  }
+  terminal.status('');
+}
+
+/** Turns the first Ctrl-C into an error, so that a transfer removes its partial result and its container. */
+export function interruption(): Disposable & { readonly signal: AbortSignal } {
+  const stop = new AbortController();
+  const abort = (): void => stop.abort(new Error('the command was interrupted'));
+  process.once('SIGINT', abort).once('SIGTERM', abort);
+  return { signal: stop.signal, [Symbol.dispose]: () => void process.off('SIGINT', abort).off('SIGTERM', abort) };
+}

@@ -1,0 +1,74 @@
+import { createReadStream } from 'node:fs';
+import { realpath, stat } from 'node:fs/promises';
+import { addAbortSignal, pipeline, Readable } from 'node:stream';
+import { createGunzip } from 'node:zlib';
+import { run } from '../machine/machine-command.ts';
+import { type Bytes, outputOf } from './archive-programs.ts';
+import {
+  dockerVolumeBytes,
+  hasDockerVolume,
+  readDockerVolume,
+  requireUnusedDirectory,
+  requireUnusedVolume,
+} from './docker-volumes.ts';
+
+export interface ImportSource {
+  /** For messages: "the Docker volume shop_data". */
+  readonly title: string;
+  /** About how much `read` gives; 0 if it is not known. */
+  readonly bytes: number;
+  /** A tar archive, which may be compressed. It fails at its end if a container has begun to use the source. */
+  read(signal: AbortSignal): Bytes;
+}
+
+/** Rejects if the volume is missing or in use. */
+export async function dockerSource(name: string): Promise<ImportSource> {
+  if (!(await hasDockerVolume(name)))
+    throw new Error(`there is no Docker volume ${name}: "docker volume ls" lists the names`);
+  await requireUnusedVolume(name);
+  return {
+    title: `the Docker volume ${name}`,
+    bytes: await dockerVolumeBytes(name),
+    async *read() {
+      yield* readDockerVolume(name);
+      await requireUnusedVolume(name);
+    },
+  };
+}
+
+/** A directory, an archive, or `-` for standard input. Rejects if the path is missing or in use. */
+export async function pathSource(given: string): Promise<ImportSource> {
+  if (given === '-')
+    return { title: 'standard input', bytes: 0, read: (signal) => addAbortSignal(signal, process.stdin) };
+  const facts = await stat(given).catch((cause: Error) => {
+    throw new Error(
+      `--from: expected a directory or an archive (${cause.message}). For a Docker volume, use --from-volume`,
+      { cause },
+    );
+  });
+  if (!facts.isDirectory())
+    return { title: `the archive ${given}`, bytes: facts.size, read: (signal) => createReadStream(given, { signal }) };
+  const path = await realpath(given);
+  await requireUnusedDirectory(path);
+  return {
+    title: `the directory ${path}`,
+    bytes: 1_024 * Number.parseInt(await run('du', '-sk', path).catch(() => '0'), 10),
+    async *read() {
+      yield* outputOf('tar', '--numeric-owner', '-C', path, '-cf', '-', '.');
+      await requireUnusedDirectory(path);
+    },
+  };
+}
+
+/** Decides by the first byte, because standard input has no name. No name in a tar archive begins with that of gzip. */
+export async function* decompressed(bytes: AsyncGenerator<Uint8Array>): AsyncGenerator<Uint8Array> {
+  await using rest = bytes;
+  const first = await rest.next();
+  if (first.done) return;
+  async function* all(): AsyncGenerator<Uint8Array> {
+    yield first.value;
+    yield* rest;
+  }
+  // An error of the source also ends the decompression.
+  yield* first.value[0] === 0x1f ? pipeline(Readable.from(all()), createGunzip(), () => undefined) : all();
+}

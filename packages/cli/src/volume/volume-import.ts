@@ -1,0 +1,117 @@
+import { randomUUID } from 'node:crypto';
+import { Readable } from 'node:stream';
+import { finished } from 'node:stream/promises';
+import {
+  localRestoreSource,
+  type PersistentVolumeClaim,
+  type Restore,
+  type RestoreSource,
+  restoreFromAnnotation,
+  restoresPath,
+} from '@berth/api';
+import { messageOf } from '@berth/world';
+import { ApiFailure } from '../client/api-client.ts';
+import { confirmed } from '../terminal/confirmation.ts';
+import { archivePath, interruption, requireLocalRestores, withProgress } from './archive-transfer.ts';
+import { decompressed, dockerSource, type ImportSource, pathSource } from './import-sources.ts';
+import { keptDataLines, untilRestore } from './local-restores.ts';
+import { type ClaimName, claimPath, ifStatus, type VolumeContext } from './volume-access.ts';
+
+export interface ImportFlags {
+  readonly namespace?: string;
+  readonly from?: string;
+  readonly fromVolume?: string;
+  readonly size?: string;
+  readonly yes?: boolean;
+}
+
+/** `berth volume import`. Returns the exit code. */
+export async function importVolume(context: VolumeContext, name: string, flags: ImportFlags): Promise<number> {
+  const { client, terminal } = context;
+  const { from, fromVolume, namespace = client.namespace, size, yes = false } = flags;
+  if ((from === undefined) === (fromVolume === undefined))
+    throw new Error('expected either --from PATH or --from-volume NAME');
+  await requireLocalRestores(client, 'an import');
+  const source = await (fromVolume === undefined ? pathSource(from ?? '') : dockerSource(fromVolume));
+  const claim =
+    (await client.json<PersistentVolumeClaim>({ path: claimPath({ name, namespace }) }).catch(ifStatus(404))) ??
+    (await createClaim(context, { name, namespace }, size));
+  const warning = `The data of claim ${name} will be replaced with ${source.title}, and its pods restart. The present data is set aside on its node.`;
+  if (claim.spec?.volumeName !== undefined && !(await confirmed(terminal, warning, yes))) return 1;
+  await importInto(context, claim, source);
+  return 0;
+}
+
+function createClaim(
+  { client }: VolumeContext,
+  { name, namespace }: ClaimName,
+  storage: string | undefined,
+): Promise<PersistentVolumeClaim> {
+  if (storage === undefined)
+    throw new Error(
+      `claim ${name} does not exist in namespace ${namespace}: pass its namespace with -n, or create it with --size 10Gi`,
+    );
+  const body = { metadata: { name }, spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage } } } };
+  return client.json({
+    method: 'POST',
+    path: `/api/v1/namespaces/${encodeURIComponent(namespace)}/persistentvolumeclaims`,
+    body,
+  });
+}
+
+/** Resolves when pods can use the data. `placement` limits the node of a claim that has no volume yet. */
+export async function importInto(
+  context: VolumeContext,
+  { metadata: { name = '', namespace = '', uid = '' } }: PersistentVolumeClaim,
+  source: ImportSource,
+  placement: Pick<RestoreSource, 'needs' | 'placedWith'> = {},
+): Promise<void> {
+  const { client, terminal } = context;
+  const text = localRestoreSource(
+    { kind: 'upload' },
+    { id: randomUUID(), replaces: uid, bytes: source.bytes, ...placement },
+  );
+  const body = { metadata: { generateName: 'import-' }, spec: { claims: [{ name, source: text }] } };
+  const restore = await client.json<Restore>({ method: 'POST', path: restoresPath(namespace), body });
+  terminal.line(`restore/${restore.metadata.name} copies ${source.title} into claim ${name}`);
+  await untilRestore(context, restore, ({ status }) => status?.phase === 'Staging');
+  await upload(context, { name, namespace }, restore, source);
+  const completed = await untilRestore(context, restore);
+  terminal.line(`claim ${name} has the data of ${source.title}`);
+  for (const line of keptDataLines(completed)) terminal.line(line);
+}
+
+/** Resolves once the node may have the whole archive. From then on, only the Restore knows the result. */
+async function upload(context: VolumeContext, claim: ClaimName, restore: Restore, source: ImportSource): Promise<void> {
+  using interrupted = interruption();
+  const ended = new AbortController();
+  const signal = AbortSignal.any([interrupted.signal, ended.signal]);
+  const stream = Readable.from(decompressed(withProgress(context, source.read(signal), source.bytes)));
+  const closed = finished(stream).catch(() => undefined);
+  const query = { restore: restore.metadata.name };
+  try {
+    await context.client.text({ method: 'PUT', path: archivePath(claim), query, stream, signal });
+  } catch (error) {
+    if (stream.readableEnded && !(error instanceof ApiFailure && error.code < 500)) return;
+    const cause: unknown = signal.reason ?? stream.errored ?? error;
+    if (!(error instanceof ApiFailure)) await cancel(context, claim, restore);
+    throw new Error(`the data of claim ${claim.name} was not changed: ${messageOf(cause)}`, { cause: error });
+  } finally {
+    ended.abort();
+    stream.destroy();
+    await closed;
+  }
+}
+
+/** Spares the next import the node's wait for this archive. The Restore stays, and shows a deploy that it has failed. */
+async function cancel({ client }: VolumeContext, claim: ClaimName, { spec }: Restore): Promise<void> {
+  const path = `/metadata/annotations/${restoreFromAnnotation.replace('/', '~1')}`;
+  const body = [
+    { op: 'test', path, value: spec.claims[0]?.source },
+    { op: 'remove', path },
+  ];
+  // Without its archive, the Restore fails in any case.
+  await client
+    .json({ method: 'PATCH', path: claimPath(claim), contentType: 'application/json-patch+json', body })
+    .catch(() => undefined);
+}

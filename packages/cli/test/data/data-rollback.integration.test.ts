@@ -1,0 +1,142 @@
+// Requires: root, restic, rsync
+
+import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { eventually } from '@berth/testing';
+import { afterAll, expect, test } from 'vitest';
+import { rollBackData } from '../../src/stack/data-rollback.ts';
+import { deploy } from '../../src/stack/deploy.ts';
+import { DataCluster, rowsIn } from './data-cluster.ts';
+import { projectOf, stackCommand, waiting } from './stack-team.ts';
+import { commandIn, Team } from './team.ts';
+
+const cluster = await DataCluster.open(['n1']);
+afterAll(() => cluster[Symbol.asyncDispose]());
+
+const server = 'restart: always, healthcheck: {test: "true"}';
+const filesOf = (team: Team): string => join(cluster.path(team.name), 'files');
+const rowsOf = (team: Team) =>
+  [
+    ...cluster
+      .running(team.name)
+      .flatMap(({ paths }) => paths)
+      .slice(0, 2),
+    filesOf(team),
+  ].map(rowsIn);
+const snapshotsOf = async (team: Team) =>
+  (await team.read<{ items: object[] }>(`/apis/snapshot.storage.k8s.io/v1/namespaces/${team.name}/volumesnapshots`))
+    .items;
+
+/** The migration of the tag `bad` damages the data and never ends. */
+function deployTag(team: Team, tag: string, options: object = {}): Promise<string> {
+  const text = `volumes: {data: {}, wal: {}}
+services:
+  db:
+    {image: "db:1", ${server}, x-berth-backup: {/cache: false}, volumes: ["data:/data", "wal:/wal", "./files:/files", "./cache:/cache"]}
+  migrate: {image: "${tag === 'bad' ? 'migration' : 'once'}:${tag}", restart: "no", depends_on: [db]}
+  web: {image: "app:${tag}", ${server}, depends_on: {migrate: {condition: service_completed_successfully}}}
+  report: {image: "once:1", x-berth-schedule: "0 0 29 2 *"}
+  ${tag === 'bad' ? `worker: {image: "worker:bad", ${server}}` : ''}`;
+  return stackCommand(team, async (context) =>
+    deploy(context, await projectOf(team, context, text), {
+      ...waiting,
+      wait: tag !== 'bad',
+      snapshot: true,
+      ...options,
+    }),
+  );
+}
+
+const rollBack = (team: Team, options: object = {}, stopAt?: RegExp) =>
+  stackCommand(team, (context) => rollBackData(context, { ...waiting, yes: true, ...options }), stopAt);
+
+async function serving(): Promise<Team> {
+  const team = await Team.create(cluster);
+  await team.patch(team.core, { metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } } });
+  await mkdir(filesOf(team), { recursive: true });
+  expect(await deployTag(team, '1')).toMatch(/no data for a snapshot.*exit 0$/s);
+  const [data = '', wal = ''] = cluster.running(team.name).flatMap(({ paths }) => paths);
+  for (const [rows, path] of Object.entries({ precious: data, wal, files: filesOf(team) }))
+    await writeFile(join(path, 'rows'), rows);
+  return team;
+}
+
+async function damaged(): Promise<Team> {
+  const team = await serving();
+  expect(await deployTag(team, 'bad')).toMatch(/not in the snapshots: \S+\/cache\. .*exit 0$/s);
+  await eventually(async () => expect(team.state()).toContain('migration:bad worker:bad on damaged'));
+  await writeFile(join(filesOf(team), 'rows'), 'later');
+  return team;
+}
+
+test('deleted snapshots leave no files', async () => {
+  const team = await serving();
+  const directories = async () =>
+    (await readdir(cluster.path('n1/volumes'))).filter((name) => name.startsWith('.snapshot-'));
+  await deployTag(team, '1');
+  expect(await directories()).toHaveLength(2);
+  await team.succeed(`berth stack rm ${team.name} --volumes`);
+  await eventually(async () => expect(await directories()).toEqual([]));
+});
+
+test.concurrent('after repeated attempts, code and data return to the state before the first', async () => {
+  const team = await damaged();
+  // The modelled containers cannot be paused, so they stop writing only without the migration.
+  for (const attempt of [2, 3]) {
+    await team.succeed('berth delete job/migrate deployment/worker');
+    await team.until('app:1 db:1 on damaged');
+    expect(await deployTag(team, 'bad'), `attempt ${attempt}`).toMatch(/exit 0$/);
+  }
+  expect(await snapshotsOf(team)).toHaveLength(2);
+  expect(await rollBack(team, { yes: false })).toMatch(/--before 4.*All writes since 20\S+ are set aside.*pass --yes/s);
+  expect(await rollBack(team, { before: 4, dryRun: true })).toContain('release 2 began before these snapshots');
+  expect(rowsOf(team)).toEqual(['damaged', 'damaged', 'later']);
+  const output = await rollBack(team);
+  expect(output).toMatch(/exit 0$/);
+  expect(team.state()).toBe('app:1 db:1 on precious');
+  expect(rowsOf(team)).toEqual(['precious', 'wal', 'files']);
+  expect(rowsIn(/are in (\S+) on node/.exec(output)?.[1] ?? '')).toBe('later');
+  await cluster.succeed(commandIn(output, 'berth volume adopt'));
+  await team.until('app:1 db:1 on damaged');
+});
+
+test.concurrent('an interrupted rollback keeps the bad release from the data, and a repetition finishes it', async () => {
+  const team = await damaged();
+  const metadata = { name: 'run', labels: { 'berth.dev/stack': team.name } };
+  await team.apply({
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata,
+    spec: { containers: [{ name: 'c', image: 'run:bad' }] },
+  });
+  await team.succeed(commandIn(await rollBack(team), 'berth delete pod'));
+  await team.untilGone(`${team.core}/pods/run`);
+  expect(await rollBack(team, {}, /replaces the data/)).toContain('interrupted');
+  const command = `berth stack rollback ${team.name} -n ${team.name} --data`;
+  expect(await team.problem('RestoreUnfinished')).toContain(command);
+  expect(team.state()).toContain('on nothing');
+  expect(await deployTag(team, 'bad')).toContain(command);
+  const schedule = `/apis/batch/v1/namespaces/${team.name}/cronjobs/report`;
+  const template = { spec: { containers: [{ name: 'report', image: 'once:bad' }] } };
+  await team.patch(schedule, { spec: { jobTemplate: { spec: { template } } } });
+  expect(await rollBack(team, {}, /the data is restored/)).toContain(`To finish the rollback, run "${command}"`);
+  await team.until('app:1 db:1 on precious');
+  expect(await team.read(schedule)).toHaveProperty('spec.jobTemplate.spec.template.spec.containers.0.image', 'once:1');
+  await team.write('newer');
+  expect(await rollBack(team)).toMatch(/stays as it is now.*exit 0$/s);
+  expect(team.state()).toBe('app:1 db:1 on newer');
+});
+
+test.concurrent('a failed snapshot changes nothing, and a rollback needs its snapshots', async () => {
+  const team = await serving();
+  expect(await rollBack(team)).toMatch(/has no snapshots.*exit 1$/s);
+  await rm(filesOf(team), { recursive: true });
+  expect(await deployTag(team, 'bad')).toMatch(/nothing was changed, because a snapshot has failed: .*is missing/);
+  expect(await snapshotsOf(team)).toEqual([]);
+  expect(await team.succeed(`berth stack history ${team.name}`)).not.toContain('bad');
+  await mkdir(filesOf(team));
+  const [, name] = /volumesnapshot\/(\S+) has/.exec(await deployTag(team, '2')) ?? [];
+  await team.succeed(`berth delete volumesnapshot/${name}`);
+  expect(await rollBack(team)).toMatch(/it was deleted.*exit 1$/s);
+  await team.until('app:2 db:1 on precious');
+});

@@ -1,0 +1,49 @@
+import {
+  localRestoreSource,
+  localVolumeDriver,
+  localVolumeLocation,
+  type PersistentVolume,
+  type Restore,
+  resources,
+  type Stored,
+  volumePlacementAnnotation,
+} from '@berth/api';
+import { expect, test } from 'vitest';
+import { node } from '../../../../test/support/controllers/fixtures.ts';
+import { planRestore } from '../../src/restore/restore-steps.ts';
+import { claim, storageClass } from '../claims.ts';
+import { GivenCluster } from './given-cluster.ts';
+
+const placed = (placement: object) => ({ annotations: { [volumePlacementAnnotation]: JSON.stringify(placement) } });
+const needs = (disk: string) => ({ requirements: [{ key: 'disk', operator: 'In', values: [disk] }] });
+
+test.each<[string, object, object, RegExp]>([
+  ['without constraints', {}, {}, /^a$/],
+  ['with a node', { node: 'c' }, {}, /^c$/],
+  ['of a group', { group: 'db' }, {}, /^b$/],
+  ['whose pod has another claim', {}, { placedWith: ['wal'] }, /^b$/],
+  ['whose group needs a label', needs('ssd'), {}, /^c$/],
+  ['whose pod needs a label', {}, { needs: needs('ssd') }, /^c$/],
+  ['that fits no node', needs('tape'), {}, /no node has the labels/],
+  ['that was created again', {}, { replaces: 'earlier' }, /no data was changed/],
+  ['whose agent is too old', {}, { name: 'old', replaces: 'old' }, /need release 0.4.0 on node old/],
+])('an upload into a claim %s', (_what, placement, fields: { name?: string }, expected) => {
+  const cluster = new GivenCluster();
+  cluster.create('nodes', { ...node('c'), metadata: { name: 'c', labels: { disk: 'ssd' } } });
+  cluster.create('nodes', { metadata: { name: 'old', annotations: { 'berth.dev/version': '0.3.0' } } });
+  cluster.create(
+    resources.storageClasses.resource,
+    storageClass('local', { provisioner: localVolumeDriver, volumeBindingMode: 'WaitForFirstConsumer' }),
+  );
+  cluster.addVolume('wal', { nodeName: 'b', claim: { metadata: placed({ group: 'db' }) } });
+  cluster.addVolume('old', { nodeName: 'old' });
+  const { uid } = cluster.create(
+    'persistentvolumeclaims',
+    claim('data', { storageClassName: 'local' }, placed(placement)),
+  ).metadata;
+  const source = localRestoreSource({ kind: 'upload' }, { id: 'own', replaces: uid, ...fields });
+  const restore = { metadata: { namespace: 'default' }, spec: { claims: [{ name: fields.name ?? 'data', source }] } };
+  const [write] = planRestore(restore as object as Stored<Restore>, cluster, cluster.now).writes;
+  const { object } = write as object as { readonly object: PersistentVolume };
+  expect(localVolumeLocation(object)?.nodeName ?? object.status?.message).toMatch(expected);
+});
