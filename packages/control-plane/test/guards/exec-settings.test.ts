@@ -35,7 +35,7 @@ test('only the container of a service takes another user', () => {
     isDetached: true,
     listsProcesses: true,
   });
-  expect(() => execSettingsOf(query, pod(), 'debugger')).toThrow();
+  expect(() => execSettingsOf(query, pod(), 'debugger')).toThrow('stack run --user');
 });
 
 test.each(['env', 'workdir', 'user', 'detach', 'top'])('%s is refused outside a stack', (name) => {
