@@ -23,7 +23,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
     {
       name: 'releases of stacks',
       code: { 'compose/src/deploy/release-retention.ts': {} },
-      tests: ['compose/test/releases.test.ts'],
+      tests: ['compose/test/releases.test.ts', 'compose/test/release-snapshots.test.ts'],
     },
     {
       name: 'retained logs',
@@ -73,6 +73,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       },
       tests: [
         'controllers/test/guards/restore-steps.test.ts',
+        'controllers/test/guards/first-volume.test.ts',
         'controllers/test/guards/restore-hold.test.ts',
         'controllers/test/restore.test.ts',
         'controllers/test/restore-with-copies.test.ts',

@@ -6,6 +6,7 @@ import {
   volumeCopiesAnnotation,
   withCloneRecord,
 } from '@berth/api';
+import { snapshotFiles } from '@berth/controllers';
 import { fastify } from 'fastify';
 import { describe, expect, test } from 'vitest';
 import type { BackupContext } from '../../src/backup/backup-context.ts';
@@ -192,6 +193,14 @@ describe('a task without a backup', () => {
     return { restores: [{ metadata: named('r'), spec: { claims }, status: { claims } }] };
   }
 
+  test('gets only the host paths that its snapshot has', () => {
+    const cache = givenCache(snapshot({ parts: [part('wal'), { claim: 'wal', path: '/srv/data' }] }));
+    const filesOf = (path: string) =>
+      snapshotFiles({ ...named('s'), claim: 'data', nodeName: 'n1', paths: [path] }, cache);
+    expect(filesOf('/srv/data')).toEqual({ claim: '.snapshot-s', host: { '/srv/data': '.snapshot-s-parts/1' } });
+    expect(filesOf('/srv/other')).toBe('VolumeSnapshot s does not contain /srv/other');
+  });
+
   const [stage, discard] = ['r-1-stage-local-1', 'r-1-discard-1'];
   const denied = 'may not mount /srv/data';
   test.each<[string, string, GivenObjects, string]>([
@@ -206,7 +215,7 @@ describe('a task without a backup', () => {
       'a snapshot of another claim',
       stage,
       snapshot({ first: 'wal', parts: [{ claim: 'data', path: '/srv' }] }),
-      'does not contain data',
+      '"message":"VolumeSnapshot s does not contain data',
     ],
     ['a snapshot in another namespace', stage, snapshot({ namespace: 'bank' }), 'does not exist in namespace shop'],
     ['a snapshot on another node', stage, snapshot({ nodeName: 'n2' }), 'berth volume move data -n shop --to n2'],

@@ -1,4 +1,5 @@
 import {
+  directoryCreatedAnnotation,
   localRestoreSource,
   localVolumeDriver,
   localVolumeLocation,
@@ -46,4 +47,19 @@ test.each<[string, object, object, RegExp]>([
   const [write] = planRestore(restore as object as Stored<Restore>, cluster, cluster.now).writes;
   const { object } = write as object as { readonly object: PersistentVolume };
   expect(localVolumeLocation(object)?.nodeName ?? object.status?.message).toMatch(expected);
+});
+
+const made = { [directoryCreatedAnnotation]: 'yes' };
+test.each<[string, object, object, string | undefined]>([
+  ['an upload names the data that it replaces', made, {}, 'data'],
+  ['an upload into a new volume replaces no data', {}, {}, undefined],
+  ['a restore from a backup keeps the status that earlier servers know', made, { local: undefined }, undefined],
+])('%s', (_what, annotations, fields, replaced) => {
+  const cluster = new GivenCluster();
+  cluster.addVolume('data', { annotations });
+  const upload = JSON.parse(localRestoreSource({ kind: 'upload' }, { id: 'own', replaces: 'data' }));
+  const claims = [{ name: 'data', source: JSON.stringify({ ...upload, ...fields }) }];
+  const restore = { metadata: { namespace: 'default' }, spec: { claims } } as object as Stored<Restore>;
+  const { object } = planRestore(restore, cluster, cluster.now).writes.at(-1) as object as { readonly object: Restore };
+  expect([object.status?.phase, object.status?.claims?.[0]?.replaced]).toEqual(['Staging', replaced]);
 });

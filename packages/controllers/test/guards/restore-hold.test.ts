@@ -1,6 +1,8 @@
 import { objectsWrittenAnnotation } from '@berth/api';
 import { expect, test } from 'vitest';
+import { restoreHold } from '../../src/restore/restore-hold.ts';
 import { RestoringCluster } from '../restoring-cluster.ts';
+import { GivenCluster } from './given-cluster.ts';
 
 const restores = 'restores.berth.dev';
 const both = ['data', 'log'];
@@ -62,4 +64,9 @@ test.each(['completed', 'deleted'])('other Restores wait until one without claim
   else cluster.delete(restores, 'default/holder');
   cluster.run();
   expect(cluster.starts.at(-1)).toBe('saved saved');
+});
+
+test('the rollback of a stack waits for its release', () => {
+  const rollback = { metadata: {}, spec: { claims: [], objects: { stack: 'shop' } } };
+  expect(restoreHold(rollback as never, 1, new GivenCluster())?.message).toBe('waiting for the objects of the release');
 });
