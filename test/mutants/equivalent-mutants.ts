@@ -1,5 +1,9 @@
 /** The mutants that change no behaviour: by file, the name that `npm run test:mutants` prints, and the reason. */
 export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'node-agent/src/backup/host-directories.ts': {
+    'parent: parent === undefined -> false':
+      'Only a concurrent removal reaches it, and the step then fails either way.',
+  },
   'api/src/images/image-placement.ts': {
     'chosenNodes: first === undefined -> false': 'Narrows the type: without a first zone there is no second.',
     'awaitedCopy: { usedBy } -> true': 'The message depends only on whether there is a use.',

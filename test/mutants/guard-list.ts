@@ -18,7 +18,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'api/src/images/image-placement.ts': { except: ['architectureOf', 'unavailability', 'listed'] },
         'api/src/images/image-records.ts': { only: ['withImage', 'replaces', 'silent', 'sharedImageAfter'] },
       },
-      tests: ['controllers/test/loaded-images.test.ts'],
+      tests: ['api/test/image-placement.test.ts', 'controllers/test/loaded-images.test.ts'],
     },
     {
       name: 'releases of stacks',
@@ -529,7 +529,10 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
     },
     {
       name: 'paths of host directories',
-      code: { 'node-agent/src/volume/files/host-directory.ts': {} },
+      code: {
+        'node-agent/src/volume/files/host-directory.ts': {},
+        'node-agent/src/backup/host-directories.ts': { except: ['download'] },
+      },
       tests: ['node-agent/test/volume/host-directories.test.ts'],
     },
     {

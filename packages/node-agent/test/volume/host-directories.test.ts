@@ -134,3 +134,20 @@ test('contents are never set aside over earlier ones', async () => {
   await setAside(parent, 'data', 'old');
   expect(await contents()).toEqual(['earlier', 'present']);
 });
+
+test('each directory and snapshot of a restore is switched, also while unrelated pods run', async () => {
+  const { contents, host, stage, state } = await givenHost();
+  state.pods.push({ apiVersion: 'v1', kind: 'Pod', metadata: { namespace: 'shop' }, spec: { containers: [] } });
+  for (const change of [{}, { path: '/srv/other' }, { snapshot: '4567abcd' }]) {
+    const own = { ...restore, copies: restore.copies.map((copy) => ({ ...copy, ...change })) };
+    await stage(own);
+    await host.commit(own, 'shop');
+  }
+  expect((await contents()).toSorted()).toEqual(['present', 'saved', 'saved', 'saved']);
+});
+
+test('a restore can be cancelled although the parent of its directory is lost', async () => {
+  const { host, root } = await givenHost();
+  await rm(`${root}/srv`, { recursive: true });
+  await expect(host.discard(restore)).resolves.toBeUndefined();
+});
