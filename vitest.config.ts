@@ -37,6 +37,7 @@ const slowTests = [
   'packages/control-plane/test/usage-history/usage-history.integration.test.ts',
   'packages/simulation/test/cluster/{fixed-searches,regressions,search}.test.ts',
   'packages/store/test/embedded/{kill,membership,replication,scrubbing,stalls}.test.ts',
+  'test/releases/rollbacks.test.ts',
   'test/rest-api/openapi-document.test.ts',
   'test/scale/small-size.test.ts',
 ];

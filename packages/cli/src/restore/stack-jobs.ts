@@ -11,7 +11,7 @@ import { objectPath, type TargetRestoration } from './restoration.ts';
 export async function stopCompletedJobs(
   client: ApiClient,
   terminal: Terminal,
-  claims: readonly TargetRestoration[],
+  claims: readonly { readonly past: ComparedObject; readonly target: { readonly namespace?: string | undefined } }[],
   restored: readonly TargetRestoration[],
 ): Promise<void> {
   for (const [namespace, own] of Map.groupBy(claims, ({ target }) => target.namespace))

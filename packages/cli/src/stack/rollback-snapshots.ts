@@ -49,12 +49,23 @@ export function chosenSet(
   const set =
     fitting.find((each) => interrupted && restoresSet(interrupted, each)) ??
     fitting.find(({ served }) => served === fitting.at(-1)?.served);
+  if (set !== undefined && (before ?? number ?? interrupted) === undefined && isOfEarlierUpdate(set, releases))
+    throw notPrepared([
+      'the last update was deployed without --snapshot, and earlier snapshots lack more writes. Roll back without --data, restore a backup, or choose the snapshots',
+      ...otherSetLines(context, releases),
+    ]);
   if (set !== undefined) return set;
   const subject = sets.length === 0 ? 'a release that has served' : 'this release';
   throw notPrepared([
     `the stack ${context.stack} has no snapshots of ${subject}, which "berth stack deploy --snapshot" takes. Roll back without --data, or restore a backup`,
     ...otherSetLines(context, releases),
   ]);
+}
+
+/** Whether a release has served since the snapshots, and another was deployed after that. */
+function isOfEarlierUpdate({ release }: SnapshotSet<Release>, releases: readonly Release[]): boolean {
+  const lastDeploy = releases.findLastIndex(({ rollbackOf }) => rollbackOf === undefined);
+  return releases.slice(releases.indexOf(release), lastDeploy).some(({ result }) => result === 'served');
 }
 
 export function otherSetLines(

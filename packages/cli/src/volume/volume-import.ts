@@ -11,6 +11,7 @@ import {
 } from '@berth/api';
 import { messageOf } from '@berth/world';
 import { ApiFailure } from '../client/api-client.ts';
+import { stopCompletedJobs } from '../restore/stack-jobs.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import { archivePath, interruption, requireLocalRestores, withProgress } from './archive-transfer.ts';
 import { decompressed, dockerSource, type ImportSource, pathSource } from './import-sources.ts';
@@ -39,6 +40,8 @@ export async function importVolume(context: VolumeContext, name: string, flags: 
   const warning = `The data of claim ${name} will be replaced with ${source.title}, and its pods restart. The present data is set aside on its node.`;
   if (claim.spec?.volumeName !== undefined && !(await confirmed(terminal, warning, yes))) return 1;
   await importInto(context, claim, source);
+  const past = { metadata: { ...claim.metadata, name } };
+  await stopCompletedJobs(client, terminal, [{ past, target: { namespace } }], []);
   return 0;
 }
 

@@ -140,3 +140,12 @@ test.concurrent('a failed snapshot changes nothing, and a rollback needs its sna
   expect(await rollBack(team)).toMatch(/it was deleted.*exit 1$/s);
   await team.until('app:2 db:1 on precious');
 });
+
+test.concurrent('the snapshots of an earlier update are restored only if they are named', async () => {
+  const team = await serving();
+  await deployTag(team, '2');
+  await deployTag(team, '3', { snapshot: false });
+  expect(await rollBack(team)).toMatch(/deployed without --snapshot.*--data --before 2/s);
+  expect(await rollBack(team, { before: 2 })).toMatch(/exit 0$/);
+  expect(team.state()).toBe('app:1 db:1 on precious');
+});
