@@ -50,7 +50,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'control-plane/src/backup/backup-removal.ts': {},
       },
       tests: [
-        'controllers/test/backup-retention.test.ts',
+        'controllers/test/backup/backup-retention.test.ts',
         'control-plane/test/backup-expiry.test.ts',
         'control-plane/test/backup-removal.test.ts',
       ],
@@ -63,7 +63,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
     {
       name: 'last copies',
       code: { 'controllers/src/volume-copy/last-copies.ts': {} },
-      tests: ['controllers/test/guards/last-copies.test.ts'],
+      tests: ['controllers/test/volume-copy/last-copies.test.ts'],
     },
     {
       name: 'restores',
@@ -72,11 +72,11 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'controllers/src/restore/restore-steps.ts': { except: ['warningsOf', 'report', 'progressOf', 'results'] },
       },
       tests: [
-        'controllers/test/guards/restore-steps.test.ts',
+        'controllers/test/restore/restore-steps.test.ts',
         'controllers/test/guards/first-volume.test.ts',
-        'controllers/test/guards/restore-hold.test.ts',
-        'controllers/test/restore.test.ts',
-        'controllers/test/restore-with-copies.test.ts',
+        'controllers/test/restore/restore-hold.test.ts',
+        'controllers/test/restore/restore.test.ts',
+        'controllers/test/restore/restore-with-copies.test.ts',
       ],
     },
     {
@@ -85,7 +85,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'controllers/src/restore/later-revisions.ts': {},
         'controllers/src/restore/restore-hold.ts': { except: ['lost', 'advice'] },
       },
-      tests: ['controllers/test/guards/restore-hold.test.ts', 'controllers/test/guards/later-revisions.test.ts'],
+      tests: ['controllers/test/restore/restore-hold.test.ts', 'controllers/test/restore/later-revisions.test.ts'],
     },
     {
       name: 'cluster restores',
@@ -112,7 +112,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'controllers/src/snapshot/content-controller.ts': { except: ['watches'] },
         'controllers/src/snapshot/clone-source.ts': { only: ['directoryReadBy', 'lostSource'] },
       },
-      tests: ['controllers/test/guards/snapshot-contents.test.ts', 'controllers/test/volume-snapshots.test.ts'],
+      tests: ['controllers/test/snapshot/snapshot-contents.test.ts', 'controllers/test/snapshot/volume-snapshots.test.ts'],
     },
     {
       name: 'snapshots of deploys',
@@ -135,7 +135,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
           except: ['need', 'cause'],
         },
       },
-      tests: ['controllers/test/guards/standby-refresh.test.ts', 'controllers/test/drained-standby.test.ts'],
+      tests: ['controllers/test/volume-copy/standby-refresh.test.ts', 'controllers/test/maintenance/drained-standby.test.ts'],
     },
     {
       name: 'directory records',
@@ -160,10 +160,10 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'controllers/src/volume-copy/copy-cleanup-controller.ts': { only: ['reconcile'] },
       },
       tests: [
-        'controllers/test/guards/volume-reclaim.test.ts',
-        'controllers/test/persistent-volumes.test.ts',
-        'controllers/test/volume-snapshots.test.ts',
-        'controllers/test/volume-copy-guards.test.ts',
+        'controllers/test/volume/volume-reclaim.test.ts',
+        'controllers/test/volume/persistent-volumes.test.ts',
+        'controllers/test/snapshot/volume-snapshots.test.ts',
+        'controllers/test/volume-copy/volume-copy-guards.test.ts',
       ],
     },
     {
@@ -175,9 +175,9 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       name: 'claim retention',
       code: { 'controllers/src/stateful-set/stateful-claims.ts': {} },
       tests: [
-        'controllers/test/guards/claim-owners.test.ts',
-        'controllers/test/claim-retention.test.ts',
-        'controllers/test/stateful-set.test.ts',
+        'controllers/test/stateful-set/claim-owners.test.ts',
+        'controllers/test/stateful-set/claim-retention.test.ts',
+        'controllers/test/stateful-set/stateful-set.test.ts',
       ],
     },
     {
@@ -214,7 +214,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         },
         'controllers/src/garbage-collector/owner-resolver.ts': {},
       },
-      tests: ['controllers/test/guards/garbage-collection.test.ts', 'controllers/test/garbage-collector.test.ts'],
+      tests: ['controllers/test/garbage-collector/garbage-collection.test.ts', 'controllers/test/garbage-collector/garbage-collector.test.ts'],
     },
     {
       name: 'pod garbage collection',
@@ -228,9 +228,9 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'controllers/src/namespace/namespace-controller.ts': { except: ['watches', 'terminatingNamespace'] },
       },
       tests: [
-        'controllers/test/namespace-extensions.test.ts',
-        'controllers/test/guards/garbage-collection.test.ts',
-        'controllers/test/namespace.test.ts',
+        'controllers/test/namespace/namespace-extensions.test.ts',
+        'controllers/test/garbage-collector/garbage-collection.test.ts',
+        'controllers/test/namespace/namespace.test.ts',
       ],
     },
     {
@@ -258,8 +258,8 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       code: { 'api/src/core/v1/standby-state.ts': {} },
       tests: [
         'api/test/standby-state.test.ts',
-        'controllers/test/recovered-standby.test.ts',
-        'controllers/test/restore-with-copies.test.ts',
+        'controllers/test/volume-copy/recovered-standby.test.ts',
+        'controllers/test/restore/restore-with-copies.test.ts',
       ],
     },
     {
@@ -269,7 +269,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
           only: ['withDirectoryFinding', 'snapshotRoles', 'withSnapshotFinding'],
         },
       },
-      tests: ['controllers/test/directory-findings.test.ts', 'controllers/test/volume-snapshots.test.ts'],
+      tests: ['controllers/test/volume/directory-findings.test.ts', 'controllers/test/snapshot/volume-snapshots.test.ts'],
     },
     {
       name: 'reattachment of deleted volumes',
@@ -279,12 +279,12 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
     {
       name: 'adoption',
       code: { 'controllers/src/volume-copy/adoption-controller.ts': { except: ['watches'] } },
-      tests: ['controllers/test/guards/adoption.test.ts', 'controllers/test/recovered-operations.test.ts'],
+      tests: ['controllers/test/volume-copy/adoption.test.ts', 'controllers/test/volume-copy/recovered-operations.test.ts'],
     },
     {
       name: 'restore placement',
       code: { 'controllers/src/restore/restore-placement.ts': {} },
-      tests: ['controllers/test/guards/restore-placement.test.ts', 'controllers/test/restore-with-copies.test.ts'],
+      tests: ['controllers/test/restore/restore-placement.test.ts', 'controllers/test/restore/restore-with-copies.test.ts'],
     },
     {
       name: 'failover',
@@ -298,24 +298,24 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'api/src/storage/v1/local-volume.ts': { only: ['withRemovedNode'] },
       },
       tests: [
-        'controllers/test/guards/failover.test.ts',
-        'controllers/test/failover-consent.test.ts',
-        'controllers/test/recovered-standby.test.ts',
-        'controllers/test/volume-copy-guards.test.ts',
-        'controllers/test/directory-findings.test.ts',
-        'controllers/test/standby-groups.test.ts',
-        'controllers/test/volume-copies.test.ts',
+        'controllers/test/volume-copy/failover.test.ts',
+        'controllers/test/volume-copy/failover-consent.test.ts',
+        'controllers/test/volume-copy/recovered-standby.test.ts',
+        'controllers/test/volume-copy/volume-copy-guards.test.ts',
+        'controllers/test/volume/directory-findings.test.ts',
+        'controllers/test/volume-copy/standby-groups.test.ts',
+        'controllers/test/volume-copy/volume-copies.test.ts',
       ],
     },
     {
       name: 'revisions that a failover judges',
       code: { 'controllers/src/volume-copy/serving-users.ts': {} },
-      tests: ['controllers/test/guards/serving-users.test.ts'],
+      tests: ['controllers/test/volume-copy/serving-users.test.ts'],
     },
     {
       name: 'workloads without pods',
       code: { 'controllers/src/volume-copy/claimed-volume.ts': { only: ['laterStandbyUsers'] } },
-      tests: ['controllers/test/idle-workloads.test.ts'],
+      tests: ['controllers/test/volume-copy/idle-workloads.test.ts'],
     },
     {
       name: 'moves',
@@ -326,7 +326,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         },
         'controllers/src/volume-copy/claimed-volume.ts': { only: ['runningUsers'] },
       },
-      tests: ['controllers/test/guards/volume-move.test.ts', 'controllers/test/volume-copy-guards.test.ts'],
+      tests: ['controllers/test/volume-copy/volume-move.test.ts', 'controllers/test/volume-copy/volume-copy-guards.test.ts'],
     },
   ],
   'finish a drain': [
@@ -339,10 +339,10 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'controllers/src/maintenance/drain-moves.ts': { except: ['isWaiting', 'why'] },
       },
       tests: [
-        'controllers/test/guards/drain.test.ts',
-        'controllers/test/drain-moves.test.ts',
-        'controllers/test/drained-standby.test.ts',
-        'controllers/test/public-addresses.test.ts',
+        'controllers/test/maintenance/drain.test.ts',
+        'controllers/test/maintenance/drain-moves.test.ts',
+        'controllers/test/maintenance/drained-standby.test.ts',
+        'controllers/test/load-balancer/public-addresses.test.ts',
       ],
     },
   ],
@@ -371,7 +371,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'api/src/rollout/serving-revisions.ts': {},
         'api/src/rollout/revision-marks.ts': { only: ['isAborted', 'isLastProven', 'isProven'] },
       },
-      tests: ['api/test/serving-revisions.test.ts', 'controllers/test/guards/canary.test.ts'],
+      tests: ['api/test/serving-revisions.test.ts', 'controllers/test/deployment/canary.test.ts'],
     },
     {
       name: 'rollout verdicts',
@@ -382,14 +382,14 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'controllers/src/config-rollout.ts': { only: ['followed', 'servedInstead'] },
       },
       tests: [
-        'controllers/test/guards/verdicts.test.ts',
-        'controllers/test/guards/returning-revisions.test.ts',
-        'controllers/test/guards/unanswered-requests.test.ts',
-        'controllers/test/guards/release-deadline.test.ts',
-        'controllers/test/guards/cluster-start.test.ts',
-        'controllers/test/auto-rollback.test.ts',
-        'controllers/test/rollout-verdict.test.ts',
-        'controllers/test/traffic-rollback.test.ts',
+        'controllers/test/rollout/verdicts.test.ts',
+        'controllers/test/rollout/returning-revisions.test.ts',
+        'controllers/test/rollout/unanswered-requests.test.ts',
+        'controllers/test/rollout/release-deadline.test.ts',
+        'controllers/test/rollout/cluster-start.test.ts',
+        'controllers/test/rollout/auto-rollback.test.ts',
+        'controllers/test/rollout/rollout-verdict.test.ts',
+        'controllers/test/rollout/traffic-rollback.test.ts',
       ],
     },
     {
@@ -401,9 +401,9 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'controllers/src/endpoints/service-pods.ts': { only: ['hasExited', 'hasExitedBehindService', 'hasPorts'] },
       },
       tests: [
-        'controllers/test/guards/release-deadline.test.ts',
-        'controllers/test/guards/cluster-start.test.ts',
-        'controllers/test/rollout-verdict.test.ts',
+        'controllers/test/rollout/release-deadline.test.ts',
+        'controllers/test/rollout/cluster-start.test.ts',
+        'controllers/test/rollout/rollout-verdict.test.ts',
       ],
     },
     {
@@ -413,7 +413,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'controllers/src/endpoints/canary-endpoints.ts': { except: ['canaryWatches'] },
         'api/src/rollout/revision-marks.ts': { only: ['canaryWeight'] },
       },
-      tests: ['controllers/test/guards/canary.test.ts', 'controllers/test/guards/unanswered-requests.test.ts'],
+      tests: ['controllers/test/deployment/canary.test.ts', 'controllers/test/rollout/unanswered-requests.test.ts'],
     },
   ],
   'assign a host': [
@@ -424,7 +424,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'controllers/src/routes/inputs/host-patterns.ts': {},
         'controllers/src/routes/table/host-refusals.ts': {},
       },
-      tests: ['controllers/test/guards/host-ownership.test.ts'],
+      tests: ['controllers/test/routes/host-ownership.test.ts'],
     },
     {
       name: 'addresses of load balancers',

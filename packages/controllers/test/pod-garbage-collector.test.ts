@@ -4,7 +4,7 @@ import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
 import { namesOf, node, pod, settings } from '../../../test/support/controllers/fixtures.ts';
 import { Loops, runTwice } from '../../../test/support/controllers/loops.ts';
 import { podGarbageCollector } from '../src/pod-garbage-collector.ts';
-import { claim } from './claims.ts';
+import { claim } from './support/claims.ts';
 
 const controller = podGarbageCollector({ ...settings, terminatedPodsMax: 2 });
 let cluster: FakeCluster;

@@ -6,7 +6,7 @@ import { daemonSetController } from '../src/daemon-set/daemon-set-controller.ts'
 import { deploymentController } from '../src/deployment/deployment-controller.ts';
 import { replicaSetController } from '../src/replica-set/replica-set-controller.ts';
 import { statefulSetController } from '../src/stateful-set/stateful-set-controller.ts';
-import { Rollout } from './rollout.ts';
+import { Rollout } from './support/rollout.ts';
 
 const zoneOf: Readonly<Record<string, string>> = { n1: 'east', n2: 'west', n3: 'east', n4: 'west' };
 const rollingUpdate = { maxUnavailable: 4 };

@@ -12,8 +12,8 @@ import {
 import { expect, test } from 'vitest';
 import { node } from '../../../../test/support/controllers/fixtures.ts';
 import { planRestore } from '../../src/restore/restore-steps.ts';
-import { claim, storageClass } from '../claims.ts';
-import { GivenCluster } from './given-cluster.ts';
+import { claim, storageClass } from '../support/claims.ts';
+import { GivenCluster } from '../support/given-cluster.ts';
 
 const placed = (placement: object) => ({ annotations: { [volumePlacementAnnotation]: JSON.stringify(placement) } });
 const needs = (disk: string) => ({ requirements: [{ key: 'disk', operator: 'In', values: [disk] }] });

@@ -1,0 +1,79 @@
+import { claimFinalizer, resources } from '@berth/api';
+import { expect, test } from 'vitest';
+import { Loops } from '../../../../test/support/controllers/loops.ts';
+import { nodeMaintenanceController } from '../../src/index.ts';
+import { CopyingCluster } from '../support/copying-cluster.ts';
+
+const { nodeMaintenances } = resources;
+
+function drainWithVolumes() {
+  const cluster = new CopyingCluster(['data', 'wal']);
+  cluster.run(2);
+  const loops = new Loops(cluster, [nodeMaintenanceController]);
+  const spec = { nodeName: 'a1', requester: 'User', action: 'Drain', drain: { moveVolumes: true } };
+  cluster.create(nodeMaintenances.resource, { metadata: { name: 'drain' }, spec });
+  const run = (seconds: number): void => {
+    for (let second = 0; second < seconds; second++) {
+      loops.wakeDue();
+      loops.settle();
+      cluster.run(1);
+    }
+  };
+  return { cluster, loops, run, status: () => cluster.of(nodeMaintenances).get('drain')?.status };
+}
+
+test('an admitted drain does nothing before its node is cordoned', () => {
+  const { cluster } = drainWithVolumes();
+  const planOf = (key: string) => nodeMaintenanceController.reconcile(cluster, key, cluster.now);
+  cluster.apply(planOf('slots'));
+  expect(planOf('drain/drain').writes).toEqual([]);
+  cluster.apply(planOf('cordon/a1'));
+  expect(planOf('drain/drain').writes).not.toEqual([]);
+});
+
+test('a drain moves the volumes, and then plans nothing', () => {
+  const { cluster, loops, run, status } = drainWithVolumes();
+  run(30);
+  expect(status()).toMatchObject({ phase: 'Drained', claims: [{ state: 'Moved' }, { state: 'Moved' }] });
+  expect([cluster.nodeOf('data'), cluster.nodeOf('wal'), loops.resyncWrites()]).toEqual(['a2', 'a2', []]);
+});
+
+test('the pod keeps running while its volume is copied, and after the move is cancelled', () => {
+  const { cluster, run, status } = drainWithVolumes();
+  const pod = cluster.at('pods', 'default/db');
+  cluster.failing = 'first';
+  run(10);
+  expect(status()).toMatchObject({ phase: 'Draining', claims: [{ state: 'Moving' }, { state: 'Pending' }] });
+  cluster.annotate({ 'move-from': undefined });
+  cluster.failing = undefined;
+  run(30);
+  expect(status()).toMatchObject({ phase: 'Failed', message: 'claim default/data: the request was cancelled' });
+  expect(cluster.at('pods', 'default/db')).toEqual(pod);
+});
+
+test('a volume whose pod a budget protects moves after the others', () => {
+  const { cluster, run, status } = drainWithVolumes();
+  const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
+  cluster.edit('pods', 'default/db', ({ spec }) => ({ spec: { ...spec, volumes } }));
+  cluster.create('poddisruptionbudgets.policy', {
+    metadata: { name: 'primary', namespace: 'default' },
+    spec: { minAvailable: 1, selector: { matchLabels: { app: 'db' } } },
+  });
+  cluster.failing = 'first';
+  run(5);
+  expect(status()?.claims).toMatchObject([
+    { name: 'data', state: 'Pending' },
+    { name: 'wal', state: 'Moving' },
+  ]);
+});
+
+test('a deleted claim that a pod still uses fails the drain before that pod is evicted', () => {
+  const { cluster, run, status } = drainWithVolumes();
+  const pod = cluster.at('pods', 'default/db');
+  cluster.edit('persistentvolumeclaims', 'default/wal', ({ metadata }) => ({
+    metadata: { ...metadata, deletionTimestamp: metadata.creationTimestamp, finalizers: [claimFinalizer] },
+  }));
+  run(30);
+  expect(status()).toMatchObject({ phase: 'Failed', message: expect.stringContaining('berth restore pvc/wal') });
+  expect(cluster.at('pods', 'default/db')).toEqual(pod);
+});
