@@ -73,7 +73,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       },
       tests: [
         'controllers/test/restore/restore-steps.test.ts',
-        'controllers/test/guards/first-volume.test.ts',
+        'controllers/test/restore/first-volume.test.ts',
         'controllers/test/restore/restore-hold.test.ts',
         'controllers/test/restore/restore.test.ts',
         'controllers/test/restore/restore-with-copies.test.ts',

@@ -3,7 +3,7 @@ import { readCode, sourceFiles } from './source-tree.ts';
 
 const owners = ['packages/api/src/rollout/revision-marks.ts', 'packages/api/src/rollout/workload-marks.ts'];
 /** These only list the keys: the exports that a release has had, and the table of annotations. */
-const lists = /^packages\/api\/src\/(?:index\.ts|annotation\/)/;
+const lists = /^packages\/api\/src\/(?:index\.ts|entry\/|annotation\/)/;
 
 const others = sourceFiles()
   .filter((file) => /^packages\/[^/]+\/src\/.*\.tsx?$/.test(file) && !owners.includes(file) && !lists.test(file))

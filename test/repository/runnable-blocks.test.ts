@@ -41,6 +41,8 @@ test('code fences use only known languages and tags', () => {
     'hcl',
     'runnable',
     'cluster',
+    'terminal',
+    'fails',
     ...machines,
     ...users,
   ]);

@@ -34,7 +34,8 @@ test('no file is called utils, helpers, common, misc, types or manager', () => {
 });
 
 test('nothing is exported wholesale or by default', () => {
-  expect(offendingCode(sources, (code) => /^export \*(?! as )/m.test(code) || /^export default/m.test(code))).toEqual(
+  // The index of `api` includes its entry points, each of which lists its names.
+  expect(offendingCode(sources, (code) => /^export \*(?! as | from '\.\/entry\/)/m.test(code) || /^export default/m.test(code))).toEqual(
     [],
   );
 });

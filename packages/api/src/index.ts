@@ -30,17 +30,6 @@ export { type MutatingWebhook, reviewVersions, type ValidatingWebhook } from './
 export type { WebhookClientConfig } from './admissionregistration/v1/webhook-client-config.ts';
 export { annotationChanges, annotationWarnings, checkAnnotationValues } from './annotation/annotation-changes.ts';
 export { annotationRule, annotationTable } from './annotation/annotation-table.ts';
-export { autoRollbackAnnotation, monitorSeconds } from './annotation/auto-rollback.ts';
-export {
-  type CanaryStep,
-  canaryAnnotation,
-  canaryError,
-  canaryPreviewAnnotation,
-  canarySteps,
-  type PreviewHeader,
-  parsePreviewHeader,
-  previewHeaderError,
-} from './annotation/canary.ts';
 export { providerIdError, removeAfterAnnotation, removeAfterError, removeAfterMs } from './annotation/node-removal.ts';
 export { shareWeightOf } from './annotation/share-weight.ts';
 export { isStopped, stoppedAnnotation, stoppedByRestore } from './annotation/stopped-workloads.ts';
@@ -119,28 +108,8 @@ export {
 } from './authorization/v1/access-reviews.ts';
 export type * from './authorization/v1/rules-review.ts';
 export { selfSubjectRulesReview } from './authorization/v1/rules-review.ts';
-export {
-  holdRequestsAnnotation,
-  holdSecondsMax,
-  ingressMetrics,
-  scaledToZeroCondition,
-  selectsWorkload,
-  sleepStateOf,
-  type Wakeable,
-  type WakeableWorkload,
-  wakeFailedReason,
-  wakesOnRequest,
-  wakingAutoscaler,
-} from './autoscaling/scale-to-zero.ts';
-export {
-  readScalingDecisions,
-  type ScalingDecision,
-  scalingDecisionsAnnotation,
-  scalingDecisionText,
-} from './autoscaling/scaling-decision.ts';
 export type { Scale, ScaleSpec, ScaleStatus } from './autoscaling/v1/scale.ts';
 export { replicaSelector, scaleMessage, scaleResource } from './autoscaling/v1/scale.ts';
-export { metricTexts } from './autoscaling/v2/autoscaler-rules.ts';
 export type * from './autoscaling/v2/horizontal-pod-autoscaler.ts';
 export type * from './autoscaling/v2/metric.ts';
 export type * from './autoscaling/v2/metric-status.ts';
@@ -155,78 +124,6 @@ export type * from './batch/v1/job.ts';
 export type * from './batch/v1/job-spec.ts';
 export type * from './batch/v1/pod-failure-policy.ts';
 export type * from './batch/v1/success-policy.ts';
-export {
-  type Backup,
-  type BackupBatches,
-  type BackupStatus,
-  inconsistencyOf,
-  isBackupFinished,
-} from './berth/v1/backup.ts';
-export { type BackupRetention, type BackupSchedule, nextBackupTime } from './berth/v1/backup-schedule.ts';
-export {
-  type BackupTarget,
-  clusterBackupNamespace,
-  mayUseTarget,
-  targetLocation,
-  targetUrlError,
-} from './berth/v1/backup-target.ts';
-export type { BackupVolume } from './berth/v1/backup-volume.ts';
-export {
-  cordonHoldersAnnotation,
-  cordonHoldersOf,
-  drainingSince,
-  drainingSinceAnnotation,
-  userCordonHolder,
-  withCordonHolders,
-} from './berth/v1/cordon-holders.ts';
-export {
-  activeDrillFaults,
-  type Drill,
-  type DrillAgentReport,
-  type DrillEffect,
-  type DrillFault,
-  type DrillStatus,
-  drillSection,
-  isDrillFinished,
-} from './berth/v1/drill.ts';
-export { defaultEntranceName, type Entrance, type EntranceSpec, sharesDefaultPorts } from './berth/v1/entrance.ts';
-export { type HealthReport, healthReportExpiryMs } from './berth/v1/health-report.ts';
-export type { ImageBackup, LoadedImage, LoadedImageSpec } from './berth/v1/loaded-image.ts';
-export {
-  currentMaintenanceStatus,
-  type DrainItem,
-  type DrainOptions,
-  maintenanceName,
-  type NodeMaintenance,
-  type NodeMaintenanceSpec,
-  type NodeMaintenanceStatus,
-} from './berth/v1/node-maintenance.ts';
-export {
-  hasUnwrittenObjects,
-  isRestoreFinished,
-  isRestoreRetrying,
-  isRestoreSwitched,
-  type Restore,
-  type RestoreClaim,
-  type RestoreClaimStatus,
-  type RestoreStatus,
-} from './berth/v1/restore.ts';
-export {
-  type RestoreObjects,
-  type RestoreWorkload,
-  restoreCommandOf,
-} from './berth/v1/restore-objects.ts';
-export type { RouteMiddleware } from './berth/v1/route-middleware.ts';
-export {
-  type BackupContents,
-  hasBackupName,
-  qualifiedBackupName,
-  type StoredBackup,
-  storedBackupNote,
-  storedBackups,
-  type VerificationEvent,
-} from './berth/v1/stored-backup.ts';
-export { type TaskFailure, type TaskProgress, type TaskReport, taskReportsOf } from './berth/v1/task-report.ts';
 export { BoundedMap } from './bounded-map.ts';
 export { type CelType, dynType, typeText } from './cel/check/cel-type.ts';
 export { compileExpression, expressionCostMax, type Outcome, type Program, untyped } from './cel/expression-program.ts';
@@ -258,34 +155,6 @@ export {
 } from './core/ended-runs.ts';
 export { summarizerFor } from './core/object-summary.ts';
 export { annotatedAppArmorProfile } from './core/v1/app-armor-annotation.ts';
-export {
-  awaitsRestore,
-  backupExcludeAnnotation,
-  backupHooksOf,
-  backupPauseSecondsOf,
-  type CopyCaveats,
-  lastBackupAnnotation,
-  lastBackupBytesAnnotation,
-  lastBackupErrorAnnotation,
-  lastBackupInconsistencyAnnotation,
-  lastBackupOf,
-  lastBackupTimeAnnotation,
-  localRestoreSource,
-  objectsWrittenAnnotation,
-  type RestoreSource,
-  recoveredAtAnnotation,
-  recoveryRetentionDays,
-  restoredAnnotation,
-  restoreErrorAnnotation,
-  restoreFromAnnotation,
-  restoreIncompleteAnnotation,
-  restoreOwnersAnnotation,
-  restoreProgressAnnotation,
-  restoreSourceOf,
-  restoringAnnotation,
-  resumeFailedCondition,
-  withoutVolumeState,
-} from './core/v1/backup-annotations.ts';
 export type { Binding } from './core/v1/binding.ts';
 export { bindingMessage, bindingResource } from './core/v1/binding.ts';
 export { pendingNodeSize } from './core/v1/claim-expansion.ts';
@@ -323,48 +192,6 @@ export type { ContainerResizePolicy, ResourceClaim, ResourceRequirements } from 
 export { isDoneOnSuccess, restartAnnotationKey, restartOnFailure } from './core/v1/container-restart-annotation.ts';
 export type * from './core/v1/container-status.ts';
 export { dependencyAnnotations, type StartDependency, startDependencies } from './core/v1/dependency-conditions.ts';
-export {
-  defaultHostname,
-  dnsAliasesAnnotation,
-  dnsAliasesOf,
-  isDnsAlias,
-  ownNamesAnnotation,
-  ownNamesOf,
-  prefersReadyPods,
-} from './core/v1/dns-aliases.ts';
-export { behavesAsDocker, dockerAnnotationPrefix, dockerBehaviorAnnotation } from './core/v1/docker-behavior.ts';
-export {
-  accountIdMax,
-  anonymousVolumeAnnotation,
-  type DockerContainer,
-  type DockerContainers,
-  type DockerFile,
-  dockerContainersAnnotation,
-  dockerContainersOf,
-  type FileAttributes,
-  fileAttributesOf,
-  isReadableForAll,
-  isTmpfsOption,
-  isVariableName,
-  volumeNameAnnotation,
-} from './core/v1/docker-containers.ts';
-export {
-  hasPendingRestart,
-  healthCheckCondition,
-  kubernetesBackoffMs,
-  pacedRestartCount,
-  podCondition,
-  repeatedCrashesCondition,
-  requestedRestartCount,
-  restartedForAnnotation,
-  restartRequestAnnotation,
-  restartRequestedReason,
-  restartsInPlace,
-  restartWithAnnotation,
-  startLimitMs,
-  startLimitReason,
-  startupWindowMs,
-} from './core/v1/docker-restarts.ts';
 export type { EndpointAddress, EndpointPort, EndpointSubset, Endpoints } from './core/v1/endpoints.ts';
 export { endpoints } from './core/v1/endpoints.ts';
 export type * from './core/v1/engine-settings.ts';
@@ -373,26 +200,6 @@ export type * from './core/v1/environment.ts';
 export type { EphemeralContainer } from './core/v1/ephemeral-container.ts';
 export type { Event, EventSeries, EventSource } from './core/v1/event.ts';
 export { event } from './core/v1/event.ts';
-export {
-  distinctCopies,
-  type HostDirectoryCopy,
-  hostDirectoriesAnnotation,
-  hostDirectoriesOf,
-  hostMountsOf,
-  isHostDirectory,
-  isHostDirectoryCopy,
-  isPinClaim,
-  isSystemPath,
-  isWithin,
-  lastHostBackupOf,
-  lastHostBackupsAnnotation,
-  normalHostPath,
-  outermostPaths,
-  parseHostDirectories,
-  type RestoredHostDirectory,
-  savedHostDirectory,
-  usesHostDirectory,
-} from './core/v1/host-directories.ts';
 export { type HostPort, hostPorts, portsConflict } from './core/v1/host-ports.ts';
 export { isImageReference } from './core/v1/image-reference.ts';
 export type * from './core/v1/limit-range.ts';
@@ -502,43 +309,6 @@ export { serviceAccount } from './core/v1/service-account.ts';
 export { getsNodePorts, needsHealthCheckPort } from './core/v1/service-defaults.ts';
 export type { ClientIPConfig, ServicePort, ServiceSpec, SessionAffinityConfig } from './core/v1/service-spec.ts';
 export type { LoadBalancerIngress, LoadBalancerStatus, PortStatus, ServiceStatus } from './core/v1/service-status.ts';
-export {
-  type AddressRecord,
-  addressRecordAnnotation,
-  addressRecordOf,
-  containerNameAnnotation,
-  containerNameOf,
-  hasDockerResolver,
-  hostGatewayAnnotation,
-  hostGatewayNamesOf,
-  isContainerName,
-  isOwnService,
-  isStaticAddress,
-  networkNamesAnnotation,
-  networkNamesOf,
-  replicaNumber,
-  type StackServiceName,
-  selectedStackService,
-  stackListLengthMax,
-  stackServiceOf,
-  staticAddressesAnnotation,
-  staticAddressesOf,
-} from './core/v1/stack-names.ts';
-export {
-  type CopyState,
-  copyStateOf,
-  isSameStandby,
-  olderThanRestore,
-  refreshLocation,
-  type Standby,
-  withAttempt,
-  withChecks,
-  withCopyState,
-  withFailover,
-  withInventory,
-  withoutFailover,
-  withStandbyInventory,
-} from './core/v1/standby-state.ts';
 export { type Taint, type Toleration, tolerates } from './core/v1/taint.ts';
 export {
   agentLabelsAnnotation,
@@ -567,20 +337,6 @@ export type * from './core/v1/volume-claim.ts';
 export type * from './core/v1/volume-cloud.ts';
 export type * from './core/v1/volume-configuration.ts';
 export {
-  type CopyAttempt,
-  copyLocations,
-  type FoundCopy,
-  hasSucceeded,
-  standbyLocations,
-  type VolumeCheck,
-  type VolumeCopies,
-  type VolumeMove,
-  type VolumeStandby,
-  volumeCopiesAnnotation,
-  volumeCopiesOf,
-  withVolumeCopies,
-} from './core/v1/volume-copies.ts';
-export {
   type CopyLocation,
   isSameLocation,
   volumeHistoryAnnotation,
@@ -607,10 +363,20 @@ export {
   overlayVersionAnnotation,
   weightsVersionAnnotation,
 } from './earlier-releases/node-annotations.ts';
-export { earlierRestoreWarning, lacksObjectRestores, serversLack } from './earlier-releases/object-restores.ts';
 export { backupFailureIn, isCancellationText } from './earlier-releases/reported-texts.ts';
-export { afterRestore, refreshTarget, withRefreshAttempt } from './earlier-releases/stored-standbys.ts';
 export { historyLock, volumeLock } from './earlier-releases/volume-locks.ts';
+export * from './entry/autoscaling.ts';
+export * from './entry/backup.ts';
+export * from './entry/drill.ts';
+export * from './entry/health.ts';
+export * from './entry/images.ts';
+export * from './entry/ingress.ts';
+export * from './entry/maintenance.ts';
+export * from './entry/network-policy.ts';
+export * from './entry/overlay.ts';
+export * from './entry/rollout.ts';
+export * from './entry/stack.ts';
+export * from './entry/volume-copy.ts';
 export { ApiError, isClientError } from './errors/api-error.ts';
 export { type FieldError, type FieldErrorKind, fieldErrorText, invalid } from './errors/field-error.ts';
 export { FieldErrorList } from './errors/field-error-list.ts';
@@ -661,57 +427,6 @@ export {
 export { matchesFlowSchema } from './flowcontrol/flow-matching.ts';
 export type { FlowSchema, FlowSchemaSpec } from './flowcontrol/v1/flow-schema.ts';
 export type { PriorityLevelConfiguration } from './flowcontrol/v1/priority-level-configuration.ts';
-export { gatewayDefinitions } from './gateway/gateway-definitions.ts';
-export {
-  type AllowedNamespaces,
-  type BackendTlsPolicy,
-  type Gateway,
-  type GatewayBackendReference,
-  type GatewayClass,
-  type GatewayListener,
-  type GatewayParentStatus,
-  type GatewayPathModifier,
-  type GatewayReference,
-  type GatewayRoute,
-  type GatewayRouteFilter,
-  type GatewayRouteMatch,
-  type GatewayRouteRule,
-  type GatewayValueMatch,
-  gatewayGroup,
-  gatewayResources,
-  type ListenerSet,
-  type ReferenceGrant,
-} from './gateway/gateway-objects.ts';
-export {
-  type ClusterHealth,
-  type ControlPlaneHealth,
-  clusterHealth,
-  type HealthResponse,
-  healthKinds,
-  type ServerHealth,
-} from './health/cluster-health.ts';
-export {
-  clusterSubject,
-  type HealthProblem,
-  type HealthState,
-  healthProblem,
-  type ListObjects,
-  type ProblemCode,
-  problemCodes,
-  subjectText,
-  worstState,
-} from './health/health-problem.ts';
-export { agentWorkReasons, nodeProblems } from './health/node-health.ts';
-export {
-  checkedReceiverUrl,
-  isNotificationSecret,
-  type NotificationSettings,
-  notificationSecret,
-  notificationSettingsOf,
-  notificationTestPath,
-} from './health/notification-settings.ts';
-export { isPodReady, memoryKillReason, standalonePodProblems } from './health/pod-health.ts';
-export { inspectStandbys } from './health/standby-health.ts';
 export { type ChangeRecord, requestsDeletion } from './history/change-record.ts';
 export { type IsLiteral, maskedPair } from './history/masked-values.ts';
 export {
@@ -720,101 +435,8 @@ export {
   objectDifference,
   repeatsSecret,
 } from './history/object-difference.ts';
-export {
-  type ImageOrigins,
-  imageObstacle,
-  imageOrigins,
-  statusImagesMax,
-} from './images/image-availability.ts';
-export {
-  architectureOf,
-  awaitedCopy,
-  imagePlacement,
-  imagePlacementInputs,
-  imageSources,
-  isOnlyCopy,
-} from './images/image-placement.ts';
-export {
-  type ImageEntry,
-  ImageReports,
-  imageRecordKey,
-  imageReportLengthMax,
-  imageSection,
-  type ReportedImage,
-  withCopy,
-  withImage,
-} from './images/image-records.ts';
-export { imageUserKinds, imageUses, loadedImagesOf, usesOfRecords } from './images/image-uses.ts';
-export { releaseSecretType } from './images/release-images.ts';
-export {
-  type AcmeSettings,
-  acmeObjectNames,
-  acmeSettingsOf,
-  type PendingChallenge,
-  tlsAcmeAnnotation,
-} from './ingress/acme-settings.ts';
-export {
-  checkMiddlewareSpec,
-  type MiddlewareOption,
-  type MiddlewareSpec,
-  middlewareDurationMs,
-  middlewareOptions,
-} from './ingress/middleware-spec.ts';
-export {
-  judgesBackend,
-  type ProxyBinding,
-  type ProxyDemand,
-  type ProxyEndpoint,
-  type ProxyEndpoints,
-  type ProxyReport,
-  type ProxySectionEntry,
-  proxySection,
-  type RevisionReading,
-  type RouteTraffic,
-  type ServiceDemand,
-} from './ingress/proxy-section.ts';
-export {
-  checkedProxyStatus,
-  isChallengeServed,
-  type ProxyStatus,
-  proxiesWithoutHolding,
-  proxyAddressOf,
-  proxyNodeLabel,
-  proxyNodes,
-  proxyStatusAnnotation,
-  proxyStatusOf,
-  servingProxyOf,
-} from './ingress/proxy-status.ts';
-export {
-  literalPattern,
-  parseRequestMatch,
-  type RequestMatch,
-  requestMatchAnnotation,
-  wholeTextPattern,
-} from './ingress/request-match.ts';
-export {
-  type RouteCertificate,
-  type RouteCertificateList,
-  routeCertificatesPath,
-} from './ingress/route-certificates.ts';
 export type * from './ingress/route-filters.ts';
-export {
-  degradedCondition,
-  type IngressState,
-  ingressStatusAnnotation,
-  ingressStatusOf,
-  isProblemCondition,
-} from './ingress/route-status.ts';
 export type * from './ingress/route-table.ts';
-export { acmeSettingRules, checkAcmeSettings, checkSettings, type ValueRule } from './ingress/setting-rules.ts';
-export {
-  emptyMiddleware,
-  middlewareObjectName,
-  refusedRouterAnnotation,
-  traefikAnnotationPrefix,
-  traefikFlag,
-  usualEntryPoint,
-} from './ingress/traefik-names.ts';
 export {
   ApiFailure,
   conflictAttemptsMax,
@@ -873,21 +495,6 @@ export { partialObjectMetadata } from './meta/v1/partial-object-metadata.ts';
 export type { Status } from './meta/v1/status.ts';
 export { status as statusMessage } from './meta/v1/status.ts';
 export type { Cell, Table, TableColumnDefinition, TableRow } from './meta/v1/table.ts';
-export {
-  type Consumer,
-  type ConsumersResponse,
-  type HistoryColumns,
-  type HistoryFrame,
-  type RevisionHistoryResponse,
-  type RolloutMark,
-  type RouteHistoryResponse,
-  type TrafficColumn,
-  trafficColumns,
-  type UsageColumn,
-  type UsageHistoryResponse,
-  usageColumns,
-  usageHistoryPath,
-} from './metrics/usage-history.ts';
 export { type NodeMetrics, nodeMetrics } from './metrics/v1beta1/node-metrics.ts';
 export { metricsKinds, type PodMetrics, podMetrics } from './metrics/v1beta1/pod-metrics.ts';
 export { addressHints, foreignAddressAnnotations, foreignPoolAnnotations } from './network/address-hints.ts';
@@ -912,53 +519,6 @@ export {
   loadBalancersQuota,
   portGrantAnnotation,
 } from './network/balancer-owner.ts';
-export type {
-  AgentNetworkStatus,
-  HeldAddress,
-  NetworkStatus,
-  NodeNetworkStatus,
-  PathKind,
-  PeerStatus,
-} from './network/network-status.ts';
-export {
-  checkedNetworkFacts,
-  isInSubnets,
-  isPrivateAddress,
-  type NodeNetworkFacts,
-  networkFactsAnnotation,
-  networkFactsOf,
-  nodeSubnetsMax,
-  type OverlayKeyRole,
-  type OverlayKeys,
-  type OverlayNode,
-  type OverlaySettings,
-  overlayKeyRoles,
-  overlaySection,
-  publicAddressAnnotation,
-  relayAnnotation,
-  rotateKeysAnnotation,
-} from './network/overlay.ts';
-export {
-  addressesInZone,
-  challengeName,
-  dnsLabelOf,
-  isInZone,
-  isNameServer,
-  isReservedName,
-  type NameServer,
-  type PublicChallenge,
-  type PublicDnsEntry,
-  type PublicDnsReport,
-  type PublicHost,
-  type PublicProxy,
-  type PublicRoute,
-  type PublicZone,
-  publicDnsLabel,
-  publicDnsPort,
-  publicDnsSection,
-  publicDnsTtlSeconds,
-  zoneServers,
-} from './network/public-dns.ts';
 export {
   allNodeAddresses,
   balancingAddress,
@@ -977,54 +537,6 @@ export {
   siteNetworkPath,
   sitePaths,
 } from './network/site-network.ts';
-export { enforcedPolicies, policyExcesses } from './network-policy/policy-budget.ts';
-export {
-  type ConnectionEnd,
-  type NearestRule,
-  type PolicyConnection,
-  type PolicyVerdict,
-  policyVerdict,
-} from './network-policy/policy-evaluator.ts';
-export { type PolicyPod, policyPodOf, proxyPeer, proxyPodOf } from './network-policy/policy-pod.ts';
-export {
-  type AttemptOutcome,
-  canReachPath,
-  type PolicyStatusReport,
-  policyStatusPath,
-  type ReachReport,
-  type ReportedEnd,
-  type ReportedNode,
-  type ReportedVerdict,
-} from './network-policy/policy-reports.ts';
-export { type PolicyCluster, PolicyResolver } from './network-policy/policy-resolver.ts';
-export {
-  type DeniedFlow,
-  type NodePolicyState,
-  type PolicyDirection,
-  type PolicyMode,
-  type PolicyModeEntry,
-  type PolicyPeersEntry,
-  type PolicyPodEntry,
-  type PolicyRulesEntry,
-  type PolicySection,
-  type PolicySectionEntry,
-  type PortRange,
-  policyDirections,
-  policySection,
-  policySectionText,
-  type ResolvedPeer,
-  type ResolvedRule,
-} from './network-policy/policy-section.ts';
-export { type ProxyPeers, selectedProxies } from './network-policy/proxy-port-rules.ts';
-export {
-  attemptTexts,
-  isTargetDenied,
-  isTargetHidden,
-  policyNodeText,
-  reachResultText,
-  reportedEndText,
-  verdictTexts,
-} from './network-policy/reach-text.ts';
 export {
   checkDnsZone,
   dnsZoneOf,
@@ -1036,7 +548,6 @@ export {
   upgradedClusterNetworkSettings,
 } from './networking/network-settings.ts';
 export type * from './networking/v1/ingress.ts';
-export { ingressClassAnnotation } from './networking/v1/ingress.ts';
 export type * from './networking/v1/ingress-backend.ts';
 export type * from './networking/v1/ingress-class.ts';
 export type * from './networking/v1/ip-address.ts';
@@ -1088,146 +599,8 @@ export type * from './rbac/v1/role-binding.ts';
 export type * from './rbac/v1/subject.ts';
 export type { DeviceTaintRule, DeviceTaintRuleSpec } from './resource/v1/device-taint-rule.ts';
 export * as resources from './resources.ts';
-export { type MountCoverage, mountCoverage, omissionAdvice } from './restore/backup-coverage.ts';
-export { claimRestoration } from './restore/claim-restoration.ts';
-export { type DeletedVolume, deletedVolume, deletionAdvice } from './restore/deleted-volume.ts';
-export { hasRestorableResult, jobRestoration, jobResultOf } from './restore/job-restoration.ts';
-export { configuresSource, copiedObject, sourceReference } from './restore/namespace-copy.ts';
-export {
-  annotationsOf,
-  type ComparedObject,
-  desiredState,
-  forCreation,
-  forUpdate,
-  hasRestoredStatus,
-  isCustomResource,
-  isSameIncarnation,
-  kindOf,
-  managingOwner,
-  ownersOf,
-  restoredState,
-  specOf,
-  withMetadata,
-  withSpec,
-} from './restore/restorable-object.ts';
-export { type ObjectSource, type Restoration, writeRestoration } from './restore/restoration.ts';
-export { findObject, patchForRestore, type RestoreClient } from './restore/restore-client.ts';
-export { plainRestoration, planRestoration, restoreObstacle, wouldBeRetaken } from './restore/restore-plan.ts';
-export { canHoldVolumes, mayCreate, requestRestore, restoresPath } from './restore/restore-request.ts';
-export { replacementDirectory, restoreTaskOf, restoreTaskSource } from './restore/restore-tasks.ts';
-export { replicaWarnings, restoreWarnings } from './restore/restore-warnings.ts';
-export { restoredDataLines } from './restore/restored-data.ts';
 export { awaitedOwners, mergedOwners, seededUid, withOwnerUids } from './restore/restored-owners.ts';
-export { revisionRestoration, stableRevisionIn } from './restore/revision-restoration.ts';
 export { completed, mapResumably, type Resumable } from './resumable-work.ts';
-export {
-  atStepStart,
-  type CanaryState,
-  stepElapsedMs,
-} from './rollout/canary-state.ts';
-export {
-  copyOfAnnotation,
-  isRetainedFor,
-  originalName,
-  resolveConfig,
-  retainedFor,
-  retainedName,
-  retainingRevisions,
-  revisionNeeds,
-} from './rollout/retained-config.ts';
-export {
-  abortVerdict,
-  canaryPromotedAnnotation,
-  canaryStateAnnotation,
-  canaryStateOf,
-  canaryWeight,
-  domainStepAnnotation,
-  domainStepOf,
-  failureVerdict,
-  isAborted,
-  isLastProven,
-  isPromoted,
-  isProven,
-  isRevisionMark,
-  marksOf,
-  proofBeside,
-  provenAnnotation,
-  type RevisionMarks,
-  revisionMarksPatch,
-  rolledBackAnnotation,
-  verdictOf,
-  verdictText,
-  withMarks,
-} from './rollout/revision-marks.ts';
-export {
-  earlierTargets,
-  earlierTargetsAnnotation,
-  earlierTargetsMax,
-  portIndexLabel,
-  portIndexOf,
-  recordedPorts,
-  targetPort,
-  targetPortsAnnotation,
-} from './rollout/revision-ports.ts';
-export {
-  type CanaryStatus,
-  canaryStepText,
-  canaryWaitReasons,
-  type RolloutStatus,
-  revisionCells,
-  revisionColumns,
-  rolloutStatusOf,
-  waitsForPromotion,
-  waitsInCanaryStep,
-} from './rollout/rollout-status.ts';
-export {
-  hasAutoRollback,
-  recordsProof,
-  rolesOfRevisions,
-  type ServingRevisions,
-  servingPods,
-  servingRevisions,
-  withheldPods,
-} from './rollout/serving-revisions.ts';
-export {
-  answersNone,
-  compareLatency,
-  errorRequestsMin,
-  noRequests,
-  type PathTraffic,
-  type RequestCounts,
-  sumOfPaths,
-  sumOfRequests,
-  trafficShortage,
-} from './rollout/step-traffic.ts';
-export { type EndpointSplit, endpointSplits, isStandby, splitAnnotations } from './rollout/traffic-split.ts';
-export {
-  configSeenAnnotation,
-  configSourcesAnnotation,
-  deferredAnnotation,
-  hasDeferred,
-  restoreRevisionsAnnotation,
-  sleepingAnnotation,
-  stableHashAnnotation,
-  stableSeenAnnotation,
-  type WorkloadMarks,
-  withAnnotationPatch,
-  withWorkloadMarks,
-  workloadMarksOf,
-  workloadMarksPatch,
-} from './rollout/workload-marks.ts';
-export {
-  configHashAnnotation,
-  followsConfig,
-  type RevisionedWorkload,
-  revisionAnnotation,
-  revisionLabelOf,
-  revisionNumber,
-  revisionTemplate,
-  sameTemplate,
-  type WorkloadRevision,
-  withConfigHash,
-} from './rollout/workload-revision.ts';
 export type * from './scheduling/v1/priority-class.ts';
 export { systemPriorities } from './scheduling/v1/priority-class.ts';
 export type { PodGroup } from './scheduling/v1beta1/pod-group.ts';
@@ -1270,32 +643,6 @@ export {
 } from './selector/label-requirement.ts';
 export { labelSelectorTerms } from './selector/label-selector-match.ts';
 export { selecting, selectorKeys } from './selector/selector-keys.ts';
-export { snapshotsOn, snapshotText } from './snapshot/node-snapshots.ts';
-export { snapshotDefinitions } from './snapshot/snapshot-definitions.ts';
-export {
-  snapshotGroup,
-  snapshotResources,
-  type VolumeSnapshot,
-  type VolumeSnapshotClass,
-  type VolumeSnapshotContent,
-} from './snapshot/snapshot-objects.ts';
-export {
-  awaitsClone,
-  type CloneRecord,
-  type CloneTask,
-  cloneRecordOf,
-  isSnapshotDirectory,
-  parseSnapshotGroup,
-  type SnapshotGroup,
-  type SnapshotPart,
-  type SnapshotTask,
-  snapshotCheck,
-  snapshotDirectory,
-  snapshotGroupAnnotation,
-  snapshotPartsDirectory,
-  type TaskOwner,
-  withCloneRecord,
-} from './storage/v1/clone-record.ts';
 export type * from './storage/v1/csi-driver.ts';
 export type * from './storage/v1/csi-node.ts';
 export type * from './storage/v1/csi-storage-capacity.ts';
@@ -1401,3 +748,4 @@ export { type TextPosition, YamlError } from './yaml/text-cursor.ts';
 export { decodeYamlText, readYaml, type YamlDocument } from './yaml/yaml-document.ts';
 export type { YamlBounds, YamlNode } from './yaml/yaml-node.ts';
 export { formatYaml } from './yaml/yaml-writer.ts';
+export { restoreIncompleteAnnotation } from './core/v1/backup-annotations.ts';

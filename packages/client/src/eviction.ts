@@ -1,11 +1,5 @@
-import {
-  ApiFailure,
-  cordonHoldersAnnotation,
-  drillCordonAnnotation,
-  type JsonClient,
-  type Pod,
-  type Stored,
-} from '@berth/api';
+import { ApiFailure, drillCordonAnnotation, type JsonClient, type Pod, type Stored } from '@berth/api';
+import { cordonHoldersAnnotation } from '@berth/api/maintenance';
 
 /** A cordon without listed holders belongs to the user, so it outlasts the node's maintenances. */
 export async function cordon(client: JsonClient, name: string): Promise<void> {

@@ -1,21 +1,21 @@
 import {
   ApiFailure,
-  awaitedCopy,
-  copyStateOf,
   formatTime,
   found,
   hostnameLabel,
-  isOnlyCopy,
   isPinnedTo,
   type JsonClient,
-  type LoadedImage,
   type Node,
   type PersistentVolume,
+} from '@berth/api';
+import { awaitedCopy, isOnlyCopy, type LoadedImage } from '@berth/api/images';
+import {
+  copyStateOf,
   snapshotGroup,
   snapshotsOn,
   snapshotText,
   type VolumeSnapshotContent,
-} from '@berth/api';
+} from '@berth/api/volume-copy';
 
 /** The persistent volumes that only this node can reach, each as a line that names its claim and size. */
 export async function volumesOnlyOn(client: JsonClient, nodeName: string): Promise<readonly string[]> {

@@ -1,16 +1,12 @@
+import { ApiFailure, found, type JsonClient, type Node, type Stored } from '@berth/api';
 import {
-  ApiFailure,
   cordonHoldersOf,
   currentMaintenanceStatus,
   type DrainOptions,
-  found,
-  type JsonClient,
   maintenanceName,
-  type Node,
   type NodeMaintenance,
   type NodeMaintenanceStatus,
-  type Stored,
-} from '@berth/api';
+} from '@berth/api/maintenance';
 
 export const maintenancesPath = '/apis/berth.dev/v1/nodemaintenances';
 

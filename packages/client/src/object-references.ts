@@ -1,12 +1,12 @@
 import {
   type ApiObject,
-  kindOf,
   labelSelectorTerms,
   type Pod,
   podReferences,
   printLabelRequirements,
   valuesAtFields as valuesAt,
 } from '@berth/api';
+import { kindOf } from '@berth/api/backup';
 
 /** Another object that an object names. */
 export interface Reference {

@@ -1,12 +1,7 @@
-import {
-  type ApiObject,
-  isCustomResource,
-  type LabelSelector,
-  labelSelectorTerms,
-  marksOf,
-  matchesLabels,
-  middlewareObjectName,
-} from '@berth/api';
+import { type ApiObject, type LabelSelector, labelSelectorTerms, matchesLabels } from '@berth/api';
+import { isCustomResource } from '@berth/api/backup';
+import { middlewareObjectName } from '@berth/api/ingress';
+import { marksOf } from '@berth/api/rollout';
 import { podOf, qualifiedKind, referencesOf, valuesAt } from './object-references.ts';
 import type { Target } from './resources.ts';
 

@@ -1,15 +1,11 @@
+import { ApiFailure, conflictAttemptsMax, type Deployment, type JsonClient, type ReplicaSet } from '@berth/api';
 import {
-  ApiFailure,
   abortVerdict,
-  conflictAttemptsMax,
-  type Deployment,
-  type JsonClient,
-  type ReplicaSet,
   type RevisionMarks,
   type RolloutStatus,
   revisionMarksPatch,
   rolloutStatusOf,
-} from '@berth/api';
+} from '@berth/api/rollout';
 
 export interface DeploymentName {
   readonly namespace: string;

@@ -1,4 +1,4 @@
-export { anonymousVolumeAnnotation } from '@berth/api';
+export { anonymousVolumeAnnotation } from '@berth/api/stack';
 export { copyRoot } from './convert/bind-mounts.ts';
 export type { BuildPlan } from './convert/build-plan.ts';
 export { type ClusterFacts, type ImageFacts, imageFactsAnnotation } from './convert/cluster-facts.ts';

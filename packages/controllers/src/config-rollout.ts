@@ -1,25 +1,27 @@
 import {
   type ApiObject,
   type ConfigReference,
-  configHashAnnotation,
   configKey,
-  followsConfig,
-  isAborted,
   type PodTemplateSpec,
   podReferences,
   podTemplateHash,
   resources,
+  type Stored,
+  sameValue,
+} from '@berth/api';
+import {
+  configHashAnnotation,
+  followsConfig,
+  isAborted,
   retainedName,
   revisionTemplate,
   type ServingRevisions,
-  type Stored,
   sameTemplate,
-  sameValue,
   type WorkloadRevision,
   withConfigHash,
   withWorkloadMarks,
   workloadMarksOf,
-} from '@berth/api';
+} from '@berth/api/rollout';
 import type { AnyObject, Controller, Plan, View } from './controller.ts';
 import { keyOf, objectKey } from './object-key.ts';
 import { isDeleting } from './ownership.ts';

@@ -8,10 +8,10 @@ import type {
   Namespace,
   ObjectMeta,
   Pod,
-  RequestCounts,
-  ServiceDemand,
   Stored,
 } from '@berth/api';
+import type { ServiceDemand } from '@berth/api/ingress';
+import type { RequestCounts } from '@berth/api/rollout';
 
 /** Any stored API object. */
 export type AnyObject = Stored<ApiObject>;

@@ -1,4 +1,5 @@
-import { type ReplicaSet, resources, revisionAnnotation, revisionNumber, type Stored } from '@berth/api';
+import { type ReplicaSet, resources, type Stored } from '@berth/api';
+import { revisionAnnotation, revisionNumber } from '@berth/api/rollout';
 import type { AnyObject, View } from './controller.ts';
 import { keyOf } from './object-key.ts';
 import { controllerOf } from './ownership.ts';

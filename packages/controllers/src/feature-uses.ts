@@ -1,19 +1,12 @@
 import {
   type ApiObject,
   awaitedOwners,
-  awaitsClone,
   type ConfigMap,
-  canaryStateOf,
   dnsZoneOf,
-  earlierTargetsAnnotation,
   type Feature,
   features,
-  hasDockerResolver,
-  hostDirectoriesOf,
   isFinalPhase,
-  isNotificationSecret,
   isOneOff,
-  isRestoreFinished,
   isStopped,
   type Kind,
   networkSettings,
@@ -24,17 +17,18 @@ import {
   podFeatures,
   type RouteSource,
   resources,
-  restoreSourceOf,
   type Service,
   type Stored,
-  snapshotResources,
   stoppedAnnotation,
   supports,
-  targetPort,
-  targetPortsAnnotation,
   valuesAtFields,
-  wakesOnRequest,
 } from '@berth/api';
+import { wakesOnRequest } from '@berth/api/autoscaling';
+import { hostDirectoriesOf, isRestoreFinished, restoreSourceOf } from '@berth/api/backup';
+import { isNotificationSecret } from '@berth/api/health';
+import { canaryStateOf, earlierTargetsAnnotation, targetPort, targetPortsAnnotation } from '@berth/api/rollout';
+import { hasDockerResolver } from '@berth/api/stack';
+import { awaitsClone, snapshotResources } from '@berth/api/volume-copy';
 import { needsNewAgent } from '@berth/proxy';
 import type { View } from './controller.ts';
 import { podsBehind } from './endpoints/service-pods.ts';

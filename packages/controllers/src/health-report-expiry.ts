@@ -1,4 +1,5 @@
-import { healthReportExpiryMs, resources } from '@berth/api';
+import { resources } from '@berth/api';
+import { healthReportExpiryMs } from '@berth/api/health';
 import type { Controller, Plan } from './controller.ts';
 import { objectKey } from './object-key.ts';
 

@@ -3,13 +3,12 @@ import {
   type DaemonSet,
   type Deployment,
   type HorizontalPodAutoscaler,
-  holdRequestsAnnotation,
   isStopped,
   resources,
   type StatefulSet,
   type Stored,
-  selectsWorkload,
 } from '@berth/api';
+import { holdRequestsAnnotation, selectsWorkload } from '@berth/api/autoscaling';
 import type { AnyObject, ObjectKey, Resource, View } from './controller.ts';
 import { servicesOfTemplate, servicesWokenBy, wakeablesBehind, wakeInputs } from './wakeables.ts';
 

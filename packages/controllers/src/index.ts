@@ -1,4 +1,4 @@
-export { targetPort } from '@berth/api';
+export { targetPort } from '@berth/api/rollout';
 export { allControllers, backupControllers } from './all-controllers.ts';
 export { reconcileWithoutMetrics } from './autoscaler/autoscaler-controller.ts';
 export { firstBatch, nextBatch, verificationBatch } from './backup/backup-batches.ts';

@@ -1,18 +1,20 @@
 import {
   formatTime,
-  imageOrigins,
-  imagePlacement,
-  imagePlacementInputs,
-  imageUserKinds,
   isSharedImage,
-  loadedImagesOf,
   type Node,
   parseTime,
   resources,
   sameValue,
   sharedImageNamespace,
-  usesOfRecords,
 } from '@berth/api';
+import {
+  imageOrigins,
+  imagePlacement,
+  imagePlacementInputs,
+  imageUserKinds,
+  loadedImagesOf,
+  usesOfRecords,
+} from '@berth/api/images';
 import type { AnyObject, Controller, ReconcileKey, View, Write } from './controller.ts';
 import { objectKey } from './object-key.ts';
 import { remainingDelayMs } from './stored-time.ts';

@@ -1,21 +1,23 @@
 import {
-  addressesInZone,
   balancingAddress,
-  drainingSince,
   ingressPorts,
-  isNameServer,
   isPrivateRange,
   type Node,
+  publishedAddresses,
+  type Stored,
+  zoneLabel,
+} from '@berth/api';
+import {
+  addressesInZone,
+  isNameServer,
   type PublicProxy,
   type PublicZone,
   proxyNodes,
   proxyStatusOf,
-  publishedAddresses,
-  type Stored,
   servingProxyOf,
-  zoneLabel,
   zoneServers,
-} from '@berth/api';
+} from '@berth/api/ingress';
+import { drainingSince } from '@berth/api/maintenance';
 import type { View } from './controller.ts';
 import { claimState } from './load-balancer/balancer-claims.ts';
 import { balancerOf } from './load-balancer/balancers.ts';

@@ -1,16 +1,16 @@
 import type { ContainerStatus, ObjectMeta, Pod, Stored } from '@berth/api';
+import { parseTime } from '@berth/api';
+import { memoryKillReason } from '@berth/api/health';
+import { monitorSeconds } from '@berth/api/rollout';
 import {
   hasPendingRestart,
   healthCheckCondition,
   kubernetesBackoffMs,
-  memoryKillReason,
-  monitorSeconds,
   pacedRestartCount,
-  parseTime,
   podCondition,
   startLimitReason,
   startupWindowMs,
-} from '@berth/api';
+} from '@berth/api/stack';
 import { findCondition } from './conditions.ts';
 import type { Now, View } from './controller.ts';
 import { hasExitedBehindService } from './endpoints/service-pods.ts';

@@ -1,10 +1,9 @@
+import { deepEqual, resources } from '@berth/api';
 import {
-  deepEqual,
   hasAutoRollback,
   isProven,
   monitorSeconds,
   originalName,
-  resources,
   retainedFor,
   retainedName,
   retainingRevisions,
@@ -12,7 +11,7 @@ import {
   servingRevisions,
   type WorkloadRevision,
   workloadMarksOf,
-} from '@berth/api';
+} from '@berth/api/rollout';
 import type { AnyObject, Controller, Plan, View } from './controller.ts';
 import { keyOf, objectKey } from './object-key.ts';
 

@@ -8,13 +8,10 @@ import {
   type PodTemplateSpec,
   podTemplateHash,
   resources,
-  revisionLabelOf,
-  type ServingRevisions,
   type Stored,
-  servingRevisions,
   templateGenerationAnnotation,
-  type WorkloadRevision,
 } from '@berth/api';
+import { revisionLabelOf, type ServingRevisions, servingRevisions, type WorkloadRevision } from '@berth/api/rollout';
 import { claimDependents } from './claim.ts';
 import type { AnyObject, NewObject, PlainView, View, Write } from './controller.ts';
 import { objectKey } from './object-key.ts';

@@ -1,15 +1,14 @@
 import {
   type Deployment,
-  hasAutoRollback,
   type Pod,
   type PodTemplateSpec,
   podClaims,
   resources,
-  revisionTemplate,
   runtimeScheduling,
   type StatefulSet,
   type Stored,
 } from '@berth/api';
+import { hasAutoRollback, revisionTemplate } from '@berth/api/rollout';
 import type { AnyObject, PlainView } from './controller.ts';
 import { revisionsOf } from './revision-history.ts';
 import { claimName, ordinalAfter } from './stateful-set/stateful-claims.ts';

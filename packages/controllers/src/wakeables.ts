@@ -1,16 +1,11 @@
+import { type DaemonSet, type HorizontalPodAutoscaler, isStopped, resources, type Stored, selecting } from '@berth/api';
 import {
-  type DaemonSet,
-  type HorizontalPodAutoscaler,
-  isStopped,
-  resources,
-  type Stored,
-  selecting,
   selectsWorkload,
   type Wakeable,
   type WakeableWorkload,
   wakesOnRequest,
   wakingAutoscaler,
-} from '@berth/api';
+} from '@berth/api/autoscaling';
 import type { AnyObject, ObjectKey, Resource, View } from './controller.ts';
 import { keyOf, objectKey } from './object-key.ts';
 

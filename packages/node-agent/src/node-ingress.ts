@@ -1,4 +1,5 @@
-import { type Cidr, proxySection } from '@berth/api';
+import type { Cidr } from '@berth/api';
+import { proxySection } from '@berth/api/ingress';
 import type { NodeContext } from './host-pod-ports.ts';
 import { IngressProxy } from './ingress/ingress-proxy.ts';
 import { bridgedNetwork, proxyDirectory } from './ingress/proxy-network.ts';

@@ -1,5 +1,6 @@
 import type { Node, Pod, PodStatus } from '@berth/api';
-import { type AgentNetworkStatus, type Cidr, overlaySection, parseCidr, poolAddressSection } from '@berth/api';
+import { type Cidr, parseCidr, poolAddressSection } from '@berth/api';
+import { type AgentNetworkStatus, overlaySection } from '@berth/api/overlay';
 import { RetryLoop, type World } from '@berth/world';
 import { ClusterZone } from './dns/cluster-zone.ts';
 import { DnsServer } from './dns/dns-server.ts';

@@ -1,4 +1,4 @@
-import { publicDnsPort, publicDnsSection } from '@berth/api';
+import { publicDnsPort, publicDnsSection } from '@berth/api/ingress';
 import type { NodeContext } from './host-pod-ports.ts';
 import { FirewallOpenings, publicDnsOpenings } from './network/firewall-openings.ts';
 import type { NodeNetwork } from './node-network.ts';

@@ -1,12 +1,6 @@
-import {
-  isResticTask,
-  type NodeTask,
-  nodeTaskPath,
-  resticSupportId,
-  type SnapshotTask,
-  type TaskFailure,
-  type VolumeTask,
-} from '@berth/api';
+import { isResticTask, type NodeTask, nodeTaskPath, resticSupportId, type VolumeTask } from '@berth/api';
+import type { TaskFailure } from '@berth/api/backup';
+import type { SnapshotTask } from '@berth/api/volume-copy';
 import type { ResticError, VolumeTask as TaskWithCredentials } from '@berth/restic';
 import { messageOf, type Timers } from '@berth/world';
 import type { VolumeTasks } from './backup/volume-tasks.ts';

@@ -1,14 +1,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
-import {
-  directorySection,
-  nodeTasksSection,
-  type SnapshotTask,
-  unreachable,
-  type VolumeTask,
-  volumeTasksSection,
-} from '@berth/api';
+import { directorySection, nodeTasksSection, unreachable, type VolumeTask, volumeTasksSection } from '@berth/api';
+import type { SnapshotTask } from '@berth/api/volume-copy';
 import type { ChannelEnd } from '@berth/wire';
 import { onSharedTick, type World } from '@berth/world';
 import { TaskRunner, type TaskRunnerOptions } from './concurrency/task-runner.ts';

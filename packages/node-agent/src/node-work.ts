@@ -1,6 +1,8 @@
 import { cpus, loadavg } from 'node:os';
 import { join } from 'node:path';
-import { imageSection, isFinalPhase, loadedImagesOf, type Pod, policySection } from '@berth/api';
+import { isFinalPhase, type Pod } from '@berth/api';
+import { imageSection, loadedImagesOf } from '@berth/api/images';
+import { policySection } from '@berth/api/network-policy';
 import { KernelOomLog } from './cgroup/kernel-oom-log.ts';
 import { CgroupUsage } from './cgroup/usage-source.ts';
 import { openContainerLogs } from './container-logs/open-container-logs.ts';
@@ -375,12 +377,9 @@ function createPodFiles(
   { host, facts }: NodeWorkOptions,
   network: NodeNetwork,
   config: ConfigStore,
-  {
-    certificates,
-    storage,
-    tokens,
-  }: Pick<NodeWork, 'storage' | 'tokens'> & { readonly certificates: PodCertificateManager },
+  sources: Pick<NodeWork, 'storage' | 'tokens'> & { readonly certificates: PodCertificateManager },
 ): HostPodFiles {
+  const { certificates, storage, tokens } = sources;
   const { directories, mounts, commands } = host;
   const { name: nodeName, addresses: hostIps, allocatable } = facts;
   return new HostPodFiles({

@@ -1,4 +1,4 @@
-import { holdSecondsMax } from '@berth/api';
+import { holdSecondsMax } from '@berth/api/autoscaling';
 
 /** A longer body of a denial is left out, because a Lua socket stalls once its buffer has been full. */
 const denialBytesMax = 20_480;

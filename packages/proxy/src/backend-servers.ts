@@ -1,4 +1,5 @@
-import { type PreviewHeader, type ProxyEndpoint, parsePreviewHeader } from '@berth/api';
+import type { ProxyEndpoint } from '@berth/api/ingress';
+import { type PreviewHeader, parsePreviewHeader } from '@berth/api/rollout';
 import { hexOf } from './config-text.ts';
 import { serverWeights } from './server-weights.ts';
 

@@ -1,4 +1,5 @@
-import type { ProxyHost, ProxyRule, ProxySectionEntry } from '@berth/api';
+import type { ProxyHost, ProxyRule } from '@berth/api';
+import type { ProxySectionEntry } from '@berth/api/ingress';
 import { currentEntry } from './earlier-releases/earlier-servers.ts';
 import type { ProxyEntries } from './entry-faults.ts';
 import { widened } from './proxy-plan.ts';

@@ -1,4 +1,4 @@
-import { literalPattern } from '@berth/api';
+import { literalPattern } from '@berth/api/ingress';
 import { encodedPath } from './config-text.ts';
 
 // PCRE's JIT compiler counts a step toward its match limit only at the end of a repetition. Alternatives, and the

@@ -1,4 +1,5 @@
-import { type ProxyEndpoints, type ProxySectionEntry, sameValue } from '@berth/api';
+import { sameValue } from '@berth/api';
+import type { ProxyEndpoints, ProxySectionEntry } from '@berth/api/ingress';
 import { serverIds } from './affinity-rules.ts';
 import { type ChosenEndpoints, plannedServers } from './backend-servers.ts';
 import type { PlannedBackend } from './backends.ts';

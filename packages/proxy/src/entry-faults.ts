@@ -1,4 +1,5 @@
-import type { ProxyRoute, ProxyRule, ProxySectionEntry, RouteAction, RouteTarget } from '@berth/api';
+import type { ProxyRoute, ProxyRule, RouteAction, RouteTarget } from '@berth/api';
+import type { ProxySectionEntry } from '@berth/api/ingress';
 import { pemOf } from './config-text.ts';
 import { checkAffinity, checkFilters, checkRedirect } from './filter-checks.ts';
 import {

@@ -1,10 +1,5 @@
-import {
-  type CorsPolicy,
-  type HeaderChanges,
-  type HeaderValue,
-  literalPattern,
-  type ResponseHeadersFilter,
-} from '@berth/api';
+import type { CorsPolicy, HeaderChanges, HeaderValue, ResponseHeadersFilter } from '@berth/api';
+import { literalPattern } from '@berth/api/ingress';
 import { BoundedExpression } from './bounded-expression.ts';
 import { literal, namedFetch, word } from './config-text.ts';
 import { type FilterContext, type FilterRules, formatInto, isSet, when } from './filter-context.ts';

@@ -1,4 +1,5 @@
-import type { ProxyEndpoints, ProxyRoute, ServicePortReference } from '@berth/api';
+import type { ProxyRoute, ServicePortReference } from '@berth/api';
+import type { ProxyEndpoints } from '@berth/api/ingress';
 import type { ConfigWriter } from './config-writer.ts';
 import { isSet } from './filter-context.ts';
 import { type HoldSubject, holdScript } from './hold-script.ts';

@@ -1,4 +1,5 @@
-import { holdSecondsMax, type RouteSource, type ServicePortReference } from '@berth/api';
+import type { RouteSource, ServicePortReference } from '@berth/api';
+import { holdSecondsMax } from '@berth/api/autoscaling';
 import { hexOf } from './config-text.ts';
 import { namespaceId } from './filter-context.ts';
 import type { ProxySettings } from './proxy-settings.ts';

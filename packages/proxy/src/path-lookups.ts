@@ -1,4 +1,5 @@
-import { literalPattern, type PathMatch, type ProxyRule } from '@berth/api';
+import type { PathMatch, ProxyRule } from '@berth/api';
+import { literalPattern } from '@berth/api/ingress';
 import { normalizedPath, normalizedPrefix } from './config-text.ts';
 import { patternStart } from './counted-patterns.ts';
 

@@ -1,4 +1,5 @@
-import type { ProxyEndpoints, ProxyHost, ProxyRoute, ProxyRule, ProxySectionEntry } from '@berth/api';
+import type { ProxyHost, ProxyRoute, ProxyRule } from '@berth/api';
+import type { ProxyEndpoints, ProxySectionEntry } from '@berth/api/ingress';
 import { authScript } from './auth-script.ts';
 import type { ChosenEndpoints } from './backend-servers.ts';
 import { type BackendInput, Backends, type PlannedBackend } from './backends.ts';

@@ -1,4 +1,4 @@
-import type { ProxyEndpoint } from '@berth/api';
+import type { ProxyEndpoint } from '@berth/api/ingress';
 
 export interface WeightedPart {
   readonly fraction: number;

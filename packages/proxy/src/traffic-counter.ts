@@ -1,4 +1,5 @@
-import type { ProxyEndpoint, RouteSource, RouteTraffic } from '@berth/api';
+import type { RouteSource } from '@berth/api';
+import type { ProxyEndpoint, RouteTraffic } from '@berth/api/ingress';
 import type { HoldSubject } from './hold-script.ts';
 import type { ProxyPlan } from './proxy-plan.ts';
 import type { StatRow } from './server-stats.ts';

@@ -1,11 +1,5 @@
-import {
-  literalPattern,
-  type PathFilter,
-  type PathRewrite,
-  type RouteAction,
-  type SchemeRedirectFilter,
-  type UrlRedirectFilter,
-} from '@berth/api';
+import type { PathFilter, PathRewrite, RouteAction, SchemeRedirectFilter, UrlRedirectFilter } from '@berth/api';
+import { literalPattern } from '@berth/api/ingress';
 import { BoundedExpression, requestStepsMax } from './bounded-expression.ts';
 import { encodedPath, hexOf, literal, normalizedPath, normalizedPrefix, word } from './config-text.ts';
 import { rewrittenPathRules } from './decoded-paths.ts';

@@ -5,7 +5,7 @@ import { getPriority } from 'node:os';
 import { basename, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { finished as onEnd, type Readable, type Writable } from 'node:stream';
-import { targetLocation, targetUrlError } from '@berth/api';
+import { targetLocation, targetUrlError } from '@berth/api/backup';
 import { normalPriority, type Timers, type World } from '@berth/world';
 import { ActivityWatch, idleMaxMs } from './activity-watch.ts';
 import { isFinalError, timeoutError } from './restic-error.ts';

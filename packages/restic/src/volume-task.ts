@@ -1,4 +1,5 @@
-import type { HostDirectoryCopy, ResticTask } from '@berth/api';
+import type { ResticTask } from '@berth/api';
+import type { HostDirectoryCopy } from '@berth/api/backup';
 import type { StoredCopy } from './repository.ts';
 import type { RepositoryAccess } from './restic-process.ts';
 

@@ -1,4 +1,5 @@
-import { currentMaintenanceStatus, isFinalPhase, type NodeMaintenance, type Pod, type Stored } from '@berth/api';
+import { isFinalPhase, type Pod, type Stored } from '@berth/api';
+import { currentMaintenanceStatus, type NodeMaintenance } from '@berth/api/maintenance';
 import type { Performed } from './driver.ts';
 import { beginMaintenances, type MaintainedNodes } from './maintenances.ts';
 import { controllerOf } from './observer.ts';

@@ -1,4 +1,5 @@
-import { maintenanceName, type NodeMaintenance, type NodeMaintenanceSpec, type ObjectMeta } from '@berth/api';
+import type { ObjectMeta } from '@berth/api';
+import { maintenanceName, type NodeMaintenance, type NodeMaintenanceSpec } from '@berth/api/maintenance';
 import { ScenarioAborted } from './driver.ts';
 import { type RealTime, waitInRealTime } from './real-time.ts';
 

@@ -1,6 +1,5 @@
 import {
   type ApiObject,
-  canarySteps,
   type DaemonSet,
   type Deployment,
   isFinalPhase,
@@ -8,8 +7,8 @@ import {
   podClaims,
   type StatefulSet,
   type Stored,
-  waitsInCanaryStep,
 } from '@berth/api';
+import { canarySteps, waitsInCanaryStep } from '@berth/api/rollout';
 import { Outage } from './outage.ts';
 import type { WorkloadResult } from './report.ts';
 

@@ -67,7 +67,6 @@ const steps = blocksOf(guide).flatMap((block, at, all) => {
 
 test.each(steps)('the commands at line $line print what the guide shows', async ({ shown, text, words }) => {
   const { code, output } = await shell(text, { hasTerminal: words.includes('terminal') });
-  console.log(text, '\n', output.slice(-2500)); // DEBUG
   expect(code, output).toBe(words.includes('fails') ? 1 : 0);
   for (const line of shown) expect(output).toContain(line);
   expect(output).not.toMatch(/change-me|first-key|second-key/);

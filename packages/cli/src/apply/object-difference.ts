@@ -1,4 +1,5 @@
-import { type ComparedObject, formatYaml, type IsLiteral, maskedPair } from '@berth/api';
+import { formatYaml, type IsLiteral, maskedPair } from '@berth/api';
+import type { ComparedObject } from '@berth/api/backup';
 import { createTwoFilesPatch } from 'diff';
 import type { Terminal } from '../terminal/terminal.ts';
 

@@ -1,16 +1,15 @@
+import { formatBytes, formatTime } from '@berth/api';
 import {
   type Backup,
   type BackupSchedule,
   clusterBackupNamespace,
-  formatBytes,
-  formatTime,
   inconsistencyOf,
   isBackupFinished,
   type StoredBackup,
   storedBackupNote,
   storedBackups,
   type VerificationEvent,
-} from '@berth/api';
+} from '@berth/api/backup';
 import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';

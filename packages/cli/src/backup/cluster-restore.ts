@@ -2,7 +2,8 @@ import { existsSync } from 'node:fs';
 import { cp, mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
 import { hostname, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { formatBytes, type StoredBackup } from '@berth/api';
+import { formatBytes } from '@berth/api';
+import type { StoredBackup } from '@berth/api/backup';
 import {
   contentDirectory,
   contentFiles,

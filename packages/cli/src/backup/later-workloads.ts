@@ -1,21 +1,23 @@
 import {
-  type ComparedObject,
   type CronJob,
   deepEqual,
-  jobResultOf,
-  kindOf,
-  managingOwner,
   noneIfForbidden,
   type Pod,
   type PodSpec,
-  patchForRestore,
   type StatefulSet,
-  specOf,
   stoppedAnnotation,
   stoppedByRestore,
-  usesHostDirectory,
-  workloadMarksPatch,
 } from '@berth/api';
+import {
+  type ComparedObject,
+  jobResultOf,
+  kindOf,
+  managingOwner,
+  patchForRestore,
+  specOf,
+  usesHostDirectory,
+} from '@berth/api/backup';
+import { workloadMarksPatch } from '@berth/api/rollout';
 import { serviceLabel } from '@berth/compose';
 import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';

@@ -1,22 +1,17 @@
+import { type CronJob, type Pod, type PodTemplateSpec, runningDigests, withPinnedImages } from '@berth/api';
 import {
   type BackupContents,
   type ComparedObject,
-  type CronJob,
   isRestoreFinished,
   kindOf,
   managingOwner,
-  type Pod,
-  type PodTemplateSpec,
   type Restore,
   restoresPath,
-  revisionTemplate,
-  runningDigests,
   specOf,
   stableRevisionIn,
-  type WorkloadRevision,
-  withPinnedImages,
   withSpec,
-} from '@berth/api';
+} from '@berth/api/backup';
+import { revisionTemplate, type WorkloadRevision } from '@berth/api/rollout';
 import type { ApiClient } from '../client/api-client.ts';
 import { ifStatus, itemsOf } from '../volume/volume-access.ts';
 import { listKind } from './later-workloads.ts';

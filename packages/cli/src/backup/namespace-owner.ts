@@ -1,12 +1,6 @@
 // What belongs to the administrator or to another team in the namespace that a backup is restored into.
-import {
-  type BackupContents,
-  type ComparedObject,
-  kindOf,
-  mayCreate,
-  noneIfForbidden,
-  type RoleBinding,
-} from '@berth/api';
+import { noneIfForbidden, type RoleBinding } from '@berth/api';
+import { type BackupContents, type ComparedObject, kindOf, mayCreate } from '@berth/api/backup';
 import type { ApiClient } from '../client/api-client.ts';
 
 const limitResources: ReadonlyMap<string, string> = new Map([

@@ -1,3 +1,4 @@
+import { given, type PersistentVolumeClaim } from '@berth/api';
 import {
   annotationsOf,
   type BackupContents,
@@ -10,14 +11,12 @@ import {
   earlierRestoreWarning,
   findObject,
   forCreation,
-  given,
   isPinClaim,
   jobRestoration,
   jobResultOf,
   kindOf,
   lacksObjectRestores,
   type ObjectSource,
-  type PersistentVolumeClaim,
   plainRestoration,
   type Restoration,
   type RestoreObjects,
@@ -31,7 +30,7 @@ import {
   withoutVolumeState,
   withSpec,
   writeRestoration,
-} from '@berth/api';
+} from '@berth/api/backup';
 import { discover, type ResourceInfo } from '@berth/client';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';

@@ -1,22 +1,16 @@
 import {
-  type Backup,
-  copyStateOf,
-  findObject,
   formatTime,
-  isPinClaim,
   isStandbyOlderThanRestore,
   localVolumeLocation,
   noneIfForbidden,
   type PersistentVolume,
   type PersistentVolumeClaim,
   parseTime,
-  type Restore,
-  restoresPath,
-  type StoredBackup,
   standbyTimeMs,
-  type VolumeSnapshot,
   volumeHistoryOf,
 } from '@berth/api';
+import { type Backup, findObject, isPinClaim, type Restore, restoresPath, type StoredBackup } from '@berth/api/backup';
+import { copyStateOf, type VolumeSnapshot } from '@berth/api/volume-copy';
 import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
 import { keptDeletion } from '../restore/claim-deletions.ts';
 import { claimPath, ifStatus, itemsOf } from '../volume/volume-access.ts';

@@ -10,7 +10,7 @@ import {
   requestRestore,
   restoreCommandOf,
   restoresPath,
-} from '@berth/api';
+} from '@berth/api/backup';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
 import { writeAll } from '../restore/object-writes.ts';

@@ -1,16 +1,16 @@
+import type { PersistentVolumeClaim } from '@berth/api';
 import {
   annotationsOf,
   findObject,
   isRestoreFinished,
   isRestoreRetrying,
   isRestoreSwitched,
-  type PersistentVolumeClaim,
   type Restore,
   restoreErrorAnnotation,
   restoreFromAnnotation,
   restoreProgressAnnotation,
   restoresPath,
-} from '@berth/api';
+} from '@berth/api/backup';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
 import { objectPath, type TargetRestoration } from '../restore/restoration.ts';

@@ -1,15 +1,13 @@
+import { type PersistentVolumeClaim, type PodSpec, valuesAtFields } from '@berth/api';
 import {
   type BackupContents,
   hostDirectoriesOf,
   hostMountsOf,
   isWithin,
-  type PersistentVolumeClaim,
-  type PodSpec,
   type Restore,
   restoredDataLines,
   restoresPath,
-  valuesAtFields,
-} from '@berth/api';
+} from '@berth/api/backup';
 import type { ApiClient } from '../client/api-client.ts';
 
 /** The host directories of these claims, which have their names in the backup. */

@@ -1,11 +1,7 @@
+import type { Deployment, Pod, PodTemplateSpec } from '@berth/api';
+import { type ComparedObject, kindOf, type RestoreWorkload } from '@berth/api/backup';
 import {
-  type ComparedObject,
   configHashAnnotation,
-  type Deployment,
-  kindOf,
-  type Pod,
-  type PodTemplateSpec,
-  type RestoreWorkload,
   revisionLabelOf,
   revisionNumber,
   revisionTemplate,
@@ -13,7 +9,7 @@ import {
   servingPods,
   servingRevisions,
   type WorkloadRevision,
-} from '@berth/api';
+} from '@berth/api/rollout';
 import type { ApiClient } from '../client/api-client.ts';
 import { listKind } from './later-workloads.ts';
 

@@ -8,7 +8,7 @@ import {
   sourceReference,
   stableRevisionIn,
   withMetadata,
-} from '@berth/api';
+} from '@berth/api/backup';
 import { type ResourceInfo, targetOf } from '@berth/client';
 import { contentOf, type PastObject } from '../restore/namespace-content.ts';
 import { titleOf } from '../restore/restoration.ts';

@@ -6,7 +6,7 @@ import {
   patchForRestore,
   targetLocation,
   targetUrlError,
-} from '@berth/api';
+} from '@berth/api/backup';
 import { credentialKeys, type RepositoryAccess } from '@berth/restic';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Terminal } from '../terminal/terminal.ts';

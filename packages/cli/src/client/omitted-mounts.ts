@@ -2,17 +2,14 @@ import {
   type ApiObject,
   localVolumeDriver,
   localVolumeLocation,
-  type MountCoverage,
-  mountCoverage,
   noneIfForbidden,
-  omissionAdvice,
   type PersistentVolume,
   type PersistentVolumeClaim,
   type PodSpec,
   type StorageClass,
-  serversLack,
   valuesAtFields,
 } from '@berth/api';
+import { type MountCoverage, mountCoverage, omissionAdvice, serversLack } from '@berth/api/backup';
 import { messageOf } from '@berth/world';
 import type { ApiClient } from './api-client.ts';
 

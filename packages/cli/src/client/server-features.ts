@@ -1,4 +1,5 @@
-import { type Feature, features, serversLack } from '@berth/api';
+import { type Feature, features } from '@berth/api';
+import { serversLack } from '@berth/api/backup';
 import type { ApiClient } from './api-client.ts';
 
 /** For a request that an earlier server would accept without carrying it out. */

@@ -1,4 +1,4 @@
-import type { ComparedObject } from '@berth/api';
+import type { ComparedObject } from '@berth/api/backup';
 import { discover, pathOf, qualifiedName, selectionsOf } from '@berth/client';
 import type { World } from '@berth/world';
 import { loadInput } from '../apply/apply-set-input.ts';

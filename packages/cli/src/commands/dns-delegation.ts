@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { on, once } from 'node:events';
 import { isIPv6, SocketAddress } from 'node:net';
-import { type NameServer, publicDnsPort } from '@berth/api';
+import { type NameServer, publicDnsPort } from '@berth/api/ingress';
 import { messageOf } from '@berth/world';
 import { type Answer, type DecodedPacket, decode, encode, RECURSION_DESIRED } from 'dns-packet';
 

@@ -1,11 +1,5 @@
-import {
-  type DrainItem,
-  moveFromAnnotation,
-  type NodeMaintenanceStatus,
-  type Pod,
-  podClaims,
-  type Stored,
-} from '@berth/api';
+import { moveFromAnnotation, type Pod, podClaims, type Stored } from '@berth/api';
+import type { DrainItem, NodeMaintenanceStatus } from '@berth/api/maintenance';
 import { drainStatus, podsToMove, stopDrain } from '@berth/client';
 import type { VolumeContext } from '../volume/volume-access.ts';
 import { followRequest } from '../volume/volume-requests.ts';

@@ -1,4 +1,5 @@
-import { type Pod, stackServiceOf } from '@berth/api';
+import type { Pod } from '@berth/api';
+import { stackServiceOf } from '@berth/api/stack';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { containerFor, podOf, podPath } from '../client/pod-choice.ts';
 import { startPodCommand } from '../client/pod-command.ts';

@@ -1,4 +1,4 @@
-import type { HealthReport } from '@berth/api';
+import type { HealthReport } from '@berth/api/health';
 import { discover, resolveResource } from '@berth/client';
 import type { ApiClient } from '../client/api-client.ts';
 

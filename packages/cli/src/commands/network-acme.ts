@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
-import { acmeObjectNames, acmeSettingsOf, type ConfigMap, pemBlocks } from '@berth/api';
+import { type ConfigMap, pemBlocks } from '@berth/api';
+import { acmeObjectNames, acmeSettingsOf } from '@berth/api/ingress';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 

@@ -5,15 +5,12 @@ import {
   checkDnsSubdomain,
   checkDnsZone,
   dnsZoneOf,
-  isInZone,
-  type NameServer,
   type Node,
   networkSettings,
-  publicAddressAnnotation,
-  publicDnsLabel,
   publishedNodes,
-  zoneServers,
 } from '@berth/api';
+import { isInZone, type NameServer, publicDnsLabel, zoneServers } from '@berth/api/ingress';
+import { publicAddressAnnotation } from '@berth/api/overlay';
 import { messageOf } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
 import { formatTable } from '../terminal/table.ts';

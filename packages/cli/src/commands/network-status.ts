@@ -1,12 +1,12 @@
+import type { Node } from '@berth/api';
 import {
   type NetworkStatus,
-  type Node,
   type NodeNetworkStatus,
   networkFactsOf,
   overlayKeyRoles,
   type PeerStatus,
   rotateKeysAnnotation,
-} from '@berth/api';
+} from '@berth/api/overlay';
 import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { formatTable } from '../terminal/table.ts';

@@ -1,4 +1,5 @@
-import { cordonHoldersAnnotation, cordonHoldersOf, type Node, type NodeMaintenance, type Stored } from '@berth/api';
+import type { Node, Stored } from '@berth/api';
+import { cordonHoldersAnnotation, cordonHoldersOf, type NodeMaintenance } from '@berth/api/maintenance';
 import { cordon, deleteMaintenance, maintenancesPath } from '@berth/client';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Terminal } from '../terminal/terminal.ts';

@@ -1,12 +1,5 @@
-import {
-  type ApiObject,
-  type Node,
-  type Pod,
-  podReferences,
-  proxyNodes,
-  type RouteCertificateList,
-  routeCertificatesPath,
-} from '@berth/api';
+import { type ApiObject, type Node, type Pod, podReferences } from '@berth/api';
+import { proxyNodes, type RouteCertificateList, routeCertificatesPath } from '@berth/api/ingress';
 import { messageOf } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
 

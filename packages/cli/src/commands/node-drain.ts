@@ -1,4 +1,5 @@
-import { type NodeMaintenanceStatus, snapshotText } from '@berth/api';
+import type { NodeMaintenanceStatus } from '@berth/api/maintenance';
+import { snapshotText } from '@berth/api/volume-copy';
 import {
   isUnmanaged,
   MaintenanceUnavailable,

@@ -1,14 +1,14 @@
 import { readFile } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
+import type { Secret } from '@berth/api';
+import { findObject } from '@berth/api/backup';
 import {
   checkedReceiverUrl,
-  findObject,
   type NotificationSettings,
   notificationSecret,
   notificationSettingsOf,
   notificationTestPath,
-  type Secret,
-} from '@berth/api';
+} from '@berth/api/health';
 import { save } from '../backup/targets.ts';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import type { Terminal } from '../terminal/terminal.ts';

@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { type Pod, targetPort as portOfPod, type Service } from '@berth/api';
+import type { Pod, Service } from '@berth/api';
+import { targetPort as portOfPod } from '@berth/api/rollout';
 import { discover, pathOf, resolveResource } from '@berth/client';
 import { SpdyConnection } from '@berth/wire';
 import { createWebSocketStream } from 'ws';

@@ -1,4 +1,4 @@
-import { canaryStepText, type RolloutStatus, revisionCells, revisionColumns } from '@berth/api';
+import { canaryStepText, type RolloutStatus, revisionCells, revisionColumns } from '@berth/api/rollout';
 import { actOnRollout, type DeploymentName, type RolloutAction, readRollout } from '@berth/client';
 import type { World } from '@berth/world';
 import { type ApiClient, isTransient } from '../client/api-client.ts';

@@ -1,13 +1,5 @@
-import {
-  formatAge,
-  formatDuration,
-  type HealthProblem,
-  type HealthResponse,
-  type HealthState,
-  healthKinds,
-  parseTime,
-  subjectText,
-} from '@berth/api';
+import { formatAge, formatDuration, parseTime } from '@berth/api';
+import { type HealthProblem, type HealthResponse, type HealthState, healthKinds, subjectText } from '@berth/api/health';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { evaluateLocally } from '../earlier-releases/local-health.ts';
 import { continuedText } from '../terminal/plain-text.ts';

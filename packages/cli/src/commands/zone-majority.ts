@@ -1,4 +1,4 @@
-import type { HealthResponse } from '@berth/api';
+import type { HealthResponse } from '@berth/api/health';
 
 /**
  * A note for a cluster in several zones that loses its quorum with one of them. It is not a health problem, because

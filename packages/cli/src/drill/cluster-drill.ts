@@ -1,4 +1,5 @@
-import { type ConfigMap, type Drill, isDrillFinished, type Stored } from '@berth/api';
+import type { ConfigMap, Stored } from '@berth/api';
+import { type Drill, isDrillFinished } from '@berth/api/drill';
 import { drillCeilingKey, parseCeiling, type Report } from '@berth/scenario';
 import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure, isTransient } from '../client/api-client.ts';

@@ -1,4 +1,4 @@
-import type { Drill } from '@berth/api';
+import type { Drill } from '@berth/api/drill';
 import { runPlan } from '@berth/rehearsal';
 import { durationText, effectText, parseDrill, runScenario, type Scenario, secretNamespacesOf } from '@berth/scenario';
 import { messageOf } from '@berth/world';

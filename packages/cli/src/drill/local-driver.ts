@@ -1,4 +1,5 @@
-import { type NodeMaintenance, type Pod, resources, type Stored, unreachable } from '@berth/api';
+import { type Pod, resources, type Stored, unreachable } from '@berth/api';
+import type { NodeMaintenance } from '@berth/api/maintenance';
 import { deleteMaintenance, maintenancesPath } from '@berth/client';
 import {
   type Action,

@@ -1,13 +1,5 @@
-import {
-  type ApiObject,
-  clusterHealth,
-  clusterSubject,
-  type HealthResponse,
-  healthKinds,
-  healthProblem,
-  type Kind,
-  type Stored,
-} from '@berth/api';
+import type { ApiObject, Kind, Stored } from '@berth/api';
+import { clusterHealth, clusterSubject, type HealthResponse, healthKinds, healthProblem } from '@berth/api/health';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 
 /** Evaluates the health model from listed objects. Servers up to 0647f38 serve neither that model nor a version. */

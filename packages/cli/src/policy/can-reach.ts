@@ -1,4 +1,5 @@
-import { canReachPath, isIpv4, type ReachReport } from '@berth/api';
+import { isIpv4 } from '@berth/api';
+import { canReachPath, type ReachReport } from '@berth/api/network-policy';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { podOf } from '../client/pod-choice.ts';
 import type { Terminal } from '../terminal/terminal.ts';

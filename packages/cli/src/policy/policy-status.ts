@@ -1,4 +1,4 @@
-import { type PolicyStatusReport, policyNodeText, policyStatusPath } from '@berth/api';
+import { type PolicyStatusReport, policyNodeText, policyStatusPath } from '@berth/api/network-policy';
 import type { ApiClient } from '../client/api-client.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';

@@ -9,7 +9,7 @@ import {
   reachResultText,
   reportedEndText,
   verdictTexts,
-} from '@berth/api';
+} from '@berth/api/network-policy';
 
 /** Further endpoints of a Service are only counted. Denied ones come first. */
 const targetsMax = 10;

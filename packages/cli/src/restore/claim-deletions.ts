@@ -1,12 +1,5 @@
-import {
-  type ChangeRecord,
-  type ComparedObject,
-  deletedVolume,
-  findObject,
-  isPinClaim,
-  type PersistentVolumeClaim,
-  specOf,
-} from '@berth/api';
+import type { ChangeRecord, PersistentVolumeClaim } from '@berth/api';
+import { type ComparedObject, deletedVolume, findObject, isPinClaim, specOf } from '@berth/api/backup';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 
 interface ClaimName {

@@ -6,7 +6,7 @@ import {
   ownersOf,
   specOf,
   wouldBeRetaken,
-} from '@berth/api';
+} from '@berth/api/backup';
 import { discover, noneIfForbidden, pathOf, type ResourceInfo, type Target } from '@berth/client';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 

@@ -1,23 +1,7 @@
 import { hash, randomUUID } from 'node:crypto';
-import {
-  annotationsOf,
-  awaitedOwners,
-  type ComparedObject,
-  deepEqual,
-  isSameIncarnation,
-  kindOf,
-  lacksObjectRestores,
-  mergedOwners,
-  type ObjectSource,
-  ownersOf,
-  patchForRestore,
-  restoreIncompleteAnnotation,
-  restoreOwnersAnnotation,
-  seededUid,
-  withMetadata,
-  withOwnerUids,
-  writeRestoration,
-} from '@berth/api';
+import { awaitedOwners, deepEqual, mergedOwners, seededUid, withOwnerUids } from '@berth/api';
+import { restoreIncompleteAnnotation } from '@berth/api';
+import { annotationsOf, type ComparedObject, isSameIncarnation, kindOf, lacksObjectRestores, type ObjectSource, ownersOf, patchForRestore, restoreOwnersAnnotation, withMetadata, writeRestoration } from '@berth/api/backup';
 import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { objectPath, type TargetRestoration, titleOf } from './restoration.ts';

@@ -1,4 +1,4 @@
-import type { ComparedObject, Restoration } from '@berth/api';
+import type { ComparedObject, Restoration } from '@berth/api/backup';
 import { pathOf, qualifiedName, type Target } from '@berth/client';
 
 /** A restoration with the resource and name by which commands print its object. */

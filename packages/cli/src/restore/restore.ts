@@ -1,6 +1,6 @@
+import { deepEqual } from '@berth/api';
 import {
   type ComparedObject,
-  deepEqual,
   earlierRestoreWarning,
   findObject,
   isSameIncarnation,
@@ -9,7 +9,7 @@ import {
   planRestoration,
   restoredState,
   restoreObstacle,
-} from '@berth/api';
+} from '@berth/api/backup';
 import { discover, selectionsOf, type Target } from '@berth/client';
 import { objectDiff, printDiff } from '../apply/object-difference.ts';
 import type { ApiClient } from '../client/api-client.ts';

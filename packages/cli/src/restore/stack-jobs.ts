@@ -1,4 +1,5 @@
-import { type ComparedObject, type Job, patchForRestore } from '@berth/api';
+import type { Job } from '@berth/api';
+import { type ComparedObject, patchForRestore } from '@berth/api/backup';
 import { stackLabel } from '@berth/compose';
 import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
 import type { Terminal } from '../terminal/terminal.ts';

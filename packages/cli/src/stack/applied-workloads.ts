@@ -7,8 +7,8 @@ import {
   type Pod,
   type ReplicaSet,
   startDependencies,
-  wakingAutoscaler,
 } from '@berth/api';
+import { wakingAutoscaler } from '@berth/api/autoscaling';
 import { type LiveObject, noneIfForbidden, pathOf, type Target, targetName } from '@berth/client';
 import { dependencyOf, type LiveService, liveServiceOf, type RolledOutWorkload, templateOf } from '@berth/compose';
 import type { ApiClient } from '../client/api-client.ts';

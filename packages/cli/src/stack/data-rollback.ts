@@ -1,22 +1,21 @@
 import { randomUUID } from 'node:crypto';
+import { isFinalPhase, type Pod } from '@berth/api';
 import {
   type ComparedObject,
   canHoldVolumes,
   hasUnwrittenObjects,
-  isFinalPhase,
   isPinClaim,
   isRestoreFinished,
   isRestoreSwitched,
   localRestoreSource,
   objectsWrittenAnnotation,
-  type Pod,
   patchForRestore,
   type Restore,
   type RestoreWorkload,
   requestRestore,
   restoreCommandOf,
   restoresPath,
-} from '@berth/api';
+} from '@berth/api/backup';
 import {
   applyObject,
   manifestOf,

@@ -1,12 +1,11 @@
+import type { PersistentVolumeClaim } from '@berth/api';
+import { type Restore, restoreSourceOf } from '@berth/api/backup';
 import {
-  type PersistentVolumeClaim,
   parseSnapshotGroup,
-  type Restore,
-  restoreSourceOf,
   type SnapshotGroup,
   snapshotGroupAnnotation,
   type VolumeSnapshot,
-} from '@berth/api';
+} from '@berth/api/volume-copy';
 import { notPrepared, type Release, type SnapshotSet, snapshotSets } from '@berth/compose';
 import { ifStatus } from '../volume/volume-access.ts';
 import type { StackContext } from './stack-context.ts';

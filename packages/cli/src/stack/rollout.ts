@@ -1,4 +1,6 @@
-import { deepEqual, isPodReady, monitorSeconds, waitsForPromotion, waitsForWorkloads } from '@berth/api';
+import { deepEqual, waitsForWorkloads } from '@berth/api';
+import { isPodReady } from '@berth/api/health';
+import { monitorSeconds, waitsForPromotion } from '@berth/api/rollout';
 import {
   hasAppliedTemplate,
   inStartOrder,

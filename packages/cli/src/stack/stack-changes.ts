@@ -1,4 +1,5 @@
-import { type ComparedObject, lastApplied, withLastApplied } from '@berth/api';
+import { lastApplied, withLastApplied } from '@berth/api';
+import type { ComparedObject } from '@berth/api/backup';
 import { type LiveObject, surplusText } from '@berth/client';
 import {
   applyObject,

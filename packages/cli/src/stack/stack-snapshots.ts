@@ -1,17 +1,11 @@
+import { type PersistentVolumeClaim, type PodSpec, volumePlacementOf } from '@berth/api';
+import { hostDirectoriesOf, isPinClaim, isWithin, mountCoverage, outermostPaths } from '@berth/api/backup';
 import {
-  hostDirectoriesOf,
-  isPinClaim,
-  isWithin,
-  mountCoverage,
-  outermostPaths,
-  type PersistentVolumeClaim,
-  type PodSpec,
   type SnapshotGroup,
   snapshotGroup,
   snapshotGroupAnnotation,
   type VolumeSnapshot,
-  volumePlacementOf,
-} from '@berth/api';
+} from '@berth/api/volume-copy';
 import { type StackPlan, snapshotSets, stackReleases } from '@berth/compose';
 import { messageOf } from '@berth/world';
 import { localityTest } from '../client/omitted-mounts.ts';

@@ -1,4 +1,5 @@
-import { hostDirectoriesOf, isPinClaim, type PersistentVolumeClaim, resources } from '@berth/api';
+import { type PersistentVolumeClaim, resources } from '@berth/api';
+import { hostDirectoriesOf, isPinClaim } from '@berth/api/backup';
 import { liveServices, objectsOf, type StackObject, selectorOf, templateOf } from '@berth/compose';
 import type { StackContext } from './stack-context.ts';
 

@@ -1,13 +1,7 @@
 import { basename, resolve } from 'node:path';
-import {
-  noneIfForbidden,
-  type PersistentVolumeClaim,
-  type PodSpec,
-  type Restore,
-  restoreSourceOf,
-  restoresPath,
-  volumeNameAnnotation,
-} from '@berth/api';
+import { noneIfForbidden, type PersistentVolumeClaim, type PodSpec } from '@berth/api';
+import { type Restore, restoreSourceOf, restoresPath } from '@berth/api/backup';
+import { volumeNameAnnotation } from '@berth/api/stack';
 import { applyObject, manifestOf, type StackPlan } from '@berth/compose';
 import { requireLocalRestores } from '../volume/archive-transfer.ts';
 import type { DockerVolume } from '../volume/docker-volumes.ts';

@@ -1,4 +1,5 @@
-import { formatBytes, serversLack, volumeArchivesPath } from '@berth/api';
+import { formatBytes, volumeArchivesPath } from '@berth/api';
+import { serversLack } from '@berth/api/backup';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Bytes } from './archive-programs.ts';
 import type { ClaimName, VolumeContext } from './volume-access.ts';

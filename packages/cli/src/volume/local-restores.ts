@@ -1,4 +1,4 @@
-import { isRestoreFinished, isRestoreRetrying, type Restore, restoresPath } from '@berth/api';
+import { isRestoreFinished, isRestoreRetrying, type Restore, restoresPath } from '@berth/api/backup';
 import type { VolumeContext } from './volume-access.ts';
 
 const pollMs = 100;

@@ -1,7 +1,5 @@
 import {
   conflictOf,
-  copyLocations,
-  copyStateOf,
   directoryRoles,
   isSameLocation,
   localVolumeLocation,
@@ -11,6 +9,7 @@ import {
   type VolumeDirectory,
   volumeAccess,
 } from '@berth/api';
+import { copyLocations, copyStateOf } from '@berth/api/volume-copy';
 import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import type { Terminal } from '../terminal/terminal.ts';

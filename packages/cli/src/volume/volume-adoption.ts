@@ -2,7 +2,6 @@ import {
   adoptionOf,
   agentVersion,
   conflictOf,
-  copyStateOf,
   directoryCreatedAnnotation,
   isSameLocation,
   localVolumeAffinity,
@@ -18,6 +17,7 @@ import {
   volumeHistoryOf,
   withVolumeHistory,
 } from '@berth/api';
+import { copyStateOf } from '@berth/api/volume-copy';
 import {
   type ClaimName,
   claimPath,

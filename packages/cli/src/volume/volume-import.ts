@@ -1,14 +1,14 @@
 import { randomUUID } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
+import type { PersistentVolumeClaim } from '@berth/api';
 import {
   localRestoreSource,
-  type PersistentVolumeClaim,
   type Restore,
   type RestoreSource,
   restoreFromAnnotation,
   restoresPath,
-} from '@berth/api';
+} from '@berth/api/backup';
 import { messageOf } from '@berth/world';
 import { ApiFailure } from '../client/api-client.ts';
 import { stopCompletedJobs } from '../restore/stack-jobs.ts';

@@ -1,13 +1,7 @@
 import {
-  copyStateOf,
   formatAge,
   formatBytes,
   formatTime,
-  hostDirectoriesOf,
-  isPinClaim,
-  lastBackupInconsistencyAnnotation,
-  lastBackupOf,
-  lastHostBackupOf,
   localVolumeLocation,
   movingCondition,
   type Node,
@@ -21,6 +15,14 @@ import {
   type VolumeDirectory,
   volumeFaultOf,
 } from '@berth/api';
+import {
+  hostDirectoriesOf,
+  isPinClaim,
+  lastBackupInconsistencyAnnotation,
+  lastBackupOf,
+  lastHostBackupOf,
+} from '@berth/api/backup';
+import { copyStateOf } from '@berth/api/volume-copy';
 import { messageOf } from '@berth/world';
 import { omissionLines, omittedMounts } from '../client/omitted-mounts.ts';
 import { keptDeletion } from '../restore/claim-deletions.ts';

@@ -1,10 +1,5 @@
-import {
-  anonymousVolumeAnnotation,
-  engineSettingsOf,
-  namespaceImage,
-  podTemplateHash,
-  type VolumeSeed,
-} from '@berth/api';
+import { engineSettingsOf, namespaceImage, podTemplateHash, type VolumeSeed } from '@berth/api';
+import { anonymousVolumeAnnotation } from '@berth/api/stack';
 import { baseName } from '../syntax/file-path.ts';
 import { type DeployedWorkload, imageFactsAnnotation, isBound, mountedVolume } from './cluster-facts.ts';
 import type { AnonymousMount } from './declared-mounts.ts';

@@ -1,4 +1,5 @@
-import { type Container, type HorizontalPodAutoscaler, ingressMetrics, type MetricSpec } from '@berth/api';
+import type { Container, HorizontalPodAutoscaler, MetricSpec } from '@berth/api';
+import { ingressMetrics } from '@berth/api/autoscaling';
 import type { Fields } from '../document/fields.ts';
 import { type Conversion, metadataOf, objectName } from './object-parts.ts';
 import type { PodGroup } from './pods.ts';

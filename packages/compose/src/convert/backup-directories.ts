@@ -1,3 +1,4 @@
+import type { PodSpec } from '@berth/api';
 import {
   hostDirectoriesAnnotation,
   hostDirectoriesOf,
@@ -5,9 +6,8 @@ import {
   isHostDirectory,
   isWithin,
   outermostPaths,
-  type PodSpec,
   usesHostDirectory,
-} from '@berth/api';
+} from '@berth/api/backup';
 import { pathBelow, resolvePath } from '../syntax/file-path.ts';
 import { localPath } from './bind-mounts.ts';
 import { objectName } from './object-parts.ts';

@@ -1,4 +1,4 @@
-import { canaryAnnotation, canaryError, canaryPreviewAnnotation, previewHeaderError } from '@berth/api';
+import { canaryAnnotation, canaryError, canaryPreviewAnnotation, previewHeaderError } from '@berth/api/rollout';
 import type { Fields } from '../document/fields.ts';
 
 export const canaryKey = 'x-berth-canary';

@@ -1,4 +1,5 @@
-import { type Container, type EnvVar, isVariableName, type Lifecycle, type LifecycleHandler } from '@berth/api';
+import type { Container, EnvVar, Lifecycle, LifecycleHandler } from '@berth/api';
+import { isVariableName } from '@berth/api/stack';
 import { describeValue } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
 import { type ReadingContext, readEnvFile } from '../project/project-files.ts';

@@ -1,4 +1,4 @@
-import { isTmpfsOption } from '@berth/api';
+import { isTmpfsOption } from '@berth/api/stack';
 import type { Origin, TextValue } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
 import { parseBytes, parseMode } from '../document/units.ts';

@@ -1,14 +1,13 @@
+import { deepEqual, type PodTemplateSpec } from '@berth/api';
 import {
   accountIdMax,
   type DockerContainer,
   type DockerFile,
-  deepEqual,
   dockerContainersAnnotation,
   dockerContainersOf,
   fileAttributesOf,
   isReadableForAll,
-  type PodTemplateSpec,
-} from '@berth/api';
+} from '@berth/api/stack';
 import type { Fields } from '../document/fields.ts';
 import { parseMode } from '../document/units.ts';
 import { hostPath, isAbsolute, resolvePath } from '../syntax/file-path.ts';

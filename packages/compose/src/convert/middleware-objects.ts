@@ -1,12 +1,5 @@
-import {
-  base64Encode,
-  type MiddlewareOption,
-  middlewareOptions,
-  type ObjectMeta,
-  type RouteMiddleware,
-  type Secret,
-  traefikFlag,
-} from '@berth/api';
+import { base64Encode, type ObjectMeta, type Secret } from '@berth/api';
+import { type MiddlewareOption, middlewareOptions, type RouteMiddleware, traefikFlag } from '@berth/api/ingress';
 import { objectErrors } from './object-check.ts';
 import { splitList } from './traefik-labels.ts';
 

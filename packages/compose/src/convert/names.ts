@@ -1,3 +1,4 @@
+import type { Service } from '@berth/api';
 import {
   containerNameAnnotation,
   dnsAliasesAnnotation,
@@ -7,10 +8,9 @@ import {
   isOwnService,
   networkNamesAnnotation,
   replicaNumber,
-  type Service,
   stackListLengthMax,
   staticAddressesAnnotation,
-} from '@berth/api';
+} from '@berth/api/stack';
 import type { Origin } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
 import { networkNames } from './networks.ts';

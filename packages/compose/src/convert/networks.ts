@@ -1,4 +1,5 @@
-import { type NetworkPolicy, type NetworkPolicyPeer, type NetworkPolicyPort, proxyPeer } from '@berth/api';
+import type { NetworkPolicy, NetworkPolicyPeer, NetworkPolicyPort } from '@berth/api';
+import { proxyPeer } from '@berth/api/network-policy';
 import {
   type ComposeService,
   type Conversion,

@@ -1,13 +1,13 @@
 import {
   cpuMillis,
   hostnameLabel,
-  isSystemPath,
   podTemplateHash,
   type VolumePlacement,
   volumePlacementAnnotation,
   volumePlacementOf,
   wholeAmount,
 } from '@berth/api';
+import { isSystemPath } from '@berth/api/backup';
 import { pathBelow } from '../syntax/file-path.ts';
 import { listBackupDirectories } from './backup-directories.ts';
 import { isBound } from './cluster-facts.ts';

@@ -1,14 +1,13 @@
 import {
   type Container,
   checkDnsSubdomain,
-  dockerBehaviorAnnotation,
   type HostAlias,
   hostnameLengthMax,
-  ownNamesAnnotation,
   type PodDNSConfig,
   type PodSpec,
   type PodTemplateSpec,
 } from '@berth/api';
+import { dockerBehaviorAnnotation, ownNamesAnnotation } from '@berth/api/stack';
 import type { Fields } from '../document/fields.ts';
 import { readEnvFile } from '../project/project-files.ts';
 import { hostPath } from '../syntax/file-path.ts';

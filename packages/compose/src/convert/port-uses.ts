@@ -1,11 +1,5 @@
-import {
-  type ApiObject,
-  type Ingress,
-  type PodTemplateSpec,
-  recordedPorts,
-  type Service,
-  type ServicePort,
-} from '@berth/api';
+import type { ApiObject, Ingress, PodTemplateSpec, Service, ServicePort } from '@berth/api';
+import { recordedPorts } from '@berth/api/rollout';
 import { policyName } from './networks.ts';
 import { serviceLabel } from './object-parts.ts';
 

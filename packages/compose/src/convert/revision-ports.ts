@@ -1,12 +1,5 @@
-import {
-  type ApiObject,
-  type Ingress,
-  type NetworkPolicy,
-  portIndexLabel,
-  portIndexOf,
-  type ServicePort,
-  targetPortsAnnotation,
-} from '@berth/api';
+import type { ApiObject, Ingress, NetworkPolicy, ServicePort } from '@berth/api';
+import { portIndexLabel, portIndexOf, targetPortsAnnotation } from '@berth/api/rollout';
 import { podOf, valuesAt } from '@berth/client';
 import { appliedTemplate } from './cluster-facts.ts';
 import { policyName, portRanges } from './networks.ts';

@@ -1,5 +1,6 @@
 // What a workload needs so that its updates fail no request through the ingress.
-import { type ApiObject, type Container, holdRequestsAnnotation, type Ingress, type Service } from '@berth/api';
+import type { ApiObject, Container, Ingress, Service } from '@berth/api';
+import { holdRequestsAnnotation } from '@berth/api/autoscaling';
 import { objectName, serviceLabel } from './object-parts.ts';
 import type { PodGroup } from './pods.ts';
 import { type Workload, withContainers } from './workloads.ts';

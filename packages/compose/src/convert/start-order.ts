@@ -1,4 +1,5 @@
-import { dependencyAnnotations, restartWithAnnotation, type StartDependency } from '@berth/api';
+import { dependencyAnnotations, type StartDependency } from '@berth/api';
+import { restartWithAnnotation } from '@berth/api/stack';
 import type { Origin } from '../document/compose-value.ts';
 import type { Problems } from '../document/problems.ts';
 import type { Project } from '../project/load-project.ts';

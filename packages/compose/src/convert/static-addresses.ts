@@ -1,4 +1,5 @@
-import { isIpv4, isStaticAddress, stackListLengthMax } from '@berth/api';
+import { isIpv4 } from '@berth/api';
+import { isStaticAddress, stackListLengthMax } from '@berth/api/stack';
 import type { ComposeService, Conversion } from './object-parts.ts';
 
 /** The `ipv4_address`es of each service. The nodes translate them for the pods of the stack. */

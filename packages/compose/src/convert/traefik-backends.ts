@@ -1,4 +1,4 @@
-import { traefikAnnotationPrefix, traefikFlag } from '@berth/api';
+import { traefikAnnotationPrefix, traefikFlag } from '@berth/api/ingress';
 import { imageFactsOf } from './cluster-facts.ts';
 import type { ComposeService, Conversion } from './object-parts.ts';
 import { knownPorts } from './ports.ts';

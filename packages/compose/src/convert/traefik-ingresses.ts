@@ -1,13 +1,10 @@
+import { deepEqual, type Ingress, linearPattern, type Service } from '@berth/api';
 import {
-  deepEqual,
   emptyMiddleware,
-  type Ingress,
-  linearPattern,
   refusedRouterAnnotation,
   requestMatchAnnotation,
-  type Service,
   traefikAnnotationPrefix,
-} from '@berth/api';
+} from '@berth/api/ingress';
 import { type ComposeService, type Conversion, metadataOf, objectName, present } from './object-parts.ts';
 import type { Backend } from './traefik-backends.ts';
 import { hasOwnEntryPoint, onlyRedirects, type Router, usesHttps } from './traefik-routers.ts';

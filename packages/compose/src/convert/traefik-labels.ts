@@ -1,4 +1,4 @@
-import { traefikFlag } from '@berth/api';
+import { traefikFlag } from '@berth/api/ingress';
 import type { Origin } from '../document/compose-value.ts';
 import type { ComposeService, Conversion } from './object-parts.ts';
 import { containerLabels } from './pods.ts';

@@ -1,4 +1,5 @@
-import { deepEqual, middlewareObjectName } from '@berth/api';
+import { deepEqual } from '@berth/api';
+import { middlewareObjectName } from '@berth/api/ingress';
 import { isTree, type MiddlewareObjects, middlewareObjects } from './middleware-objects.ts';
 import { type Conversion, metadataOf, objectName } from './object-parts.ts';
 import { type Definition, listOption, localName } from './traefik-labels.ts';

@@ -1,4 +1,5 @@
-import { nameSuggestion, traefikFlag, usualEntryPoint } from '@berth/api';
+import { nameSuggestion } from '@berth/api';
+import { traefikFlag, usualEntryPoint } from '@berth/api/ingress';
 import type { Conversion } from './object-parts.ts';
 import { type Backend, backendOf } from './traefik-backends.ts';
 import { type Definition, listOption, localName, type TraefikLabels } from './traefik-labels.ts';

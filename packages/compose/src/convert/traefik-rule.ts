@@ -1,11 +1,5 @@
-import {
-  checkDnsSubdomain,
-  isIpAddress,
-  literalPattern,
-  type PathMatch,
-  type ValueMatch,
-  wholeTextPattern,
-} from '@berth/api';
+import { checkDnsSubdomain, isIpAddress, type PathMatch, type ValueMatch } from '@berth/api';
+import { literalPattern, wholeTextPattern } from '@berth/api/ingress';
 
 /** One way to satisfy a router's rule. All fields must hold. */
 export interface Alternative {

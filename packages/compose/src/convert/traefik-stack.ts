@@ -1,4 +1,5 @@
-import { type ApiObject, dnsAliasesOf, type Service } from '@berth/api';
+import type { ApiObject, Service } from '@berth/api';
+import { dnsAliasesOf } from '@berth/api/stack';
 import { Problems, placeOf } from '../document/problems.ts';
 import { type ComposeService, type Conversion, metadataOf, objectName, serviceLabel } from './object-parts.ts';
 import { isAmbiguousService } from './traefik-backends.ts';

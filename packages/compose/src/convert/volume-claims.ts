@@ -1,4 +1,5 @@
-import { type PersistentVolumeClaim, podTemplateHash, volumeNameAnnotation } from '@berth/api';
+import { type PersistentVolumeClaim, podTemplateHash } from '@berth/api';
+import { volumeNameAnnotation } from '@berth/api/stack';
 import type { Fields } from '../document/fields.ts';
 import { deployedVolumes } from './cluster-facts.ts';
 import { type Conversion, givenName, isExternal, objectName, stackLabel } from './object-parts.ts';

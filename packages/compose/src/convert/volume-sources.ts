@@ -1,4 +1,5 @@
-import { isNfsOption, type PersistentVolumeClaim, volumeNameAnnotation, wholeAmount } from '@berth/api';
+import { isNfsOption, type PersistentVolumeClaim, wholeAmount } from '@berth/api';
+import { volumeNameAnnotation } from '@berth/api/stack';
 import type { Fields } from '../document/fields.ts';
 import { parseBytes } from '../document/units.ts';
 import { hostPath, isAbsolute } from '../syntax/file-path.ts';

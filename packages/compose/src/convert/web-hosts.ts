@@ -5,8 +5,8 @@ import {
   type ObjectMeta,
   podTemplateHash,
   type Service,
-  tlsAcmeAnnotation,
 } from '@berth/api';
+import { tlsAcmeAnnotation } from '@berth/api/ingress';
 import { describeValue, type Origin } from '../document/compose-value.ts';
 import { Fields } from '../document/fields.ts';
 import { type ComposeService, type Conversion, metadataOf, serviceObjectName } from './object-parts.ts';

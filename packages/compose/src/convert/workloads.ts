@@ -1,5 +1,4 @@
 import {
-  autoRollbackAnnotation,
   type Container,
   type CronJob,
   type DaemonSet,
@@ -10,6 +9,7 @@ import {
   restartAnnotationKey,
   restartOnFailure,
 } from '@berth/api';
+import { autoRollbackAnnotation } from '@berth/api/rollout';
 import type { Fields } from '../document/fields.ts';
 import { canaryAnnotations, canaryKey } from './canary.ts';
 import type { ImageFacts } from './cluster-facts.ts';

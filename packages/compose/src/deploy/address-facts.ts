@@ -1,4 +1,5 @@
-import { resources, staticAddressesAnnotation, staticAddressesOf } from '@berth/api';
+import { resources } from '@berth/api';
+import { staticAddressesAnnotation, staticAddressesOf } from '@berth/api/stack';
 import { ApiFailure, pathOf } from '@berth/client';
 import type { ClusterFacts } from '../convert/cluster-facts.ts';
 import type { Stack } from '../convert/stack.ts';

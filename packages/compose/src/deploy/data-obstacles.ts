@@ -1,12 +1,11 @@
+import { noneIfForbidden, resources } from '@berth/api';
 import {
   deletionAdvice,
   hasUnwrittenObjects,
   isRestoreFinished,
-  noneIfForbidden,
   type Restore,
-  resources,
   restoreCommandOf,
-} from '@berth/api';
+} from '@berth/api/backup';
 import { ApiFailure } from '@berth/client';
 import { templateOf } from '../convert/workload-template.ts';
 import type { Workload } from '../convert/workloads.ts';

@@ -1,11 +1,5 @@
-import {
-  type Pod,
-  parseTime,
-  podTemplateHash,
-  restartedForAnnotation,
-  restartWithAnnotation,
-  startDependencies,
-} from '@berth/api';
+import { type Pod, parseTime, podTemplateHash, startDependencies } from '@berth/api';
+import { restartedForAnnotation, restartWithAnnotation } from '@berth/api/stack';
 import { appliedTemplate } from '../convert/cluster-facts.ts';
 import { inStartOrder } from '../convert/start-order.ts';
 import { templateOf } from '../convert/workload-template.ts';

@@ -1,15 +1,13 @@
 // The routes of a stack during a rollout: served requests keep their backend and rewriting, and get new protection at once.
+import { type ApiObject, deepEqual, type Ingress } from '@berth/api';
+import { isPodReady } from '@berth/api/health';
 import {
-  type ApiObject,
-  deepEqual,
   emptyMiddleware,
-  type Ingress,
-  isPodReady,
   middlewareObjectName,
   type RouteMiddleware,
   refusedRouterAnnotation,
   traefikAnnotationPrefix,
-} from '@berth/api';
+} from '@berth/api/ingress';
 import { podOf, valuesAt } from '@berth/client';
 import type { DeployContext } from './deploy-context.ts';
 import type { StackPlan } from './stack-plan.ts';

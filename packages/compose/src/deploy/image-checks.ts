@@ -1,4 +1,5 @@
-import { deepEqual, type ImageNode, imageNamespace, imageRecordKey, resources, shortImageName } from '@berth/api';
+import { deepEqual, type ImageNode, imageNamespace, resources, shortImageName } from '@berth/api';
+import { imageRecordKey } from '@berth/api/images';
 import { ApiFailure, found, inParallel, pathOf } from '@berth/client';
 import { appliedTemplate } from '../convert/cluster-facts.ts';
 import type { ServiceImage, StackService } from '../convert/stack.ts';

@@ -2,16 +2,14 @@ import {
   awaitsAttachAnnotation,
   type Container,
   clientSeenAnnotation,
-  dockerContainersAnnotation,
-  dockerContainersOf,
   engineSettingsKey,
   isAccountName,
   oneOffLabel,
-  ownNamesAnnotation,
   type Pod,
   resources,
   restartAnnotationKey,
 } from '@berth/api';
+import { dockerContainersAnnotation, dockerContainersOf, ownNamesAnnotation } from '@berth/api/stack';
 import { pathOf } from '@berth/client';
 import { literalText, present, serviceObjectName } from '../convert/object-parts.ts';
 import { shellWords } from '../syntax/shell-words.ts';

@@ -1,15 +1,12 @@
+import { type ContainerStatus, type Pod, type PodCondition, waitsForWorkloads } from '@berth/api';
+import { memoryKillReason } from '@berth/api/health';
 import {
-  type ContainerStatus,
   healthCheckCondition,
-  memoryKillReason,
-  type Pod,
-  type PodCondition,
   podCondition,
   repeatedCrashesCondition,
   restartRequestedReason,
   startLimitReason,
-  waitsForWorkloads,
-} from '@berth/api';
+} from '@berth/api/stack';
 
 /** After this many restarts with Kubernetes' back-off, the container is not expected to recover. */
 const restartsMax = 4;

@@ -1,4 +1,4 @@
-import { healthCheckCondition, podCondition } from '@berth/api';
+import { healthCheckCondition, podCondition } from '@berth/api/stack';
 import { appliedTemplate } from '../convert/cluster-facts.ts';
 import { withoutPortProbes } from '../convert/routed-workloads.ts';
 import { type Workload, withContainers } from '../convert/workloads.ts';

@@ -1,4 +1,5 @@
-import { base64Decode, base64Encode, loadedImagesOf, releaseSecretType, resources, type Secret } from '@berth/api';
+import { base64Decode, base64Encode, resources, type Secret } from '@berth/api';
+import { loadedImagesOf, releaseSecretType } from '@berth/api/images';
 import { pathOf } from '@berth/client';
 import { templateOf } from '../convert/workload-template.ts';
 import type { DeployContext } from './deploy-context.ts';

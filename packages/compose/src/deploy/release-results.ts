@@ -1,5 +1,6 @@
 // What the cluster's state shows of a release.
-import { canonicalQuantity, deepEqual, waitsForPromotion } from '@berth/api';
+import { canonicalQuantity, deepEqual } from '@berth/api';
+import { waitsForPromotion } from '@berth/api/rollout';
 import { templateOf } from '../convert/workload-template.ts';
 import type { Workload } from '../convert/workloads.ts';
 import { isAwaited, isWorkload } from './release-content.ts';

@@ -1,4 +1,5 @@
-import { type Container, isPodReady, type Pod, type PodTemplateSpec } from '@berth/api';
+import type { Container, Pod, PodTemplateSpec } from '@berth/api';
+import { isPodReady } from '@berth/api/health';
 import { objectName } from '../convert/object-parts.ts';
 import { templateOf } from '../convert/workload-template.ts';
 import type { DeployContext } from './deploy-context.ts';

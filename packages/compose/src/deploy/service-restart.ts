@@ -1,12 +1,6 @@
-import {
-  hasPendingRestart,
-  isPodReady,
-  lastApplied,
-  type Pod,
-  requestedRestartCount,
-  restartRequestAnnotation,
-  restartsInPlace,
-} from '@berth/api';
+import { lastApplied, type Pod } from '@berth/api';
+import { isPodReady } from '@berth/api/health';
+import { hasPendingRestart, requestedRestartCount, restartRequestAnnotation, restartsInPlace } from '@berth/api/stack';
 import { found, type ManifestObject } from '@berth/client';
 import type { Workload } from '../convert/workloads.ts';
 import type { DeployContext } from './deploy-context.ts';

@@ -1,11 +1,6 @@
 // `berth stack deploy NAME SERVICE...`
-import {
-  type ApiObject,
-  loadedImagesOf,
-  type NetworkPolicy,
-  type NetworkPolicyPeer,
-  restartAnnotationKey,
-} from '@berth/api';
+import { type ApiObject, type NetworkPolicy, type NetworkPolicyPeer, restartAnnotationKey } from '@berth/api';
+import { loadedImagesOf } from '@berth/api/images';
 import { referencesOf } from '@berth/client';
 import { objectName } from '../convert/object-parts.ts';
 import type { Stack, StackService } from '../convert/stack.ts';

@@ -1,13 +1,6 @@
-import {
-  type HorizontalPodAutoscaler,
-  isPodReady,
-  isStopped,
-  type Job,
-  type Pod,
-  type StatefulSet,
-  sleepStateOf,
-  wakesOnRequest,
-} from '@berth/api';
+import { type HorizontalPodAutoscaler, isStopped, type Job, type Pod, type StatefulSet } from '@berth/api';
+import { sleepStateOf, wakesOnRequest } from '@berth/api/autoscaling';
+import { isPodReady } from '@berth/api/health';
 import type { Workload } from '../convert/workloads.ts';
 import { type FailingContainer, isDoneContainer, type PodProblem, podProblem } from './pod-problem.ts';
 import { runResult } from './schedule-state.ts';

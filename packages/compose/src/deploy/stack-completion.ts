@@ -1,4 +1,5 @@
-import { type ApiObject, deepEqual, hasDeferred, lastApplied, waitsForPromotion, withLastApplied } from '@berth/api';
+import { type ApiObject, deepEqual, lastApplied, withLastApplied } from '@berth/api';
+import { hasDeferred, waitsForPromotion } from '@berth/api/rollout';
 import { podOf, pruneWaitSeconds, type RolloutOutcome, valuesAt } from '@berth/client';
 import { appliedTemplate } from '../convert/cluster-facts.ts';
 import { serviceLabel } from '../convert/object-parts.ts';

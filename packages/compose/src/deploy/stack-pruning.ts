@@ -1,4 +1,5 @@
-import { type ApiObject, kindOfName, kinds, volumeNameAnnotation } from '@berth/api';
+import { type ApiObject, kindOfName, kinds } from '@berth/api';
+import { volumeNameAnnotation } from '@berth/api/stack';
 import { found, pathOf, planPruning, prune, type RolloutOutcome, type Surplus, surplusText } from '@berth/client';
 import { objectName, serviceLabel, stackLabel } from '../convert/object-parts.ts';
 import type { Stack } from '../convert/stack.ts';

@@ -2,16 +2,14 @@
 import {
   type ApiObject,
   deepEqual,
-  dnsAliasesAnnotation,
   type Ingress,
   lastApplied,
   type NetworkPolicy,
-  networkNamesAnnotation,
   podTemplateHash,
   type Service,
-  stackListLengthMax,
-  targetPortsAnnotation,
 } from '@berth/api';
+import { targetPortsAnnotation } from '@berth/api/rollout';
+import { dnsAliasesAnnotation, networkNamesAnnotation, stackListLengthMax } from '@berth/api/stack';
 import { podOf, valuesAt } from '@berth/client';
 import { serviceLabel } from '../convert/object-parts.ts';
 import { isAutoscaler } from './autoscaled-replicas.ts';

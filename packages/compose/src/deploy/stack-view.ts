@@ -5,16 +5,14 @@ import {
   type Deployment,
   deepEqual,
   type HorizontalPodAutoscaler,
-  isProven,
   type Job,
   type Kind,
   type Pod,
   type PodTemplateSpec,
   type ReplicaSet,
   resources,
-  revisionTemplate,
-  servingRevisions,
 } from '@berth/api';
+import { isProven, revisionTemplate, servingRevisions } from '@berth/api/rollout';
 import { noneIfForbidden, pathOf } from '@berth/client';
 import { serviceLabel } from '../convert/object-parts.ts';
 import type { Workload } from '../convert/workloads.ts';

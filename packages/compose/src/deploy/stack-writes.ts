@@ -1,13 +1,5 @@
-import {
-  type ApiObject,
-  autoRollbackAnnotation,
-  hasAutoRollback,
-  stoppedAnnotation,
-  volumeHandoverAnnotation,
-  waitsForWorkloads,
-  workloadMarksOf,
-  workloadMarksPatch,
-} from '@berth/api';
+import { type ApiObject, stoppedAnnotation, volumeHandoverAnnotation, waitsForWorkloads } from '@berth/api';
+import { autoRollbackAnnotation, hasAutoRollback, workloadMarksOf, workloadMarksPatch } from '@berth/api/rollout';
 import { pathOf, podOf } from '@berth/client';
 import type { StackService } from '../convert/stack.ts';
 import { inStartOrder } from '../convert/start-order.ts';

@@ -1,15 +1,14 @@
 import {
-  hasAutoRollback,
   isFinalPhase,
-  isPodReady,
   isStopped,
   resources,
   startDependencies,
   stoppedAnnotation,
   stoppedByRestore,
   waitsForWorkloads,
-  workloadMarksPatch,
 } from '@berth/api';
+import { isPodReady } from '@berth/api/health';
+import { hasAutoRollback, workloadMarksPatch } from '@berth/api/rollout';
 import { pathOf } from '@berth/client';
 import type { Workload } from '../convert/workloads.ts';
 import type { DeployContext } from './deploy-context.ts';

@@ -1,4 +1,5 @@
-import { type ApiObject, behavesAsDocker, deepEqual, formatMicroTime } from '@berth/api';
+import { type ApiObject, deepEqual, formatMicroTime } from '@berth/api';
+import { behavesAsDocker } from '@berth/api/stack';
 import { appliedTemplate } from '../convert/cluster-facts.ts';
 import { nodePaths } from '../convert/node-groups.ts';
 import type { StackService } from '../convert/stack.ts';

@@ -2,15 +2,8 @@
 // and which did not consider routes when it took a service for a script. Also serves 0.2.0, which had neither
 // `hostnameOverride` nor `ownNamesAnnotation`.
 
-import {
-  type ApiObject,
-  behavesAsDocker,
-  deepEqual,
-  dnsAliasesOf,
-  dockerAnnotationPrefix,
-  ownNamesAnnotation,
-  type PodTemplateSpec,
-} from '@berth/api';
+import { type ApiObject, deepEqual, type PodTemplateSpec } from '@berth/api';
+import { behavesAsDocker, dnsAliasesOf, dockerAnnotationPrefix, ownNamesAnnotation } from '@berth/api/stack';
 import { appliedTemplate } from '../convert/cluster-facts.ts';
 import { withoutPortProbes } from '../convert/routed-workloads.ts';
 import type { Stack, StackService } from '../convert/stack.ts';

@@ -1,4 +1,5 @@
-import { type ApiObject, middlewareObjectName } from '@berth/api';
+import type { ApiObject } from '@berth/api';
+import { middlewareObjectName } from '@berth/api/ingress';
 import { isTree, middlewareObjects, type Surroundings } from '../convert/middleware-objects.ts';
 
 interface FileEntry {

@@ -1,4 +1,5 @@
-import { decodeYamlText, type FileAttributes, readYaml, type YamlDocument, YamlError } from '@berth/api';
+import { decodeYamlText, readYaml, type YamlDocument, YamlError } from '@berth/api';
+import type { FileAttributes } from '@berth/api/stack';
 import {
   type ComposeValue,
   describeValue,

@@ -1,7 +1,7 @@
 import { createPrivateKey, createPublicKey } from 'node:crypto';
 import { once } from 'node:events';
 import { type IncomingHttpHeaders, type IncomingMessage, request } from 'node:http';
-import type { AcmeSettings } from '@berth/api';
+import type { AcmeSettings } from '@berth/api/ingress';
 import { messageOf, onDemand, type World } from '@berth/world';
 import type { JWK } from 'jose';
 import type { Outbound } from '../http/outbound-port.ts';

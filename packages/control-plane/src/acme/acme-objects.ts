@@ -1,14 +1,6 @@
-import {
-  ApiError,
-  type ApiObject,
-  acmeObjectNames,
-  badRequest,
-  type ConfigMap,
-  type HealthReport,
-  type Kind,
-  resources,
-  type Secret,
-} from '@berth/api';
+import { ApiError, type ApiObject, badRequest, type ConfigMap, type Kind, resources, type Secret } from '@berth/api';
+import type { HealthReport } from '@berth/api/health';
+import { acmeObjectNames } from '@berth/api/ingress';
 import type { ObjectCache, ObjectName, Registry, WriteContext } from '@berth/registry';
 import type { Fence } from '@berth/store';
 import { generateKeyPair } from '../pki/x509.ts';

@@ -1,14 +1,6 @@
 import { createHash } from 'node:crypto';
-import {
-  type AcmeSettings,
-  ApiError,
-  acmeObjectNames,
-  acmeSettingsOf,
-  formatTime,
-  isClientError,
-  resources,
-  type Secret,
-} from '@berth/api';
+import { ApiError, formatTime, isClientError, resources, type Secret } from '@berth/api';
+import { type AcmeSettings, acmeObjectNames, acmeSettingsOf } from '@berth/api/ingress';
 import { areRoutesCompiled, type CertificateRequest, certificateRequests, routeInputs } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
 import { KeyedWorkStatus, messageOf, WorkStatus, type World } from '@berth/world';

@@ -1,11 +1,5 @@
-import {
-  formatTime,
-  type RouteCertificate,
-  type RouteCertificateList,
-  resources,
-  routeCertificatesPath,
-  unauthorized,
-} from '@berth/api';
+import { formatTime, resources, unauthorized } from '@berth/api';
+import { type RouteCertificate, type RouteCertificateList, routeCertificatesPath } from '@berth/api/ingress';
 import { servedCertificates, servedSecret, untilRoutesCompiled } from '@berth/controllers';
 import { type Query, queryText } from '@berth/registry';
 import type { FastifyInstance } from 'fastify';

@@ -1,12 +1,6 @@
 import { hash } from 'node:crypto';
-import {
-  acmeObjectNames,
-  challengeName,
-  isChallengeServed,
-  isInZone,
-  type PendingChallenge,
-  resources,
-} from '@berth/api';
+import { resources } from '@berth/api';
+import { acmeObjectNames, challengeName, isChallengeServed, isInZone, type PendingChallenge } from '@berth/api/ingress';
 import { type CertificateRequest, dnsZone } from '@berth/controllers';
 import type { World } from '@berth/world';
 import { type NameServerSources, readyNameServers } from '../public-dns/name-server-reports.ts';

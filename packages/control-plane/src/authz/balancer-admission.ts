@@ -3,14 +3,12 @@ import {
   addressPoolAnnotation,
   foreignAddressAnnotations,
   foreignPoolAnnotations,
-  type Gateway,
-  gatewayResources,
   ingressPorts,
-  type ListenerSet,
   portGrantAnnotation,
   resources,
   type Service,
 } from '@berth/api';
+import { type Gateway, gatewayResources, type ListenerSet } from '@berth/api/ingress';
 import { isBalanced, portGrantMessage, reviewBalancer } from '@berth/controllers';
 import type { AdmissionRequest, AdmissionStep, ObjectCache } from '@berth/registry';
 import type { Authorize } from './access.ts';

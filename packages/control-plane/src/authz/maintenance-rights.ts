@@ -1,4 +1,5 @@
-import { deepEqual, forbidden, type NodeMaintenanceSpec, resources } from '@berth/api';
+import { deepEqual, forbidden, resources } from '@berth/api';
+import type { NodeMaintenanceSpec } from '@berth/api/maintenance';
 import type { AdmissionStep } from '@berth/registry';
 import type { Authorize } from './access.ts';
 

@@ -1,10 +1,6 @@
-import {
-  type ApiObject,
-  clusterBackupNamespace,
-  formatTime,
-  type LoadedImageSpec,
-  type StoredBackup,
-} from '@berth/api';
+import { type ApiObject, formatTime } from '@berth/api';
+import { clusterBackupNamespace, type StoredBackup } from '@berth/api/backup';
+import type { LoadedImageSpec } from '@berth/api/images';
 import type { CopiedVolume, Repository, Snapshot } from '@berth/restic';
 
 // A target holds the repository `cluster`, with one snapshot for each backup, and a repository `volumes/NAMESPACE` for

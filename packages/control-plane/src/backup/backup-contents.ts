@@ -1,22 +1,24 @@
 import { isDeepStrictEqual } from 'node:util';
 import {
   type ApiObject,
-  type BackupContents,
-  type CopyCaveats,
-  distinctCopies,
   given,
   isNodeReady,
-  isPinClaim,
   type Kind,
-  type ListObjects,
   type Pod,
   podClaims,
-  type RestoreSource,
   resources,
-  restoreFromAnnotation,
   type Secret,
   type Stored,
 } from '@berth/api';
+import {
+  type BackupContents,
+  type CopyCaveats,
+  distinctCopies,
+  isPinClaim,
+  type RestoreSource,
+  restoreFromAnnotation,
+} from '@berth/api/backup';
+import type { ListObjects } from '@berth/api/health';
 import { claimsSharingCopies, claimsToBackUp, claimUsers, type SavedGroup, savedGroups } from '@berth/controllers';
 import type { Requester } from '@berth/registry';
 import type { Authorize } from '../authz/access.ts';

@@ -1,6 +1,7 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import type { ApiObject, BackupTarget, Kind, Stored } from '@berth/api';
+import type { ApiObject, Kind, Stored } from '@berth/api';
+import type { BackupTarget } from '@berth/api/backup';
 import type { ObjectCache, Registry, WriteContext } from '@berth/registry';
 import type { ResticHost } from '@berth/restic';
 import type { Fence } from '@berth/store';

@@ -1,4 +1,5 @@
-import { type BackupStatus, backupExcludeAnnotation, isBackupFinished, resources } from '@berth/api';
+import { resources } from '@berth/api';
+import { type BackupStatus, backupExcludeAnnotation, isBackupFinished } from '@berth/api/backup';
 import {
   expiredBackups,
   lastGoodBackups,

@@ -1,5 +1,6 @@
 import { finished } from 'node:stream/promises';
-import { imageRecordKey, imageUses, isSharedImage, type LoadedImage, resources } from '@berth/api';
+import { isSharedImage, resources } from '@berth/api';
+import { imageRecordKey, imageUses, type LoadedImage } from '@berth/api/images';
 import { failureText } from '@berth/world';
 import { type ReadImageBackup, withArchive } from '../images/agent-images.ts';
 import type { Manifest, MissingImage, SavedImage } from './backup-catalog.ts';

@@ -1,5 +1,6 @@
 import { timingSafeEqual } from 'node:crypto';
-import type { PersistentVolumeClaim, RestoreSource } from '@berth/api';
+import type { PersistentVolumeClaim } from '@berth/api';
+import type { RestoreSource } from '@berth/api/backup';
 import { awaitedSource } from '@berth/controllers';
 import type { Manifest, SavedObjects } from './backup-catalog.ts';
 import type { BackupContext } from './backup-context.ts';

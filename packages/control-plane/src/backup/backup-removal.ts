@@ -1,4 +1,5 @@
-import { isBackupFinished, isRestoreFinished, resources, restoreFromAnnotation, restoreSourceOf } from '@berth/api';
+import { resources } from '@berth/api';
+import { isBackupFinished, isRestoreFinished, restoreFromAnnotation, restoreSourceOf } from '@berth/api/backup';
 import type { ObjectCache } from '@berth/registry';
 import type { Snapshot } from '@berth/restic';
 import { type CatalogEntry, readManifest } from './backup-catalog.ts';

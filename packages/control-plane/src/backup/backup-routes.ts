@@ -1,21 +1,23 @@
 import {
   ApiError,
-  type BackupTarget,
   badRequest,
   checkDnsSubdomain,
-  hasBackupName,
-  isBackupFinished,
   isNodeReady,
   localVolumeLocation,
   parseTime,
-  qualifiedBackupName,
   resources,
+  tooManyRequests,
+} from '@berth/api';
+import {
+  type BackupTarget,
+  hasBackupName,
+  isBackupFinished,
+  qualifiedBackupName,
   type StoredBackup,
   storedBackups,
   targetUrlError,
-  tooManyRequests,
   type VerificationEvent,
-} from '@berth/api';
+} from '@berth/api/backup';
 import { withVerification } from '@berth/controllers';
 import { type Query, queryFlag, queryText, type Requester } from '@berth/registry';
 import { messageOf } from '@berth/world';

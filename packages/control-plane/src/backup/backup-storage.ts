@@ -1,22 +1,18 @@
 import { join } from 'node:path';
+import { backupFailureIn, formatBytes, parseTime, resources, type Stored } from '@berth/api';
 import {
   type Backup,
   type BackupSchedule,
   type BackupVolume,
-  backupFailureIn,
-  formatBytes,
   lastBackupAnnotation,
   lastBackupBytesAnnotation,
   lastBackupErrorAnnotation,
   lastBackupInconsistencyAnnotation,
   lastBackupTimeAnnotation,
   lastHostBackupsAnnotation,
-  parseTime,
   recoveredAtAnnotation,
   recoveryRetentionDays,
-  resources,
-  type Stored,
-} from '@berth/api';
+} from '@berth/api/backup';
 import { nextBatch, rotationMargin, type TargetResult, unfilledReason } from '@berth/controllers';
 import { messageOf } from '@berth/world';
 import { type CatalogEntry, contentFiles, isOfCluster, type Manifest, readManifest, tagsOf } from './backup-catalog.ts';

@@ -1,4 +1,5 @@
-import type { AssignedTask, Backup, ResticTask, Stored } from '@berth/api';
+import type { AssignedTask, ResticTask, Stored } from '@berth/api';
+import type { Backup } from '@berth/api/backup';
 import { isInPlace } from '@berth/controllers';
 import type { BackupContext } from './backup-context.ts';
 import { findWritableTarget } from './opened-target.ts';

@@ -1,16 +1,8 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import {
-  distinctCopies,
-  formatBytes,
-  isNodeReady,
-  isPinClaim,
-  type PersistentVolumeClaim,
-  resources,
-  savedHostDirectory,
-  type VerificationEvent,
-} from '@berth/api';
+import { formatBytes, isNodeReady, type PersistentVolumeClaim, resources } from '@berth/api';
+import { distinctCopies, isPinClaim, savedHostDirectory, type VerificationEvent } from '@berth/api/backup';
 import type { VolumeTask } from '@berth/restic';
 import { verifySnapshot } from '@berth/store';
 import { messageOf } from '@berth/world';

@@ -1,20 +1,22 @@
 import {
-  awaitsClone,
-  type BackupTarget,
-  backupExcludeAnnotation,
   directoryCreatedAnnotation,
-  distinctCopies,
-  imageRecordKey,
-  isBackupFinished,
   isFinalPhase,
   localVolumeLocation,
   type PersistentVolume,
   type PersistentVolumeClaim,
   resources,
-  restoreFromAnnotation,
   volumeAccess,
-  withoutVolumeState,
 } from '@berth/api';
+import {
+  type BackupTarget,
+  backupExcludeAnnotation,
+  distinctCopies,
+  isBackupFinished,
+  restoreFromAnnotation,
+  withoutVolumeState,
+} from '@berth/api/backup';
+import { imageRecordKey } from '@berth/api/images';
+import { awaitsClone } from '@berth/api/volume-copy';
 import { savedGroups } from '@berth/controllers';
 import { storageRange } from '@berth/registry';
 import { type KeyRange, type KeyValue, type Operation, prefixRange } from '@berth/store';

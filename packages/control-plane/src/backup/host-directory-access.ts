@@ -1,4 +1,5 @@
-import { hostMountsOf, isFinalPhase, type Pod, type PodSpec, podClaims, resources } from '@berth/api';
+import { isFinalPhase, type Pod, type PodSpec, podClaims, resources } from '@berth/api';
+import { hostMountsOf } from '@berth/api/backup';
 import { templatePods } from '@berth/controllers';
 import { messageOf } from '@berth/world';
 import { type BackupContext, backupWrites } from './backup-context.ts';

@@ -1,16 +1,15 @@
+import type { ApiObject, PersistentVolumeClaim } from '@berth/api';
 import {
-  type ApiObject,
   awaitsRestore,
   hostDirectoriesAnnotation,
   hostDirectoriesOf,
   isWithin,
   normalHostPath,
   outermostPaths,
-  type PersistentVolumeClaim,
   parseHostDirectories,
   restoreFromAnnotation,
   restoreSourceOf,
-} from '@berth/api';
+} from '@berth/api/backup';
 import type { SavedVolume } from './backup-catalog.ts';
 
 interface SavedData {

@@ -1,14 +1,5 @@
-import {
-  imageRecordKey,
-  imageSources,
-  isSharedImage,
-  type LoadedImage,
-  namespaceImage,
-  nodeImages,
-  recordNamespace,
-  resources,
-  withImage,
-} from '@berth/api';
+import { isSharedImage, namespaceImage, nodeImages, recordNamespace, resources } from '@berth/api';
+import { imageRecordKey, imageSources, type LoadedImage, withImage } from '@berth/api/images';
 import { writeImageRecord } from '../images/record-writes.ts';
 import type { CatalogEntry, SavedImage } from './backup-catalog.ts';
 import type { ContentsRequest } from './backup-contents.ts';

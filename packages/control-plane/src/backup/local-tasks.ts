@@ -1,14 +1,6 @@
-import {
-  ApiError,
-  type AssignedTask,
-  type CloneTask,
-  cloneRecordOf,
-  type ResticTask,
-  type Restore,
-  restoreSourceOf,
-  restoreTaskOf,
-  snapshotResources,
-} from '@berth/api';
+import { ApiError, type AssignedTask, type ResticTask } from '@berth/api';
+import { type Restore, restoreSourceOf, restoreTaskOf } from '@berth/api/backup';
+import { type CloneTask, cloneRecordOf, snapshotResources } from '@berth/api/volume-copy';
 import { snapshotFiles } from '@berth/controllers';
 import { messageOf } from '@berth/world';
 import type { BackupContext } from './backup-context.ts';

@@ -1,4 +1,5 @@
-import { type BackupVolume, distinctCopies, given } from '@berth/api';
+import { given } from '@berth/api';
+import { type BackupVolume, distinctCopies } from '@berth/api/backup';
 import type { Manifest, SavedVolume } from './backup-catalog.ts';
 
 export function manifestOf({ namespaces }: Pick<Manifest, 'namespaces'>, volumes: readonly BackupVolume[]): Manifest {

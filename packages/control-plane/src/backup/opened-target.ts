@@ -1,14 +1,14 @@
 import { createHmac } from 'node:crypto';
 import { existsSync } from 'node:fs';
+import { resources } from '@berth/api';
 import {
   type Backup,
   type BackupTarget,
   clusterBackupNamespace,
   mayUseTarget,
   type RestoreSource,
-  resources,
   targetLocation,
-} from '@berth/api';
+} from '@berth/api/backup';
 import type { ObjectCache } from '@berth/registry';
 import { Repository, type RepositoryAccess, ResticError, type ResticHost, SpaceReserve } from '@berth/restic';
 import { type CatalogEntry, catalogUrl, entriesOf, type SavedVolume, volumesUrl } from './backup-catalog.ts';

@@ -1,4 +1,5 @@
-import { type Backup, given, type Stored, unreachable } from '@berth/api';
+import { given, type Stored, unreachable } from '@berth/api';
+import type { Backup } from '@berth/api/backup';
 import { firstBatch, type TargetResult, type TargetTask, verificationBatch } from '@berth/controllers';
 import { messageOf } from '@berth/world';
 import { readManifest, type SavedImage } from './backup-catalog.ts';

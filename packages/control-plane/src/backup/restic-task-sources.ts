@@ -1,14 +1,5 @@
-import {
-  type ApiObject,
-  type AssignedTask,
-  type Backup,
-  type ResticTask,
-  type Restore,
-  restoreTaskOf,
-  restoreTaskSource,
-  type Stored,
-  type TaskSource,
-} from '@berth/api';
+import type { ApiObject, AssignedTask, ResticTask, Stored, TaskSource } from '@berth/api';
+import { type Backup, type Restore, restoreTaskOf, restoreTaskSource } from '@berth/api/backup';
 import { backupTaskSource } from '@berth/controllers';
 import type { BackupContext } from './backup-context.ts';
 import { checkBackupTask } from './backup-task-check.ts';

@@ -2,15 +2,12 @@ import {
   type AssignedTask,
   localVolumeLocation,
   type ResticTask,
-  type Restore,
-  replacementDirectory,
   resources,
-  restoreSourceOf,
-  restoreTaskOf,
   type Stored,
   switchReason,
   volumeAccess,
 } from '@berth/api';
+import { type Restore, replacementDirectory, restoreSourceOf, restoreTaskOf } from '@berth/api/backup';
 import type { BackupContext } from './backup-context.ts';
 import { isSigned } from './backup-references.ts';
 import { findTarget } from './opened-target.ts';

@@ -1,13 +1,5 @@
-import {
-  ApiError,
-  type ApiObject,
-  badRequest,
-  checkDnsSubdomain,
-  hasBackupName,
-  hasRestoredStatus,
-  resources,
-  storedBackups,
-} from '@berth/api';
+import { ApiError, type ApiObject, badRequest, checkDnsSubdomain, resources } from '@berth/api';
+import { hasBackupName, hasRestoredStatus, storedBackups } from '@berth/api/backup';
 import { messageOf } from '@berth/world';
 import type { Authorize } from '../authz/access.ts';
 import { permit } from '../rest/request-hooks.ts';

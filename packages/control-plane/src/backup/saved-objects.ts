@@ -1,6 +1,7 @@
 import { cp, mkdir, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { type ApiObject, type Backup, type BackupVolume, resources } from '@berth/api';
+import { type ApiObject, resources } from '@berth/api';
+import type { Backup, BackupVolume } from '@berth/api/backup';
 import { expectedVolumes } from '@berth/controllers';
 import { contentDirectory, contentFiles, type Manifest, type SavedObjects } from './backup-catalog.ts';
 import type { BackupContext, BackupDependencies } from './backup-context.ts';

@@ -1,7 +1,8 @@
 import { createHmac } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { hasRestoredStatus, type Kind, resources } from '@berth/api';
+import { type Kind, resources } from '@berth/api';
+import { hasRestoredStatus } from '@berth/api/backup';
 import type { Requester } from '@berth/registry';
 import type { Authorize } from '../authz/access.ts';
 import type { SavedObjects } from './backup-catalog.ts';

@@ -1,4 +1,5 @@
-import { type Backup, isClientError, resources, type Stored } from '@berth/api';
+import { isClientError, resources, type Stored } from '@berth/api';
+import type { Backup } from '@berth/api/backup';
 import { type TargetResult, type TargetTask, targetQueueOf, targetTasks, withTargetResult } from '@berth/controllers';
 import { objectKey } from '@berth/registry';
 import { KeyedWorkStatus, messageOf, onSharedTick } from '@berth/world';

@@ -1,5 +1,6 @@
 import type { TLSSocket } from 'node:tls';
-import { ApiError, type HostRestore, nodeTaskPath, type Restore, type Stored, unauthorized } from '@berth/api';
+import { ApiError, type HostRestore, nodeTaskPath, type Stored, unauthorized } from '@berth/api';
+import type { Restore } from '@berth/api/backup';
 import type { VolumeTask } from '@berth/restic';
 import { messageOf } from '@berth/world';
 import type { FastifyInstance } from 'fastify';

@@ -1,4 +1,5 @@
-import { type PersistentVolumeClaim, resourceAmount, resources, type TaskOwner } from '@berth/api';
+import { type PersistentVolumeClaim, resourceAmount, resources } from '@berth/api';
+import type { TaskOwner } from '@berth/api/volume-copy';
 import type { BackupContext } from './backup-context.ts';
 
 /** How much a node may write for a claim. `saved` is the claim in a backup, which counts if it is larger. */

@@ -1,4 +1,4 @@
-import { clusterSubject, type HealthProblem, healthProblem } from '@berth/api';
+import { clusterSubject, type HealthProblem, healthProblem } from '@berth/api/health';
 import { type MemberAddress, membersBeforeRecoveries, readEpoch, type Store } from '@berth/store';
 import { abandonmentMessage, type agentV1, epochHeader, isAbandoned, parseEpoch } from '@berth/wire';
 import type { Clock } from '@berth/world';

@@ -1,4 +1,4 @@
-import { drillSection } from '@berth/api';
+import { drillSection } from '@berth/api/drill';
 import { DrillLoop } from '../drill/drill-loop.ts';
 import type { ServerNodes } from './server-nodes.ts';
 import type { ServerState } from './server-state.ts';

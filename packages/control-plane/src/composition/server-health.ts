@@ -1,4 +1,5 @@
-import { clusterHealth, type RouteTraffic } from '@berth/api';
+import { clusterHealth } from '@berth/api/health';
+import type { RouteTraffic } from '@berth/api/ingress';
 import { certificateMetrics } from '../acme/certificate-secrets.ts';
 import type { ServerClients } from '../cluster/server-clients.ts';
 import { ControlPlaneMonitor } from '../health/control-plane-monitor.ts';

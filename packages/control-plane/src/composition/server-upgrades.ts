@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { clusterHealth, formatTime, parseTime, resources } from '@berth/api';
+import { formatTime, parseTime, resources } from '@berth/api';
+import { clusterHealth } from '@berth/api/health';
 import { lostFeatures } from '@berth/controllers';
 import { saveSnapshot } from '@berth/store';
 import {

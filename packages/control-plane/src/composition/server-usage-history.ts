@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { proxySection } from '@berth/api';
+import { proxySection } from '@berth/api/ingress';
 import { Metadata } from '@grpc/grpc-js';
 import type { ServerClients } from '../cluster/server-clients.ts';
 import { loadHistory, saveHistory } from '../usage-history/history-file.ts';

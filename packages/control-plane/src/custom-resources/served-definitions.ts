@@ -2,15 +2,14 @@ import {
   type CustomResourceDefinition,
   customKinds,
   deepEqual,
-  gatewayDefinitions,
   type Kind,
   networkSettings,
   networkSettingsKey,
   resources,
-  snapshotDefinitions,
-  snapshotGroup,
   type WebhookConverter,
 } from '@berth/api';
+import { gatewayDefinitions } from '@berth/api/ingress';
+import { snapshotDefinitions, snapshotGroup } from '@berth/api/volume-copy';
 import type { KindDirectory, ObjectCache } from '@berth/registry';
 import type { Logger } from 'pino';
 

@@ -1,12 +1,5 @@
-import {
-  type Drill,
-  type DrillAgentReport,
-  type DrillFault,
-  type DrillStatus,
-  isNodeReady,
-  resources,
-  type Stored,
-} from '@berth/api';
+import { isNodeReady, resources, type Stored } from '@berth/api';
+import type { Drill, DrillAgentReport, DrillFault, DrillStatus } from '@berth/api/drill';
 import {
   type Action,
   type BoundedScenario,

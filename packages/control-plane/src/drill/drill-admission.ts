@@ -1,4 +1,5 @@
-import { type Access, type ApiObject, type Drill, forbidden, isDrillFinished, resources } from '@berth/api';
+import { type Access, type ApiObject, forbidden, resources } from '@berth/api';
+import { type Drill, isDrillFinished } from '@berth/api/drill';
 import type { AdmissionRequest, AdmissionStep, ObjectCache } from '@berth/registry';
 import {
   type Action,

@@ -1,4 +1,5 @@
-import { type ApiObject, type Drill, hostnameLabel, isNodeReady, isPinnedTo, resources, zoneLabel } from '@berth/api';
+import { type ApiObject, hostnameLabel, isNodeReady, isPinnedTo, resources, zoneLabel } from '@berth/api';
+import type { Drill } from '@berth/api/drill';
 import type { ObjectCache } from '@berth/registry';
 import {
   type BoundedScenario,

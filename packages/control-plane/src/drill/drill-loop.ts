@@ -1,4 +1,5 @@
-import { type Drill, type DrillStatus, isDrillFinished, resources, type Stored } from '@berth/api';
+import { resources, type Stored } from '@berth/api';
+import { type Drill, type DrillStatus, isDrillFinished } from '@berth/api/drill';
 import { messageOf, RetryLoop } from '@berth/world';
 import type { DrillPorts } from './cluster-driver.ts';
 import { runDrill } from './drill-run.ts';

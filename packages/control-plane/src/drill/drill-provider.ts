@@ -1,4 +1,5 @@
-import { activeDrillFaults, drillSection, resources } from '@berth/api';
+import { resources } from '@berth/api';
+import { activeDrillFaults, drillSection } from '@berth/api/drill';
 import type { OpenSectionProvider } from '../sections/section-provider.ts';
 
 /** Gives each node the faults that the running drill has for it. */

@@ -1,4 +1,5 @@
-import { type Drill, type DrillEffect, type DrillStatus, formatTime, parseTime, type Stored } from '@berth/api';
+import { formatTime, parseTime, type Stored } from '@berth/api';
+import type { Drill, DrillEffect, DrillStatus } from '@berth/api/drill';
 import {
   type BoundedScenario,
   effectText,

@@ -1,4 +1,5 @@
-import { type Drill, type DrillStatus, formatTime, resources, type Stored } from '@berth/api';
+import { formatTime, resources, type Stored } from '@berth/api';
+import type { Drill, DrillStatus } from '@berth/api/drill';
 import type { ObjectCache, Registry, WriteContext } from '@berth/registry';
 import type { MemberAddress, Store } from '@berth/store';
 import type { World } from '@berth/world';

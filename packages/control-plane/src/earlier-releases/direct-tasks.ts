@@ -1,13 +1,6 @@
 // Serves e44af5d, whose servers put no restic task in a section, and whose agents fail those and all snapshot tasks.
-import {
-  type AssignedTask,
-  agentVersion,
-  isResticTask,
-  resources,
-  supports,
-  type TaskReport,
-  taskReportsOf,
-} from '@berth/api';
+import { type AssignedTask, agentVersion, isResticTask, resources, supports } from '@berth/api';
+import { type TaskReport, taskReportsOf } from '@berth/api/backup';
 import type { ObjectCache } from '@berth/registry';
 import { messageOf } from '@berth/world';
 

@@ -1,4 +1,5 @@
-import { type ConfigKind, configKey, originalName, type PersistentVolume, type Stored } from '@berth/api';
+import { type ConfigKind, configKey, type PersistentVolume, type Stored } from '@berth/api';
+import { originalName } from '@berth/api/rollout';
 import type { ObjectChange } from '@berth/registry';
 import type { AgentSession } from './agent-session.ts';
 import { configKinds } from './config-kinds.ts';

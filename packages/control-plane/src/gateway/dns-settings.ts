@@ -1,5 +1,6 @@
 import { isIP, isIPv4, isIPv6 } from 'node:net';
-import { type ConfigMap, FieldErrorList, isInZone } from '@berth/api';
+import { type ConfigMap, FieldErrorList } from '@berth/api';
+import { isInZone } from '@berth/api/ingress';
 import type { agentV1 } from '@berth/wire';
 
 /** Namespace and name of the DNS Service, and of the ConfigMap that configures the name servers of the nodes. */

@@ -1,8 +1,5 @@
 import {
   adoptionOf,
-  awaitsClone,
-  copyLocations,
-  copyStateOf,
   directoryCreatedAnnotation,
   formatTime,
   localVolumeFinalizer,
@@ -12,6 +9,7 @@ import {
   type Stored,
   volumeAccess,
 } from '@berth/api';
+import { awaitsClone, copyLocations, copyStateOf } from '@berth/api/volume-copy';
 import type { ObjectCache, Registry } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';

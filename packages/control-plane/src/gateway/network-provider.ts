@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import {
   type ApiObject,
-  isPodReady,
   type Node,
   networkSettingsKey,
   PersistentMap,
@@ -11,6 +10,7 @@ import {
   type Section,
   type Stored,
 } from '@berth/api';
+import { isPodReady } from '@berth/api/health';
 import { wasReadyWhenDisconnected } from '@berth/controllers';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
 import {

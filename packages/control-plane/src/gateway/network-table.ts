@@ -1,30 +1,31 @@
 import { isIPv4 } from 'node:net';
 import {
-  addressRecordOf,
   balancingAddress,
   type ConfigMap,
-  containerNameOf,
-  dnsAliasesOf,
   type Endpoint,
   type EndpointSlice,
-  type EndpointSplit,
-  endpointSplits,
   formatIpv4,
-  isNameServer,
-  isOwnService,
   isPrivateRange,
   type Node,
-  networkNamesOf,
   parseIpv4,
-  prefersReadyPods,
   publicAddressOf,
   regionLabel,
   type Service,
   type ServicePort,
-  selectedStackService,
-  staticAddressesOf,
   zoneLabel,
 } from '@berth/api';
+import { isNameServer } from '@berth/api/ingress';
+import { type EndpointSplit, endpointSplits } from '@berth/api/rollout';
+import {
+  addressRecordOf,
+  containerNameOf,
+  dnsAliasesOf,
+  isOwnService,
+  networkNamesOf,
+  prefersReadyPods,
+  selectedStackService,
+  staticAddressesOf,
+} from '@berth/api/stack';
 import { type agentV1, endpointOrder, routeOrder } from '@berth/wire';
 import { clusterDnsKey, dnsSettings } from './dns-settings.ts';
 

@@ -4,8 +4,6 @@ import {
   adoptionOf,
   type ConfigReference,
   configKey,
-  copyLocations,
-  copyStateOf,
   localVolumeLocation,
   mayAffectPod,
   type Node,
@@ -14,12 +12,13 @@ import {
   type Pod,
   type PodOrigin,
   podReferences,
-  resolveConfig,
   resources,
   type Stored,
   volumeAccess,
   volumeReferences,
 } from '@berth/api';
+import { resolveConfig } from '@berth/api/rollout';
+import { copyLocations, copyStateOf } from '@berth/api/volume-copy';
 import { type ObjectCache, objectKey } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
 import { podForAgent } from '../earlier-releases/unsupported-pods.ts';

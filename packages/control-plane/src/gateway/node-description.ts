@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import { agentWorkReasons, hostnameLabel, type Node, type NodeCondition, type NodeStatus } from '@berth/api';
+import { hostnameLabel, type Node, type NodeCondition, type NodeStatus } from '@berth/api';
+import { agentWorkReasons } from '@berth/api/health';
 import { withLabelsOfAgent } from './node-labels.ts';
 
 /** An agent's description of its node, from its hello and later messages. */

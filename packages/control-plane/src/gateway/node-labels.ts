@@ -6,12 +6,11 @@ import {
   missingDirectoriesAnnotation,
   type Node,
   offlineStartLabel,
-  proxyNodeLabel,
-  publicDnsLabel,
   regionLabel,
   removeAfterAnnotation,
   zoneLabel,
 } from '@berth/api';
+import { proxyNodeLabel, publicDnsLabel } from '@berth/api/ingress';
 
 type StringMap = Readonly<Record<string, string>>;
 

@@ -1,13 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
-import {
-  healthCheckCondition,
-  isFinalPhase,
-  type Pod,
-  type PodCondition,
-  type PodStatus,
-  repeatedCrashesCondition,
-  resumeFailedCondition,
-} from '@berth/api';
+import { isFinalPhase, type Pod, type PodCondition, type PodStatus } from '@berth/api';
+import { resumeFailedCondition } from '@berth/api/backup';
+import { healthCheckCondition, repeatedCrashesCondition } from '@berth/api/stack';
 
 /** The conditions that the agent owns. All others belong to servers or controllers and are kept. */
 const agentConditions: ReadonlySet<string> = new Set([

@@ -11,12 +11,12 @@ import {
   parseCidr,
   parseIpv4,
   providerIdError,
-  publicAddressAnnotation,
   removeAfterAnnotation,
   removeAfterError,
   resources,
   type Stored,
 } from '@berth/api';
+import { publicAddressAnnotation } from '@berth/api/overlay';
 import type { ObjectCache } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
 import type { Logger } from 'pino';

@@ -1,4 +1,5 @@
-import { activeDrillFaults, type Node, resources } from '@berth/api';
+import { type Node, resources } from '@berth/api';
+import { activeDrillFaults } from '@berth/api/drill';
 import type { ObjectCache } from '@berth/registry';
 import type { agentV1, serverV1 } from '@berth/wire';
 import { responseTimeout, type World } from '@berth/world';

@@ -1,4 +1,5 @@
-import { ApiError, formatTime, type HealthProblem, healthProblem, resources } from '@berth/api';
+import { ApiError, formatTime, resources } from '@berth/api';
+import { type HealthProblem, healthProblem } from '@berth/api/health';
 import type { AdmissionSubject, DynamicAdmission, ObjectCache } from '@berth/registry';
 import type { Clock } from '@berth/world';
 

@@ -1,13 +1,12 @@
+import type { ApiObject, Kind } from '@berth/api';
 import {
-  type ApiObject,
   type ControlPlaneHealth,
   clusterHealth,
   type HealthResponse,
   healthKinds,
-  type Kind,
   type ListObjects,
-  type RouteTraffic,
-} from '@berth/api';
+} from '@berth/api/health';
+import type { RouteTraffic } from '@berth/api/ingress';
 import { type ObjectCache, type Query, queryText, type Requester } from '@berth/registry';
 import type { Clock } from '@berth/world';
 import type { FastifyInstance } from 'fastify';

@@ -1,12 +1,12 @@
+import { formatTime } from '@berth/api';
 import {
   type ControlPlaneHealth,
   clusterSubject,
-  formatTime,
   type HealthProblem,
   healthProblem,
   type ServerHealth,
   worstState,
-} from '@berth/api';
+} from '@berth/api/health';
 import type { MemberAddress, Store } from '@berth/store';
 import { messageOf, type World } from '@berth/world';
 import { serverList } from '../cluster/server-list.ts';

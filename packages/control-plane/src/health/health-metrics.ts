@@ -1,4 +1,4 @@
-import { type ClusterHealth, problemCodes } from '@berth/api';
+import { type ClusterHealth, problemCodes } from '@berth/api/health';
 import { Gauge, type Registry } from 'prom-client';
 
 /**

@@ -1,4 +1,5 @@
-import { type ApiObject, formatTime, type HealthReport, resources } from '@berth/api';
+import { type ApiObject, formatTime, resources } from '@berth/api';
+import type { HealthReport } from '@berth/api/health';
 import type { AdmissionStep } from '@berth/registry';
 import type { Clock } from '@berth/world';
 

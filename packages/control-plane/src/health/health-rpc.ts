@@ -1,4 +1,4 @@
-import type { HealthProblem } from '@berth/api';
+import type { HealthProblem } from '@berth/api/health';
 import type { MemberAddress } from '@berth/store';
 import type { serverV1 } from '@berth/wire';
 import { type handleUnaryCall, Metadata, status } from '@grpc/grpc-js';

@@ -1,5 +1,6 @@
 import { X509Certificate } from 'node:crypto';
-import { formatDuration, type ProblemCode } from '@berth/api';
+import { formatDuration } from '@berth/api';
+import type { ProblemCode } from '@berth/api/health';
 import type { Retention, Store } from '@berth/store';
 import type { Clock, World } from '@berth/world';
 import { historyShortening } from '../audit/history-writers.ts';

@@ -1,4 +1,5 @@
-import { type Access, type AccessedResource, nodeImages, parseFieldQuery, storedBackups } from '@berth/api';
+import { type Access, type AccessedResource, nodeImages, parseFieldQuery } from '@berth/api';
+import { storedBackups } from '@berth/api/backup';
 import { type Query, queryFlag, queryText } from '@berth/registry';
 import type { RequestKind, RequestLabels } from './request-metrics.ts';
 import { parseResourcePath, type ResourcePath } from './resource-path.ts';

@@ -1,14 +1,8 @@
 import type { IncomingMessage } from 'node:http';
 import { finished, type Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import {
-  type ImageBackup,
-  imageSources,
-  type LoadedImage,
-  type LoadedImageSpec,
-  recordNamespace,
-  resources,
-} from '@berth/api';
+import { recordNamespace, resources } from '@berth/api';
+import { type ImageBackup, imageSources, type LoadedImage, type LoadedImageSpec } from '@berth/api/images';
 import type { ObjectCache } from '@berth/registry';
 import { messageOf, type World } from '@berth/world';
 import type { Outbound } from '../http/outbound-port.ts';

@@ -1,4 +1,5 @@
-import { ImageReports, imageSection, type LoadedImage, resources, type Stored, sameValue } from '@berth/api';
+import { resources, type Stored, sameValue } from '@berth/api';
+import { ImageReports, imageSection, type LoadedImage } from '@berth/api/images';
 import { type ObjectCache, objectKey } from '@berth/registry';
 import { failureText, RetryLoop } from '@berth/world';
 import type { Logger } from 'pino';

@@ -1,13 +1,5 @@
-import {
-  architectureOf,
-  deepEqual,
-  given,
-  type ImageEntry,
-  imageSection,
-  type LoadedImage,
-  type Node,
-  resources,
-} from '@berth/api';
+import { deepEqual, given, type Node, resources } from '@berth/api';
+import { architectureOf, type ImageEntry, imageSection, type LoadedImage } from '@berth/api/images';
 import type { OpenSectionProvider } from '../sections/section-provider.ts';
 
 const { loadedImages, namespaces, nodes } = resources;

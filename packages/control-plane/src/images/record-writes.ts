@@ -1,4 +1,5 @@
-import { ApiError, forbidden, type LoadedImage, resources } from '@berth/api';
+import { ApiError, forbidden, resources } from '@berth/api';
+import type { LoadedImage } from '@berth/api/images';
 import type { AdmissionStep, ObjectCache, Registry } from '@berth/registry';
 import type { Fence } from '@berth/store';
 import { groups } from '../pki/identity.ts';

@@ -2,27 +2,28 @@ import {
   deepEqual,
   type Endpoint,
   type EndpointSlice,
-  endpointSplits,
-  gatewayResources,
-  holdRequestsAnnotation,
-  isStandby,
   type Node,
   PersistentMap,
   type Pod,
-  type ProxyEndpoint,
-  type ProxyEndpoints,
   type ProxyFrontend,
-  type ProxySectionEntry,
-  prefersReadyPods,
-  proxyNodeLabel,
-  proxyNodes,
-  proxySection,
   type Resumable,
   type RouteTableEntry,
   resources,
   type ServicePortReference,
   type Stored,
 } from '@berth/api';
+import { holdRequestsAnnotation } from '@berth/api/autoscaling';
+import {
+  gatewayResources,
+  type ProxyEndpoint,
+  type ProxyEndpoints,
+  type ProxySectionEntry,
+  proxyNodeLabel,
+  proxyNodes,
+  proxySection,
+} from '@berth/api/ingress';
+import { endpointSplits, isStandby } from '@berth/api/rollout';
+import { prefersReadyPods } from '@berth/api/stack';
 import {
   CountedMap,
   clusterAddresses,

@@ -1,4 +1,5 @@
-import { checkedProxyStatus, type Node, proxySection, proxyStatusAnnotation, resources, type Stored } from '@berth/api';
+import { type Node, resources, type Stored } from '@berth/api';
+import { checkedProxyStatus, proxySection, proxyStatusAnnotation } from '@berth/api/ingress';
 import type { ObjectCache, Registry, WriteContext } from '@berth/registry';
 import { KeyedWorkStatus, onSharedTick, type World } from '@berth/world';
 import type { Logger } from 'pino';

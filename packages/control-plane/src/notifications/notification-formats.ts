@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
-import { formatTime, type HealthProblem, type NotificationSettings, subjectText } from '@berth/api';
+import { formatTime } from '@berth/api';
+import { type HealthProblem, type NotificationSettings, subjectText } from '@berth/api/health';
 
 export interface Alert {
   readonly key: string;

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { resources } from '@berth/api';
 import {
   type ControlPlaneHealth,
   clusterHealth,
@@ -6,9 +7,8 @@ import {
   type NotificationSettings,
   notificationSecret,
   notificationSettingsOf,
-  type RouteTraffic,
-  resources,
-} from '@berth/api';
+} from '@berth/api/health';
+import type { RouteTraffic } from '@berth/api/ingress';
 import type { ObjectCache } from '@berth/registry';
 import { type Fence, prefixRange, type Store } from '@berth/store';
 import { holdsSlot, isUnfinished, type UpgradeState } from '@berth/upgrade';

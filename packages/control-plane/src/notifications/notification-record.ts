@@ -1,4 +1,4 @@
-import { type HealthProblem, subjectText } from '@berth/api';
+import { type HealthProblem, subjectText } from '@berth/api/health';
 import { type Alert, bySeverity, type Notification, printable } from './notification-formats.ts';
 import type { Observation } from './problem-observation.ts';
 

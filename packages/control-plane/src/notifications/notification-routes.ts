@@ -1,12 +1,11 @@
+import { ApiError, resources } from '@berth/api';
 import {
-  ApiError,
   clusterSubject,
   type HealthProblem,
   notificationSecret,
   notificationSettingsOf,
   notificationTestPath,
-  resources,
-} from '@berth/api';
+} from '@berth/api/health';
 import type { Registry } from '@berth/registry';
 import { messageOf, type World } from '@berth/world';
 import type { FastifyInstance } from 'fastify';

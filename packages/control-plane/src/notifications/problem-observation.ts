@@ -1,17 +1,12 @@
+import { type ApiObject, type Kind, localVolumeLocation, podClaims, resources } from '@berth/api';
 import {
-  type ApiObject,
   type ClusterHealth,
   type ControlPlaneHealth,
-  copyLocations,
-  copyStateOf,
   type HealthProblem,
-  type Kind,
   type ListObjects,
-  localVolumeLocation,
-  podClaims,
-  resources,
   subjectText,
-} from '@berth/api';
+} from '@berth/api/health';
+import { copyLocations, copyStateOf } from '@berth/api/volume-copy';
 
 /** One check of the health model, as notifications need it. */
 export interface Observation {

@@ -1,4 +1,5 @@
-import { checkedNetworkFacts, networkFactsAnnotation, overlaySection, resources } from '@berth/api';
+import { resources } from '@berth/api';
+import { checkedNetworkFacts, networkFactsAnnotation, overlaySection } from '@berth/api/overlay';
 import type { ObjectCache, Registry } from '@berth/registry';
 import { KeyedWorkStatus, onSharedTick, type World } from '@berth/world';
 import type { Logger } from 'pino';

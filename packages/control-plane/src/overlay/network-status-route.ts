@@ -1,12 +1,5 @@
-import {
-  type AgentNetworkStatus,
-  type NetworkStatus,
-  type NodeNetworkStatus,
-  networkSettings,
-  networkSettingsKey,
-  notFound,
-  resources,
-} from '@berth/api';
+import { networkSettings, networkSettingsKey, notFound, resources } from '@berth/api';
+import type { AgentNetworkStatus, NetworkStatus, NodeNetworkStatus } from '@berth/api/overlay';
 import { type ObjectCache, type Query, queryText } from '@berth/registry';
 import { messageOf, type World } from '@berth/world';
 import type { FastifyInstance } from 'fastify';

@@ -1,19 +1,14 @@
 import { isIPv4 } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
+import { agentVersion, type Node, networkSettings, networkSettingsKey, resources, supports } from '@berth/api';
 import {
-  agentVersion,
-  type Node,
   networkFactsOf,
-  networkSettings,
-  networkSettingsKey,
   type OverlayNode,
   type OverlaySettings,
   overlaySection,
   publicAddressAnnotation,
-  resources,
   rotateKeysAnnotation,
-  supports,
-} from '@berth/api';
+} from '@berth/api/overlay';
 import type { ObjectCache } from '@berth/registry';
 import { nodeRoute } from '../gateway/network-table.ts';
 import type { OpenSectionProvider } from '../sections/section-provider.ts';

@@ -1,4 +1,5 @@
-import { isPrivateAddress, type Node, type OverlayNode, relayAnnotation } from '@berth/api';
+import type { Node } from '@berth/api';
+import { isPrivateAddress, type OverlayNode, relayAnnotation } from '@berth/api/overlay';
 
 export interface RelayCandidate {
   readonly node: OverlayNode;

@@ -1,17 +1,12 @@
+import { type Labels, type NetworkPolicy, networkSettings, networkSettingsKey, type Pod, resources } from '@berth/api';
 import {
-  type Labels,
-  type NetworkPolicy,
-  networkSettings,
-  networkSettingsKey,
-  type Pod,
   type PolicyCluster,
   type PolicyMode,
   type PolicyPod,
   policyPodOf,
   proxyPeer,
   proxyPodOf,
-  resources,
-} from '@berth/api';
+} from '@berth/api/network-policy';
 import { listenPortOf, proxyServices } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
 

@@ -1,18 +1,14 @@
+import { badRequest, isIpv4, type Pod, resources, type Service } from '@berth/api';
 import {
-  badRequest,
   type ConnectionEnd,
   enforcedPolicies,
-  isIpv4,
-  type Pod,
   type PolicyConnection,
   type PolicyDirection,
   policyDirections,
   policyVerdict,
   type ReachReport,
   type ReportedVerdict,
-  resources,
-  type Service,
-} from '@berth/api';
+} from '@berth/api/network-policy';
 import type { ConnectionEnds, Target } from './connection-ends.ts';
 import type { PolicyAgents } from './policy-agents.ts';
 import type { PolicyViewer } from './policy-viewer.ts';

@@ -1,17 +1,16 @@
 import {
   badRequest,
-  type ConnectionEnd,
   cidrContains,
   formatIpv4,
   isIpv4,
   type Node,
   type Pod,
-  type PolicyPod,
   parseCidr,
   parseIpv4,
   resources,
   type Service,
 } from '@berth/api';
+import type { ConnectionEnd, PolicyPod } from '@berth/api/network-policy';
 import { nodesForClients, proxyServices } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
 import { type agentV1, withBalancerIps } from '@berth/wire';

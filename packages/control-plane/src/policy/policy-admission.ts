@@ -1,4 +1,5 @@
-import { type ApiObject, deepEqual, type NetworkPolicy, policyExcesses, resources } from '@berth/api';
+import { type ApiObject, deepEqual, type NetworkPolicy, resources } from '@berth/api';
+import { policyExcesses } from '@berth/api/network-policy';
 import type { AdmissionStep, ObjectCache } from '@berth/registry';
 
 const { networkPolicies } = resources;

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { serviceUnavailable } from '@berth/api';
 import {
   type AttemptOutcome,
   type DeniedFlow,
@@ -8,8 +9,7 @@ import {
   PolicyResolver,
   policySectionText,
   type ReportedNode,
-  serviceUnavailable,
-} from '@berth/api';
+} from '@berth/api/network-policy';
 import { messageOf, type World } from '@berth/world';
 import type { OpenStream } from '../http/stream-port.ts';
 import { exchange } from '../streams/proxy/proxy-exchange.ts';

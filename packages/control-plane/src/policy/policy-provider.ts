@@ -1,17 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
+import { type Node, networkSettingsKey, type Pod, resources, type Service } from '@berth/api';
+import { proxyStatusAnnotation } from '@berth/api/ingress';
 import {
-  type Node,
-  networkSettingsKey,
-  type Pod,
   PolicyResolver,
   type PolicySection,
   type PolicySectionEntry,
   policySection,
   proxyPeer,
-  proxyStatusAnnotation,
-  resources,
-  type Service,
-} from '@berth/api';
+} from '@berth/api/network-policy';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
 import type { SectionProvider } from '../sections/section-provider.ts';
 import { CachedPolicyCluster } from './cached-policy-cluster.ts';

@@ -1,11 +1,5 @@
-import {
-  canReachPath,
-  type PolicyStatusReport,
-  policyExcesses,
-  policyStatusPath,
-  resources,
-  unauthorized,
-} from '@berth/api';
+import { resources, unauthorized } from '@berth/api';
+import { canReachPath, type PolicyStatusReport, policyExcesses, policyStatusPath } from '@berth/api/network-policy';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { stateOf } from '../http/request-state.ts';
 import type { HandlerDependencies } from '../rest/handler-dependencies.ts';

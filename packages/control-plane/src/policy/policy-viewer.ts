@@ -1,12 +1,5 @@
-import {
-  ApiError,
-  type ApiObject,
-  type ConnectionEnd,
-  type Kind,
-  notFound,
-  type ReportedEnd,
-  resources,
-} from '@berth/api';
+import { ApiError, type ApiObject, type Kind, notFound, resources } from '@berth/api';
+import type { ConnectionEnd, ReportedEnd } from '@berth/api/network-policy';
 import type { Requester } from '@berth/registry';
 import type { HandlerDependencies } from '../rest/handler-dependencies.ts';
 import { Visibility } from '../rest/visibility.ts';

@@ -1,14 +1,7 @@
-import {
-  clusterSubject,
-  type HealthProblem,
-  healthProblem,
-  isNameServer,
-  publicAddressAnnotation,
-  publicDnsLabel,
-  publicDnsSection,
-  resources,
-  zoneServers,
-} from '@berth/api';
+import { resources } from '@berth/api';
+import { clusterSubject, type HealthProblem, healthProblem } from '@berth/api/health';
+import { isNameServer, publicDnsLabel, publicDnsSection, zoneServers } from '@berth/api/ingress';
+import { publicAddressAnnotation } from '@berth/api/overlay';
 import { dnsZone, nodesForClients } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
 import type { NodeReports } from '../sections/node-reports.ts';

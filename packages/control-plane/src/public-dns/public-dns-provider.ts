@@ -1,17 +1,12 @@
+import { deepEqual, type Node, networkSettingsKey, PersistentMap, resources, type Stored } from '@berth/api';
 import {
   acmeObjectNames,
-  deepEqual,
   isNameServer,
-  type Node,
-  networkSettingsKey,
-  PersistentMap,
   type PublicDnsEntry,
   type PublicHost,
   publicDnsSection,
-  resources,
-  type Stored,
   servingProxyOf,
-} from '@berth/api';
+} from '@berth/api/ingress';
 import { dnsZone, publicHosts, publicZone, routeInputs } from '@berth/controllers';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
 import { latestRoutes } from '../ingress/latest-routes.ts';

@@ -1,22 +1,21 @@
+import { formatTime, isSameLocation, localVolumeLocation, resources } from '@berth/api';
+import {
+  isBackupFinished,
+  isRestoreFinished,
+  recoveredAtAnnotation,
+  recoveryRetentionDays,
+  restoreSourceOf,
+} from '@berth/api/backup';
 import {
   awaitsClone,
   cloneRecordOf,
   copyStateOf,
-  formatTime,
-  isBackupFinished,
-  isRestoreFinished,
-  isSameLocation,
-  localVolumeLocation,
-  recoveredAtAnnotation,
-  recoveryRetentionDays,
-  resources,
-  restoreSourceOf,
   snapshotResources,
   type VolumeSnapshotContent,
   withCloneRecord,
   withCopyState,
   withStandbyInventory,
-} from '@berth/api';
+} from '@berth/api/volume-copy';
 import { objectKey } from '@berth/registry';
 import { PendingDeletions } from './pending-deletions.ts';
 import type { StateChanges } from './state-changes.ts';

@@ -1,5 +1,4 @@
 import {
-  awaitsRestore,
   localVolumeDriver,
   localVolumeLocation,
   type NodeSelector,
@@ -7,14 +6,13 @@ import {
   type PersistentVolume,
   type PersistentVolumeClaim,
   resources,
-  restoreFromAnnotation,
-  restoreSourceOf,
   type StorageClass,
   type Stored,
   switchReason,
   volumeAccess,
   volumePlacementOf,
 } from '@berth/api';
+import { awaitsRestore, restoreFromAnnotation, restoreSourceOf } from '@berth/api/backup';
 import {
   claimSharing,
   classOf,

@@ -1,4 +1,5 @@
-import { type ContainerStatus, type Pod, pacedRestartCount, parseTime, resources } from '@berth/api';
+import { type ContainerStatus, type Pod, parseTime, resources } from '@berth/api';
+import { pacedRestartCount } from '@berth/api/stack';
 import { controllerOf } from '@berth/controllers';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
 import { type SchedulingView, schedulingView } from '@berth/scheduler';

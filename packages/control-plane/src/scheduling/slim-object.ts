@@ -1,15 +1,13 @@
 import {
   agentVersion,
   buildVersionAnnotation,
-  cordonHoldersAnnotation,
-  drainingSince,
-  drainingSinceAnnotation,
   type Namespace,
   type Node,
   type Pod,
   resources,
   shareWeightOf,
 } from '@berth/api';
+import { cordonHoldersAnnotation, drainingSince, drainingSinceAnnotation } from '@berth/api/maintenance';
 import type { ObjectCache } from '@berth/registry';
 import { missingFeatures, type SchedulingView, schedulingView } from '@berth/scheduler';
 import type { ClusterChange } from './placement-engine.ts';

@@ -18,8 +18,8 @@ import {
   selectsNode,
   switchReason,
   volumeAccess,
-  volumeCopiesAnnotation,
 } from '@berth/api';
+import { volumeCopiesAnnotation } from '@berth/api/volume-copy';
 import {
   boundStatus,
   claimSharing,

@@ -1,12 +1,5 @@
-import {
-  localVolumeLocation,
-  type PersistentVolumeClaim,
-  resources,
-  restoreFromAnnotation,
-  restoreSourceOf,
-  type Stored,
-  volumePlacementOf,
-} from '@berth/api';
+import { localVolumeLocation, type PersistentVolumeClaim, resources, type Stored, volumePlacementOf } from '@berth/api';
+import { restoreFromAnnotation, restoreSourceOf } from '@berth/api/backup';
 import type { ObjectCache } from '@berth/registry';
 
 type VolumeCache = Pick<ObjectCache, 'of'>;

@@ -1,16 +1,13 @@
 import {
-  acmeObjectNames,
-  acmeSettingRules,
   addressPoolsKey,
   type ConfigMap,
   checkDnsZone,
   checkPoolChanges,
-  checkSettings,
   type FieldErrorList,
   networkSettingsKey,
   networkSettingValues,
-  type ValueRule,
 } from '@berth/api';
+import { acmeObjectNames, acmeSettingRules, checkSettings, type ValueRule } from '@berth/api/ingress';
 import type { AdmissionStep } from '@berth/registry';
 import { drillCeilingKey, parseCeiling, ScenarioFieldError } from '@berth/scenario';
 import { clusterDnsKey, dnsSettings } from '../gateway/dns-settings.ts';

@@ -1,4 +1,5 @@
-import { agentVersion, resources, type ServerHealth, zoneLabel } from '@berth/api';
+import { agentVersion, resources, zoneLabel } from '@berth/api';
+import type { ServerHealth } from '@berth/api/health';
 import type { ObjectCache } from '@berth/registry';
 import type { Store } from '@berth/store';
 import { type Machine, machineReportOf, upgradeSection } from '@berth/upgrade';

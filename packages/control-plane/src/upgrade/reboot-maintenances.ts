@@ -1,15 +1,12 @@
+import { ApiError, type Node, resources, type Stored } from '@berth/api';
 import {
-  ApiError,
   cordonHoldersOf,
   currentMaintenanceStatus,
   maintenanceName,
-  type Node,
   type NodeMaintenance,
-  resources,
-  type Stored,
   userCordonHolder,
   withCordonHolders,
-} from '@berth/api';
+} from '@berth/api/maintenance';
 import { slotObstacle } from '@berth/controllers';
 import type { ObjectCache, Registry, WriteContext } from '@berth/registry';
 import { hasOwnCordon, leavesCordon, type MaintenanceFacts, type Reboot, type UpgradeState } from '@berth/upgrade';

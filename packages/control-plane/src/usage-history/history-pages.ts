@@ -1,4 +1,4 @@
-import { trafficColumns, usageColumns } from '@berth/api';
+import { trafficColumns, usageColumns } from '@berth/api/health';
 import type { serverV1 } from '@berth/wire';
 import { slotCount } from './series.ts';
 import type { KeyedSeries, SeriesStore } from './series-store.ts';

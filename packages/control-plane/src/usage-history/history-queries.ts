@@ -1,3 +1,4 @@
+import { resources } from '@berth/api';
 import {
   type Consumer,
   type ConsumersResponse,
@@ -6,11 +7,10 @@ import {
   type RevisionHistoryResponse,
   type RolloutMark,
   type RouteHistoryResponse,
-  resources,
   trafficColumns,
   type UsageHistoryResponse,
   usageColumns,
-} from '@berth/api';
+} from '@berth/api/health';
 import type { ObjectCache } from '@berth/registry';
 import { type Series, slotAt, slotCount, stepMs } from './series.ts';
 import { clusterGroup, columnOf, seriesKeys } from './series-keys.ts';

@@ -1,4 +1,4 @@
-import { type UsageColumn, usageColumns } from '@berth/api';
+import { type UsageColumn, usageColumns } from '@berth/api/health';
 
 /**
  * Series are grouped by the UID of their namespace, so a new namespace does not inherit the history of an earlier one

@@ -1,11 +1,6 @@
-import {
-  canaryStateOf,
-  judgesBackend,
-  PersistentMap,
-  type RouteSource,
-  type RouteTraffic,
-  resources,
-} from '@berth/api';
+import { PersistentMap, type RouteSource, resources } from '@berth/api';
+import { judgesBackend, type RouteTraffic } from '@berth/api/ingress';
+import { canaryStateOf } from '@berth/api/rollout';
 import { areRoutesCompiled, routeCompiler, routeInputs } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
 import { slotAt } from './series.ts';

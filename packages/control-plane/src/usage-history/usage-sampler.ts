@@ -1,4 +1,5 @@
-import { isFinalPhase, type Pod, podAmounts, resourceAmount, resources, type Stored, usageColumns } from '@berth/api';
+import { isFinalPhase, type Pod, podAmounts, resourceAmount, resources, type Stored } from '@berth/api';
+import { usageColumns } from '@berth/api/health';
 import { controllerOf } from '@berth/controllers';
 import type { KindDirectory, ObjectCache } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';

@@ -1,18 +1,17 @@
 import {
   type ApiObject,
   type CrossVersionObjectReference,
-  ingressMetrics,
-  judgesBackend,
   type LabelRequirements,
   labelSelectorTerms,
   type MetricIdentifier,
   matchesLabels,
   type Pod,
-  type RouteTraffic,
   resources,
   type Service,
   type Stored,
 } from '@berth/api';
+import { ingressMetrics } from '@berth/api/autoscaling';
+import { judgesBackend, type RouteTraffic } from '@berth/api/ingress';
 import type { MetricReadings } from '@berth/controllers';
 import type { agentV1 } from '@berth/wire';
 import { trafficLabels, trafficMetricNames, trafficValue } from './traffic-series.ts';

@@ -1,4 +1,4 @@
-import { proxySection, type ServiceDemand } from '@berth/api';
+import { proxySection, type ServiceDemand } from '@berth/api/ingress';
 import type { DemandReadings } from '@berth/controllers';
 import type { NodeReports } from '../sections/node-reports.ts';
 

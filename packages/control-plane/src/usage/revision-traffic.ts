@@ -1,4 +1,4 @@
-import { proxySection, type RevisionReading } from '@berth/api';
+import { proxySection, type RevisionReading } from '@berth/api/ingress';
 import type { RevisionTraffic } from '@berth/controllers';
 import type { World } from '@berth/world';
 import type { NodeReports } from '../sections/node-reports.ts';

@@ -1,4 +1,6 @@
-import { judgesBackend, type Pod, proxySection, type RouteTraffic, type Stored, sumOfRequests } from '@berth/api';
+import type { Pod, Stored } from '@berth/api';
+import { judgesBackend, proxySection, type RouteTraffic } from '@berth/api/ingress';
+import { sumOfRequests } from '@berth/api/rollout';
 import type { PodTraffic } from '@berth/controllers';
 import type { World } from '@berth/world';
 import { DemandDirectory, type DemandReports } from './demand-directory.ts';

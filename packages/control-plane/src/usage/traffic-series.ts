@@ -1,4 +1,5 @@
-import { ingressMetrics, type RouteTraffic } from '@berth/api';
+import { ingressMetrics } from '@berth/api/autoscaling';
+import type { RouteTraffic } from '@berth/api/ingress';
 import type { agentV1 } from '@berth/wire';
 
 const { errorRate, requestRate, responseTime } = ingressMetrics;

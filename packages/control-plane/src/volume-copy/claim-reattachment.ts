@@ -1,7 +1,6 @@
 import {
   ApiError,
   type ApiObject,
-  type DeletedVolume,
   type Kind,
   type LocalVolumeLocation,
   localVolumeLocation,
@@ -10,6 +9,7 @@ import {
   type Stored,
   type VolumeDirectory,
 } from '@berth/api';
+import type { DeletedVolume } from '@berth/api/backup';
 import { decodeStored, type Registry, selectionOf, type WriteContext } from '@berth/registry';
 import { type Revision, revision } from '@berth/store';
 import type { World } from '@berth/world';

@@ -1,4 +1,5 @@
-import { badRequest, type DeletedVolume, type LocalVolumeLocation, resources, type VolumeDirectory } from '@berth/api';
+import { badRequest, type LocalVolumeLocation, resources, type VolumeDirectory } from '@berth/api';
+import type { DeletedVolume } from '@berth/api/backup';
 import { type Query, queryText } from '@berth/registry';
 import type { FastifyInstance } from 'fastify';
 import { stateOf } from '../http/request-state.ts';

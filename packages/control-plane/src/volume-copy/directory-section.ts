@@ -7,11 +7,11 @@ import {
   provisionedName,
   resources,
   type Stored,
-  snapshotResources,
   snapshotRoles,
   withDirectoryFinding,
   withSnapshotFinding,
 } from '@berth/api';
+import { snapshotResources } from '@berth/api/volume-copy';
 import type { ObjectCache, Registry } from '@berth/registry';
 import type { KeyedWorkStatus, World } from '@berth/world';
 import { groups } from '../pki/identity.ts';

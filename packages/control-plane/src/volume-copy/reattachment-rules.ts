@@ -1,6 +1,5 @@
 import {
   adoptionOf,
-  type DeletedVolume,
   directoryCreatedAnnotation,
   isSameLocation,
   type LocalVolumeLocation,
@@ -17,6 +16,7 @@ import {
   volumeHistoryOf,
   withVolumeHistory,
 } from '@berth/api';
+import type { DeletedVolume } from '@berth/api/backup';
 
 type Claim = Stored<PersistentVolumeClaim>;
 type Volume = Stored<PersistentVolume>;

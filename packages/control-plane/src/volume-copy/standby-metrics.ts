@@ -1,4 +1,5 @@
-import { type ApiObject, inspectStandbys, type Kind } from '@berth/api';
+import type { ApiObject, Kind } from '@berth/api';
+import { inspectStandbys } from '@berth/api/health';
 import type { ObjectCache } from '@berth/registry';
 import type { Clock } from '@berth/world';
 import { Gauge, type Registry } from 'prom-client';

@@ -1,14 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { pipeline } from 'node:stream/promises';
-import {
-  ApiError,
-  agentLacks,
-  badRequest,
-  resources,
-  restoreTaskOf,
-  serviceUnavailable,
-  volumeArchivesPath,
-} from '@berth/api';
+import { ApiError, agentLacks, badRequest, resources, serviceUnavailable, volumeArchivesPath } from '@berth/api';
+import { restoreTaskOf } from '@berth/api/backup';
 import { claimSource } from '@berth/controllers';
 import { type Query, queryText } from '@berth/registry';
 import { type ArchiveTask, archiveRequest } from '@berth/restic';

@@ -9,13 +9,12 @@ import {
   type PersistentVolume,
   resources,
   type Stored,
-  type TaskReport,
   type TaskSource,
-  taskReportsOf,
-  volumeCopiesAnnotation,
   volumeTasks,
   withTaskReports,
 } from '@berth/api';
+import { type TaskReport, taskReportsOf } from '@berth/api/backup';
+import { volumeCopiesAnnotation } from '@berth/api/volume-copy';
 import { cloneTaskSources } from '@berth/controllers';
 import type { ObjectCache, Registry } from '@berth/registry';
 import type { Store } from '@berth/store';

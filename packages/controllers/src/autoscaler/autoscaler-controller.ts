@@ -6,15 +6,16 @@ import {
   parseTime,
   resources,
   type Stored,
+  stoppedAnnotation,
+} from '@berth/api';
+import {
   scaledToZeroCondition,
   scalingDecisionText,
-  stoppedAnnotation,
   type WakeableWorkload,
   wakeFailedReason,
   wakesOnRequest,
-  withAnnotationPatch,
-  withWorkloadMarks,
-} from '@berth/api';
+} from '@berth/api/autoscaling';
+import { withAnnotationPatch, withWorkloadMarks } from '@berth/api/rollout';
 import { findCondition } from '../conditions.ts';
 import type { AnyObject, Controller, Now, Plan, View, Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';

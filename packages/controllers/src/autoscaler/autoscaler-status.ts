@@ -6,14 +6,16 @@ import {
   type MetricValueStatus,
   parseQuantity,
   resources,
-  type ScalingDecision,
   type Stored,
   sameValue,
+} from '@berth/api';
+import {
+  type ScalingDecision,
   scaledToZeroCondition,
   scalingDecisionsAnnotation,
   wakeFailedReason,
   wakesOnRequest,
-} from '@berth/api';
+} from '@berth/api/autoscaling';
 import { findCondition, withCondition } from '../conditions.ts';
 import type { Now, Write } from '../controller.ts';
 import type { KnownRecommendation } from './metric-recommendation.ts';

@@ -1,4 +1,5 @@
-import { canaryStateOf, type Pod, type Stored, servingPods } from '@berth/api';
+import type { Pod, Stored } from '@berth/api';
+import { canaryStateOf, servingPods } from '@berth/api/rollout';
 import type { View } from '../controller.ts';
 import { replicaSetOf } from '../deployment-revision.ts';
 import { isActive, isReady } from '../pod-state.ts';

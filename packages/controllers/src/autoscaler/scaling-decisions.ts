@@ -1,4 +1,5 @@
-import { formatTime, readScalingDecisions, type ScalingDecision } from '@berth/api';
+import { formatTime } from '@berth/api';
+import { readScalingDecisions, type ScalingDecision } from '@berth/api/autoscaling';
 import { formatMetricValue, type KnownRecommendation } from './metric-recommendation.ts';
 
 const decisionsMax = 10;

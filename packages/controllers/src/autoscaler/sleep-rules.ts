@@ -1,22 +1,17 @@
 import {
   type Deployment,
   dependencyName,
-  followsConfig,
-  holdSecondsMax,
   isNodeReady,
   type Node,
   type Pod,
   type PodDependency,
   parseTime,
-  proxiesWithoutHolding,
-  proxyNodes,
-  proxyStatusOf,
   resources,
   type Stored,
-  scaledToZeroCondition,
-  selectsWorkload,
-  wakeFailedReason,
 } from '@berth/api';
+import { holdSecondsMax, scaledToZeroCondition, selectsWorkload, wakeFailedReason } from '@berth/api/autoscaling';
+import { proxiesWithoutHolding, proxyNodes, proxyStatusOf } from '@berth/api/ingress';
+import { followsConfig } from '@berth/api/rollout';
 import { findCondition } from '../conditions.ts';
 import type { Now, View } from '../controller.ts';
 import { hasUntriedRevision } from '../deployment/deployment-rollout.ts';

@@ -1,11 +1,6 @@
-import {
-  type HorizontalPodAutoscaler,
-  resources,
-  type Stored,
-  type WakeableWorkload,
-  withWorkloadMarks,
-  workloadMarksOf,
-} from '@berth/api';
+import { type HorizontalPodAutoscaler, resources, type Stored } from '@berth/api';
+import type { WakeableWorkload } from '@berth/api/autoscaling';
+import { withWorkloadMarks, workloadMarksOf } from '@berth/api/rollout';
 import type { AnyObject, Controller, Plan, ReconcileKey } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';

@@ -1,4 +1,4 @@
-import type { BackupBatches, BackupVolume } from '@berth/api';
+import type { BackupBatches, BackupVolume } from '@berth/api/backup';
 import type { View } from '../controller.ts';
 import { presentClaim, sharingPods } from './backup-claims.ts';
 import { inState } from './backup-status.ts';

@@ -1,22 +1,24 @@
 import {
-  type BackupVolume,
-  backupExcludeAnnotation,
   directoryCreatedAnnotation,
   isFinalPhase,
-  isPinClaim,
   type LocalVolumeLocation,
   localVolumeLocation,
   type PersistentVolume,
   type PersistentVolumeClaim,
   type PodSpec,
   podClaims,
-  type RestoreSource,
   resources,
-  restoreFromAnnotation,
-  restoreSourceOf,
   type Stored,
   volumeAccess,
 } from '@berth/api';
+import {
+  type BackupVolume,
+  backupExcludeAnnotation,
+  isPinClaim,
+  type RestoreSource,
+  restoreFromAnnotation,
+  restoreSourceOf,
+} from '@berth/api/backup';
 import type { View } from '../controller.ts';
 import { templatePods } from '../template-pods.ts';
 import { hostDirectoryGroups } from './host-directory-groups.ts';

@@ -1,4 +1,5 @@
-import { type Backup, type BackupStatus, formatTime, isBackupFinished, parseTime, resources } from '@berth/api';
+import { formatTime, parseTime, resources } from '@berth/api';
+import { type Backup, type BackupStatus, isBackupFinished } from '@berth/api/backup';
 import type { Controller, Now, View } from '../controller.ts';
 import { compareAge, objectKey } from '../object-key.ts';
 import { statusWrites } from '../status-write.ts';

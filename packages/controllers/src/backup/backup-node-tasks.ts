@@ -1,17 +1,19 @@
 import {
   type AssignedTask,
-  type Backup,
-  type BackupVolume,
-  distinctCopies,
   given,
   hostDirectoriesIgnored,
-  isHostDirectoryCopy,
   type ResticTask,
   resources,
   sameValue,
-  type TaskReport,
   type TaskSource,
 } from '@berth/api';
+import {
+  type Backup,
+  type BackupVolume,
+  distinctCopies,
+  isHostDirectoryCopy,
+  type TaskReport,
+} from '@berth/api/backup';
 import { inState, stepOf, volumesOf, withProgress, withState } from './backup-status.ts';
 
 /** A longer reason from a node is truncated, because it is stored. */

@@ -1,4 +1,5 @@
-import { type BackupRetention, formatTime } from '@berth/api';
+import { formatTime } from '@berth/api';
+import type { BackupRetention } from '@berth/api/backup';
 
 export interface RetainedCopy {
   /** The key of the claim. A claim that was created again continues the series of its predecessor. */

@@ -1,4 +1,4 @@
-import type { BackupRetention } from '@berth/api';
+import type { BackupRetention } from '@berth/api/backup';
 import { expiredBackups } from './backup-retention.ts';
 
 /** Schedules may exceed the limit of their namespace by this many backups, for new ones and those that must stay. */

@@ -1,15 +1,5 @@
-import {
-  type Backup,
-  type BackupSchedule,
-  type Condition,
-  formatTime,
-  given,
-  isBackupFinished,
-  nextBackupTime,
-  parseTime,
-  resources,
-  type Stored,
-} from '@berth/api';
+import { type Condition, formatTime, given, parseTime, resources, type Stored } from '@berth/api';
+import { type Backup, type BackupSchedule, isBackupFinished, nextBackupTime } from '@berth/api/backup';
 import { findCondition, withCondition } from '../conditions.ts';
 import type { Controller, Now, Write } from '../controller.ts';
 import { compareAge, keyOf, objectKey } from '../object-key.ts';

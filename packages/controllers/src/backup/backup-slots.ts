@@ -1,4 +1,5 @@
-import { type Backup, parseTime, resources } from '@berth/api';
+import { parseTime, resources } from '@berth/api';
+import type { Backup } from '@berth/api/backup';
 import type { Now, View } from '../controller.ts';
 import { remainingDelayMs } from '../stored-time.ts';
 

@@ -1,4 +1,5 @@
-import { type Backup, type BackupStatus, type BackupVolume, formatTime, given } from '@berth/api';
+import { formatTime, given } from '@berth/api';
+import type { Backup, BackupStatus, BackupVolume } from '@berth/api/backup';
 import { findCondition, withCondition } from '../conditions.ts';
 
 /** A message names this many volumes and counts the others. */

@@ -1,11 +1,5 @@
-import {
-  type Backup,
-  type BackupBatches,
-  type BackupStatus,
-  type BackupVolume,
-  formatTime,
-  unreachable,
-} from '@berth/api';
+import { formatTime, unreachable } from '@berth/api';
+import type { Backup, BackupBatches, BackupStatus, BackupVolume } from '@berth/api/backup';
 import { firstProblems } from './backup-batches.ts';
 import {
   failureText,

@@ -1,4 +1,5 @@
-import { hostDirectoriesOf, isWithin, outermostPaths, type PersistentVolumeClaim } from '@berth/api';
+import type { PersistentVolumeClaim } from '@berth/api';
+import { hostDirectoriesOf, isWithin, outermostPaths } from '@berth/api/backup';
 
 interface PlacedClaim {
   readonly claim: PersistentVolumeClaim;

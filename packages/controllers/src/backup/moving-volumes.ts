@@ -1,4 +1,5 @@
-import { type BackupVolume, conflictOf, formatTime, given, parseTime, switchReason, volumeAccess } from '@berth/api';
+import { conflictOf, formatTime, given, parseTime, switchReason, volumeAccess } from '@berth/api';
+import type { BackupVolume } from '@berth/api/backup';
 import type { Now, View } from '../controller.ts';
 import { remainingDelayMs } from '../stored-time.ts';
 import { presentClaim } from './backup-claims.ts';

@@ -1,18 +1,16 @@
 import {
   type ApiObject,
-  distinctCopies,
-  type HostDirectoryCopy,
   isVolumePlacement,
   type Kind,
-  type ListObjects,
   type Pod,
   podAmounts,
   podClaims,
   printedAmounts,
-  type RestoreSource,
   resourceAmount,
   resources,
 } from '@berth/api';
+import { distinctCopies, type HostDirectoryCopy, type RestoreSource } from '@berth/api/backup';
+import type { ListObjects } from '@berth/api/health';
 import type { PlainView } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import { controllerOf } from '../ownership.ts';

@@ -1,4 +1,5 @@
-import { type Backup, type BackupVolume, formatTime, given, volumeAccess } from '@berth/api';
+import { formatTime, given, volumeAccess } from '@berth/api';
+import type { Backup, BackupVolume } from '@berth/api/backup';
 import type { Now, View } from '../controller.ts';
 import { compareAge } from '../object-key.ts';
 import { isInPlace, presentClaim, sharingPods, unfilledReason } from './backup-claims.ts';

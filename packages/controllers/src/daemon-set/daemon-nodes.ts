@@ -4,7 +4,6 @@ import {
   type PodSpec,
   type PodTemplateSpec,
   resources,
-  revisionTemplate,
   type Stored,
   sameValue,
   type Taint,
@@ -12,6 +11,7 @@ import {
   tolerates,
   upgradeDomainLabel,
 } from '@berth/api';
+import { revisionTemplate } from '@berth/api/rollout';
 import type { AnyObject, ObjectKey, View } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { notReadyTaint, unreachableTaint } from '../toleration.ts';

@@ -5,12 +5,11 @@ import {
   type Pod,
   type PodTemplateSpec,
   resources,
-  revisionLabelOf,
-  revisionTemplate,
   type Stored,
   scaledValue,
   templateGenerationAnnotation,
 } from '@berth/api';
+import { revisionLabelOf, revisionTemplate } from '@berth/api/rollout';
 import type { Controller, NewObject, Write } from '../controller.ts';
 import { compareAge, objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';

@@ -1,13 +1,6 @@
-import {
-  type CanaryState,
-  canaryStateOf,
-  healthReportExpiryMs,
-  type PathTraffic,
-  parseTime,
-  resources,
-  stepElapsedMs,
-  sumOfPaths,
-} from '@berth/api';
+import { parseTime, resources } from '@berth/api';
+import { healthReportExpiryMs } from '@berth/api/health';
+import { type CanaryState, canaryStateOf, type PathTraffic, stepElapsedMs, sumOfPaths } from '@berth/api/rollout';
 import type { Now, View } from '../controller.ts';
 import { servicesOfPod } from '../endpoints/service-pods.ts';
 import { compareText, keyOf } from '../object-key.ts';

@@ -1,15 +1,5 @@
-import {
-  canaryStateOf,
-  canaryWaitReasons,
-  domainStepOf,
-  formatTime,
-  type PodDependency,
-  readableDependencies,
-  resources,
-  stepElapsedMs,
-  trafficShortage,
-  waitsForWorkloads,
-} from '@berth/api';
+import { formatTime, type PodDependency, readableDependencies, resources, waitsForWorkloads } from '@berth/api';
+import { canaryStateOf, canaryWaitReasons, domainStepOf, stepElapsedMs, trafficShortage } from '@berth/api/rollout';
 import { findCondition } from '../conditions.ts';
 import { keyOf } from '../object-key.ts';
 import type { Wait } from '../rollout/wait-condition.ts';

@@ -1,5 +1,5 @@
+import { agentLacks, type ReplicaSet, resources, type Stored } from '@berth/api';
 import {
-  agentLacks,
   atStepStart,
   type CanaryState,
   type CanaryStep,
@@ -10,11 +10,8 @@ import {
   isProven,
   marksOf,
   noRequests,
-  type ReplicaSet,
-  resources,
-  type Stored,
   stepElapsedMs,
-} from '@berth/api';
+} from '@berth/api/rollout';
 import type { Now, View } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';
 import { counted, isCountDue, missingEndpoint } from './canary-evidence.ts';

@@ -1,15 +1,13 @@
 import {
   type Deployment,
   imageDigestsAnnotation,
-  isRevisionMark,
   type ObjectMeta,
   type ReplicaSet,
-  restoreIncompleteAnnotation,
-  revisionAnnotation,
   type Stored,
   stoppedAnnotation,
-  workloadMarksPatch,
 } from '@berth/api';
+import { restoreIncompleteAnnotation } from '@berth/api';
+import { isRevisionMark, revisionAnnotation, workloadMarksPatch } from '@berth/api/rollout';
 import { type Annotations, revisionIn } from '../deployment-revision.ts';
 import { rolloutBounds } from './rollout-bounds.ts';
 

@@ -1,16 +1,14 @@
 import {
-  type HealthReport,
-  hasAutoRollback,
-  isProven,
   labelSelectorTerms,
   matchesLabels,
-  monitorSeconds,
   type Pod,
   type ReplicaSet,
   resources,
   type Stored,
   unreachable,
 } from '@berth/api';
+import type { HealthReport } from '@berth/api/health';
+import { hasAutoRollback, isProven, monitorSeconds } from '@berth/api/rollout';
 import type { AnyObject, Controller, ObjectKey, Plan, View } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';

@@ -1,4 +1,5 @@
-import { canaryStateOf, type DeploymentStatus, formatTime, marksOf, parseTime, revisionNumber } from '@berth/api';
+import { type DeploymentStatus, formatTime, parseTime } from '@berth/api';
+import { canaryStateOf, marksOf, revisionNumber } from '@berth/api/rollout';
 import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
 import type { Now } from '../controller.ts';
 import { replicaLimits } from '../replica-health.ts';

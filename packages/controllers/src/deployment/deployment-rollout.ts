@@ -1,16 +1,13 @@
+import { type ReplicaSet, resources, type Stored, waitsForWorkloads } from '@berth/api';
 import {
   canarySteps,
   isLastProven,
   isProven,
   monitorSeconds,
-  type ReplicaSet,
-  resources,
   revisionNumber,
-  type Stored,
   verdictOf,
-  waitsForWorkloads,
   workloadMarksOf,
-} from '@berth/api';
+} from '@berth/api/rollout';
 import type { AnyObject, Now, View } from '../controller.ts';
 import { highestRevision } from '../deployment-revision.ts';
 import { hasPassedJobs } from '../order/upgrade-order.ts';

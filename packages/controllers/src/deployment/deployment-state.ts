@@ -1,12 +1,5 @@
-import {
-  type Deployment,
-  type ReplicaSet,
-  resources,
-  revisionNumber,
-  rolesOfRevisions,
-  type ServingRevisions,
-  type Stored,
-} from '@berth/api';
+import { type Deployment, type ReplicaSet, resources, type Stored } from '@berth/api';
+import { revisionNumber, rolesOfRevisions, type ServingRevisions } from '@berth/api/rollout';
 import { claimDependents } from '../claim.ts';
 import type { View, Write } from '../controller.ts';
 import { highestRevision } from '../deployment-revision.ts';

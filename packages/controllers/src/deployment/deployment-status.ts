@@ -1,12 +1,5 @@
-import {
-  canaryStateOf,
-  type DeploymentCondition,
-  type DeploymentStatus,
-  formatTime,
-  marksOf,
-  revisionNumber,
-  sameValue,
-} from '@berth/api';
+import { type DeploymentCondition, type DeploymentStatus, formatTime, sameValue } from '@berth/api';
+import { canaryStateOf, marksOf, revisionNumber } from '@berth/api/rollout';
 import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
 import type { NewObject, Now, Plan, Write } from '../controller.ts';
 import type { Phase } from '../rollout/rollout-phase.ts';

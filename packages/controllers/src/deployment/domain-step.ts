@@ -1,12 +1,5 @@
-import {
-  type DomainStep,
-  domainStepOf,
-  type Pod,
-  type ReplicaSet,
-  resources,
-  type Stored,
-  upgradeDomainLabel,
-} from '@berth/api';
+import { type DomainStep, type Pod, type ReplicaSet, resources, type Stored, upgradeDomainLabel } from '@berth/api';
+import { domainStepOf } from '@berth/api/rollout';
 import type { View } from '../controller.ts';
 import { disconnection } from '../pod-disconnection.ts';
 import { isActive } from '../pod-state.ts';

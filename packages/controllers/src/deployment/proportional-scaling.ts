@@ -1,4 +1,5 @@
-import { hasAutoRollback, type ReplicaSet, type Stored } from '@berth/api';
+import type { ReplicaSet, Stored } from '@berth/api';
+import { hasAutoRollback } from '@berth/api/rollout';
 import { compareAge } from '../object-key.ts';
 import { desiredReplicas, maxReplicas } from './deployment-annotations.ts';
 import { allSets, type DeploymentState, specReplicasOf, specSize, total } from './deployment-state.ts';

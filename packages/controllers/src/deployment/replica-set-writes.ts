@@ -1,13 +1,5 @@
-import {
-  type PodTemplateSpec,
-  podTemplateHash,
-  type ReplicaSet,
-  type RevisionMarks,
-  resources,
-  type Stored,
-  sameValue,
-  withMarks,
-} from '@berth/api';
+import { type PodTemplateSpec, podTemplateHash, type ReplicaSet, resources, type Stored, sameValue } from '@berth/api';
+import { type RevisionMarks, withMarks } from '@berth/api/rollout';
 import type { EventDraft, NewObject, Write } from '../controller.ts';
 import { highestRevision, templateHashLabel } from '../deployment-revision.ts';
 import { keyOf } from '../object-key.ts';

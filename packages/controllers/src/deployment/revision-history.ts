@@ -1,4 +1,4 @@
-import { revisionNumber } from '@berth/api';
+import { revisionNumber } from '@berth/api/rollout';
 import type { Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';

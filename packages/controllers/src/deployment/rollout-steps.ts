@@ -1,17 +1,15 @@
+import type { DomainStep, ReplicaSet, Stored } from '@berth/api';
 import {
   type CanaryState,
   canaryStateOf,
   canaryStepText,
-  type DomainStep,
   domainStepOf,
   marksOf,
-  type ReplicaSet,
   revisionNumber,
-  type Stored,
   sumOfPaths,
   trafficShortage,
   withMarks,
-} from '@berth/api';
+} from '@berth/api/rollout';
 import type { Write } from '../controller.ts';
 import type { Phase } from '../rollout/rollout-phase.ts';
 import { canarySizes, currentStep, nextCanary, readyPods, stableOf, stepsOf } from './canary.ts';

@@ -1,12 +1,5 @@
-import {
-  canaryStateOf,
-  canaryWaitReasons,
-  type Deployment,
-  monitorSeconds,
-  type Pod,
-  type Stored,
-  waitsForWorkloads,
-} from '@berth/api';
+import { type Deployment, type Pod, type Stored, waitsForWorkloads } from '@berth/api';
+import { canaryStateOf, canaryWaitReasons, monitorSeconds } from '@berth/api/rollout';
 import { findCondition } from '../conditions.ts';
 import { isServing } from '../endpoints/service-pods.ts';
 import { isDeleting } from '../ownership.ts';

@@ -1,7 +1,5 @@
 import {
   type Condition,
-  canaryStateOf,
-  canaryWeight,
   formatTime,
   labelSelectorTerms,
   matchesLabels,
@@ -13,8 +11,8 @@ import {
   resources,
   type Stored,
   scaledValue,
-  servingPods,
 } from '@berth/api';
+import { canaryStateOf, canaryWeight, servingPods } from '@berth/api/rollout';
 import { findCondition, withCondition } from '../conditions.ts';
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write } from '../controller.ts';
 import { replicaSetOf } from '../deployment-revision.ts';

@@ -1,7 +1,4 @@
 import {
-  type AddressRecord,
-  addressRecordAnnotation,
-  addressRecordOf,
   agentVersion,
   cidrOf,
   type Endpoint,
@@ -15,6 +12,7 @@ import {
   type Stored,
   supports,
 } from '@berth/api';
+import { type AddressRecord, addressRecordAnnotation, addressRecordOf } from '@berth/api/stack';
 import type { Now, View } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import { controllerOf } from '../ownership.ts';

@@ -1,17 +1,13 @@
+import { type Pod, type ReplicaSet, resources, type Service, type Stored } from '@berth/api';
 import {
   canaryPreviewAnnotation,
   canaryStateOf,
   canaryWeight,
   type EndpointSplit,
-  type Pod,
   parsePreviewHeader,
-  type ReplicaSet,
-  resources,
-  type Service,
-  type Stored,
   verdictOf,
   withheldPods,
-} from '@berth/api';
+} from '@berth/api/rollout';
 import type { AnyObject, Controller, ObjectKey, View } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';

@@ -1,20 +1,17 @@
 import {
-  behavesAsDocker,
   type Endpoint,
   type EndpointHints,
   type EndpointSlice,
   type EndpointSlicePort,
-  isOwnService,
   type Node,
   type Pod,
   resources,
   type Service,
   type Stored,
-  selectedStackService,
-  splitAnnotations,
-  targetPort,
   zoneLabel,
 } from '@berth/api';
+import { splitAnnotations, targetPort } from '@berth/api/rollout';
+import { behavesAsDocker, isOwnService, selectedStackService } from '@berth/api/stack';
 import type { AnyObject, Controller, ObjectKey, Plan, View } from '../controller.ts';
 import { keyOf, objectKey, splitKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';

@@ -8,8 +8,8 @@ import {
   type Service,
   type Stored,
   sameValue,
-  targetPort,
 } from '@berth/api';
+import { targetPort } from '@berth/api/rollout';
 import type { Controller, Plan, Write } from '../controller.ts';
 import { compareText, objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';

@@ -1,7 +1,6 @@
 import {
   addressPoolAnnotation,
   addressPoolsKey,
-  type Gateway,
   loadBalancerPools,
   loadBalancersQuota,
   noAddressPool,
@@ -9,6 +8,7 @@ import {
   resources,
   type Service,
 } from '@berth/api';
+import type { Gateway } from '@berth/api/ingress';
 import type { View } from '../controller.ts';
 import { ownGatewayClasses } from '../routes/gateway/gateway-listeners.ts';
 import type { ClaimState } from './balancer-claims.ts';

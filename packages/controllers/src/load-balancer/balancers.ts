@@ -3,16 +3,14 @@ import {
   accountedNamespace,
   addressHints,
   addressPoolAnnotation,
-  type Gateway,
   gatewayOfService,
-  gatewayResources,
-  type ListenerSet,
   type LoadBalancerPool,
   noAddressPool,
   portGrantAnnotation,
   type Service,
   type Stored,
 } from '@berth/api';
+import { type Gateway, gatewayResources, type ListenerSet } from '@berth/api/ingress';
 import type { View } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';

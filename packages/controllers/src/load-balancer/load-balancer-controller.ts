@@ -3,7 +3,6 @@ import {
   type Condition,
   type EndpointSlice,
   formatTime,
-  gatewayResources,
   loadBalancersQuota,
   type Node,
   networkSettingsKey,
@@ -13,6 +12,7 @@ import {
   type Stored,
   sameValue,
 } from '@berth/api';
+import { gatewayResources } from '@berth/api/ingress';
 import { claimRecord, claimWrites } from '../claim-record.ts';
 import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
 import type { AnyObject, Controller, EventDraft, Now, Plan, ReconcileKey, View, Write } from '../controller.ts';

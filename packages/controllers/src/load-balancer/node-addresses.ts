@@ -1,13 +1,10 @@
 import {
   balancingAddress,
-  drainingSince,
   type EndpointSlice,
-  isNameServer,
   isPrivateRange,
   type Node,
   networkSettingsKey,
   type PublishedAddresses,
-  publicDnsPort,
   publishedAddresses,
   publishedNodes,
   resources,
@@ -15,6 +12,8 @@ import {
   type Stored,
   zoneLabel,
 } from '@berth/api';
+import { isNameServer, publicDnsPort } from '@berth/api/ingress';
+import { drainingSince } from '@berth/api/maintenance';
 import { findCondition } from '../conditions.ts';
 import type { View } from '../controller.ts';
 import { compareText } from '../object-key.ts';

@@ -1,14 +1,13 @@
 import {
   balancingAddress,
   type EndpointSlice,
-  isInSubnets,
   isIpv4,
   type LoadBalancerPool,
   type Node,
-  networkFactsOf,
   type PoolAddress,
   type Stored,
 } from '@berth/api';
+import { isInSubnets, networkFactsOf } from '@berth/api/overlay';
 import { servingNodes } from './node-addresses.ts';
 
 /**

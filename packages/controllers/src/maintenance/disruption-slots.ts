@@ -1,4 +1,5 @@
-import { type NodeMaintenance, parseTime, resources, zoneLabel } from '@berth/api';
+import { parseTime, resources, zoneLabel } from '@berth/api';
+import type { NodeMaintenance } from '@berth/api/maintenance';
 import type { Now, Plan, View, Write } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';
 import { endWrite, isAdmitted, isOpenDrill, type Maintenance, progressWrites } from './maintenance-state.ts';

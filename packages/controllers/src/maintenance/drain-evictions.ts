@@ -1,14 +1,6 @@
-import {
-  currentMaintenanceStatus,
-  type DrainItem,
-  disruptionBudgetExceeded,
-  isFinalPhase,
-  isPodReady,
-  type Pod,
-  parseTime,
-  resources,
-  type Stored,
-} from '@berth/api';
+import { disruptionBudgetExceeded, isFinalPhase, type Pod, parseTime, resources, type Stored } from '@berth/api';
+import { isPodReady } from '@berth/api/health';
+import { currentMaintenanceStatus, type DrainItem } from '@berth/api/maintenance';
 import type { Now, View, Write } from '../controller.ts';
 import { isProtected } from '../disruption/disruption-budget-controller.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';

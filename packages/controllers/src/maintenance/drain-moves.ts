@@ -1,11 +1,6 @@
-import {
-  currentMaintenanceStatus,
-  type DrainItem,
-  deletionAdvice,
-  moveFromAnnotation,
-  movingCondition,
-  resources,
-} from '@berth/api';
+import { moveFromAnnotation, movingCondition, resources } from '@berth/api';
+import { deletionAdvice } from '@berth/api/backup';
+import { currentMaintenanceStatus, type DrainItem } from '@berth/api/maintenance';
 import { findCondition } from '../conditions.ts';
 import type { Now, View, Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';

@@ -1,4 +1,5 @@
-import { cordonHoldersOf, type Node, type Pod, resources, type Stored, userCordonHolder } from '@berth/api';
+import { type Node, type Pod, resources, type Stored } from '@berth/api';
+import { cordonHoldersOf, userCordonHolder } from '@berth/api/maintenance';
 import type { AnyObject, Controller, ReconcileKey, View } from '../controller.ts';
 import { slotPlan } from './disruption-slots.ts';
 import { type Maintenance, maintenancesOf } from './maintenance-state.ts';

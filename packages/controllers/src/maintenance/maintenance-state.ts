@@ -1,12 +1,6 @@
-import {
-  type Condition,
-  formatTime,
-  isDrillFinished,
-  type NodeMaintenance,
-  type NodeMaintenanceStatus,
-  resources,
-  type Stored,
-} from '@berth/api';
+import { type Condition, formatTime, resources, type Stored } from '@berth/api';
+import { isDrillFinished } from '@berth/api/drill';
+import type { NodeMaintenance, NodeMaintenanceStatus } from '@berth/api/maintenance';
 import { findCondition, withCondition } from '../conditions.ts';
 import type { Now, View, Write } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';

@@ -1,15 +1,11 @@
+import { formatTime, type Node, resources, type Stored, sameValue } from '@berth/api';
 import {
   cordonHoldersOf,
   drainingSince,
   drainingSinceAnnotation,
-  formatTime,
-  type Node,
-  resources,
-  type Stored,
-  sameValue,
   userCordonHolder,
   withCordonHolders,
-} from '@berth/api';
+} from '@berth/api/maintenance';
 import type { Now, Plan, View } from '../controller.ts';
 import { endWrite, isAdmitted, isOpenDrill, type Maintenance, maintenancesOf } from './maintenance-state.ts';
 

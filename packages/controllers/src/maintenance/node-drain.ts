@@ -1,15 +1,8 @@
-import {
-  awaitedCopy,
-  currentMaintenanceStatus,
-  type DrainItem,
-  drainingSince,
-  formatTime,
-  parseTime,
-  publicDnsTtlSeconds,
-  resources,
-  snapshotResources,
-  snapshotsOn,
-} from '@berth/api';
+import { formatTime, parseTime, resources } from '@berth/api';
+import { awaitedCopy } from '@berth/api/images';
+import { publicDnsTtlSeconds } from '@berth/api/ingress';
+import { currentMaintenanceStatus, type DrainItem, drainingSince } from '@berth/api/maintenance';
+import { snapshotResources, snapshotsOn } from '@berth/api/volume-copy';
 import type { Now, Plan, View, Write, WriteRejection } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { controllerOf } from '../ownership.ts';

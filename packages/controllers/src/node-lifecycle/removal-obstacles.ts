@@ -1,16 +1,6 @@
-import {
-  copyStateOf,
-  hostnameLabel,
-  isOnlyCopy,
-  isPinnedTo,
-  type Node,
-  type PersistentVolume,
-  resources,
-  type Stored,
-  snapshotResources,
-  snapshotsOn,
-  snapshotText,
-} from '@berth/api';
+import { hostnameLabel, isPinnedTo, type Node, type PersistentVolume, resources, type Stored } from '@berth/api';
+import { isOnlyCopy } from '@berth/api/images';
+import { copyStateOf, snapshotResources, snapshotsOn, snapshotText } from '@berth/api/volume-copy';
 import { findCondition } from '../conditions.ts';
 import type { View } from '../controller.ts';
 import { objectKey } from '../object-key.ts';

@@ -1,13 +1,11 @@
 import {
   type ApiObject,
-  behavesAsDocker,
   dependencyGate,
   dependencyName,
   type Pod,
   type PodCondition,
   type PodDependency,
   type PodTemplateSpec,
-  pacedRestartCount,
   readableDependencies,
   resources,
   type StartDependency,
@@ -15,6 +13,7 @@ import {
   startDependencies,
   waitsForWorkloads,
 } from '@berth/api';
+import { behavesAsDocker, pacedRestartCount } from '@berth/api/stack';
 import { findCondition, withCondition } from '../conditions.ts';
 import type { AnyObject, Controller, Plan, View } from '../controller.ts';
 import { objectKey } from '../object-key.ts';

@@ -1,21 +1,23 @@
 import {
-  behavesAsDocker,
-  configHashAnnotation,
   type DaemonSet,
   type Deployment,
   type Int64,
-  isProven,
-  marksOf,
   type Pod,
   resources,
+  type StatefulSet,
+  type Stored,
+  waitsForWorkloads,
+} from '@berth/api';
+import {
+  configHashAnnotation,
+  isProven,
+  marksOf,
   revisionLabelOf,
   revisionNumber,
   revisionTemplate,
-  type StatefulSet,
-  type Stored,
   sameTemplate,
-  waitsForWorkloads,
-} from '@berth/api';
+} from '@berth/api/rollout';
+import { behavesAsDocker } from '@berth/api/stack';
 import type { AnyObject, View } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import { controllerOf } from '../ownership.ts';

@@ -3,20 +3,17 @@ import {
   agentVersion,
   allNodeAddresses,
   balancingAddress,
-  drainingSince,
   isIpv4,
   isNodeReady,
   isPrivateRange,
   type Node,
-  proxyNodeLabel,
-  proxyNodes,
-  proxyStatusOf,
   publicAddressOf,
   publishedAddresses,
   resources,
   type Service,
-  servingProxyOf,
 } from '@berth/api';
+import { proxyNodeLabel, proxyNodes, proxyStatusOf, servingProxyOf } from '@berth/api/ingress';
+import { drainingSince } from '@berth/api/maintenance';
 import { findCondition } from '../conditions.ts';
 import type { View } from '../controller.ts';
 import { oncePerVersion } from '../watch-filters.ts';

@@ -1,14 +1,5 @@
-import {
-  type Endpoint,
-  type EndpointSlice,
-  parseCidr,
-  proxyAddressOf,
-  proxyNodes,
-  resources,
-  type Stored,
-  sameValue,
-  servingProxyOf,
-} from '@berth/api';
+import { type Endpoint, type EndpointSlice, parseCidr, resources, type Stored, sameValue } from '@berth/api';
+import { proxyAddressOf, proxyNodes, servingProxyOf } from '@berth/api/ingress';
 import type { AnyObject, Controller, Plan, Write } from '../controller.ts';
 import { managedByLabel, managerOf, serviceNameLabel } from '../endpoints/slice-labels.ts';
 import { sliceResource } from '../endpoints/slice-writes.ts';

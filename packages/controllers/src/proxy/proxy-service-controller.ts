@@ -1,6 +1,5 @@
 import {
   addressPoolAnnotation,
-  gatewayResources,
   given,
   PersistentMap,
   type ProxyFrontend,
@@ -12,6 +11,7 @@ import {
   type Stored,
   sameValue,
 } from '@berth/api';
+import { gatewayResources } from '@berth/api/ingress';
 import type { Controller, NewObject, Plan, View, Write } from '../controller.ts';
 import { compareText, objectKey, splitKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';

@@ -1,5 +1,4 @@
 import {
-  domainStepOf,
   labelSelectorTerms,
   matchesLabels,
   type Pod,
@@ -8,6 +7,7 @@ import {
   resources,
   type Stored,
 } from '@berth/api';
+import { domainStepOf } from '@berth/api/rollout';
 import { claimDependents } from '../claim.ts';
 import type { AnyObject, Controller, NewObject, ObjectKey, Plan, View, Write } from '../controller.ts';
 import { desiredReplicas } from '../deployment/deployment-annotations.ts';

@@ -1,12 +1,5 @@
-import {
-  localVolumeDriver,
-  type Restore,
-  type RestoreSource,
-  resources,
-  restoreSourceOf,
-  type Stored,
-  volumePlacementOf,
-} from '@berth/api';
+import { localVolumeDriver, resources, type Stored, volumePlacementOf } from '@berth/api';
+import { type Restore, type RestoreSource, restoreSourceOf } from '@berth/api/backup';
 import type { Now, View, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';

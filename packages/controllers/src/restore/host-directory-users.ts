@@ -1,4 +1,5 @@
-import { resources, usesHostDirectory } from '@berth/api';
+import { resources } from '@berth/api';
+import { usesHostDirectory } from '@berth/api/backup';
 import type { View } from '../controller.ts';
 import { isFinished } from '../pod-state.ts';
 import { hasStarted, type Member, podsOf } from './restore-member.ts';

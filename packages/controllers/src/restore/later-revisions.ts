@@ -1,18 +1,13 @@
+import { type Deployment, isOneOff, isStopped, resources, type StatefulSet, type Stored } from '@berth/api';
+import type { RestoreWorkload } from '@berth/api/backup';
 import {
-  type Deployment,
-  isOneOff,
-  isStopped,
-  type RestoreWorkload,
   recordsProof,
-  resources,
   revisionLabelOf,
   revisionTemplate,
-  type StatefulSet,
-  type Stored,
   sameTemplate,
   type WorkloadRevision,
   withMarks,
-} from '@berth/api';
+} from '@berth/api/rollout';
 import type { AnyObject, View, Write } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';

@@ -1,15 +1,11 @@
+import { type PersistentVolume, parseTime, resources, type Stored, volumeAccess } from '@berth/api';
 import {
   awaitsRestore,
   isRestoreFinished,
   isRestoreRetrying,
   isRestoreSwitched,
-  type PersistentVolume,
-  parseTime,
   type Restore,
-  resources,
-  type Stored,
-  volumeAccess,
-} from '@berth/api';
+} from '@berth/api/backup';
 import type { AnyObject, Controller, Now, Plan, View, Write } from '../controller.ts';
 import { compareText, keyOf, objectKey } from '../object-key.ts';
 import { isDeleting, withFinalizers } from '../ownership.ts';

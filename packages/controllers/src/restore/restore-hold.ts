@@ -1,4 +1,5 @@
-import { hasUnwrittenObjects, type Pod, type Restore, resources, type Stored } from '@berth/api';
+import { type Pod, resources, type Stored } from '@berth/api';
+import { hasUnwrittenObjects, type Restore } from '@berth/api/backup';
 import type { View, Write } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';
 import { isUnreachable } from '../volume/claim-wait.ts';

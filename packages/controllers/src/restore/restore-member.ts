@@ -1,15 +1,11 @@
+import { agentLacks, type Pod, resources, type Stored, volumeAccess } from '@berth/api';
 import {
-  agentLacks,
-  type Pod,
   type Restore,
   type RestoreSource,
-  resources,
   restoredAnnotation,
   restoreFromAnnotation,
   restoreSourceOf,
-  type Stored,
-  volumeAccess,
-} from '@berth/api';
+} from '@berth/api/backup';
 import type { View } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';

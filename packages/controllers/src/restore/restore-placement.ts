@@ -1,4 +1,5 @@
-import { isSameLocation, type LocalVolumeLocation, type Restore, replacementDirectory, resources } from '@berth/api';
+import { isSameLocation, type LocalVolumeLocation, resources } from '@berth/api';
+import { type Restore, replacementDirectory } from '@berth/api/backup';
 import type { Now, View, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import {

@@ -1,11 +1,11 @@
+import { resources } from '@berth/api';
 import {
   type Restore,
   type RestoreClaim,
-  resources,
   restoreErrorAnnotation,
   restoreFromAnnotation,
   restoreSourceOf,
-} from '@berth/api';
+} from '@berth/api/backup';
 import type { View, Write } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';
 import { type ClaimedVolume, claimedVolume } from '../volume-copy/claimed-volume.ts';

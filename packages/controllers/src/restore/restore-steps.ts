@@ -1,15 +1,19 @@
 import {
-  awaitsRestore,
   directoryCreatedAnnotation,
   formatTime,
   isCancellationText,
-  isSameStandby,
-  olderThanRestore,
   parseTime,
+  resources,
+  type Stored,
+  switchReason,
+  volumeAccess,
+  volumeHistoryOf,
+} from '@berth/api';
+import {
+  awaitsRestore,
   type Restore,
   type RestoreClaimStatus,
   type RestoreStatus,
-  resources,
   restoredAnnotation,
   restoredDataLines,
   restoreErrorAnnotation,
@@ -17,11 +21,8 @@ import {
   restoreProgressAnnotation,
   restoreWarnings,
   restoringAnnotation,
-  type Stored,
-  switchReason,
-  volumeAccess,
-  volumeHistoryOf,
-} from '@berth/api';
+} from '@berth/api/backup';
+import { isSameStandby, olderThanRestore } from '@berth/api/volume-copy';
 import type { Now, Plan, View, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';

@@ -1,13 +1,11 @@
+import { formatTime, resources, type Stored } from '@berth/api';
 import {
-  formatTime,
   type Restore,
   type RestoreStatus,
-  resources,
   restoreErrorAnnotation,
   restoreFromAnnotation,
   restoreProgressAnnotation,
-  type Stored,
-} from '@berth/api';
+} from '@berth/api/backup';
 import { withCondition } from '../conditions.ts';
 import type { AnyObject, Now, Write } from '../controller.ts';
 import { statusWrites } from '../status-write.ts';

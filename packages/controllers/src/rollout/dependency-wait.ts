@@ -1,14 +1,5 @@
-import {
-  isLastProven,
-  isProven,
-  isStopped,
-  marksOf,
-  type PodDependency,
-  type RevisionMarks,
-  revisionTemplate,
-  startDependencies,
-  verdictOf,
-} from '@berth/api';
+import { isStopped, type PodDependency, startDependencies } from '@berth/api';
+import { isLastProven, isProven, marksOf, type RevisionMarks, revisionTemplate, verdictOf } from '@berth/api/rollout';
 import { type JobRun, jobRunOf, unmetDependencies } from '../order/pod-dependency.ts';
 import { hasPassedJobs } from '../order/upgrade-order.ts';
 import { isReady } from '../pod-state.ts';

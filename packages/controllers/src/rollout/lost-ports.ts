@@ -1,4 +1,5 @@
-import { type Pod, resources, type Stored, targetPort } from '@berth/api';
+import { type Pod, resources, type Stored } from '@berth/api';
+import { targetPort } from '@berth/api/rollout';
 import type { View } from '../controller.ts';
 import { servicesOfPod } from '../endpoints/service-pods.ts';
 

@@ -1,17 +1,16 @@
+import { logsCommand, resources } from '@berth/api';
 import {
   failureVerdict,
   isLastProven,
-  logsCommand,
   marksOf,
   type RevisionMarks,
   recordsProof,
-  resources,
   revisionLabelOf,
   revisionNumber,
   verdictOf,
   verdictText,
   withMarks,
-} from '@berth/api';
+} from '@berth/api/rollout';
 import type { Write, WriteRejection } from '../controller.ts';
 import { highestRevision, templateHashLabel } from '../deployment-revision.ts';
 import { isFinished } from '../pod-state.ts';

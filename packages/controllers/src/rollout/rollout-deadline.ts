@@ -1,13 +1,5 @@
-import {
-  formatDuration,
-  marksOf,
-  type Pod,
-  parseTime,
-  revisionTemplate,
-  type Stored,
-  sameValue,
-  waitsForWorkloads,
-} from '@berth/api';
+import { formatDuration, type Pod, parseTime, type Stored, sameValue, waitsForWorkloads } from '@berth/api';
+import { marksOf, revisionTemplate } from '@berth/api/rollout';
 import type { Now } from '../controller.ts';
 import { isServing, servingInMs } from '../endpoints/service-pods.ts';
 import { disconnection } from '../pod-disconnection.ts';

@@ -1,4 +1,5 @@
-import { isProven, marksOf, type ServingRevisions, upgradeDomainLabel, workloadMarksOf } from '@berth/api';
+import { upgradeDomainLabel } from '@berth/api';
+import { isProven, marksOf, type ServingRevisions, workloadMarksOf } from '@berth/api/rollout';
 import { replicaLimits } from '../replica-health.ts';
 import { dependencyHold, type Hold } from './dependency-wait.ts';
 import { canRollBack, type Revision, type Rollout, replicasOf } from './rollout.ts';

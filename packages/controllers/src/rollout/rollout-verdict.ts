@@ -1,4 +1,5 @@
-import { type HealthReport, type Pod, parseTime, type Stored } from '@berth/api';
+import { type Pod, parseTime, type Stored } from '@berth/api';
+import type { HealthReport } from '@berth/api/health';
 import type { Now, View } from '../controller.ts';
 import {
   type ReplicaHealth,

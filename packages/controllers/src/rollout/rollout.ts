@@ -1,13 +1,10 @@
+import type { DeploymentSpec, Pod, PodTemplateSpec, Stored } from '@berth/api';
 import {
-  type DeploymentSpec,
   hasAutoRollback,
-  type Pod,
-  type PodTemplateSpec,
   type RevisionedWorkload,
   type ServingRevisions,
-  type Stored,
   type WorkloadRevision,
-} from '@berth/api';
+} from '@berth/api/rollout';
 import type { AnyObject, NewObject, Now, Plan, View, Write } from '../controller.ts';
 import type { RolloutSample } from './rollout-verdict.ts';
 

@@ -1,4 +1,5 @@
-import { type Pod, resources, revisionLabelOf, type Stored } from '@berth/api';
+import { type Pod, resources, type Stored } from '@berth/api';
+import { revisionLabelOf } from '@berth/api/rollout';
 import { claimDependents } from '../claim.ts';
 import type { AnyObject, Controller, NewObject, Now, Plan, View, Write } from '../controller.ts';
 import { exitedPodsOf } from '../endpoints/service-pods.ts';

@@ -1,4 +1,5 @@
-import { isProven, type Pod, parseTime, podClaims, type Stored, sameValue, waitsForWorkloads } from '@berth/api';
+import { type Pod, parseTime, podClaims, type Stored, sameValue, waitsForWorkloads } from '@berth/api';
+import { isProven } from '@berth/api/rollout';
 import { findCondition } from '../conditions.ts';
 import type { Write } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';

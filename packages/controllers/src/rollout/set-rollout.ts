@@ -2,22 +2,24 @@ import {
   type ControllerRevision,
   type DaemonSet,
   int64Of,
-  isProven,
-  marksOf,
   type Pod,
   type PodTemplateSpec,
   parseTime,
-  recordsProof,
   resources,
-  revisionLabelOf,
-  revisionTemplate,
   type StatefulSet,
   type Stored,
   scaledValue,
-  servingRevisions,
   unreachable,
   waitsForWorkloads,
 } from '@berth/api';
+import {
+  isProven,
+  marksOf,
+  recordsProof,
+  revisionLabelOf,
+  revisionTemplate,
+  servingRevisions,
+} from '@berth/api/rollout';
 import type { NewObject, Now, View } from '../controller.ts';
 import { servingInMs } from '../endpoints/service-pods.ts';
 import { isDeleting } from '../ownership.ts';

@@ -1,15 +1,12 @@
+import { type Pod, resources, type Stored, zoneLabel } from '@berth/api';
 import {
   answersNone,
   compareLatency,
   errorRequestsMin,
   noRequests,
   type PathTraffic,
-  type Pod,
-  resources,
-  type Stored,
   sumOfPaths,
-  zoneLabel,
-} from '@berth/api';
+} from '@berth/api/rollout';
 import type { Now, PodTraffic, RevisionTraffic, View } from '../controller.ts';
 import { availableInMs } from '../pod-state.ts';
 import type { Signal } from '../replica-health.ts';

@@ -1,12 +1,5 @@
-import {
-  type DeploymentCondition,
-  followsConfig,
-  formatTime,
-  marksOf,
-  type Pod,
-  type Stored,
-  waitsForWorkloads,
-} from '@berth/api';
+import { type DeploymentCondition, formatTime, type Pod, type Stored, waitsForWorkloads } from '@berth/api';
+import { followsConfig, marksOf } from '@berth/api/rollout';
 import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
 import type { AnyObject, Now, Write } from '../controller.ts';
 import { dependenciesReady } from '../order/pod-dependency.ts';

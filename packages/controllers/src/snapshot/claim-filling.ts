@@ -1,16 +1,18 @@
 import {
-  type CloneRecord,
-  cloneRecordOf,
   directoryCreatedAnnotation,
   localVolumeDriver,
   resourceAmount,
   resources,
   type StorageClass,
+  volumePlacementOf,
+} from '@berth/api';
+import {
+  type CloneRecord,
+  cloneRecordOf,
   snapshotGroup,
   snapshotResources,
-  volumePlacementOf,
   withCloneRecord,
-} from '@berth/api';
+} from '@berth/api/volume-copy';
 import type { Now, Plan, View, Write } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';
 import { type ClaimSources, waitWrites } from '../volume/claim-controller.ts';

@@ -1,17 +1,13 @@
+import { localVolumeDriver, resourceAmount, resources, switchReason, volumeAccess } from '@berth/api';
+import { backupPauseSecondsOf } from '@berth/api/backup';
 import {
   awaitsClone,
-  backupPauseSecondsOf,
   type CloneRecord,
   cloneRecordOf,
-  localVolumeDriver,
-  resourceAmount,
-  resources,
   type SnapshotPart,
   snapshotResources,
-  switchReason,
   type TaskOwner,
-  volumeAccess,
-} from '@berth/api';
+} from '@berth/api/volume-copy';
 import type { View } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';

@@ -1,14 +1,12 @@
+import { type ApiObject, resources, type TaskSource } from '@berth/api';
+import type { TaskReport } from '@berth/api/backup';
 import {
-  type ApiObject,
   type CloneRecord,
   cloneRecordOf,
-  resources,
   type SnapshotTask,
   snapshotResources,
-  type TaskReport,
-  type TaskSource,
   withCloneRecord,
-} from '@berth/api';
+} from '@berth/api/volume-copy';
 
 /** The tasks that create and remove snapshots, and that fill volumes from their data sources. */
 export const cloneTaskSources: readonly TaskSource<ApiObject, SnapshotTask>[] = [

@@ -1,15 +1,13 @@
+import { int64Of, parseTime, resources } from '@berth/api';
 import {
   type CloneRecord,
   cloneRecordOf,
-  int64Of,
   isSnapshotDirectory,
-  parseTime,
-  resources,
   snapshotCheck,
   snapshotDirectory,
   snapshotResources,
   withCloneRecord,
-} from '@berth/api';
+} from '@berth/api/volume-copy';
 import type { Controller, Now, Plan, View, Write } from '../controller.ts';
 import { isDeleting, withFinalizers } from '../ownership.ts';
 import { nodeReturnMs } from '../volume/volume-controller.ts';

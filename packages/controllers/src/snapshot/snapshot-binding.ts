@@ -1,12 +1,11 @@
+import { localVolumeDriver, type Stored } from '@berth/api';
 import {
-  localVolumeDriver,
-  type Stored,
   snapshotGroup,
   snapshotResources,
   type VolumeSnapshot,
   type VolumeSnapshotClass,
   type VolumeSnapshotContent,
-} from '@berth/api';
+} from '@berth/api/volume-copy';
 import type { View } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 

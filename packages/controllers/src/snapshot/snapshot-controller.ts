@@ -1,13 +1,5 @@
-import {
-  formatTime,
-  localVolumeDriver,
-  resources,
-  sameValue,
-  snapshotGroup,
-  snapshotResources,
-  spaceRefusalText,
-  type VolumeSnapshotClass,
-} from '@berth/api';
+import { formatTime, localVolumeDriver, resources, sameValue, spaceRefusalText } from '@berth/api';
+import { snapshotGroup, snapshotResources, type VolumeSnapshotClass } from '@berth/api/volume-copy';
 import type { Controller, Now, Plan, View, Write } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';

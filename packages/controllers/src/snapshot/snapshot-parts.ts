@@ -1,16 +1,14 @@
+import { agentLacks, type LocalStageTask, resources } from '@berth/api';
 import {
-  agentLacks,
   type CloneRecord,
   type CloneTask,
   cloneRecordOf,
-  type LocalStageTask,
   parseSnapshotGroup,
-  resources,
   type SnapshotPart,
   snapshotGroupAnnotation,
   snapshotPartsDirectory,
   snapshotResources,
-} from '@berth/api';
+} from '@berth/api/volume-copy';
 import type { View } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import { type CloneSource, claimSource, snapshotSource } from './clone-source.ts';

@@ -1,5 +1,4 @@
 import {
-  marksOf,
   type OrdinalStep,
   type Pod,
   podClaims,
@@ -8,6 +7,7 @@ import {
   type Stored,
   upgradeDomainLabel,
 } from '@berth/api';
+import { marksOf } from '@berth/api/rollout';
 import type { View, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';

@@ -1,4 +1,5 @@
-import { resources, revisionTemplate, type StatefulSet, type StatefulSetStatus, type Stored } from '@berth/api';
+import { resources, type StatefulSet, type StatefulSetStatus, type Stored } from '@berth/api';
+import { revisionTemplate } from '@berth/api/rollout';
 import type { AnyObject, Controller, ObjectKey, View, Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';

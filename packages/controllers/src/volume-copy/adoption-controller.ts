@@ -1,14 +1,6 @@
-import {
-  copyLocations,
-  isSameLocation,
-  resources,
-  restoredAnnotation,
-  restoreSourceOf,
-  restoringAnnotation,
-  volumeAccess,
-  volumeHistoryOf,
-  withVolumeHistory,
-} from '@berth/api';
+import { isSameLocation, resources, volumeAccess, volumeHistoryOf, withVolumeHistory } from '@berth/api';
+import { restoredAnnotation, restoreSourceOf, restoringAnnotation } from '@berth/api/backup';
+import { copyLocations } from '@berth/api/volume-copy';
 import type { Controller, Now, View, Write } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';
 import {

@@ -1,8 +1,5 @@
 import {
   agentVersion,
-  type CopyAttempt,
-  type CopyState,
-  copyStateOf,
   directoryCreatedAnnotation,
   formatTime,
   isNodeReady,
@@ -25,9 +22,9 @@ import {
   volumeAccess,
   volumeHistoryOf,
   volumePlacementOf,
-  withCopyState,
   withVolumeHistory,
 } from '@berth/api';
+import { type CopyAttempt, type CopyState, copyStateOf, withCopyState } from '@berth/api/volume-copy';
 import { withCondition, withoutCondition } from '../conditions.ts';
 import type { EventDraft, Now, View, Write } from '../controller.ts';
 import { compareText, keyOf, objectKey } from '../object-key.ts';

@@ -1,4 +1,5 @@
-import { copyLocations, copyStateOf, resources, volumeCopiesAnnotation } from '@berth/api';
+import { resources } from '@berth/api';
+import { copyLocations, copyStateOf, volumeCopiesAnnotation } from '@berth/api/volume-copy';
 import type { Controller, Plan } from '../controller.ts';
 import { claimedVolume, claimKeyOf, copiesWrite, type Volume } from './claimed-volume.ts';
 import { removableCopies } from './last-copies.ts';

@@ -1,10 +1,6 @@
 import {
   agentVersion,
-  copyLocations,
-  copyStateOf,
   hostPorts,
-  imageObstacle,
-  imageOrigins,
   isNodeReady,
   labelSelectorTerms,
   localVolumeLocation,
@@ -22,6 +18,8 @@ import {
   tolerates,
   zoneOfNode,
 } from '@berth/api';
+import { imageObstacle, imageOrigins } from '@berth/api/images';
+import { copyLocations, copyStateOf } from '@berth/api/volume-copy';
 import type { View } from '../controller.ts';
 import { compareText } from '../object-key.ts';
 import { workloadOf } from '../order/pod-workload.ts';

@@ -1,4 +1,5 @@
-import { formatTime, resources, standbyLocations, volumeAccess, withFailover, withoutFailover } from '@berth/api';
+import { formatTime, resources, volumeAccess } from '@berth/api';
+import { standbyLocations, withFailover, withoutFailover } from '@berth/api/volume-copy';
 import type { Now, View, Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';

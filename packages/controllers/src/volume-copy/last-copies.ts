@@ -1,11 +1,5 @@
-import {
-  type CopyLocation,
-  copyStateOf,
-  isSameLocation,
-  localVolumeLocation,
-  volumeAccess,
-  withCopyState,
-} from '@berth/api';
+import { type CopyLocation, isSameLocation, localVolumeLocation, volumeAccess } from '@berth/api';
+import { copyStateOf, withCopyState } from '@berth/api/volume-copy';
 import type { View } from '../controller.ts';
 import { isConnected, servesVolumes, type Volume } from './claimed-volume.ts';
 

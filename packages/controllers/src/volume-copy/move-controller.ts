@@ -1,5 +1,4 @@
 import {
-  copyStateOf,
   failoverFromAnnotation,
   moveFromAnnotation,
   moveToAnnotation,
@@ -12,6 +11,7 @@ import {
   volumeAccess,
   zoneOfNode,
 } from '@berth/api';
+import { copyStateOf } from '@berth/api/volume-copy';
 import { findCondition } from '../conditions.ts';
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';

@@ -1,12 +1,5 @@
-import {
-  formatBytes,
-  hasSucceeded,
-  resources,
-  type Standby,
-  type VolumeMove,
-  withAttempt,
-  withChecks,
-} from '@berth/api';
+import { formatBytes, resources } from '@berth/api';
+import { hasSucceeded, type Standby, type VolumeMove, withAttempt, withChecks } from '@berth/api/volume-copy';
 import type { Now, View, Write } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';
 import { remainingDelayMs } from '../stored-time.ts';

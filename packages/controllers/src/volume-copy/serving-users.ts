@@ -1,12 +1,5 @@
-import {
-  type Pod,
-  podClaims,
-  resources,
-  revisionLabelOf,
-  revisionTemplate,
-  type Stored,
-  type WorkloadRevision,
-} from '@berth/api';
+import { type Pod, podClaims, resources, type Stored } from '@berth/api';
+import { revisionLabelOf, revisionTemplate, type WorkloadRevision } from '@berth/api/rollout';
 import type { View } from '../controller.ts';
 import { findWorkload, workloadOf } from '../order/pod-workload.ts';
 import { controllerOf } from '../ownership.ts';

@@ -1,16 +1,15 @@
 import {
-  copyStateOf,
   failoverBlockedCondition,
   failoverForceAnnotation,
   failoverFromAnnotation,
   movingCondition,
   resources,
-  type Standby,
   standbyCondition,
   standbyGroupCondition,
   standbyRequestOf,
   unreachable,
 } from '@berth/api';
+import { copyStateOf, type Standby } from '@berth/api/volume-copy';
 import { findCondition } from '../conditions.ts';
 import type { Controller, Now, Plan, View, Write } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';

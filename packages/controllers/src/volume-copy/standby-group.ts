@@ -1,4 +1,5 @@
-import { isSameStandby, type Standby, type StandbyRequest, standbyRequestOf } from '@berth/api';
+import { type StandbyRequest, standbyRequestOf } from '@berth/api';
+import { isSameStandby, type Standby } from '@berth/api/volume-copy';
 import type { View, Write } from '../controller.ts';
 import { type ClaimedVolume, companionsOf, copiesWrite } from './claimed-volume.ts';
 

@@ -1,4 +1,5 @@
-import { resources, type Standby, standbyLocations, withAttempt, zoneOfNode } from '@berth/api';
+import { resources, zoneOfNode } from '@berth/api';
+import { type Standby, standbyLocations, withAttempt } from '@berth/api/volume-copy';
 import type { Now, View, Write } from '../controller.ts';
 import { type ClaimedVolume, copiesWrite, isConnected, isReady, newDirectory } from './claimed-volume.ts';
 import { chooseNode, type NodeChoice, supportsCaptures } from './copy-placement.ts';

@@ -1,18 +1,14 @@
+import { directoryCreatedAnnotation, resources, sameValue, switchReason, volumeAccess } from '@berth/api';
+import { drainingSince } from '@berth/api/maintenance';
 import {
   type CopyAttempt,
-  directoryCreatedAnnotation,
-  drainingSince,
   type FoundCopy,
   hasSucceeded,
   refreshLocation,
-  resources,
-  sameValue,
   standbyLocations,
-  switchReason,
-  volumeAccess,
   withAttempt,
   withInventory,
-} from '@berth/api';
+} from '@berth/api/volume-copy';
 import type { Now, View, Write } from '../controller.ts';
 import { remainingDelayMs } from '../stored-time.ts';
 import {

@@ -1,4 +1,4 @@
-import { type VolumeCheck, withChecks } from '@berth/api';
+import { type VolumeCheck, withChecks } from '@berth/api/volume-copy';
 import type { Now, View, Write } from '../controller.ts';
 import { remainingDelayMs } from '../stored-time.ts';
 import { isConnected, newAttempt, servesVolumes } from './claimed-volume.ts';

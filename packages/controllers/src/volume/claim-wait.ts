@@ -1,7 +1,5 @@
 import {
-  awaitsClone,
   type CopyLocation,
-  copyStateOf,
   directoryCreatedAnnotation,
   formatTime,
   localVolumeLocation,
@@ -16,6 +14,7 @@ import {
   volumeFaultOn,
   volumeHistoryOf,
 } from '@berth/api';
+import { awaitsClone, copyStateOf } from '@berth/api/volume-copy';
 import { findCondition, withoutCondition } from '../conditions.ts';
 import type { Now, View } from '../controller.ts';
 import { keyOf } from '../object-key.ts';

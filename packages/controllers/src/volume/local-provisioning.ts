@@ -1,5 +1,4 @@
 import {
-  awaitsRestore,
   directoryCreatedAnnotation,
   localVolumeAffinity,
   localVolumeDriver,
@@ -7,12 +6,11 @@ import {
   type Node,
   type PersistentVolume,
   type PersistentVolumeClaim,
-  restoreFromAnnotation,
-  restoringAnnotation,
   type StorageClass,
   type Stored,
   volumeFinalizer,
 } from '@berth/api';
+import { awaitsRestore, restoreFromAnnotation, restoringAnnotation } from '@berth/api/backup';
 import { classOf } from './volume-matching.ts';
 
 /** On dynamically provisioned volumes: the name of the provisioner. */

@@ -1,5 +1,4 @@
 import {
-  awaitsRestore,
   formatTime,
   localVolumeDriver,
   type PersistentVolumeClaim,
@@ -9,6 +8,7 @@ import {
   type StorageClass,
   type Stored,
 } from '@berth/api';
+import { awaitsRestore } from '@berth/api/backup';
 import { findCondition, withCondition } from '../conditions.ts';
 import type { EventDraft, Now, Write } from '../controller.ts';
 import { localProvisioningError } from './local-provisioning.ts';

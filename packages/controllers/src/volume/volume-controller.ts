@@ -1,6 +1,4 @@
 import {
-  awaitsClone,
-  cloneRecordOf,
   localVolumeFinalizer,
   localVolumeLocation,
   type PersistentVolume,
@@ -9,9 +7,8 @@ import {
   resources,
   type Stored,
   volumeFinalizer,
-  withCloneRecord,
-  withCopyState,
 } from '@berth/api';
+import { awaitsClone, cloneRecordOf, withCloneRecord, withCopyState } from '@berth/api/volume-copy';
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import { isDeleting, withFinalizers } from '../ownership.ts';

@@ -1,6 +1,4 @@
 import {
-  awaitsClone,
-  awaitsRestore,
   compareQuantities,
   labelSelectorTerms,
   matchesLabels,
@@ -11,6 +9,8 @@ import {
   type Stored,
   volumeAccess,
 } from '@berth/api';
+import { awaitsRestore } from '@berth/api/backup';
+import { awaitsClone } from '@berth/api/volume-copy';
 
 /** The class that a claim or volume names; empty for none. */
 export function classOf(object: PersistentVolume | PersistentVolumeClaim): string {

@@ -1,18 +1,16 @@
 import { hash } from 'node:crypto';
 import { statfs } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { formatBytes, type HostRestore, type Pod } from '@berth/api';
 import {
-  formatBytes,
   type HostDirectoryCopy,
-  type HostRestore,
   hostDirectoriesAnnotation,
   isHostDirectory,
   isWithin,
-  type Pod,
   type RestoredHostDirectory,
   savedHostDirectory,
   usesHostDirectory,
-} from '@berth/api';
+} from '@berth/api/backup';
 import type { Repository } from '@berth/restic';
 import { KeyedMutex, writeFileAtomically } from '@berth/world';
 import { makeDirectory, readText } from '../volume/files/agent-files.ts';

@@ -1,5 +1,6 @@
 import { text } from 'node:stream/consumers';
-import { isSnapshotDirectory, savedHostDirectory } from '@berth/api';
+import { savedHostDirectory } from '@berth/api/backup';
+import { isSnapshotDirectory } from '@berth/api/volume-copy';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { PodDirectories } from '../volume/pod-directories.ts';
 import { hostOutput } from './host-output.ts';

@@ -1,18 +1,8 @@
 import { existsSync } from 'node:fs';
 import { mkdir, rename, writeFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
-import {
-  backupPauseSecondsOf,
-  checkDnsSubdomain,
-  formatBytes,
-  type HostDirectoryCopy,
-  type HostRestore,
-  type Pod,
-  podClaims,
-  savedHostDirectory,
-  unreachable,
-  usesHostDirectory,
-} from '@berth/api';
+import { checkDnsSubdomain, formatBytes, type HostRestore, type Pod, podClaims, unreachable } from '@berth/api';
+import { backupPauseSecondsOf, type HostDirectoryCopy, savedHostDirectory, usesHostDirectory } from '@berth/api/backup';
 import { type CopiedVolume, Repository, type ResticHost, type VolumeTask } from '@berth/restic';
 import { KeyedMutex } from '@berth/world';
 import { displaceDirectory } from '../earlier-releases/restore-exchange.ts';

@@ -1,4 +1,4 @@
-import type { TaskFailure, TaskProgress, TaskReport } from '@berth/api';
+import type { TaskFailure, TaskProgress, TaskReport } from '@berth/api/backup';
 import { messageOf, type Timers } from '@berth/world';
 
 /** Progress is stored by the servers, so it is reported at most this often. */

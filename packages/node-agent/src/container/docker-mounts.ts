@@ -1,15 +1,14 @@
 import { join, relative, resolve } from 'node:path';
+import type { Container, Pod } from '@berth/api';
 import {
   behavesAsDocker,
-  type Container,
   type DockerContainer,
   type DockerFile,
   dockerContainersOf,
   type FileAttributes,
   fileAttributesOf,
   isReadableForAll,
-  type Pod,
-} from '@berth/api';
+} from '@berth/api/stack';
 import type { BindMount, ContainerSecurity, ContainerSpec } from '../engine/container-spec.ts';
 import type { Engine } from '../engine/engine.ts';
 import { messageOf } from '../engine/engine-error.ts';

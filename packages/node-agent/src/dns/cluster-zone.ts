@@ -1,4 +1,5 @@
-import { defaultHostname, isStandby, type StackServiceName } from '@berth/api';
+import { isStandby } from '@berth/api/rollout';
+import { defaultHostname, type StackServiceName } from '@berth/api/stack';
 import { type agentV1, entryKey } from '@berth/wire';
 import { chooseEndpoints, type Reach, splitEndpoints, unknownReach } from '../network/endpoint-choice.ts';
 import type { NetworkUpdate } from '../network/network-update.ts';

@@ -1,14 +1,12 @@
 // The names that Docker's resolver knows, for pods that have no search list.
+import { isOneOff, type Pod, parseIpv4 } from '@berth/api';
 import {
   defaultHostname,
   hasDockerResolver,
-  isOneOff,
-  type Pod,
-  parseIpv4,
   replicaNumber,
   type StackServiceName,
   stackServiceOf,
-} from '@berth/api';
+} from '@berth/api/stack';
 import type { agentV1 } from '@berth/wire';
 import { type DnsRelay, dnsRelaysOf } from '../network/pod-resolver.ts';
 import { type ClusterZone, withHyphens, type ZoneEntry } from './cluster-zone.ts';

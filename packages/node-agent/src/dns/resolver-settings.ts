@@ -1,4 +1,5 @@
-import { hasDockerResolver, type Pod, type PodDNSConfigOption } from '@berth/api';
+import type { Pod, PodDNSConfigOption } from '@berth/api';
+import { hasDockerResolver } from '@berth/api/stack';
 import { dockerResolverAddress } from '../network/pod-resolver.ts';
 
 /** A resolver configuration (resolv.conf(5)). */

@@ -1,4 +1,4 @@
-import type { ProxyDemand, RouteTraffic } from '@berth/api';
+import type { ProxyDemand, RouteTraffic } from '@berth/api/ingress';
 
 /** The held requests as traffic. An autoscaler of e44af5d reads only that. */
 export function heldTraffic({ services }: ProxyDemand): RouteTraffic[] {

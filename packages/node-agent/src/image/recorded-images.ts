@@ -1,14 +1,12 @@
 import {
-  type ImageEntry,
   imageNamespace,
-  imageReportLengthMax,
   isNamespaceImage,
   isSharedImage,
   ownerTagPrefix,
-  type ReportedImage,
   recordedName,
   type SectionEntries,
 } from '@berth/api';
+import { type ImageEntry, imageReportLengthMax, type ReportedImage } from '@berth/api/images';
 import { RetryLoop, type World } from '@berth/world';
 import type { Engine, ImageRecord } from '../engine/engine.ts';
 import { isUnreachable } from '../engine/engine-error.ts';

@@ -1,4 +1,5 @@
-import { type ProxyDemand, type ServiceDemand, sectionReportBytesMax } from '@berth/api';
+import { sectionReportBytesMax } from '@berth/api';
+import type { ProxyDemand, ServiceDemand } from '@berth/api/ingress';
 import { type HoldNotice, type HoldSubject, heldNoticeMs, openNoticeMs } from '@berth/proxy';
 import type { World } from '@berth/world';
 import { Gauge } from 'prom-client';

@@ -1,4 +1,4 @@
-import type { ProxyReport, ProxyStatus } from '@berth/api';
+import type { ProxyReport, ProxyStatus } from '@berth/api/ingress';
 import {
   ConnectionFailures,
   changedBackends,

@@ -1,6 +1,6 @@
 import { serialize } from 'node:v8';
 import { parentPort } from 'node:worker_threads';
-import type { ProxySectionEntry } from '@berth/api';
+import type { ProxySectionEntry } from '@berth/api/ingress';
 import { realThread } from '@berth/world';
 import { keyFaults, type PlanJob, planWithin, type RenderedPlan } from './plan-job.ts';
 

@@ -1,4 +1,4 @@
-import type { ProxyEndpoint, ProxyEndpoints } from '@berth/api';
+import type { ProxyEndpoint, ProxyEndpoints } from '@berth/api/ingress';
 import type { ChosenEndpoints, ProxyEntries } from '@berth/proxy';
 import {
   changesChoice,

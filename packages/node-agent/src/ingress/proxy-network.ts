@@ -1,4 +1,5 @@
-import { type Cidr, proxyAddressOf } from '@berth/api';
+import type { Cidr } from '@berth/api';
+import { proxyAddressOf } from '@berth/api/ingress';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { Ipv6Ingress } from '../ipv6/ipv6-ingress.ts';
 import { gatewayOf } from '../network/address-pool.ts';

@@ -1,12 +1,6 @@
-import {
-  judgesBackend,
-  noRequests,
-  type RequestCounts,
-  type RevisionReading,
-  type RouteTraffic,
-  sectionReportBytesMax,
-  sumOfRequests,
-} from '@berth/api';
+import { sectionReportBytesMax } from '@berth/api';
+import { judgesBackend, type RevisionReading, type RouteTraffic } from '@berth/api/ingress';
+import { noRequests, type RequestCounts, sumOfRequests } from '@berth/api/rollout';
 import type { TrafficDelta } from '@berth/proxy';
 import type { World } from '@berth/world';
 import { Counter } from 'prom-client';

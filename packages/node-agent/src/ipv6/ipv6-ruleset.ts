@@ -1,4 +1,5 @@
-import { parseCidr, proxyAddressOf } from '@berth/api';
+import { parseCidr } from '@berth/api';
+import { proxyAddressOf } from '@berth/api/ingress';
 import { type agentV1, withBalancerIps } from '@berth/wire';
 import type { CheckedTable } from '../network/network-table-check.ts';
 import type { Chain, NamedSet, Ruleset } from '../network/ruleset.ts';

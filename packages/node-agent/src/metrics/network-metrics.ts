@@ -1,4 +1,4 @@
-import type { AgentNetworkStatus, PeerStatus } from '@berth/api';
+import type { AgentNetworkStatus, PeerStatus } from '@berth/api/overlay';
 import { Gauge, type Registry } from 'prom-client';
 
 /** The metrics of the paths to other nodes and of load balancer addresses. They are read at scrape time. */

@@ -1,7 +1,8 @@
 // The packet rules for the proxy's connections to destinations that users name. The proxy's network namespace labels
 // their SYN packets, and every node refuses a labelled packet that is for itself, for a pod or for a translated port.
 import { createHash } from 'node:crypto';
-import { type Cidr, formatCidr, proxyAddressOf } from '@berth/api';
+import { type Cidr, formatCidr } from '@berth/api';
+import { proxyAddressOf } from '@berth/api/ingress';
 import type { Chain, Ruleset } from './ruleset.ts';
 
 export interface DestinationScope {

@@ -1,4 +1,4 @@
-import { publicDnsPort } from '@berth/api';
+import { publicDnsPort } from '@berth/api/ingress';
 import { RetryLoop, type WorkOptions } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';

@@ -1,4 +1,5 @@
-import { parseCidr, proxyAddressOf } from '@berth/api';
+import { parseCidr } from '@berth/api';
+import { proxyAddressOf } from '@berth/api/ingress';
 import type { Chain, NamedSet, Ruleset } from './ruleset.ts';
 import { kernelProtocols, type LocalNode } from './service-targets.ts';
 

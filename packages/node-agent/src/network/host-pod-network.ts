@@ -1,5 +1,6 @@
 import type { Pod } from '@berth/api';
-import { type Cidr, formatCidr, hasDockerResolver } from '@berth/api';
+import { type Cidr, formatCidr } from '@berth/api';
+import { hasDockerResolver } from '@berth/api/stack';
 import { RetryLoop, type World } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
 import type { HostCommands } from '../host/host-commands.ts';

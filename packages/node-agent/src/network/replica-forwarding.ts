@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
-import { type Cidr, cidrContains, parseCidr, parseIpv4, proxyAddressOf } from '@berth/api';
+import { type Cidr, cidrContains, parseCidr, parseIpv4 } from '@berth/api';
+import { proxyAddressOf } from '@berth/api/ingress';
 import type { agentV1 } from '@berth/wire';
 import { anyPortRules, type RulesetParts } from './endpoint-chains.ts';
 import { chooseEndpoints, type EndpointChoice, type Reach, reachableEndpoints } from './endpoint-choice.ts';

@@ -1,4 +1,4 @@
-import { isStandby } from '@berth/api';
+import { isStandby } from '@berth/api/rollout';
 import type { agentV1 } from '@berth/wire';
 import type { EndpointOffer, PlacedEndpoint } from './endpoint-choice.ts';
 

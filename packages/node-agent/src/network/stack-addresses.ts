@@ -1,4 +1,5 @@
-import { isOneOff, type Pod, stackServiceOf } from '@berth/api';
+import { isOneOff, type Pod } from '@berth/api';
+import { stackServiceOf } from '@berth/api/stack';
 import type { agentV1 } from '@berth/wire';
 import { anyPortRules } from './endpoint-chains.ts';
 import type { Reach } from './endpoint-choice.ts';

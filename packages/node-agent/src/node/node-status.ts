@@ -1,5 +1,4 @@
 import {
-  agentWorkReasons,
   hostnameLabel,
   missingDirectoriesAnnotation,
   missingDirectoriesValue,
@@ -7,9 +6,10 @@ import {
   type NodeCondition,
   type NodeStatus,
   type NodeSystemInfo,
-  statusImagesMax,
   type Taint,
 } from '@berth/api';
+import { agentWorkReasons } from '@berth/api/health';
+import { statusImagesMax } from '@berth/api/images';
 import type { ImageRecord } from '../engine/engine.ts';
 import type { ResourceList } from './node-resources.ts';
 

@@ -1,4 +1,4 @@
-import { agentWorkReasons } from '@berth/api';
+import { agentWorkReasons } from '@berth/api/health';
 import { onSharedTick, type World } from '@berth/world';
 import type { CgroupFeature, Engine } from '../engine/engine.ts';
 import { missingControllersRemedy, missingControllersText } from './missing-controllers.ts';

@@ -1,13 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
-import {
-  isFinalPhase,
-  overlaySection,
-  type PodStatus,
-  policySection,
-  poolAddressSection,
-  proxySection,
-  publicDnsSection,
-} from '@berth/api';
+import { isFinalPhase, type PodStatus, poolAddressSection } from '@berth/api';
+import { proxySection, publicDnsSection } from '@berth/api/ingress';
+import { policySection } from '@berth/api/network-policy';
+import { overlaySection } from '@berth/api/overlay';
 import type { agentV1 } from '@berth/wire';
 import { onSharedTick, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';

@@ -1,17 +1,16 @@
 import {
-  copyStateOf,
   isFinalPhase,
   localVolumeLocation,
   type PersistentVolume,
   type PersistentVolumeClaim,
   type Pod,
-  type PolicySectionEntry,
   podClaims,
-  policySection,
   standbyRequestOf,
   tolerates,
   volumeAccess,
 } from '@berth/api';
+import { type PolicySectionEntry, policySection } from '@berth/api/network-policy';
+import { copyStateOf } from '@berth/api/volume-copy';
 import { configKey } from '../pod-spec/config-store.ts';
 import type { Generation, PodRecord } from './generation.ts';
 

@@ -1,4 +1,4 @@
-import { type OverlayKeys, overlayKeyRoles } from '@berth/api';
+import { type OverlayKeys, overlayKeyRoles } from '@berth/api/overlay';
 import type { DeviceKey, DeviceKeys, KeyPair } from './overlay-state.ts';
 
 const keyLifetimeMs: number = 7 * 24 * 3600 * 1000;

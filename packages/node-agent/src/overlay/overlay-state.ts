@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { OverlayKeyRole } from '@berth/api';
+import type { OverlayKeyRole } from '@berth/api/overlay';
 import { writeFileAtomically } from '@berth/world';
 import { undefinedIfMissing } from '../host/missing-file.ts';
 import type { PathChoice } from './path-prober.ts';

@@ -1,15 +1,11 @@
+import { type Cidr, cidrContains, formatCidr, parseCidr, parseIpv4 } from '@berth/api';
 import {
-  type Cidr,
   checkedNetworkFacts,
-  cidrContains,
-  formatCidr,
   isInSubnets,
   isPrivateAddress,
   type OverlayKeys,
   type OverlayNode,
-  parseCidr,
-  parseIpv4,
-} from '@berth/api';
+} from '@berth/api/overlay';
 import { gatewayOf } from '../network/address-pool.ts';
 import { perEntry } from '../network/per-entry.ts';
 

@@ -1,14 +1,12 @@
 import { readFile } from 'node:fs/promises';
+import { type Cidr, formatCidr, type SectionEntries } from '@berth/api';
 import {
   type AgentNetworkStatus,
-  type Cidr,
-  formatCidr,
   type NodeNetworkFacts,
   nodeSubnetsMax,
   type OverlayNode,
   type OverlaySettings,
-  type SectionEntries,
-} from '@berth/api';
+} from '@berth/api/overlay';
 import { RetryLoop, WorkStatus, type World } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { Log } from '../logging/log.ts';

@@ -1,4 +1,4 @@
-import type { PeerStatus } from '@berth/api';
+import type { PeerStatus } from '@berth/api/overlay';
 import { overlayPorts } from './overlay-names.ts';
 import { type Peer, relayOf } from './overlay-topology.ts';
 import type { PathProber } from './path-prober.ts';

@@ -1,4 +1,5 @@
-import { behavesAsDocker, type Pod, requestedRestartCount } from '@berth/api';
+import type { Pod } from '@berth/api';
+import { behavesAsDocker, requestedRestartCount } from '@berth/api/stack';
 import { matchesSpec } from '../pod-model/config-hash.ts';
 import type { ExitedMember, ObservedSandbox } from '../pod-model/observed-container.ts';
 import { isBeingDeleted, type PodSituation, type SpecifiedContainer } from '../pod-model/pod-situation.ts';

@@ -1,4 +1,4 @@
-import { behavesAsDocker } from '@berth/api';
+import { behavesAsDocker } from '@berth/api/stack';
 import { isBeingDeleted, type PodSituation, unreadTerminationMessages } from '../pod-model/pod-situation.ts';
 import { PlanDraft, type PodPlan } from './pod-action.ts';
 import { deadlineMs, podProgress } from './pod-progress.ts';

@@ -1,4 +1,5 @@
-import { behavesAsDocker, type Container, isDoneOnSuccess, isFinalPhase, type Pod } from '@berth/api';
+import { type Container, isDoneOnSuccess, isFinalPhase, type Pod } from '@berth/api';
+import { behavesAsDocker } from '@berth/api/stack';
 import { label } from '../pod-model/container-identity.ts';
 import { type ExitedMember, isExitedMember, type ObservedMember } from '../pod-model/observed-container.ts';
 import { isBeingDeleted, liveSandbox, type PodSituation, type SpecifiedContainer } from '../pod-model/pod-situation.ts';

@@ -1,4 +1,5 @@
-import { barrierTimeoutMs, behavesAsDocker, type Pod, secondsToMs } from '@berth/api';
+import { barrierTimeoutMs, type Pod, secondsToMs } from '@berth/api';
+import { behavesAsDocker } from '@berth/api/stack';
 import { isRunningMember, type ObservedMember, type RunningMember } from '../pod-model/observed-container.ts';
 import {
   abandonedMembers,

@@ -1,4 +1,5 @@
-import { behavesAsDocker, type Pod } from '@berth/api';
+import type { Pod } from '@berth/api';
+import { behavesAsDocker } from '@berth/api/stack';
 import type { agentV1 } from '@berth/wire';
 
 /**

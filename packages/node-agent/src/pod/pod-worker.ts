@@ -1,4 +1,5 @@
-import { behavesAsDocker, isFinalPhase, type Pod, type PodStatus, parseTime } from '@berth/api';
+import { isFinalPhase, type Pod, type PodStatus, parseTime } from '@berth/api';
+import { behavesAsDocker } from '@berth/api/stack';
 import { isMember, isRunningMember } from '../pod-model/observed-container.ts';
 import type { PodPorts } from '../pod-model/pod-ports.ts';
 import {

@@ -1,7 +1,7 @@
 import { createSocket } from 'node:dgram';
 import { writeSync } from 'node:fs';
 import { connect } from 'node:net';
-import type { AttemptOutcome } from '@berth/api';
+import type { AttemptOutcome } from '@berth/api/network-policy';
 
 /**
  * A helper process, because only a whole process can enter a pod's network namespace. It tries one connection and

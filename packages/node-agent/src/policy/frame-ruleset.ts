@@ -1,4 +1,4 @@
-import type { PolicyMode } from '@berth/api';
+import type { PolicyMode } from '@berth/api/network-policy';
 import { macOf } from '../network/node-bridge.ts';
 import type { Chain, Ruleset } from '../network/ruleset.ts';
 import { plainSet } from './policy-ruleset.ts';

@@ -1,15 +1,14 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
+import { type Cidr, formatCidr } from '@berth/api';
+import { proxyAddressOf } from '@berth/api/ingress';
 import {
-  type Cidr,
-  formatCidr,
   type NodePolicyState,
   type PolicyMode,
   type PolicyPodEntry,
   type PolicySection,
   policySectionText,
-  proxyAddressOf,
-} from '@berth/api';
+} from '@berth/api/network-policy';
 import { messageOf, RetryLoop, type World } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { Log } from '../logging/log.ts';

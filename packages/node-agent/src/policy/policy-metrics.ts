@@ -1,4 +1,4 @@
-import type { PolicyMode } from '@berth/api';
+import type { PolicyMode } from '@berth/api/network-policy';
 import { Counter, type Registry } from 'prom-client';
 import type { PolicyCounters } from './policy-tables.ts';
 

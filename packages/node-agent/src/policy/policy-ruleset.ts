@@ -1,16 +1,14 @@
 import { createHash } from 'node:crypto';
+import { formatIpv4, isIpv4, parseNetwork } from '@berth/api';
 import {
-  formatIpv4,
-  isIpv4,
   type PolicyDirection,
   type PolicyMode,
   type PolicySection,
   type PolicySectionEntry,
   type PortRange,
-  parseNetwork,
   policyDirections,
   type ResolvedPeer,
-} from '@berth/api';
+} from '@berth/api/network-policy';
 import { perEntry } from '../network/per-entry.ts';
 import type { Chain, NamedSet, Ruleset } from '../network/ruleset.ts';
 

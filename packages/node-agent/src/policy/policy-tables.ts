@@ -1,4 +1,4 @@
-import type { DeniedFlow, PolicyDirection } from '@berth/api';
+import type { DeniedFlow, PolicyDirection } from '@berth/api/network-policy';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { KernelTables, NftTool } from '../network/nft-tool.ts';
 import { type Ruleset, rulesetChange, rulesetReplacement, type TableFamily, tableRemoval } from '../network/ruleset.ts';

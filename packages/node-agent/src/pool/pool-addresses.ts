@@ -1,12 +1,7 @@
 import type { Socket } from 'node:dgram';
 import { isIPv4 } from 'node:net';
-import {
-  type AgentNetworkStatus,
-  commandNamePattern,
-  interfaceNamePattern,
-  type PoolAddress,
-  type SectionEntries,
-} from '@berth/api';
+import { commandNamePattern, interfaceNamePattern, type PoolAddress, type SectionEntries } from '@berth/api';
+import type { AgentNetworkStatus } from '@berth/api/overlay';
 import { onSharedTick, RetryLoop, type World } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { Log } from '../logging/log.ts';

@@ -1,4 +1,5 @@
-import { behavesAsDocker, type Pod } from '@berth/api';
+import type { Pod } from '@berth/api';
+import { behavesAsDocker } from '@berth/api/stack';
 import type { World } from '@berth/world';
 import type { EventSink } from '../pod-model/pod-ports.ts';
 import {

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import type { Worker } from 'node:worker_threads';
-import type { PublicDnsEntry, SectionEntries } from '@berth/api';
+import type { SectionEntries } from '@berth/api';
+import type { PublicDnsEntry } from '@berth/api/ingress';
 import { type World, workerOnDemand } from '@berth/world';
 import type { SiteConditions } from './proxy-choice.ts';
 import type { EntryChange } from './zone-index.ts';

@@ -1,6 +1,7 @@
 import { isIPv6 } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
-import type { PublicDnsEntry, PublicDnsReport, PublicZone, SectionEntries } from '@berth/api';
+import type { SectionEntries } from '@berth/api';
+import type { PublicDnsEntry, PublicDnsReport, PublicZone } from '@berth/api/ingress';
 import type { agentV1 } from '@berth/wire';
 import { messageOf, onSharedTick, type World } from '@berth/world';
 import { Counter, Gauge } from 'prom-client';

@@ -1,5 +1,5 @@
 import { connect } from 'node:net';
-import type { PublicZone } from '@berth/api';
+import type { PublicZone } from '@berth/api/ingress';
 import type { World } from '@berth/world';
 
 export const checkIntervalMs = 2_000;

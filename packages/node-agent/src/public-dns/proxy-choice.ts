@@ -1,4 +1,4 @@
-import type { PublicProxy } from '@berth/api';
+import type { PublicProxy } from '@berth/api/ingress';
 import { chooseEndpoints, type Reach } from '../network/endpoint-choice.ts';
 
 /** What a name server knows by itself. */

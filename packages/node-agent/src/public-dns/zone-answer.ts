@@ -1,4 +1,4 @@
-import { isInZone, isReservedName, type PublicHost, type PublicZone, publicDnsTtlSeconds } from '@berth/api';
+import { isInZone, isReservedName, type PublicHost, type PublicZone, publicDnsTtlSeconds } from '@berth/api/ingress';
 import type { Answer } from 'dns-packet';
 import { chooseAddresses, familyOf, type ProxyWish, type SiteConditions } from './proxy-choice.ts';
 import { parentsOf, type ZoneIndex } from './zone-index.ts';

@@ -1,4 +1,4 @@
-import { dnsLabelOf, type PublicDnsEntry, type PublicHost, type PublicZone } from '@berth/api';
+import { dnsLabelOf, type PublicDnsEntry, type PublicHost, type PublicZone } from '@berth/api/ingress';
 
 /** A removed entry is undefined. */
 export type EntryChange = readonly [key: string, entry: PublicDnsEntry | undefined];

@@ -1,4 +1,4 @@
-import { type DrillFault, drillSection } from '@berth/api';
+import { type DrillFault, drillSection } from '@berth/api/drill';
 import { messageOf, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
 import type { NodeSections } from './node-sections.ts';

@@ -1,5 +1,6 @@
 import { crc32 } from 'node:zlib';
-import { changedEntryKeys, policySection, type SectionContent } from '@berth/api';
+import { changedEntryKeys, type SectionContent } from '@berth/api';
+import { policySection } from '@berth/api/network-policy';
 import { networkSection } from '@berth/wire';
 import { TableFormat } from '../earlier-releases/table-format.ts';
 import type { CheckpointKind, CheckpointStore, StoredEntry } from './checkpoint.ts';

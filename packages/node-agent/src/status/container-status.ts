@@ -4,11 +4,11 @@ import {
   type ContainerStatus,
   formatTime,
   isFinalPhase,
-  memoryKillReason,
   type Pod,
   type ResourceRequirements,
-  restartRequestedReason,
 } from '@berth/api';
+import { memoryKillReason } from '@berth/api/health';
+import { restartRequestedReason } from '@berth/api/stack';
 import { label } from '../pod-model/container-identity.ts';
 import { type ExitedMember, isExitedMember, type ObservedMember } from '../pod-model/observed-container.ts';
 import { currentMember, isBeingDeleted, type PodSituation } from '../pod-model/pod-situation.ts';

@@ -1,17 +1,13 @@
+import { formatTime, type Pod, type PodCondition, type PodStatus, parseTime } from '@berth/api';
 import {
   behavesAsDocker,
-  formatTime,
   healthCheckCondition,
-  type Pod,
-  type PodCondition,
-  type PodStatus,
-  parseTime,
   podCondition,
   repeatedCrashesCondition,
   startLimitMs,
   startLimitReason,
   startupWindowMs,
-} from '@berth/api';
+} from '@berth/api/stack';
 import { liveSandbox, type PodSituation } from '../pod-model/pod-situation.ts';
 import { restartRecordOf } from '../pod-model/restart-record.ts';
 import type { PodProgress } from '../pod-plan/pod-progress.ts';

@@ -1,4 +1,6 @@
-import { type ContainerStatus, memoryKillReason, type Pod, type PodStatus, stackServiceOf } from '@berth/api';
+import type { ContainerStatus, Pod, PodStatus } from '@berth/api';
+import { memoryKillReason } from '@berth/api/health';
+import { stackServiceOf } from '@berth/api/stack';
 import type { PodEvent } from '../pod-model/pod-ports.ts';
 import { specifiedContainers } from '../pod-model/pod-situation.ts';
 

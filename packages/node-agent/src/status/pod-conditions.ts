@@ -4,9 +4,9 @@ import {
   isFinalPhase,
   type Pod,
   type PodCondition,
-  resumeFailedCondition,
   volumesUnmountedCondition,
 } from '@berth/api';
+import { resumeFailedCondition } from '@berth/api/backup';
 import type { CgroupFeature } from '../engine/engine.ts';
 import { missingControllersText } from '../node/missing-controllers.ts';
 import type { PodWorkerStateView } from '../pod-model/pod-worker-state-view.ts';

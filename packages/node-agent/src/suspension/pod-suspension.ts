@@ -1,5 +1,6 @@
 import { join } from 'node:path';
-import { backupHooksOf, type Pod } from '@berth/api';
+import type { Pod } from '@berth/api';
+import { backupHooksOf } from '@berth/api/backup';
 import { KeyedMutex, messageOf, type World } from '@berth/world';
 import type { Engine } from '../engine/engine.ts';
 import { hostRecordFiles, type RecordFiles } from '../host/record-files.ts';

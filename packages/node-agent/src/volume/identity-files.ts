@@ -1,4 +1,5 @@
-import { defaultHostname, hostGatewayNamesOf, ownNamesOf, type Pod } from '@berth/api';
+import type { Pod } from '@berth/api';
+import { defaultHostname, hostGatewayNamesOf, ownNamesOf } from '@berth/api/stack';
 
 /** What `hostname` prints in the pod's containers: at most 64 characters, the kernel's limit. */
 export function podHostname(pod: Pod, clusterDomain: string): string {

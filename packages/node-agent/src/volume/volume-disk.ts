@@ -1,5 +1,6 @@
 import { join } from 'node:path';
-import { checkDnsSubdomain, type DirectoryRole, isSnapshotDirectory, missingDirectoriesText } from '@berth/api';
+import { checkDnsSubdomain, type DirectoryRole, missingDirectoriesText } from '@berth/api';
+import { isSnapshotDirectory } from '@berth/api/volume-copy';
 import type { agentV1 } from '@berth/wire';
 import type { Timers } from '@berth/world';
 import { boundedCall } from '../concurrency/bounded-call.ts';

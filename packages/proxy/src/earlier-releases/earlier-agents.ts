@@ -1,12 +1,6 @@
 // Writes entries for agents before 0.2.0. Every node gets this form, because a downgraded agent serves it from disk.
-import type {
-  ExternalAuth,
-  HeaderChanges,
-  ProxyFrontend,
-  ProxyRoute,
-  ProxySectionEntry,
-  RouteFilter,
-} from '@berth/api';
+import type { ExternalAuth, HeaderChanges, ProxyFrontend, ProxyRoute, RouteFilter } from '@berth/api';
+import type { ProxySectionEntry } from '@berth/api/ingress';
 import type { EarlierRoute, SentEntry } from './earlier-servers.ts';
 
 const sent = new WeakMap<ProxySectionEntry, SentEntry>();

@@ -1,13 +1,6 @@
 // Reads the entries of servers up to 0.2.0, which the agents of those releases also left on disk.
-import type {
-  CorsPolicy,
-  ExternalAuth,
-  HeaderChanges,
-  PathRewrite,
-  ProxyRoute,
-  ProxySectionEntry,
-  RouteFilter,
-} from '@berth/api';
+import type { CorsPolicy, ExternalAuth, HeaderChanges, PathRewrite, ProxyRoute, RouteFilter } from '@berth/api';
+import type { ProxySectionEntry } from '@berth/api/ingress';
 
 /** These steps apply after `filters`, in the order of the fields. Agents before 0.2.0 know no others. */
 export interface EarlierRoute extends ProxyRoute {

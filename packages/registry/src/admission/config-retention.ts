@@ -1,24 +1,26 @@
 import {
   type ApiObject,
-  autoRollbackAnnotation,
-  canaryAnnotation,
-  copyOfAnnotation,
   type DaemonSet,
   type Deployment,
   encodeObject,
   formatTime,
-  hasAutoRollback,
   type Kind,
-  originalName,
   type Pod,
   resources,
+  type StatefulSet,
+} from '@berth/api';
+import {
+  autoRollbackAnnotation,
+  canaryAnnotation,
+  copyOfAnnotation,
+  hasAutoRollback,
+  originalName,
   retainedFor,
   retainedName,
   revisionNeeds,
-  type StatefulSet,
   servingRevisions,
   type WorkloadRevision,
-} from '@berth/api';
+} from '@berth/api/rollout';
 import type { World } from '@berth/world';
 import { decodeStored, type StoredObject } from '../contract/stored-object.ts';
 import { storageKey, storageRange } from '../stored/resource-key.ts';

@@ -1,11 +1,6 @@
-import {
-  type CustomResourceDefinition,
-  forbidden,
-  gatewayDefinitions,
-  isTerminating,
-  resources,
-  snapshotDefinitions,
-} from '@berth/api';
+import { type CustomResourceDefinition, forbidden, isTerminating, resources } from '@berth/api';
+import { gatewayDefinitions } from '@berth/api/ingress';
+import { snapshotDefinitions } from '@berth/api/volume-copy';
 import { decodeStored } from '../contract/stored-object.ts';
 import { storageKey } from '../stored/resource-key.ts';
 import type { AdmissionStep } from './admission-step.ts';

@@ -1,4 +1,5 @@
-import { defaultAmong, type Ingress, type IngressClass, ingressClassAnnotation, resources } from '@berth/api';
+import { defaultAmong, type Ingress, type IngressClass, resources } from '@berth/api';
+import { ingressClassAnnotation } from '@berth/api/ingress';
 import { decodeStored } from '../contract/stored-object.ts';
 import { storageRange } from '../stored/resource-key.ts';
 import type { AdmissionStep } from './admission-step.ts';

@@ -1,13 +1,5 @@
-import {
-  cidrContains,
-  type NodeSpec,
-  parseCidr,
-  parseIpv4,
-  resources,
-  type Service,
-  staticAddressesAnnotation,
-  staticAddressesOf,
-} from '@berth/api';
+import { cidrContains, type NodeSpec, parseCidr, parseIpv4, resources, type Service } from '@berth/api';
+import { staticAddressesAnnotation, staticAddressesOf } from '@berth/api/stack';
 import type { World } from '@berth/world';
 import { ClusterIpAllocation } from '../allocation/cluster-ip-allocation.ts';
 import { defaultNodePorts, NodePortAllocation, type PortRange } from '../allocation/node-port-allocation.ts';

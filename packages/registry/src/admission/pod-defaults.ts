@@ -1,14 +1,13 @@
 import {
   forbidden,
-  isRetainedFor,
   type PodSpec,
   type PriorityClass,
   resources,
-  retainedName,
   type ServiceAccount,
   type Stored,
   systemPriorities,
 } from '@berth/api';
+import { isRetainedFor, retainedName } from '@berth/api/rollout';
 import { decodeStored } from '../contract/stored-object.ts';
 import { storageKey, storageRange } from '../stored/resource-key.ts';
 import type { ObjectDraft } from '../transaction/object-draft.ts';

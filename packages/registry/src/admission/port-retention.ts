@@ -1,16 +1,12 @@
+import { deepEqual, labelSelectorTerms, printLabelRequirements, resources, type Service } from '@berth/api';
+import { selectsWorkload } from '@berth/api/autoscaling';
 import {
-  deepEqual,
   earlierTargets,
   earlierTargetsAnnotation,
   earlierTargetsMax,
-  labelSelectorTerms,
-  printLabelRequirements,
-  resources,
-  type Service,
-  selectsWorkload,
   targetPort,
   targetPortsAnnotation,
-} from '@berth/api';
+} from '@berth/api/rollout';
 import type { AdmissionStep } from './admission-step.ts';
 import { protectedWorkloads } from './config-retention.ts';
 

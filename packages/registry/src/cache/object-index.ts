@@ -1,6 +1,5 @@
 import {
   type ApiObject,
-  addressRecordOf,
   type ClusterRoleBinding,
   dependentKeys,
   type Event,
@@ -8,7 +7,6 @@ import {
   keysOfSubjects,
   localVolumeLocation,
   type Node,
-  type NodeMaintenance,
   type PersistentVolume,
   type Pod,
   type PodCertificateRequest,
@@ -20,6 +18,8 @@ import {
   type Stored,
   selectorKeys,
 } from '@berth/api';
+import type { NodeMaintenance } from '@berth/api/maintenance';
+import { addressRecordOf } from '@berth/api/stack';
 import type { StoredObject } from '../contract/stored-object.ts';
 import { LabelIndex } from './label-index.ts';
 import { OrderedObjects } from './ordered-objects.ts';

@@ -1,5 +1,5 @@
 import type { ContainerStatus, Node, Pod } from '@berth/api';
-import { restartRequestedReason } from '@berth/api';
+import { restartRequestedReason } from '@berth/api/stack';
 import { type Revision, revision, type Store, StoreError, type StoreEvent, type Transaction } from '@berth/store';
 import type { CauseChain, HistoryChange, Origin } from '../contract/history.ts';
 import type { KindDirectory } from '../contract/kind-directory.ts';

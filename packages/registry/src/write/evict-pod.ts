@@ -1,13 +1,11 @@
 import {
   ApiError,
-  canaryWeight,
   disruptionBudgetExceeded,
   type Eviction,
   evictionMessage,
   formatTime,
   internalError,
   isFinalPhase,
-  isPodReady,
   type Kind,
   labelSelectorTerms,
   matchesLabels,
@@ -17,6 +15,8 @@ import {
   resources,
   type Stored,
 } from '@berth/api';
+import { isPodReady } from '@berth/api/health';
+import { canaryWeight } from '@berth/api/rollout';
 import type { WriteContext } from '../contract/registry.ts';
 import type { ObjectName } from '../contract/stored-object.ts';
 import { decodeStored } from '../contract/stored-object.ts';

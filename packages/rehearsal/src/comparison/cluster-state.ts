@@ -11,15 +11,11 @@ import {
   type PodTemplateSpec,
   parseTime,
   resources,
-  revisionTemplate,
   type Service,
   type Stored,
-  selectsWorkload,
-  servingRevisions,
-  type WakeableWorkload,
-  type WorkloadRevision,
-  wakingAutoscaler,
 } from '@berth/api';
+import { selectsWorkload, type WakeableWorkload, wakingAutoscaler } from '@berth/api/autoscaling';
+import { revisionTemplate, servingRevisions, type WorkloadRevision } from '@berth/api/rollout';
 import type { KindCache } from '@berth/registry';
 import { controllerOf } from '@berth/scenario';
 import type { Fork } from '../fork/fork.ts';

@@ -1,4 +1,5 @@
-import { type Container, deepEqual, type Probe, resources, targetPort } from '@berth/api';
+import { type Container, deepEqual, type Probe, resources } from '@berth/api';
+import { targetPort } from '@berth/api/rollout';
 import { containersOf } from '../model/pod-config.ts';
 import { type ClusterState, hasRun, type Workload } from './cluster-state.ts';
 import { listed, type Problem } from './comparison.ts';

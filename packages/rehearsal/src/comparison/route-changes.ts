@@ -1,9 +1,6 @@
 import {
   type ApiObject,
   deepEqual,
-  type GatewayRoute,
-  gatewayResources,
-  ingressClassAnnotation,
   networkSettings,
   networkSettingsKey,
   type RouteSource,
@@ -12,6 +9,7 @@ import {
   type ServicePortReference,
   type Stored,
 } from '@berth/api';
+import { type GatewayRoute, gatewayResources, ingressClassAnnotation } from '@berth/api/ingress';
 import { missingReference, type RequestOutcome } from '@berth/controllers';
 import { objectKey } from '@berth/registry';
 import { nearestNames } from '@berth/scenario';

@@ -1,4 +1,5 @@
-import { gatewayResources, resources, type ServicePortReference } from '@berth/api';
+import { resources, type ServicePortReference } from '@berth/api';
+import { gatewayResources } from '@berth/api/ingress';
 import {
   type RequestOutcome,
   RequestOutcomes,

@@ -1,20 +1,22 @@
 import {
-  type ConnectionEnd,
-  enforcedPolicies,
-  isPodReady,
   type NetworkPolicy,
   networkSettings,
   networkSettingsKey,
   type Pod,
-  policyPodOf,
-  policyVerdict,
   resources,
   type Service,
   type ServicePort,
   type Stored,
-  targetPort,
-  verdictTexts,
 } from '@berth/api';
+import { isPodReady } from '@berth/api/health';
+import {
+  type ConnectionEnd,
+  enforcedPolicies,
+  policyPodOf,
+  policyVerdict,
+  verdictTexts,
+} from '@berth/api/network-policy';
+import { targetPort } from '@berth/api/rollout';
 import type { ClusterState, Workload } from './cluster-state.ts';
 
 /** The ready endpoints of one workload behind a Service, or those that it has once it is woken. Policies treat its replicas alike. */

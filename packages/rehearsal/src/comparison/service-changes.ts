@@ -1,14 +1,6 @@
-import {
-  type ConnectionEnd,
-  clusterHealth,
-  type HealthProblem,
-  type ListObjects,
-  proxyPeer,
-  resources,
-  type Service,
-  type ServicePort,
-  type Stored,
-} from '@berth/api';
+import { resources, type Service, type ServicePort, type Stored } from '@berth/api';
+import { clusterHealth, type HealthProblem, type ListObjects } from '@berth/api/health';
+import { type ConnectionEnd, proxyPeer } from '@berth/api/network-policy';
 import { objectKey } from '@berth/registry';
 import { type ClusterState, idOf } from './cluster-state.ts';
 import { type Comparison, emptyServiceOf, listed, type Problem } from './comparison.ts';

@@ -1,4 +1,5 @@
-import { dnsAliasesOf, resources, type Service, type StatefulSet, type Stored, startDependencies } from '@berth/api';
+import { resources, type Service, type StatefulSet, type Stored, startDependencies } from '@berth/api';
+import { dnsAliasesOf } from '@berth/api/stack';
 import { objectKey } from '@berth/registry';
 import type { Setting } from '../model/pod-config.ts';
 import { type ClusterState, idOf, type Workload } from './cluster-state.ts';

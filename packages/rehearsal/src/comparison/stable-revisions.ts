@@ -1,14 +1,6 @@
-import {
-  type Deployment,
-  deepEqual,
-  hasAutoRollback,
-  type Pod,
-  resources,
-  type Service,
-  type ServicePort,
-  selectsWorkload,
-  targetPort,
-} from '@berth/api';
+import { type Deployment, deepEqual, type Pod, resources, type Service, type ServicePort } from '@berth/api';
+import { selectsWorkload } from '@berth/api/autoscaling';
+import { hasAutoRollback, targetPort } from '@berth/api/rollout';
 import { ProxyAccess, type RequestOutcome } from '@berth/controllers';
 import { objectKey } from '@berth/registry';
 import { type ClusterState, hasRun, idOf, specOf } from './cluster-state.ts';

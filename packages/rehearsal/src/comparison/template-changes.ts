@@ -2,13 +2,12 @@ import {
   type Container,
   deepEqual,
   imageNamespace,
-  imageOrigins,
   isImageReference,
   resources,
   shortImageName,
-  statusImagesMax,
   wholeAmount,
 } from '@berth/api';
+import { imageOrigins, statusImagesMax } from '@berth/api/images';
 import type { ExportHeader } from '@berth/control-plane';
 import { containersOf, type Setting } from '../model/pod-config.ts';
 import type { ClusterState, Workload } from './cluster-state.ts';

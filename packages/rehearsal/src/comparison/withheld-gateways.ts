@@ -1,4 +1,5 @@
-import { type GatewayRoute, gatewayResources, resources, type ServicePortReference, type Stored } from '@berth/api';
+import { resources, type ServicePortReference, type Stored } from '@berth/api';
+import { type GatewayRoute, gatewayResources } from '@berth/api/ingress';
 import { controllerName } from '@berth/controllers';
 import { objectKey } from '@berth/registry';
 import { type ClusterState, idOf } from './cluster-state.ts';

@@ -1,4 +1,6 @@
-import { isNodeReady, isPodReady, proxyNodes, resources, zoneOfNode } from '@berth/api';
+import { isNodeReady, resources, zoneOfNode } from '@berth/api';
+import { isPodReady } from '@berth/api/health';
+import { proxyNodes } from '@berth/api/ingress';
 import { counted, type Report } from '@berth/scenario';
 import type { Fork } from '../fork/fork.ts';
 import type { ClusterState } from './cluster-state.ts';

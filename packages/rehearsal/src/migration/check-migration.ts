@@ -1,4 +1,5 @@
-import { type ApiObject, defaultEntranceName, middlewareObjectName, resources } from '@berth/api';
+import { type ApiObject, resources } from '@berth/api';
+import { defaultEntranceName, middlewareObjectName } from '@berth/api/ingress';
 import { type MissingReference, missingReference, type RouteFindings, systemNamespace } from '@berth/controllers';
 import { fieldAt, type KindRole, keyOf, kindRole, listAt } from './input-kinds.ts';
 import type {

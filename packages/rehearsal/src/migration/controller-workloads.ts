@@ -1,4 +1,5 @@
-import { type EntranceSpec, isIpAddress } from '@berth/api';
+import { isIpAddress } from '@berth/api';
+import type { EntranceSpec } from '@berth/api/ingress';
 import { fieldAt, kindRole, listAt, textsAt } from './input-kinds.ts';
 import type { ControllerDifference, PlacedObject } from './migration-report.ts';
 

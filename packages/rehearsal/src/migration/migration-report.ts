@@ -1,4 +1,5 @@
-import type { ApiObject, EntranceSpec, Secret } from '@berth/api';
+import type { ApiObject, Secret } from '@berth/api';
+import type { EntranceSpec } from '@berth/api/ingress';
 
 export interface PlacedObject {
   /** `FILE:LINE:COLUMN`, or the name of the cluster. */

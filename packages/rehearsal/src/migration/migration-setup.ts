@@ -1,4 +1,5 @@
-import { type ApiObject, deepEqual, defaultEntranceName, type EntranceSpec, resources } from '@berth/api';
+import { type ApiObject, deepEqual, resources } from '@berth/api';
+import { defaultEntranceName, type EntranceSpec } from '@berth/api/ingress';
 import { controllerName, suggestsInternal } from '@berth/controllers';
 import { privateRanges } from './controller-workloads.ts';
 import { fieldAt, textsAt } from './input-kinds.ts';

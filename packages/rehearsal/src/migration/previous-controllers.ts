@@ -1,4 +1,5 @@
-import { type ApiObject, ingressClassAnnotation } from '@berth/api';
+import type { ApiObject } from '@berth/api';
+import { ingressClassAnnotation } from '@berth/api/ingress';
 import { balancerDifferences, controllerWorkloads, flagsOf } from './controller-workloads.ts';
 import { fieldAt, groupOf, keyOf, textsAt } from './input-kinds.ts';
 import type { PlacedObject, PreviousController } from './migration-report.ts';

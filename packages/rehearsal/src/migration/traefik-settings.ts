@@ -1,4 +1,5 @@
-import { type ApiObject, middlewareObjectName, traefikFlag, usualEntryPoint } from '@berth/api';
+import type { ApiObject } from '@berth/api';
+import { middlewareObjectName, traefikFlag, usualEntryPoint } from '@berth/api/ingress';
 import { defaultCertificate, flagsOf, listIn, rangesIn } from './controller-workloads.ts';
 import type { ControllerDifference, PreviousController, TraefikInput, TraefikSettings } from './migration-report.ts';
 

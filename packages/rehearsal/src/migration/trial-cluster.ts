@@ -1,4 +1,5 @@
-import { ApiError, type ApiObject, acmeObjectNames, type Kind, type Pod, resources, type Service } from '@berth/api';
+import { ApiError, type ApiObject, type Kind, type Pod, resources, type Service } from '@berth/api';
+import { acmeObjectNames } from '@berth/api/ingress';
 import {
   entranceFindings,
   type MissingReference,

@@ -1,13 +1,6 @@
-import {
-  canaryStateOf,
-  canaryWeight,
-  type Pod,
-  podClaims,
-  type RouteTraffic,
-  resources,
-  type Stored,
-  wholeAmount,
-} from '@berth/api';
+import { type Pod, podClaims, resources, type Stored, wholeAmount } from '@berth/api';
+import type { RouteTraffic } from '@berth/api/ingress';
+import { canaryStateOf, canaryWeight } from '@berth/api/rollout';
 import { type Core, type KnownUsage, type RouteBackend, UsageHistory } from '@berth/control-plane';
 import { controllerOf } from '@berth/scenario';
 import { fractionOf, type ModelledUsage } from './modelled-usage.ts';

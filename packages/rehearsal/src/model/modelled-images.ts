@@ -1,3 +1,4 @@
+import { type Node, type Pod, resources } from '@berth/api';
 import {
   type ImageOrigins,
   imageObstacle,
@@ -5,12 +6,9 @@ import {
   imagePlacement,
   imageSources,
   type LoadedImage,
-  type Node,
-  type Pod,
-  resources,
   usesOfRecords,
   withCopy,
-} from '@berth/api';
+} from '@berth/api/images';
 import type { Core } from '@berth/control-plane';
 
 const { loadedImages, nodes } = resources;

@@ -1,12 +1,5 @@
-import {
-  formatTime,
-  isFinalPhase,
-  type Pod,
-  type PodStatus,
-  parseTime,
-  requestedRestartCount,
-  type Stored,
-} from '@berth/api';
+import { formatTime, isFinalPhase, type Pod, type PodStatus, parseTime, type Stored } from '@berth/api';
+import { requestedRestartCount } from '@berth/api/stack';
 import { controllerOf } from '@berth/scenario';
 import type { World } from '@berth/world';
 import { type PodStage, podStatusOf } from './pod-status.ts';

@@ -1,4 +1,5 @@
-import { type AgentNetworkStatus, type PeerStatus, regionLabel } from '@berth/api';
+import { regionLabel } from '@berth/api';
+import type { AgentNetworkStatus, PeerStatus } from '@berth/api/overlay';
 import type { ModelledNetwork } from '@berth/control-plane';
 import type { ModelledNode } from './modelled-node.ts';
 import type { NodeModel } from './node-model.ts';

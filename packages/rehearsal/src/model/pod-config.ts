@@ -6,10 +6,10 @@ import {
   keyedFiles,
   type MissingConfig,
   type Pod,
-  resolveConfig,
   resources,
   type Volume,
 } from '@berth/api';
+import { resolveConfig } from '@berth/api/rollout';
 import type { ObjectCache } from '@berth/registry';
 import type { Withheld } from '../state/withheld.ts';
 

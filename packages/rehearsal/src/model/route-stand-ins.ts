@@ -2,20 +2,22 @@ import {
   type ApiObject,
   base64Encode,
   formatIpv4,
+  type Kind,
+  type Node,
+  parseCidr,
+  resources,
+  type Secret,
+  type Stored,
+} from '@berth/api';
+import {
   type Gateway,
   gatewayResources,
   ingressClassAnnotation,
   ingressStatusOf,
-  type Kind,
-  type Node,
-  parseCidr,
   proxyNodes,
   proxyStatusAnnotation,
-  resources,
-  type Secret,
-  type Stored,
   servingProxyOf,
-} from '@berth/api';
+} from '@berth/api/ingress';
 import { createCaCertificate, generateKeyPair } from '@berth/control-plane';
 import { connectRouteCompiler, controllerName, systemNamespace } from '@berth/controllers';
 import { type KindCache, type ObjectCache, ObjectIndex, objectKey } from '@berth/registry';

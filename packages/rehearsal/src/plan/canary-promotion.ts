@@ -1,4 +1,5 @@
-import { canaryStateOf, isPromoted, resources, revisionMarksPatch } from '@berth/api';
+import { resources } from '@berth/api';
+import { canaryStateOf, isPromoted, revisionMarksPatch } from '@berth/api/rollout';
 import { controllerOf } from '@berth/scenario';
 import type { Fork } from '../fork/fork.ts';
 

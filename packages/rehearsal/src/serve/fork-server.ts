@@ -1,4 +1,5 @@
-import { badRequest, formatTime, usageHistoryPath } from '@berth/api';
+import { badRequest, formatTime } from '@berth/api';
+import { usageHistoryPath } from '@berth/api/health';
 import { type ForkApi, openForkApi, type Planner } from '@berth/control-plane';
 import { Field, ScenarioError } from '@berth/scenario';
 import type { Fork } from '../fork/fork.ts';

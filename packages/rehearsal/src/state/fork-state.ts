@@ -1,7 +1,6 @@
 import {
   type ApiObject,
   formatTime,
-  gatewayResources,
   type Kind,
   type Node,
   networkSettingsKey,
@@ -9,12 +8,11 @@ import {
   resourceAmount,
   resources,
   type Stored,
-  userCordonHolder,
-  withCordonHolders,
-  withWorkloadMarks,
-  workloadMarksOf,
   zoneLabel,
 } from '@berth/api';
+import { gatewayResources } from '@berth/api/ingress';
+import { userCordonHolder, withCordonHolders } from '@berth/api/maintenance';
+import { withWorkloadMarks, workloadMarksOf } from '@berth/api/rollout';
 import { type ClusterExport, type ExportedValue, type ExportHeader, ownBuild } from '@berth/control-plane';
 import { type View, withCurrentConfiguration } from '@berth/controllers';
 import { decodeStored, heldAllocations, parseStorageKey, storageKey, storageRange } from '@berth/registry';

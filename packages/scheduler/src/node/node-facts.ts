@@ -1,4 +1,5 @@
-import { agentLacks, drainingSince, type Feature, features, type Node, type Taint } from '@berth/api';
+import { agentLacks, type Feature, features, type Node, type Taint } from '@berth/api';
+import { drainingSince } from '@berth/api/maintenance';
 
 /** The properties of a node that do not depend on its pods. */
 export interface NodeFacts {

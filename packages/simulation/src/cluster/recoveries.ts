@@ -1,4 +1,5 @@
-import { type Backup, resources } from '@berth/api';
+import { resources } from '@berth/api';
+import type { Backup } from '@berth/api/backup';
 import { restoredClusterChanges } from '@berth/control-plane';
 import type { Cluster } from './hosts/cluster.ts';
 import type { NodeHost } from './hosts/node-host.ts';

@@ -1,14 +1,7 @@
 import { once } from 'node:events';
-import {
-  ApiError,
-  type ApiObject,
-  cordonHoldersAnnotation,
-  type Kind,
-  marksOf,
-  moveFromAnnotation,
-  resources,
-  revisionMarksPatch,
-} from '@berth/api';
+import { ApiError, type ApiObject, type Kind, moveFromAnnotation, resources } from '@berth/api';
+import { cordonHoldersAnnotation } from '@berth/api/maintenance';
+import { marksOf, revisionMarksPatch } from '@berth/api/rollout';
 import type { Registry, WriteContext } from '@berth/registry';
 import type { StoreStatus } from '@berth/store';
 import { SeededRandom } from '@berth/world';

@@ -1,6 +1,7 @@
 import { request } from 'node:http';
 import { text } from 'node:stream/consumers';
-import { type Deployment, type Node, proxyStatusOf } from '@berth/api';
+import type { Deployment, Node } from '@berth/api';
+import { proxyStatusOf } from '@berth/api/ingress';
 import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure } from '../../client/api-client.ts';
 import { waitFor } from '../../machine/waiting.ts';

@@ -1,4 +1,5 @@
-import { ApiError, badRequest, type Pod, stackServiceOf } from '@berth/api';
+import { ApiError, badRequest, type Pod } from '@berth/api';
+import { stackServiceOf } from '@berth/api/stack';
 import { type Query, queryFlag, queryText } from '@berth/registry';
 import type { ExecSettings } from '../../http/stream-port.ts';
 

@@ -1,19 +1,16 @@
 import { text } from 'node:stream/consumers';
 import {
   ApiError,
-  architectureOf,
   badRequest,
   imageNodeOf,
-  imageRecordKey,
   isNamespaceImage,
   type ListedImage,
   nodeImages,
   notFound,
   resources,
   serviceUnavailable,
-  withCopy,
-  withImage,
 } from '@berth/api';
+import { architectureOf, imageRecordKey, withCopy, withImage } from '@berth/api/images';
 import { storageKey } from '@berth/registry';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { writeImageRecord } from '../../images/record-writes.ts';

@@ -1,13 +1,5 @@
-import {
-  formatQuantity,
-  isFinalPhase,
-  isNotificationSecret,
-  type Node,
-  type Pod,
-  podAmounts,
-  resourceAmount,
-  resources,
-} from '@berth/api';
+import { formatQuantity, isFinalPhase, type Node, type Pod, podAmounts, resourceAmount, resources } from '@berth/api';
+import { isNotificationSecret } from '@berth/api/health';
 import { decodeStored, parseStorageKey, type Requester, storageRange } from '@berth/registry';
 import { type KeyRange, type KeyValue, prefixRange, type Revision, revision } from '@berth/store';
 import { readServerRecords } from '../../cluster/server-records.ts';

@@ -14,9 +14,9 @@ import {
   type Stored,
   switchReason,
   volumeAccess,
-  volumeCopiesAnnotation,
   volumeHistoryAnnotation,
 } from '@berth/api';
+import { volumeCopiesAnnotation } from '@berth/api/volume-copy';
 import { decodeStored, storageKey, storageRange } from '@berth/registry';
 import { revision } from '@berth/store';
 import type { ExportedValue } from './export-format.ts';

@@ -5,14 +5,13 @@ import {
   awaitedOwners,
   badRequest,
   decodeObject,
-  hasRestorableResult,
-  isCustomResource,
   type Job,
   type ObjectMeta,
   type OwnerReference,
   resources,
   seededUid,
 } from '@berth/api';
+import { hasRestorableResult, isCustomResource } from '@berth/api/backup';
 import { isStorableName, queryFlag, queryText, type WriteContext } from '@berth/registry';
 import { clientPresence } from '../../streams/client-presence.ts';
 import type { ApiCall } from '../api-call.ts';

@@ -1,4 +1,5 @@
-import { nameSuggestion, traefikAnnotationPrefix } from '@berth/api';
+import { nameSuggestion } from '@berth/api';
+import { traefikAnnotationPrefix } from '@berth/api/ingress';
 import type { AnnotationRow } from './annotation-row.ts';
 import { nginxRows } from './nginx-annotation-rows.ts';
 import { traefikRows } from './traefik-annotation-rows.ts';

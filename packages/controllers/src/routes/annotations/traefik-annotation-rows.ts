@@ -1,4 +1,4 @@
-import { emptyMiddleware, traefikAnnotationPrefix } from '@berth/api';
+import { emptyMiddleware, traefikAnnotationPrefix } from '@berth/api/ingress';
 import { type AnnotationRow, rowsOf } from './annotation-row.ts';
 
 const { applied, ignored, refused, tuning } = rowsOf('Traefik', traefikAnnotationPrefix);

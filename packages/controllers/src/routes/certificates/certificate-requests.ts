@@ -1,4 +1,5 @@
-import { acmeObjectNames, acmeSettingsOf, type HostPattern } from '@berth/api';
+import type { HostPattern } from '@berth/api';
+import { acmeObjectNames, acmeSettingsOf } from '@berth/api/ingress';
 import type { AnyObject } from '../../controller.ts';
 import { everyHost, ingressWildcardOf, isWildcard } from '../inputs/host-patterns.ts';
 import { dnsZone, type RouteView, systemConfigMap } from '../inputs/route-inputs.ts';

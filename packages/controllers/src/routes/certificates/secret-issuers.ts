@@ -1,4 +1,5 @@
-import { type Gateway, gatewayResources, resources, tlsAcmeAnnotation } from '@berth/api';
+import { resources } from '@berth/api';
+import { type Gateway, gatewayResources, tlsAcmeAnnotation } from '@berth/api/ingress';
 import type { AnyObject } from '../../controller.ts';
 import { certManagerCertificates, namespaceOf, type RouteView } from '../inputs/route-inputs.ts';
 import type { StepView } from '../inputs/step-cache.ts';

@@ -1,6 +1,5 @@
 import {
   addressPoolsKey,
-  defaultEntranceName,
   given,
   type HostPattern,
   loadBalancerPools,
@@ -11,6 +10,7 @@ import {
   type RouteFilter,
   resources,
 } from '@berth/api';
+import { defaultEntranceName } from '@berth/api/ingress';
 import { ingressWildcardOf } from '../inputs/host-patterns.ts';
 import { keyPairIn } from '../inputs/key-pair.ts';
 import { addCertificate, frontendKey, servedSecret, type TableDraft } from '../inputs/route-inputs.ts';

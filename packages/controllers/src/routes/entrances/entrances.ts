@@ -1,13 +1,11 @@
+import { defaultAmong, type Ingress, resources } from '@berth/api';
 import {
-  defaultAmong,
   defaultEntranceName,
   type Entrance,
   type EntranceSpec,
-  type Ingress,
   ingressClassAnnotation,
-  resources,
   sharesDefaultPorts,
-} from '@berth/api';
+} from '@berth/api/ingress';
 import { systemNamespace } from '../inputs/route-inputs.ts';
 import { comparedByValue, type Step, type StepView } from '../inputs/step-cache.ts';
 

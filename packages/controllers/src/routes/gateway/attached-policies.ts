@@ -1,4 +1,5 @@
-import { type GatewayRoute, type LabelSelector, labelSelectorTerms, matchesLabels, type Stored } from '@berth/api';
+import { type LabelSelector, labelSelectorTerms, matchesLabels, type Stored } from '@berth/api';
+import type { GatewayRoute } from '@berth/api/ingress';
 import type { AnyObject } from '../../controller.ts';
 import { objectKey } from '../../object-key.ts';
 import { annotationProblem } from '../annotations/controller-annotations.ts';

@@ -1,4 +1,5 @@
-import { type BackendTlsPolicy, gatewayResources, type RouteTarget, resources, type Stored } from '@berth/api';
+import { type RouteTarget, resources, type Stored } from '@berth/api';
+import { type BackendTlsPolicy, gatewayResources } from '@berth/api/ingress';
 import { type Fault, hasCertificate, namespaceOf, oldestFirst } from '../inputs/route-inputs.ts';
 import type { StepView } from '../inputs/step-cache.ts';
 import { isCoreKind } from './gateway-references.ts';

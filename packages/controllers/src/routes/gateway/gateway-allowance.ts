@@ -1,7 +1,6 @@
 import {
   accountedNamespace,
   addressPoolsKey,
-  type Gateway,
   gatewayOfService,
   isIpv4,
   loadBalancerPools,
@@ -13,6 +12,7 @@ import {
   type Service,
   type Stored,
 } from '@berth/api';
+import type { Gateway } from '@berth/api/ingress';
 import { objectKey, splitKey } from '../../object-key.ts';
 import { type Fault, systemNamespace } from '../inputs/route-inputs.ts';
 import type { StepView } from '../inputs/step-cache.ts';

@@ -1,4 +1,5 @@
-import { defaultEntranceName, type Gateway, type GatewayClass, type GatewayListener, type Stored } from '@berth/api';
+import type { Stored } from '@berth/api';
+import { defaultEntranceName, type Gateway, type GatewayClass, type GatewayListener } from '@berth/api/ingress';
 import {
   type EntranceEffects,
   entranceEffects,

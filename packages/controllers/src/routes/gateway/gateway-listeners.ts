@@ -1,14 +1,12 @@
+import type { HostPattern, RouteTable, Stored } from '@berth/api';
 import {
   type Gateway,
   type GatewayClass,
   type GatewayListener,
   gatewayGroup,
   gatewayResources,
-  type HostPattern,
   type ListenerSet,
-  type RouteTable,
-  type Stored,
-} from '@berth/api';
+} from '@berth/api/ingress';
 import { type CertificateRequest, orderObstacle } from '../certificates/certificate-requests.ts';
 import {
   certManagerAdvice,

@@ -1,15 +1,11 @@
+import { type LabelSelector, type Labels, labelSelectorTerms, matchesLabels, resources } from '@berth/api';
 import {
   type AllowedNamespaces,
   type GatewayReference,
   gatewayGroup,
   gatewayResources,
-  type LabelSelector,
-  type Labels,
-  labelSelectorTerms,
-  matchesLabels,
   type ReferenceGrant,
-  resources,
-} from '@berth/api';
+} from '@berth/api/ingress';
 import type { AnyObject } from '../../controller.ts';
 import { type Fault, namespaceOf, type RouteView } from '../inputs/route-inputs.ts';
 import type { StepView } from '../inputs/step-cache.ts';

@@ -1,4 +1,5 @@
-import { type GatewayReference, type GatewayRoute, gatewayResources, type HostPattern, type Stored } from '@berth/api';
+import type { HostPattern, Stored } from '@berth/api';
+import { type GatewayReference, type GatewayRoute, gatewayResources } from '@berth/api/ingress';
 import type { Resource } from '../../controller.ts';
 import { intersection } from '../inputs/host-patterns.ts';
 import type { Fault } from '../inputs/route-inputs.ts';

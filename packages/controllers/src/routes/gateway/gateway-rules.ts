@@ -1,11 +1,4 @@
 import {
-  type GatewayBackendReference,
-  type GatewayPathModifier,
-  type GatewayRoute,
-  type GatewayRouteFilter,
-  type GatewayRouteMatch,
-  type GatewayRouteRule,
-  type GatewayValueMatch,
   type PathMatch,
   type PathRewrite,
   type ProxyRoute,
@@ -18,6 +11,15 @@ import {
   type Stored,
   type ValueMatch,
 } from '@berth/api';
+import type {
+  GatewayBackendReference,
+  GatewayPathModifier,
+  GatewayRoute,
+  GatewayRouteFilter,
+  GatewayRouteMatch,
+  GatewayRouteRule,
+  GatewayValueMatch,
+} from '@berth/api/ingress';
 import { ruleExpressions, ruleFault, ruleLines } from '@berth/proxy';
 import { objectKey } from '../../object-key.ts';
 import { defaultEntrance } from '../entrances/entrances.ts';

@@ -1,4 +1,5 @@
-import { type Gateway, type GatewayClass, gatewayResources, type ListenerSet, type Stored } from '@berth/api';
+import type { Stored } from '@berth/api';
+import { type Gateway, type GatewayClass, gatewayResources, type ListenerSet } from '@berth/api/ingress';
 import { objectKey } from '../../object-key.ts';
 import { comparePrecedence, controllerName } from '../inputs/route-inputs.ts';
 import { namespaceExcess, noCost, sumOf } from '../inputs/route-meter.ts';

@@ -1,4 +1,5 @@
-import type { GatewayListener, GatewayReference, HostPattern } from '@berth/api';
+import type { HostPattern } from '@berth/api';
+import type { GatewayListener, GatewayReference } from '@berth/api/ingress';
 import type { AnyObject } from '../../controller.ts';
 import { everyHost, intersection } from '../inputs/host-patterns.ts';
 import { keyPairIn } from '../inputs/key-pair.ts';

@@ -1,4 +1,5 @@
-import { gatewayResources, resources } from '@berth/api';
+import { resources } from '@berth/api';
+import { gatewayResources } from '@berth/api/ingress';
 import type { Controller, View, Write } from '../../controller.ts';
 import { defaultIngressClassAnnotation } from '../entrances/entrances.ts';
 import { controllerName, ingressMode, systemNamespace } from '../inputs/route-inputs.ts';

@@ -6,8 +6,8 @@ import {
   type ProxyRoute,
   type RouteAction,
   type RouteFilter,
-  traefikAnnotationPrefix,
 } from '@berth/api';
+import { traefikAnnotationPrefix } from '@berth/api/ingress';
 import { AnnotationReader, sizeBytes } from '../annotations/annotation-reader.ts';
 import { nginxPrefix } from '../annotations/annotation-row.ts';
 import { type BasicAuthOptions, basicAuthOf, type ForwardAuthOptions, forwardAuthOf } from '../nginx/nginx-auth.ts';

@@ -1,4 +1,5 @@
-import { type IngressBackend, type RouteTarget, resources, type Service, traefikAnnotationPrefix } from '@berth/api';
+import { type IngressBackend, type RouteTarget, resources, type Service } from '@berth/api';
+import { traefikAnnotationPrefix } from '@berth/api/ingress';
 import { authDestination } from '../inputs/auth-destination.ts';
 import { namespaceOf, protocolOf, servicePort } from '../inputs/route-inputs.ts';
 import type { StepView } from '../inputs/step-cache.ts';

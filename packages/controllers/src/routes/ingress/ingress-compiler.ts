@@ -3,13 +3,13 @@ import {
   type HostPattern,
   type Ingress,
   type IngressClass,
-  ingressClassAnnotation,
   type ProxyRoute,
   type ProxyRule,
   type RouteTable,
   resources,
   type Stored,
 } from '@berth/api';
+import { ingressClassAnnotation } from '@berth/api/ingress';
 import { ruleExpressions, ruleFault, ruleLines } from '@berth/proxy';
 import { objectKey } from '../../object-key.ts';
 import { type CertificateRequest, orderObstacle } from '../certificates/certificate-requests.ts';

@@ -1,11 +1,5 @@
-import {
-  type HostPattern,
-  type Ingress,
-  ingressClassAnnotation,
-  type ProxyRoute,
-  type RouteAction,
-  type Stored,
-} from '@berth/api';
+import type { HostPattern, Ingress, ProxyRoute, RouteAction, Stored } from '@berth/api';
+import { ingressClassAnnotation } from '@berth/api/ingress';
 import type { IngressEntrance } from '../entrances/entrances.ts';
 import { everyHost } from '../inputs/host-patterns.ts';
 import type { RouteMeter } from '../inputs/route-meter.ts';

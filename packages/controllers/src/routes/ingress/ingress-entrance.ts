@@ -1,4 +1,5 @@
-import { given, type ProxyRoute, type RouteFilter, tlsAcmeAnnotation } from '@berth/api';
+import { given, type ProxyRoute, type RouteFilter } from '@berth/api';
+import { tlsAcmeAnnotation } from '@berth/api/ingress';
 import { type CertificateRequest, orderObstacle } from '../certificates/certificate-requests.ts';
 import { secretIssuer } from '../certificates/secret-issuers.ts';
 import { defaultCovers, entranceEffects, frontendSettings, withEffects } from '../entrances/entrance-effects.ts';

@@ -1,13 +1,5 @@
-import {
-  defaultEntranceName,
-  type HostPattern,
-  type HTTPIngressPath,
-  type IngressBackend,
-  literalPattern,
-  type PathMatch,
-  type PathRewrite,
-  type RouteAction,
-} from '@berth/api';
+import type { HostPattern, HTTPIngressPath, IngressBackend, PathMatch, PathRewrite, RouteAction } from '@berth/api';
+import { defaultEntranceName, literalPattern } from '@berth/api/ingress';
 import { nginxPrefix } from '../annotations/annotation-row.ts';
 import { everyHost, isWildcard } from '../inputs/host-patterns.ts';
 import type { StepView } from '../inputs/step-cache.ts';

@@ -1,12 +1,6 @@
-import {
-  type AuthDestination,
-  dnsAliasesOf,
-  gatewayResources,
-  type ReferenceGrant,
-  resources,
-  type Service,
-  type Stored,
-} from '@berth/api';
+import { type AuthDestination, resources, type Service, type Stored } from '@berth/api';
+import { gatewayResources, type ReferenceGrant } from '@berth/api/ingress';
+import { dnsAliasesOf } from '@berth/api/stack';
 import { objectKey } from '../../object-key.ts';
 import { namespaceOf, reachesAllPorts, servicePort, systemNamespace } from './route-inputs.ts';
 import { admitsNamespace } from './service-reach.ts';

@@ -1,4 +1,5 @@
-import { linearPattern, literalPattern, type PathMatch, patternSteps, patternTokens } from '@berth/api';
+import { linearPattern, type PathMatch, patternSteps, patternTokens } from '@berth/api';
+import { literalPattern } from '@berth/api/ingress';
 import { expressionStepsMax, ruleFault } from '@berth/proxy';
 import type { RouteMeter } from './route-meter.ts';
 

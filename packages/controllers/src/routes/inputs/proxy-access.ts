@@ -1,20 +1,15 @@
+import { type NetworkPolicy, type Node, networkSettings, networkSettingsKey, type Pod, resources } from '@berth/api';
+import { proxyNodes } from '@berth/api/ingress';
 import {
   type ConnectionEnd,
   enforcedPolicies,
-  type NetworkPolicy,
-  type Node,
-  networkSettings,
-  networkSettingsKey,
-  type Pod,
   type ProxyPeers,
   policyPodOf,
   policyVerdict,
-  proxyNodes,
   proxyPeer,
   proxyPodOf,
-  resources,
   selectedProxies,
-} from '@berth/api';
+} from '@berth/api/network-policy';
 import type { View } from '../../controller.ts';
 import { oncePerVersion } from '../../watch-filters.ts';
 import type { RouteProblem } from './route-inputs.ts';

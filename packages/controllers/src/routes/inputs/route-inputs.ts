@@ -2,7 +2,6 @@ import {
   type ApiObject,
   type ConfigMap,
   dnsZoneOf,
-  gatewayResources,
   type Kind,
   type NetworkSettings,
   networkSettings,
@@ -16,6 +15,7 @@ import {
   type ServicePort,
   type Stored,
 } from '@berth/api';
+import { gatewayResources } from '@berth/api/ingress';
 import type { AnyObject, KindView, Resource } from '../../controller.ts';
 import { compareAge, compareText, objectKey } from '../../object-key.ts';
 import { type KeyPair, keyPairIn } from './key-pair.ts';

@@ -7,11 +7,11 @@ import {
   type NetworkPolicyPort,
   networkSettings,
   networkSettingsKey,
-  policyExcesses,
   resources,
   type Service,
   type Stored,
 } from '@berth/api';
+import { policyExcesses } from '@berth/api/network-policy';
 import { objectKey } from '../../object-key.ts';
 import { namespaceOf, type RouteView } from './route-inputs.ts';
 import { comparedByValue, isListed, type Step, type StepView } from './step-cache.ts';

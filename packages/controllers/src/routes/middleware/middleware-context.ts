@@ -1,4 +1,5 @@
-import type { MiddlewareSpec, RouteFilter } from '@berth/api';
+import type { RouteFilter } from '@berth/api';
+import type { MiddlewareSpec } from '@berth/api/ingress';
 import type { RouteMeter } from '../inputs/route-meter.ts';
 import type { StepView } from '../inputs/step-cache.ts';
 

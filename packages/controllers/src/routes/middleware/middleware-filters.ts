@@ -1,4 +1,5 @@
-import { given, type MiddlewareSpec, middlewareDurationMs, type RouteFilter } from '@berth/api';
+import { given, type RouteFilter } from '@berth/api';
+import { type MiddlewareSpec, middlewareDurationMs } from '@berth/api/ingress';
 import { patternError } from '../inputs/path-patterns.ts';
 import { basicAuthFilters, forwardAuthFilters } from './middleware-authentication.ts';
 import type { MiddlewareContext, OptionsOf } from './middleware-context.ts';

@@ -1,17 +1,19 @@
 import {
   type ApiObject,
-  checkMiddlewareSpec,
   deepEqual,
-  emptyMiddleware,
   FieldErrorList,
   fieldErrorText,
-  type MiddlewareSpec,
-  middlewareObjectName,
   type RouteFilter,
-  type RouteMiddleware,
   resources,
   type Stored,
 } from '@berth/api';
+import {
+  checkMiddlewareSpec,
+  emptyMiddleware,
+  type MiddlewareSpec,
+  middlewareObjectName,
+  type RouteMiddleware,
+} from '@berth/api/ingress';
 import { objectKey } from '../../object-key.ts';
 import { middlewareResources, namespaceOf, oldestFirst } from '../inputs/route-inputs.ts';
 import type { StepView } from '../inputs/step-cache.ts';

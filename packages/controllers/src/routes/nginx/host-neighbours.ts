@@ -1,4 +1,5 @@
-import { type HostPattern, type Ingress, ingressClassAnnotation, resources, type Stored } from '@berth/api';
+import { type HostPattern, type Ingress, resources, type Stored } from '@berth/api';
+import { ingressClassAnnotation } from '@berth/api/ingress';
 import { objectKey } from '../../object-key.ts';
 import { AnnotationReader } from '../annotations/annotation-reader.ts';
 import { nginxPrefix } from '../annotations/annotation-row.ts';

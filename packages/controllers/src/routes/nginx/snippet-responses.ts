@@ -1,4 +1,5 @@
-import { literalPattern, type RedirectStatus, type RouteFilter } from '@berth/api';
+import type { RedirectStatus, RouteFilter } from '@berth/api';
+import { literalPattern } from '@berth/api/ingress';
 import { hasKnownVariables } from '../annotations/annotation-reader.ts';
 import type { Directive } from './nginx-syntax.ts';
 

@@ -1,13 +1,7 @@
-import {
-  type Pod,
-  proxiesWithoutHolding,
-  resources,
-  type ServicePort,
-  type ServicePortReference,
-  type Stored,
-  sleepStateOf,
-  targetPort,
-} from '@berth/api';
+import { type Pod, resources, type ServicePort, type ServicePortReference, type Stored } from '@berth/api';
+import { sleepStateOf } from '@berth/api/autoscaling';
+import { proxiesWithoutHolding } from '@berth/api/ingress';
+import { targetPort } from '@berth/api/rollout';
 import type { View } from '../../controller.ts';
 import { serviceNameLabel } from '../../endpoints/slice-labels.ts';
 import { type StoredWakeable, wakeablesBehind } from '../../wakeables.ts';

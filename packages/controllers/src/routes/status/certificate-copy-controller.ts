@@ -1,12 +1,5 @@
-import {
-  type Entrance,
-  type Gateway,
-  gatewayResources,
-  type HostPattern,
-  resources,
-  type Secret,
-  type Stored,
-} from '@berth/api';
+import { type HostPattern, resources, type Secret, type Stored } from '@berth/api';
+import { type Entrance, type Gateway, gatewayResources } from '@berth/api/ingress';
 import type { AnyObject, Controller, Plan, View, Write } from '../../controller.ts';
 import { objectKey } from '../../object-key.ts';
 import { dateRecheck, reasonToKeep } from '../certificates/certificate-problems.ts';

@@ -1,14 +1,5 @@
-import {
-  type Condition,
-  type Entrance,
-  formatTime,
-  type GatewayClass,
-  gatewayResources,
-  type IngressClass,
-  resources,
-  type Stored,
-  sameValue,
-} from '@berth/api';
+import { type Condition, formatTime, type IngressClass, resources, type Stored, sameValue } from '@berth/api';
+import { type Entrance, type GatewayClass, gatewayResources } from '@berth/api/ingress';
 import type { AnyObject, Controller, View } from '../../controller.ts';
 import { proxyInputs } from '../../proxy/proxy-addresses.ts';
 import { whenChanged } from '../../watch-filters.ts';

@@ -1,13 +1,12 @@
+import { type Condition, sameValue } from '@berth/api';
 import {
-  type Condition,
   degradedCondition,
   type GatewayParentStatus,
   type GatewayReference,
   gatewayGroup,
   gatewayResources,
   isProblemCondition,
-  sameValue,
-} from '@berth/api';
+} from '@berth/api/ingress';
 import { findCondition } from '../../conditions.ts';
 import type { AnyObject, Resource, Write } from '../../controller.ts';
 import type { ProxyAddresses } from '../../proxy/proxy-addresses.ts';

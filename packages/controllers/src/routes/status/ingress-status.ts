@@ -1,14 +1,5 @@
-import {
-  acmeObjectNames,
-  acmeSettingsOf,
-  given,
-  type Ingress,
-  type IngressState,
-  ingressStatusAnnotation,
-  resources,
-  type Stored,
-  sameValue,
-} from '@berth/api';
+import { given, type Ingress, resources, type Stored, sameValue } from '@berth/api';
+import { acmeObjectNames, acmeSettingsOf, type IngressState, ingressStatusAnnotation } from '@berth/api/ingress';
 import type { EventDraft, Write } from '../../controller.ts';
 import { requestsCertificates } from '../certificates/secret-issuers.ts';
 import { everyHost, isWildcard } from '../inputs/host-patterns.ts';

@@ -8,13 +8,12 @@ import {
   type ProxyRoute,
   type ProxyRule,
   type ProxyTlsHost,
-  proxyNodes,
   type RouteSource,
   type RouteTarget,
   resources,
   type ServicePortReference,
-  servingProxyOf,
 } from '@berth/api';
+import { proxyNodes, servingProxyOf } from '@berth/api/ingress';
 import type { View } from '../../controller.ts';
 import { certificateProblems } from '../certificates/certificate-problems.ts';
 import { coveringPatterns, ingressWildcardOf } from '../inputs/host-patterns.ts';

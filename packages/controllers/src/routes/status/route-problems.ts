@@ -1,12 +1,5 @@
-import {
-  agentLacks,
-  type Node,
-  proxiesWithoutHolding,
-  proxyNodes,
-  resources,
-  type ServicePortReference,
-  servingProxyOf,
-} from '@berth/api';
+import { agentLacks, type Node, resources, type ServicePortReference } from '@berth/api';
+import { proxiesWithoutHolding, proxyNodes, servingProxyOf } from '@berth/api/ingress';
 import { externalFailure, needsNewAgent, tlsFailure } from '@berth/proxy';
 import type { View } from '../../controller.ts';
 import type { ProxyAddresses } from '../../proxy/proxy-addresses.ts';

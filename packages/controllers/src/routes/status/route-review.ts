@@ -1,12 +1,5 @@
-import {
-  completed,
-  gatewayResources,
-  type Ingress,
-  type Kind,
-  PersistentMap,
-  type Resumable,
-  resources,
-} from '@berth/api';
+import { completed, type Ingress, type Kind, PersistentMap, type Resumable, resources } from '@berth/api';
+import { gatewayResources } from '@berth/api/ingress';
 import type { AnyObject, Resource } from '../../controller.ts';
 import { objectKey } from '../../object-key.ts';
 import { gatewayOf } from '../gateway/gateway-listeners.ts';

@@ -1,12 +1,5 @@
-import {
-  formatTime,
-  gatewayResources,
-  type Node,
-  networkSettingsKey,
-  resources,
-  type Stored,
-  servingProxyOf,
-} from '@berth/api';
+import { formatTime, type Node, networkSettingsKey, resources, type Stored } from '@berth/api';
+import { gatewayResources, servingProxyOf } from '@berth/api/ingress';
 import { type ClaimRecord, claimWrites } from '../../claim-record.ts';
 import type { AnyObject, Controller, Now, Plan, View, Write } from '../../controller.ts';
 import { servicesOfPod } from '../../endpoints/service-pods.ts';

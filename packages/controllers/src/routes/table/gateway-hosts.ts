@@ -1,4 +1,5 @@
-import { gatewayResources, type HostPattern, isInZone } from '@berth/api';
+import type { HostPattern } from '@berth/api';
+import { gatewayResources, isInZone } from '@berth/api/ingress';
 import { objectKey } from '../../object-key.ts';
 import { type CompiledGateway, compileGateway, type Listener } from '../gateway/gateway-listeners.ts';
 import type { CompiledRoute } from '../gateway/gateway-routes.ts';

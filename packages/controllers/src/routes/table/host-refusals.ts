@@ -1,4 +1,5 @@
-import { type HostPattern, isInZone, isReservedName, type PersistentMap } from '@berth/api';
+import type { HostPattern, PersistentMap } from '@berth/api';
+import { isInZone, isReservedName } from '@berth/api/ingress';
 import { type HostOwner, hasRight, hostRecordNames } from '../inputs/host-claims.ts';
 import { ingressWildcardOf, isWildcard } from '../inputs/host-patterns.ts';
 import { systemNamespace } from '../inputs/route-inputs.ts';

@@ -1,4 +1,5 @@
-import { type GatewayRoute, type ProxyCertificate, resources, type Stored } from '@berth/api';
+import { type ProxyCertificate, resources, type Stored } from '@berth/api';
+import type { GatewayRoute } from '@berth/api/ingress';
 import { objectKey } from '../../object-key.ts';
 import {
   type CompiledRoute,

@@ -1,13 +1,5 @@
-import {
-  acmeObjectNames,
-  completed,
-  gatewayResources,
-  type PendingChallenge,
-  PersistentMap,
-  type PublicHost,
-  type RouteTable,
-  type RouteTableEntry,
-} from '@berth/api';
+import { completed, PersistentMap, type RouteTable, type RouteTableEntry } from '@berth/api';
+import { acmeObjectNames, gatewayResources, type PendingChallenge, type PublicHost } from '@berth/api/ingress';
 import type { AnyObject } from '../../controller.ts';
 import type { RouteCompiler, ServiceAddress } from '../../proxy/proxy-service-controller.ts';
 import { type CertificateRequest, mergedRequests } from '../certificates/certificate-requests.ts';

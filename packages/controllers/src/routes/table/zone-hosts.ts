@@ -1,14 +1,5 @@
-import {
-  deepEqual,
-  type HostPattern,
-  isInZone,
-  isPrivateRange,
-  isReservedName,
-  PersistentMap,
-  type PublicHost,
-  type PublicRoute,
-  type RouteTableEntry,
-} from '@berth/api';
+import { deepEqual, type HostPattern, isPrivateRange, PersistentMap, type RouteTableEntry } from '@berth/api';
+import { isInZone, isReservedName, type PublicHost, type PublicRoute } from '@berth/api/ingress';
 import type { EntranceSettings } from '../entrances/entrances.ts';
 import { coveringPatterns, isWildcard } from '../inputs/host-patterns.ts';
 import { dnsZone } from '../inputs/route-inputs.ts';

@@ -1,9 +1,6 @@
+import type { HostPattern, HTTPIngressPath, Ingress, PathMatch } from '@berth/api';
 import {
-  type HostPattern,
-  type HTTPIngressPath,
-  type Ingress,
   literalPattern,
-  type PathMatch,
   parseRequestMatch,
   type RequestMatch,
   refusedRouterAnnotation,
@@ -12,7 +9,7 @@ import {
   traefikFlag,
   usualEntryPoint,
   wholeTextPattern,
-} from '@berth/api';
+} from '@berth/api/ingress';
 import { ruleFault } from '@berth/proxy';
 import { entranceOf } from '../entrances/entrances.ts';
 import { everyHost } from '../inputs/host-patterns.ts';

@@ -1,11 +1,5 @@
-import {
-  given,
-  type RouteAffinity,
-  type RouteTarget,
-  type Service,
-  traefikAnnotationPrefix,
-  traefikFlag,
-} from '@berth/api';
+import { given, type RouteAffinity, type RouteTarget, type Service } from '@berth/api';
+import { traefikAnnotationPrefix, traefikFlag } from '@berth/api/ingress';
 import { objectKey } from '../../object-key.ts';
 
 const prefix = `${traefikAnnotationPrefix}service.`;

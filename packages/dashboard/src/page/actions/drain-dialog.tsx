@@ -1,4 +1,5 @@
-import { type DrainItem, type NodeMaintenanceStatus, snapshotText } from '@berth/api';
+import type { DrainItem, NodeMaintenanceStatus } from '@berth/api/maintenance';
+import { snapshotText } from '@berth/api/volume-copy';
 import { drainStatus, isUnmanaged, podsToMove, startDrain, stopDrain, volumesOnlyOn } from '@berth/client';
 import { counted } from '@berth/scenario';
 import { type ReactElement, useState } from 'react';

@@ -1,12 +1,11 @@
+import type { HorizontalPodAutoscaler, Stored } from '@berth/api';
 import {
-  type HorizontalPodAutoscaler,
   metricTexts,
   readScalingDecisions,
-  type Stored,
   scaledToZeroCondition,
   scalingDecisionsAnnotation,
   scalingDecisionText,
-} from '@berth/api';
+} from '@berth/api/autoscaling';
 import type { ReactElement } from 'react';
 import { useClock } from '../cluster/viewing.ts';
 import { ageText } from '../model/amount-text.ts';

@@ -1,4 +1,4 @@
-import type { HealthResponse } from '@berth/api';
+import type { HealthResponse } from '@berth/api/health';
 import type { ReactElement } from 'react';
 import { useApiQuery } from '../cluster/use-api-query.ts';
 import { useViewing } from '../cluster/viewing.ts';

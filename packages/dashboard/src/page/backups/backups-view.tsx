@@ -1,15 +1,13 @@
+import { formatDuration, type PersistentVolumeClaim, type Stored } from '@berth/api';
 import {
   type Backup,
   type BackupSchedule,
   type BackupTarget,
   clusterBackupNamespace,
-  formatDuration,
-  type HealthResponse,
   mayUseTarget,
   nextBackupTime,
-  type PersistentVolumeClaim,
-  type Stored,
-} from '@berth/api';
+} from '@berth/api/backup';
+import type { HealthResponse } from '@berth/api/health';
 import { counted } from '@berth/scenario';
 import { type ReactElement, useState } from 'react';
 import { emptyText, useListable } from '../cluster/listable.ts';

@@ -1,11 +1,10 @@
+import type { PersistentVolumeClaim, Stored } from '@berth/api';
 import {
   type BackupSchedule,
-  type PersistentVolumeClaim,
   restoreErrorAnnotation,
   restoreFromAnnotation,
   restoreProgressAnnotation,
-  type Stored,
-} from '@berth/api';
+} from '@berth/api/backup';
 import type { ReactElement } from 'react';
 import { emptyText } from '../cluster/listable.ts';
 import type { Objects } from '../cluster/object-source.ts';

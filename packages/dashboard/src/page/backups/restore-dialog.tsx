@@ -1,14 +1,12 @@
+import type { Namespace, PersistentVolumeClaim, Pod } from '@berth/api';
 import {
   type BackupContents,
   type CopyCaveats,
   hasBackupName,
-  type Namespace,
-  type PersistentVolumeClaim,
-  type Pod,
   qualifiedBackupName,
   restoreWarnings,
   type StoredBackup,
-} from '@berth/api';
+} from '@berth/api/backup';
 import { type ReactElement, useState } from 'react';
 import { Confirmation, ConsequenceList } from '../actions/confirmation.tsx';
 import { apiRequest } from '../cluster/api-request.ts';

@@ -5,7 +5,7 @@ import {
   isBackupFinished,
   qualifiedBackupName,
   type StoredBackup,
-} from '@berth/api';
+} from '@berth/api/backup';
 import { counted } from '@berth/scenario';
 import { type ReactElement, useState } from 'react';
 import { apiRequest } from '../cluster/api-request.ts';

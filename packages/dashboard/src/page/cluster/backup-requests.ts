@@ -1,13 +1,12 @@
+import { formatTime, type PersistentVolumeClaim } from '@berth/api';
 import {
   type BackupContents,
   clusterBackupNamespace,
-  formatTime,
-  type PersistentVolumeClaim,
   requestRestore,
   restoreFromAnnotation,
   restoreSourceOf,
   withoutVolumeState,
-} from '@berth/api';
+} from '@berth/api/backup';
 import { collectionPath, objectPath } from '../model/api-kind.ts';
 import { apiRequest } from './api-request.ts';
 import { clientAt } from './restore.ts';

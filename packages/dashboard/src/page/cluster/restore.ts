@@ -1,5 +1,5 @@
+import { ApiFailure } from '@berth/api';
 import {
-  ApiFailure,
   type ComparedObject,
   earlierRestoreWarning,
   findObject,
@@ -9,7 +9,7 @@ import {
   type RestoreClient,
   restoreObstacle,
   writeRestoration,
-} from '@berth/api';
+} from '@berth/api/backup';
 import { jsonClient } from './json-client.ts';
 
 export function clientAt(at?: string): RestoreClient {

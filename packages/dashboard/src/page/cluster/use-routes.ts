@@ -1,4 +1,5 @@
-import { type Gateway, type GatewayRoute, gatewayResources, type Ingress } from '@berth/api';
+import type { Ingress } from '@berth/api';
+import { type Gateway, type GatewayRoute, gatewayResources } from '@berth/api/ingress';
 import { useMemo } from 'react';
 import { objectRoute } from '../model/api-kind.ts';
 import { byName } from '../model/fleet.ts';

@@ -1,11 +1,11 @@
 import './graphs.css';
 import type {
-  CanaryStatus,
   HistoryFrame,
   RevisionHistoryResponse,
   RouteHistoryResponse,
   UsageHistoryResponse,
-} from '@berth/api';
+} from '@berth/api/health';
+import type { CanaryStatus } from '@berth/api/rollout';
 import { type ReactElement, useId, useMemo, useState } from 'react';
 import { type QueryResult, useApiQuery } from '../cluster/use-api-query.ts';
 import { useViewing } from '../cluster/viewing.ts';

@@ -1,4 +1,4 @@
-import type { Consumer, ConsumersResponse } from '@berth/api';
+import type { Consumer, ConsumersResponse } from '@berth/api/health';
 import { type ReactElement, useState } from 'react';
 import { useApiQuery } from '../cluster/use-api-query.ts';
 import { useViewing } from '../cluster/viewing.ts';

@@ -1,5 +1,5 @@
 import 'uplot/dist/uPlot.min.css';
-import type { RolloutMark } from '@berth/api';
+import type { RolloutMark } from '@berth/api/health';
 import uPlot from 'uplot';
 import { type Chart, clockText, type Line, tickText, type Unit } from '../model/charts.ts';
 

@@ -1,4 +1,5 @@
-import type { Drill, Stored } from '@berth/api';
+import type { Stored } from '@berth/api';
+import type { Drill } from '@berth/api/drill';
 import type { ReactElement } from 'react';
 import { useCan } from '../cluster/permissions.ts';
 import { useClock, useObjectsAt } from '../cluster/viewing.ts';

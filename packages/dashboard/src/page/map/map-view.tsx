@@ -1,4 +1,5 @@
-import { type HealthResponse, nodeProblems, type SiteNetwork, type SitePathState, siteNetworkPath } from '@berth/api';
+import { type SiteNetwork, type SitePathState, siteNetworkPath } from '@berth/api';
+import { type HealthResponse, nodeProblems } from '@berth/api/health';
 import { counted } from '@berth/scenario';
 import { type ReactElement, useMemo } from 'react';
 import { usePermissions } from '../cluster/permissions.ts';

@@ -1,4 +1,4 @@
-import { type HealthProblem, subjectText } from '@berth/api';
+import { type HealthProblem, subjectText } from '@berth/api/health';
 import { counted } from '@berth/scenario';
 import type { ReactElement } from 'react';
 import { problemTarget } from '../model/problems.ts';

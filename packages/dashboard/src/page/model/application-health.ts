@@ -1,4 +1,4 @@
-import type { HealthProblem } from '@berth/api';
+import type { HealthProblem } from '@berth/api/health';
 import type { Application, Replica } from './applications.ts';
 import type { Condition } from './health.ts';
 import { podProblemText } from './pod-problem.ts';

@@ -1,13 +1,13 @@
-import {
-  type ApiObject,
-  type HorizontalPodAutoscaler,
-  type LabelSelector,
-  type Pod,
-  type PodTemplateSpec,
-  type Service,
-  type Stored,
-  wakingAutoscaler,
+import type {
+  ApiObject,
+  HorizontalPodAutoscaler,
+  LabelSelector,
+  Pod,
+  PodTemplateSpec,
+  Service,
+  Stored,
 } from '@berth/api';
+import { wakingAutoscaler } from '@berth/api/autoscaling';
 import type { ObjectOf } from '../cluster/kinds.ts';
 import { byName } from './fleet.ts';
 import { type Condition, type Health, healths, podCondition } from './health.ts';

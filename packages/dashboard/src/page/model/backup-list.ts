@@ -1,4 +1,4 @@
-import { type Backup, type BackupSchedule, type StoredBackup, storedBackupNote } from '@berth/api';
+import { type Backup, type BackupSchedule, type StoredBackup, storedBackupNote } from '@berth/api/backup';
 import type { Condition } from './health.ts';
 
 /** A backup in a target, or a Backup object that has not stored one. */

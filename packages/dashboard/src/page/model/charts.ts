@@ -6,7 +6,7 @@ import {
   type UsageColumn,
   type UsageHistoryResponse,
   usageHistoryPath,
-} from '@berth/api';
+} from '@berth/api/health';
 import { byteText } from './amount-text.ts';
 
 /** What a set of usage charts describes. `resource` may have its group (`deployments.apps`) or not. */

@@ -1,4 +1,5 @@
-import { type HealthProblem, type Node, nodeProblems, type Pod, standalonePodProblems } from '@berth/api';
+import type { Node, Pod } from '@berth/api';
+import { type HealthProblem, nodeProblems, standalonePodProblems } from '@berth/api/health';
 import type { Route } from './route.ts';
 
 /** The server evaluates only the present. For a past time, the same rules run here on that time's nodes and pods. */

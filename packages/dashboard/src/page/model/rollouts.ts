@@ -7,11 +7,10 @@ import {
   type Pod,
   type PodTemplateSpec,
   type ReplicaSet,
-  type RolloutStatus,
-  rolloutStatusOf,
   type StatefulSet,
   type Stored,
 } from '@berth/api';
+import { type RolloutStatus, rolloutStatusOf } from '@berth/api/rollout';
 import { type Replica, replicaOf } from './applications.ts';
 import { byName } from './fleet.ts';
 import { podProblemText } from './pod-problem.ts';

@@ -1,17 +1,12 @@
+import { formatDuration, type Ingress, type IngressBackend, parseTime, type Service, type Stored } from '@berth/api';
 import {
   degradedCondition,
-  formatDuration,
   type Gateway,
   type GatewayRoute,
-  type Ingress,
-  type IngressBackend,
   ingressStatusOf,
   isProblemCondition,
-  parseTime,
   type RouteCertificate,
-  type Service,
-  type Stored,
-} from '@berth/api';
+} from '@berth/api/ingress';
 import type { Condition } from './health.ts';
 
 export interface RouteBackend {

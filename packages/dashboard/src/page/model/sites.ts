@@ -1,16 +1,13 @@
 import {
   areNodesSites,
-  type HealthProblem,
-  type HealthState,
   type Node,
   regionLabel,
-  type ServerHealth,
   type SitePath,
   type SitePathState,
   type Stored,
-  worstState,
   zoneOfNode,
 } from '@berth/api';
+import { type HealthProblem, type HealthState, type ServerHealth, worstState } from '@berth/api/health';
 import { byName } from './fleet.ts';
 import { type Condition, type Health, nodeCondition } from './health.ts';
 

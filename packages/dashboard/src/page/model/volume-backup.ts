@@ -1,20 +1,22 @@
 import {
-  backupExcludeAnnotation,
   formatDuration,
-  hostDirectoriesOf,
-  isPinClaim,
   isStandbyOlderThanRestore,
-  lastBackupBytesAnnotation,
-  lastBackupErrorAnnotation,
-  lastBackupInconsistencyAnnotation,
-  lastBackupOf,
-  lastHostBackupOf,
   type PersistentVolumeClaim,
   parseTime,
   standbyCondition,
   standbyRequestOf,
   standbyTimeMs,
 } from '@berth/api';
+import {
+  backupExcludeAnnotation,
+  hostDirectoriesOf,
+  isPinClaim,
+  lastBackupBytesAnnotation,
+  lastBackupErrorAnnotation,
+  lastBackupInconsistencyAnnotation,
+  lastBackupOf,
+  lastHostBackupOf,
+} from '@berth/api/backup';
 import type { Condition } from './health.ts';
 
 /** The backup state of a claim. Its `label` is a short text such as `3h ago` or `No backup`. */

@@ -1,6 +1,4 @@
 import {
-  acmeObjectNames,
-  acmeSettingsOf,
   addressPoolAnnotation,
   addressPoolsKey,
   type ConfigMap,
@@ -10,6 +8,7 @@ import {
   networkSettingsKey,
   type Service,
 } from '@berth/api';
+import { acmeObjectNames, acmeSettingsOf } from '@berth/api/ingress';
 import { counted } from '@berth/scenario';
 import type { ReactElement } from 'react';
 import { emptyText, useListable } from '../cluster/listable.ts';

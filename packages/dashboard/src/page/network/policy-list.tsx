@@ -1,12 +1,5 @@
-import {
-  formatDuration,
-  labelSelectorTerms,
-  type NetworkPolicy,
-  type PolicyStatusReport,
-  policyNodeText,
-  policyStatusPath,
-  printLabelRequirements,
-} from '@berth/api';
+import { formatDuration, labelSelectorTerms, type NetworkPolicy, printLabelRequirements } from '@berth/api';
+import { type PolicyStatusReport, policyNodeText, policyStatusPath } from '@berth/api/network-policy';
 import { counted } from '@berth/scenario';
 import type { ReactElement } from 'react';
 import { emptyText, useListable } from '../cluster/listable.ts';

@@ -1,3 +1,4 @@
+import type { Service } from '@berth/api';
 import {
   attemptTexts,
   canReachPath,
@@ -7,9 +8,8 @@ import {
   type ReachReport,
   reachResultText,
   reportedEndText,
-  type Service,
   verdictTexts,
-} from '@berth/api';
+} from '@berth/api/network-policy';
 import { type ReactElement, useId, useState } from 'react';
 import { apiRequest } from '../cluster/api-request.ts';
 import { useListable } from '../cluster/listable.ts';

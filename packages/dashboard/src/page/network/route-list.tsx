@@ -1,4 +1,4 @@
-import { type RouteCertificateList, routeCertificatesPath } from '@berth/api';
+import { type RouteCertificateList, routeCertificatesPath } from '@berth/api/ingress';
 import type { ReactElement } from 'react';
 import { emptyText } from '../cluster/listable.ts';
 import type { Objects } from '../cluster/object-source.ts';

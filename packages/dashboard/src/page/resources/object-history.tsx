@@ -1,4 +1,5 @@
-import { type ChangeRecord, type ComparedObject, restoreObstacle } from '@berth/api';
+import type { ChangeRecord } from '@berth/api';
+import { type ComparedObject, restoreObstacle } from '@berth/api/backup';
 import { type ReactElement, useMemo, useState } from 'react';
 import { useCan } from '../cluster/permissions.ts';
 import { useViewing } from '../cluster/viewing.ts';

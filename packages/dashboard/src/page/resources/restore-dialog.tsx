@@ -1,4 +1,4 @@
-import { type Restoration, restoredState } from '@berth/api';
+import { type Restoration, restoredState } from '@berth/api/backup';
 import { type ReactElement, useEffect, useState } from 'react';
 import { applyRestore, planRestore } from '../cluster/restore.ts';
 import { comparedYaml, isSecret } from '../model/object-yaml.ts';

@@ -1,4 +1,10 @@
-import { type CanaryStatus, canaryStepText, type RolloutStatus, revisionCells, revisionColumns } from '@berth/api';
+import {
+  type CanaryStatus,
+  canaryStepText,
+  type RolloutStatus,
+  revisionCells,
+  revisionColumns,
+} from '@berth/api/rollout';
 import { actOnRollout, type DeploymentName, type RolloutAction } from '@berth/client';
 import type { ReactElement } from 'react';
 import { jsonClient } from '../cluster/json-client.ts';

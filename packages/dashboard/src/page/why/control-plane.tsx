@@ -1,4 +1,4 @@
-import type { ServerHealth } from '@berth/api';
+import type { ServerHealth } from '@berth/api/health';
 import type { ReactElement } from 'react';
 import { useApiQuery } from '../cluster/use-api-query.ts';
 import type { Health } from '../model/health.ts';

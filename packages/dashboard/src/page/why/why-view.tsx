@@ -1,4 +1,5 @@
-import { formatAge, type HealthProblem, type HealthResponse, subjectText } from '@berth/api';
+import { formatAge } from '@berth/api';
+import { type HealthProblem, type HealthResponse, subjectText } from '@berth/api/health';
 import { type ReactElement, useMemo } from 'react';
 import { type ObjectOf, pathOfKind } from '../cluster/kinds.ts';
 import { useApiQuery } from '../cluster/use-api-query.ts';

@@ -1,6 +1,8 @@
 import { hash } from 'node:crypto';
 import { join, relative } from 'node:path';
-import { isSnapshotDirectory, type Pod, savedHostDirectory } from '@berth/api';
+import type { Pod } from '@berth/api';
+import { savedHostDirectory } from '@berth/api/backup';
+import { isSnapshotDirectory } from '@berth/api/volume-copy';
 import { messageOf } from '@berth/world';
 import type { HostCommands } from '../../host/host-commands.ts';
 import type { Log } from '../../logging/log.ts';

@@ -1,13 +1,13 @@
 import { basename, dirname } from 'node:path';
+import type { Pod } from '@berth/api';
+import { usesHostDirectory } from '@berth/api/backup';
 import {
   type CloneTask,
   isSnapshotDirectory,
-  type Pod,
   type SnapshotPart,
   type SnapshotTask,
   snapshotPartsDirectory,
-  usesHostDirectory,
-} from '@berth/api';
+} from '@berth/api/volume-copy';
 import type { HostCommands } from '../../host/host-commands.ts';
 import { flush } from '../copy/rsync.ts';
 import type { DirectoryQuota } from '../directory-quota.ts';

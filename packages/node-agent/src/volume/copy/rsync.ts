@@ -1,7 +1,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import type { Duplex, Readable, Writable } from 'node:stream';
-import type { TaskProgress } from '@berth/api';
+import type { TaskProgress } from '@berth/api/backup';
 import { type ChannelEnd, channel, drained } from '@berth/wire';
 import type { Timers } from '@berth/world';
 import type { HostCommands } from '../../host/host-commands.ts';

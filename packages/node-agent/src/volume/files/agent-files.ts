@@ -1,7 +1,7 @@
 import { constants } from 'node:fs';
 import { chmod, lchown, mkdir, open, readdir, readFile, rename, rmdir, unlink } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import type { FileAttributes } from '@berth/api';
+import type { FileAttributes } from '@berth/api/stack';
 import { undefinedIfMissing } from '../../host/missing-file.ts';
 import { ignoring } from './open-path.ts';
 

@@ -1,10 +1,5 @@
-import {
-  anonymousVolumeAnnotation,
-  behavesAsDocker,
-  type PersistentVolumeClaim,
-  type Pod,
-  volumeNameAnnotation,
-} from '@berth/api';
+import type { PersistentVolumeClaim, Pod } from '@berth/api';
+import { anonymousVolumeAnnotation, behavesAsDocker, volumeNameAnnotation } from '@berth/api/stack';
 import { makeDirectory } from './agent-files.ts';
 import { OpenPath } from './open-path.ts';
 

@@ -1,4 +1,5 @@
-import { checkDnsSubdomain, isSnapshotDirectory } from '@berth/api';
+import { checkDnsSubdomain } from '@berth/api';
+import { isSnapshotDirectory } from '@berth/api/volume-copy';
 import { listNames, removeFile, renameEntry } from '../files/agent-files.ts';
 import type { PodDirectories } from '../pod-directories.ts';
 import { readRecord, recordPath, withRecord } from './directory-records.ts';

@@ -1,6 +1,6 @@
 import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { isSnapshotDirectory } from '@berth/api';
+import { isSnapshotDirectory } from '@berth/api/volume-copy';
 import { KeyedMutex, writeFileAtomically } from '@berth/world';
 import { makeDirectory, readText, removeFileDurably } from '../files/agent-files.ts';
 import { ignoring, OpenPath } from '../files/open-path.ts';

@@ -1,4 +1,5 @@
-import { type ProxyEndpoints, type ProxySectionEntry, proxySection, type SectionEntries } from '@berth/api';
+import type { SectionEntries } from '@berth/api';
+import { type ProxyEndpoints, type ProxySectionEntry, proxySection } from '@berth/api/ingress';
 import { agentParts } from '@berth/node-agent';
 import type { World } from '@berth/world';
 import { sleeperName } from '../scenario/scenario.ts';

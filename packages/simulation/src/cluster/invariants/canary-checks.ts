@@ -1,4 +1,5 @@
-import { isAborted as hasAbortMark, resources, zoneLabel } from '@berth/api';
+import { resources, zoneLabel } from '@berth/api';
+import { isAborted as hasAbortMark } from '@berth/api/rollout';
 import { agentParts } from '@berth/node-agent';
 import type { Cluster } from '../hosts/cluster.ts';
 import { failingRelease } from '../scenario/scenario.ts';

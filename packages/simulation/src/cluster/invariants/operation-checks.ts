@@ -1,4 +1,5 @@
-import { awaitsRestore, resources, resumeFailedCondition, standbyCondition, standbyGroupCondition } from '@berth/api';
+import { resources, standbyCondition, standbyGroupCondition } from '@berth/api';
+import { awaitsRestore, resumeFailedCondition } from '@berth/api/backup';
 import { databaseVolumes } from '../volumes/database.ts';
 import type { VolumeWorld } from '../volumes/volume-world.ts';
 import type { Expectation } from './convergence.ts';

@@ -1,19 +1,21 @@
 import {
-  type Backup,
   failoverFromAnnotation,
-  hasUnwrittenObjects,
   type LocalVolumeLocation,
   localVolumeLocation,
   type PersistentVolume,
   resources,
+  type Stored,
+  standbyCondition,
+  volumeHistoryOf,
+} from '@berth/api';
+import {
+  type Backup,
+  hasUnwrittenObjects,
   restoredAnnotation,
   restoreSourceOf,
   restoringAnnotation,
-  type Stored,
-  standbyCondition,
-  volumeCopiesOf,
-  volumeHistoryOf,
-} from '@berth/api';
+} from '@berth/api/backup';
+import { volumeCopiesOf } from '@berth/api/volume-copy';
 import type { Network } from '../machine/network.ts';
 import { consistentCopies, databaseVolumes } from '../volumes/database.ts';
 import type { Mount } from '../volumes/node-disk.ts';

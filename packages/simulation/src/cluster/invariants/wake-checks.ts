@@ -1,4 +1,4 @@
-import { holdSecondsMax } from '@berth/api';
+import { holdSecondsMax } from '@berth/api/autoscaling';
 import type { Cluster } from '../hosts/cluster.ts';
 import { sleeperName } from '../scenario/scenario.ts';
 import type { Observer } from './observer.ts';

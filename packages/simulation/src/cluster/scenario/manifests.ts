@@ -1,4 +1,6 @@
-import { dockerBehaviorAnnotation, hostnameLabel, ingressMetrics, type Kind, resources, zoneLabel } from '@berth/api';
+import { hostnameLabel, type Kind, resources, zoneLabel } from '@berth/api';
+import { ingressMetrics } from '@berth/api/autoscaling';
+import { dockerBehaviorAnnotation } from '@berth/api/stack';
 import type { Database, Workload } from './scenario.ts';
 
 export interface Manifest {

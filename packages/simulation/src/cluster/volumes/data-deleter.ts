@@ -1,4 +1,5 @@
-import { ApiError, type DeletedVolume, given, type Kind, type LocalVolumeLocation, resources } from '@berth/api';
+import { ApiError, given, type Kind, type LocalVolumeLocation, resources } from '@berth/api';
+import type { DeletedVolume } from '@berth/api/backup';
 import { reattachClaim } from '@berth/control-plane';
 import { agentParts } from '@berth/node-agent';
 import type { Registry, WriteContext } from '@berth/registry';

@@ -1,7 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
 import {
-  type Backup,
-  type BackupVolume,
   type LocalVolumeLocation,
   localVolumeLocation,
   type PersistentVolume,
@@ -9,9 +7,9 @@ import {
   resources,
   type Stored,
   standbyCondition,
-  type VolumeCopies,
-  volumeCopiesOf,
 } from '@berth/api';
+import type { Backup, BackupVolume } from '@berth/api/backup';
+import { type VolumeCopies, volumeCopiesOf } from '@berth/api/volume-copy';
 import type { ObjectChange } from '@berth/registry';
 import { appOf, conditionOf, type StoredPod, type StoredState } from '../invariants/stored-state.ts';
 import { databaseClaims, databaseName } from '../scenario/scenario.ts';

@@ -1,4 +1,5 @@
-import { ApiError, backupPauseSecondsOf, type Pod, podClaims, type ResticTask } from '@berth/api';
+import { ApiError, type Pod, podClaims, type ResticTask } from '@berth/api';
+import { backupPauseSecondsOf } from '@berth/api/backup';
 import { agentParts } from '@berth/node-agent';
 import { KeyedMutex } from '@berth/world';
 import { writeDirectory } from './model-space.ts';

@@ -1,4 +1,5 @@
-import { type Backup, isRestoreFinished, resources, restoreSourceOf, type Stored } from '@berth/api';
+import { resources, type Stored } from '@berth/api';
+import { type Backup, isRestoreFinished, restoreSourceOf } from '@berth/api/backup';
 import { type BackupContext, expireBackups, type ObjectWriter } from '@berth/control-plane';
 import { consistentCopies } from './database.ts';
 import type { VolumeWorld } from './volume-world.ts';

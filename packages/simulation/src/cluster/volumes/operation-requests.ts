@@ -1,13 +1,10 @@
+import { failoverFromAnnotation, type Kind, moveToAnnotation, resources } from '@berth/api';
 import {
-  failoverFromAnnotation,
   hasUnwrittenObjects,
   isRestoreSwitched,
-  type Kind,
-  moveToAnnotation,
   objectsWrittenAnnotation,
   type RestoreSource,
-  resources,
-} from '@berth/api';
+} from '@berth/api/backup';
 import type { Registry, WriteContext } from '@berth/registry';
 import type { Cluster } from '../hosts/cluster.ts';
 import type { StoredState } from '../invariants/stored-state.ts';

@@ -1,4 +1,4 @@
-import type { Backup } from '@berth/api';
+import type { Backup } from '@berth/api/backup';
 import {
   type BackupContext,
   type Core,
