@@ -95,7 +95,7 @@ export function stackOf(given: Conversion): Stack {
   const services = [...(project.isComplete ? project.services : [])].map(([name, fields]) => ({ name, fields }));
   if (services.length === 0 && project.isComplete)
     problems.error(project.top.at('services'), `expected at least one service, got none${profileHint(conversion)}`);
-  for (const { fields } of services) checkKeys(fields.value, serviceKeys, problems);
+  for (const { fields } of services) checkKeys(fields.value, serviceKeys, problems, 'services');
   const groups = groupsOf(services);
   const storage = new StackStorage(groups, conversion);
   const builds = buildPlans(services, conversion);
@@ -276,7 +276,7 @@ function checkProjectKeys({ problems, project }: Conversion): void {
     const members: Fields | undefined = project.top.fields(section);
     for (const name of members?.names ?? []) {
       const member = members?.fields(name);
-      if (member !== undefined) checkKeys(member.value, table, problems);
+      if (member !== undefined) checkKeys(member.value, table, problems, section);
     }
   }
 }

@@ -59,7 +59,7 @@ export function namedVolume({ at, source: key, subPath }: NamedMount, storage: S
       [volumeNameAnnotation]: dockerName,
     };
     // Docker refuses `driver_opts.size` on most file systems, so a file that both run needs the extension.
-    const bytes = volume?.bytes(sizeKey) ?? volume?.fields('driver_opts')?.bytes('size');
+    const bytes = volume?.size(sizeKey, 2 ** 20) ?? volume?.fields('driver_opts')?.bytes('size');
     storage.claims.set(claimName, claimOf(claimName, conversion, { annotations, bytes }));
   } else {
     const message = `the claim ${claimName} does not belong to this stack: it is used as if it had \`external: true\``;

@@ -104,7 +104,7 @@ export function declaredRoutes(fields: Fields): readonly DeclaredRoute[] {
 }
 
 function limitsOf(long: Fields): Readonly<Record<string, string>> {
-  const [seconds, bytes] = [long.seconds('timeout'), long.bytes('max_upload')];
+  const [seconds, bytes] = [long.seconds('timeout'), long.size('max_upload', 2 ** 14)];
   if (seconds !== undefined && (seconds < 1 || seconds > 86_400))
     long.error('timeout', `expected a duration from 1s to 24h, got ${describeValue(long.find('timeout'))}`);
   if (bytes !== undefined && bytes < 0)

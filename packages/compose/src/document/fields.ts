@@ -73,6 +73,15 @@ export class Fields {
     return this.#parsed(name, parseBytes, 'a size such as 512m');
   }
 
+  /** Like `bytes`, but a positive number below `plausibleBytes` needs a unit, which was probably forgotten. */
+  size(name: string, plausibleBytes: number): number | undefined {
+    const bytes = this.bytes(name);
+    const count = bytes === undefined ? 0 : Number(this.text(name));
+    return count > 0 && count < plausibleBytes
+      ? this.error(name, `expected a size with a unit, such as ${count}m or ${count}g, got ${count} bytes`)
+      : bytes;
+  }
+
   seconds(name: string): number | undefined {
     return this.#parsed(name, parseSeconds, 'a duration such as 1m30s');
   }

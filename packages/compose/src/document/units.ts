@@ -2,15 +2,15 @@ import { parseDurationMs } from '@berth/api';
 
 /** Parsers for sizes, durations, booleans and numbers. Each returns undefined for invalid input. */
 
-const byteUnits: Readonly<Record<string, number>> = { '': 1, b: 1, k: 2 ** 10, m: 2 ** 20, g: 2 ** 30, t: 2 ** 40 };
+const byteUnits: Readonly<Record<string, number>> = { '': 1, k: 2 ** 10, m: 2 ** 20, g: 2 ** 30, t: 2 ** 40 };
 
-/** `512m`, `1.5gb`, `64KiB`, `1048576`. As in Docker, all units are powers of 1,024. */
+/** `512m`, `1.5gb`, `64KiB`, `20Gi`, `1048576`. As in Docker, all units are powers of 1,024. */
 export function parseBytes(text: string): number | undefined {
   // Both -1 and 0 mean unlimited.
   if (text === '-1') return 0;
-  const [, count, unit = ''] = /^(\d+(?:\.\d+)?) ?(?:([bkmgt]?)|([kmgt])i?b)$/i.exec(text.trim()) ?? [];
+  const [, count, unit = ''] = /^(\d+(?:\.\d+)?) ?(?:([kmgt])i?)?b?$/i.exec(text.trim()) ?? [];
   if (count === undefined) return undefined;
-  const scale = byteUnits[(unit === '' ? (/([kmgt])i?b$/i.exec(text.trim())?.[1] ?? '') : unit).toLowerCase()] ?? 1;
+  const scale = byteUnits[unit.toLowerCase()] ?? 1;
   return Math.round(Number(count) * scale);
 }
 

@@ -1,6 +1,7 @@
 import { nameSuggestion } from '@berth/api';
 import { type ComposeValue, describeValue, type MapValue } from '../document/compose-value.ts';
 import type { Problems } from '../document/problems.ts';
+import { extensionProblem } from './extension-keys.ts';
 
 /**
  * How a Compose key is supported. An unsupported key is an error if ignoring it could break the application, and
@@ -31,13 +32,13 @@ export function unsupported(text: string): KeySupport {
 
 /**
  * Reports unknown and unsupported keys as errors, and ignored keys as warnings. `*` in a table matches user-defined
- * names. Extension keys (`x-`) are skipped.
+ * names. Extension keys (`x-`) are never errors.
  */
-export function checkKeys(value: MapValue, table: KeyTable, problems: Problems): void {
+export function checkKeys(value: MapValue, table: KeyTable, problems: Problems, section?: string): void {
   for (const [name, member] of value.entries) {
-    if (name.startsWith('x-')) continue;
     const fact = Object.hasOwn(table, name) ? table[name] : table['*'];
-    if (fact === undefined) problems.error(member.at, `unknown key${nameSuggestion(name, Object.keys(table))}`);
+    if (name.startsWith('x-')) checkExtension(name, member, problems, section);
+    else if (fact === undefined) problems.error(member.at, `unknown key${nameSuggestion(name, Object.keys(table))}`);
     else if (fact.support === 'served') checkBelow(member, fact.below, problems);
     else if (!isEmptyOrFalse(member)) {
       if (fact.support === 'refused') problems.error(member.at, `not supported: ${fact.text}`);
@@ -45,6 +46,11 @@ export function checkKeys(value: MapValue, table: KeyTable, problems: Problems):
         problems.warn(member.at, `ignored: ${fact.text}`);
     }
   }
+}
+
+function checkExtension(name: string, { at }: ComposeValue, problems: Problems, section?: string): void {
+  const problem = extensionProblem(name, section);
+  if (problem !== undefined) problems.warn(at, `ignored: ${problem}`);
 }
 
 function checkBelow(member: ComposeValue, table: KeyTable | undefined, problems: Problems): void {

@@ -1,0 +1,23 @@
+import { nameSuggestion } from '@berth/api';
+
+const places: ReadonlyMap<string, string> = new Map([
+  ['x-berth-autoscale', 'services'],
+  ['x-berth-backup', 'services'],
+  ['x-berth-canary', 'services'],
+  ['x-berth-canary-preview', 'services'],
+  ['x-berth-host', 'services'],
+  ['x-berth-pin', 'services'],
+  ['x-berth-schedule', 'services'],
+  ['x-berth-size', 'volumes'],
+  ['x-berth-traffic', 'services'],
+]);
+
+/** Why a key that looks like one of Berth's has no effect. `section` is set for the keys directly in one of its members. */
+export function extensionProblem(name: string, section: string | undefined): string | undefined {
+  const place = places.get(name);
+  if (place !== undefined) return place === section ? undefined : `this key belongs directly under ${place}.NAME`;
+  const known = [...places.keys()];
+  const suggestion = nameSuggestion(name, known);
+  if (suggestion !== '') return `unknown key${suggestion}`;
+  return name.startsWith('x-berth') ? `unknown key; expected one of ${known.join(', ')}` : undefined;
+}
