@@ -241,6 +241,15 @@ test.each([
   expect(stateOf(cluster)).toContain(state);
 });
 
+test('while automatic HTTPS is off, a requested Secret is reported only if it exists and is invalid', () => {
+  const cluster = site();
+  cluster.delete('secrets', 'a/tls');
+  annotate(cluster, ingresses, 'a/web', { 'kubernetes.io/tls-acme': 'true' });
+  expect(stateOf(cluster)).toMatch(/^Served\nautomatic HTTPS is off.*$/);
+  cluster.add('Secret', 'a/tls', {});
+  expect(stateOf(cluster)).toMatch(/^ServedWithErrors\n.*Secret a\/tls/s);
+});
+
 test("a lost host and a missing Service are errors, and a name under another namespace's wildcard certificate is not", () => {
   const cluster = new RouteCluster();
   cluster.addCertificate('b/wild');

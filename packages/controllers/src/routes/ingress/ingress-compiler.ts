@@ -57,6 +57,8 @@ export interface HostPart {
   readonly warnings: string[];
   /** A TLS entry for the host names no Secret. */
   lacksSecret: boolean;
+  /** Its Secret does not exist, because ACME cannot order the certificate. */
+  isUnissued?: boolean;
 }
 
 /** An Ingress, compiled without regard to other Ingresses. */
@@ -314,9 +316,11 @@ function addTls(view: StepView, draft: Draft): void {
     const obstacle = isRequested ? orderObstacle(view, host) : undefined;
     if (obstacle !== undefined) part.warnings.push(obstacle);
     else if (isRequested) part.requests.push({ about: ingress, secretName, hosts: [host] });
-    const certificate = addCertificate(view, entries, `${namespaceOf(ingress)}/${secretName}`);
+    const secretKey = `${namespaceOf(ingress)}/${secretName}`;
+    const certificate = addCertificate(view, entries, secretKey);
     if (typeof certificate === 'string') part.certificates.push(certificate);
     else if (issuer === 'cert-manager') part.warnings.push(`${certificate.message}; ${certManagerAdvice}`);
+    else if (obstacle !== undefined && view.of(resources.secrets).get(secretKey) === undefined) part.isUnissued = true;
     else if (!isRequested || obstacle !== undefined) part.warnings.push(certificate.message);
   }
   const [inherited] = draft.parts.get(ruleHosts(ingress)[0] ?? '')?.certificates ?? [];

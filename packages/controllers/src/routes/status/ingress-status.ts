@@ -40,9 +40,7 @@ export function failuresOf(
     ...usable.flatMap(
       ({ host, isRouted }) => (isRouted && compilation.owners.dnsRefusal(source.namespace, host)) || [],
     ),
-    ...uncertified.flatMap((part) =>
-      isOptional && part.warnings.at(-1)?.endsWith('does not exist') ? [] : part.warnings,
-    ),
+    ...uncertified.flatMap((part) => (isOptional && part.isUnissued ? [] : part.warnings)),
   ];
 }
 
