@@ -17,7 +17,7 @@ import { podStateOf, WorkloadState } from './workload-state.ts';
 interface ServiceState {
   readonly slices: Map<string, Stored<EndpointSlice>>;
   readonly outage: Outage;
-  /** A gap is measured only after the Service has had an endpoint. */
+  /** A gap is measured only after the Service has had an endpoint. The pods of Jobs do not count, because they end. */
   hadEndpoints: boolean;
 }
 
@@ -27,6 +27,8 @@ export class Observer {
   readonly #workloads = new Map<string, WorkloadState>();
   /** By pod UID. */
   readonly #workloadOfPod = new Map<string, WorkloadState>();
+  /** The UIDs stay, because a slice may still list a deleted pod. */
+  readonly #jobPods = new Set<string>();
   /** By `namespace/name`. */
   readonly #replicaSets = new Map<string, Stored<ReplicaSet>>();
   readonly #services = new Map<string, ServiceState>();
@@ -73,6 +75,11 @@ export class Observer {
   begin(nowMs: number): void {
     this.#startMs = nowMs;
     for (const workload of this.#workloads.values()) workload.begin();
+    // A slice may have been listed before its pods.
+    for (const service of this.#services.values()) {
+      const ready = this.#readyEndpoints(service);
+      if (ready.length > 0) service.hadEndpoints = ready.some(({ isOfJob }) => !isOfJob);
+    }
   }
 
   observe(observation: Observation, nowMs: number): void {
@@ -141,6 +148,7 @@ export class Observer {
 
   #takePod(pod: Stored<Pod>, exists: boolean): void {
     const { uid } = pod.metadata;
+    if (controllerOf(pod)?.kind === 'Job') this.#jobPods.add(uid);
     const known = this.#workloadOfPod.get(uid);
     const workload = this.#workload(this.#workloadIdOf(pod) ?? known?.id ?? '');
     if (known !== undefined && known !== workload) {
@@ -183,15 +191,16 @@ export class Observer {
   }
 
   #updateService(service: ServiceState): void {
-    const hasEndpoints = service.slices
-      .values()
-      .some(({ endpoints = [] }) =>
-        endpoints.some(
-          ({ conditions, nodeName = '' }) => conditions?.ready !== false && !this.#poweredOff.has(nodeName),
-        ),
-      );
-    service.hadEndpoints ||= hasEndpoints;
-    this.#note(service.outage.set(service.hadEndpoints && !hasEndpoints, this.#nowMs));
+    const ready = this.#readyEndpoints(service);
+    service.hadEndpoints ||= ready.some(({ isOfJob }) => !isOfJob);
+    this.#note(service.outage.set(service.hadEndpoints && ready.length === 0, this.#nowMs));
+  }
+
+  #readyEndpoints({ slices }: ServiceState): readonly { readonly isOfJob: boolean }[] {
+    return [...slices.values()]
+      .flatMap(({ endpoints = [] }) => endpoints)
+      .filter(({ conditions, nodeName = '' }) => conditions?.ready !== false && !this.#poweredOff.has(nodeName))
+      .map(({ targetRef }) => ({ isOfJob: this.#jobPods.has(targetRef?.uid ?? '') }));
   }
 
   #takePower(nodes: readonly string[], isOn: boolean): void {
