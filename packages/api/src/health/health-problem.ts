@@ -283,8 +283,8 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
     'Ask an administrator to choose a directory with "berth volume adopt --replace", which keeps the other one.',
   ),
   VolumeRestoreFailed: warning(
-    'The data of a claim could not be restored from a backup.',
-    'Remove the cause and repeat the restore, or restore another backup. If the claim kept its data, remove its annotation berth.dev/restore-error.',
+    'The data of a claim could not be restored or imported.',
+    'Remove the cause and repeat the restore or import, or use another source. If the claim kept its data, remove its annotation berth.dev/restore-error.',
   ),
   RestoreUnfinished: critical(
     'A restore keeps its volumes locked, because its command has not written the objects of the backup.',

@@ -1,3 +1,4 @@
+import { messageOf } from '@berth/world';
 import { type Command, Option } from 'commander';
 import type { StackContext } from '../stack/stack-context.ts';
 import type { ExecFlags } from '../stack/stack-exec.ts';
@@ -123,6 +124,19 @@ function processAction<T extends object>(withStack: WithStack, load: () => Promi
     if (service === undefined) throw new Error('expected the name of a service after the flags');
     const flags = parser.opts<Flags<T>>();
     const command = words[0] === '--' ? words.slice(1) : words;
-    return withStack(name, flags, async (context) => (await load())(context, service, command, flags));
+    return withStack(name, flags, async (context) => {
+      if (flags.namespace === undefined) await explainLateNamespace(context, command);
+      return (await load())(context, service, command, flags);
+    });
   };
+}
+
+/** Many programs have a flag -n of their own, so it is mentioned only if the stack cannot be found. */
+async function explainLateNamespace(context: StackContext, command: readonly string[]): Promise<void> {
+  if (!command.some((word) => /^(?:-n|--namespace)/.test(word))) return;
+  const { deployedServices } = await import('../stack/deployed-services.ts');
+  await deployedServices(context).catch((cause: unknown) => {
+    const hint = 'Everything after the service belongs to the command, so put -n NAMESPACE before the service';
+    throw new Error(`${messageOf(cause)}. ${hint}`, { cause });
+  });
 }

@@ -3,6 +3,7 @@ import type { ListFlags } from '../terminal/list-output.ts';
 import type { AdoptionFlags } from '../volume/volume-adoption.ts';
 import type { ErasureFlags } from '../volume/volume-erasure.ts';
 import type { FailoverFlags, MoveFlags } from '../volume/volume-requests.ts';
+import { claimName } from './flag-values.ts';
 import { withListFlags } from './list-flags.ts';
 import type { ObjectCommands } from './object-commands.ts';
 import { volumeTransferCommands } from './volume-transfer-commands.ts';
@@ -27,7 +28,8 @@ export function volumeCommand(volume: Command, commands: ObjectCommands): void {
     );
   volumeTransferCommands(volume, commands);
   volume
-    .command('move <claim>')
+    .command('move')
+    .argument('<claim>', '', claimName)
     .description('move a volume to another node: copy it while its pods run, stop them, verify, and start them there')
     .option(...namespace)
     .option('--to <node>', 'the target node')
@@ -39,7 +41,8 @@ export function volumeCommand(volume: Command, commands: ObjectCommands): void {
       ),
     );
   volume
-    .command('failover <claim>')
+    .command('failover')
+    .argument('<claim>', '', claimName)
     .description("give up a volume's node, and start its pods on the standby copy")
     .option(...namespace)
     .requiredOption('--from <node>', 'the node that is lost')
@@ -60,6 +63,7 @@ export function volumeCommand(volume: Command, commands: ObjectCommands): void {
     .option(
       '--claim <name>',
       'the claim, which is created if it does not exist; default: the one that last used the directory',
+      claimName,
     )
     .option('-n, --namespace <name>', "the claim's namespace; default: that of the last claim")
     .option('--size <quantity>', 'the size of a new claim, such as 10Gi; default: twice the used space')

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import type { ExportFlags } from '../volume/volume-export.ts';
 import type { ImportFlags } from '../volume/volume-import.ts';
+import { claimName } from './flag-values.ts';
 import type { ObjectCommands } from './object-commands.ts';
 
 /** `berth volume import|export`. */
@@ -10,7 +11,8 @@ export function volumeTransferCommands(volume: Command, { terminal, withClient, 
     "the claim's namespace; default: that of the kubeconfig context",
   ] as const;
   volume
-    .command('import <claim>')
+    .command('import')
+    .argument('<claim>', '', claimName)
     .description('copy a Docker volume, a directory or a tar archive from this machine into a claim')
     .option(...namespace)
     .option('--from <path>', 'a directory, a tar archive (also with gzip), or - for standard input')
@@ -23,7 +25,8 @@ export function volumeTransferCommands(volume: Command, { terminal, withClient, 
       ),
     );
   volume
-    .command('export <claim>')
+    .command('export')
+    .argument('<claim>', '', claimName)
     .description('copy a consistent state of a claim into a new tar archive, directory or Docker volume')
     .option(...namespace)
     .option('--to <path>', 'a new archive (.tar, .tar.gz or .tgz), a new directory, or - for standard output')

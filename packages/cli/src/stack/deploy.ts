@@ -1,3 +1,4 @@
+import { restoreCommandOf } from '@berth/api/backup';
 import { surplusText } from '@berth/client';
 import {
   applyObject,
@@ -20,6 +21,8 @@ import {
   rejectForeignObjects,
   type StackPlan,
   selectServices,
+  snapshotSets,
+  stackReleases,
   stackSurplus,
 } from '@berth/compose';
 import { omissionLines, omittedMounts } from '../client/omitted-mounts.ts';
@@ -80,7 +83,17 @@ export async function deploy(given: StackContext, whole: ReadStack, options: Dep
   await offerImports(context, checked.plan, questioner(context.terminal));
   const snapshots = options.snapshot ? await takeSnapshots(context, checked.plan) : undefined;
   const afterWrites = async () => snapshots && (await pruneSnapshots(context, snapshots));
-  return await release(given, checked, { ...options, details: { ...options.details, snapshots }, afterWrites });
+  const code = await release(given, checked, { ...options, details: { ...options.details, snapshots }, afterWrites });
+  if (snapshots && code !== exitCodes.ready && code !== exitCodes.manualStep) await suggestDataRollback(context);
+  return code;
+}
+
+async function suggestDataRollback(context: StackContext): Promise<void> {
+  const { namespace, stack, terminal } = context;
+  if (snapshotSets(await stackReleases(context, { dryRun: true })).length > 0)
+    terminal.error(
+      `To return to the code and the data from before this update, run "${restoreCommandOf({ stack }, namespace)}"`,
+    );
 }
 
 /** Writes the plan of a deploy or a rollback, follows its rollout, and returns the exit code. */

@@ -20,6 +20,7 @@ import { isForbidden } from '../image/node-images.ts';
 import { type ListFlags, type OutputFlags, printJson } from '../terminal/list-output.ts';
 import { cellText } from '../terminal/plain-text.ts';
 import { formatTable } from '../terminal/table.ts';
+import { restoreNotes } from './restore-notes.ts';
 import type { StackContext } from './stack-context.ts';
 
 type ListContext = Pick<StackContext, 'client' | 'terminal' | 'world'>;
@@ -72,6 +73,7 @@ export async function showStack(context: StackContext, { output }: OutputFlags =
   const items = [...services].map(([name, live]) => serviceItem(name, live, published, world.clock.wallMs()));
   if (output === 'json') printJson(terminal, { items });
   else for (const line of serviceTables(items, world.clock.wallMs())) terminal.line(line);
+  for (const note of await restoreNotes(context, [...services.values()])) terminal.error(`Warning: ${note}`);
   return items.every(({ state }) => state === 'ready') ? 0 : 1;
 }
 

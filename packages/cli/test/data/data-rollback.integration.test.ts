@@ -6,6 +6,7 @@ import { eventually } from '@berth/testing';
 import { afterAll, expect, test } from 'vitest';
 import { rollBackData } from '../../src/stack/data-rollback.ts';
 import { deploy } from '../../src/stack/deploy.ts';
+import { showStack } from '../../src/stack/stack-tables.ts';
 import { DataCluster, rowsIn } from './data-cluster.ts';
 import { projectOf, stackCommand, waiting } from './stack-team.ts';
 import { commandIn, Team } from './team.ts';
@@ -115,6 +116,7 @@ test.concurrent('an interrupted rollback keeps the bad release from the data, an
   const command = `berth stack rollback ${team.name} -n ${team.name} --data`;
   expect(await team.problem('RestoreUnfinished')).toContain(command);
   expect(team.state()).toContain('on nothing');
+  expect(await stackCommand(team, showStack)).toContain(`If the command was interrupted, run "${command}"`);
   expect(await deployTag(team, 'bad')).toContain(command);
   const schedule = `/apis/batch/v1/namespaces/${team.name}/cronjobs/report`;
   const template = { spec: { containers: [{ name: 'report', image: 'once:bad' }] } };
@@ -125,6 +127,7 @@ test.concurrent('an interrupted rollback keeps the bad release from the data, an
   await team.write('newer');
   expect(await rollBack(team)).toMatch(/stays as it is now.*exit 0$/s);
   expect(team.state()).toBe('app:1 db:1 on newer');
+  expect(await stackCommand(team, showStack)).not.toContain('restore/');
 });
 
 test.concurrent('a failed snapshot changes nothing, and a rollback needs its snapshots', async () => {
@@ -147,5 +150,13 @@ test.concurrent('the snapshots of an earlier update are restored only if they ar
   await deployTag(team, '3', { snapshot: false });
   expect(await rollBack(team)).toMatch(/deployed without --snapshot.*--data --before 2/s);
   expect(await rollBack(team, { before: 2 })).toMatch(/exit 0$/);
+  expect(team.state()).toBe('app:1 db:1 on precious');
+});
+
+test.concurrent('a deploy with snapshots that does not become ready names the rollback of its data', async () => {
+  const team = await serving();
+  const output = await deployTag(team, 'bad', { wait: true, timeoutSeconds: 2 });
+  expect(output).toContain(`run "berth stack rollback ${team.name} -n ${team.name} --data"\nexit 4`);
+  expect(await rollBack(team)).toMatch(/exit 0$/);
   expect(team.state()).toBe('app:1 db:1 on precious');
 });

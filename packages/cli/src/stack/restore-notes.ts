@@ -1,0 +1,31 @@
+import {
+  hasUnwrittenObjects,
+  isRestoreFinished,
+  type Restore,
+  restoreCommandOf,
+  restoresPath,
+} from '@berth/api/backup';
+import { type LiveService, templateOf } from '@berth/compose';
+import { ifStatus, itemsOf } from '../volume/volume-access.ts';
+import type { StackContext } from './stack-context.ts';
+
+/** Describes the unfinished rollbacks, restores and imports of the services' volumes, if the user may list them. */
+export async function restoreNotes(
+  { client, namespace, stack }: StackContext,
+  services: readonly LiveService[],
+): Promise<readonly string[]> {
+  const claims = services
+    .flatMap(({ workload }) => templateOf(workload).spec?.volumes ?? [])
+    .map(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName);
+  const restores = await itemsOf<Restore>(client, restoresPath(namespace)).catch(ifStatus(403)).catch(ifStatus(404));
+  return (restores ?? [])
+    .filter((restore) => !isRestoreFinished(restore))
+    .filter(({ spec }) => spec.objects?.stack === stack || spec.claims.some(({ name }) => claims.includes(name)))
+    .map((restore) => {
+      const { metadata, spec, status } = restore;
+      const subject = `restore/${metadata.name} is replacing the data of this stack`;
+      return spec.objects && hasUnwrittenObjects(restore)
+        ? `${subject}, and its services wait for that. If the command was interrupted, run "${restoreCommandOf(spec.objects, namespace)}"`
+        : `${subject}: ${status?.message ?? 'waiting'}`;
+    });
+}
