@@ -19,11 +19,8 @@ export const stackTables: readonly TableSource[] = [
     heading: 'Differences from Compose',
     rows: () =>
       Object.entries(differences).map(([id, { berth, compose, reason, shows }]) => [
-        codes([id]),
-        compose,
-        berth,
-        `${reason.kind}: ${reason.text}`,
-        shows === undefined ? 'always' : 'once',
+        `${codes([id])}<br>warns ${shows === undefined ? 'always' : 'once'}`,
+        `**Compose:** ${compose}<br>**Berth:** ${berth}<br>**Reason** (${reason.kind}): ${reason.text}`,
       ]),
   },
   { page, heading: 'Service keys with differences', rows: () => rowsWithSupport('served', keyRows(serviceKeys)) },

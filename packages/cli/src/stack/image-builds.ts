@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { type ImageNode, namespaceImage } from '@berth/api';
 import { type BuildPlan, notPrepared, repositoryOf } from '@berth/compose';
 import { docker, type LocalImage, localImage, shortId } from '../image/local-images.ts';
+import { replacedDataObstacles } from './build-context.ts';
 import type { StackContext } from './stack-context.ts';
 
 /** An image that a deploy has built. */
@@ -21,6 +22,8 @@ export async function buildImages(
   plans: readonly BuildPlan[],
   { nodes, push }: { readonly push: boolean; readonly nodes: readonly ImageNode[] },
 ): Promise<ReadonlyMap<string, BuiltImage>> {
+  const obstacles = plans.flatMap(replacedDataObstacles);
+  if (obstacles.length > 0) throw notPrepared(obstacles);
   const built = new Map<string, BuiltImage>();
   for (const plan of plans) {
     const failed = (action: string, remedy: string) => (cause: Error) => {

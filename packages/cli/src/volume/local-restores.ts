@@ -35,7 +35,7 @@ export function keptDataLines({ metadata, status }: Restore, emptyClaims: readon
     ...hostDirectories.flatMap(({ path, previous }) =>
       previous === undefined
         ? []
-        : `The previous contents of ${path} are in ${previous} on node ${nodeName}. To get them back, stop the services and exchange the two directories.`,
+        : `The previous contents of ${path} are in ${previous} on node ${nodeName}. To get them back, stop the services and exchange the two directories. Until you delete them, keep them out of commits and images: add "**/*.before-restore-*" to .gitignore and .dockerignore.`,
     ),
   ]);
   return [...new Set(lines)];

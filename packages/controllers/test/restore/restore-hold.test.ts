@@ -1,4 +1,4 @@
-import { objectsWrittenAnnotation } from '@berth/api';
+import { objectsWrittenAnnotation, oneOffLabel } from '@berth/api';
 import { expect, test } from 'vitest';
 import { restoreHold } from '../../src/restore/restore-hold.ts';
 import { RestoringCluster } from '../support/restoring-cluster.ts';
@@ -38,6 +38,17 @@ test('they stay locked while a pod of a deleted revision runs', () => {
   });
   writeObjects(cluster, 'saved');
   expect([cluster.locked(), cluster.status()?.message]).toEqual([both, 'stopping what is not in the backup: web']);
+});
+
+test('a one-off pod is deleted before the volumes are unlocked', () => {
+  const cluster = begin(new RestoringCluster(), 'saved');
+  cluster.create('pods', {
+    metadata: { namespace: 'default', name: 'run', labels: { [oneOffLabel]: 'true' } },
+    spec: { containers: [] },
+  });
+  writeObjects(cluster, 'saved');
+  expect(cluster.all('pods').map(({ metadata }) => metadata.name)).not.toContain('run');
+  expect(cluster.locked()).toEqual([]);
 });
 
 test('another backup takes over from an interrupted restore only when it is staged', () => {
