@@ -186,4 +186,5 @@ test('a stop during a stuck update names the command that starts the earlier ver
   await stopStack(user.context, [], waiting);
   expect(user.output).toContain('`berth stack rollback` starts the earlier one');
   expect([await user.rollBack({ yes: true }), user.running]).toEqual([0, ['web:1', 'web:1']]);
+  expect(user.output).toContain('These stopped services start again: web');
 });

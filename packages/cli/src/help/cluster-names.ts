@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { type Pod, resources } from '@berth/api';
+import { noneIfForbidden, type Pod, resources } from '@berth/api';
 import { ApiFailure, discover, type JsonRequest, pathOf, type ResourceInfo, resolveResource } from '@berth/client';
 import { resourceOf, selectorOf, serviceLabel, stackLabel } from '@berth/compose';
 import { ApiClient } from '../client/api-client.ts';
@@ -73,8 +73,11 @@ export class ClusterNames implements Disposable {
     return this.#workloadLabels(stackLabel, stackLabel);
   }
 
-  services(stack: string): Promise<readonly string[]> {
-    return this.#workloadLabels(selectorOf(stack), serviceLabel);
+  /** A team's stack is in the namespace of its context, or in that of the stack's name. */
+  async services(stack: string): Promise<readonly string[]> {
+    const find = (namespace?: string) => this.#workloadLabels(selectorOf(stack), serviceLabel, namespace).catch(noneIfForbidden);
+    const names = await find();
+    return names.length > 0 || this.#flags.has('--namespace') ? names : await find(stack);
   }
 
   [Symbol.dispose](): void {
@@ -82,11 +85,11 @@ export class ClusterNames implements Disposable {
   }
 
   /** Searches where `berth stack ls` does. */
-  async #workloadLabels(selector: string, label: string): Promise<readonly string[]> {
+  async #workloadLabels(selector: string, label: string, first = this.#flags.get('--namespace')): Promise<readonly string[]> {
     const kinds = [resources.deployments, resources.daemonSets, resources.jobs, resources.cronJobs].map(resourceOf);
     const listIn = (namespace: string | undefined) =>
       Promise.all(kinds.map((kind) => this.#list(kind, namespace, selector)));
-    const lists = await listIn(this.#flags.get('--namespace')).catch((error: unknown) => {
+    const lists = await listIn(first).catch((error: unknown) => {
       if (!(error instanceof ApiFailure && error.code === 403)) throw error;
       return listIn(this.#namespace);
     });

@@ -1,9 +1,10 @@
 // Requires: root, restic, rsync
 
-import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { eventually } from '@berth/testing';
 import { afterAll, expect, test } from 'vitest';
+import { ClusterNames } from '../../src/help/cluster-names.ts';
 import { rollBackData } from '../../src/stack/data-rollback.ts';
 import { deploy } from '../../src/stack/deploy.ts';
 import { showStack } from '../../src/stack/stack-tables.ts';
@@ -159,4 +160,12 @@ test.concurrent('a deploy with snapshots that does not become ready names the ro
   expect(output).toContain(`run "berth stack rollback ${team.name} -n ${team.name} --data"\nexit 4`);
   expect(await rollBack(team)).toMatch(/exit 0$/);
   expect(team.state()).toBe('app:1 db:1 on precious');
+});
+
+test.concurrent("a team completes its stack's services from a context of another namespace", async () => {
+  const team = await serving();
+  const config = (await readFile(team.kubeconfig, 'utf8')).replace(`"namespace":"${team.name}"`, '"namespace":"default"');
+  const flags = new Map([['--kubeconfig', await cluster.fixture.file(`${team.name}.other`, config)]]);
+  using names = new ClusterNames(flags, { devKubeconfig: '', timeoutMs: 120_000 });
+  expect(await names.services(team.name)).toContain('web');
 });

@@ -84,7 +84,7 @@ export const differences: Readonly<Record<DifferenceId, Difference>> = {
   'one-off-services': {
     compose: 'Compose runs a finished service again at every `up`, and first stops the dependents that it updates.',
     berth:
-      'Berth runs this one as a Job, while old dependents still serve. After a success, it runs again only if it has changed, has a bind mount or may be a server. Give a server `restart: always`.',
+      'Berth runs this one as a Job, while old dependents still serve. After a success, it runs again only if it has changed, has a bind mount, `ports`, `expose` or a `healthcheck`, or its image exposes a port. Give a server `restart: always`.',
     reason: better('a failed migration causes no outage'),
     places: (service) => (isJob(service) ? [service.fields.value.at] : []),
     shows: isJob,

@@ -1,4 +1,4 @@
-import { deepEqual } from '@berth/api';
+import { deepEqual, isStopped } from '@berth/api';
 import { templateOf } from '../convert/workload-template.ts';
 import { contentKey, contentsOf, isVersion, plainKey } from './content-versions.ts';
 import type { PreparedRollback } from './rollback-plan.ts';
@@ -35,6 +35,10 @@ export function rollbackNotes({ checked: { plan, results }, target }: PreparedRo
   const lists = {
     'These secrets return to an earlier value': secrets,
     'These variables return to an earlier value': variables,
+    'These stopped services start again': started.flatMap(({ name }) => {
+      const live = plan.live.get(name);
+      return live && isStopped(live.workload) ? name : [];
+    }),
     'These one-off services are stopped, and do not run before the next deploy': skipped.map(({ name }) => name),
   };
   return Object.entries(lists).flatMap(([title, names]) =>
