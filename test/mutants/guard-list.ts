@@ -112,7 +112,10 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'controllers/src/snapshot/content-controller.ts': { except: ['watches'] },
         'controllers/src/snapshot/clone-source.ts': { only: ['directoryReadBy', 'lostSource'] },
       },
-      tests: ['controllers/test/snapshot/snapshot-contents.test.ts', 'controllers/test/snapshot/volume-snapshots.test.ts'],
+      tests: [
+        'controllers/test/snapshot/snapshot-contents.test.ts',
+        'controllers/test/snapshot/volume-snapshots.test.ts',
+      ],
     },
     {
       name: 'snapshots of deploys',
@@ -135,7 +138,10 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
           except: ['need', 'cause'],
         },
       },
-      tests: ['controllers/test/volume-copy/standby-refresh.test.ts', 'controllers/test/maintenance/drained-standby.test.ts'],
+      tests: [
+        'controllers/test/volume-copy/standby-refresh.test.ts',
+        'controllers/test/maintenance/drained-standby.test.ts',
+      ],
     },
     {
       name: 'directory records',
@@ -214,7 +220,10 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         },
         'controllers/src/garbage-collector/owner-resolver.ts': {},
       },
-      tests: ['controllers/test/garbage-collector/garbage-collection.test.ts', 'controllers/test/garbage-collector/garbage-collector.test.ts'],
+      tests: [
+        'controllers/test/garbage-collector/garbage-collection.test.ts',
+        'controllers/test/garbage-collector/garbage-collector.test.ts',
+      ],
     },
     {
       name: 'pod garbage collection',
@@ -269,7 +278,10 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
           only: ['withDirectoryFinding', 'snapshotRoles', 'withSnapshotFinding'],
         },
       },
-      tests: ['controllers/test/volume/directory-findings.test.ts', 'controllers/test/snapshot/volume-snapshots.test.ts'],
+      tests: [
+        'controllers/test/volume/directory-findings.test.ts',
+        'controllers/test/snapshot/volume-snapshots.test.ts',
+      ],
     },
     {
       name: 'reattachment of deleted volumes',
@@ -279,12 +291,18 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
     {
       name: 'adoption',
       code: { 'controllers/src/volume-copy/adoption-controller.ts': { except: ['watches'] } },
-      tests: ['controllers/test/volume-copy/adoption.test.ts', 'controllers/test/volume-copy/recovered-operations.test.ts'],
+      tests: [
+        'controllers/test/volume-copy/adoption.test.ts',
+        'controllers/test/volume-copy/recovered-operations.test.ts',
+      ],
     },
     {
       name: 'restore placement',
       code: { 'controllers/src/restore/restore-placement.ts': {} },
-      tests: ['controllers/test/restore/restore-placement.test.ts', 'controllers/test/restore/restore-with-copies.test.ts'],
+      tests: [
+        'controllers/test/restore/restore-placement.test.ts',
+        'controllers/test/restore/restore-with-copies.test.ts',
+      ],
     },
     {
       name: 'failover',
@@ -326,7 +344,10 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         },
         'controllers/src/volume-copy/claimed-volume.ts': { only: ['runningUsers'] },
       },
-      tests: ['controllers/test/volume-copy/volume-move.test.ts', 'controllers/test/volume-copy/volume-copy-guards.test.ts'],
+      tests: [
+        'controllers/test/volume-copy/volume-move.test.ts',
+        'controllers/test/volume-copy/volume-copy-guards.test.ts',
+      ],
     },
   ],
   'finish a drain': [

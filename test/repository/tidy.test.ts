@@ -35,9 +35,12 @@ test('no file is called utils, helpers, common, misc, types or manager', () => {
 
 test('nothing is exported wholesale or by default', () => {
   // The index of `api` includes its entry points, each of which lists its names.
-  expect(offendingCode(sources, (code) => /^export \*(?! as | from '\.\/entry\/)/m.test(code) || /^export default/m.test(code))).toEqual(
-    [],
-  );
+  expect(
+    offendingCode(
+      sources,
+      (code) => /^export \*(?! as | from '\.\/entry\/)/m.test(code) || /^export default/m.test(code),
+    ),
+  ).toEqual([]);
 });
 
 test('sources print through the logger or the terminal, never through console', () => {

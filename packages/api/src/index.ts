@@ -155,6 +155,7 @@ export {
 } from './core/ended-runs.ts';
 export { summarizerFor } from './core/object-summary.ts';
 export { annotatedAppArmorProfile } from './core/v1/app-armor-annotation.ts';
+export { restoreIncompleteAnnotation } from './core/v1/backup-annotations.ts';
 export type { Binding } from './core/v1/binding.ts';
 export { bindingMessage, bindingResource } from './core/v1/binding.ts';
 export { pendingNodeSize } from './core/v1/claim-expansion.ts';
@@ -748,4 +749,3 @@ export { type TextPosition, YamlError } from './yaml/text-cursor.ts';
 export { decodeYamlText, readYaml, type YamlDocument } from './yaml/yaml-document.ts';
 export type { YamlBounds, YamlNode } from './yaml/yaml-node.ts';
 export { formatYaml } from './yaml/yaml-writer.ts';
-export { restoreIncompleteAnnotation } from './core/v1/backup-annotations.ts';

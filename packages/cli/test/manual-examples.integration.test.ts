@@ -16,7 +16,11 @@ import { parsed } from './parsed-command.ts';
 const cluster = await openCluster();
 afterAll(() => cluster[Symbol.asyncDispose]());
 await setCeiling(cluster.client, recordingTerminal(), { nodes: '100%', duration: '24h' });
-await cluster.client.json({ method: 'POST', path: '/api/v1/namespaces', body: { metadata: { name: 'shop', labels: { 'berth.dev/drills': 'allowed' } } } });
+await cluster.client.json({
+  method: 'POST',
+  path: '/api/v1/namespaces',
+  body: { metadata: { name: 'shop', labels: { 'berth.dev/drills': 'allowed' } } },
+});
 const known = await discover(cluster.client);
 
 // The examples of cli.md come from the help, whose test parses them.

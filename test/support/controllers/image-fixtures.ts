@@ -37,6 +37,10 @@ export const template: { readonly spec: PodSpec } = {
   spec: { containers: [{ name: 'web', image: 'berth.local/default/web' }] },
 };
 
-export const copy = (version: number, loadedAtMs: number, owners: readonly string[] = ['now']): object => ({
+export const copy = (
+  version: number,
+  loadedAtMs: number,
+  owners: readonly string[] = ['now'],
+): { readonly images: readonly object[] } => ({
   images: [{ image, contentId: idOf(version), sizeBytes: 1, loadedAtMs, owners }],
 });

@@ -75,7 +75,8 @@ export class ClusterNames implements Disposable {
 
   /** A team's stack is in the namespace of its context, or in that of the stack's name. */
   async services(stack: string): Promise<readonly string[]> {
-    const find = (namespace?: string) => this.#workloadLabels(selectorOf(stack), serviceLabel, namespace).catch(noneIfForbidden);
+    const find = (namespace?: string) =>
+      this.#workloadLabels(selectorOf(stack), serviceLabel, namespace).catch(noneIfForbidden);
     const names = await find();
     return names.length > 0 || this.#flags.has('--namespace') ? names : await find(stack);
   }
@@ -85,7 +86,11 @@ export class ClusterNames implements Disposable {
   }
 
   /** Searches where `berth stack ls` does. */
-  async #workloadLabels(selector: string, label: string, first = this.#flags.get('--namespace')): Promise<readonly string[]> {
+  async #workloadLabels(
+    selector: string,
+    label: string,
+    first = this.#flags.get('--namespace'),
+  ): Promise<readonly string[]> {
     const kinds = [resources.deployments, resources.daemonSets, resources.jobs, resources.cronJobs].map(resourceOf);
     const listIn = (namespace: string | undefined) =>
       Promise.all(kinds.map((kind) => this.#list(kind, namespace, selector)));

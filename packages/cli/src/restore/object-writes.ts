@@ -1,7 +1,25 @@
 import { hash, randomUUID } from 'node:crypto';
-import { awaitedOwners, deepEqual, mergedOwners, seededUid, withOwnerUids } from '@berth/api';
-import { restoreIncompleteAnnotation } from '@berth/api';
-import { annotationsOf, type ComparedObject, isSameIncarnation, kindOf, lacksObjectRestores, type ObjectSource, ownersOf, patchForRestore, restoreOwnersAnnotation, withMetadata, writeRestoration } from '@berth/api/backup';
+import {
+  awaitedOwners,
+  deepEqual,
+  mergedOwners,
+  restoreIncompleteAnnotation,
+  seededUid,
+  withOwnerUids,
+} from '@berth/api';
+import {
+  annotationsOf,
+  type ComparedObject,
+  isSameIncarnation,
+  kindOf,
+  lacksObjectRestores,
+  type ObjectSource,
+  ownersOf,
+  patchForRestore,
+  restoreOwnersAnnotation,
+  withMetadata,
+  writeRestoration,
+} from '@berth/api/backup';
 import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { objectPath, type TargetRestoration, titleOf } from './restoration.ts';

@@ -6,7 +6,11 @@ import type { BuildPlan } from '@berth/compose';
 const replacedData = ['', '*/', '*/*/'].map((parents) => `${parents}*.before-restore-*`);
 
 /** A restore keeps the previous `./data` beside it, under a name that the user's `.dockerignore` does not expect. */
-export function replacedDataObstacles({ args, context, origin }: Pick<BuildPlan, 'args' | 'context' | 'origin'>): readonly string[] {
+export function replacedDataObstacles({
+  args,
+  context,
+  origin,
+}: Pick<BuildPlan, 'args' | 'context' | 'origin'>): readonly string[] {
   const found = globSync(replacedData, { cwd: context, exclude: ['node_modules'] });
   if (found.length === 0) return [];
   const dockerfile = args.find((arg) => arg.startsWith('--file='))?.slice('--file='.length);

@@ -1,5 +1,6 @@
+import type { PersistentVolumeClaim } from '@berth/api';
 import { formatBytes, volumeArchivesPath } from '@berth/api';
-import { serversLack } from '@berth/api/backup';
+import { hostDirectoriesOf, isPinClaim, serversLack } from '@berth/api/backup';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Bytes } from './archive-programs.ts';
 import type { ClaimName, VolumeContext } from './volume-access.ts';
@@ -14,6 +15,15 @@ export function archivePath({ name, namespace }: ClaimName): string {
 export async function requireLocalRestores(client: ApiClient, subject: string): Promise<void> {
   if (await serversLack(client, 'localRestores'))
     throw new Error(`nothing was changed: ${subject} needs release 0.4.0 on all servers: run "berth upgrade"`);
+}
+
+/** Such a claim is empty, so its export would look like a copy of the service's data, and an import would reach no service. */
+export function refusePinClaim(claim: PersistentVolumeClaim): void {
+  if (!isPinClaim(claim)) return;
+  const paths = hostDirectoriesOf(claim).join(', ') || 'its bind mounts';
+  throw new Error(
+    `claim ${claim.metadata.name} has no data, and only keeps a service on its node. The files are in ${paths} on that node: stop the service and copy them there, or use "berth backup"`,
+  );
 }
 
 /** Shows how many bytes have passed, with a bar unless `totalBytes` is 0. */

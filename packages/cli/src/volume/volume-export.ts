@@ -7,9 +7,10 @@ import { createGzip } from 'node:zlib';
 import { messageOf } from '@berth/world';
 import { docker } from '../image/local-images.ts';
 import { type Bytes, writeTo } from './archive-programs.ts';
-import { archivePath, interruption, requireLocalRestores, withProgress } from './archive-transfer.ts';
+import { archivePath, interruption, refusePinClaim, requireLocalRestores, withProgress } from './archive-transfer.ts';
 import { hasDockerVolume, writeDockerVolume } from './docker-volumes.ts';
 import type { VolumeContext } from './volume-access.ts';
+import { claimPath } from './volume-access.ts';
 
 export interface ExportFlags {
   readonly namespace?: string;
@@ -25,6 +26,7 @@ export async function exportVolume(context: VolumeContext, name: string, flags: 
   if (to === '-' && terminal.isInteractive)
     throw new Error('--to - writes an archive: redirect it to a file or a pipe');
   await requireLocalRestores(client, 'an export');
+  refusePinClaim(await client.json({ path: claimPath({ name, namespace }) }));
   using interrupted = interruption();
   const { signal } = interrupted;
   // Nothing is captured until the destination reads.

@@ -13,7 +13,7 @@ import { messageOf } from '@berth/world';
 import { ApiFailure } from '../client/api-client.ts';
 import { stopCompletedJobs } from '../restore/stack-jobs.ts';
 import { confirmed } from '../terminal/confirmation.ts';
-import { archivePath, interruption, requireLocalRestores, withProgress } from './archive-transfer.ts';
+import { archivePath, interruption, refusePinClaim, requireLocalRestores, withProgress } from './archive-transfer.ts';
 import { decompressed, dockerSource, type ImportSource, pathSource } from './import-sources.ts';
 import { keptDataLines, untilRestore } from './local-restores.ts';
 import { type ClaimName, claimPath, ifStatus, type VolumeContext } from './volume-access.ts';
@@ -37,6 +37,7 @@ export async function importVolume(context: VolumeContext, name: string, flags: 
   const claim =
     (await client.json<PersistentVolumeClaim>({ path: claimPath({ name, namespace }) }).catch(ifStatus(404))) ??
     (await createClaim(context, { name, namespace }, size));
+  refusePinClaim(claim);
   const warning = `The data of claim ${name} will be replaced with ${source.title}, and its pods restart. The present data is set aside on its node.`;
   if (claim.spec?.volumeName !== undefined && !(await confirmed(terminal, warning, yes))) return 1;
   await importInto(context, claim, source);

@@ -164,7 +164,10 @@ test.concurrent('a deploy with snapshots that does not become ready names the ro
 
 test.concurrent("a team completes its stack's services from a context of another namespace", async () => {
   const team = await serving();
-  const config = (await readFile(team.kubeconfig, 'utf8')).replace(`"namespace":"${team.name}"`, '"namespace":"default"');
+  const config = (await readFile(team.kubeconfig, 'utf8')).replace(
+    `"namespace":"${team.name}"`,
+    '"namespace":"default"',
+  );
   const flags = new Map([['--kubeconfig', await cluster.fixture.file(`${team.name}.other`, config)]]);
   using names = new ClusterNames(flags, { devKubeconfig: '', timeoutMs: 120_000 });
   expect(await names.services(team.name)).toContain('web');

@@ -184,3 +184,11 @@ test('an accepted import precedes the services, and a failed one is offered agai
   expect(await deployed()).not.toContain('Docker volume');
   expect(team.state()).toBe('db:1 on precious');
 });
+
+test('a claim that only pins a service is neither exported nor replaced', async () => {
+  const team = await Team.create(cluster);
+  const annotations = { 'berth.dev/backup-host-directories': '["/srv/shop/data"]' };
+  await team.apply({ ...claim(), metadata: { name: 'db-node-5', labels: { 'berth.dev/stack': 'shop' }, annotations } });
+  for (const line of [`export db-node-5 --to ${cluster.path('pin.tar')}`, `import db-node-5 --from ${source}`])
+    expect(await team.run(`berth volume ${line}`)).toMatch(/has no data.*in \/srv\/shop\/data.*exit 1$/s);
+});

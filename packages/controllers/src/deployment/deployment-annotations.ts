@@ -3,10 +3,10 @@ import {
   imageDigestsAnnotation,
   type ObjectMeta,
   type ReplicaSet,
+  restoreIncompleteAnnotation,
   type Stored,
   stoppedAnnotation,
 } from '@berth/api';
-import { restoreIncompleteAnnotation } from '@berth/api';
 import { isRevisionMark, revisionAnnotation, workloadMarksPatch } from '@berth/api/rollout';
 import { type Annotations, revisionIn } from '../deployment-revision.ts';
 import { rolloutBounds } from './rollout-bounds.ts';

@@ -1,6 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { Loops } from '../../../../test/support/controllers/loops.ts';
-import { type RolledKind, RunningWorkloads, rolledKinds } from '../../../../test/support/controllers/running-workloads.ts';
+import {
+  type RolledKind,
+  RunningWorkloads,
+  rolledKinds,
+} from '../../../../test/support/controllers/running-workloads.ts';
 import { podDependencyController } from '../../src/order/pod-dependency.ts';
 
 const monitored = { annotations: { 'berth.dev/auto-rollback': '5s' } };

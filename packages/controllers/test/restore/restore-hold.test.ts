@@ -1,8 +1,8 @@
 import { objectsWrittenAnnotation, oneOffLabel } from '@berth/api';
 import { expect, test } from 'vitest';
 import { restoreHold } from '../../src/restore/restore-hold.ts';
-import { RestoringCluster } from '../support/restoring-cluster.ts';
 import { GivenCluster } from '../support/given-cluster.ts';
+import { RestoringCluster } from '../support/restoring-cluster.ts';
 
 const restores = 'restores.berth.dev';
 const both = ['data', 'log'];
