@@ -48,7 +48,9 @@ function nativeLibraries(directory) {
 
 /** The builds of the dashboard and the manual have written one section for each of their libraries and fonts. */
 function dashboardLibraries(build) {
-  const [, ...fields] = read(root, 'packages/dashboard/lib', build, 'licences.md').split(/^## (\S+) - (\S+) \((.+)\)$/m);
+  const [, ...fields] = read(root, 'packages/dashboard/lib', build, 'licences.md').split(
+    /^## (\S+) - (\S+) \((.+)\)$/m,
+  );
   return Array.from({ length: fields.length / 4 }, (_, index) => {
     const [name, version, license, text] = fields.slice(4 * index);
     return { name, version, license, source: 'npm', part: 'dashboard', text: text.trim() };

@@ -4,13 +4,14 @@ import { lstat, mkdir, rename, rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
+import type { PersistentVolumeClaim } from '@berth/api';
 import { messageOf } from '@berth/world';
 import { docker } from '../image/local-images.ts';
 import { type Bytes, writeTo } from './archive-programs.ts';
 import { archivePath, interruption, refusePinClaim, requireLocalRestores, withProgress } from './archive-transfer.ts';
 import { hasDockerVolume, writeDockerVolume } from './docker-volumes.ts';
 import type { VolumeContext } from './volume-access.ts';
-import { claimPath } from './volume-access.ts';
+import { claimPath, ifStatus } from './volume-access.ts';
 
 export interface ExportFlags {
   readonly namespace?: string;
@@ -26,7 +27,8 @@ export async function exportVolume(context: VolumeContext, name: string, flags: 
   if (to === '-' && terminal.isInteractive)
     throw new Error('--to - writes an archive: redirect it to a file or a pipe');
   await requireLocalRestores(client, 'an export');
-  refusePinClaim(await client.json({ path: claimPath({ name, namespace }) }));
+  const claim = await client.json<PersistentVolumeClaim>({ path: claimPath({ name, namespace }) }).catch(ifStatus(403));
+  if (claim !== undefined) refusePinClaim(claim);
   using interrupted = interruption();
   const { signal } = interrupted;
   // Nothing is captured until the destination reads.
