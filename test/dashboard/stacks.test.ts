@@ -41,6 +41,7 @@ test('a stack is one application, which a team can roll back and a viewer can se
   await page.getByRole('link', { name: /wiki\.example\.com/ }).waitFor();
   await page.getByRole('row', { name: /^2 served/ }).waitFor();
 
+  await page.route(/dryRun=/, (route) => route.abort(), { times: 1 });
   await page.getByRole('button', { name: 'Roll back to release 1' }).click();
   const dialog = page.getByRole('dialog');
   await dialog.getByText('These variables return to an earlier value: PASSWORD (site)').waitFor();

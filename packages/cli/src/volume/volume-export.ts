@@ -10,8 +10,7 @@ import { docker } from '../image/local-images.ts';
 import { type Bytes, writeTo } from './archive-programs.ts';
 import { archivePath, interruption, refusePinClaim, requireLocalRestores, withProgress } from './archive-transfer.ts';
 import { hasDockerVolume, writeDockerVolume } from './docker-volumes.ts';
-import type { VolumeContext } from './volume-access.ts';
-import { claimPath, ifStatus } from './volume-access.ts';
+import { claimPath, ifStatus, type VolumeContext } from './volume-access.ts';
 
 export interface ExportFlags {
   readonly namespace?: string;

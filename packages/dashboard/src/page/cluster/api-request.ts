@@ -8,7 +8,7 @@ export class ApiError extends ApiFailure {
 }
 
 /** No response: the server or the network is down. */
-class ServerUnreachable extends Error {
+export class ServerUnreachable extends Error {
   constructor(cause: unknown) {
     super('the server is not responding', { cause });
     this.name = 'ServerUnreachable';
