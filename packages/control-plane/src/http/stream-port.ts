@@ -1,4 +1,4 @@
-import { type agentV1, type ChannelEnd } from '@berth/wire';
+import type { agentV1, ChannelEnd } from '@berth/wire';
 import type { LogsTunnel } from './tunnel-port.ts';
 
 /** Mirrors berth.agent.v1.ExecRequest. */
