@@ -183,6 +183,12 @@ const cases: readonly (readonly [string, Partial<Setup>, ...Step[]])[] = [
     badMigration,
     { ...restore, what: 'namespace' },
   ],
+  [
+    'a command runs while a stop-first release is monitored (seed 3004)',
+    { tool: 'stack', strategy: 'recreate', hasBudget: true, hasBackend: true },
+    { do: 'release', with: 'path', isHurried: true },
+    { do: 'run' },
+  ],
   ['a service without surge starts after a failed migration', stopFirst, badMigration, { do: 'stopAndStart' }],
   ['a service without surge is restored after a failed migration', stopFirst, badMigration, restore],
   ['a service without surge wakes for a failing migration', { ...stopFirst, sleeps: true }, sleep, badMigration],

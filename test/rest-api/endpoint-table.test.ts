@@ -82,7 +82,7 @@ describe('the callers of a real cluster', () => {
 
   test('the role view adds the endpoints that a permission on objects allows', async () => {
     const admitted = await admitting(clusters.real, own, await newUser('viewer', 'view'));
-    const reading = own.filter(({ id }) => id !== 'restoreDeletedVolume');
+    const reading = own.filter(({ id }) => !['restoreDeletedVolume', 'importVolume', 'exportVolume'].includes(id));
     expect(admitted).toEqual(withCallers(reading, 'anyone', 'users', 'objects'));
   });
 

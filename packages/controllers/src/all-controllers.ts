@@ -35,7 +35,6 @@ import { systemNamespacesController } from './namespace/system-namespaces.ts';
 import { networkSettingsController } from './network-settings.ts';
 import { nodeLifecycleController } from './node-lifecycle/node-lifecycle-controller.ts';
 import { nodeRemovalController } from './node-lifecycle/node-removal-controller.ts';
-import { oneOffExpiry } from './one-off-expiry.ts';
 import { podDependencyController } from './order/pod-dependency.ts';
 import { podGarbageCollector } from './pod-garbage-collector.ts';
 import { policyStatusController } from './policy-status.ts';
@@ -98,7 +97,6 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     statefulSetController,
     jobController,
     cronJobController,
-    oneOffExpiry,
     disruptionBudgetController,
     autoscalerController,
     sleepingWorkloadController,

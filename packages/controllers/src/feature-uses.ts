@@ -103,7 +103,7 @@ export const usedBy: Readonly<
   localRestores: [
     use(
       resources.restores,
-      (each) => !isRestoreFinished(each) && each.spec.claims.some(({ source }) => restoreSourceOf(source)?.local),
+      (each) => !isRestoreFinished(each) && each.spec.claims?.some(({ source }) => restoreSourceOf(source)?.local),
       'spec.claims',
     ),
   ],

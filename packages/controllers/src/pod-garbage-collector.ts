@@ -1,8 +1,9 @@
-import { formatTime, type Pod, parseTime, resources, type Stored } from '@berth/api';
+import { formatTime, isOneOff, type Pod, parseTime, resources, type Stored } from '@berth/api';
 import { withCondition } from './conditions.ts';
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write } from './controller.ts';
 import { evictionDelayMs } from './node-lifecycle/eviction-rate.ts';
 import { compareAge, objectKey } from './object-key.ts';
+import { oneOffExpiry } from './one-off-expiry.ts';
 import { isDeleting } from './ownership.ts';
 import { disconnection, outageDelayMs } from './pod-disconnection.ts';
 import { isFinished } from './pod-state.ts';
@@ -30,7 +31,9 @@ export function podGarbageCollector(settings: Settings): Controller {
     reconcile(view, key, now): Plan {
       if (key === finishedPods) return { writes: beyondThreshold(view, settings.terminatedPodsMax) };
       const pod = view.of(resources.pods).get(key);
-      return pod === undefined ? { writes: [] } : collect(pod, view, now, settings);
+      if (pod === undefined) return { writes: [] };
+      const plan = collect(pod, view, now, settings);
+      return plan.writes.length > 0 || plan.requeueAfterMs !== undefined ? plan : (oneOffExpiry(pod, now) ?? plan);
     },
   };
 }
@@ -38,6 +41,7 @@ export function podGarbageCollector(settings: Settings): Controller {
 function keysOfPod(object: AnyObject, view: View): readonly ObjectKey[] {
   const pod = object as Stored<Pod>;
   if (isFinished(pod)) return [objectKey(pod), finishedPods];
+  if (isOneOff(pod)) return [objectKey(pod)];
   const hasNode = view.of(resources.nodes).get(pod.spec.nodeName ?? '') !== undefined;
   const isWaiting = (pod.spec.nodeName ?? '') === '' && !isDeleting(pod);
   return isWaiting || (hasNode && disconnection(pod) === undefined) ? [] : [objectKey(pod)];

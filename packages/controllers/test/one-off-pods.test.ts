@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
 import type { Now } from '../src/controller.ts';
 import { podsBehind } from '../src/endpoints/service-pods.ts';
-import { oneOffExpiry } from '../src/one-off-expiry.ts';
+import { podGarbageCollector } from '../src/pod-garbage-collector.ts';
 
 function withPod(isOneOff: boolean, status: object): FakeCluster {
   const cluster = new FakeCluster();
@@ -27,7 +27,8 @@ test.each([
   ['it is deleted after ten minutes', true, finished, 600, ['delete']],
   ['another pod stays', false, finished, 600, []],
 ])('%s', (_title, isOneOff, status, seconds, kinds) => {
-  const { writes } = oneOffExpiry.reconcile(withPod(isOneOff, status), 'default/a', {
+  const collector = podGarbageCollector({ lostPodLifetimeMs: 1, terminatedPodsMax: 10 });
+  const { writes } = collector.reconcile(withPod(isOneOff, status), 'default/a', {
     wallMs: endMs + seconds * 1_000,
   } as Now);
   expect(writes.map(({ kind }) => kind)).toEqual(kinds);

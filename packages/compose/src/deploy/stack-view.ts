@@ -12,7 +12,8 @@ import {
   type ReplicaSet,
   resources,
 } from '@berth/api';
-import { isProven, revisionTemplate, servingRevisions } from '@berth/api/rollout';
+import { isPodReady } from '@berth/api/health';
+import { isProven, revisionTemplate, servingRevisions, type WorkloadRevision } from '@berth/api/rollout';
 import { noneIfForbidden, pathOf } from '@berth/client';
 import { serviceLabel } from '../convert/object-parts.ts';
 import type { Workload } from '../convert/workloads.ts';
@@ -77,11 +78,12 @@ export async function liveServices(
         metadata.labels?.[serviceLabel] === name && (metadata.ownerReferences?.[0]?.kind ?? owner) === owner,
     );
     const autoscaler = autoscalers.find(({ spec }) => spec.scaleTargetRef.name === name);
-    const stable =
+    const { candidate, stable } =
       workload.kind === 'Job' || workload.kind === 'CronJob' || history.length === 0
-        ? undefined
-        : servingRevisions(workload, history, own).stable;
-    const serving = stable && { template: revisionTemplate(stable), pods: own.filter((pod) => isOf(stable, pod)) };
+        ? { candidate: undefined, stable: undefined }
+        : servingRevisions(workload, history, own);
+    const active = candidate && stable && hasReplaced(candidate, stable, own) ? candidate : stable;
+    const serving = active && { template: revisionTemplate(active), pods: own.filter((pod) => isOf(active, pod)) };
     const runs = jobs.filter(({ metadata }) => metadata.ownerReferences?.[0]?.uid === workload.metadata.uid);
     services.set(name, {
       ...liveServiceOf(workload, own, { replicaSets, revisions }),
@@ -92,6 +94,13 @@ export async function liveServices(
     });
   }
   return services;
+}
+
+/** A revision that is still being monitored gets all requests once the stable one has no replicas. */
+function hasReplaced(candidate: WorkloadRevision, stable: WorkloadRevision, pods: readonly Pod[]): boolean {
+  const left = pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+  const isGone = 'revision' in stable ? !left.some((pod) => isOf(stable, pod)) : stable.spec.replicas === 0;
+  return isGone && left.some((pod) => isOf(candidate, pod) && isPodReady(pod));
 }
 
 function isOf(revision: ControllerRevision | ReplicaSet, pod: Pod): boolean {
