@@ -180,6 +180,12 @@ export class ReleaseCluster implements AsyncDisposable {
     this.#parts.use(startCoreLoops(core, ports));
   }
 
+  hasBadConfig(spec: Pod['spec']): boolean {
+    const pod = { metadata: { namespace }, spec } as Stored<Pod>;
+    const { settings } = podConfig(pod, { cache: this.core.cache, withheld: this.#state.withheld });
+    return settings.some(({ text }) => text.endsWith('crash'));
+  }
+
   /** A crashing container restarts twice, which fails a rollout, and then only when it can succeed. */
   #run(pod: Stored<Pod>, { nodes }: NodeModel): PodTimes {
     const fault = faultOf(pod.spec.containers[0]?.image);
@@ -187,9 +193,7 @@ export class ReleaseCluster implements AsyncDisposable {
     const crashes = (): boolean =>
       (fault === 'exits' && !isDoneOnSuccess(pod, 'web')) ||
       pod.spec.containers.some(({ image }) => image?.endsWith('crash') || image === this.outdatedImage) ||
-      podConfig(pod, { cache: this.core.cache, withheld: this.#state.withheld }).settings.some(({ text }) =>
-        text.endsWith('crash'),
-      );
+      this.hasBadConfig(pod.spec);
     if (!crashes()) return podTimes;
     const timer = this.world.timers.every(2_000, () => {
       const running = nodes.get(pod.spec.nodeName ?? '')?.pods.get(pod.metadata.uid);

@@ -357,8 +357,9 @@ export class ShopUser {
       client.json({ method: 'PUT', path: `${this.#path}/scale`, body: { spec: { replicas } } });
     this.#stopPods();
     // Without automatic rollback, only the newest template starts again, as in Kubernetes.
-    const { image } = workloadOf(this.#cluster, this.#setup)?.spec.template.spec?.containers[0] ?? {};
-    if (this.#setup.strategy === 'plain' && (this.crashes || isFailing(image))) this.invariants.allow('lasting');
+    const { spec = { containers: [] } } = workloadOf(this.#cluster, this.#setup)?.spec.template ?? {};
+    const fails = this.crashes || isFailing(spec.containers[0]?.image) || this.#cluster.hasBadConfig(spec);
+    if (this.#setup.strategy === 'plain' && fails) this.invariants.allow('lasting');
     if (step.do === 'stopStack') {
       await this.#stack.stop();
       if (step.until === 'rollBack') await this.#rollBack();
