@@ -52,8 +52,7 @@ export async function requireUnusedVolume(name: string): Promise<void> {
 /** A mount of a parent counts only if it is writable and not the root, which monitoring tools mount. */
 export async function requireUnusedDirectory(path: string): Promise<void> {
   const ids = (await dockerVolumes()) === undefined ? [] : linesOf(await docker('ps', '--quiet'));
-  if (ids.length === 0) return;
-  const found = JSON.parse(await docker('container', 'inspect', ...ids)) as readonly {
+  const found = JSON.parse(await inspectRunning(ids)) as readonly {
     readonly Name: string;
     readonly Mounts: readonly { readonly Source?: string; readonly RW: boolean }[];
   }[];
@@ -68,6 +67,18 @@ export async function requireUnusedDirectory(path: string): Promise<void> {
     `the directory ${path}`,
     users.map(({ Name }) => Name.slice(1)),
   );
+}
+
+/** A container that is removed after the listing fails the whole inspection, so that is repeated without it. */
+async function inspectRunning(ids: readonly string[]): Promise<string> {
+  if (ids.length === 0) return '[]';
+  try {
+    return await docker('container', 'inspect', ...ids);
+  } catch (error) {
+    const running = linesOf(await docker('ps', '--quiet')).filter((id) => ids.includes(id));
+    if (running.length === ids.length) throw error;
+    return await inspectRunning(running);
+  }
 }
 
 function refuseUsers(source: string, containers: readonly string[]): void {
