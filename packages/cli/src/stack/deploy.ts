@@ -29,7 +29,7 @@ import { omissionLines, omittedMounts } from '../client/omitted-mounts.ts';
 import { type OutgoingImage, outgoingImage, sendImages } from '../image/image-transfer.ts';
 import { NamespaceImages } from '../image/node-images.ts';
 import { keptDeletion } from '../restore/claim-deletions.ts';
-import { confirmed, questioner } from '../terminal/confirmation.ts';
+import { canAsk, confirmed, questioner } from '../terminal/confirmation.ts';
 import { outgoingCopy } from './directory-copies.ts';
 import { buildImages } from './image-builds.ts';
 import { knownNodes, planLocally } from './local-plan.ts';
@@ -162,7 +162,7 @@ async function prepare(
   const checked = await checkPlan(context, plan);
   await warnOfKeptData(context, checked);
   const { terminal } = context;
-  const asks = plan.emptyVolumes.length > 0 && terminal.isInteractive && process.stdin.isTTY === true;
+  const asks = plan.emptyVolumes.length > 0 && canAsk(terminal);
   if (asks && !(await confirmed(terminal, 'The services in the warnings above will start without their data.', false)))
     return undefined;
   await send(

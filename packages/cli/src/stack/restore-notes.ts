@@ -5,8 +5,9 @@ import {
   restoreCommandOf,
   restoresPath,
 } from '@berth/api/backup';
-import { type LiveService, templateOf } from '@berth/compose';
+import type { LiveService } from '@berth/compose';
 import { ifStatus, itemsOf } from '../volume/volume-access.ts';
+import { claimsIn, podSpecsOf } from './pod-claims.ts';
 import type { StackContext } from './stack-context.ts';
 
 /** Describes the unfinished rollbacks, restores and imports of the services' volumes, if the user may list them. */
@@ -14,9 +15,7 @@ export async function restoreNotes(
   { client, namespace, stack }: StackContext,
   services: readonly LiveService[],
 ): Promise<readonly string[]> {
-  const claims = services
-    .flatMap(({ workload }) => templateOf(workload).spec?.volumes ?? [])
-    .map(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName);
+  const claims = podSpecsOf(services.map(({ workload }) => workload)).flatMap(claimsIn);
   const restores = await itemsOf<Restore>(client, restoresPath(namespace)).catch(ifStatus(403)).catch(ifStatus(404));
   return (restores ?? [])
     .filter((restore) => !isRestoreFinished(restore))

@@ -1,5 +1,5 @@
 import { type CheckedPlan, prepareRollback, releaseCells, rollbackNotes } from '@berth/compose';
-import { confirmed } from '../terminal/confirmation.ts';
+import { canAsk, confirmed } from '../terminal/confirmation.ts';
 import { release } from './deploy.ts';
 import { knownNodes, localProgram } from './local-plan.ts';
 import { exitCodes, type WaitOptions } from './rollout-report.ts';
@@ -24,7 +24,7 @@ export async function rollBackStack(given: StackContext, options: RollbackOption
     return exitCodes.ready;
   }
   // A rollback of code destroys nothing, so a pipeline needs no --yes.
-  const asks = !yes && terminal.isInteractive && process.stdin.isTTY === true;
+  const asks = !yes && canAsk(terminal);
   if (!(await confirmed(terminal, summary, !asks))) return exitCodes.failed;
   return await release(given, checked, options);
 }

@@ -5,8 +5,7 @@ import type { Terminal } from './terminal.ts';
 export async function confirmed(terminal: Terminal, warning: string, yes: boolean): Promise<boolean> {
   terminal.line(warning);
   if (yes) return true;
-  if (!terminal.isInteractive || process.stdin.isTTY !== true)
-    throw new Error('nothing was changed: pass --yes to continue without confirmation');
+  if (!canAsk(terminal)) throw new Error('nothing was changed: pass --yes to continue without confirmation');
   const asking = createInterface({ input: process.stdin, output: process.stdout });
   const answer = await asking.question('Continue? Type yes: ');
   asking.close();
@@ -17,7 +16,7 @@ export async function confirmed(terminal: Terminal, warning: string, yes: boolea
 
 /** Asks until the answer is yes or no. Undefined without an interactive terminal. */
 export function questioner(terminal: Terminal): ((question: string) => Promise<boolean>) | undefined {
-  if (!terminal.isInteractive || process.stdin.isTTY !== true) return undefined;
+  if (!canAsk(terminal)) return undefined;
   return async (question) => {
     using asking = createInterface({ input: process.stdin, output: process.stdout });
     for (;;) {
@@ -25,4 +24,8 @@ export function questioner(terminal: Terminal): ((question: string) => Promise<b
       if (/^(?:y|yes|n|no)$/.test(answer)) return answer.startsWith('y');
     }
   };
+}
+
+export function canAsk(terminal: Terminal): boolean {
+  return terminal.isInteractive && process.stdin.isTTY === true;
 }
