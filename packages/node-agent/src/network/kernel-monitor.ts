@@ -47,6 +47,8 @@ export const ipEvents: EventSource = {
   parts: ['veths', 'routing'],
   partsOf(line) {
     if (/\bbv[0-9a-f]{8}\b/.test(line)) return ['veths'];
+    // A device that is already deleted has only a number here. Its own events follow, with its name.
+    if (/^inet if\d+ /.test(line)) return [];
     // Agents renew the addresses of pools, which have such a metric.
     return /^\d+: \S+ +inet \S+\/32 metric 190\d{6} /.test(line) ? [] : ['routing'];
   },

@@ -148,8 +148,11 @@ test('each change of another program is verified within a second, and those of a
   }
   expect(host.tables).toEqual(['berth-a']);
   await host.pass(60);
+  // The monitor reads the events of the veth after its deletion, as it may on a busy machine.
+  const monitor = host.monitors.get('ip')?.pid;
   await host.change(`${asAgent('add chain berth-a svc; add rule berth-a svc accept')}; ${asAgent('delete chain berth-a svc')}
-    ip link add bvaaaaaaaa type veth peer name bvbbbbbbbb; ip link delete bvaaaaaaaa`);
+    kill -STOP ${monitor}; ip link add bvaaaaaaaa type veth peer name bvbbbbbbbb; ip link delete bvaaaaaaaa
+    kill -CONT ${monitor}`);
   await host.pass(60);
   expect([host.checks.flat(), host.fullChecks]).toEqual([[], [['veths']]]);
 });
