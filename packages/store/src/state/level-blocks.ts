@@ -23,6 +23,8 @@ export async function* readBlocks(
       const entries = await next;
       if (entries.length === 0) return;
       next = iterator.nextv(readAtOnce);
+      // The next round throws its error. Until then, the rejection must not count as unhandled.
+      next.catch(() => undefined);
       yield entries;
     }
   } finally {
