@@ -1,11 +1,11 @@
 import { hash } from 'node:crypto';
 import { isIPv4 } from 'node:net';
-import { hostname, networkInterfaces } from 'node:os';
+import { hostname } from 'node:os';
 import { join as joinPath } from 'node:path';
 import { defaultTimings, type NodeLossSettings } from '@berth/controllers';
 import { Flags, type FlagTable, type ListenAddress, UsageError, usageText } from '@berth/flags';
 import { type CoreTimings, defaultRaftTimings, type Retention } from '@berth/store';
-import { messageOf } from '@berth/world';
+import { machineAddresses, messageOf } from '@berth/world';
 import { type AuditSettings, auditFileBytes, auditFilesKept, parseAuditPolicy } from './audit/audit-settings.ts';
 import { historyRetention, retentionFlags, retentionFlagValues } from './audit/retention-flags.ts';
 import { type IssuerFile, parseIssuers } from './authn/issuer-file.ts';
@@ -60,6 +60,8 @@ export interface ServerOptions {
   readonly peerListen: ListenAddress;
   /** The host name or address at which other machines reach this server. */
   readonly advertiseAddress: string;
+  /** No flag names that address, so the server replaces it with the result of `chooseAddress`. */
+  readonly choosesAddress?: boolean;
   /** Where nodes and clients outside its network reach it. The ports default to those on which it listens. */
   readonly publicAddress?: { readonly host: string; readonly port?: number; readonly gatewayPort?: number };
   /** More names for the server's certificate. */
@@ -103,7 +105,7 @@ export const serverFlags: FlagTable = {
   'peer-listen': { value: 'HOST:PORT', help: 'address of the gRPC listener for Raft (default: 0.0.0.0:6445)' },
   'advertise-address': {
     value: 'HOST',
-    help: 'address at which other machines reach this server (default: its first address)',
+    help: 'address at which other machines reach this server (default: the one it had, or its first)',
   },
   'public-address': {
     value: 'HOST[:PORT]',
@@ -222,13 +224,16 @@ export function parseServerOptions(argv: readonly string[], sources: OptionSourc
     throw new UsageError(`--metrics-listen must be on a loopback address, as it has no TLS, got ${metricsListen.host}`);
   const dataDir = flags.text('data-dir') ?? '/var/lib/berth/server';
   const join = joinOptions(flags, dataDir, sources);
+  const address =
+    flags.text('advertise-address') ?? (['0.0.0.0', '::'].includes(listen.host) ? undefined : listen.host);
   return {
     name: flags.text('name') ?? hostname().toLowerCase(),
     dataDir,
     listen,
     gatewayListen: flags.address('gateway-listen') ?? { host: listen.host, port: 6444 },
     peerListen: flags.address('peer-listen') ?? { host: listen.host, port: 6445 },
-    advertiseAddress: flags.text('advertise-address') ?? reachableHost(listen.host),
+    advertiseAddress: address ?? machineAddresses()[0] ?? '127.0.0.1',
+    choosesAddress: address === undefined,
     tlsNames: flags.texts('tls-san'),
     ...(join === undefined ? {} : { join }),
     ...present({
@@ -381,13 +386,6 @@ function snapshotSchedule(flags: Flags, dataDir: string): SnapshotSchedule | und
   const everyMs = flags.durationMs('snapshot-every') ?? defaultSnapshotEveryMs;
   if (everyMs < 1_000) throw new UsageError('--snapshot-every must be at least 1s, or off');
   return { folder, everyMs, keep };
-}
-
-/** The listener's address or, for a wildcard listener, the machine's first external IPv4 address. */
-function reachableHost(listenHost: string): string {
-  if (listenHost !== '0.0.0.0' && listenHost !== '::') return listenHost;
-  const addresses = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
-  return addresses.find(({ family, internal }) => family === 'IPv4' && !internal)?.address ?? '127.0.0.1';
 }
 
 /** Omits the fields that are undefined. */

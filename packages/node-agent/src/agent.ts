@@ -17,7 +17,7 @@ import { agentEndpoints, MetricsServer } from './metrics/metrics-server.ts';
 import { registerNetworkMetrics } from './metrics/network-metrics.ts';
 import { bridgeName } from './network/interface-names.ts';
 import { addNodeAddress } from './network/node-bridge.ts';
-import { addressTowards } from './network/own-address.ts';
+import { chooseNodeAddress } from './network/own-address.ts';
 import type { NodeFacts } from './node/node-status.ts';
 import { openVolumeTasks } from './node-backups.ts';
 import { nodeEndpoints } from './node-endpoints.ts';
@@ -280,21 +280,12 @@ async function prepareNode(
   return describeNode(options, host, address);
 }
 
-/** A site without its uplink may have neither a route to the servers nor a name server. The node then keeps its address. */
 async function ownAddress({ dataDir, servers: urls }: AgentOptions, identity: NodeIdentity): Promise<string> {
   const given = urls.filter((url) => URL.canParse(url)).map((url) => addressOfUrl(new URL(url)));
-  const [server = '', ...others] = identity.servers
+  const servers = identity.servers
     .flatMap((each) => candidateAddresses(each, 'apiAddress', given))
     .map((address) => splitAddress(address).host);
-  return await addressTowards(server).catch(async (cause: unknown) => {
-    const last = (await readNodeRecord(dataDir).catch(() => undefined))?.address;
-    if (last !== undefined) return last;
-    for (const other of others) {
-      const address = await addressTowards(other).catch(() => undefined);
-      if (address !== undefined) return address;
-    }
-    throw new Error(`cannot find the node's address towards ${server}: ${messageOf(cause)}. Set --node-ip`, { cause });
-  });
+  return await chooseNodeAddress(servers, (await readNodeRecord(dataDir).catch(() => undefined))?.address);
 }
 
 interface IdentityDependencies {

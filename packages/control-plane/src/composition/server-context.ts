@@ -13,6 +13,7 @@ import { ClusterTrust } from '../pki/cluster-trust.ts';
 import { isNotYetValid, openServerCertificate, type ServerCertificate } from '../pki/server-certificate.ts';
 import type { Planner } from '../rest/export/export-routes.ts';
 import type { ServerOptions } from '../server-options.ts';
+import { chooseAddress, recordAddress } from './advertised-address.ts';
 import { commonServerNames } from './cluster-directory.ts';
 import { openDataDirectory, pkiDirectory, type ServerDataDirectory } from './server-data-directory.ts';
 import { serverJoining } from './server-joining.ts';
@@ -52,14 +53,17 @@ export interface ServerContext {
  * starts.
  */
 export async function openServerContext(
-  options: ServerOptions,
+  given: ServerOptions,
   environment: ServerEnvironment,
   starting: AsyncDisposableStack,
 ): Promise<ServerContext> {
   const { resources = hostResources, logDestination: destination } = environment;
   const world = withFailureRegistry(environment.world ?? realWorld);
-  const { dataDir, logLevel, name, settings } = options;
+  const { dataDir, logLevel, name, settings } = given;
   const log = openLog({ level: logLevel, serverName: name, ...(destination === undefined ? {} : { destination }) });
+  const options = given.choosesAddress
+    ? { ...given, advertiseAddress: await chooseAddress(dataDir, { world, log }) }
+    : given;
   const addresses = ownAddresses(options);
   const ownNames = [options.advertiseAddress, options.publicAddress?.host ?? [], options.tlsNames].flat();
   const join =
@@ -76,6 +80,10 @@ export async function openServerContext(
     markerFile: options.markerFile,
     hasExternalStore: options.store.kind === 'etcd',
   });
+  // A server must also start on a full disk.
+  await recordAddress(dataDir, options.advertiseAddress).catch((err: unknown) =>
+    log.warn({ err }, 'cannot record the advertised address'),
+  );
   const trust = await ClusterTrust.open(world, pkiDirectory(dataDir), dataDirectory.authority);
   log.info({ origin: dataDirectory.origin, caHash: trust.servingCa.hash }, 'identity opened');
   if (isNotYetValid(trust.servingCa.certificate, world.clock.wallMs()))

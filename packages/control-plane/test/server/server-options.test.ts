@@ -14,6 +14,7 @@ test('the defaults create a new cluster with the embedded store', () => {
     gatewayListen: { host: '0.0.0.0', port: 6444 },
     peerListen: { host: '0.0.0.0', port: 6445 },
     advertiseAddress: '10.0.0.1',
+    choosesAddress: false,
     tlsNames: [],
     settings: {},
     logLevel: 'info',
