@@ -1,13 +1,13 @@
 import { refusal } from './bounded-expression.ts';
 import { word } from './config-text.ts';
-import { isSet } from './filter-context.ts';
+import { isSet, setOrRefuse } from './filter-context.ts';
 
 /** A longer path that must be decoded gets 414. */
 const decodedBytesMax = 8192;
 /** A path that still has escapes after this many rounds gets 400 on a host with protected routes. */
 const decodingsMax = 3;
 
-/** One round. `url_dec` fails at an invalid escape and stops at NUL, so those stay as they are. */
+/** One round. `url_dec` fails at an invalid escape, and stops or fails at NUL, so those stay as they are. */
 const decode = "regsub('%(?=00|(?![0-9A-Fa-f]{2}))','%25',g),url_dec";
 const decodeFully = `${Array(decodingsMax).fill(decode).join(',')},regsub('[\\x01-\\x1f]+','',g)`;
 const dropParameters = "regsub(';[^/]*','',g)";
@@ -32,6 +32,9 @@ export const decodedPaths: readonly string[] = Object.keys(forms).map((name) => 
 /** The criterion that decoding reveals the segment `..`, which servers resolve in different ways. */
 export const hidesParentSegment: string = `path,url_dec -m reg '${parentSegment}'`;
 
+/** The condition that `url_dec` may give no value for a parameter, which a match would take for a difference. */
+export const hasInvalidQuery = "{ query -m reg '%(00|(?![0-9A-Fa-f]{2}))' }";
+
 function lengthRule(condition: string): string {
   return `http-request return status 414 if { path -m len gt ${decodedBytesMax} } ${condition}`;
 }
@@ -41,18 +44,21 @@ export const hasStages: string = isSet('decoded');
 
 /** Sets the `decodedPaths`, and refuses a path that has no single decoded form. */
 export function decodingRules(condition: string): string[] {
-  const isUnfinished = `{ var(txn.full) -m reg '[%;\\\\\\x00-\\x1f]' } || ${isSet('full')} { path -m sub %2F %00 }`;
+  const isUnfinished = `{ var(txn.full) -m reg '[%;\\\\\\x00-\\x1f]' } || ${isSet('full')} { path -m sub %2F }`;
   return [
-    `http-request set-var(txn.full) path,url_dec if ${condition}`,
+    ...setOrRefuse('full', 'path,url_dec', condition),
     lengthRule(isSet('full')),
-    `http-request set-var(txn.decoded) ${word(`path,${decodeFully}`)} if ${isUnfinished}`,
+    `http-request set-var(txn.unfinished) bool(1) if ${isUnfinished}`,
+    ...setOrRefuse('decoded', word(`path,${decodeFully}`), isSet('unfinished')),
     `${refusal} if { var(txn.decoded) -m reg '%[0-9A-Fa-f]{2}|${parentSegment}' }`,
-    ...Object.entries(forms).map(([name, form]) => `http-request set-var(txn.${name}) ${word(form)} if ${hasStages}`),
+    `http-request unset-var(txn.full) if ${hasStages}`,
+    ...Object.entries(forms).flatMap(([name, form]) => setOrRefuse(name, word(form), hasStages)),
   ];
 }
 
 /** A rewrite can begin in the middle of a segment, and so make a dot segment that the request did not have. */
 export const rewrittenPathRules: readonly string[] = [
   lengthRule('{ path -m sub % }'),
-  `${refusal} if { path -m sub % .. } { ${word(`path,${decodeFully}`)} -m reg '${parentSegment}' }`,
+  ...setOrRefuse('rewritten', word(`path,${decodeFully}`), '{ path -m sub % .. }'),
+  `${refusal} if { var(txn.rewritten) -m reg '${parentSegment}' }`,
 ];

@@ -1,5 +1,6 @@
 import type { ExternalAuth, RouteSource } from '@berth/api';
 import { addressPatterns } from './address-patterns.ts';
+import { refusal } from './bounded-expression.ts';
 import { hexOf } from './config-text.ts';
 
 /** What the filters of one route need outside its backends. The functions may begin sections. */
@@ -87,4 +88,16 @@ export function exemption(
     rules: [`http-request set-var(txn.${variable}) bool(1) if ${isAdmitted(context, ranges)}`],
     applies: [`!${isSet(variable)}`],
   };
+}
+
+/**
+ * Sets a variable on which a guard or a rewrite depends. HAProxy skips an action whose sample gives no value, so the
+ * second rule then refuses the request. The conditions are evaluated once.
+ */
+export function setOrRefuse(variable: string, sample: string, ...conditions: readonly string[]): string[] {
+  const due = `${variable}_due`;
+  return [
+    `http-request set-var(txn.${variable}) ${sample}${when(...conditions, `{ bool(1),set-var(txn.${due}) -m found }`)}`,
+    `${refusal} if ${isSet(due)} !${isSet(variable)}`,
+  ];
 }

@@ -201,8 +201,8 @@ const normalizationRules: readonly string[] = [
   ].map((normalizer) => `http-request normalize-uri ${normalizer} if unusual`),
   'http-request set-pathq %[path]?%[var(txn.query)] if unusual { var(txn.query) -m found }',
   `acl ambiguous ${hidesParentSegment}`,
-  "acl ambiguous path -m sub '#'",
-  'http-request deny deny_status 400 if unusual ambiguous',
+  "acl ambiguous path -m sub '#' %00",
+  'http-request deny deny_status 400 if unusual ambiguous || unusual !{ path,url_dec -m found }',
 ];
 
 function challengeRules(out: ConfigWriter, { challenges }: FrontendInput): string[] {

@@ -2,7 +2,7 @@ import type { HostPattern, ProxyRoute, ProxyRule } from '@berth/api';
 import type { Backends } from './backends.ts';
 import { refusal } from './bounded-expression.ts';
 import type { ConfigLine, ConfigWriter } from './config-writer.ts';
-import { decodedPaths, decodingRules, hasStages } from './decoded-paths.ts';
+import { decodedPaths, decodingRules, hasInvalidQuery, hasStages } from './decoded-paths.ts';
 import { chosenBackend, isSet } from './filter-context.ts';
 import { exceptionsOf, isConditional, type PathForm, pathHex, pathLookups } from './path-lookups.ts';
 import { isProtected, keepsPath } from './route-filters.ts';
@@ -77,6 +77,8 @@ export class RouteSelection {
   readonly #protectedHosts: string[] = [];
   /** The hosts that protect a path with an escape, which a client can also send without it. */
   readonly #escapingHosts: string[] = [];
+  /** The hosts that protect a route by a parameter of the query. */
+  readonly #queryHosts: string[] = [];
   #keepsPaths = false;
   #isMetered = false;
   readonly #lookups: Record<PathForm, Lookup> = {
@@ -132,6 +134,7 @@ export class RouteSelection {
     if (guarded.size === 0) return;
     add('decoded');
     this.#protectedHosts.push(id);
+    if (guarded.values().some(({ query }) => query?.length)) this.#queryHosts.push(id);
     if (guarded.values().some(({ path }) => path.value.includes('%'))) this.#escapingHosts.push(id);
   }
 
@@ -159,6 +162,8 @@ export class RouteSelection {
     const out = this.#out;
     const encoded = this.#mapSamples('encoded');
     const finish = 'http-request allow unless unusual || { var(txn.route) -m beg choice }';
+    if (this.#queryHosts.length > 0)
+      out.add([`${refusal} if ${this.#isOneOf('vhost', this.#queryHosts)} ${hasInvalidQuery}`]);
     if (this.#escapingHosts.length > 0)
       out.add([`http-request set-var(txn.unusual) bool(1) if ${this.#isOneOf('vhost', this.#escapingHosts)}`]);
     out.add([...firstFound('txn.route', encoded).map((action) => `http-request ${action}`), finish]);
@@ -198,10 +203,9 @@ export class RouteSelection {
 
   #mapSamples(form: PathForm): string[] {
     const { exact, prefix } = this.#lookups[form];
-    const key = (end: string) => `var(txn.vhost),concat(,txn.path${end})${form === 'decoded' ? ',hex' : ''}`;
     return [
-      ...(exact.size === 0 ? [] : [`${key('')},map_str(${this.#out.map(exact)})`]),
-      ...(prefix.size === 0 ? [] : [`${key(',/')},map_beg(${this.#out.map(prefix)})`]),
+      ...(exact.size === 0 ? [] : [`${lookupKey(form, '')},map_str(${this.#out.map(exact)})`]),
+      ...(prefix.size === 0 ? [] : [`${lookupKey(form, ',/')},map_beg(${this.#out.map(prefix)})`]),
     ];
   }
 
@@ -220,6 +224,7 @@ export class RouteSelection {
     ]);
     this.#writeConditions(conditions);
     this.#out.add([
+      ...(decodedPaths.includes(path) ? [`${refusal} if ${exists} !{ ${lookupKey('decoded', ',/')} -m found }`] : []),
       `${consequence} ${exists} !{ var(txn.route),strcmp(txn.chosen) eq 0 }`,
       'http-request set-var(txn.route) var(txn.chosen)',
       `http-request set-var(txn.path) path if ${exists}`,
@@ -259,4 +264,8 @@ export class RouteSelection {
   #resolve(choice: string, destination: string, conditions: string): string {
     return `${this.#phase} set-var(txn.route) str(${destination}) if { ${chosenBackend} -m str ${choice} }${conditions}`;
   }
+}
+
+function lookupKey(form: PathForm, end: string): string {
+  return `var(txn.vhost),concat(,txn.path${end})${form === 'decoded' ? ',hex' : ''}`;
 }

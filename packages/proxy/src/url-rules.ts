@@ -3,7 +3,7 @@ import { literalPattern } from '@berth/api/ingress';
 import { BoundedExpression, requestStepsMax } from './bounded-expression.ts';
 import { encodedPath, hexOf, literal, normalizedPath, normalizedPrefix, word } from './config-text.ts';
 import { rewrittenPathRules } from './decoded-paths.ts';
-import { type FilterContext, formatInto, isSet, when } from './filter-context.ts';
+import { type FilterContext, formatInto, isSet, setOrRefuse, when } from './filter-context.ts';
 import { lookalikeRules } from './header-rules.ts';
 import { withVariables } from './request-variables.ts';
 
@@ -61,7 +61,7 @@ export function pathFilterRules(filter: PathFilter, { id, steps }: FilterContext
     return [
       // Plain prefixes take fewer steps than they have characters.
       ...(patterns.length === 0 && pattern.length < steps ? [] : [expression.guard('path')]),
-      `http-request set-var(txn.${result}) ${expression.substitution('path', 'match', '/')} if ${expression.matches('path')}`,
+      ...setOrRefuse(result, expression.substitution('path', 'match', '/'), expression.matches('path')),
       `http-request set-var(txn.prefix) ${expression.substitution('path', 'text', '$1')} if ${isSet(result)}`,
       `http-request add-header x-forwarded-prefix %[var(txn.prefix)] if ${isSet(result)}`,
       ...setPath,
@@ -96,7 +96,7 @@ function replacementRules(variable: string, sample: string, expression: BoundedE
   return [
     ...expression.globalGuards(sample),
     // The guards have shown that the search ends, so a reached limit must not skip the replacement.
-    `http-request set-var(txn.${variable}) ${replaced} unless { ${sample} -m reg -- ${expression.differing} }`,
+    ...setOrRefuse(variable, replaced, `!{ ${sample} -m reg -- ${expression.differing} }`),
   ];
 }
 

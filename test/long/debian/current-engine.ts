@@ -8,7 +8,6 @@ import { waitFor } from '../../../packages/cli/src/machine/waiting.ts';
 import { RunningCommand, root, run } from '../../system/support/command.ts';
 import { ensureTestImages, image } from '../../system/support/test-image.ts';
 
-/** The machine's own runc stays, because that of sid needs a newer C library. */
 const download = `set -e
 source=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p)
 [ -n "$source" ] || { echo 'apt has no source of Debian packages: add one, and run apt-get update' >&2; exit 1; }
@@ -18,13 +17,16 @@ mkdir -p lists/partial
 set -- -o Dir::Etc::SourceList="$PWD/sources.list" -o Dir::Etc::SourceParts=- -o Dir::State::Lists="$PWD/lists" \\
   -o Dir::State::Status="$PWD/status" -o Dir::Cache="$PWD"
 apt-get "$@" update
-apt-get "$@" download docker.io docker-cli containerd docker-buildx docker-compose kubectl
+apt-get "$@" download $PACKAGES
 for package in *.deb; do dpkg-deb --extract "$package" .; done
 `;
 
-/** Unpacks Docker, Compose and kubectl of Debian sid into an empty directory. The machine's packages stay as they are. */
-export async function unpackCurrentPrograms(directory: string): Promise<void> {
-  await run('sh', ['-c', download], { cwd: directory, timeoutMs: 900_000 });
+/** The machine's own runc stays, because that of sid needs a newer C library. */
+const enginePackages = 'docker.io docker-cli containerd docker-buildx docker-compose kubectl';
+
+/** Unpacks packages of Debian sid into an empty directory. The machine's packages stay as they are. */
+export async function unpackCurrentPrograms(directory: string, packages: string = enginePackages): Promise<void> {
+  await run('sh', ['-c', download], { cwd: directory, env: { PACKAGES: packages }, timeoutMs: 900_000 });
 }
 
 export interface CurrentEngine extends AsyncDisposable {

@@ -1,9 +1,10 @@
 // Requires: haproxy
 
+import { readFile, writeFile } from 'node:fs/promises';
 import { posix } from 'node:path';
 import { unescape as decode } from 'node:querystring';
 import type { PathMatch, RouteFilter } from '@berth/api';
-import { randomCases } from '@berth/testing';
+import { eventually, randomCases } from '@berth/testing';
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Echo, filtered, host, ProxyLab, prefix, route } from '../../../../test/support/node-agent/proxy-lab.ts';
@@ -38,6 +39,7 @@ beforeAll(async () => {
     ...Object.assign({}, ...hosts),
     ...host('method', [...secrets.map((path) => prefix(path, 'private', { method: 'GET' })), ...open]),
     ...filtered('filter', { type: 'respond', status: 403, pathPattern: `^(${secrets.map(quoted).join('|')})(/|$)` }),
+    ...host('query', [prefix('/', 'private', { query: [{ type: 'exact', name: 'page', value: 'admin' }] }), ...open]),
     ...host('nested', [
       prefix('/admin/open', 'public'),
       prefix('/admin', 'private'),
@@ -120,6 +122,13 @@ test.each([...Object.keys(matches), 'method', 'filter'])(
 );
 
 test.each([
+  ['prefix', '/admin;%00/users', 400],
+  ['prefix', '/public%00', 400],
+  ['query', '/?page=%61dmin', 403],
+  ['query', '/?page=%zz&page=admin', 400],
+  ['query', '/?page=admin%00', 400],
+  ['query', '/?page=a%20b', 200],
+  ['prefix', '/?page=100%', 200],
   ['regex', '/b%C3%BCro', 403],
   ['prefix', '/wiki/Special%3AExport', 400],
   ['escaped-prefix', '/wiki/Special:Export', 400],
@@ -148,4 +157,23 @@ test('a client cannot send a header that the proxy sets or removes under another
   const { headers } = await lab.echo('headers', '/', { headers: sent });
   expect(Object.keys(headers).filter((name) => headers[name] === 'client')).toEqual(['x_own']);
   expect(headers).toMatchObject({ 'x-real-ip': '127.0.0.1', 'x-tenant': 'a' });
+});
+
+test('the longest paths that are decoded stay protected', async () => {
+  for (const length of [8170, 8188, 8192, 8193])
+    expect([400, 414]).toContain((await lab.get('prefix', '/admin%2F'.padEnd(length, 'a'))).status);
+});
+
+test('a request is refused if any of its decoders gives no value', async () => {
+  const path = lab.haproxy.socketPath.replace(/socket$/, 'current/haproxy.cfg');
+  const config = await readFile(path, 'utf8');
+  const decoders = [...config.matchAll(/^ +http-request set-var\(txn\.(?!rewritten)\w+\) \S*?url_dec/gm)].slice(0, 5);
+  expect([decoders.length, (await lab.get('prefix', '/public%3Ba')).status]).toEqual([5, 200]);
+  for (const { 0: start, index } of decoders) {
+    const [end, worker] = [index + start.length, await lab.haproxy.worker()];
+    // No path with a semicolon is valid Base64.
+    await writeFile(path, `${config.slice(0, end)},b64dec${config.slice(end)}`);
+    await lab.haproxy.reload((await lab.haproxy.masterPid()) ?? 0, worker.structureId, worker);
+    await eventually(async () => expect((await lab.get('prefix', '/public%3Ba')).status, start).toBe(400));
+  }
 });
