@@ -24,6 +24,7 @@ import { PasswordChecks } from './password-checks.ts';
 import type { MachineSettings, RenderedPlan } from './plan-job.ts';
 import { changesProxyChoice, proxyChoice } from './proxy-endpoints.ts';
 import type { ProxyNetwork } from './proxy-network.ts';
+import { replacedFiles } from './replaced-programs.ts';
 import { type TrafficInstruments, TrafficMeter } from './traffic-meter.ts';
 import { WorkerSocket } from './worker-socket.ts';
 
@@ -287,6 +288,11 @@ export class IngressProxy implements AsyncDisposable {
       // The program may have been installed or upgraded.
       this.#settings = undefined;
     }
+    const replaced = masterPid === undefined ? [] : await replacedFiles(masterPid);
+    if (replaced.length > 0) {
+      this.#options.log.info({ replaced }, 'reloading the ingress proxy, because its program was updated');
+      this.#settings = undefined;
+    }
     this.#settings ??= await machineSettings(this.#options, this.#haproxy, network);
     const settings = this.#settings;
     const prepared = await this.#isolation.prepare({ entries, settings, reach: this.#options.reach.current });
@@ -307,7 +313,7 @@ export class IngressProxy implements AsyncDisposable {
     if (plan.backends.values().some(({ externalRoute }) => externalRoute !== undefined))
       this.#connections.rulesError = await network.restrict?.(masterPid).then(() => undefined, failureText);
     const worker = await this.#haproxy.worker().catch((error: unknown) => this.#replaceHung(error));
-    if (worker.structureId !== plan.structureId || !(await this.#updateServers(plan, worker))) {
+    if (replaced.length > 0 || worker.structureId !== plan.structureId || !(await this.#updateServers(plan, worker))) {
       plan = await prepared.install();
       await this.#reload(masterPid, plan, worker);
     }

@@ -1,4 +1,5 @@
-import { access, readFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';
 import { parseBuild } from '@berth/proxy';
 import { messageOf } from '@berth/world';
@@ -17,7 +18,11 @@ const workerUid = 65_534;
 /** Relative to the workers' root directory. */
 export const passwordSocket = '/pw';
 export const noticeSocket = '/hr';
-const caBundles = ['/etc/ssl/certs/ca-certificates.crt', '/etc/pki/tls/certs/ca-bundle.crt'];
+const caBundles = [
+  '/etc/ssl/certs/ca-certificates.crt',
+  '/etc/pki/tls/certs/ca-bundle.crt',
+  '/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem',
+];
 
 export interface MachineOptions extends HaproxyOptions {
   readonly clusterDomain: string;
@@ -51,7 +56,7 @@ export async function machineSettings(
     threads: Math.min(Math.ceil(cpus / cpusPerThread), threadsMax),
     // Each connection needs two file descriptors.
     connectionsMax: Math.min(connectionsMax, Math.floor(Number(filesMax) * 0.45)),
-    systemCaFile: await Promise.any(caBundles.map((path) => access(path).then(() => path))).catch(() => undefined),
+    systemCaFile: caBundles.find((path) => existsSync(path)),
     socketPath,
     listenAddress,
     ipv6ListenAddress,

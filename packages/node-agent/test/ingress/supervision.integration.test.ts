@@ -1,10 +1,10 @@
 // Requires: haproxy
 
 import { existsSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
+import { copyFile, readFile, readlink, rm } from 'node:fs/promises';
 import { Agent, createServer } from 'node:http';
 import { getPriority } from 'node:os';
-import { eventually } from '@berth/testing';
+import { eventually, temporaryDirectory } from '@berth/testing';
 import { expect, test, vi } from 'vitest';
 import { echoing, endpoints, ProxyLab, route, site } from '../../../../test/support/node-agent/proxy-lab.ts';
 import { HostCommands } from '../../src/host/host-commands.ts';
@@ -34,6 +34,27 @@ test('endpoints change without a reload, and their connections are reused', asyn
   await lab.serve({ ...web, web: endpoints('web', [first]) });
   expect((await lab.echo('web.test', '/')).name).toBe('first');
   expect(await lab.haproxy.worker()).toEqual(worker);
+});
+
+test('the proxy loads its updated program once, and keeps running while the program is missing', async () => {
+  await using directory = await temporaryDirectory('haproxy');
+  const [commands, copy] = [new HostCommands(undefined), `${directory.path}/haproxy`];
+  const installed = (await commands.run('sh', ['-c', 'command -v haproxy'])).trim();
+  await copyFile(installed, copy);
+  await using lab = await ProxyLab.open({ run: (_program, args) => commands.run(copy, args) });
+  const entries = { ...web, ...(await lab.service('web')) };
+  const workerAfterCheck = async (): Promise<number> => {
+    await lab.serve(entries);
+    expect((await lab.get('web.test', '/')).status).toBe(200);
+    return (await lab.haproxy.worker()).pid;
+  };
+  const first = await workerAfterCheck();
+  await rm(copy);
+  expect(await workerAfterCheck()).toBe(first);
+  await copyFile(installed, copy);
+  const second = await workerAfterCheck();
+  expect(await readlink(`/proc/${second}/exe`)).toBe(copy);
+  expect(await workerAfterCheck()).toBe(second);
 });
 
 test('the master, its worker and their session have the raised priority if the agent may raise it', async () => {
