@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { createServer as createPlainServer } from 'node:http';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
@@ -84,4 +85,12 @@ test('a call to a receiver that does not respond times out', async () => {
   await until(() => receiver.requests.length === 1);
   await world.advance(10_000);
   expect(await called).toContain('did not respond within 10 s');
+});
+
+test('a heartbeat URL that Healthchecks.io does not know fails the test', async () => {
+  using receiver = await startReceiver();
+  await using checks = createPlainServer((_request, response) => response.end('OK (not found)'));
+  await once(checks.listen(0, '127.0.0.1'), 'listening');
+  const heartbeat = `http://127.0.0.1:${(checks.address() as AddressInfo).port}/typo`;
+  await expect(set(receiver.url, { heartbeat })).rejects.toThrow('has no check with this URL');
 });

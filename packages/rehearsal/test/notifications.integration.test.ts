@@ -76,7 +76,10 @@ async function openCluster() {
     async within(minutes: number): Promise<readonly string[]> {
       for (let step = 0; step < minutes * 12; step++) {
         await fork.world.runFor(5_000);
-        await Promise.allSettled(calls.splice(0));
+        do {
+          await Promise.allSettled(calls.splice(0));
+          await fork.world.runFor(0);
+        } while (calls.length > 0);
       }
       return receiver.requests.splice(0).map(({ body, url }) => body || `GET ${url}`);
     },
@@ -156,6 +159,36 @@ test('a failing receiver is a problem, and the next leader delivers its messages
     'Warning BackupFailed',
     'Resolved BackupFailed',
   ]);
+  expect(await problems()).toEqual([]);
+});
+
+test('a large outage fits into a message for Discord', async () => {
+  const { fork, receiver, set, within } = await openCluster();
+  receiver.rejects = (body) => JSON.parse(body).text.length > 2000;
+  await set({ format: 'slack' });
+  const nowhere = { 'pod/nodeSelector': { [zoneLabel]: 'none' } };
+  await applyAll(
+    fork,
+    'default',
+    Array.from({ length: 15 }, (_, at) => edited(deployment(`app-${at}`, 1), nowhere)),
+  );
+  const [first] = await within(5);
+  expect(first).toMatch(/app-.*app-.*And \d+ more/);
+  expect(first).not.toContain('rejected');
+});
+
+test('a rejected message is reported, does not block the next, and arrives in a short form if that is accepted', async () => {
+  const { backup, problems, receiver, set, within } = await openCluster();
+  await set();
+  receiver.rejects = (body) => body.includes('Warning');
+  await backup('day-1', 'Failed');
+  expect(await within(4)).toEqual([]);
+  expect(await problems()).toEqual([expect.stringContaining('status 400')]);
+  await backup('day-2', 'Completed');
+  expect(await within(5)).toContainEqual(expect.stringContaining('Resolved BackupFailed'));
+  receiver.rejects = (body) => body.includes('Warning') && !body.includes('rejected the full message');
+  await backup('day-3', 'Failed');
+  expect(await within(4)).toContainEqual(expect.stringContaining('Warning BackupFailed'));
   expect(await problems()).toEqual([]);
 });
 

@@ -28,6 +28,8 @@ export interface Payload {
 
 /** Further problems are only counted. ntfy turns a body of more than 4,096 bytes into an attachment. */
 const textBytesMax = 3_500;
+/** Discord takes Slack's format, but rejects more than 2,000 characters. This leaves room for the last two lines. */
+const slackLengthMax = 1_850;
 /** A longer text of a problem is cut. */
 const fieldBytesMax = 400;
 
@@ -43,6 +45,14 @@ export function printable(problem: HealthProblem): HealthProblem {
   return { ...problem, subject: named, message: line(message), action: line(action) };
 }
 
+/** For a receiver that has rejected the message: its first problem, without the texts of applications. */
+export function shortened(message: Notification): Notification {
+  const texts = { message: 'The receiver has rejected the full message.', action: 'Run "berth status -o wide".' };
+  const first = (alerts: readonly Alert[]): readonly Alert[] =>
+    alerts.slice(0, 1).map((alert) => ({ ...alert, problem: { ...alert.problem, ...texts } }));
+  return { ...message, alerts: first(message.alerts.toSorted(bySeverity)), open: first(message.open) };
+}
+
 export function bySeverity(a: Alert, b: Alert): number {
   return Number(b.problem.severity === 'Critical') - Number(a.problem.severity === 'Critical');
 }
@@ -51,8 +61,11 @@ export function payloadOf(format: NotificationSettings['format'], message: Notif
   const json = (value: object): Payload => ({ contentType: 'application/json', body: JSON.stringify(value) });
   const formats: Record<typeof format, () => Payload> = {
     alertmanager: () => json(alertmanagerBody(message, clusterId)),
-    slack: () => json(slackBody(textOf(message, clusterId))),
-    text: () => ({ contentType: 'text/plain; charset=utf-8', body: textOf(message, clusterId) }),
+    slack: () => json(slackBody(textOf(message, clusterId, (text) => slackBody(text).text.length <= slackLengthMax))),
+    text: () => ({
+      contentType: 'text/plain; charset=utf-8',
+      body: textOf(message, clusterId, (text) => Buffer.byteLength(text) <= textBytesMax),
+    }),
   };
   return formats[format]();
 }
@@ -63,7 +76,7 @@ function titleOf({ count, kind }: Notification, clusterId: string): string {
   return `Berth cluster ${clusterId.slice(0, 8)}: ${titles[kind]}`;
 }
 
-function textOf(notification: Notification, clusterId: string): string {
+function textOf(notification: Notification, clusterId: string, fits: (text: string) => boolean): string {
   const { alerts, atMs, count, kind, open } = notification;
   const title = `${titleOf(notification, clusterId)} (${formatTime(atMs)})`;
   const fitting: (Alert & { readonly text: string })[] = [];
@@ -75,7 +88,7 @@ function textOf(notification: Notification, clusterId: string): string {
       ended: `Resolved ${about}`,
       test: message,
     };
-    if (Buffer.byteLength([title, ...fitting.map(({ text }) => text)].join('\n') + texts[kind]) > textBytesMax) break;
+    if (!fits([title, ...fitting.map(({ text }) => text), texts[kind]].join('\n'))) break;
     fitting.push({ ...alert, text: texts[kind] });
   }
   const lines = [title, ...fitting.toSorted(bySeverity).map(({ text }) => text)];
@@ -85,7 +98,7 @@ function textOf(notification: Notification, clusterId: string): string {
   return lines.join('\n');
 }
 
-function slackBody(plain: string): object {
+function slackBody(plain: string): { readonly text: string; readonly [option: string]: unknown } {
   const escaped = plain.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
   // Other services that take this format read @NAME and [TEXT](URL) regardless of the flags. A zero-width space stops that.
   const text = escaped.replace(/@(?!sha256:)|\](?=\()/g, '$&\u200b');

@@ -14,10 +14,10 @@ import { type Fence, prefixRange, type Store } from '@berth/store';
 import { holdsSlot, isUnfinished, type UpgradeState } from '@berth/upgrade';
 import { RetryLoop, type World } from '@berth/world';
 import type { Logger } from 'pino';
-import { payloadOf } from './notification-formats.ts';
+import { type Notification, payloadOf, shortened } from './notification-formats.ts';
 import { checkIntervalMs, durablePart, type NotificationRecord, nextRecord } from './notification-record.ts';
 import { acceptsWrites, observeProblems } from './problem-observation.ts';
-import type { CallReceiver } from './receiver-client.ts';
+import { type CallReceiver, RejectedCall } from './receiver-client.ts';
 
 interface NotificationOptions {
   readonly cache: Pick<ObjectCache, 'of' | 'onChange' | 'waitFor'>;
@@ -92,10 +92,13 @@ function notify(options: NotificationOptions, settings: NotificationSettings, st
     return store.txn({ compare: [], success, fence, cause: 'controller:notifications' });
   });
   const sending = loop('notifications', async () => {
-    const [message] = record.unsent;
-    if (message === undefined) return;
-    await call(settings.url, payloadOf(settings.format, message, store.clusterId), signal);
-    record = { ...record, unsent: record.unsent.filter((each) => each !== message) };
+    if (record.unsent.length === 0) return;
+    const done = await sendFirstAccepted(record.unsent, (message) =>
+      call(settings.url, payloadOf(settings.format, message, store.clusterId), signal),
+    );
+    if (done.length > 1)
+      options.log.warn({ count: done.length - 1 }, 'dropped notifications that the receiver rejects');
+    record = { ...record, unsent: record.unsent.filter((each) => !done.includes(each)) };
     saving.request();
     sending.request();
   });
@@ -116,4 +119,23 @@ function notify(options: NotificationOptions, settings: NotificationSettings, st
   });
   for (const each of [sending, checking, heartbeat]) each.request();
   return stack;
+}
+
+/** Returns the accepted message and the rejected ones before it. A receiver that rejects all of them loses none. */
+async function sendFirstAccepted(
+  messages: readonly Notification[],
+  send: (message: Notification) => Promise<void>,
+): Promise<readonly Notification[]> {
+  let rejection: unknown;
+  for (const [index, message] of messages.entries())
+    for (const form of [message, shortened(message)]) {
+      try {
+        await send(form);
+        return messages.slice(0, index + 1);
+      } catch (error) {
+        if (!(error instanceof RejectedCall)) throw error;
+        rejection = error;
+      }
+    }
+  throw rejection;
 }
