@@ -9,7 +9,9 @@ if (!process.env['NODE_COMPILE_CACHE']) {
   }
 }
 
-(await import('@berth/world')).speedUpImports();
+const { allowDistantHosts, speedUpImports } = await import('@berth/world');
+speedUpImports();
+allowDistantHosts();
 const args = process.argv.slice(2);
 const { runService } = await import('./services.ts');
 if (!(await runService(args))) await (await import('./command-line.ts')).runCommandLine(args);

@@ -8,7 +8,7 @@ export { EventQueue } from './event-queue.ts';
 export { jitteredDelayMs } from './jitter.ts';
 export { readKeyPair } from './key-pair-reader.ts';
 export { KeyedMutex } from './keyed-mutex.ts';
-export { machineAddresses } from './machine-addresses.ts';
+export { allowDistantHosts, machineAddresses } from './machine-addresses.ts';
 export { releaseMemoryAfterBursts } from './memory-release.ts';
 export { messageOf } from './message-of.ts';
 export {

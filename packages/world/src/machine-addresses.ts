@@ -1,3 +1,4 @@
+import { setDefaultAutoSelectFamilyAttemptTimeout } from 'node:net';
 import { networkInterfaces } from 'node:os';
 
 /** The bridges of Docker and libvirt, and Berth's bridges and tunnels. */
@@ -9,4 +10,9 @@ export function machineAddresses(): string[] {
     .flatMap(([device, addresses = []]) => (localDevice.test(device) ? [] : addresses))
     .filter(({ address, family, internal }) => family === 'IPv4' && !internal && !address.startsWith('169.254.'))
     .map(({ address }) => address);
+}
+
+/** Node.js abandons each address of a host but the last after 250 ms, which is too short for another continent. */
+export function allowDistantHosts(): void {
+  setDefaultAutoSelectFamilyAttemptTimeout(2000);
 }
