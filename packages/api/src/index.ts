@@ -540,12 +540,14 @@ export {
 } from './network/site-network.ts';
 export {
   checkDnsZone,
+  checkPodClients,
   dnsZoneOf,
   type NetworkSettings,
   networkSettings,
   networkSettingsKey,
   networkSettingValues,
   newClusterNetworkSettings,
+  podClientRanges,
   upgradedClusterNetworkSettings,
 } from './networking/network-settings.ts';
 export type * from './networking/v1/ingress.ts';

@@ -64,6 +64,7 @@ export const usedBy: Readonly<
   canaries: [runningCanaries],
   scaleToZero: [use(horizontalPodAutoscalers, wakesOnRequest)],
   publicAddresses: [setting((settings) => networkSettings(settings).publicAddresses === 'on', 'data[publicAddresses]')],
+  podClients: [setting(({ data }) => data?.['podClients'], 'data[podClients]')],
   publicDns: [setting(dnsZoneOf, 'data[dnsZone]')],
   snapshots: [
     { kind: { kind: 'VolumeSnapshot', resource: snapshotResources.snapshots }, value: () => true },

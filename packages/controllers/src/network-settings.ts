@@ -36,7 +36,7 @@ export const networkSettingsController: Controller = {
         .list()
         .some(({ metadata }) => now.wallMs - (parseTime(metadata.creationTimestamp) ?? 0) > newNodeAgeMsMax);
     const { publicAddresses: _, ...knownToEarlierServers } = upgradedClusterNetworkSettings;
-    const data = { ...(isUpgraded ? knownToEarlierServers : newClusterNetworkSettings) };
+    const data = isUpgraded ? knownToEarlierServers : { ...newClusterNetworkSettings, podClients: 'none' };
     const object = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name, namespace }, data };
     return { writes: [{ kind: 'create', resource: configMaps.resource, object }] };
   },

@@ -85,6 +85,7 @@ test.each<[string, readonly string[], object]>([
   ['configmaps', [], settings({ overlay: 'off', publicAddresses: 'off' })],
   ['configmaps', [], settings({ overlay: 'on' }, 'shop')],
   ['configmaps', ['overlay'], settings({ overlay: 'on' })],
+  ['configmaps', ['podClients'], settings({ podClients: 'none' })],
   ['configmaps', ['publicAddresses'], settings({ publicAddresses: 'on' })],
   ['configmaps', ['publicDns'], settings({ dnsZone: 'apps.example.com' })],
   [resources.networkPolicies.resource, ['policies'], {}],

@@ -21,6 +21,7 @@ test('a new cluster has the overlay, policies and ingress on, even if a node has
     policies: 'enforce',
     ingress: 'on',
     publicAddresses: 'on',
+    podClients: 'none',
   });
 });
 

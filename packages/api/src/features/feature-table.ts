@@ -161,6 +161,12 @@ const rows = {
     needs: 'both',
     earlier: 'removes a protection',
   },
+  podClients: {
+    title: 'the network setting podClients',
+    since: '0.4.0',
+    needs: 'both',
+    earlier: 'removes a protection',
+  },
   dockerBehavior: { title: "Docker's behavior in stacks", since: '0.4.0', needs: 'both', earlier: 'harmless' },
   dockerNames: { title: "Docker's names and addresses", since: '0.4.0', needs: 'both', earlier: 'stops serving' },
 } as const;

@@ -1,4 +1,5 @@
 import type { ConfigMap } from '../core/v1/config-map.ts';
+import { formatCidr, parseCidr } from '../text/ipv4.ts';
 import { checkDnsLabel } from '../text/name-format.ts';
 
 /** Namespace and name of the ConfigMap that holds the cluster's network settings. */
@@ -63,4 +64,23 @@ export function checkDnsZone(text: string): string | undefined {
 export function dnsZoneOf(configMap: Pick<ConfigMap, 'data'> | undefined): string | undefined {
   const { dnsZone } = configMap?.data ?? {};
   return dnsZone !== undefined && checkDnsZone(dnsZone) === undefined ? dnsZone : undefined;
+}
+
+const podClientRangesMax = 64;
+
+/** The setting `podClients` names the machines outside the cluster that may connect to pod and cluster IPs. */
+export function checkPodClients(text: string): string | undefined {
+  if (text === 'none' || podClientRanges(text)?.length !== 0) return undefined;
+  return `must be none, all, or up to ${podClientRangesMax} IPv4 networks, such as 192.0.2.0/24,198.51.100.7/32`;
+}
+
+/** Undefined if all machines may connect, as without the setting. An invalid value admits none. */
+export function podClientRanges(text: string | undefined): readonly string[] | undefined {
+  if (text === undefined || text === 'all') return undefined;
+  const ranges = text === 'none' ? [] : text.split(',', podClientRangesMax + 1);
+  try {
+    return ranges.length > podClientRangesMax ? [] : ranges.map((range) => formatCidr(parseCidr(range.trim())));
+  } catch {
+    return [];
+  }
 }

@@ -51,7 +51,7 @@ export function networkCommand(network: Command, commands: ObjectCommands): void
   network
     .command('set [settings...]')
     .description(
-      'change and show the settings: overlay=on|off, policies=enforce|audit, ingress=on|explicit|off, publicAddresses=on|off',
+      'change and show the settings: overlay=on|off, policies=enforce|audit, ingress=on|explicit|off, publicAddresses=on|off, podClients=none|all|CIDRS',
     )
     .action(async (settings: readonly string[]) =>
       withClient(async (client) => (await import('./network-settings.ts')).setNetwork(client, terminal, settings)),

@@ -1,4 +1,5 @@
 import { type ConfigMap, networkSettings, networkSettingsKey, networkSettingValues } from '@berth/api';
+import type { HealthResponse } from '@berth/api/health';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
@@ -10,7 +11,22 @@ export async function setNetwork(client: ApiClient, terminal: Terminal, args: re
   const data = Object.fromEntries(args.map(parseSetting));
   const configMap = await patchSettings(client, data);
   for (const [setting, value] of Object.entries(networkSettings(configMap))) terminal.line(`${setting}=${value}`);
+  terminal.line(`podClients=${configMap.data?.['podClients'] ?? 'all'}`);
   return 0;
+}
+
+/** For the administrators of a cluster from an earlier release, until they have chosen a value. */
+export async function podClientNotes(
+  client: ApiClient,
+  { controlPlane: { servers } }: HealthResponse,
+): Promise<readonly string[]> {
+  if (servers.length === 0) return [];
+  // A read from the cache also works without a leader.
+  const settings = await client.json<ConfigMap>({ path, query: { resourceVersion: '0' } }).catch(() => undefined);
+  if (settings?.data === undefined || 'podClients' in settings.data) return [];
+  return [
+    `Note: other machines on the nodes' networks can connect to all pods. Once all machines run 0.4.0 or later, stop that with "berth network set podClients=none", or give their ranges or "all" as the value.`,
+  ];
 }
 
 /** Returns the stored settings. `null` removes one. */
@@ -30,10 +46,14 @@ export async function patchSettings(
 function parseSetting(arg: string): readonly [string, string | null] {
   // After a downgrade, servers would reject every change of a ConfigMap that has this key.
   if (arg === 'publicAddresses=off') return ['publicAddresses', null];
+  if (arg === 'podClients=') return ['podClients', null];
   const allowed = Object.entries<readonly string[]>(networkSettingValues);
   const [setting = '', value = '', ...rest] = arg.split('=');
+  if (rest.length === 0 && setting === 'podClients') return [setting, value];
   if (rest.length === 0 && allowed.some(([each, values]) => each === setting && values.includes(value)))
     return [setting, value];
   const expected = allowed.map(([each, values]) => `${each}=${values.join('|')}`).join(', ');
-  throw new Error(`${JSON.stringify(arg)} is not a network setting; expected ${expected}`);
+  throw new Error(
+    `${JSON.stringify(arg)} is not a network setting; expected ${expected}, podClients=none|all|CIDR,...`,
+  );
 }

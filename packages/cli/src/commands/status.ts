@@ -5,6 +5,7 @@ import { evaluateLocally } from '../earlier-releases/local-health.ts';
 import { continuedText } from '../terminal/plain-text.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
+import { podClientNotes } from './network-settings.ts';
 import { zoneMajorityNotes } from './zone-majority.ts';
 
 export interface StatusOptions {
@@ -24,6 +25,8 @@ export async function status(client: ApiClient, terminal: Terminal, options: Sta
     expectChecks(health, options.allNamespaces === true ? undefined : (options.namespace ?? client.namespace));
     const limit = options.output === 'wide' ? Number.POSITIVE_INFINITY : listedMax;
     printSummary(terminal, health, limit);
+    for (const note of [...zoneMajorityNotes(health), ...(await podClientNotes(client, health))]) terminal.line(note);
+    terminal.line();
     printProblems(terminal, health, limit);
   }
   return health.state === 'Healthy' ? 0 : 1;
@@ -92,8 +95,6 @@ function printSummary(terminal: Terminal, health: HealthResponse, limit: number)
     terminal.line(continuedText(`  ${subjectText(workload)} waits ${workload.rollout}`));
   if (rollouts.length > limit) terminal.line(`  ${rollouts.length - limit} more rollouts`);
   if (hidden.length > 0) terminal.line(`Not checked: ${hidden.join(', ')}`);
-  for (const note of zoneMajorityNotes(health)) terminal.line(note);
-  terminal.line();
 }
 
 /** The oldest copies first. */

@@ -91,7 +91,11 @@ export class NetworkProvider implements SectionProvider<NetworkEntry> {
 
   #routeChanges(names: ReadonlySet<string>): readonly Change[] {
     const found = [...names].flatMap((name) => this.#cache.of(nodes).get(name) ?? []);
-    const changed = publishedNodes(found, this.#cache.of(configMaps).get(networkSettingsKey)).flatMap(nodeRoute);
+    const settings = this.#cache.of(configMaps).get(networkSettingsKey);
+    const { podClients } = settings?.data ?? {};
+    const changed = publishedNodes(found, settings)
+      .flatMap(nodeRoute)
+      .map((route) => ({ ...route, ...(podClients && { podClients }) }));
     const byName = new Map(changed.map((route) => [route.nodeName, route]));
     this.#routes = withListChanges(routeOrder, this.#routes, { changed, removed: [...names.difference(byName)] });
     return [...names].map((name) => [networkSection.routePrefix + name, byName.get(name)]);

@@ -1,6 +1,7 @@
 import { createSocket } from 'node:dgram';
 import { connect } from 'node:net';
 import type { World } from '@berth/world';
+import { decode } from 'dns-packet';
 import { SharedSlots } from '../concurrency/shared-slots.ts';
 import { framed, readFramed } from './dns-framing.ts';
 import { type NameServer, parseNameServer } from './upstream-servers.ts';
@@ -22,10 +23,16 @@ export interface ForwardedQuery {
 export class DnsForwarder {
   readonly #world: World;
   readonly #upstreams: (name: string, client: string) => Promise<readonly string[]>;
+  readonly #behindStub: (server: string) => Promise<readonly string[]>;
   readonly #slots = new SharedSlots({ shared: inFlightMax, guaranteed: inFlightPerClient });
 
-  /** `upstreams` returns addresses in the format of `parseNameServer`. */
-  constructor(world: World, upstreams: (name: string, client: string) => Promise<readonly string[]>) {
+  /** `upstreams` returns addresses in the format of `parseNameServer`, and `behindStub` those that a stub asks. */
+  constructor(
+    world: World,
+    upstreams: (name: string, client: string) => Promise<readonly string[]>,
+    behindStub: (server: string) => Promise<readonly string[]> = async () => [],
+  ) {
+    this.#behindStub = behindStub;
     this.#world = world;
     this.#upstreams = upstreams;
   }
@@ -34,9 +41,20 @@ export class DnsForwarder {
   async ask(message: Uint8Array, overTcp: boolean, query?: ForwardedQuery): Promise<Uint8Array | undefined> {
     using slot = this.#slots.take(query?.client ?? '');
     if (slot === undefined) return undefined;
-    for (const upstream of await this.#upstreams(query?.name ?? '', query?.client ?? '')) {
+    const upstreams = await this.#upstreams(query?.name ?? '', query?.client ?? '');
+    const first = await this.#firstAnswer(upstreams, message, overTcp);
+    if (first === undefined || !isMachineName(first.answer)) return first?.answer;
+    return ((await this.#firstAnswer(await this.#behindStub(first.upstream), message, overTcp)) ?? first).answer;
+  }
+
+  async #firstAnswer(
+    upstreams: readonly string[],
+    message: Uint8Array,
+    overTcp: boolean,
+  ): Promise<{ answer: Uint8Array; upstream: string } | undefined> {
+    for (const upstream of upstreams) {
       const answer = await this.#attempt(parseNameServer(upstream), message, overTcp).catch(() => undefined);
-      if (answer !== undefined) return answer;
+      if (answer !== undefined) return { answer, upstream };
     }
     return undefined;
   }
@@ -47,6 +65,18 @@ export class DnsForwarder {
     return overTcp
       ? await askOverTcp(upstream, message, limit.signal)
       : await askOverUdp(upstream, message, limit.signal);
+  }
+}
+
+const ownNameAddresses: ReadonlySet<unknown> = new Set(['127.0.1.1', '127.0.0.1', '::1']);
+
+/** cloud-init maps the machine's full name to loopback in /etc/hosts. In a pod, that address is the pod itself. */
+function isMachineName(answer: Uint8Array): boolean {
+  try {
+    const { answers = [] } = decode(Buffer.from(answer));
+    return answers.some((each) => 'data' in each && ownNameAddresses.has(each.data) && !/localhost/i.test(each.name));
+  } catch {
+    return false;
   }
 }
 

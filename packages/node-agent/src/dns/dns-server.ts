@@ -26,7 +26,7 @@ export interface DnsServerOptions {
  */
 export class DnsServer implements AsyncDisposable {
   readonly #options: DnsServerOptions;
-  readonly #udp: UdpSocket = createSocket({ type: 'udp4', reusePort: true });
+  readonly #udp: UdpSocket = createSocket({ type: 'udp4', reusePort: true, recvBufferSize: 2 ** 20 });
   readonly #tcp: Server;
   readonly #connections = new Set<Socket>();
   readonly #slots = new SharedSlots({ shared: connectionsMax, guaranteed: connectionsPerClient });
@@ -99,7 +99,8 @@ export class DnsServer implements AsyncDisposable {
       for await (const message of readFramed(socket)) {
         const answer = await this.#options.responder.respond(message, true, socket.remoteAddress);
         if (answer === undefined) return;
-        socket.write(framed(answer));
+        // A client that sends many queries at once, or reads no answers, delays only itself.
+        await new Promise((resolve) => socket.write(framed(answer), () => setImmediate(resolve)));
       }
     };
     serve()

@@ -20,6 +20,11 @@ export async function hostResolver(filePrefix: string): Promise<ResolverSettings
   return found.find(({ nameservers }) => nameservers.length > 0) ?? { nameservers: [], searches: [], options: [] };
 }
 
+/** The servers of systemd-resolved, if `server` is its stub resolver. */
+export async function serversBehind(filePrefix: string, server: string): Promise<readonly string[]> {
+  return server === '127.0.0.53' ? (await readSettings(filePrefix + behindStub)).nameservers : [];
+}
+
 const listenersMaxAgeMs = 5000;
 
 /**

@@ -4,7 +4,7 @@ import { dockerResolverAddress } from '../network/pod-resolver.ts';
 import type { ClusterZone } from './cluster-zone.ts';
 import { DnsForwarder } from './dns-forwarder.ts';
 import { DnsResponder, type DnsResponderOptions } from './dns-responder.ts';
-import { hostNameServers } from './host-resolver.ts';
+import { hostNameServers, serversBehind } from './host-resolver.ts';
 import { configuredServers, dnsPort, parseNameServer } from './upstream-servers.ts';
 
 export interface NodeResponderOptions extends Pick<DnsResponderOptions, 'dockerClient'> {
@@ -32,13 +32,16 @@ export function nodeResponder(options: NodeResponderOptions): DnsResponder {
       return port !== dnsPort || !isAgent(host);
     });
   };
-  const forwarder = new DnsForwarder(world, async (name, client) => {
+  const ofClient = async (name: string, client: string): Promise<readonly string[]> => {
     const relays = dockerClient?.(client)?.relays;
     if (relays === undefined) return await ofNode(name);
     const servers = relays.map(({ port, server }) =>
       server === dockerResolverAddress || isAgent(server) ? ofNode(name) : Promise.resolve([`${client}:${port}`]),
     );
     return (await Promise.all(servers)).flat();
-  });
+  };
+  const forwarder = new DnsForwarder(world, ofClient, async (server) =>
+    (await serversBehind(filePrefix, server)).filter((ip) => !isAgent(ip)),
+  );
   return new DnsResponder({ zone, forwarder, world, dockerClient });
 }

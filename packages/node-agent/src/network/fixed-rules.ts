@@ -1,17 +1,16 @@
 import { parseCidr } from '@berth/api';
 import { proxyAddressOf } from '@berth/api/ingress';
+import { type ClientRulesInput, clientChains } from './client-rules.ts';
 import type { Chain, NamedSet, Ruleset } from './ruleset.ts';
-import { kernelProtocols, type LocalNode } from './service-targets.ts';
+import { kernelProtocols } from './service-targets.ts';
 
 /** A chain that only this form of the table has: agents of earlier versions write the same table without it. */
 export const dropInvalidChain = 'drop-invalid';
 
 const nodePortRange = '30000-32767';
 
-interface FixedRulesInput {
+interface FixedRulesInput extends ClientRulesInput {
   readonly podCidrs: readonly string[];
-  readonly serviceCidr: string | undefined;
-  readonly localNodes: readonly LocalNode[];
   readonly createdAddresses: readonly string[];
   /** Whether a load balancer has a public address that a router translates. */
   readonly hasRouter: boolean;
@@ -21,13 +20,8 @@ interface FixedRulesInput {
  * The service table without any Service. Source addresses are preserved whenever the reply returns through this host.
  * Other traffic is masqueraded.
  */
-export function fixedRules({
-  createdAddresses,
-  hasRouter,
-  localNodes,
-  podCidrs,
-  serviceCidr,
-}: FixedRulesInput): Ruleset {
+export function fixedRules(input: FixedRulesInput): Ruleset {
+  const { createdAddresses, hasRouter, localNodes, podCidrs, serviceCidr } = input;
   const set = (type: string, keys: readonly string[] = []): NamedSet => ({
     kind: 'set',
     declaration: `type ${type};`,
@@ -55,7 +49,7 @@ export function fixedRules({
     'local-nodes': set('ipv4_addr', localIps),
     'made-addresses': set('ipv4_addr', createdAddresses),
   };
-  const chains = new Map(fixedChains(serviceCidr));
+  const chains = new Map([...fixedChains(serviceCidr), ...clientChains(input)]);
   // Only for pods: the agent may reach a server or a tunnel at the same address.
   const rules = ['ip saddr @local-pods ip daddr . meta l4proto . th dport vmap @at-router'];
   if (hasRouter) chains.set('balance-at-router', { hook: 'type nat hook prerouting priority -104;', rules });

@@ -4,6 +4,7 @@ import { hasDockerResolver } from '@berth/api/stack';
 import { RetryLoop, type World } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
 import type { HostCommands } from '../host/host-commands.ts';
+import { raiseKernelLimits } from '../host/kernel-limits.ts';
 import { belongsToContainer } from '../host/process-owner.ts';
 import type { Log } from '../logging/log.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';
@@ -100,6 +101,7 @@ export class HostPodNetwork implements PodNetwork, Disposable {
   async open(range: Cidr): Promise<void> {
     const { clusterCidr, commands, containers, policies, previous, scope, stacks } = this.#options;
     this.#whyClosed = "the node's network is not set up: see the node's condition NetworkUnavailable";
+    await raiseKernelLimits(this.#options.log);
     await this.#configureNetworkd();
     await ensureBridge(commands, this.#bridge, range);
     await this.#openFirewalls();

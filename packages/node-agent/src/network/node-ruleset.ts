@@ -3,6 +3,11 @@ import type { HostPort } from './host-ports.ts';
 import type { Chain, NamedSet, Ruleset } from './ruleset.ts';
 import type { StaticRoute } from './stack-addresses.ts';
 
+/** Further queries of a pod are dropped before they reach the socket that all pods share. */
+const queriesPerSecond = 1000;
+/** Less than half of what that socket holds. */
+const queryBurst = 250;
+
 export interface OpenedPort extends HostPort {
   readonly podIp: string;
 }
@@ -34,7 +39,9 @@ export function nodeRuleset(input: NodeRulesetInput): Ruleset {
   const hairpins = new Map(reachingThemselves.map((ip) => [`${ip} . ${ip}`, '']));
   const sets = new Map<string, NamedSet>([
     ['hairpins', { kind: 'set', declaration: 'type ipv4_addr . ipv4_addr;', elements: hairpins }],
+    ['dns-clients', { kind: 'set', declaration: 'type ipv4_addr; size 65535; flags dynamic,timeout; timeout 1m;' }],
   ]);
+  const limit = `update @dns-clients { ip saddr limit rate over ${queriesPerSecond}/second burst ${queryBurst} packets }`;
   const chains = new Map<string, Chain>([
     // route_localnet admits replies to 127.0.0.1 from the bridge. Drop all other traffic to loopback.
     [
@@ -44,6 +51,13 @@ export function nodeRuleset(input: NodeRulesetInput): Ruleset {
     [
       'enter',
       { hook: 'type nat hook prerouting priority -105;', rules: [...staticRoutes.flatMap(staticRules), ...lookUp] },
+    ],
+    [
+      'limit-dns',
+      {
+        hook: 'type filter hook input priority -10;',
+        rules: [`iifname "${bridge}" meta l4proto { tcp, udp } th dport 53 ${limit} drop`],
+      },
     ],
     ['enter-local', { hook: 'type nat hook output priority -105;', rules: lookUp }],
     [

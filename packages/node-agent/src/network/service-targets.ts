@@ -17,6 +17,7 @@ export interface LocalNode {
   readonly podCidr: string;
   /** Empty if the node has no zone. */
   readonly zone: string;
+  readonly podClients?: string | undefined;
 }
 
 /** One port of a service, reduced to what the kernel needs. */

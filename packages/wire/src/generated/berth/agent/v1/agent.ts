@@ -757,7 +757,11 @@ export interface NodeRoute {
     | boolean
     | undefined;
   /** For a Service with port 53, `on_nodes` applies to this node's address only if `balancer_ips` has it. */
-  isNameServer?: boolean | undefined;
+  isNameServer?:
+    | boolean
+    | undefined;
+  /** The network setting `podClients`. Without it, and with older agents, any machine may connect to the node's pods. */
+  podClients?: string | undefined;
 }
 
 export interface OpenTunnel {
@@ -5783,6 +5787,7 @@ function createBaseNodeRoute(): NodeRoute {
     publicIp: undefined,
     isExcluded: undefined,
     isNameServer: undefined,
+    podClients: undefined,
   };
 }
 
@@ -5811,6 +5816,9 @@ export const NodeRoute: MessageFns<NodeRoute> = {
     }
     if (message.isNameServer !== undefined) {
       writer.uint32(64).bool(message.isNameServer);
+    }
+    if (message.podClients !== undefined) {
+      writer.uint32(74).string(message.podClients);
     }
     return writer;
   },
@@ -5890,6 +5898,14 @@ export const NodeRoute: MessageFns<NodeRoute> = {
             }
 
             message.isNameServer = reader.bool();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.podClients = reader.string();
             continue;
           }
         }
