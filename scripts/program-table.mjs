@@ -45,6 +45,7 @@ const programs = {
   'mkfs.ext4': { packages: ['e2fsprogs'] },
   'mkfs.xfs': { packages: ['xfsprogs'] },
   mmdebstrap: { packages: null, apt: ['mmdebstrap', 'debian-archive-keyring'] },
+  patchelf: { packages: null, apt: ['patchelf'] },
   named: { packages: ['bind'], apt: ['bind9'], service: 'named.service' },
   nft: { packages: ['nftables'] },
   openssl: { packages: ['openssl'] },
