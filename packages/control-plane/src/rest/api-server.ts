@@ -155,7 +155,7 @@ async function guardedRoutes(
   discoveryRoutes(app, kinds, options.clusterInfo.advertisedAddress, extensions, options.commonFeatures);
   healthMetricsRoute(app, options.readiness);
   processRoutes(app, options);
-  openApiRoutes(app, kinds, extensions);
+  openApiRoutes(app, kinds, options.world, extensions);
   timelineRoutes(app, server);
   searchRoutes(app, server);
   await options.extend?.guarded?.(app, server);

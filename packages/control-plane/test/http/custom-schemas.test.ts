@@ -1,6 +1,6 @@
 import { type CustomResourceDefinition, customKinds, openApiDocument } from '@berth/api';
 import { describe, expect, test } from 'vitest';
-import { openApiV2Document } from '../../src/rest/discovery/openapi-v2.ts';
+import { v2Schema } from '../../src/rest/discovery/openapi-v2.ts';
 
 const keepsAll = { 'x-kubernetes-preserve-unknown-fields': true };
 const embedded = { 'x-kubernetes-embedded-resource': true };
@@ -23,7 +23,7 @@ function published(openAPIV3Schema: object): { readonly newer: Schema; readonly 
   } as unknown as CustomResourceDefinition);
   return {
     newer: openApiDocument(kinds).components.schemas[name] as unknown as Schema,
-    older: openApiV2Document(kinds).definitions[name] as unknown as Schema,
+    older: v2Schema(openApiDocument(kinds).components.schemas[name] ?? {}) as unknown as Schema,
   };
 }
 

@@ -1,5 +1,3 @@
-import type { OpenApiV2Document } from './openapi-v2.ts';
-
 /**
  * The media type of OpenAPI v2 in protobuf. The field numbers in this file are those of gnostic's
  * `openapi.v2.Document`.
@@ -7,18 +5,25 @@ import type { OpenApiV2Document } from './openapi-v2.ts';
 export const openApiV2Protobuf = 'application/com.github.proto-openapi.spec.v2.v1.0+protobuf';
 
 type Fields = Readonly<Record<string, unknown>>;
-type Part = Uint8Array | readonly Part[];
+/** One character for each byte. V8 joins strings without copying them, which nested buffers would need at each level. */
+type Bytes = string;
+type Part = Bytes | readonly Part[];
 type Encode = (field: number, value: unknown) => Part;
 
-const utf8 = new TextEncoder();
+/** The parts of the document, from the results of `v2Path` and `v2Definition`. */
+export function v2Message(info: Fields, paths: readonly Buffer[], definitions: readonly Buffer[]): readonly Buffer[] {
+  const header = (field: number, parts: readonly Buffer[]): Buffer =>
+    bufferOf([varint(field * 8 + 2), varint(parts.reduce((sum, { length }) => sum + length, 0))]);
+  const start = bufferOf([text(1, '2.0'), message(2, [text(1, info['title']), text(2, info['version'])])]);
+  return [start, header(8, paths), ...paths, header(9, definitions), ...definitions];
+}
 
-export function openApiV2Message({ definitions, info, paths, swagger }: OpenApiV2Document): Buffer {
-  return joined([
-    text(1, swagger),
-    message(2, [text(1, info.title), text(2, info.version)]),
-    message(8, byName(2, paths, pathItem)),
-    message(9, byName(1, definitions, schema)),
-  ]);
+export function v2Path(name: string, value: Fields): Buffer {
+  return bufferOf(byName(2, { [name]: value }, pathItem));
+}
+
+export function v2Definition(name: string, value: Fields): Buffer {
+  return bufferOf(byName(1, { [name]: value }, schema));
 }
 
 /**
@@ -28,14 +33,13 @@ function fields(
   numbers: Readonly<Record<string, readonly [number, Encode]>>,
   extensions: number,
 ): (value: Fields) => Part {
-  return (value) => [
-    ...Object.entries(numbers).map(([name, [field, encode]]) =>
-      value[name] === undefined ? [] : encode(field, value[name]),
-    ),
-    ...Object.entries(value)
-      .filter(([name]) => name.startsWith('x-'))
-      .map(([name, fact]) => message(extensions, [text(1, name), any(2, fact)])),
-  ];
+  const known = new Map(Object.entries(numbers));
+  return (value) =>
+    Object.keys(value).map((name) => {
+      const [field, fact] = [known.get(name), value[name]];
+      if (field !== undefined) return fact === undefined ? '' : field[1](field[0], fact);
+      return name.startsWith('x-') ? message(extensions, [text(1, name), any(2, fact)]) : '';
+    });
 }
 
 const one =
@@ -47,12 +51,12 @@ const each =
   (field, value) =>
     (value as readonly unknown[]).map((item) => encode(field, item));
 
-const text: Encode = (field, value) => delimited(field, utf8.encode(String(value)));
+const text: Encode = (field, value) => delimited(field, utf8(String(value)));
 const flag: Encode = (field, value) => [varint(field * 8), varint(value === true ? 1 : 0)];
 const integer: Encode = (field, value) => [varint(field * 8), varint(Number(value))];
 const double: Encode = (field, value) => [
   varint(field * 8 + 1),
-  new Uint8Array(new Float64Array([Number(value)]).buffer),
+  Buffer.from(new Float64Array([Number(value)]).buffer).toString('latin1'),
 ];
 /** Encodes any value as YAML, of which JSON is a subset. */
 const any: Encode = (field, value) => message(field, text(2, JSON.stringify(value)));
@@ -122,7 +126,7 @@ const pathParameter = fields(
   22,
 );
 
-const encodedParameters = new WeakMap<Fields, Buffer>();
+const encodedParameters = new WeakMap<Fields, Bytes>();
 
 const parameter: Encode = (field, value) => {
   const facts = value as Fields;
@@ -180,21 +184,24 @@ function message(field: number, parts: Part): Part {
   return delimited(field, joined(parts));
 }
 
-function delimited(field: number, bytes: Uint8Array): Part {
-  return [varint(field * 8 + 2), varint(bytes.length), bytes];
+function delimited(field: number, bytes: Bytes): Bytes {
+  return varint(field * 8 + 2) + varint(bytes.length) + bytes;
 }
 
-function varint(value: number): Uint8Array {
-  const bytes: number[] = [];
-  let rest = value;
-  for (; rest >= 128; rest = Math.floor(rest / 128)) bytes.push((rest % 128) + 128);
-  return Uint8Array.from([...bytes, rest]);
+function varint(value: number): Bytes {
+  return value >= 128
+    ? String.fromCharCode((value % 128) + 128) + varint(Math.floor(value / 128))
+    : String.fromCharCode(value);
 }
 
-function joined(parts: Part): Buffer {
-  return Buffer.concat(flat(parts));
+function utf8(value: string): Bytes {
+  return Buffer.byteLength(value) === value.length ? value : Buffer.from(value).toString('latin1');
 }
 
-function flat(part: Part): Uint8Array[] {
-  return part instanceof Uint8Array ? [part] : part.flatMap(flat);
+function joined(part: Part): Bytes {
+  return typeof part === 'string' ? part : part.reduce<Bytes>((all, next) => all + joined(next), '');
+}
+
+function bufferOf(part: Part): Buffer {
+  return Buffer.from(joined(part), 'latin1');
 }

@@ -1,29 +1,7 @@
-import { type Kind, openApiDocument } from '@berth/api';
-
 type Fields = Readonly<Record<string, unknown>>;
 
-/** A Swagger 2.0 document, for clients and code generators that predate OpenAPI v3. */
-export interface OpenApiV2Document {
-  readonly swagger: '2.0';
-  readonly info: { readonly title: string; readonly version: string };
-  readonly paths: Readonly<Record<string, Fields>>;
-  readonly definitions: Readonly<Record<string, Fields>>;
-}
-
-/** Merges the v3 documents of all group versions and converts them to v2. */
-export function openApiV2Document(kinds: readonly Kind[]): OpenApiV2Document {
-  const documents = [...Map.groupBy(kinds, ({ apiVersion }) => apiVersion).values()].map(openApiDocument);
-  const paths = documents.flatMap((document) => Object.entries(document.paths));
-  const definitions = documents.flatMap(({ components }) => Object.entries(components.schemas));
-  return {
-    swagger: '2.0',
-    info: { title: 'Berth', version: 'v1' },
-    paths: Object.fromEntries(paths.map(([path, item]) => [path, pathItem(item as Fields)])),
-    definitions: Object.fromEntries(definitions.map(([name, schema]) => [name, v2Schema(schema)])),
-  };
-}
-
-function pathItem({ parameters, ...operations }: Fields): Fields {
+/** Converts a path of OpenAPI v3 to v2. */
+export function v2PathItem({ parameters, ...operations }: Fields): Fields {
   const described = Object.entries(operations).map(([method, facts]) => [method, operation(facts as Fields)]);
   return { ...Object.fromEntries(described), parameters: (parameters as readonly Fields[]).map(parameter) };
 }
@@ -73,7 +51,7 @@ const unsupportedKeywords: ReadonlySet<string> = new Set(['allOf', 'anyOf', 'def
 const typeKeywords: ReadonlySet<string> = new Set(['items', 'properties', 'type']);
 
 /** In v2, `$ref` may have sibling keywords, and a value has at most one type. */
-function v2Schema({ allOf, ...schema }: Fields): Fields {
+export function v2Schema({ allOf, ...schema }: Fields): Fields {
   const [only] = (allOf ?? []) as readonly Fields[];
   if (only !== undefined && '$ref' in only) return { ...v2Schema(schema), ...v2Schema(only) };
   const keepsAll = schema['x-kubernetes-preserve-unknown-fields'] === true;
