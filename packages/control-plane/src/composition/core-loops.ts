@@ -6,6 +6,7 @@ import { NamespaceSweeps } from '../aggregation/namespace-sweeps.ts';
 import { ChangeRecorder } from '../audit/change-recorder.ts';
 import { apiServerAddresses, serverList } from '../cluster/server-list.ts';
 import { catchUp } from '../loops/cache-barrier.ts';
+import type { CrashRecord } from '../loops/crash-record.ts';
 import type { EventReport } from '../loops/event-recorder.ts';
 import type { ApiServers, NodeSessions } from '../loops/loop-ports.ts';
 import { startControllers } from '../loops/start-controllers.ts';
@@ -26,6 +27,7 @@ export interface CoreLoopPorts {
   readonly usage: UsageDirectory;
   /** Default: the standard profiles. */
   readonly schedulers?: readonly SchedulerConfig[];
+  readonly crashes?: CrashRecord;
   readonly timings?: ServerTimings;
   readonly retention?: Retention | undefined;
   /** Where the scheduler runs. Default: `in-process`. */

@@ -5,6 +5,7 @@ import type { BackupContext } from '../backup/backup-context.ts';
 import { imageBackupReader } from '../backup/backup-images.ts';
 import { apiServerAddresses } from '../cluster/server-list.ts';
 import { ImageCopier } from '../images/image-copier.ts';
+import { CrashRecord } from '../loops/crash-record.ts';
 import { whileLeader } from '../loops/while-leader.ts';
 import { startNotifications } from '../notifications/notification-loop.ts';
 import { receiverClient } from '../notifications/receiver-client.ts';
@@ -67,6 +68,7 @@ export function startLeaderLoops(
   const { options, trust, world } = context;
   const { newLeaderGraceMs = defaultTimings.newLeaderGraceMs } = options.timings;
   const agentsExpectedFromMs = world.clock.monotonicMs() + (outageGraceFactor - 1) * newLeaderGraceMs;
+  const crashes = new CrashRecord(options.dataDir);
   const start = (): AsyncDisposable =>
     startCoreLoops(state, {
       sessions: nodes.directory,
@@ -77,6 +79,7 @@ export function startLeaderLoops(
       retention: options.retention,
       engine: 'on-demand',
       agentsExpectedFromMs,
+      crashes,
     });
   const tasks = new AsyncDisposableStack();
   tasks.use(startDrills(state, nodes));
@@ -94,6 +97,7 @@ export function startLeaderLoops(
       following[Symbol.dispose]();
       await tasks.disposeAsync();
       await loops[Symbol.asyncDispose]();
+      crashes[Symbol.dispose]();
     },
   };
 }

@@ -5,47 +5,26 @@ import {
   everyKind,
   type Now,
   type Plan,
-  type View,
   type Write,
   type WriteRejection,
 } from '@berth/controllers';
 import { controllerCause, type ObjectChange, type Trigger, type WriteContext } from '@berth/registry';
 import type { Fence } from '@berth/store';
-import { type StallDetector, WorkStatus, type World } from '@berth/world';
-import type { Logger } from 'pino';
 import { untilSeen } from './cache-barrier.ts';
-import type { LoopMetrics, ReconcileResult } from './loop-metrics.ts';
-import type { LoopCache, LoopExtensions, LoopRegistry } from './loop-ports.ts';
+import type { Leadership } from './leadership.ts';
+import { LoopFaults } from './loop-faults.ts';
+import type { ReconcileResult } from './loop-metrics.ts';
+import type { LoopCache } from './loop-ports.ts';
 import { PlanExecution, type PlanOutcome } from './plan-execution.ts';
+import type { PlanTask } from './plan-guard.ts';
 import { RetryBackoff } from './retry-backoff.ts';
 import { WakeReasons, type WokenBy, wokenByChange } from './wake-reasons.ts';
 import { WorkQueue } from './work-queue.ts';
 
-/** The state that all loops share during one leadership term. */
-export interface Leadership {
-  readonly registry: LoopRegistry;
-  readonly cache: LoopCache;
-  readonly view: View;
-  /** Set only for controllers with `seesExtensions`. Their `view` also contains these objects. */
-  readonly extensions?: LoopExtensions | undefined;
-  readonly world: World;
-  readonly fence: Fence;
-  readonly log: Logger;
-  readonly metrics: LoopMetrics;
-  /** Started with the leadership term. */
-  readonly stallDetector: Pick<StallDetector, 'sinceMonotonicMs' | 'stalledMsSince'>;
-  /** Aborted when the leadership term ends. */
-  readonly signal: AbortSignal;
-  /** Records an event. Best effort, and never blocks. */
-  emitEvent(loop: string, event: EventDraft): void;
-  /** Resolves when the cache contains every write that was acknowledged to any client before the call. */
-  catchUp(): Promise<void>;
-  /** Called when the store reports that another server is the leader. */
-  end(): void;
-}
-
 type KeysOf = Controller['watches'][number]['keys'];
 type OfferedChange = Pick<ObjectChange, 'resource' | 'before' | 'after'> & Partial<Pick<ObjectChange, 'revision'>>;
+
+const noTasks: readonly PlanTask[] = [];
 
 /** The number of keys processed concurrently. A key that waits for the store leaves the CPU to others. */
 const concurrency = 8;
@@ -91,19 +70,21 @@ export class ControlLoop implements AsyncDisposable {
   readonly #reasons = new WakeReasons();
   readonly #watches = new Map<string, KeysOf[]>();
   readonly #inProgress = new Set<Promise<void>>();
-  /** The keys for which the controller throws. */
-  readonly #faults = new Map<string, WorkStatus>();
+  readonly #faults: LoopFaults;
+  /** The keys that were taken from the queue, and have no plan yet. */
+  readonly #taken = new Set<PlanTask>();
   readonly #onArrival: () => void;
   #reportedDepth = 0;
   /** The number of keys in progress whose writes are slow. */
   #slowKeys = 0;
 
-  /** `onArrival` is called when there is something to `step`. */
+  /** `onArrival` is called when there are new `tasks`. */
   constructor(controller: Controller, leadership: Leadership, onArrival: () => void) {
     this.name = controller.name;
     this.#controller = controller;
     this.#leadership = leadership;
     this.#onArrival = onArrival;
+    this.#faults = new LoopFaults(controller, leadership);
     this.#queue = new WorkQueue(leadership.world, onArrival);
     for (const { resource, keys } of controller.watches)
       this.#watches.set(resource, [...(this.#watches.get(resource) ?? []), keys]);
@@ -150,28 +131,29 @@ export class ControlLoop implements AsyncDisposable {
     this.#wake(this.#controller.heldRequestKeys?.(serviceKey, this.#leadership.view) ?? [], { weight: 0 });
   }
 
-  /** Reconciles one key. Returns false if the queue is empty or the concurrency limit is reached. */
-  step(): boolean {
-    if (this.#queue.depth === 0) return false;
-    if (this.#leadership.signal.aborted || this.#queue.working - Math.min(this.#slowKeys, slowKeysMax) >= concurrency)
-      return false;
-    if (this.#controller.isReady?.(this.#leadership.view, this.#resume) === false) return false;
-    const key = this.#queue.take();
-    if (key === undefined) return false;
+  /** The keys that can be reconciled now, within the concurrency limit. A task stays in the result until it has run. */
+  tasks(): readonly PlanTask[] {
+    const queue = this.#queue;
+    const count = Math.min(queue.depth, concurrency + Math.min(this.#slowKeys, slowKeysMax) - queue.working);
+    if ((count <= 0 && this.#taken.size === 0) || this.#leadership.signal.aborted) return noTasks;
+    if (this.#controller.isReady?.(this.#leadership.view, this.#resume) === false) return noTasks;
+    for (let at = 0; at < count; at++) this.#taken.add(this.#taskOf(queue.take() as string));
     this.#reportDepth();
-    this.#reconcile(key);
-    return true;
+    return [...this.#taken];
   }
 
   /** Takes a key at once, because the next change can make the controller wait again. */
   readonly #resume = (): void => {
-    if (this.step()) this.#onArrival();
+    const [task] = this.tasks();
+    if (task === undefined) return;
+    this.#leadership.guard.run([[task]], 0);
+    this.#onArrival();
   };
 
   /** Stops taking keys, and resolves when the writes in progress have finished. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#queue[Symbol.dispose]();
-    for (const status of this.#faults.values()) status[Symbol.dispose]();
+    this.#faults[Symbol.dispose]();
     await Promise.all(this.#inProgress);
     this.#reportDepth();
   }
@@ -185,15 +167,39 @@ export class ControlLoop implements AsyncDisposable {
     this.#reportDepth();
   }
 
-  #reconcile(key: string): void {
-    const { clock } = this.#leadership.world;
+  #taskOf(key: string): PlanTask {
+    const { view, world } = this.#leadership;
+    const fail = (error: unknown, isSetAside: boolean, planMs: number): void => {
+      this.#taken.delete(task);
+      this.#faults.failed(key, error, isSetAside);
+      this.#finish(key, this.#reasons.take(key), { result: 'faulty', planMs });
+    };
+    const task: PlanTask = {
+      id: `${this.name} ${key}`,
+      objects: () => this.#faults.objectsOf(key),
+      fail: (reason, isSetAside) => fail(reason, isSetAside, isSetAside ? 0 : maxThrottleMs),
+      plan: () => {
+        const now = this.#now();
+        try {
+          const plan = this.#controller.reconcile(view, key, now);
+          const planMs = world.clock.monotonicMs() - now.monotonicMs;
+          return () => this.#reconcile(task, key, plan, planMs);
+        } catch (error) {
+          // That is a bug, and must not stop the other loops.
+          return () => fail(error, false, world.clock.monotonicMs() - now.monotonicMs);
+        }
+      },
+    };
+    return task;
+  }
+
+  #reconcile(task: PlanTask, key: string, plan: Plan, planMs: number): void {
     const reason = this.#reasons.take(key);
-    const startedMs = clock.monotonicMs();
-    const plan = this.#plan(key);
-    const planMs = clock.monotonicMs() - startedMs;
+    this.#taken.delete(task);
+    this.#faults.succeeded(key);
     this.#leadership.metrics.planSeconds.observe({ loop: this.name }, planMs / 1000);
-    if (plan === undefined || plan.writes.length === 0) {
-      this.#finish(key, reason, { result: plan === undefined ? 'faulty' : 'idle', planMs, ...requeueOf(plan) });
+    if (plan.writes.length === 0) {
+      this.#finish(key, reason, { result: 'idle', planMs, ...requeueOf(plan) });
       return;
     }
     const slowWriteTimer = this.#trackSlowWrites();
@@ -231,23 +237,6 @@ export class ControlLoop implements AsyncDisposable {
         if (isSlow) this.#slowKeys -= 1;
       },
     };
-  }
-
-  /** Returns undefined if the controller throws. That is a bug, and must not stop the other loops. */
-  #plan(key: string): Plan | undefined {
-    try {
-      const plan = this.#controller.reconcile(this.#leadership.view, key, this.#now());
-      this.#faults.get(key)?.succeeded();
-      this.#faults.delete(key);
-      return plan;
-    } catch (error) {
-      this.#leadership.log.error({ loop: this.name, key, err: error }, 'a controller failed');
-      const { world } = this.#leadership;
-      const status = this.#faults.get(key) ?? new WorkStatus('controller', { world, subject: `${this.name} ${key}` });
-      this.#faults.set(key, status);
-      status.failed(error);
-      return undefined;
-    }
   }
 
   async #runPlan(key: string, plan: Plan, trigger: Trigger | undefined): Promise<ReconcileResult> {
@@ -374,8 +363,8 @@ interface ReconcileOutcome {
   readonly requeueAfterMs?: number;
 }
 
-function requeueOf(plan: Plan | undefined): Pick<ReconcileOutcome, 'requeueAfterMs'> {
-  return plan?.requeueAfterMs === undefined ? {} : { requeueAfterMs: plan.requeueAfterMs };
+function requeueOf(plan: Plan): Pick<ReconcileOutcome, 'requeueAfterMs'> {
+  return plan.requeueAfterMs === undefined ? {} : { requeueAfterMs: plan.requeueAfterMs };
 }
 
 function eventOf(write: Write, name: string): EventDraft | undefined {

@@ -1,5 +1,6 @@
 import type { World } from '@berth/world';
 import type { ControlLoop } from './control-loop.ts';
+import type { PlanGuard, PlanTask } from './plan-guard.ts';
 
 /** The API server shares this thread, so the loops yield after this time. */
 const sliceMs = 5;
@@ -7,11 +8,13 @@ const sliceMs = 5;
 /** Runs all loops round-robin, one key each, in time slices that leave the thread free for other work. */
 export class LoopDispatcher implements Disposable {
   readonly #world: World;
-  readonly #loops: readonly Pick<ControlLoop, 'step'>[];
+  readonly #loops: readonly Pick<ControlLoop, 'tasks'>[];
+  readonly #guard: PlanGuard;
   #isScheduled = false;
   #pause: Disposable | undefined;
 
-  constructor(world: World, loops: readonly Pick<ControlLoop, 'step'>[]) {
+  constructor(world: World, loops: readonly Pick<ControlLoop, 'tasks'>[], guard: PlanGuard) {
+    this.#guard = guard;
     this.#world = world;
     this.#loops = loops;
   }
@@ -31,13 +34,22 @@ export class LoopDispatcher implements Disposable {
     this.#pause?.[Symbol.dispose]();
   }
 
+  #rounds(): readonly (readonly PlanTask[])[] {
+    const rounds: PlanTask[][] = [];
+    for (const loop of this.#loops)
+      loop.tasks().forEach((task, at) => {
+        rounds[at] ??= [];
+        rounds[at].push(task);
+      });
+    return rounds;
+  }
+
   #run(): void {
     const { clock, timers } = this.#world;
-    const startedMs = clock.monotonicMs();
-    for (let isBusy = true; isBusy; ) {
-      isBusy = false;
-      for (const loop of this.#loops) isBusy = loop.step() || isBusy;
-      if (isBusy && clock.monotonicMs() - startedMs >= sliceMs) {
+    const endMs = clock.monotonicMs() + sliceMs;
+    for (let rounds = this.#rounds(); rounds.length > 0; rounds = this.#rounds()) {
+      this.#guard.run(rounds, endMs);
+      if (clock.monotonicMs() >= endMs) {
         this.#pause = timers.after(0, () => this.#run());
         return;
       }

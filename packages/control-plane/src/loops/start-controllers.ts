@@ -15,11 +15,14 @@ import { StallDetector } from '@berth/world';
 import type { Logger } from 'pino';
 import { catchUp } from './cache-barrier.ts';
 import { clusterView } from './cluster-view.ts';
-import { ControlLoop, type Leadership } from './control-loop.ts';
+import { ControlLoop } from './control-loop.ts';
+import type { CrashRecord } from './crash-record.ts';
 import type { EventReport, RecordEvent } from './event-report.ts';
+import type { Leadership } from './leadership.ts';
 import { LoopDispatcher } from './loop-dispatcher.ts';
 import type { LoopMetrics } from './loop-metrics.ts';
 import type { ApiServers, LoopCache, LoopExtensions, LoopRegistry, NodeSessions, PodUsages } from './loop-ports.ts';
+import { PlanGuard } from './plan-guard.ts';
 
 export interface ControllersOptions {
   readonly registry: LoopRegistry;
@@ -48,6 +51,8 @@ export interface ControllersOptions {
    * immediately.
    */
   readonly agentsExpectedFromMs?: number;
+  /** Absent where no process can die, as in a fork. */
+  readonly crashes?: CrashRecord;
   /** Default: all of `@berth/controllers`. */
   readonly controllers?: readonly Controller[];
 }
@@ -68,6 +73,11 @@ export function startControllers(options: ControllersOptions): AsyncDisposable {
   const leadership: Leadership = {
     ...options,
     view,
+    guard: new PlanGuard({
+      clock: world.clock,
+      crashes: options.crashes,
+      podCount: () => cache.of(resources.pods).size ?? 0,
+    }),
     extensions: undefined,
     stallDetector,
     signal: stopping.signal,
@@ -80,7 +90,7 @@ export function startControllers(options: ControllersOptions): AsyncDisposable {
     },
   };
   const loops: ControlLoop[] = [];
-  const dispatcher = new LoopDispatcher(world, loops);
+  const dispatcher = new LoopDispatcher(world, loops, leadership.guard);
   const listening = new DisposableStack();
   const running = run().catch((error: unknown) => {
     if (!stopping.signal.aborted) log.error({ err: error }, 'failed to start the control loops');

@@ -17,7 +17,7 @@ import { ExtensionObjects, type ExtensionObjectsOptions } from '../../src/aggreg
 import { createEventRecorder, type EventRecorder } from '../../src/loops/event-recorder.ts';
 import { type LoopMetrics, loopMetrics } from '../../src/loops/loop-metrics.ts';
 import type { LoopRegistry, NodeSessions, PodUsages } from '../../src/loops/loop-ports.ts';
-import { startControllers } from '../../src/loops/start-controllers.ts';
+import { type ControllersOptions, startControllers } from '../../src/loops/start-controllers.ts';
 import { whileLeader } from '../../src/loops/while-leader.ts';
 import { nodeCapacity } from '../../src/scheduling/binding-reservations.ts';
 import { type LateStore, lateStore } from './late-store.ts';
@@ -45,6 +45,8 @@ export interface LoopClusterOptions {
   readonly apis?: ExtensionObjectsOptions['apis'];
   /** In place of `sessions`, which a test sets by hand. */
   readonly directory?: (world: FakeWorld) => NodeSessions;
+  /** What a real server has besides. */
+  readonly process?: (world: FakeWorld) => Partial<Pick<ControllersOptions, 'crashes' | 'world'>>;
   /** Wraps the registry that the loops use. */
   readonly around?: (registry: Registry, world: FakeWorld) => LoopRegistry;
 }
@@ -133,6 +135,7 @@ export class LoopCluster implements AsyncDisposable {
           metrics,
           recordEvent: this.events.record,
           settings,
+          ...this.#options.process?.(world),
           agentsExpectedFromMs: world.clock.monotonicMs() + (this.#options.agentsComeAfterMs ?? 0),
           ...(this.#options.controllers === undefined ? {} : { controllers: this.#options.controllers }),
         }),

@@ -93,6 +93,7 @@ function timeValues({ metadata }: ApiObject, unitMs: number, time?: string): rea
  * key.
  */
 export interface KindCache<T extends ApiObject> {
+  readonly size?: number;
   get(key: string): Stored<T> | undefined;
   list(namespace?: string): readonly Stored<T>[];
   count(namespace: string): number;
@@ -178,8 +179,10 @@ export class ObjectIndex implements KindCache<ApiObject> {
   labelled(namespace: string, labels: Readonly<Record<string, string>>): readonly StoredObject[] {
     if (Object.keys(labels).length === 0) return this.list(namespace);
     if (this.#labels === undefined) {
-      this.#labels = new LabelIndex();
-      for (const key of this.#all.keys()) this.#labels.update(key, undefined, this.#all.get(key));
+      // A reader can be terminated at its timeout, which must not leave a partial index.
+      const index = new LabelIndex();
+      for (const key of this.#all.keys()) index.update(key, undefined, this.#all.get(key));
+      this.#labels = index;
     }
     return this.#labels.find(namespace, labels);
   }

@@ -29,11 +29,15 @@ export class OrderedObjects {
   keys(): readonly string[] {
     if (this.#pending === undefined) return this.#keys;
     const { added, removed } = this.#pending;
+    // A reader can be terminated at its timeout, so the changes are made in a copy.
+    const isFew = added.size + removed.size <= splicesMax;
+    const keys = isFew ? [...this.#keys] : [...this.#keys.filter((key) => !removed.has(key)), ...added].sort();
+    if (isFew) {
+      for (const key of removed) keys.splice(this.#position(key, keys), 1);
+      for (const key of added) keys.splice(this.#position(key, keys), 0, key);
+    }
+    this.#keys = keys;
     this.#pending = undefined;
-    if (added.size + removed.size <= splicesMax) {
-      for (const key of removed) this.#keys.splice(this.#position(key), 1);
-      for (const key of added) this.#keys.splice(this.#position(key), 0, key);
-    } else this.#keys = [...this.#keys.filter((key) => !removed.has(key)), ...added].sort();
     return this.#keys;
   }
 
@@ -66,8 +70,7 @@ export class OrderedObjects {
   }
 
   /** Where `key` is, or would be. */
-  #position(key: string): number {
-    const keys = this.#keys;
+  #position(key: string, keys: readonly string[] = this.#keys): number {
     const last = keys.at(-1);
     if (last === undefined || last < key) return keys.length;
     let low = 0;
