@@ -4,10 +4,12 @@ import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { run } from '../../system/support/command.ts';
 
-/** A server installation with Docker, a kernel for the virtual machine, and the dependencies of Berth's package. */
-const packages = `systemd-sysv systemd-resolved libpam-systemd udev dbus kmod procps sudo openssh-server curl
-  linux-image-cloud-amd64 tiny-initramfs apparmor docker.io docker-cli busybox-static
-  nftables iproute2 conntrack iptables wireguard-tools wireguard-go iputils-arping haproxy restic rsync ca-certificates`;
+/** A server as a provider delivers it, with a kernel for the virtual machine. Both firewalls are off. */
+const packages = `systemd-sysv systemd-resolved libpam-systemd udev dbus kmod procps sudo openssh-server curl iproute2
+  linux-image-cloud-amd64 tiny-initramfs apparmor busybox-static ca-certificates ufw firewalld`;
+/** What Berth's package needs besides. The machines have no way out, so apt finds these in a directory. */
+const dependencies =
+  'docker.io docker-cli conntrack wireguard-tools wireguard-go iputils-arping haproxy restic rsync';
 
 const build = `set -e
 source=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p)
@@ -18,9 +20,24 @@ mkdir -p "$(dirname "$ROOT")"
 rm -rf --one-file-system "$ROOT.partial"
 unshare --mount mmdebstrap --quiet --variant=apt --include='${packages.split(/\s+/).join(',')}' --dpkgopt=force-unsafe-io \\
   --customize-hook='chroot "$1" sh -c "mktirfs -o /boot/initrd -m no -M no --include-modules=virtio_pci,virtio_blk,ext4 \\$(ls /lib/modules)"' \\
-  --customize-hook='chroot "$1" sh -c "useradd -m -s /bin/bash debian && systemctl enable systemd-networkd"' \\
+  --customize-hook='chroot "$1" sh -c "useradd -m -s /bin/bash debian && systemctl enable systemd-networkd && systemctl disable firewalld"' \\
+  --customize-hook='chroot "$1" env -u APT_CONFIG sh -c "apt-get clean && apt-get -qq --download-only --no-install-recommends install ${dependencies}"' \\
+  --customize-hook='mkdir "$1/opt/packages" && mv "$1"/var/cache/apt/archives/*.deb "$1/opt/packages"' \\
   trixie "$ROOT.partial" "deb $source trixie main"
-: >"$ROOT.partial/etc/apt/sources.list"
+cd "$ROOT.partial/opt/packages"
+for file in *.deb; do
+  name=\${file%%_*}.deb; mv "$file" "$name"; dpkg-deb --field "$name"
+  printf 'Filename: ./%s\\nSize: %s\\nSHA256: %.64s\\n\\n' "$name" "$(stat -c %s "$name")" "$(sha256sum "$name")"
+done >Packages
+echo 'deb [trusted=yes] file:/opt/packages ./' >"$ROOT.partial/etc/apt/sources.list"
+mv "$ROOT.partial" "$ROOT"
+`;
+
+const addDependencies = `rm -rf --one-file-system "$ROOT.partial"
+cp -a "$FRESH" "$ROOT.partial"
+printf '#!/bin/sh\\nexit 101\\n' | install /dev/stdin "$ROOT.partial/usr/sbin/policy-rc.d"
+DEBIAN_FRONTEND=noninteractive chroot "$ROOT.partial" env -u TMPDIR sh -c 'apt-get -qq update && apt-get -qq install ${dependencies}'
+rm "$ROOT.partial/usr/sbin/policy-rc.d"
 mv "$ROOT.partial" "$ROOT"
 `;
 
@@ -30,10 +47,18 @@ export function cachePath(name: string): string {
 }
 
 /** The root file system of Debian 13, from the Debian source of this machine's apt. Callers must not change it. */
-export async function debianRoot(): Promise<string> {
+export async function freshDebianRoot(): Promise<string> {
   const path = cachePath(`debian-13-${createHash('sha256').update(build).digest('hex').slice(0, 12)}`);
   if (!existsSync(path)) await run('sh', ['-c', build], { env: { ROOT: path }, timeoutMs: 1_200_000 });
   return path;
+}
+
+/** The same with Docker and the other dependencies of Berth's package. */
+export async function debianRoot(): Promise<string> {
+  const fresh = await freshDebianRoot();
+  const env = { FRESH: fresh, ROOT: `${fresh}-docker` };
+  if (!existsSync(env.ROOT)) await run('sh', ['-ec', addDependencies], { env, timeoutMs: 1_200_000 });
+  return env.ROOT;
 }
 
 export interface MachineIdentity {
