@@ -42,9 +42,11 @@ async function writeIdentity() {
   const { buildFile, sourceBuild } = await import('../packages/upgrade/src/build.ts');
   const build = sourceBuild();
   const isExact = changes.status === 0 && changes.stdout === '' && !build.version.endsWith('+unknown');
-  const version = isExact
+  const own = isExact
     ? build.version
     : `${build.version}.${new Date().toISOString().replaceAll(/\D/g, '').slice(0, 14)}`;
+  // `berth server add` builds in a copy without Git, and identifies the sources itself.
+  const version = process.env.BERTH_BUILD_VERSION || own;
   mkdirSync(dirname(join(root, buildFile)), { recursive: true });
   writeFileSync(join(root, buildFile), `${JSON.stringify({ ...build, version })}\n`);
 }

@@ -1,9 +1,11 @@
-// `npm run deb [DIRECTORY]` builds a Debian and Ubuntu package for this architecture. It contains everything that `npm
+// `npm run deb [DIRECTORY [x64|arm64]]` builds a Debian and Ubuntu package. It contains everything that `npm
 // pack` packs, including Node, the systemd units and the completion scripts. `berth server install` or `berth agent
 // install` sets up the service.
-import { cpSync, mkdirSync, readdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { cpSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { shells } from '../packages/cli/src/help/shells.ts';
+import { debianDependencies } from '../packages/cli/src/service/debian-dependencies.ts';
 import { machineDirectories, serviceRoles, unitName, unitText } from '../packages/cli/src/service/service-files.ts';
 import { architectures } from './architectures.mjs';
 import {
@@ -28,8 +30,8 @@ Maintainer: Berth
 Installed-Size: ${kibibytes}
 Section: admin
 Priority: optional
-Depends: libc6 (>= 2.28), libstdc++6, nftables, iproute2, conntrack, iptables, wireguard-tools, wireguard-go, iputils-arping, util-linux, haproxy (>= 2.4), restic, rsync, openssh-client, ca-certificates
-Recommends: docker.io | docker-ce | moby-engine, chrony | systemd-timesyncd | time-daemon
+Depends: ${debianDependencies.depends}
+Recommends: ${debianDependencies.recommends}
 Description: ${description}
  One binary for the server, the agent and the CLI. Set up a service with
  "berth server install" or "berth agent install".
@@ -107,6 +109,26 @@ ${whereSystemdRuns}
 systemctl daemon-reload`,
 };
 
+/** For computers without dpkg. A Debian package is an `ar` archive of its format's version and two tar archives. */
+function packWithTar(tree, file) {
+  const archive = (directory, ...flags) => {
+    const owner = ['--owner=0', '--group=0', '--numeric-owner'];
+    run('tar', ['-czf', file, '--format=ustar', ...owner, ...flags, '-C', directory, '.'], { COPYFILE_DISABLE: '1' });
+    return readFileSync(file);
+  };
+  const members = Object.entries({
+    'debian-binary': Buffer.from('2.0\n'),
+    'control.tar.gz': archive(join(tree, 'DEBIAN')),
+    'data.tar.gz': archive(tree, '--exclude=./DEBIAN'),
+  }).flatMap(([name, content]) => {
+    const header = [name, 0, 0, 0, 100644, content.length].map((value, at) =>
+      `${value}`.padEnd([16, 12, 6, 6, 8, 10][at]),
+    );
+    return [Buffer.from(`${header.join('')}\`\n`), content, Buffer.alloc(content.length % 2, '\n')];
+  });
+  writeFileSync(file, Buffer.concat([Buffer.from('!<arch>\n'), ...members]));
+}
+
 /** Packs an installation that `setArchitecture` has prepared into the directory `target`. Returns the package's path. */
 export function writeDeb(installation, architecture, target, env = {}) {
   const { debian } = architectures[architecture];
@@ -131,13 +153,17 @@ export function writeDeb(installation, architecture, target, env = {}) {
   const file = join(target, `berth_${version}_${debian}.deb`);
   mkdirSync(target, { recursive: true });
   // Every dpkg version supports gzip.
-  run('dpkg-deb', ['--root-owner-group', '-Zgzip', '--build', tree, file], env);
+  if (spawnSync('dpkg-deb', ['--version']).status !== 0) packWithTar(tree, file);
+  else run('dpkg-deb', ['--root-owner-group', '-Zgzip', '--build', tree, file], env);
   return file;
 }
 
 if (import.meta.main) {
+  const [target = root, architecture = process.arch] = process.argv.slice(2);
+  if (!Object.hasOwn(architectures, architecture))
+    throw new Error(`the architecture must be x64 or arm64, got ${architecture}`);
   using installation = scratchDirectory();
   buildInto(installation.path);
-  setArchitecture(installation.path, process.arch);
-  process.stdout.write(`${writeDeb(installation.path, process.arch, resolve(process.argv[2] ?? root))}\n`);
+  setArchitecture(installation.path, architecture);
+  process.stdout.write(`${writeDeb(installation.path, architecture, resolve(target))}\n`);
 }

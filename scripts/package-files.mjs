@@ -1,6 +1,16 @@
 // Turns the output of build.mjs into the files of an installation, for either architecture.
 import { spawnSync } from 'node:child_process';
-import { cpSync, globSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buildFile } from '../packages/upgrade/src/build.ts';
@@ -30,6 +40,9 @@ export function copyBuild(home) {
 
 /** Builds for this machine into `home`. Like `postpack`, it leaves no build output in the checkout. */
 export function buildInto(home) {
+  // `npm ci` installs it only on Linux.
+  const pinned = join(root, `node_modules/node-linux-${process.arch}`);
+  if (!existsSync(pinned)) downloadNode(process.arch, pinned, ['package/package.json']);
   try {
     run(process.execPath, ['scripts/build.mjs']);
     copyBuild(home);
@@ -57,7 +70,7 @@ export function removePrebuilds(home, isUnwanted) {
 }
 
 /** `npm ci` installs only the Node.js of this machine. */
-function downloadNode(architecture, directory) {
+function downloadNode(architecture, directory, more = []) {
   const name = `node-linux-${architecture}`;
   const { integrity, version } = readJson(root, 'package-lock.json').packages[`node_modules/${name}`];
   using scratch = scratchDirectory();
@@ -72,8 +85,8 @@ function downloadNode(architecture, directory) {
   const archive = join(scratch.path, `${name}-${version}.tgz`);
   expectIntegrity(archive, integrity);
   mkdirSync(directory);
-  const files = ['package/bin/node', 'package/LICENSE'];
-  run('tar', ['-xzf', archive, '--no-same-owner', '--touch', '--strip-components=1', '-C', directory, ...files]);
+  const files = ['package/bin/node', 'package/LICENSE', ...more];
+  run('tar', ['-xzf', archive, '--no-same-owner', '-m', '--strip-components=1', '-C', directory, ...files]);
 }
 
 /** Makes the modes in a package independent of the builder's umask. */

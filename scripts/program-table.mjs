@@ -58,6 +58,8 @@ const programs = {
     service: 'postgresql.service',
   },
   protoc: { packages: ['protobuf-compiler'], arch: ['protobuf'], opensuse: ['protobuf-devel'] },
+  // With the libraries that Node.js for arm64 needs.
+  'qemu-aarch64': { packages: null, apt: ['qemu-user', 'libstdc++6-arm64-cross', 'libatomic1-arm64-cross'] },
   'qemu-system-x86_64': { packages: ['qemu-system-x86'], opensuse: ['qemu-x86'] },
   restic: { packages: ['restic'] },
   rsync: { packages: ['rsync'] },

@@ -1,21 +1,6 @@
-import { cpSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
+import { copySources } from '../../packages/cli/src/remote/checkout-package.ts';
 import { root, run } from '../system/support/command.ts';
-
-const parts = [
-  '.gitignore',
-  'CHANGELOG.md',
-  'GLOSSARY.md',
-  'LICENSE',
-  'README.md',
-  'berth',
-  'docs',
-  'package-lock.json',
-  'package.json',
-  'packages',
-  'scripts',
-  'tsconfig.json',
-];
 
 /**
  * Copies the sources of Berth's packages into a directory and returns the copy's path. A build temporarily writes files
@@ -23,10 +8,7 @@ const parts = [
  */
 export function copyCheckout(directory: string): string {
   const copy = join(directory, 'checkout');
-  const filter = (path: string): boolean =>
-    !/^packages\/[^/]+\/(?:lib|node_modules|test)$/.test(path.slice(root.length));
-  for (const part of parts) cpSync(join(root, part), join(copy, part), { recursive: true, filter });
-  symlinkSync(join(root, 'node_modules'), join(copy, 'node_modules'));
+  copySources(root, copy);
   return copy;
 }
 

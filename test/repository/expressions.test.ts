@@ -18,7 +18,6 @@ const builtExpressions: Readonly<Record<string, number>> = {
   'api/src/text/ip-number.ts': 1,
   'api/src/yaml/yaml-writer.ts': 1,
   'cli/src/plan/plan-request.ts': 1,
-  'cli/src/remote/remote-installation.ts': 1,
   'cli/src/service/network-checks.ts': 1,
   'compose/src/convert/health.ts': 1,
   'compose/src/convert/traefik-rule.ts': 1,

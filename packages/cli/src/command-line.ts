@@ -11,7 +11,7 @@ import type { CleanupFlags } from './commands/cleanup.ts';
 import { wholeNumber } from './commands/flag-values.ts';
 import { healthCommand } from './commands/health-command.ts';
 import { imageCommand } from './commands/image-command.ts';
-import { supportBundleCommand } from './commands/machine-commands.ts';
+import { serverAddCommand, supportBundleCommand } from './commands/machine-commands.ts';
 import { memberCommand } from './commands/member-command.ts';
 import { migrateCommand } from './commands/migrate-command.ts';
 import { networkCommand } from './commands/network-command.ts';
@@ -85,7 +85,7 @@ export async function berthCommand(terminal: Terminal): Promise<Command> {
     .showHelpAfterError('(run with `--help` for usage)');
   const kubeconfig = (): string => {
     const flags = berth.opts<ClusterFlags>();
-    return findKubeconfig(flags.kubeconfig, `${devDirectoryPath}/kubeconfig`);
+    return findKubeconfig(flags.kubeconfig, `${devDirectoryPath}/kubeconfig`, flags.context);
   };
   const commands: ObjectCommands = {
     terminal,
@@ -99,6 +99,7 @@ export async function berthCommand(terminal: Terminal): Promise<Command> {
   };
   const server = berth.command('server').description('run a control plane server (see `berth server --help`)');
   const agent = berth.command('agent').description('run a node agent (see `berth agent --help`)');
+  serverAddCommand(server, commands);
   serviceCommands({ berth, server, agent }, terminal, realWorld);
   const { addDevCommands } = await import('./commands/dev.ts');
   addDevCommands(berth.command('dev'), terminal, devDirectoryPath);

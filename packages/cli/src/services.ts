@@ -4,10 +4,10 @@ const rehearsal = onDemand<typeof import('@berth/rehearsal')>(import.meta.url, '
 
 /**
  * Runs `berth server` or `berth agent`, which parse their own flags and need none of the other commands. Returns false
- * for any other command, which includes their `install` subcommands.
+ * for any other command, which includes their subcommands.
  */
 export async function runService([role, ...args]: readonly string[]): Promise<boolean> {
-  if ((role !== 'server' && role !== 'agent') || args[0] === 'install') return false;
+  if ((role !== 'server' && role !== 'agent') || args[0] === 'install' || args[0] === 'add') return false;
   // First, because loading the modules also takes long on a busy machine.
   raisePriority();
   keepBundleOpen();

@@ -1,13 +1,13 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { realWorld } from '@berth/world';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { addNode, type NodeAdditionFlags } from '../src/remote/node-addition.ts';
 import { writeSupportBundle } from '../src/support/support-bundle.ts';
 import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
+import { sshStandIn } from './ssh-stand-in.ts';
 
 let cluster: ClusterFixture;
 beforeAll(async () => {
@@ -17,32 +17,9 @@ afterAll(() => cluster[Symbol.asyncDispose]());
 
 const post = (path: string, body: object) => cluster.client.json({ method: 'POST', path, body });
 
-/** A stand-in for `ssh` that runs the command here, with stand-ins for `sudo`, Debian's tools, `journalctl` and `berth`. */
 function standInMachine() {
-  const root = mkdtempSync(join(tmpdir(), 'machine-commands-'));
-  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
-  const script = (path: string, text: string): string => {
-    mkdirSync(dirname(join(root, path)), { recursive: true });
-    writeFileSync(join(root, path), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
-    return join(root, path);
-  };
-  const sshProgram = script(
-    'ssh',
-    `printf '%s\\n' "$@" >> ${root}/ssh-arguments; while [ "$1" != -- ]; do shift; done
-PATH=${root}/tools:/usr/bin:/bin exec sh -c "$3"`,
-  );
-  script('tools/id', 'echo 1000');
-  script('tools/sudo', 'shift; exec "$@"');
-  script('tools/journalctl', 'echo "remote log with MARKER-secret"');
-  for (const name of ['dpkg', 'dpkg-deb']) script(`tools/${name}`, 'echo amd64');
-  script('tools/apt-get', `[ "$1" = update ] || install "$3" ${root}/tools/berth`);
-  const berth = script(
-    'package/berth',
-    `[ "$1" != version ] || exec echo Client: 1.2.3
-[ "$1" != --version ] || exec echo 1.2.3
-printf '%s\\n' "$@" > ${root}/arguments; for last; do :; done; cat "$last" > ${root}/token
-case "$*" in *--zone=fail*) echo "1 check failed" >&2; exit 1;; esac`,
-  );
+  const machine = sshStandIn();
+  const { berth, root, sshProgram } = machine;
   const add = (name: string, flags: Partial<NodeAdditionFlags> = {}, version = '1.2.3', destination = 'me@example') =>
     addNode(
       {
@@ -54,7 +31,7 @@ case "$*" in *--zone=fail*) echo "1 check failed" >&2; exit 1;; esac`,
       destination,
       { name, sshProgram, prefix: join(root, "pre fix'"), timeout: 40, agentFlags: [], ...flags },
     );
-  return { root, berth, sshProgram, script, add, read: (name: string) => readFileSync(join(root, name), 'utf8') };
+  return { ...machine, add };
 }
 
 const tokens = async () => (await cluster.client.json<{ items: object[] }>({ path: '/berth/v1/tokens' })).items;
@@ -73,14 +50,15 @@ test('node add copies the installation, joins with a token that is on no command
     isDone = true;
   });
   await expect.poll(() => isDone || read('token'), { timeout: 40_000 }).toMatch(/^berth1\.agent\./);
-  expect(await tokens()).toHaveLength(1);
+  await expect.poll(tokens).toEqual([]);
+  expect(isDone).toBe(false);
   await post('/api/v1/nodes', {
     metadata: { name: 'new' },
     status: { conditions: [{ type: 'Ready', status: 'True' }] },
   });
   expect(await adding).toBe(0);
   const words = read('arguments').trim().split('\n');
-  const own = ['agent', 'install', '--name', 'new', '--server', cluster.server.url];
+  const own = ['agent', 'install', '--remote-wait=40', '--name', 'new', '--server', cluster.server.url];
   expect(words.slice(0, -1)).toEqual([
     ...own,
     '--offline-start',
@@ -93,7 +71,7 @@ test('node add copies the installation, joins with a token that is on no command
     label,
     '--token-file',
   ]);
-  expect(read('ssh-arguments')).toMatch(/^-T\n-o\nPort=2222\n--\nme@example\n/);
+  expect(read('ssh-arguments')).toMatch(/^-T\n-o\nPort=2222\n(-o\n.*\n)*--\nme@example\n/);
   expect(read('ssh-arguments')).not.toMatch(/berth1\.|StrictHostKeyChecking/);
   expect([existsSync(words.at(-1) ?? ''), existsSync(join(root, 'expanded'))]).toEqual([false, false]);
   expect(await tokens()).toEqual([]);

@@ -22,7 +22,7 @@ export async function parsed(line: string): Promise<string | undefined> {
     return role;
   };
   const [role = '', second] = args;
-  if (/^(server|agent)$/.test(role) && second !== 'install') return service(role, args.slice(1));
+  if (/^(server|agent)$/.test(role) && second !== 'install' && second !== 'add') return service(role, args.slice(1));
   let ran: string | undefined;
   for (const command of visibleTree(root))
     command
@@ -31,6 +31,7 @@ export async function parsed(line: string): Promise<string | undefined> {
       .action(() => {
         ran = commandPath(command);
         if (second === 'install') service(role, command.args);
+        if (ran === 'server add') service('server', command.args.slice(1));
         if (ran === 'node add') service('agent', command.args.slice(1));
       });
   await root.parseAsync(

@@ -9,7 +9,7 @@ const packages = `systemd-sysv systemd-resolved libpam-systemd udev dbus kmod pr
   linux-image-cloud-amd64 tiny-initramfs apparmor busybox-static ca-certificates ufw firewalld`;
 /** What Berth's package needs besides. The machines have no way out, so apt finds these in a directory. */
 const dependencies =
-  'docker.io docker-cli conntrack wireguard-tools wireguard-go iputils-arping haproxy restic rsync';
+  'docker.io docker-cli nftables conntrack wireguard-tools wireguard-go iputils-arping haproxy restic rsync';
 
 const build = `set -e
 source=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p)
@@ -64,6 +64,14 @@ export async function debianRoot(): Promise<string> {
 export interface MachineIdentity {
   readonly name: string;
   readonly address: string;
+}
+
+export interface BootingMachine extends AsyncDisposable {
+  /** Runs a script as root without using the network, and returns its output. Rejects if a command fails. */
+  console(script: string): Promise<string>;
+  cutPower(): Promise<void>;
+  /** Waits until the machine has shut down, and boots it with the same disk. */
+  bootAgain(options?: { readonly hasNetwork: boolean }): Promise<void>;
 }
 
 /** Writes the files that distinguish one machine, into a directory that is then laid over the root file system. */

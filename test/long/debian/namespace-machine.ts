@@ -3,17 +3,17 @@ import { join } from 'node:path';
 import { temporaryDirectory } from '@berth/testing';
 import { attempt, RunningCommand, run } from '../../system/support/command.ts';
 import { until } from '../../system/support/waiting.ts';
-import { debianRoot, type Lan, type MachineIdentity, writeMachineFiles } from './debian-root.ts';
+import { type BootingMachine, debianRoot, type Lan, type MachineIdentity, writeMachineFiles } from './debian-root.ts';
 
-export interface NamespaceMachine extends MachineIdentity, AsyncDisposable {
+export interface NamespaceMachine extends MachineIdentity, BootingMachine {
   /** Runs a script as root over SSH, and returns its output and error output. Rejects if a command fails. */
   shell(script: string): Promise<string>;
-  /** Waits until the machine has shut down, and boots it with the same disk. */
-  bootAgain(): Promise<void>;
 }
 
 export interface MachineSettings {
   readonly lan: Lan;
+  /** By default, the root file system that has Docker. */
+  readonly root?: string;
   /** A directory that the machine sees as `/srv`. */
   readonly shared: string;
   /** The private key that `root` and `debian` accept. Root has it too, to reach the other machines. */
@@ -40,7 +40,7 @@ export async function bootNamespaceMachine(
   const { lan, shared, key } = settings;
   await using stack = new AsyncDisposableStack();
   const { path } = stack.use(await temporaryDirectory(identity.name));
-  const root = await debianRoot();
+  const root = settings.root ?? (await debianRoot());
   writeDisk(path, root, identity, settings);
   const [hierarchy] = (await run('findmnt', ['--noheadings', '--types=cgroup2', '--output=TARGET'])).split('\n');
   const cgroup = `${hierarchy}/${lan.namespace}-${identity.name}`;
@@ -56,17 +56,36 @@ export async function bootNamespaceMachine(
     return run(program, [...prefix, ...ssh, `exec 2>&1; set -e; export NO_COLOR=1\n${script}`], { timeoutMs: 900_000 });
   };
   let init: RunningCommand | undefined;
-  const boot = async (): Promise<void> => {
+  const onConsole = async (script: string): Promise<string> => {
+    const [pid = ''] = readFileSync(`${cgroup}/init.scope/cgroup.procs`, 'utf8')
+      .split('\n')
+      .filter((each) => each !== '' && /^NSpid:.*\t1$/m.test(readFileSync(`/proc/${each}/status`, 'utf8')));
+    return await run('nsenter', [
+      '--all',
+      '--target',
+      pid,
+      'env',
+      '-i',
+      'PATH=/usr/sbin:/usr/bin',
+      'sh',
+      '-ec',
+      script,
+    ]);
+  };
+  const boot = async ({ hasNetwork } = { hasNetwork: true }): Promise<void> => {
     mkdirSync(cgroup);
     const script =
       'echo $$ >"$0/cgroup.procs"; exec setpriv --pdeathsig KILL unshare -m -p -u -i -n -C --kill-child sh "$1"';
     const started = new RunningCommand('sh', ['-ec', script, cgroup, bootScript], { cwd: path, env });
     init = started;
-    const poll = async () => started.code ?? (await shell('systemctl start multi-user.target docker.service'));
+    const poll = async () =>
+      started.code ?? (await (hasNetwork ? shell : onConsole)('systemctl start multi-user.target'));
     await until({ what: `${identity.name} has booted`, withinMs, poll, condition: () => true });
     if (started.code !== undefined) throw new Error(`${identity.name} did not boot:\n${started.stderr}`);
   };
   const powerOff = async (): Promise<void> => {
+    // The dying processes must not close their connections in an orderly way.
+    await attempt('ip', ['-netns', lan.namespace, 'link', 'set', port, 'down']);
     await init?.[Symbol.asyncDispose]();
     const poll = () => run('sh', ['-c', '[ ! -d "$0" ] || find "$0" -depth -type d -delete', cgroup]);
     await until({ what: `the processes of ${identity.name} have exited`, withinMs, poll, condition: () => true });
@@ -79,11 +98,13 @@ export async function bootNamespaceMachine(
   return {
     ...identity,
     shell,
-    async bootAgain() {
+    console: onConsole,
+    cutPower: powerOff,
+    async bootAgain(options) {
       const poll = () => init?.code;
       await until({ what: `${identity.name} has shut down`, withinMs, poll, condition: (code) => code !== undefined });
       await powerOff();
-      await boot();
+      await boot(options);
     },
     [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };

@@ -49,6 +49,8 @@ printf %s "$INIT" >root/init; chmod +x root/init
 export interface VirtualMachine extends AsyncDisposable {
   /** Runs one script at a time. Rejects with its error output if it fails. */
   shell(script: string): Promise<string>;
+  /** Resolves when QEMU has exited, which it also does when the guest reboots. */
+  readonly stopped: Promise<void>;
 }
 
 /** Boots a kernel that has WireGuard and SCTP. It is emulated, and has no network device. */
@@ -75,7 +77,9 @@ export async function emulate(resources: AsyncDisposable, emulation: Emulation):
   const machine = 'qemu-system-x86_64 -accel tcg -display none -monitor none -serial stdio -no-reboot'.split(' ');
   const [program = '', ...args] = [...(emulation.launcher ?? []), ...machine, ...emulation.args];
   const qemu = spawn(program, args, { cwd: emulation.directory, stdio: ['pipe', 'pipe', 'inherit'] });
-  stack.defer(() => void qemu.kill('SIGKILL'));
+  const stopped = new Promise<void>((resolve) => qemu.once('exit', () => resolve()));
+  stack.defer(async () => void (qemu.kill('SIGKILL') && (await stopped)));
+  qemu.stdin.on('error', () => undefined);
   const lines = createInterface({ input: qemu.stdout })[Symbol.asyncIterator]();
   const nextResult = async (): Promise<string> => {
     for (let console = ''; ; ) {
@@ -91,6 +95,7 @@ export async function emulate(resources: AsyncDisposable, emulation: Emulation):
   await nextResult();
   const started = stack.move();
   return {
+    stopped,
     shell(script) {
       qemu.stdin.write(`${Buffer.from(script).toString('base64')}\n`);
       return nextResult();

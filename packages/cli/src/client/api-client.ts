@@ -1,15 +1,17 @@
+import { addAbortListener } from 'node:events';
 import type { IncomingMessage } from 'node:http';
-import { Agent, type RequestOptions, request } from 'node:https';
+import { type RequestOptions, request } from 'node:https';
 import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import type { ConnectionOptions } from 'node:tls';
 import type { ServerEntry, StatusReasonInfo } from '@berth/api';
 import { parseExactJson, statusReasons } from '@berth/api/basics';
 import type { FailureCause, JsonRequest } from '@berth/client';
 import { ApiFailure } from '@berth/client/basics';
-import { CertificateTrust, type World } from '@berth/world';
+import type { World } from '@berth/world';
 import type { WebSocket } from 'ws';
+import { ClusterAgent } from './cluster-agent.ts';
 import { bearerHeader, type ClusterAccess } from './kubeconfig.ts';
+import type { SavedServer } from './saved-servers.ts';
 
 export { ApiFailure };
 
@@ -37,7 +39,7 @@ const retryTimeoutMs = 30_000;
 const retryDelayMs = 100;
 
 interface ApiClientOptions {
-  readonly agent?: Agent;
+  readonly agent?: ClusterAgent;
   /** See `withRetries`. */
   readonly retryTiming?: RetryTiming;
   /** See `asOf`. */
@@ -59,7 +61,7 @@ export class ApiClient implements Disposable {
   /** The default namespace for commands. */
   readonly namespace: string;
   readonly #access: ClusterAccess;
-  readonly #agent: Agent;
+  readonly #agent: ClusterAgent;
   readonly #warn: (message: string) => void;
   readonly #warned = new Set<string>();
   readonly #moment: string | undefined;
@@ -68,7 +70,7 @@ export class ApiClient implements Disposable {
 
   constructor(
     access: ClusterAccess,
-    { agent = agentOf(access), moment, retryTiming, warn = () => undefined }: ApiClientOptions = {},
+    { agent = new ClusterAgent(access), moment, retryTiming, warn = () => undefined }: ApiClientOptions = {},
   ) {
     this.#moment = moment;
     this.#retryTiming = retryTiming;
@@ -83,18 +85,25 @@ export class ApiClient implements Disposable {
     return this.#access.server;
   }
 
-  /** A client for the same user on another server. It shares this client's connections and is closed with it. */
-  at(server: string): ApiClient {
-    return new ApiClient({ ...this.#access, server }, { agent: this.#agent, warn: this.#warn });
+  get access(): ClusterAccess {
+    return this.#access;
   }
 
-  /** Like `at`, for a server of the cluster. Uses its public address if that responds first. */
+  /** A client for the same user on another server, and no other. It is closed with this client. */
+  at(server: string, saved?: SavedServer): ApiClient {
+    const access = { ...this.#access, server, servers: saved && [saved] };
+    return new ApiClient(access, { agent: this.#agent.child(access), warn: this.#warn });
+  }
+
+  /** Like `at`, for a server of the cluster. Uses its saved SSH target, or its public address if that responds first. */
   async atServer({
     apiAddress,
+    name,
     publicApiAddress,
-  }: Pick<ServerEntry, 'apiAddress' | 'publicApiAddress'>): Promise<ApiClient> {
-    const advertised = this.at(`https://${apiAddress}`);
-    if (publicApiAddress === undefined) return advertised;
+  }: Pick<ServerEntry, 'apiAddress' | 'publicApiAddress'> & { readonly name?: string }): Promise<ApiClient> {
+    const saved = this.#access.servers?.find((each) => each.name === name && each.ssh !== undefined);
+    const advertised = this.at(`https://${apiAddress}`, saved);
+    if (publicApiAddress === undefined || saved !== undefined) return advertised;
     const done = new AbortController();
     const signal = AbortSignal.any([done.signal, AbortSignal.timeout(5_000)]);
     const responding = [advertised, this.at(`https://${publicApiAddress}`)].map((client) =>
@@ -192,7 +201,7 @@ export class ApiClient implements Disposable {
         request.prependListener('upgrade', ({ headers }) => delete headers['sec-websocket-protocol']);
         request.end();
       },
-      ...(url.protocol === 'wss:' ? { agent: agentOf(this.#access) } : {}),
+      ...(url.protocol === 'wss:' ? { agent: new ClusterAgent(this.#access) } : {}),
     });
     return await openedSocket(socket, server);
   }
@@ -240,10 +249,15 @@ export class ApiClient implements Disposable {
     };
     return new Promise((resolve, reject) => {
       const sent = request(url, options, resolve);
-      sent.on('error', (error) =>
-        reject(new ServerUnreachable(`${this.#access.server} is not responding: ${error.message}`, { cause: error })),
-      );
-      const { stream } = apiRequest;
+      const fail = (error: Error): void =>
+        reject(new ServerUnreachable(`${this.#access.server} is not responding: ${error.message}`, { cause: error }));
+      sent.on('error', fail);
+      const { signal, stream } = apiRequest;
+      // Node.js reports an abort only once the request has a connection, and the search for a route can take long.
+      if (signal !== undefined && this.#access.servers !== undefined) {
+        const listener = addAbortListener(signal, () => fail(signal.reason));
+        sent.once('close', () => listener[Symbol.dispose]());
+      }
       if (stream === undefined) sent.end(body);
       else {
         stream.on('error', (error) => sent.destroy(error));
@@ -282,19 +296,6 @@ async function openedSocket(socket: WebSocket, server: string): Promise<WebSocke
     reject(new ServerUnreachable(`${server} is not responding: ${error.message}`, { cause: error })),
   );
   return promise;
-}
-
-function agentOf({ ca, clientCertificate: cert, clientKey: key }: ClusterAccess): Agent {
-  const agent = new Agent({ keepAlive: true });
-  let trust: CertificateTrust | undefined;
-  agent.createConnection = (options) => {
-    trust ??= new CertificateTrust({ ca, cert, key });
-    return trust
-      .connect(options as ConnectionOptions)
-      .setNoDelay()
-      .setKeepAlive(true, 1_000);
-  };
-  return agent;
 }
 
 interface Status {

@@ -1,11 +1,14 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, statSync, utimesSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { decodeYamlText, readYaml } from '@berth/api/basics';
+import { type SavedServer, savedCluster } from './saved-servers.ts';
 
 /** The address and credentials of one user for one cluster. Certificates and keys are PEM. */
 export interface ClusterAccess {
   readonly server: string;
+  /** If present, connections go to any of these. */
+  readonly servers?: readonly SavedServer[] | undefined;
   readonly ca: string | undefined;
   readonly clientCertificate: string | undefined;
   readonly clientKey: string | undefined;
@@ -30,7 +33,7 @@ export function bearerHeader({ token, tokenFile }: ClusterAccess): { readonly au
 type Fields = Readonly<Record<string, unknown>>;
 
 /** The admin kubeconfig of a server installed as a service on this machine. Only root can read it. */
-const serverKubeconfig = '/var/lib/berth/server/admin.kubeconfig';
+export const serverKubeconfig = '/var/lib/berth/server/admin.kubeconfig';
 
 /** Whether the flag, `KUBECONFIG` or the local development cluster provides a kubeconfig. */
 export function hasKubeconfig(flag: string | undefined, devKubeconfig: string): boolean {
@@ -41,17 +44,50 @@ export function listedKubeconfigs(): readonly string[] {
   return (process.env['KUBECONFIG'] ?? '').split(':').filter((path) => path !== '');
 }
 
+export function homeKubeconfig(): string {
+  return join(homedir(), '.kube/config');
+}
+
 /**
- * The first of: the flag, the first existing file in `KUBECONFIG`, the local development cluster, `~/.kube/config`, and
- * the kubeconfig of a server on this machine.
+ * The first of: the existing files in `KUBECONFIG`, the local development cluster, `~/.kube/config`, and the kubeconfig
+ * of a server on this machine. The local cluster is passed over if only `~/.kube/config` has the context, or if
+ * `berth server add` has selected a cluster there since the local one was started.
  */
-export function findKubeconfig(flag: string | undefined, devKubeconfig: string): string {
+export function defaultKubeconfig(devKubeconfig: string, context?: string): string | undefined {
+  const listed = listedKubeconfigs().find((path) => existsSync(path));
+  if (listed !== undefined) return listed;
+  const home = homeKubeconfig();
+  const [first, second] = [devKubeconfig, home, serverKubeconfig].filter((path) => existsSync(path));
+  if (second !== home) return first;
+  const isLocal =
+    context === undefined
+      ? !isSelectedSince(home, statSync(devKubeconfig).mtimeMs)
+      : contextNames(devKubeconfig).includes(context);
+  return isLocal ? devKubeconfig : home;
+}
+
+/** Makes a running local cluster the default again. One that starts writes its kubeconfig anyway. */
+export function selectLocalCluster(devKubeconfig: string): void {
+  const stats = statSync(devKubeconfig, { throwIfNoEntry: false });
+  if (stats && isSelectedSince(homeKubeconfig(), stats.mtimeMs)) utimesSync(devKubeconfig, new Date(), new Date());
+}
+
+function isSelectedSince(path: string, timeMs: number): boolean {
+  try {
+    return Date.parse(savedCluster(kubeconfigContext(path).cluster, path)?.selectedAt ?? '') > timeMs;
+  } catch {
+    // A file without a usable current context must not keep the user from the local cluster.
+    return false;
+  }
+}
+
+/** The flag, or else the default. */
+export function findKubeconfig(flag: string | undefined, devKubeconfig: string, context?: string): string {
   if (flag !== undefined) {
     if (!existsSync(flag)) throw new Error(`--kubeconfig: file ${flag} does not exist`);
     return flag;
   }
-  const candidates = [...listedKubeconfigs(), devKubeconfig, join(homedir(), '.kube/config'), serverKubeconfig];
-  const found = candidates.find((path) => existsSync(path));
+  const found = defaultKubeconfig(devKubeconfig, context);
   if (found === undefined) {
     throw new Error(
       'no kubeconfig found: start a local cluster with `berth dev up`, or specify a file with --kubeconfig or KUBECONFIG',
@@ -89,8 +125,12 @@ export function kubeconfigContext(path: string, contextName?: string): Kubeconfi
   const server = textOf(cluster, 'server');
   if (server === undefined) throw new Error(`${path}: cluster "${context['cluster']}" has no server`);
   const tokenFile = textOf(user, 'tokenFile');
+  const url = server.replace(/\/+$/, '');
+  const saved = savedCluster(cluster, path)?.servers;
   const access = {
-    server: server.replace(/\/+$/, ''),
+    server: url,
+    // The user may have entered another address, such as that of a load balancer.
+    ...(saved && { servers: saved.some((each) => each.url === url) ? saved : [{ name: '', url }, ...saved] }),
     ca: inlineOrFile(cluster, 'certificate-authority', base),
     clientCertificate: inlineOrFile(user, 'client-certificate', base),
     clientKey: inlineOrFile(user, 'client-key', base),
@@ -99,6 +139,10 @@ export function kubeconfigContext(path: string, contextName?: string): Kubeconfi
     namespace: textOf(context, 'namespace') ?? 'default',
   };
   return { name: String(wanted), userName: String(context['user']), cluster, user, access };
+}
+
+export function currentContextName(path: string): string | undefined {
+  return textOf(readFields(path), 'current-context');
 }
 
 export function contextNames(path: string): readonly string[] {

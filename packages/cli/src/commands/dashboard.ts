@@ -1,6 +1,13 @@
+import { once } from 'node:events';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { pipeline } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { TLSSocket } from 'node:tls';
 import type { ApiClient } from '../client/api-client.ts';
+import { routeOf } from '../client/cluster-agent.ts';
+import type { SshTarget } from '../client/saved-servers.ts';
+import { openTunnel } from '../client/ssh-tunnel.ts';
+import { stopSignal } from '../machine/stop-signal.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
 interface Link {
@@ -13,8 +20,10 @@ export async function dashboard(client: ApiClient, terminal: Terminal): Promise<
   const answer = await client.open({ method: 'POST', path: '/berth/v1/session/links' });
   const fingerprint =
     answer.socket instanceof TLSSocket ? answer.socket.getPeerCertificate().fingerprint256 : undefined;
+  const route = routeOf(answer.socket);
   const { code, expiresAt } = JSON.parse(await text(answer)) as Link;
-  terminal.line(`${client.server}/dashboard/#enter=${code}`);
+  using forward = route?.ssh && (await forwardPort(route.ssh));
+  terminal.line(`${forward?.url ?? route?.url ?? client.server}/dashboard/#enter=${code}`);
   terminal.error(
     `This link works once and expires at ${expiresAt}. It signs you in for 12 hours or until you sign out.`,
   );
@@ -22,5 +31,28 @@ export async function dashboard(client: ApiClient, terminal: Terminal): Promise<
     terminal.error(
       `Your browser may not trust this cluster's certificate. Its SHA-256 fingerprint is:\n${fingerprint}`,
     );
+  if (forward === undefined) return 0;
+  using stop = stopSignal();
+  terminal.error('The dashboard is forwarded through SSH while this command runs. Press Ctrl-C to stop it.');
+  await stop.requested;
   return 0;
+}
+
+/** Passes on bytes without credentials, so the browser's TLS connection ends at the server. */
+async function forwardPort(target: SshTarget): Promise<Disposable & { readonly url: string }> {
+  const sockets = new Set<Socket>();
+  const listener = createServer((socket) => {
+    const tunnel = openTunnel(target);
+    sockets.add(socket);
+    socket.once('close', () => sockets.delete(socket) && tunnel.destroy());
+    pipeline(socket, tunnel, socket, () => undefined);
+  });
+  await once(listener.listen(0, '127.0.0.1'), 'listening');
+  return {
+    url: `https://127.0.0.1:${(listener.address() as AddressInfo).port}`,
+    [Symbol.dispose]() {
+      listener.close();
+      for (const socket of sockets) socket.destroy();
+    },
+  };
 }

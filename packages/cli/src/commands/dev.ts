@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { realWorld } from '@berth/world';
 import { type Command, Option } from 'commander';
+import { selectLocalCluster } from '../client/kubeconfig.ts';
 import { devDirectory, readState } from '../dev/cluster-state.ts';
 import { callerDirectory } from '../dev/container/container-caller.ts';
 import type { DevContext, UpOptions, UpResult } from '../dev/dev-cluster.ts';
@@ -112,6 +113,7 @@ function addLifecycle(dev: Command, terminal: Terminal, context: DevContext): vo
     .action(async (flags: UpFlags) => {
       if (flags.simulated === true && flags.offlineStart !== undefined)
         throw new Error('--offline-start cannot be used with --simulated, because simulated nodes have no disk');
+      selectLocalCluster(context.directory.kubeconfig);
       if (flags.simulated === true) return await (await loadSimulated()).upSimulated(terminal, context, flags);
       if (isSimulated(context.directory))
         throw new Error('the existing local cluster is simulated: add --simulated, or remove it with `berth dev down`');

@@ -1,23 +1,57 @@
 import { providerIdError, removeAfterError } from '@berth/api/basics';
 import type { Command } from 'commander';
-import { installationDirectory, isInstalled } from '../installation.ts';
+import { forksDirectory, installationDirectory, isInstalled, localClusterDirectory } from '../installation.ts';
 import type { NodeAdditionFlags } from '../remote/node-addition.ts';
+import type { LocalInstallation } from '../remote/remote-installation.ts';
+import type { ServerAdditionFlags } from '../remote/server-addition.ts';
 import type { BundleFlags } from '../support/support-bundle.ts';
 import { checkedBy, collected, offlineDuration, offlineStartHelp, seconds } from './flag-values.ts';
 import type { ObjectCommands } from './object-commands.ts';
 
 const sshOptionHelp = 'option for ssh -o, such as Port=2222; can be repeated';
 
+function withMachineFlags(command: Command): Command {
+  return command
+    .option('--name <name>', 'name of the machine in the cluster (default: its host name)')
+    .option(
+      '--package <file>',
+      '.deb or .tgz package to install (default: a build of this checkout, or a copy of this installation)',
+    )
+    .option('--prefix <dir>', 'where a copy or a .tgz package is installed', '/usr/local')
+    .option('--ssh-option <option>', sshOptionHelp, collected)
+    .option('--timeout <time>', 'how long to wait until a service is ready (default 5m)', seconds, 300);
+}
+
+async function localInstallation(): Promise<LocalInstallation> {
+  const { ownBuild } = await import('@berth/upgrade');
+  // The container image has no Node.js of its own to copy.
+  const directory = process.env['BERTH_IN_CONTAINER'] === '1' ? undefined : installationDirectory;
+  return { version: ownBuild().version, directory, isCheckout: !isInstalled };
+}
+
+/** `berth server add`. */
+export function serverAddCommand(server: Command, { terminal, world }: ObjectCommands): void {
+  withMachineFlags(server.command('add <destination> [server-flags...]'))
+    .description(
+      'install a server and an agent on USER@HOST over SSH, and create or join a cluster; flags after -- go to berth server install',
+    )
+    .option('--new-cluster', 'create a cluster even if the kubeconfig already has one')
+    .action(async (destination: string, serverFlags: readonly string[], _flags: unknown, command: Command) => {
+      const { addServer } = await import('../remote/server-addition.ts');
+      const devKubeconfig = `${localClusterDirectory}/kubeconfig`;
+      const context = { terminal, world, local: await localInstallation(), devKubeconfig, forksDirectory };
+      process.exitCode = await addServer(context, destination, {
+        ...command.optsWithGlobals<ServerAdditionFlags>(),
+        serverFlags,
+      });
+    });
+}
+
 /** `berth node add`. */
 export function nodeAddCommand(node: Command, { terminal, withClient, world }: ObjectCommands): void {
-  node
-    .command('add <destination> [agent-flags...]')
+  withMachineFlags(node.command('add <destination> [agent-flags...]'))
     .description('install Berth on USER@HOST over SSH and join it as a node; flags after -- go to berth agent install')
-    .option('--name <name>', 'name of the node (default: its host name)')
-    .option('--package <file>', '.deb or .tgz package to install (default: a copy of this installation)')
-    .option('--prefix <dir>', 'where a copy or a .tgz package is installed', '/usr/local')
     .option('--server <url>', 'server to join; can be repeated (default: all servers)', collected)
-    .option('--ssh-option <option>', sshOptionHelp, collected)
     .option(
       '--node-ip <addresses>',
       'IPv4 address of the node, and after a comma an IPv6 address for its ingress proxy',
@@ -29,15 +63,11 @@ export function nodeAddCommand(node: Command, { terminal, withClient, world }: O
       'remove the node once it has been lost this long and holds no data',
       checkedBy(removeAfterError),
     )
-    .option('--reinstall', 'continue if the machine already has an agent service')
-    .option('--timeout <time>', 'how long to wait until the node is Ready (default 5m)', seconds, 300)
+    .option('--reinstall', 'replace the flags of an agent that has already joined')
     .action(async (destination: string, agentFlags: readonly string[], flags: NodeAdditionFlags) =>
       withClient(async (client) => {
         const { addNode } = await import('../remote/node-addition.ts');
-        const { ownBuild } = await import('@berth/upgrade');
-        // The container image has no Node.js of its own to copy.
-        const directory = isInstalled && process.env['BERTH_IN_CONTAINER'] !== '1' ? installationDirectory : undefined;
-        const local = { version: ownBuild().version, directory };
+        const local = await localInstallation();
         return addNode({ client, terminal, world, local }, destination, { ...flags, agentFlags });
       }),
     );

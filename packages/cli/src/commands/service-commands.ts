@@ -1,5 +1,5 @@
 import type { World } from '@berth/world';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { berthProgram } from '../installation.ts';
 import type { InstallFlags } from '../service/install.ts';
 import type { ServiceRole } from '../service/service-files.ts';
@@ -19,6 +19,7 @@ export function serviceCommands(
       .description(`install berth ${role} as a system service and wait until it is ready (requires root)`)
       .option('--check', 'only run the preflight checks')
       .option('--force', 'install even if a preflight check fails')
+      .addOption(new Option('--remote-wait <seconds>').argParser(Number).hideHelp())
       .argument('[flags...]', `flags of berth ${role}; on a reinstall, they replace the previous flags`)
       .allowUnknownOption()
       .action(async (flags: readonly string[], options: InstallFlags) => {

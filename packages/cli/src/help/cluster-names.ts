@@ -125,7 +125,7 @@ export class ClusterNames implements Disposable {
   }
 
   get #kubeconfig(): string {
-    return findKubeconfig(this.#path('--kubeconfig'), this.#devKubeconfig);
+    return findKubeconfig(this.#path('--kubeconfig'), this.#devKubeconfig, this.#flags.get('--context'));
   }
 
   /** The shell has not expanded the line yet. */

@@ -28,8 +28,9 @@ export async function complete(berth: Command, line: string, settings: ClusterSe
 async function readWithServiceFlags(berth: Command, words: readonly string[]): Promise<TypedLine> {
   const typed = readWords(berth, words);
   const { command, hasFlagsEnded } = typed;
-  if (hasFlagsEnded && command.registeredArguments.at(-1)?.name() === 'agent-flags')
-    return readWithServiceFlags(berth, ['agent', 'install', ...words.slice(words.indexOf('--') + 1)]);
+  const passedTo = /^(agent|server)-flags$/.exec(command.registeredArguments.at(-1)?.name() ?? '')?.[1];
+  if (hasFlagsEnded && passedTo !== undefined)
+    return readWithServiceFlags(berth, [passedTo, 'install', ...words.slice(words.indexOf('--') + 1)]);
   const role = (command.name() === 'install' ? command.parent : command)?.name();
   if (role !== 'server' && role !== 'agent') return typed;
   const table =

@@ -116,7 +116,11 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   server: [
     'berth server --zone dc-1 # Create a cluster, and run its first server in the foreground',
     'berth server --join https://10.0.0.1:6443 --token-file server.token # Join a cluster',
-    'berth server install --zone dc-1 # Run the server as a system service instead',
+    'berth server add root@203.0.113.10 # Install a service over SSH instead; "server install" does so locally',
+  ],
+  'server add': [
+    'berth server add root@203.0.113.10 # Create a cluster, or join the current one',
+    'berth server add admin@10.0.0.2 --name db -- --zone dc-2 # Choose the name and the zone',
   ],
   'server install': [
     'berth server install --with-agent --zone dc-1 # Create a cluster, and run pods on this machine',

@@ -14,6 +14,7 @@ export interface WatchedProcess {
 export interface WaitOptions {
   readonly what: string;
   readonly timeoutMs: number;
+  readonly intervalMs?: number;
   readonly processes?: readonly WatchedProcess[];
   /** Aborts the wait with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
@@ -42,7 +43,7 @@ export async function waitFor<T>(world: World, awaited: WaitOptions, probe: () =
         `timed out after ${Math.round(awaited.timeoutMs / 1000)} s waiting until ${awaited.what}${reason}`,
       );
     }
-    await world.timers.sleep(pollIntervalMs);
+    await world.timers.sleep(awaited.intervalMs ?? pollIntervalMs);
   }
 }
 

@@ -1,22 +1,16 @@
 import { createReadStream, statSync } from 'node:fs';
 import { packFiles } from '../machine/file-archive.ts';
+import { debianDependencies } from '../service/debian-dependencies.ts';
+import { checkoutPackage } from './checkout-package.ts';
+import type { RemoteMachine } from './machine-inspection.ts';
 import type { SshHost } from './ssh.ts';
-
-export interface RemoteMachine {
-  readonly hostName: string;
-  /** As in Node.js, such as `x64`. */
-  readonly architecture: string;
-  readonly hasAgent: boolean;
-  /** The path of `berth`; empty if it is not installed. */
-  readonly program: string;
-  readonly version: string;
-}
 
 /** The CLI that the user runs. */
 export interface LocalInstallation {
   readonly version: string;
-  /** The directory of the installed package; undefined for a checkout, which cannot be copied. */
+  /** The directory of the installed package or the checkout; undefined in the container image. */
   readonly directory: string | undefined;
+  readonly isCheckout?: boolean;
 }
 
 export interface PackageFlags {
@@ -25,27 +19,33 @@ export interface PackageFlags {
   readonly prefix: string;
 }
 
-const architectures: Readonly<Record<string, string>> = { x86_64: 'x64', aarch64: 'arm64' };
+const versionQuery = `PATH="$PATH:$1/bin"
+program=$(command -v berth) || exit 0
+echo "berth-program=$program"
+echo "berth-version=$("$program" version --client 2>/dev/null || "$program" --version)"`;
 
-/** Values have names, because a login script may print lines too. */
-const inspection = `PATH="$PATH:$1/bin"
-echo "berth-host=$(uname -n)"
-echo "berth-architecture=$(uname -m)"
-if [ -e /etc/berth/agent.env ]; then echo berth-agent=yes; fi
-if program=$(command -v berth); then
-  echo "berth-program=$program"
-  echo "berth-version=$("$program" version --client 2>/dev/null || "$program" --version)"
-fi`;
-
-const inTemporaryDirectory = `work=$(mktemp -d); trap 'rm -rf "$work"' EXIT`;
-/** Unlike apt, apt-get waits for dpkg's lock only if told to. A new machine often holds it for its automatic updates. */
-const debianInstallation = `${inTemporaryDirectory}
+/**
+ * Unlike apt, apt-get waits for dpkg's lock only if told to. A new machine often holds it for its automatic updates.
+ * The output goes to a file, so that a lost connection does not stop dpkg. Some providers turn recommended packages off.
+ */
+const withApt = `work=$(mktemp -d); trap 'rm -rf "$work"' EXIT
+export DEBIAN_FRONTEND=noninteractive
+command -v docker >/dev/null || command -v dockerd >/dev/null || engine=docker.io
+apt_get() {
+  echo berth-apt
+  { dpkg --configure --pending || true; apt-get update -q || true; apt-get --fix-broken --no-remove -qy install || true; } >"$work/log" 2>&1
+  apt-get "$@" $engine --no-remove --install-recommends -o DPkg::Lock::Timeout=300 >>"$work/log" 2>&1 ||
+    { tail -n 25 "$work/log" >&2; exit 1; }
+}`;
+const debianInstallation = `${withApt}
 chmod 755 "$work"; cat > "$work/berth.deb"
+[ "$(wc -c < "$work/berth.deb")" -eq "$3" ] || { echo "the upload of the package was interrupted" >&2; exit 1; }
 built=$(dpkg-deb --field "$work/berth.deb" Architecture); needed=$(dpkg --print-architecture)
 [ "$built" = "$needed" ] || { echo "the package is for $built: pass the one for $needed with --package" >&2; exit 1; }
-export DEBIAN_FRONTEND=noninteractive
-apt-get update -q || true
-apt-get install -qy "$work/berth.deb" -o DPkg::Lock::Timeout=300`;
+apt_get install -qy "$work/berth.deb" --reinstall`;
+/** A machine that has Docker may have been prepared without a source of packages. The preflight checks name what it lacks. */
+const dependencyInstallation = `${withApt}
+(apt_get satisfy -qy "$1") || [ -z "$engine" ]`;
 /** Both an npm package and the copy have the installation in `package`. It must run before it replaces another. */
 const archiveInstallation = `mkdir -p "$1/lib" "$1/bin"
 work=$(mktemp -d "$1/lib/berth.XXXXXX"); trap 'rm -rf "$work"' EXIT
@@ -55,34 +55,38 @@ if [ -e "$1/lib/berth" ]; then mv "$1/lib/berth" "$work/former"; fi
 mv "$work/package" "$1/lib/berth"
 ln -sf ../lib/berth/berth "$1/bin/berth"`;
 
-export async function inspectMachine(host: SshHost, prefix: string): Promise<RemoteMachine> {
-  const output = await host.run(inspection, [prefix]);
-  const value = (name: string): string => new RegExp(`^berth-${name}=(.*)$`, 'm').exec(output)?.[1] ?? '';
-  return {
-    hostName: (value('host').split('.')[0] ?? '').toLowerCase(),
-    architecture: architectures[value('architecture')] ?? value('architecture'),
-    hasAgent: value('agent') !== '',
-    program: value('program'),
-    version: value('version').replace('Client: ', ''),
-  };
-}
-
 /** Installs the version of this CLI, unless the machine has it. Returns the path of `berth` there. */
 export async function ensureInstalled(
   host: SshHost,
   machine: RemoteMachine,
   local: LocalInstallation,
-  { package: file, prefix }: PackageFlags,
+  { package: given, prefix }: PackageFlags,
+  progress: (note: string) => void,
 ): Promise<string> {
-  if (file === undefined && machine.version === local.version) return machine.program;
-  if (file === undefined) await copyInstallation(host, machine, local, prefix);
-  else if (!/\.(deb|tgz)$/.test(file) || statSync(file, { throwIfNoEntry: false })?.isFile() !== true)
-    throw new Error(`--package must be an existing .deb or .tgz file, got ${JSON.stringify(file)}`);
+  const installed = async () => {
+    const values = await host.values(versionQuery, [prefix]);
+    return { program: values.get('program') ?? '', version: values.get('version')?.replace('Client: ', '') ?? '' };
+  };
+  if (given === undefined && machine.program !== '' && (await installed()).version === local.version)
+    return machine.program;
+  if (given !== undefined && !(/\.(deb|tgz)$/.test(given) && statSync(given, { throwIfNoEntry: false })?.isFile()))
+    throw new Error(`--package must be an existing .deb or .tgz file, got ${JSON.stringify(given)}`);
+  const source = given ?? (await ownPackage(host, machine, local, progress));
+  const isDebian = source.endsWith('.deb');
+  const onLine = (): void => progress('apt installs the packages');
+  if (!isDebian && machine.hasApt) await host.run(dependencyInstallation, [debianDependencies.depends], { onLine });
+  progress('uploading');
+  if (source === local.directory)
+    await host.run(archiveInstallation, [prefix, ''], { input: packFiles(source, 'package') });
   else {
-    const script = file.endsWith('.deb') ? debianInstallation : archiveInstallation;
-    await host.run(script, [prefix, '-z'], { input: createReadStream(file) });
+    const args = [prefix, '-z', String(statSync(source).size)];
+    await host.run(isDebian ? debianInstallation : archiveInstallation, args, {
+      input: createReadStream(source),
+      onLine,
+    });
   }
-  const { program, version } = await inspectMachine(host, prefix);
+  progress('');
+  const { program, version } = await installed();
   // Builds of one release differ only after the plus sign.
   if (version.split('+')[0] !== local.version.split('+')[0])
     throw new Error(
@@ -91,19 +95,24 @@ export async function ensureInstalled(
   return program;
 }
 
-async function copyInstallation(
-  host: SshHost,
-  { architecture, program, version }: RemoteMachine,
-  local: LocalInstallation,
-  prefix: string,
-): Promise<void> {
-  const advice = `Pass the package of ${local.version} with --package FILE; "npm run deb" builds it`;
-  if (program !== '') throw new Error(`${host.destination} has berth ${version} in ${program}. ${advice}`);
-  if (local.directory === undefined)
-    throw new Error(`a checkout or a container image cannot be copied to ${host.destination}. ${advice}`);
+/** The package that a checkout builds for the machine, or the directory of an installation that can be copied there. */
+async function ownPackage(
+  { destination }: SshHost,
+  { architecture, hasApt, program }: RemoteMachine,
+  { directory, isCheckout, version }: LocalInstallation,
+  progress: (note: string) => void,
+): Promise<string> {
+  const advice = `Pass the package of ${version} with --package FILE; "npm run release" builds it`;
+  if (directory === undefined) throw new Error(`a container image cannot be copied to ${destination}. ${advice}`);
+  if (isCheckout === true) {
+    if (!hasApt) throw new Error(`${destination} has no apt, and needs the .tgz package. ${advice}`);
+    progress(`building the package for ${architecture}`);
+    return await checkoutPackage(directory, version, architecture);
+  }
+  if (program !== '') throw new Error(`${destination} has another version of berth in ${program}. ${advice}`);
   if (architecture !== process.arch || process.platform !== 'linux')
     throw new Error(
-      `${host.destination} needs linux/${architecture}, but this installation is for ${process.platform}/${process.arch}. ${advice}`,
+      `${destination} needs linux/${architecture}, but this installation is for ${process.platform}/${process.arch}. ${advice}`,
     );
-  await host.run(archiveInstallation, [prefix, ''], { input: packFiles(local.directory, 'package') });
+  return directory;
 }

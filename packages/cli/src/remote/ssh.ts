@@ -1,4 +1,6 @@
 import { ProcessError, runProcess } from '@berth/world';
+import { isSshDestination } from '../client/saved-servers.ts';
+import { sshFlags } from '../client/ssh-tunnel.ts';
 
 export interface SshOptions {
   /** Values of `ssh -o`. */
@@ -30,10 +32,25 @@ export class SshHost {
   readonly #options: SshOptions;
 
   constructor(destination: string, options: SshOptions) {
-    if (!/^(\w[\w.@-]*@)?[\w:][\w.:-]*$/.test(destination))
+    if (!isSshDestination(destination))
       throw new Error(`the SSH destination must look like USER@HOST or HOST, got ${JSON.stringify(destination)}`);
     this.destination = destination;
     this.#options = options;
+  }
+
+  /** The host name or address, after the aliases of the user's configuration. */
+  async hostName(): Promise<string> {
+    const { sshOption = [], sshProgram = 'ssh' } = this.#options;
+    const settings = await runProcess(sshProgram, ['-G', ...sshFlags(sshOption), '--', this.destination], {
+      timeoutMs,
+    });
+    return /^hostname (\S+)/m.exec(settings)?.[1] ?? this.destination.replace(/.*@/, '');
+  }
+
+  /** Runs a script that prints lines `berth-NAME=VALUE`. They have names, because a login script may print lines too. */
+  async values(script: string, args: readonly string[]): Promise<ReadonlyMap<string, string>> {
+    const lines = (await this.run(script, args)).matchAll(/^berth-([\w-]+)=(.*)$/gm);
+    return new Map(lines.map(([, name = '', value = '']) => [name, value]));
   }
 
   /** Runs a shell script as root, through `sudo` for another user, and returns its output. `args` become `$1` and so on. */
@@ -41,7 +58,7 @@ export class SshHost {
     const { sshOption = [], sshProgram = 'ssh' } = this.#options;
     const asRoot = 'if [ "$(id -u)" = 0 ]; then exec "$@"; else exec sudo -n "$@"; fi';
     const command = ['sh', '-c', asRoot, 'sh', 'sh', '-ec', script, 'sh', ...args].map(quoted).join(' ');
-    const flags = sshOption.flatMap((option) => ['-o', option]);
+    const flags = sshFlags(sshOption);
     try {
       const output = await runProcess(sshProgram, ['-T', ...flags, '--', this.destination, command], {
         input,

@@ -12,6 +12,7 @@ import { ServerProbe } from '../machine/server-probe.ts';
 import { waitFor } from '../machine/waiting.ts';
 import { terminalSteps } from '../terminal/steps.ts';
 import type { Terminal } from '../terminal/terminal.ts';
+import { flagValue } from './flag-value.ts';
 import {
   checkClock,
   checkDisk,
@@ -34,6 +35,11 @@ export interface InstallFlags {
   readonly force?: boolean;
   /** For a server: also install this machine's agent. */
   readonly withAgent?: boolean;
+  /**
+   * How many seconds `berth server add` or `berth node add` waits for the service. These commands configure the
+   * firewall and print the next steps themselves.
+   */
+  readonly remoteWait?: number;
 }
 
 /** The machine that a service is installed on. Tests provide a fake. */
@@ -62,7 +68,7 @@ export function thisMachine(program: string): ServiceMachine {
 }
 
 const gibibyte = 1024 ** 3;
-const startTimeoutMs = 180_000;
+const startTimeoutSeconds = 180;
 /** The default address of an agent's metrics and health endpoints. */
 const agentMetrics = '127.0.0.1:6446';
 
@@ -73,6 +79,7 @@ interface Service {
   readonly flags: readonly string[];
   readonly token: string | undefined;
   readonly checks: readonly Check[];
+  readonly firewallCheck: Check;
   isReady(): Promise<boolean>;
   /** Whether the join token is kept after the first start, when the machine has its own identity. */
   readonly keepsToken: boolean;
@@ -89,14 +96,15 @@ export async function install(
   world: World,
   role: ServiceRole,
   flags: readonly string[],
-  { check = false, force = false, withAgent = false }: InstallFlags,
+  { check = false, force = false, remoteWait, withAgent = false }: InstallFlags,
 ): Promise<number> {
   const { manager } = machine;
   const isRunning = async (each: ServiceRole) => manager.isAvailable && (await manager.isRunning(each));
   const service = (role === 'server' ? serverService : agentService)(flags, world, await isRunning(role));
   const server = withAgent ? serverOptions(flags) : undefined;
   const agent = server && agentService(localAgentFlags(machine, server), world, await isRunning('agent'));
-  const results = await runChecks([...new Set([...service.checks, ...(agent?.checks ?? [])])]);
+  const firewall = remoteWait === undefined ? [service.firewallCheck, ...(agent ? [agent.firewallCheck] : [])] : [];
+  const results = await runChecks([...new Set([...service.checks, ...(agent?.checks ?? []), ...firewall])]);
   printCheckResults(terminal, results);
   const failures = results.filter(({ state }) => state === 'failed').length;
   if (check) return failures === 0 ? 0 : 1;
@@ -115,9 +123,10 @@ export async function install(
     return 1;
   }
   if (!machine.isRoot) throw new Error(`installing a service requires root: sudo ${machine.program} ${role} install …`);
-  await startService(machine, terminal, world, role, service);
+  await startService(machine, terminal, world, role, service, remoteWait);
   if (server && agent)
     await joinLocalAgent(server, agent, world, (joining) => startService(machine, terminal, world, 'agent', joining));
+  if (remoteWait !== undefined) return 0;
   terminal.line();
   for (const line of [...(agent?.nextSteps ?? []), ...service.nextSteps]) terminal.line(line);
   return 0;
@@ -129,6 +138,7 @@ async function startService(
   world: World,
   role: ServiceRole,
   service: Service,
+  waitSeconds = startTimeoutSeconds,
 ): Promise<void> {
   const { files, manager } = machine;
   const steps = terminalSteps(terminal, world.clock);
@@ -140,8 +150,10 @@ async function startService(
   if (role === 'agent') files.writeShutdownOrder();
   await steps.run(`${unitName(role)} starts`, () => manager.start(role));
   await steps.run(`${service.name} is ready`, () =>
-    waitFor(world, { what: `${service.name} becomes ready`, timeoutMs: startTimeoutMs }, async () =>
-      (await service.isReady()) ? true : undefined,
+    waitFor(
+      world,
+      { what: `${service.name} becomes ready`, timeoutMs: waitSeconds * 1_000, intervalMs: 250 },
+      async () => ((await service.isReady()) ? true : undefined),
     ).catch(async (error: Error) => {
       const logLines = await manager.logTail(role);
       throw new Error(
@@ -204,11 +216,11 @@ function serverService(given: readonly string[], world: World, isRunning: boolea
     keepsToken: true,
     checks: [
       ...(isRunning ? [] : [() => checkPorts(ports)]),
-      () => checkFirewall(ports.map(({ port }) => port)),
       () => checkDisk(dataDir, { clock: world.clock, leastBytes: 5 * gibibyte, syncs: true }),
       checkClock,
       ...(join === undefined ? [] : [() => checkServers(join.urls, world.clock)]),
     ],
+    firewallCheck: () => checkFirewall(ports.map(({ port }) => port)),
     isReady: () => isServerReady(options),
     nextSteps: serverSteps(options),
   };
@@ -262,11 +274,11 @@ function agentService(given: readonly string[], world: World, isRunning: boolean
       ...(nodeIpv6 === undefined ? [] : [() => checkIpv6(nodeIpv6)]),
       () => checkEngine(engineSocket, options.devices),
       ...(isRunning ? [] : [() => checkPorts([{ host, port: Number(port), flag: '--metrics-listen' }])]),
-      () => checkFirewall([], '10.244.0.0/16'),
       () => checkDisk(dataDir, { clock: world.clock, leastBytes: 10 * gibibyte, syncs: false }),
       checkClock,
       ...(servers.length === 0 ? [] : [() => checkServers(servers, world.clock), () => checkGateway(servers)]),
     ],
+    firewallCheck: () => checkFirewall([], '10.244.0.0/16'),
     isReady: () => returnsOk(`http://${metricsListen}/readyz`),
     nextSteps: [`${name} is ready to run pods. On a server, run: berth get nodes`],
   };
@@ -288,12 +300,6 @@ function machineName(): string {
 
 function withName(flags: readonly string[], name: string): readonly string[] {
   return flagValue(flags, '--name') === undefined ? ['--name', name, ...flags] : flags;
-}
-
-function flagValue(flags: readonly string[], name: string): string | undefined {
-  const at = flags.findIndex((flag) => flag === name || flag.startsWith(`${name}=`));
-  const flag = flags[at];
-  return flag === undefined || flag !== name ? flag?.slice(name.length + 1) : flags[at + 1];
 }
 
 /** A service does not run in the directory in which the installation has checked its files. */

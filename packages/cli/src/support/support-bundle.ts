@@ -149,7 +149,7 @@ async function addServers(bundle: Bundle, client: ApiClient): Promise<void> {
     bundle.add(`metrics/servers/${name}.txt`, async () => {
       const request = { path: '/metrics', accept: '*/*' };
       // The user may reach the cluster only through the address in the kubeconfig.
-      const text = await read(await client.atServer(server), request).catch((error: unknown) => {
+      const text = await read(await client.atServer({ ...server, name }), request).catch((error: unknown) => {
         if (name !== servedBy) throw error;
         return read(client, request);
       });

@@ -1,0 +1,73 @@
+import { Agent, type RequestOptions } from 'node:https';
+import type { Duplex } from 'node:stream';
+import type { ConnectionOptions, TLSSocket } from 'node:tls';
+import { CertificateTrust } from '@berth/world';
+import type { ClusterAccess } from './kubeconfig.ts';
+import type { SavedServer } from './saved-servers.ts';
+import type { Route } from './server-routes.ts';
+
+const routes = new WeakMap<Duplex, Route>();
+
+/** How a connection reaches its server. Undefined if the kubeconfig lists no servers. */
+export function routeOf(socket: Duplex): Route | undefined {
+  return routes.get(socket);
+}
+
+/** Opens all connections of the command to a cluster's API. */
+export class ClusterAgent extends Agent {
+  readonly #access: ClusterAccess;
+  readonly #closing = new AbortController();
+  readonly #children: ClusterAgent[] = [];
+  #trust: CertificateTrust | undefined;
+  /** Later connections wait for the first, so that they find its route and its SSH connection. */
+  #first: Promise<unknown> | undefined;
+
+  constructor(access: ClusterAccess) {
+    super({ keepAlive: true });
+    this.#access = access;
+  }
+
+  /** An agent for other servers, which is closed with this one. */
+  child(access: ClusterAccess): ClusterAgent {
+    const child = new ClusterAgent(access);
+    this.#children.push(child);
+    return child;
+  }
+
+  override createConnection(
+    options: RequestOptions,
+    done?: (error: Error | null, socket: Duplex) => void,
+  ): Duplex | undefined {
+    const { ca, clientCertificate: cert, clientKey: key, servers } = this.#access;
+    this.#trust ??= new CertificateTrust({ ca, cert, key });
+    if (servers === undefined) return tuned(this.#trust.connect(options as ConnectionOptions));
+    const connecting = this.#connect(servers, this.#trust);
+    this.#first ??= connecting;
+    connecting.then(
+      (socket) => done?.(null, socket),
+      (error: Error) => {
+        this.#first = undefined;
+        done?.(error, undefined as never);
+      },
+    );
+    return undefined;
+  }
+
+  override destroy(): void {
+    this.#closing.abort();
+    for (const child of this.#children) child.destroy();
+    super.destroy();
+  }
+
+  async #connect(servers: readonly SavedServer[], trust: CertificateTrust): Promise<TLSSocket> {
+    await this.#first;
+    const { connectToAny } = await import('./server-routes.ts');
+    const { route, socket } = await connectToAny(servers, trust, this.#closing.signal);
+    routes.set(socket, route);
+    return tuned(socket);
+  }
+}
+
+function tuned(socket: TLSSocket): TLSSocket {
+  return socket.setNoDelay().setKeepAlive(true, 1_000);
+}

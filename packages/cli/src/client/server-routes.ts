@@ -1,0 +1,123 @@
+import { hash } from 'node:crypto';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { TLSSocket } from 'node:tls';
+import { type CertificateTrust, messageOf, writeFileAtomicallySync } from '@berth/world';
+import { userCache } from '../machine/user-cache.ts';
+import type { SavedServer, SshTarget } from './saved-servers.ts';
+import { openTunnel } from './ssh-tunnel.ts';
+
+/** One way to a server: through SSH if `ssh` is set, and otherwise directly. */
+export interface Route {
+  readonly url: string;
+  readonly ssh?: SshTarget;
+}
+
+interface Connection {
+  readonly route: Route;
+  readonly socket: TLSSocket;
+}
+
+/** Every server's certificate has this name, whichever address leads to it. Pods verify the same one. */
+const servername = 'kubernetes.default.svc';
+/** After this time without an answer, the next route is tried as well. */
+const headStartMs = { direct: 500, ssh: 2_000 } as const;
+/** After this time, a route has failed. */
+const timeoutMs = { direct: 10_000, ssh: 30_000, asking: 120_000 } as const;
+
+const labelOf = ({ ssh, url }: Route): string => (ssh === undefined ? url : `ssh ${ssh.destination}`);
+
+/**
+ * Connects to the first server that proves its identity: directly, or else through SSH, or else to the next server.
+ * The route that worked last is tried without delay, also by later commands.
+ */
+export async function connectToAny(
+  servers: readonly SavedServer[],
+  trust: CertificateTrust,
+  signal: AbortSignal,
+): Promise<Connection> {
+  const memory = routeMemory(servers);
+  const isLast = (route: Route): boolean => labelOf(route) === memory.last;
+  const routes = servers
+    .map(({ ssh, url }): readonly Route[] => (ssh === undefined ? [{ url }] : [{ url }, { url, ssh }]))
+    .toSorted((a, b) => Number(b.some(isLast)) - Number(a.some(isLast)))
+    .flat();
+  const failures = new Map<Route, string>();
+  const found = new AbortController();
+  const stop = AbortSignal.any([signal, found.signal]);
+  let connection: Connection | undefined;
+  const attempt = async (route: Route, mayAsk = false): Promise<void> => {
+    try {
+      const socket = await handshake(route, trust, { mayAsk, signal: stop });
+      if (stop.aborted) return void socket.destroy();
+      connection = { route, socket };
+      found.abort();
+    } catch (error) {
+      failures.set(route, messageOf(error));
+    }
+  };
+  const attempts: Promise<void>[] = [];
+  for (const [index, route] of routes.entries()) {
+    const started = attempt(route);
+    attempts.push(started);
+    if (!routes.slice(index + 1).some(isLast)) await atMost(headStartMs[route.ssh ? 'ssh' : 'direct'], started);
+  }
+  await Promise.all(attempts);
+  // Questions for passwords must come one at a time.
+  if (process.stderr.isTTY) for (const route of routes) if (route.ssh !== undefined) await attempt(route, true);
+  if (connection === undefined)
+    throw new Error(
+      ['no route works', ...routes.map((each) => `${labelOf(each)}: ${failures.get(each)}`)].join('\n  '),
+    );
+  if (!isLast(connection.route)) memory.save(labelOf(connection.route));
+  return connection;
+}
+
+async function atMost(milliseconds: number, work: Promise<void>): Promise<void> {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  using _timer = setTimeout(resolve, milliseconds);
+  await Promise.race([work, promise]);
+}
+
+async function handshake(
+  { ssh, url }: Route,
+  trust: CertificateTrust,
+  { mayAsk, signal }: { readonly mayAsk: boolean; readonly signal: AbortSignal },
+): Promise<TLSSocket> {
+  signal.throwIfAborted();
+  const { hostname, port } = new URL(url);
+  const tunnel = ssh && openTunnel(ssh, { mayAsk });
+  const place = tunnel ? { socket: tunnel } : { host: hostname.replaceAll(/[[\]]/g, ''), port: Number(port || 443) };
+  const socket = trust.connect({ ...place, servername });
+  socket.on('error', () => undefined).once('close', () => tunnel?.destroy());
+  const limitMs = mayAsk ? timeoutMs.asking : timeoutMs[ssh ? 'ssh' : 'direct'];
+  using _timer = setTimeout(() => socket.destroy(new Error(`no response within ${limitMs / 1_000} s`)), limitMs);
+  try {
+    await once(socket, 'secureConnect', { signal });
+    // The verification runs in an earlier listener of the same event.
+    if (socket.destroyed) throw socket.errored;
+    return socket;
+  } catch (error) {
+    socket.destroy();
+    tunnel?.destroy();
+    throw error;
+  }
+}
+
+/** Without a usable cache, commands only take longer to connect. */
+function routeMemory(servers: readonly SavedServer[]): { readonly last?: string; save(label: string): void } {
+  const path = (): string => join(userCache('routes'), hash('sha256', JSON.stringify(servers)).slice(0, 16));
+  const save = (label: string): void => {
+    try {
+      writeFileAtomicallySync(path(), label, { concurrent: true });
+    } catch {
+      // The next command searches again.
+    }
+  };
+  try {
+    return { last: readFileSync(path(), 'utf8'), save };
+  } catch {
+    return { save };
+  }
+}

@@ -1,0 +1,85 @@
+import { isIPv4 } from 'node:net';
+import type { Firewall } from './machine-inspection.ts';
+import type { SshHost } from './ssh.ts';
+
+/** A machine of the cluster, or the one that joins it. */
+export interface Peer {
+  readonly name: string;
+  readonly address: string;
+  /** Those of a server: for the API, the gateway and Raft, in this order. Empty for a node. */
+  readonly ports: readonly number[];
+  /** Absent if this command cannot log in there. */
+  readonly login?: { readonly host: SshHost; readonly firewall: Firewall };
+}
+
+/** Only servers take part in Raft. */
+function neededPorts(from: Peer, to: Peer): readonly number[] {
+  return from.ports.length > 0 ? to.ports : to.ports.slice(0, 2);
+}
+
+/** Firewalls take no host names. Nodes report their own addresses, so this also keeps other text out of the commands. */
+function isSource(text: string): boolean {
+  return isIPv4(text.replace(/\/\d\d?$/, ''));
+}
+
+/** Each command can be repeated. An inactive ufw gets the rules too, so that enabling it does not split the cluster. */
+function allowCommands(firewall: Firewall, source: string, ports: readonly number[]): readonly string[] {
+  if (firewall.kind === 'none' || ports.length === 0 || !isSource(source)) return [];
+  if (firewall.kind !== 'firewalld')
+    return [`ufw prepend allow proto tcp from ${source} to any port ${ports.join()} comment berth`];
+  const rules = ports.map(
+    (port) => `--add-rich-rule='rule family=ipv4 source address=${source} port port=${port} protocol=tcp accept'`,
+  );
+  return ['', ' --permanent'].map((when) => `firewall-cmd${when} --zone=${firewall.zone} ${rules.join(' ')}`);
+}
+
+/** Opens the ports of servers between the new machine and the others, and the API for pods. */
+export async function openPorts(added: Peer, others: readonly Peer[], podCidr: string): Promise<void> {
+  for (const to of [added, ...others]) {
+    if (to.login === undefined) continue;
+    const { firewall, host } = to.login;
+    const sources = (to === added ? others : [added]).filter(({ address }) => isIPv4(address));
+    const commands = [
+      ...sources.flatMap((from) => allowCommands(firewall, from.address, neededPorts(from, to))),
+      ...allowCommands(firewall, podCidr, to.ports.slice(0, 1)),
+    ];
+    if (commands.length > 0) await host.run(commands.join('\n'));
+  }
+}
+
+/** A refusal comes at once, while a firewall that drops packets lets the time run out (status 124). */
+const probe = `address=$1; shift
+for port; do
+  { status=0; timeout 5 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$address" "$port" 2>/dev/null || status=$?; echo "berth-$port=$status"; } &
+done; wait`;
+
+/** Tries the ports in both directions, and describes each closed path with its remedy. */
+export async function closedPaths(added: Peer, others: readonly Peer[]): Promise<readonly string[]> {
+  const check = async (from: Peer, to: Peer): Promise<readonly string[]> => {
+    const ports = neededPorts(from, to);
+    if (from.login === undefined || ports.length === 0) return [];
+    const statuses = await from.login.host.values(probe, [to.address, ...ports.map(String)]);
+    // Nothing listens on the new machine yet.
+    const failures = to === added ? ['124'] : ['124', '1'];
+    const closed = ports.filter((port) => failures.includes(statuses.get(String(port)) ?? ''));
+    if (closed.length === 0) return [];
+    return [
+      `${from.name} (${from.address}) cannot connect to TCP port ${closed.join(', ')} of ${to.name} (${to.address}). ${portRemedy(from, to)}`,
+    ];
+  };
+  return (await Promise.all(others.flatMap((other) => [check(added, other), check(other, added)]))).flat();
+}
+
+function portRemedy(from: Peer, to: Peer): string {
+  const ports = neededPorts(from, to);
+  const lines = (firewall: Firewall) => allowCommands(firewall, from.address, ports).map((line) => `  ${line}`);
+  const provider = `Allow these connections in your provider's firewall. On ${to.name}, run as root`;
+  if (to.login !== undefined)
+    return `${provider} if it has iptables rules of its own, and save the rules:\n  iptables -I INPUT -p tcp -s ${from.address} -m multiport --dports ${ports.join()} -j ACCEPT`;
+  return [
+    `${provider} with ufw:`,
+    ...lines({ kind: 'ufw' }),
+    'or with firewalld:',
+    ...lines({ kind: 'firewalld', zone: 'public' }),
+  ].join('\n');
+}

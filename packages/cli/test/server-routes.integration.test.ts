@@ -1,0 +1,117 @@
+import { once } from 'node:events';
+import { existsSync, readFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { ApiClient, ServerUnreachable } from '../src/client/api-client.ts';
+import { loadKubeconfig } from '../src/client/kubeconfig.ts';
+import type { SavedServer } from '../src/client/saved-servers.ts';
+import { addContext } from '../src/remote/saved-context.ts';
+import { type ClusterFixture, openCluster } from './cluster-fixture.ts';
+import { sshStandIn } from './ssh-stand-in.ts';
+
+let cluster: ClusterFixture;
+beforeAll(async () => {
+  cluster = await openCluster();
+});
+afterAll(() => cluster[Symbol.asyncDispose]());
+
+const refused = 'https://127.0.0.1:1';
+const request = { path: '/api/v1/namespaces/default' };
+const through = ({ server }: ClusterFixture, destination = 'me@up') => ({
+  destination,
+  options: [],
+  forward: new URL(server.url).host,
+});
+
+function setUp(servers: readonly SavedServer[]) {
+  const { root, script } = sshStandIn();
+  const relay = 'process.stdin.pipe(net.connect(process.argv[1].split(":")[1], "127.0.0.1")).pipe(process.stdout)';
+  script(
+    'bin/ssh',
+    `while [ "$1" != -W ]; do shift; done; touch ${root}/called
+[ "$4" = me@up ] || { echo "No route to host" >&2; exit 255; }
+exec '${process.execPath}' -e '${relay}' "$2"`,
+  );
+  vi.stubEnv('PATH', `${root}/bin:${process.env['PATH']}`);
+  const path = join(root, 'config');
+  addContext(path, 'test', readFileSync(cluster.kubeconfig, 'utf8'), { selectedAt: '', servers });
+  return { open: () => new ApiClient(loadKubeconfig(path)), hasCalledSsh: () => existsSync(join(root, 'called')) };
+}
+
+/** Never answers, like a port whose packets are dropped. */
+async function silentUrl(): Promise<string> {
+  const listener = createServer((socket) => socket.on('error', () => undefined).resume());
+  await once(listener.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void listener.close());
+  return `https://127.0.0.1:${(listener.address() as AddressInfo).port}`;
+}
+
+/** A request that waits for a timer now hangs. */
+function stopTimers(): void {
+  const never = () => setInterval(() => undefined, 2 ** 30).unref();
+  const spy = vi.spyOn(globalThis, 'setTimeout').mockImplementation(never as never);
+  onTestFinished(() => spy.mockRestore());
+}
+
+test('requests and WebSockets pass a lost server, and reach the next through SSH', async () => {
+  const lost = { name: 'a', url: refused, ssh: through(cluster, 'me@down') };
+  using client = setUp([lost, { name: 'b', url: refused, ssh: through(cluster) }]).open();
+  expect(await Promise.all([client.json(request), client.json(request)])).toMatchObject(
+    Array(2).fill({ kind: 'Namespace' }),
+  );
+  const exec = {
+    path: `${request.path}/pods/absent/exec`,
+    query: { command: 'a', stdout: true },
+    protocol: 'v5.channel.k8s.io',
+  };
+  await expect(client.webSocket(exec)).rejects.toMatchObject({ code: 404 });
+  // A question for one server must not be answered by another.
+  const only = await client.atServer({ name: 'a', apiAddress: '127.0.0.1:1' });
+  await expect(only.json(request)).rejects.toThrow(/ECONNREFUSED.*ssh me@down: No route to host/s);
+});
+
+test('a server of another cluster is refused, directly and through SSH', async () => {
+  await using other = await openCluster();
+  using client = setUp([{ name: 'a', url: other.server.url, ssh: through(other) }]).open();
+  await expect(client.json(request)).rejects.toThrow(/not trusted.*ssh me@up: .*not trusted/s);
+});
+
+test('a kubeconfig cannot make ssh run a program', () => {
+  for (const change of [
+    { options: ['ProxyCommand=true'] },
+    { options: ['ProxyJump=a;true'] },
+    { destination: '-oPort=1' },
+  ])
+    expect(setUp([{ name: 'a', url: refused, ssh: { ...through(cluster), ...change } }]).open).toThrow(
+      'only the SSH options',
+    );
+});
+
+// These tests come last, because the server's timers may stop too.
+test('only the first command waits for a dropped port', async () => {
+  const url = await silentUrl();
+  const { open } = setUp([
+    { name: 'a', url },
+    { name: 'b', url, ssh: through(cluster) },
+  ]);
+  using first = open();
+  await first.json(request);
+  stopTimers();
+  using second = open();
+  expect(await second.json({ path: '/version' })).toHaveProperty('gitVersion');
+});
+
+test('an open port needs no SSH', async () => {
+  const { hasCalledSsh, open } = setUp([{ name: 'a', url: cluster.server.url, ssh: through(cluster) }]);
+  stopTimers();
+  using client = open();
+  await client.json({ path: '/version' });
+  expect(hasCalledSsh()).toBe(false);
+});
+
+test('a request can be aborted during the search for a route', async () => {
+  using client = setUp([{ name: 'a', url: await silentUrl() }]).open();
+  stopTimers();
+  await expect(client.json({ ...request, signal: AbortSignal.timeout(1) })).rejects.toThrow(ServerUnreachable);
+});
