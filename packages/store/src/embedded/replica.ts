@@ -15,8 +15,12 @@ import { AppliedState } from './applied-state.ts';
 import { AppliedWaiters } from './applied-waiters.ts';
 import { PreloadedState } from './preloaded-state.ts';
 
-/** Longest time entries are applied in one turn of the event loop. */
-const sliceMs = 5;
+/**
+ * Entries are applied for this long in one turn of the event loop. While a backlog remains, they get as much time as
+ * the other work of the last turn took, or a busy follower would fall further and further behind.
+ */
+const sliceMsMin = 5;
+const sliceMsMax = 50;
 /** Applied bytes that may wait for LevelDB; beyond it applying waits too. */
 const backlogBytesMax = 32 * 1024 * 1024;
 /** How long to wait for a concurrently started process to release the state's lock, and how often to retry. */
@@ -219,9 +223,12 @@ export class Replica {
   /** Applies the first slice synchronously, so that a single entry is not delayed. */
   async #work(): Promise<void> {
     this.#busy = true;
+    const { clock } = this.#world;
+    let pausedMs = clock.monotonicMs();
     try {
       while (this.#next < this.#queue.length && !this.#closed) {
-        this.#slice();
+        this.#slice(Math.min(Math.max(sliceMsMin, clock.monotonicMs() - pausedMs), sliceMsMax));
+        pausedMs = clock.monotonicMs();
         if (this.state.writer.backlogBytes > backlogBytesMax) await this.state.writer.idle();
         else if (this.#next < this.#queue.length)
           await new Promise<void>((resolve) => this.#world.timers.soon(resolve));
@@ -234,7 +241,7 @@ export class Replica {
     }
   }
 
-  #slice(): void {
+  #slice(sliceMs: number): void {
     const { state } = this;
     const endMs = this.#world.clock.monotonicMs() + sliceMs;
     do {
