@@ -460,6 +460,11 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
   ],
   'grant access': [
     {
+      name: 'layers of other images',
+      code: { 'node-agent/src/image/listed-images.ts': { except: ['listedImages'] } },
+      tests: ['node-agent/test/image/listed-images.test.ts'],
+    },
+    {
       name: 'users of commands',
       code: { 'control-plane/src/rest/connections/exec-settings.ts': {} },
       tests: ['control-plane/test/guards/exec-settings.test.ts'],

@@ -4,6 +4,7 @@ import { temporaryDirectory } from '@berth/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { root, run } from '../../system/support/command.ts';
 import { type CurrentEngine, startCurrentEngine, unpackCurrentPrograms } from './current-engine.ts';
+import { checkPartialLoad } from './current-engine-layers.ts';
 
 // Runs the system tests of both ways to start Berth on the newest Docker, Compose and kubectl that Debian has.
 
@@ -23,6 +24,11 @@ beforeAll(async () => {
   );
 });
 afterAll(() => stack.disposeAsync());
+
+test("an image without the layers that a node has is complete, in and between this machine's and the current engine", async () => {
+  const sockets = ['/var/run/docker.sock', engine.socketPath];
+  for (const sender of sockets) for (const receiver of sockets) await checkPartialLoad(sender, receiver);
+});
 
 test.each([
   ['the tutorial', ['test/repository/documentation.system.ts', '-t', 'tutorial']],

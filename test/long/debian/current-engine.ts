@@ -30,6 +30,7 @@ export async function unpackCurrentPrograms(directory: string, packages: string 
 }
 
 export interface CurrentEngine extends AsyncDisposable {
+  readonly socketPath: string;
   /** Arguments of `nsenter` that run the further arguments on the engine's host, with its programs on the PATH. */
   enter(workingDirectory: string): readonly string[];
 }
@@ -63,7 +64,7 @@ export async function startCurrentEngine(programs: string): Promise<CurrentEngin
   const enter = (directory: string) => [`--target=${init}`, '--all', 'env', `--chdir=${directory}`, ...variables];
   await run('nsenter', [...enter('/'), 'ln', '-s', 'host/docker.sock', '/run/docker.sock']);
   const resources = stack.move();
-  return { enter, [Symbol.asyncDispose]: () => resources.disposeAsync() };
+  return { enter, socketPath: `${disk}/run/docker.sock`, [Symbol.asyncDispose]: () => resources.disposeAsync() };
 }
 
 /** Returns the network namespace of a new container, from which a build reaches the npm registry. */

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
+import { gunzipSync } from 'node:zlib';
 import { realWorld } from '@berth/world';
 import { extract, pack } from 'tar-stream';
 import type { ImageRecord } from '../../../packages/node-agent/src/engine/engine.ts';
@@ -46,6 +47,9 @@ export class ImageStore extends FakeEngine {
   /** By id: the archive of a loaded image. */
   readonly archives: Map<string, Buffer> = new Map();
 
+  /** By id. */
+  readonly #layers = new Map<string, readonly string[]>();
+
   constructor() {
     super({ world: realWorld });
   }
@@ -55,17 +59,24 @@ export class ImageStore extends FakeEngine {
     const bytes = await buffer(archive);
     entries.end(bytes);
     const files = new Map<string, string>();
-    for await (const entry of entries)
-      files.set(entry.header.name, (await buffer(entry as AsyncIterable<Buffer>)).toString());
+    for await (const entry of entries) {
+      const content = await buffer(entry as AsyncIterable<Buffer>);
+      files.set(entry.header.name, String(content.toString('hex', 0, 2) === '1f8b' ? gunzipSync(content) : content));
+    }
     this.files = [...files.keys()];
-    for (const { Config, RepoTags } of JSON.parse(files.get('manifest.json') ?? '') as {
+    for (const { Config, Layers = [], RepoTags } of JSON.parse(files.get('manifest.json') ?? '') as {
       Config: string;
+      Layers?: string[];
       RepoTags: string[];
     }[])
       for (const name of RepoTags) {
         const id = digestOf(files.get(Config) ?? '');
         this.names.set(name, id);
         this.archives.set(id, bytes);
+        this.#layers.set(
+          id,
+          Layers.map((path) => digestOf(files.get(path) ?? '')),
+        );
       }
   }
 
@@ -98,7 +109,8 @@ export class ImageStore extends FakeEngine {
       ({ id, names }) =>
         [id, ...names].includes(name) || names.includes(`${name}:latest`) || id.startsWith(`sha256:${name}`),
     );
-    return found && { ...found, contentId: found.id.replace('sha256:', '') };
+    const layers = this.#layers.get(found?.id ?? '');
+    return found && { ...found, ...(layers && { layers }), contentId: found.id.replace('sha256:', '') };
   }
 
   override async removeImage(imageId: string): Promise<'removed'> {

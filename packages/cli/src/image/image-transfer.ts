@@ -17,13 +17,14 @@ export interface OutgoingImage {
   readonly ids?: Pick<LocalImage, 'id' | 'contentId'>;
   /** Absent if every node can use it. */
   readonly architecture?: string | undefined;
+  readonly layers?: LocalImage['layers'];
   readonly sizeBytes: number;
   readonly content: ArchiveContent;
   open(): Readable;
 }
 
-export function outgoingImage(name: string, { architecture, sizeBytes }: LocalImage): OutgoingImage {
-  return { name, architecture, sizeBytes, content: 'image', open: () => savedImage(name) };
+export function outgoingImage(name: string, { architecture, layers, sizeBytes }: LocalImage): OutgoingImage {
+  return { name, architecture, layers, sizeBytes, content: 'image', open: () => savedImage(name) };
 }
 
 interface Output {
@@ -56,7 +57,9 @@ export async function sendImages(
     for (const image of images) {
       if (!runsOn(image.architecture, architecture) || present?.some((listed) => isSame(listed, image)) === true)
         continue;
-      await steps.run(`${image.name} to ${node}`, (progress) => send(target, node, image, progress));
+      await steps.run(`${image.name} to ${node}`, (progress) =>
+        sendMissingLayers(image, present ?? [], (archive) => send(target, node, archive, progress)),
+      );
     }
   };
   // The nodes of a local cluster share an engine, which can reject concurrent loads of one name. They all have the
@@ -66,6 +69,25 @@ export async function sendImages(
     const names = away.map(({ name }) => name).join(', ');
     const advice = 'from 0.3.0 on, nodes get them from each other when they need them';
     terminal.error(`Warning: no images were sent to ${names} (not ready); ${advice}`);
+  }
+}
+
+/** Leaves out the longest chain of layers that one of the node's images has too. */
+async function sendMissingLayers(
+  image: OutgoingImage,
+  present: readonly ListedImage[],
+  sendArchive: (archive: OutgoingImage) => Promise<void>,
+): Promise<void> {
+  const { layers: own = [] } = image;
+  const firstDifferences = present.map(({ layers = [] }) => own.findIndex((layer, index) => layer !== layers[index]));
+  const shared = firstDifferences.includes(-1) ? own.length : Math.max(0, ...firstDifferences);
+  if (shared === 0) return await sendArchive(image);
+  try {
+    await using partial = await (await import('./partial-archive.ts')).partialArchive(image.open, shared);
+    await sendArchive({ ...image, ...partial, content: 'partial' });
+  } catch {
+    // The node may have removed its image meanwhile. A lasting fault occurs again, and is reported then.
+    await sendArchive(image);
   }
 }
 

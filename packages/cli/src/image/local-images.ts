@@ -11,6 +11,8 @@ export interface LocalImage extends InspectedImage {
   readonly architecture: string | undefined;
   /** As `ListedImage.contentId`. */
   readonly contentId: string;
+  /** As `ListedImage.layers`. */
+  readonly layers: readonly string[];
 }
 
 interface Inspection {
@@ -34,6 +36,7 @@ export async function localImage(name: string): Promise<LocalImage> {
   return {
     id: found.Id,
     contentId,
+    layers: found.RootFS?.Layers ?? [],
     architecture: found.Architecture,
     sizeBytes: found.Size,
     digests,

@@ -11,8 +11,11 @@ import {
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { retryForCluster } from '../earlier-releases/image-fallback.ts';
 
-/** `image`: an archive as `docker save` writes it. `files`: a tar archive that becomes the only layer of an image. */
-export type ArchiveContent = 'image' | 'files';
+/**
+ * `image`: an archive as `docker save` writes it. `partial`: the same without some layers of an image that the node has
+ * listed. `files`: a tar archive that becomes the only layer of an image.
+ */
+export type ArchiveContent = 'image' | 'partial' | 'files';
 
 /** The images on the nodes of a cluster, either those of one namespace or all of them. */
 export interface NodeImages {
@@ -44,10 +47,11 @@ export function clusterImages(client: ApiClient): NodeImages {
         throw error;
       }
     },
-    async load(node, _name, stream, content) {
+    async load(node, name, stream, content) {
       if (content === 'files')
         throw new Error(`the agent of ${node} is too old to receive directories: upgrade it first`);
-      await client.text({ method: 'POST', path: pathAt(node), contentType, stream });
+      const query = content === 'partial' ? { name, content } : {};
+      await client.text({ method: 'POST', path: pathAt(node), query, contentType, stream });
     },
   };
 }

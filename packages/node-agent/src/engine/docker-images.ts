@@ -84,6 +84,7 @@ export function imageRecordOf(image: Docker.ImageInspectInfo, pulled: PulledImag
     names: [...(image.RepoTags ?? []), ...(image.RepoDigests ?? [])],
     ...originOf(image, pulled),
     contentId: createHash('sha256').update(imageContent(image)).digest('hex'),
+    ...(image.RootFS?.Layers && { layers: image.RootFS.Layers }),
     ...(taggedAtMs > 0 && { taggedAtMs }),
     sizeBytes: image.Size,
     user: image.Config?.User ?? '',

@@ -221,6 +221,8 @@ export interface ImageRecord {
   readonly isLocal?: true;
   /** As `ListedImage.contentId`; only known from `inspectImage`. */
   readonly contentId?: string;
+  /** As `ListedImage.layers`; only known from `inspectImage`. */
+  readonly layers?: readonly string[];
   /** When the image last got a name. Only known from `inspectImage`, and not after a plain `docker load`. */
   readonly taggedAtMs?: number;
   readonly sizeBytes: number;

@@ -34,11 +34,11 @@ export class ImageAllowance {
     this.#makeRoom = makeRoom;
   }
 
-  /** Calls `store` with the chunks of the upload, which fail at the limit. */
+  /** Calls `store` with the chunks of the upload, which fail at the limit. `count` adds bytes from another source. */
   async load(
     namespace: string,
     upload: AsyncIterable<Buffer>,
-    store: (chunks: AsyncIterable<Buffer>) => Promise<void>,
+    store: (chunks: AsyncIterable<Buffer>, count: (bytes: number) => void) => Promise<void>,
   ): Promise<void> {
     await this.#makeRoom(namespace);
     const storedBytes = imageBytes(await imagesOfNamespace(this.#engine, namespace));
@@ -46,18 +46,21 @@ export class ImageAllowance {
     this.#usage.set(namespace, usage);
     usage.uploads += 1;
     usage.bytes = Math.max(usage.bytes, storedBytes);
+    function count(bytes: number): void {
+      usage.bytes += bytes;
+      if (usage.bytes > namespaceImageBytesMax)
+        throw new ArchiveError(
+          `the images of the namespace ${namespace} on this node need at least ${usage.bytes} bytes, but the limit is ${namespaceImageBytesMax}; delete pods and revisions that use other images and try again in a few minutes, or use a registry`,
+        );
+    }
     async function* counted(): AsyncGenerator<Buffer> {
       for await (const chunk of upload) {
-        usage.bytes += chunk.length;
-        if (usage.bytes > namespaceImageBytesMax)
-          throw new ArchiveError(
-            `the images of the namespace ${namespace} on this node need at least ${usage.bytes} bytes, but the limit is ${namespaceImageBytesMax}; delete pods and revisions that use other images and try again in a few minutes, or use a registry`,
-          );
+        count(chunk.length);
         yield chunk;
       }
     }
     try {
-      await store(counted());
+      await store(counted(), count);
     } finally {
       usage.uploads -= 1;
       if (usage.uploads === 0) this.#usage.delete(namespace);

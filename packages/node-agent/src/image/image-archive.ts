@@ -19,6 +19,8 @@ const documentBytesMax = 16 * 1024 * 1024;
 interface Destination {
   readonly name: string;
   readonly architecture: string;
+  /** Opens the archive of an image with these layers. Without it, the upload must have all its layers. */
+  readonly openBase?: ((layers: readonly unknown[]) => Promise<Readable>) | undefined;
 }
 
 interface Blob {
@@ -53,17 +55,47 @@ export async function* bounded(upload: AsyncIterable<Buffer>): AsyncGenerator<Bu
   }
 }
 
+interface Budget {
+  entries: number;
+  documentBytes: number;
+  layerBytes: number;
+}
+
 async function rewrite(
   upload: AsyncIterable<Buffer>,
   output: Pack,
-  { architecture, name }: Destination,
+  { architecture, name, openBase }: Destination,
 ): Promise<void> {
+  const budget = { entries: entriesMax, documentBytes: documentBytesMax, layerBytes: archiveBytesMax };
+  const files = await copyFiles(upload, output, budget);
+  const { config, digests, paths } = imageIn(files, architecture);
+  const digestAt = (index: number): unknown => (Array.isArray(digests) ? digests[index] : undefined);
+  const missing = paths.flatMap((path, index) => (files.has(path) ? [] : [digestAt(index)]));
+  // The engine always gets every layer, because the containerd store could not save the image otherwise.
+  const base = openBase && missing.length > 0 ? await copyFiles(await openBase(missing), output, budget) : undefined;
+  const byDigest = new Map<unknown, Blob>(base?.values().map((blob) => [blob.digest, blob]));
+  const layers = paths.map((path, index) => byDigest.get(digestAt(index)) ?? blobAt(files, path));
+  // The engine skips layers whose digests it knows. Without this check an archive could claim another tenant's layers.
+  if (
+    JSON.stringify(digests ?? []) !== JSON.stringify(layers.map(({ digest }) => digest)) ||
+    listsLayersTwice(config, digests)
+  )
+    throw new ArchiveError('the layers of the archive do not match the digests in the configuration of its image');
+  const manifest = { Config: config.path, Layers: layers.map(({ path }) => path), RepoTags: [name] };
+  output.entry({ name: 'manifest.json' }, JSON.stringify([manifest]));
+}
+
+/** Copies the files of an archive to the output, and returns them by their original paths. */
+async function copyFiles(
+  upload: AsyncIterable<Buffer>,
+  output: Pack,
+  budget: Budget,
+): Promise<ReadonlyMap<string, Blob>> {
   const entries = extract();
   const source = Readable.from(bounded(upload)).on('error', (error) => entries.destroy(error));
   source.pipe(entries);
   const blobs = new Map<string, Blob>();
   const links = new Map<string, string>();
-  const budget = { entries: entriesMax, documentBytes: documentBytesMax, layerBytes: archiveBytesMax };
   try {
     for await (const entry of entries) {
       const { linkname, name: written, size = 0, type } = entry.header;
@@ -84,39 +116,34 @@ async function rewrite(
   } finally {
     source.destroy();
   }
-  const blobAt = (path: unknown): Blob => {
-    const own = posix.normalize(String(path));
-    const blob = blobs.get(links.get(own) ?? own);
-    if (blob === undefined) throw new ArchiveError(`the archive has no file ${JSON.stringify(path)}`);
-    return blob;
-  };
-  output.entry(
-    { name: 'manifest.json' },
-    JSON.stringify([{ ...checkedImage(blobAt, architecture), RepoTags: [name] }]),
-  );
+  for (const [path, target] of links) {
+    const blob = blobs.get(target);
+    if (blob !== undefined) blobs.set(path, blob);
+  }
+  return blobs;
 }
 
-/**
- * The engine skips layers whose digests it knows. Without this check an archive could claim another tenant's layers.
- */
-function checkedImage(
-  blobAt: (path: unknown) => Blob,
+function blobAt(files: ReadonlyMap<string, Blob>, path: unknown): Blob {
+  const blob = files.get(posix.normalize(String(path)));
+  if (blob === undefined) throw new ArchiveError(`the archive has no file ${JSON.stringify(path)}`);
+  return blob;
+}
+
+/** The archive's only image, with the paths of its layers and the digests that its configuration claims for them. */
+function imageIn(
+  files: ReadonlyMap<string, Blob>,
   nodeArchitecture: string,
-): {
-  readonly Config: string;
-  readonly Layers: readonly string[];
-} {
-  const manifest = parsed(blobAt('manifest.json'));
+): { readonly config: Blob; readonly digests: unknown; readonly paths: readonly string[] } {
+  const manifest = parsed(blobAt(files, 'manifest.json'));
   const images = (Array.isArray(manifest) ? manifest : []) as readonly ({
     Config?: unknown;
     Layers?: unknown;
   } | null)[];
   const count = new Set(images.map((image) => image?.Config)).size;
   if (count !== 1) throw new ArchiveError(`the archive must contain one image, found ${count}`);
-  const config = blobAt(images[0]?.Config);
+  const config = blobAt(files, images[0]?.Config);
   const listed = images[0]?.Layers;
-  const layers = (Array.isArray(listed) ? listed : []).map(blobAt);
-  const digests = layers.map(({ digest }) => digest);
+  const paths = (Array.isArray(listed) ? listed : []).map((path) => posix.normalize(String(path)));
   const { architecture, rootfs } = (parsed(config) ?? {}) as {
     readonly architecture?: unknown;
     readonly rootfs?: { readonly diff_ids?: unknown } | null;
@@ -125,9 +152,7 @@ function checkedImage(
     throw new ArchiveError(
       `the image is for ${JSON.stringify(architecture.slice(0, 32))}, but the node is ${nodeArchitecture}: build it with --platform linux/${nodeArchitecture}`,
     );
-  if (JSON.stringify(rootfs?.diff_ids ?? []) !== JSON.stringify(digests) || listsLayersTwice(config, rootfs?.diff_ids))
-    throw new ArchiveError('the layers of the archive do not match the digests in the configuration of its image');
-  return { Config: config.path, Layers: layers.map(({ path }) => path) };
+  return { config, digests: rootfs?.diff_ids, paths };
 }
 
 /** The engine's parser merges repeated keys and ignores their case, so it could find another list of layers than the one that was checked. */
@@ -152,7 +177,7 @@ async function copy(
   content: AsyncIterable<Buffer>,
   output: Pack,
   { path, size }: { readonly path: string; readonly size: number },
-  budget: { documentBytes: number; layerBytes: number },
+  budget: Budget,
 ): Promise<Blob> {
   const sink = output.entry({ name: path, size });
   sink.on('error', () => undefined);

@@ -1,18 +1,13 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { pipeline, Readable } from 'node:stream';
-import {
-  type ImageInspection,
-  type InspectedImage,
-  imageNamespace,
-  isNamespaceImage,
-  type ListedImage,
-} from '@berth/api';
+import { type ImageInspection, type InspectedImage, imageNamespace, isNamespaceImage } from '@berth/api';
 import type { Engine, ImageRecord } from '../engine/engine.ts';
 import { EngineError, messageOf } from '../engine/engine-error.ts';
 import type { ImageAllowance } from './image-allowance.ts';
 import { ArchiveError, bounded, confinedArchive } from './image-archive.ts';
 import { type ImageCopyOptions, receiveCopy, sendCopy, storeArchive } from './image-copies.ts';
-import { findImageFor, type ImageOwner, markOwner, mayUse } from './image-ownership.ts';
+import { findImageFor, type ImageOwner, markOwner } from './image-ownership.ts';
+import { listedImages, openBaseImage } from './listed-images.ts';
 
 export interface ImageEndpointsOptions extends ImageCopyOptions {
   readonly engine: ImageCopyOptions['engine'] & Pick<Engine, 'importImage' | 'listImages'>;
@@ -39,6 +34,7 @@ const inspectionBytesMax = 1024 * 1024;
  *
  * - `/images` is for administrators. GET lists all images, or with `name` checks whether one exists; POST loads any archive.
  * - `/images/NAMESPACE?uid=UID` lists the images of a namespace. POST to `…/load` stores one, and POST to `…/inspect` describes one.
+ * - With `content=partial`, a loaded archive has one image, and may lack layers of a listed one.
  * - `…/copy` is for the leader. GET reads a recorded image, and POST stores one.
  */
 export async function serveImages(
@@ -84,18 +80,23 @@ interface Call {
 }
 
 async function handleClusterImages(
-  { engine, onLoaded, recorded }: ImageEndpointsOptions,
+  { architecture, engine, onLoaded, recorded }: ImageEndpointsOptions,
   { method, query, upload }: Call,
 ): Promise<Reply> {
   const name = query.get('name') ?? '';
   if (method === 'POST') {
-    await recorded.trackLoad(() => engine.loadImages(Readable.from(upload)));
+    const openBase = (layers: readonly unknown[]) => openBaseImage(engine, 'administrator', layers);
+    const store = (archive: Readable) => engine.loadImages(archive);
+    await recorded.trackLoad(() =>
+      query.get('content') === 'partial'
+        ? storeArchive(confinedArchive(upload, { architecture, name, openBase }), store)
+        : store(Readable.from(upload)),
+    );
     onLoaded(undefined);
     return [200, 'loaded'];
   }
   if (method !== 'GET') return [405, 'method not allowed: use GET to list images and POST to load them'];
-  if (name === '')
-    return [200, await listOf(engine, await engine.listImages(), (each) => !/@|^berth\.local\/[^/]*$/.test(each))];
+  if (name === '') return [200, { items: await listedImages(engine, 'administrator') }];
   return (await engine.inspectImage(name)) === undefined ? [204, ''] : [200, name];
 }
 
@@ -119,12 +120,12 @@ async function handleNamespaceImages(
       options.onLoaded(imageNamespace(name));
       return [200, 'copied'];
     }
-    case 'GET ': {
-      const own = (await options.engine.listImages()).filter((image) => mayUse(image, owner));
-      return [200, await listOf(options.engine, own, (each) => isNamespaceImage(namespace, each))];
-    }
+    case 'GET ':
+      return [200, { items: await listedImages(options.engine, owner) }];
     case 'POST load':
-      await options.allowance.load(namespace, call.upload, (upload) => load(options, { ...call, upload }, owner));
+      await options.allowance.load(namespace, call.upload, (upload, count) =>
+        load(options, { ...call, upload }, owner, count),
+      );
       options.onLoaded(namespace);
       return [200, 'loaded'];
     case 'POST inspect': {
@@ -140,35 +141,22 @@ async function handleNamespaceImages(
   }
 }
 
-async function listOf(
-  engine: ImageEndpointsOptions['engine'],
-  images: readonly ImageRecord[],
-  isListed: (name: string) => boolean,
-): Promise<{ readonly items: readonly ListedImage[] }> {
-  const items: ListedImage[] = [];
-  for (const { id, names, sizeBytes } of images) {
-    const listed = names.filter(isListed);
-    if (listed.length === 0) continue;
-    // A damaged image must not fail the whole list.
-    const { contentId } = (await engine.inspectImage(id).catch(() => undefined)) ?? {};
-    items.push(...listed.map((name) => ({ name, id, sizeBytes, ...(contentId && { contentId }) })));
-  }
-  return { items };
-}
-
 async function load(
   { architecture, engine }: ImageEndpointsOptions,
   { query, upload }: Call,
   owner: ImageOwner,
+  count: (bytes: number) => void,
 ): Promise<void> {
   const name = query.get('name') ?? '';
   const content = query.get('content') ?? 'image';
   if (!isNamespaceImage(owner.namespace, name))
     throw new BadRequest(`name: must be berth.local/${owner.namespace}/NAME:TAG, got ${JSON.stringify(name)}`);
-  if (content !== 'image' && content !== 'files')
-    throw new BadRequest(`content: must be image or files, got ${JSON.stringify(content)}`);
-  await (content === 'image'
-    ? storeArchive(confinedArchive(upload, { architecture, name }), (archive) => engine.loadImages(archive))
+  if (content !== 'image' && content !== 'partial' && content !== 'files')
+    throw new BadRequest(`content: must be image, partial or files, got ${JSON.stringify(content)}`);
+  const openBase =
+    content === 'partial' ? (layers: readonly unknown[]) => openBaseImage(engine, owner, layers, count) : undefined;
+  await (content !== 'files'
+    ? storeArchive(confinedArchive(upload, { architecture, name, openBase }), (archive) => engine.loadImages(archive))
     : storeArchive(Readable.from(bounded(upload)), (archive) => engine.importImage(archive, name, filesImage)));
   await markOwner(engine, name, owner);
 }

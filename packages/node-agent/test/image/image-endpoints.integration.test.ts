@@ -95,6 +95,16 @@ test("a namespace's images have a total size limit, which does not affect other 
   expect(loadedFor).toEqual(['team', 'team', 'team', 'other']);
 });
 
+test("the layers that an upload leaves out count towards the namespace's limit, and must be its own", async () => {
+  await load(savedImage('x'));
+  const { 'a/layer.tar': _, ...partial } = savedImage('x');
+  const path = '/images/other/load?name=berth.local/other/web:1&content=partial';
+  expect(await pages.ask(path, await archiveOf(partial))).toEqual([400, expect.stringContaining('none of your')]);
+  expect(await load(partial, `${own}&content=partial`)).toEqual([200, 'loaded']);
+  engine.sizeBytes = 31 * 1024 ** 3;
+  expect(await load(partial, `${own}&content=partial`)).toEqual([400, expect.stringContaining('the limit is')]);
+});
+
 test('the client gets the error of the engine for a rejected image', async () => {
   engine.loadImages = () => Promise.reject(new EngineError('failed', 'no space left on device'));
   expect(await pages.ask('/images', 'web:1\n')).toEqual([500, 'no space left on device']);

@@ -97,6 +97,8 @@ export interface ListedImage {
   readonly id: string;
   /** The SHA-256 of its `imageContent`, in hexadecimal. Unlike the ID, it is the same in both image stores of Docker. */
   readonly contentId?: string;
+  /** The digests of its uncompressed layers, lowest first. An agent that lists them accepts archives without them. */
+  readonly layers?: readonly string[];
   readonly sizeBytes: number;
 }
 

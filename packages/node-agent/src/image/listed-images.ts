@@ -1,0 +1,50 @@
+import type { Readable } from 'node:stream';
+import { isNamespaceImage, type ListedImage } from '@berth/api';
+import type { Engine } from '../engine/engine.ts';
+import { ArchiveError } from './image-archive.ts';
+import { type ImageOwner, mayUse } from './image-ownership.ts';
+
+type ImageEngine = Pick<Engine, 'inspectImage' | 'listImages' | 'saveImage'>;
+type Viewer = ImageOwner | 'administrator';
+
+/** The images that a namespace has loaded onto this node, or all of them for an administrator. */
+export async function listedImages(engine: ImageEngine, viewer: Viewer): Promise<readonly ListedImage[]> {
+  const items: ListedImage[] = [];
+  for (const { id, names, sizeBytes } of await engine.listImages()) {
+    const listed = visibleNames(names, viewer);
+    if (listed.length === 0) continue;
+    // A damaged image must not fail the whole list.
+    const { contentId, layers } = (await engine.inspectImage(id).catch(() => undefined)) ?? {};
+    items.push(
+      ...listed.map((name) => ({ name, id, sizeBytes, ...(contentId && { contentId }), ...(layers && { layers }) })),
+    );
+  }
+  return items;
+}
+
+function visibleNames(names: readonly string[], viewer: Viewer): readonly string[] {
+  if (viewer === 'administrator') return names.filter((name) => !/@|^berth\.local\/[^/]*$/.test(name));
+  return names.filter((name) => isNamespaceImage(viewer.namespace, name) && mayUse({ names }, viewer));
+}
+
+/**
+ * Opens the smallest image with the layers that an upload has left out. Only the images that are listed for the sender
+ * count, so a digest gives no access to the layer of another. `count` can refuse the image's size by throwing.
+ */
+export async function openBaseImage(
+  engine: ImageEngine,
+  sender: Viewer,
+  missing: readonly unknown[],
+  count?: (bytes: number) => void,
+): Promise<Readable> {
+  const wanted = new Set(missing);
+  const [base] = (await listedImages(engine, sender))
+    .filter(({ layers }) => wanted.isSubsetOf(new Set(layers)))
+    .sort((one, other) => one.sizeBytes - other.sizeBytes);
+  if (base === undefined)
+    throw new ArchiveError(
+      'none of your images on this node has the layers that the archive lacks: send the whole archive',
+    );
+  count?.(base.sizeBytes);
+  return await engine.saveImage(base.id);
+}

@@ -1,0 +1,29 @@
+import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import { expect, test } from 'vitest';
+import { archiveOf, digestOf, ImageStore, savedImage } from '../../../../test/support/node-agent/image-store.ts';
+import { openBaseImage } from '../../src/image/listed-images.ts';
+
+const team = { namespace: 'team', uid: 'u1' };
+const layer = digestOf('private code');
+
+async function engineWith(...names: readonly string[]): Promise<ImageStore> {
+  const engine = new ImageStore();
+  await engine.loadImages(Readable.from([await archiveOf(savedImage('private code', ...names))]));
+  return engine;
+}
+
+test('a namespace gets the layers of its own image, and an administrator those of any', async () => {
+  const engine = await engineWith('berth.local/team/web:1', 'berth.local/team:u1-a');
+  for (const sender of [team, 'administrator'] as const)
+    expect(String(await buffer(await openBaseImage(engine, sender, [layer])))).toContain('private code');
+  await expect(openBaseImage(engine, team, [layer, digestOf('other')])).rejects.toThrow('send the whole archive');
+});
+
+test.each([
+  ['another namespace', ['berth.local/other/web:1']],
+  ['an earlier namespace of the same name', ['berth.local/team/web:1', 'berth.local/team:u0-a']],
+  ['a registry, which may need credentials', ['registry.example/web:1']],
+])('a namespace gets no layer of an image of %s', async (_, names) => {
+  await expect(openBaseImage(await engineWith(...names), team, [layer])).rejects.toThrow('none of your images');
+});
