@@ -38,7 +38,7 @@ function countTimers(process: SimProcess | undefined): { count: number } {
 }
 
 test.each([
-  { servers: 1, leaderMax: 12, followerMax: 0 },
+  { servers: 1, leaderMax: 8, followerMax: 0 },
   { servers: 3, leaderMax: 16, followerMax: 14 },
 ])('the threads of $servers idle servers fire few timers in a second', async ({ servers, leaderMax, followerMax }) => {
   using idle = await idleCluster(servers);

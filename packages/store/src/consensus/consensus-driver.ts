@@ -228,6 +228,7 @@ export class ConsensusDriver {
     this.#ticker = new Ticker({
       ...{ world: this.#world, tickMs, heartbeatTicks, electionTicks },
       role: () => this.#state.role.kind,
+      isAlone: () => this.#state.role.kind === 'leader' && inspect(this.#state).peers.length === 0,
       tick: (elapsedTicks) => this.dispatch({ kind: 'tick', elapsedTicks }),
       late: (lagMs) => this.#health.note(lagMs),
     });

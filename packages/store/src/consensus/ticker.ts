@@ -16,6 +16,8 @@ export interface TickerOptions {
   readonly heartbeatTicks: number;
   readonly electionTicks: number;
   role(): string;
+  /** Whether the cluster has no other member, which would wait for heartbeats. */
+  isAlone(): boolean;
   tick(elapsedTicks: number): void;
   /** Called with the delay of each timer, which can be negative. */
   late(lagMs: number): void;
@@ -88,14 +90,17 @@ export class Ticker {
     const lagMs = world.clock.monotonicMs() - this.#lastMs - this.#timerTicks * tickMs;
     late(lagMs);
     // A member that lacks CPU time, or whose heartbeat is overdue, needs every tick.
-    if (lagMs > tickMs || this.#timerTicks > Math.max(1, this.#idleTicks)) this.#quietTicks = 0;
+    const isOverdue = this.#timerTicks > Math.max(1, this.#idleTicks) && !this.#options.isAlone();
+    if (lagMs > tickMs || isOverdue) this.#quietTicks = 0;
     if (lagMs <= (stallTicks - 1) * tickMs) this.#onTimer();
     else world.timers.soon(() => world.timers.soon(() => this.#onTimer()));
   }
 
   #onTimer(): void {
     this.#emitTicks();
-    this.#startTimer(this.#isIdle && this.#options.role() === 'leader' ? this.#idleTicks : 1);
+    const { electionTicks, isAlone, role } = this.#options;
+    if (this.#isIdle && role() === 'leader') this.#startTimer(isAlone() ? electionTicks : this.#idleTicks);
+    else this.#startTimer(1);
   }
 
   /** Emits a stall as one event, and the ticks of an idle member in parts that Raft does not take for a stall. */

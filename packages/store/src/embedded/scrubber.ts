@@ -27,6 +27,11 @@ export class Scrubber {
   #queue: string[] = [];
   #filesChecked = 0;
   #working = false;
+  /**
+   * As large as the largest table so far. With a new buffer for each file, V8 would collect the whole heap of an idle
+   * server every few files.
+   */
+  #buffer = new Uint8Array(0);
 
   /** `found` is called once for each corrupt file. */
   constructor(
@@ -62,9 +67,24 @@ export class Scrubber {
     }
   }
 
+  async #read(path: string): Promise<Uint8Array> {
+    const file = await this.#disk.open(path, 'r');
+    try {
+      const { size } = await file.stat();
+      if (size > this.#buffer.length) this.#buffer = new Uint8Array(size);
+      for (let at = 0; ; ) {
+        const { bytesRead } = await file.read(this.#buffer, at, size - at, at);
+        at += bytesRead;
+        if (bytesRead === 0 || at === size) return this.#buffer.subarray(0, at);
+      }
+    } finally {
+      await file.close();
+    }
+  }
+
   /** A table that no longer exists was removed by a LevelDB compaction. */
   async #check(file: string): Promise<void> {
-    const bytes = await this.#disk.readFile(file).catch(() => undefined);
+    const bytes = await this.#read(file).catch(() => undefined);
     if (bytes === undefined) return;
     this.#filesChecked += 1;
     const damage = checkTable(bytes, file);

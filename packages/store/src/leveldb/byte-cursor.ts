@@ -20,7 +20,15 @@ export class ByteCursor {
   }
 
   byte(): number {
-    return this.take(1)[0] as number;
+    if (this.left === 0) throw new LevelFormatError('the data is truncated');
+    return this.#bytes[this.#at++] as number;
+  }
+
+  /** A little-endian number of so many bytes. */
+  fixed(length: number): number {
+    let value = 0;
+    for (let at = 0; at < length; at++) value += this.byte() * 256 ** at;
+    return value;
   }
 
   varint(): number {

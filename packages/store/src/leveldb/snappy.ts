@@ -1,4 +1,4 @@
-import { ByteCursor, LevelFormatError, littleEndian } from './byte-cursor.ts';
+import { ByteCursor, LevelFormatError } from './byte-cursor.ts';
 
 /** Expands a Snappy block: a length, then literals and copies of what came before. */
 export function unsnappy(bytes: Uint8Array): Uint8Array {
@@ -23,14 +23,14 @@ export function unsnappy(bytes: Uint8Array): Uint8Array {
 }
 
 function literalBytes(code: number, cursor: ByteCursor): number {
-  return code < 60 ? code + 1 : littleEndian(cursor.take(code - 59)) + 1;
+  return code < 60 ? code + 1 : cursor.fixed(code - 59) + 1;
 }
 
 /** Byte by byte: a copy may overlap with what it writes. */
 function copy(out: Uint8Array, start: number, tag: number, cursor: ByteCursor): number {
   const near = (tag & 3) === 1;
   const length = near ? ((tag >>> 2) & 7) + 4 : (tag >>> 2) + 1;
-  const low = littleEndian(cursor.take(near ? 1 : (tag & 3) === 2 ? 2 : 4));
+  const low = cursor.fixed(near ? 1 : (tag & 3) === 2 ? 2 : 4);
   const distance = near ? (tag >>> 5) * 256 + low : low;
   if (distance === 0 || distance > start || start + length > out.length)
     throw new LevelFormatError('a compressed block is damaged');
