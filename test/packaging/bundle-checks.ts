@@ -141,6 +141,10 @@ export function bundleChecks(home: string): void {
     const loaded = await loadedFiles(launcher, ['--kubeconfig', server.kubeconfig, 'get', 'nodes']);
     expect(loaded.map((file) => relative(packages, file))).toContainEqual(expect.stringContaining('/get-'));
     expect(loaded.filter((file) => /grpc|fastify|dockerode/i.test(read(file)))).toEqual([]);
+    const ofExec = await loadedFiles(launcher, ['--kubeconfig', server.kubeconfig, 'stack', 'exec', 'a', 'b', 'c']);
+    expect(ofExec).toContainEqual(expect.stringContaining('/stack-exec-'));
+    // The schemas of the kinds alone are larger.
+    expect(ofExec.map((file) => read(file)).join('').length).toBeLessThan(800_000);
     expect(await client.text({ path: '/dashboard' })).toContain('<script');
     expect(await post('/berth/v1/plan', { steps: [] })).toHaveProperty('verdict');
 

@@ -75,6 +75,16 @@ test('an unchanged build has the same name in the namespace every time, and gets
   expect(await readFile(join(directory, 'token'), 'utf8')).toBe('from-file\n');
 });
 
+test('services with the same build share it, and keep their own image names', async () => {
+  const common = { origin: '', context: '.', dockerfile: undefined, environment: {} };
+  const planOf = (image: string, ...args: string[]) => ({ ...common, image, args: [`--tag=${image}`, ...args] });
+  const plans = [planOf('web'), planOf('worker'), planOf('tests', '--target=tests')];
+  const context = { namespace: 'team', terminal } as unknown as StackContext;
+  const images = await buildImages(context, plans, { push: false, nodes: [] });
+  expect(terminal.take().out).toEqual(['building web', 'building tests']);
+  expect(images.get('worker')?.reference).toBe('berth.local/team/worker:0123456789ab');
+});
+
 test('a pushed image is named by the digest of that push, whatever the engine calls its repository', async () => {
   expect(await built('registry.example/library/web:1', true)).toBe(`registry.example/library/web@${digest}`);
 });

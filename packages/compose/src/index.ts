@@ -59,6 +59,7 @@ export {
   type ServiceState,
   serviceState,
 } from './deploy/service-state.ts';
+export { forgetReads, withSharedReads } from './deploy/shared-reads.ts';
 export { convertSingleFile, type SingleFile } from './deploy/single-file.ts';
 export { finishDeploy, hasAppliedTemplate } from './deploy/stack-completion.ts';
 export { isPolicy, isRouting, managedKinds, mayWritePolicies, stackMembers } from './deploy/stack-kinds.ts';
@@ -67,7 +68,6 @@ export {
   applyObject,
   beginRemoval,
   created,
-  hasNamespace,
   manifestOf,
   missingObjects,
   nameOf,
@@ -76,7 +76,6 @@ export {
   replaceableKinds,
   resourceOf,
   type StackObject,
-  selectorOf,
   targetOfObject,
 } from './deploy/stack-objects.ts';
 export {
@@ -88,6 +87,7 @@ export {
   type StackPlan,
 } from './deploy/stack-plan.ts';
 export { releaseExternal, stackSurplus } from './deploy/stack-pruning.ts';
+export { hasNamespace, selectorOf } from './deploy/stack-scope.ts';
 export { type LiveService, liveServiceOf, liveServices } from './deploy/stack-view.ts';
 export {
   beginDeploy,

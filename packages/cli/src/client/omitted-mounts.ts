@@ -1,5 +1,6 @@
 import {
   type ApiObject,
+  type JsonClient,
   localVolumeDriver,
   localVolumeLocation,
   noneIfForbidden,
@@ -11,7 +12,6 @@ import {
 } from '@berth/api';
 import { type MountCoverage, mountCoverage, omissionAdvice, serversLack } from '@berth/api/backup';
 import { messageOf } from '@berth/world';
-import type { ApiClient } from './api-client.ts';
 
 export interface OmittedMount {
   readonly namespace: string;
@@ -40,7 +40,7 @@ const stackLabel = 'berth.dev/stack';
 
 /** The writable mounts that backups leave out. If they cannot be read, it warns and resolves with undefined. */
 export function omittedMounts(
-  client: ApiClient,
+  client: JsonClient,
   scope: Scope,
   warn: (text: string) => void,
 ): Promise<readonly OmittedMount[] | undefined> {
@@ -62,7 +62,7 @@ export function omissionLines(mounts: readonly OmittedMount[] = []): readonly st
   ]);
 }
 
-async function readOmitted(client: ApiClient, { namespace: only, stack }: Scope): Promise<readonly OmittedMount[]> {
+async function readOmitted(client: JsonClient, { namespace: only, stack }: Scope): Promise<readonly OmittedMount[]> {
   const prefix = only === undefined ? '' : `/namespaces/${encodeURIComponent(only)}`;
   const lists = workloadKinds
     // The pods of a stack's earlier revisions are about to stop.
@@ -98,7 +98,7 @@ async function readOmitted(client: ApiClient, { namespace: only, stack }: Scope)
 }
 
 /** Decides by the volume, or by the class if the claim has none yet or the user may not list volumes. */
-export async function localityTest(client: ApiClient): Promise<(claim: PersistentVolumeClaim) => boolean> {
+export async function localityTest(client: JsonClient): Promise<(claim: PersistentVolumeClaim) => boolean> {
   const [volumes, classes] = await Promise.all([
     list<PersistentVolume>(client, '/api/v1/persistentvolumes').catch(noneIfForbidden),
     list<StorageClass>(client, '/apis/storage.k8s.io/v1/storageclasses').catch(noneIfForbidden),
@@ -114,6 +114,6 @@ export async function localityTest(client: ApiClient): Promise<(claim: Persisten
   };
 }
 
-async function list<T>(client: ApiClient, path: string, labelSelector?: string): Promise<readonly T[]> {
+async function list<T>(client: JsonClient, path: string, labelSelector?: string): Promise<readonly T[]> {
   return (await client.json<{ readonly items: readonly T[] }>({ path, query: { labelSelector } })).items;
 }

@@ -54,7 +54,7 @@ export function stackCommand(stack: Command, commands: ObjectCommands): void {
       const { namespaceOf } = await import('../stack/stack-context.ts');
       const namespace = await namespaceOf(client, name, flags.namespace);
       const { webClient: web } = await import('../stack/web-client.ts');
-      const { dockerVolumes } = await import('../volume/docker-volumes.ts');
+      const dockerVolumes = async () => (await import('../volume/docker-volumes.ts')).dockerVolumes();
       return work({ client, dockerVolumes, terminal, web, world, stack: name, namespace });
     });
   addFileCommands(stack, commands, withStack);

@@ -138,13 +138,12 @@ async function stackSteps(
   stack: string,
   flags: PlanFlags,
 ): Promise<readonly object[]> {
-  const [{ readStack }, { areLocal, knownNodes, planLocally }, { namespaceOf }, compose] = await Promise.all([
+  const [{ readStack }, { areLocal, knownNodes, planLocally }, { namespaceOf }] = await Promise.all([
     import('../stack/stack-project.ts'),
     import('../stack/local-plan.ts'),
     import('../stack/stack-context.ts'),
-    import('@berth/compose'),
   ]);
-  const { hasNamespace, objectsOfNewStack, objectsWithRetries, stackSurplus } = compose;
+  const { hasNamespace, objectsOfNewStack, objectsWithRetries, stackSurplus } = await import('@berth/compose');
   const namespace =
     client === undefined ? (flags.namespace ?? stack) : await namespaceOf(client, stack, flags.namespace);
   const nodes = client === undefined ? undefined : await knownNodes({ client, namespace });

@@ -6,7 +6,9 @@ import {
   type CheckedPlan,
   checkPlan,
   contentKey,
+  type DeployContext,
   finishDeploy,
+  forgetReads,
   hasNamespace,
   isVersion,
   manifestOf,
@@ -15,6 +17,7 @@ import {
   objectsIn,
   objectsOfNewStack,
   plannedRestarts,
+  planStack,
   prepareInNamespace,
   type ReadStack,
   type ReleaseDetails,
@@ -24,6 +27,7 @@ import {
   snapshotSets,
   stackReleases,
   stackSurplus,
+  withSharedReads,
 } from '@berth/compose';
 import { omissionLines, omittedMounts } from '../client/omitted-mounts.ts';
 import { type OutgoingImage, outgoingImage, sendImages } from '../image/image-transfer.ts';
@@ -32,7 +36,7 @@ import { keptDeletion } from '../restore/claim-deletions.ts';
 import { canAsk, confirmed, questioner } from '../terminal/confirmation.ts';
 import { outgoingCopy } from './directory-copies.ts';
 import { buildImages } from './image-builds.ts';
-import { knownNodes, planLocally } from './local-plan.ts';
+import { knownNodes, localProgram, planLocally } from './local-plan.ts';
 import { rollOut } from './rollout.ts';
 import { exitCodes, reportRollout, type WaitOptions } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';
@@ -56,6 +60,8 @@ export interface DeployOptions extends WaitOptions {
 }
 
 interface ReleaseOptions extends WaitOptions, Pick<DeployOptions, 'details'> {
+  /** What the preparation has read. */
+  readonly shared?: DeployContext;
   /** Runs between the writes and the wait for the rollout. */
   readonly afterWrites?: (plan: StackPlan) => Promise<void>;
 }
@@ -75,15 +81,22 @@ const rolloutOutcomes = {
  */
 export async function deploy(given: StackContext, whole: ReadStack, options: DeployOptions): Promise<number> {
   const context = { ...given, client: given.client.withRetries(given.world) };
-  const read = await selectServices(context, whole, options.services ?? []);
+  const shared = withSharedReads(context);
+  const read = await selectServices(shared, whole, options.services ?? []);
   if (options.dryRun) return await dryRun(context, read, options);
-  const checked = await prepareInNamespace(context, read, () => prepare(context, read, options));
+  const checked = await prepareInNamespace(shared, read, () => prepare(context, shared, read, options));
   if (checked === undefined) return exitCodes.failed;
   // An import can take hours, and touches only claims that no service uses yet.
   await offerImports(context, checked.plan, questioner(context.terminal));
   const snapshots = options.snapshot ? await takeSnapshots(context, checked.plan) : undefined;
+  if (options.snapshot) forgetReads(shared);
   const afterWrites = async () => snapshots && (await pruneSnapshots(context, snapshots));
-  const code = await release(given, checked, { ...options, details: { ...options.details, snapshots }, afterWrites });
+  const code = await release(given, checked, {
+    ...options,
+    details: { ...options.details, snapshots },
+    afterWrites,
+    shared,
+  });
   if (snapshots && code !== exitCodes.ready && code !== exitCodes.manualStep) await suggestDataRollback(context);
   return code;
 }
@@ -99,14 +112,16 @@ async function suggestDataRollback(context: StackContext): Promise<void> {
 /** Writes the plan of a deploy or a rollback, follows its rollout, and returns the exit code. */
 export async function release(given: StackContext, checked: CheckedPlan, options: ReleaseOptions): Promise<number> {
   const context = { ...given, client: given.client.withRetries(given.world) };
-  const { deferred, plan } = await beginDeploy(context, checked, options);
+  const { shared = withSharedReads(context) } = options;
+  const { deferred, plan } = await beginDeploy(shared, checked, options);
   await options.afterWrites?.(plan);
   const result = options.wait
     ? await rollOut(given, plan.services, { isRelease: true, timeoutMs: options.timeoutSeconds * 1_000 })
     : undefined;
-  await finishDeploy(context, plan, deferred, result && rolloutOutcomes[result.outcome]);
-  if (result?.outcome === 'ready') await warnOfUnusedPins(context);
-  const { client, terminal } = context;
+  forgetReads(shared);
+  await finishDeploy(shared, plan, deferred, result && rolloutOutcomes[result.outcome]);
+  if (result?.outcome === 'ready') await warnOfUnusedPins(shared);
+  const { client, terminal } = shared;
   for (const line of omissionLines(await omittedMounts(client, context, terminal.error))) terminal.line(line);
   return result === undefined ? exitCodes.ready : await reportRollout(context, result, options);
 }
@@ -138,6 +153,7 @@ async function dryRun(context: StackContext, read: ReadStack, options: DeployOpt
 /** Builds images, plans and validates the deploy, and sends the required images and directories to the nodes. */
 async function prepare(
   context: StackContext,
+  shared: DeployContext,
   read: ReadStack,
   options: DeployOptions,
 ): Promise<CheckedPlan | undefined> {
@@ -151,7 +167,8 @@ async function prepare(
   );
   // A build may take minutes.
   const current = built.size === 0 ? nodes : ((await knownNodes(context)) ?? []);
-  const plan = await planLocally(context, read, {
+  const plan = await planStack(shared, read, {
+    program: localProgram(context, current),
     nodes: current,
     built,
     registryAuth,
@@ -159,7 +176,7 @@ async function prepare(
     pullTimeoutMs: timeoutSeconds * 1_000,
   });
   if (plan === undefined) return undefined;
-  const checked = await checkPlan(context, plan);
+  const checked = await checkPlan(shared, plan);
   await warnOfKeptData(context, checked);
   const { terminal } = context;
   const asks = plan.emptyVolumes.length > 0 && canAsk(terminal);

@@ -25,16 +25,24 @@ export async function buildImages(
   const obstacles = plans.flatMap(replacedDataObstacles);
   if (obstacles.length > 0) throw notPrepared(obstacles);
   const built = new Map<string, BuiltImage>();
+  /** Services often differ only in their command. */
+  const byInputs = new Map<string, LocalImage>();
   for (const plan of plans) {
     const failed = (action: string, remedy: string) => (cause: Error) => {
       const problem = `${plan.origin}: the image ${plan.image} cannot be ${action}: ${cause.message}. ${remedy}`;
       throw notPrepared([problem], { cause });
     };
-    terminal.line(`building ${plan.image}`);
-    await platformArguments(plan, nodes, terminal)
-      .then((platform) => build({ ...plan, args: [...plan.args, ...platform] }))
-      .catch(failed('built', 'Correct the error that Docker reports, and deploy again'));
-    const image = await localImage(plan.image);
+    const notBuilt = failed('built', 'Correct the error that Docker reports, and deploy again');
+    const platform = await platformArguments(plan, nodes, terminal).catch(notBuilt);
+    const args = plan.args.filter((option) => option !== `--tag=${plan.image}`);
+    const inputs = JSON.stringify([args, plan.context, plan.dockerfile, plan.environment]);
+    let image = byInputs.get(inputs);
+    if (image === undefined) {
+      terminal.line(`building ${plan.image}`);
+      await build({ ...plan, args: [...plan.args, ...platform] }).catch(notBuilt);
+      image = await localImage(plan.image);
+      byInputs.set(inputs, image);
+    } else await docker('tag', '--', image.id, plan.image).catch(notBuilt);
     const reference = push
       ? await pushed(plan.image).catch(failed('pushed', 'Check its name and your `docker login`'))
       : namespaceImage(namespace, `${repositoryOf(plan.image)}:${shortId(image.id)}`);

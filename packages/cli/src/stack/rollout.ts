@@ -1,4 +1,4 @@
-import { deepEqual, waitsForWorkloads } from '@berth/api';
+import { deepEqual, kindOfName, waitsForWorkloads } from '@berth/api';
 import { isPodReady } from '@berth/api/health';
 import { monitorSeconds, waitsForPromotion } from '@berth/api/rollout';
 import {
@@ -16,6 +16,7 @@ import { isTransient } from '../client/api-client.ts';
 import { type ProgressRow, progressDisplay } from '../terminal/progress-display.ts';
 import type { StackContext } from './stack-context.ts';
 import { jobLogTail, logTail } from './stack-logs.ts';
+import { StackWatch } from './stack-watch.ts';
 
 export interface RolloutResult {
   readonly outcome: 'ready' | 'failed' | 'rolledBack' | 'timedOut' | 'manualStep';
@@ -33,6 +34,13 @@ export type RolloutContext = Pick<StackContext, 'client' | 'terminal' | 'world'>
 
 /** The present state of a followed service; undefined if it does not exist yet. */
 type LiveLookup = (service: FollowedService) => LiveService<RolledOutWorkload> | undefined;
+
+interface FollowOptions {
+  readonly timeoutMs: number;
+  read(): Promise<LiveLookup>;
+  /** Waits between two reads, for at most this time. */
+  pause?(limitMs: number): Promise<void>;
+}
 
 /** `blocked`: it waits for a service that has failed. `manual`: it, or a dependency, waits for a promotion. */
 type Step = 'waiting' | 'starting' | 'ready' | 'failed' | 'rolling back' | 'rolled back' | 'blocked' | 'manual';
@@ -60,7 +68,7 @@ const settled: ReadonlySet<Step> = new Set<Step>(['ready', 'failed', 'rolled bac
 const givenUp: ReadonlySet<Step> = new Set<Step>(['failed', 'rolling back', 'rolled back', 'blocked']);
 
 /** Follows the services of a stack. With `isRelease`, it throws if their templates are replaced. */
-export function rollOut(
+export async function rollOut(
   context: StackContext,
   all: readonly FollowedService[],
   { isRelease, timeoutMs }: { readonly isRelease?: boolean; readonly timeoutMs: number },
@@ -75,9 +83,11 @@ export function rollOut(
   const services = others.map((each) =>
     awaited.some(({ service }) => service === each.name) ? { ...each, steadyMs: Infinity } : each,
   );
+  const kinds = services.flatMap(({ workload }) => kindOfName(workload.kind) ?? []);
+  using watch = new StackWatch(context, kinds, () => liveServices(context, services));
   let first: ReadonlyMap<string, LiveService> | undefined;
   const read = async (): Promise<LiveLookup> => {
-    const live = await liveServices(context, services);
+    const live = await watch.state();
     first ??= live;
     for (const { name, workload } of isRelease ? services : []) {
       const [applied, present] = [first, live].map((each) => each.get(workload.metadata.name ?? '')?.workload);
@@ -86,7 +96,7 @@ export function rollOut(
     }
     return ({ workload }) => live.get(workload.metadata.name ?? '');
   };
-  return followRollouts(context, services, { timeoutMs, read });
+  return await followRollouts(context, services, { timeoutMs, read, pause: (ms) => watch.pause(ms) });
 }
 
 /** The outcome of another revision says nothing about the applied one, which is undefined if it is known to be gone. */
@@ -109,9 +119,9 @@ function revisionOf(workload: RolledOutWorkload): unknown {
 export async function followRollouts(
   context: RolloutContext,
   services: readonly FollowedService[],
-  { read, timeoutMs }: { readonly timeoutMs: number; read(): Promise<LiveLookup> },
+  { pause = (ms) => context.world.timers.sleep(ms), read, timeoutMs }: FollowOptions,
 ): Promise<RolloutResult> {
-  const { clock, timers } = context.world;
+  const { clock } = context.world;
   const display = progressDisplay(context.terminal);
   const all = new Map(
     inStartOrder(services).map((service): [string, Progress] => [
@@ -128,7 +138,7 @@ export async function followRollouts(
     if ([...all.values()].every(({ step }) => settled.has(step))) break;
     isTimedOut = clock.monotonicMs() > deadline;
     if (isTimedOut) break;
-    await timers.sleep(pollIntervalMs);
+    await pause(pollIntervalMs);
   }
   // The logs of a service that is still starting may explain the timeout.
   for (const each of all.values()) {

@@ -2,7 +2,6 @@
 import type { Pod } from '@berth/api';
 import { isStoppedService, type ResolvedService, resolveService, serviceNames } from '@berth/compose';
 import { startPodCommand } from '../client/pod-command.ts';
-import { copy, remotePlace, waitForExit } from '../client/pod-files.ts';
 import { connectStreams } from '../client/pod-streams.ts';
 import { requireFeature } from '../client/server-features.ts';
 import { cellText } from '../terminal/plain-text.ts';
@@ -74,6 +73,7 @@ export async function copyWithService(
   const { client, namespace, terminal } = context;
   if (from === '-' || to === '-')
     throw new Error('"-" is not supported: to stream an archive, run tar with `berth stack exec`');
+  const { copy, remotePlace } = await import('../client/pod-files.ts');
   const [source, destination] = [remotePlace(from), remotePlace(to)];
   const remote = source ?? destination;
   if (remote === undefined || (source && destination))
@@ -98,6 +98,7 @@ export async function showProcesses(context: StackContext, names: readonly strin
   const all = await deployedServices(context);
   const services = (names.length > 0 ? names : serviceNames(all)).map((name) => resolveService(context, all, name));
   await requireFeature(client, 'stackCommands');
+  const { waitForExit } = await import('../client/pod-files.ts');
   const table: (readonly string[])[] = [];
   let code = 0;
   for (const {

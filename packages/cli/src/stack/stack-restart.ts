@@ -12,7 +12,8 @@ import {
   serviceState,
   templateOf,
 } from '@berth/compose';
-import { awaitServices, deployedServices, followed } from './deployed-services.ts';
+import { deployedServices } from './deployed-services.ts';
+import { awaitServices, followed } from './followed-services.ts';
 import { rollOut } from './rollout.ts';
 import { exitCodes, reportRollout, type WaitOptions } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';

@@ -9,7 +9,8 @@ import {
   templateOf,
   type Workload,
 } from '@berth/compose';
-import { awaitServices, deployedServices, followed } from './deployed-services.ts';
+import { deployedServices } from './deployed-services.ts';
+import { awaitServices, followed } from './followed-services.ts';
 import type { WaitOptions } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';
 

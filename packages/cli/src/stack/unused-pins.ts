@@ -1,10 +1,9 @@
 import { type PersistentVolumeClaim, resources } from '@berth/api';
 import { hostDirectoriesOf, isPinClaim } from '@berth/api/backup';
-import { liveServices, objectsOf, type StackObject, selectorOf, templateOf } from '@berth/compose';
-import type { StackContext } from './stack-context.ts';
+import { type DeployContext, liveServices, objectsOf, type StackObject, selectorOf, templateOf } from '@berth/compose';
 
 /** The claim of a removed bind mount stays, because only the user knows whether its directories still need backups. */
-export async function warnOfUnusedPins(context: StackContext): Promise<void> {
+export async function warnOfUnusedPins(context: DeployContext): Promise<void> {
   const { namespace, stack, terminal } = context;
   const claims = await objectsOf<StackObject & PersistentVolumeClaim>(
     context,

@@ -8,7 +8,8 @@ import { withUsableHostName } from '../earlier-releases/host-names.ts';
 import { withUnchangedTemplates } from '../earlier-releases/unchanged-templates.ts';
 import type { DeployContext } from './deploy-context.ts';
 import { withDeployedPortProbes } from './port-probes.ts';
-import { objectsOf, selectorOf } from './stack-objects.ts';
+import { objectsOf } from './stack-objects.ts';
+import { selectorOf } from './stack-scope.ts';
 import type { LiveService } from './stack-view.ts';
 
 type Plan = Pick<Stack, 'services' | 'shared'> & {

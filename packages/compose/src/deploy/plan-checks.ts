@@ -8,12 +8,12 @@ import { templateOf } from '../convert/workload-template.ts';
 import type { Workload } from '../convert/workloads.ts';
 import { contentKey } from './content-versions.ts';
 import type { DeployContext } from './deploy-context.ts';
+import { forgetReads } from './shared-reads.ts';
 import { isRouting, managedKinds, mayCreate, stackMembers } from './stack-kinds.ts';
 import {
   applyObject,
   checkCreation,
   created,
-  hasNamespace,
   manifestOf,
   missingObjects,
   nameOf,
@@ -23,6 +23,7 @@ import {
 } from './stack-objects.ts';
 import { objectsIn, type StackPlan } from './stack-plan.ts';
 import { planRemoval, surplusObjects } from './stack-pruning.ts';
+import { hasNamespace } from './stack-scope.ts';
 import { displacedObjects, serviceOf } from './stack-transition.ts';
 
 /** A plan that the server has accepted in a dry run. */
@@ -73,6 +74,7 @@ export async function prepareInNamespace<T>(
 
 /** Waits until it is gone, so that the next attempt can create it. Another deploy may have filled it meanwhile. */
 async function removeUnusedNamespace(context: DeployContext): Promise<void> {
+  forgetReads(context);
   if ((await stackMembers(context)).length > 0) return;
   await removeObject(context, {
     resource: resourceOf(resources.namespaces),
@@ -143,14 +145,13 @@ export async function rejectForeignObjects(context: DeployContext, stack: Stack)
     ...objectsIn(stack).map((object) => nameOf(object, context)),
     `secret/${context.stack}-registry-auth`,
   ]);
-  for (const kind of await managedKinds(context)) {
-    for (const object of await objectsOf(context, kind)) {
-      const owner = object.metadata.labels?.[stackLabel];
-      if (owner === context.stack || !wanted.has(nameOf(object, context))) continue;
-      const whose = owner === undefined ? 'does not belong to a stack' : `belongs to the stack ${owner}`;
-      throw new Error(
-        `${nameOf(object, context)} in the namespace ${context.namespace} ${whose}: use another namespace with -n`,
-      );
-    }
+  const lists = await Promise.all((await managedKinds(context)).map((kind) => objectsOf(context, kind)));
+  for (const object of lists.flat()) {
+    const owner = object.metadata.labels?.[stackLabel];
+    if (owner === context.stack || !wanted.has(nameOf(object, context))) continue;
+    const whose = owner === undefined ? 'does not belong to a stack' : `belongs to the stack ${owner}`;
+    throw new Error(
+      `${nameOf(object, context)} in the namespace ${context.namespace} ${whose}: use another namespace with -n`,
+    );
   }
 }

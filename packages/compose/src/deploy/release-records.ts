@@ -84,12 +84,19 @@ function summaryIn(data: string | undefined): ReleaseSummary | undefined {
 
 async function decompressed(data = ''): Promise<ReleaseContent> {
   const stream = new Blob([base64Decode(data).slice()]).stream().pipeThrough(new DecompressionStream('gzip'));
-  return (await new Response(stream).json()) as ReleaseContent;
+  return JSON.parse(await (await blobOf(stream)).text()) as ReleaseContent;
 }
 
 async function compressed(content: ReleaseContent): Promise<string> {
   const stream = new Blob([JSON.stringify(content)]).stream().pipeThrough(new CompressionStream('gzip'));
-  return base64Encode(new Uint8Array(await new Response(stream).arrayBuffer()));
+  return base64Encode(new Uint8Array(await (await blobOf(stream)).arrayBuffer()));
+}
+
+/** A `Response` could do this, but makes Node.js load its whole client for `fetch`. */
+async function blobOf(stream: ReadableStream): Promise<Blob> {
+  const chunks: Uint8Array<ArrayBuffer>[] = [];
+  await stream.pipeTo(new WritableStream({ write: (chunk) => void chunks.push(chunk) }));
+  return new Blob(chunks);
 }
 
 /** If another deploy has taken the number, the release gets the next free one. */

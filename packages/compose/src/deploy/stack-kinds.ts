@@ -1,7 +1,8 @@
-import { type ApiObject, type Kind, resources } from '@berth/api';
+import { type Kind, resources } from '@berth/api';
 import { found, pathOf } from '@berth/client';
 import type { DeployContext } from './deploy-context.ts';
-import { objectsOf, replaceableKinds, resourceOf, type StackObject, selectorOf } from './stack-objects.ts';
+import { objectsOf, replaceableKinds, resourceOf, type StackObject } from './stack-objects.ts';
+import { isRun, selectorOf } from './stack-scope.ts';
 
 const { cronJobs, horizontalPodAutoscalers, ingresses, networkPolicies, routeMiddlewares } = resources;
 
@@ -47,11 +48,6 @@ export async function stackMembers(context: DeployContext): Promise<readonly Sta
   const kinds = await managedKinds(context);
   const lists = await Promise.all(kinds.map((kind) => objectsOf(context, kind, selectorOf(context.stack))));
   return lists.flat().filter((object) => !isRun(object));
-}
-
-/** The Job of a scheduled run has the labels of its service, but no deploy writes or prunes it. */
-export function isRun({ metadata }: ApiObject): boolean {
-  return metadata.ownerReferences?.[0]?.kind === cronJobs.kind;
 }
 
 /** Earlier servers lack the kind. */

@@ -16,7 +16,6 @@ import {
   valuesAt,
 } from '@berth/client';
 import type { ExpectedObject } from '../convert/expected-objects.ts';
-import { stackLabel } from '../convert/object-parts.ts';
 import type { DeployContext } from './deploy-context.ts';
 
 /** An object as it is in the cluster. */
@@ -68,13 +67,6 @@ export function nameOf(object: ApiObject, { namespace }: Pick<DeployContext, 'na
   return `${qualifiedName(resource)}/${name}`;
 }
 
-export async function hasNamespace({
-  client,
-  namespace,
-}: Pick<DeployContext, 'client' | 'namespace'>): Promise<boolean> {
-  return (await found(client, `/api/v1/namespaces/${namespace}`)) !== undefined;
-}
-
 /** All objects of a kind; those of one stack with `labelSelector`. */
 export async function objectsOf<T extends StackObject>(
   { client, namespace }: Pick<DeployContext, 'client' | 'namespace'>,
@@ -99,10 +91,6 @@ export async function missingObjects(
       lines.push(`${path} is external, and ${kind} ${name} does not exist; create it first: ${command}`);
   }
   return lines;
-}
-
-export function selectorOf(stack: string): string {
-  return `${stackLabel}=${stack}`;
 }
 
 /** Applies an object. If an immutable field changed, such as a Job's template, the object is deleted and recreated. */

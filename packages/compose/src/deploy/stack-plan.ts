@@ -58,7 +58,7 @@ export async function planStack(
   options: PlanOptions,
 ): Promise<StackPlan | undefined> {
   const { forceRecreate = false, nodes, program, pullTimeoutMs } = options;
-  const live = await liveServices(context, read.services);
+  const [live, accountSecrets] = await Promise.all([liveServices(context, read.services), accountPullSecrets(context)]);
   const references = builtReferences(context, read, live, options.built);
   const names = read.services.flatMap(({ images }) => images.map(({ name }) => name));
   // A built image needs credentials only if it is in a registry, where its digest names it.
@@ -67,7 +67,7 @@ export async function planStack(
   for (const { workload } of read.selected ? live.values() : [])
     pulled.push(...(templateOf(workload).spec?.containers ?? []).flatMap(({ image }) => image ?? []));
   const auth = options.registryAuth ? await registryAuth(context, program, pulled) : undefined;
-  const secrets = [...(auth === undefined ? [] : [auth.secret]), ...(await accountPullSecrets(context))];
+  const secrets = [...(auth === undefined ? [] : [auth.secret]), ...accountSecrets];
   const inspections = await inspectImages(program, {
     services: read.services,
     live,
@@ -76,7 +76,12 @@ export async function planStack(
     pullSecrets: secrets.map(({ data = {} }) => data),
     ...(pullTimeoutMs !== undefined && { pullTimeoutMs }),
   });
-  const claims = await objectsOf<StackObject & PersistentVolumeClaim>(context, resources.persistentVolumeClaims);
+  const [claims, members, restoring, ...present] = await Promise.all([
+    objectsOf<StackObject & PersistentVolumeClaim>(context, resources.persistentVolumeClaims),
+    stackMembers(context),
+    restoreObstacles(context),
+    ...[resources.configMaps, resources.secrets].map((kind) => objectsOf<StackObject & Content>(context, kind)),
+  ]);
   const stack = read.convertFor({
     ...(await ingressFacts(context, read)),
     ...(await addressFacts(context, read)),
@@ -88,9 +93,6 @@ export async function planStack(
     ...(auth && { pullSecret: { name: auth.secret.metadata.name ?? '', images: auth.images } }),
   });
   if (stack === undefined) return undefined;
-  const present = await Promise.all(
-    [resources.configMaps, resources.secrets].map((kind) => objectsOf<StackObject & Content>(context, kind)),
-  );
   const { versions, workloads } = withContentVersions(
     stack.services.map(({ workload }) => workload),
     { wanted: stack.shared.filter((object): object is Content => isContent(object)), present: present.flat() },
@@ -114,11 +116,10 @@ export async function planStack(
     );
   const own = stack.shared.filter((object) => isIsolated || !isPolicy(object));
   const shared: readonly ApiObject[] = [...(auth === undefined ? [] : [auth.secret]), ...own, ...versions];
-  const members = await stackMembers(context);
   const plan = await withDeployedRevisions(context, { ...stack, shared, services, live, members, forceRecreate });
   const obstacles = [
     ...deletedClaimObstacles([...services, ...live.values()], claims),
-    ...(await restoreObstacles(context)),
+    ...restoring,
     ...(await missingObjects(context, plan.expected)),
     ...(await imageObstacles({ context, plan, inspections, options })),
   ];

@@ -6,21 +6,18 @@ import {
   deepEqual,
   type HorizontalPodAutoscaler,
   type Job,
-  type Kind,
   type Pod,
   type PodTemplateSpec,
   type ReplicaSet,
-  resources,
 } from '@berth/api';
 import { isPodReady } from '@berth/api/health';
 import { isProven, revisionTemplate, servingRevisions, type WorkloadRevision } from '@berth/api/rollout';
-import { noneIfForbidden, pathOf } from '@berth/client';
+import { noneIfForbidden } from '@berth/client';
 import { serviceLabel } from '../convert/object-parts.ts';
 import type { Workload } from '../convert/workloads.ts';
 import type { DeployContext } from './deploy-context.ts';
 import { type RolledOutWorkload, rollbackOf } from './service-state.ts';
-import { isRun } from './stack-kinds.ts';
-import { resourceOf, selectorOf } from './stack-objects.ts';
+import { isRun, selectorOf } from './stack-scope.ts';
 
 /** A service as it is in the cluster, by the name of its workload. */
 export interface LiveService<T extends RolledOutWorkload = Workload> {
@@ -48,14 +45,14 @@ export async function liveServices(
   wanted: readonly { readonly workload: RolledOutWorkload }[] = [],
 ): Promise<ReadonlyMap<string, LiveService>> {
   const [deployments, daemonSets, jobs, cronJobs, replicaSets, revisions, pods, autoscalers] = await Promise.all([
-    listOf<Deployment>(context, resources.deployments),
-    listOf<DaemonSet>(context, resources.daemonSets),
-    listOf<Job>(context, resources.jobs),
-    listOf<CronJob>(context, resources.cronJobs).catch(noneIfForbidden),
-    listOf<ReplicaSet>(context, resources.replicaSets),
-    listOf<ControllerRevision>(context, resources.controllerRevisions),
-    listOf<Pod>(context, resources.pods),
-    listOf<HorizontalPodAutoscaler>(context, resources.horizontalPodAutoscalers).catch(noneIfForbidden),
+    listOf<Deployment>(context, '/apis/apps/v1', 'deployments'),
+    listOf<DaemonSet>(context, '/apis/apps/v1', 'daemonsets'),
+    listOf<Job>(context, '/apis/batch/v1', 'jobs'),
+    listOf<CronJob>(context, '/apis/batch/v1', 'cronjobs').catch(noneIfForbidden),
+    listOf<ReplicaSet>(context, '/apis/apps/v1', 'replicasets'),
+    listOf<ControllerRevision>(context, '/apis/apps/v1', 'controllerrevisions'),
+    listOf<Pod>(context, '/api/v1', 'pods'),
+    listOf<HorizontalPodAutoscaler>(context, '/apis/autoscaling/v2', 'horizontalpodautoscalers').catch(noneIfForbidden),
   ]);
   // List items omit their kind.
   const workloads: readonly Workload[] = [
@@ -125,9 +122,10 @@ export function liveServiceOf<T extends RolledOutWorkload>(
 
 async function listOf<T>(
   { client, namespace, stack }: Pick<DeployContext, 'client' | 'namespace' | 'stack'>,
-  kind: Kind,
+  api: string,
+  plural: string,
 ): Promise<readonly T[]> {
-  const path = pathOf(resourceOf(kind), namespace);
+  const path = `${api}/namespaces/${encodeURIComponent(namespace)}/${plural}`;
   const { items } = await client.json<{ readonly items: readonly T[] }>({
     path,
     query: { labelSelector: selectorOf(stack) },

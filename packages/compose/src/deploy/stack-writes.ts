@@ -14,8 +14,9 @@ import { type CheckedPlan, checkPlan } from './plan-checks.ts';
 import { isLogin } from './release-content.ts';
 import { recordRelease } from './release-history.ts';
 import type { ReleaseDetails } from './release-records.ts';
+import { readAhead } from './shared-reads.ts';
 import { applyObject, manifestOf, nameOf, removeObject, targetOfObject } from './stack-objects.ts';
-import type { StackPlan } from './stack-plan.ts';
+import { objectsIn, type StackPlan } from './stack-plan.ts';
 import { planRemoval, pruneStack, releaseExternal, surplusObjects } from './stack-pruning.ts';
 import { earlierCopies, startsBeside, widened } from './stack-transition.ts';
 import { liveServices } from './stack-view.ts';
@@ -59,6 +60,7 @@ export async function beginDeploy(
   }));
   const release = await recordRelease(context, { ...checked.plan, services }, options.details);
   const plan = { ...checked.plan, services, release };
+  await readAhead(context, objectsIn(plan));
   return { plan, deferred: await writeObjects(context, { ...checked, plan }, options) };
 }
 
