@@ -6,10 +6,9 @@ import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { temporaryDirectory } from '@berth/testing';
 import { loadKubeconfig } from '../../../packages/cli/src/client/kubeconfig.ts';
-import { copyCheckout } from '../../packaging/checkout-copy.ts';
 import { BareMachines } from '../../system/support/bare-machines.ts';
-import { run } from '../../system/support/command.ts';
 import { writeTestImageFiles } from '../../system/support/test-image.ts';
+import { benchedPackage } from './benched-package.ts';
 import { idleNomad } from './idle-nomad.ts';
 import { leaseHolder } from './lease-renewals.ts';
 import { idleUsage, processUsage } from './process-usage.ts';
@@ -24,6 +23,8 @@ const { values } = parseArgs({
   options: {
     /** An unpacked package. Default: a build of this checkout. */
     package: { type: 'string' },
+    /** Another unpacked package, which is measured while idle, on a second machine at the same time. */
+    baseline: { type: 'string' },
     /** The machine's memory, from which the heap and the buffers are sized. */
     'memory-gib': { type: 'string', default: '1' },
     hours: { type: 'string', default: '24' },
@@ -35,29 +36,31 @@ const { values } = parseArgs({
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
 
 await using directory = await temporaryDirectory('machine');
-const home = resolve(values.package ?? `${directory.path}/package`);
-if (values.package === undefined) {
-  const build = "(await import('./scripts/package-files.mjs')).buildInto(process.argv[1])";
-  await run(process.execPath, ['-e', build, home], { cwd: copyCheckout(directory.path), timeoutMs: 600_000 });
-}
-await using machines = new BareMachines(1);
+const home = await benchedPackage(values.package, directory.path);
+const homes = values.baseline === undefined ? [home] : [home, resolve(values.baseline)];
+await using machines = new BareMachines(homes.length);
 const stopped = new AbortController();
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => stopped.abort());
 await machines.boot();
 const shell = (commands: string) => machines.shell('machine-1', commands);
-const measure = () => processUsage(shell, '$(cat /run/units/*.pid)');
+const measure = (machine = 'machine-1') =>
+  processUsage((commands) => machines.shell(machine, commands), '$(cat /run/units/*.pid)');
 // The limit of writes is per hour of real time.
-await shell(
-  `BERTH_HEAP_MIB=${Number(values['memory-gib']) * 768} ${home}/berth server install --with-agent --namespace-write-limit off`,
-);
+for (const [index, each] of homes.entries())
+  await machines.shell(
+    `machine-${index + 1}`,
+    `BERTH_HEAP_MIB=${Number(values['memory-gib']) * 768} ${each}/berth server install --with-agent --namespace-write-limit off`,
+  );
 
 const rest = Number(values.rest);
 if (rest > 0) {
-  const [berth, nomad] = await Promise.all([
+  const [berth, baseline, nomad] = await Promise.all([
     idleUsage(measure, rest),
+    values.baseline && idleUsage(() => measure('machine-2'), rest),
     values.nomad && idleNomad(resolve(values.nomad), rest),
   ]);
   print(`idle Berth: ${berth}`);
+  if (baseline) print(`idle baseline: ${baseline}`);
   if (nomad) print(`idle Nomad: ${nomad}`);
 }
 

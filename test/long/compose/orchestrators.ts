@@ -27,15 +27,20 @@ export interface Orchestrator {
   labelsOf(project: Project, service: string): readonly string[];
 }
 
-/** Finds Compose 2 or newer: the program in `DOCKER_COMPOSE`, the plug-in, or `docker-compose`. */
 export async function dockerCompose(): Promise<Orchestrator> {
+  const [program = '', ...prefix] = await composeProgram();
+  return composeCommands(program, prefix);
+}
+
+/** Finds Compose 2 or newer: the program in `DOCKER_COMPOSE`, the plug-in, or `docker-compose`. */
+export async function composeProgram(): Promise<readonly string[]> {
   const chosen = process.env['DOCKER_COMPOSE'];
   const found: string[] = [];
   for (const [program = '', ...prefix] of chosen ? [[chosen]] : [['docker', 'compose'], ['docker-compose']]) {
     const result = await attempt(program, [...prefix, 'version', '--short']).catch(() => undefined);
     const version = result?.code === 0 ? result.stdout.trim() : '';
     // Some builds of later versions call themselves `dev`.
-    if (version !== '' && !/^v?1\./.test(version)) return composeCommands(program, prefix);
+    if (version !== '' && !/^v?1\./.test(version)) return [program, ...prefix];
     found.push(`\`${[program, ...prefix].join(' ')}\` ${version === '' ? 'is missing' : `is version ${version}`}`);
   }
   throw new Error(

@@ -1,0 +1,2 @@
+FROM berth.test/system:1
+COPY code /code
