@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { archiveOf, digestOf, ImageStore, savedImage } from '../../../../test/support/node-agent/image-store.ts';
-import { openBaseImage } from '../../src/image/listed-images.ts';
+import { listedImages, openBaseImage } from '../../src/image/listed-images.ts';
 
 const team = { namespace: 'team', uid: 'u1' };
 const layer = digestOf('private code');
@@ -18,6 +18,13 @@ test('a namespace gets the layers of its own image, and an administrator those o
   for (const sender of [team, 'administrator'] as const)
     expect(String(await buffer(await openBaseImage(engine, sender, [layer])))).toContain('private code');
   await expect(openBaseImage(engine, team, [layer, digestOf('other')])).rejects.toThrow('send the whole archive');
+});
+
+test('an image is listed with its layers, and not under its owner tag or digest', async () => {
+  const engine = await engineWith('berth.local/team/web:1', 'berth.local/team:u1-a', 'web@sha256:a');
+  expect(await listedImages(engine, 'administrator')).toMatchObject([
+    { name: 'berth.local/team/web:1', layers: [layer] },
+  ]);
 });
 
 test.each([
