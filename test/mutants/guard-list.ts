@@ -582,6 +582,11 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: ['control-plane/test/guards/pod-reports.test.ts', 'control-plane/test/gateway/report-check.test.ts'],
     },
     {
+      name: 'firewalls of added machines',
+      code: { 'cli/src/remote/cluster-ports.ts': { only: ['neededPorts', 'isSource', 'allowCommands', 'openPorts'] } },
+      tests: ['cli/test/cluster-ports.test.ts'],
+    },
+    {
       name: 'downgrades',
       code: {
         'api/src/features/feature-table.ts': {},

@@ -57,8 +57,11 @@ beforeAll(async () => {
     `${isEmulated ? '' : 'ufw logging off;'} ufw allow 22/tcp; ufw allow 80,443/tcp; ufw --force enable`,
   );
   const work = 'for i in $(seq 100); do ls -l /etc >/dev/null; done';
-  const factor = (await elapsed(() => machine.console(work))) / (await elapsed(() => run('sh', ['-c', work])));
-  withinMs += Math.round(factor * 20) * 1_000;
+  // The reference is CPU time, so that other load on this computer does not shorten the waits.
+  const times = await run('bash', ['-c', `LC_ALL=C TIMEFORMAT='%U %S'; { time sh -c '${work}'; } 2>&1`]);
+  const nativeMs = times.split(' ').reduce((sum, seconds) => sum + Number(seconds) * 1_000, 0);
+  const factor = (await elapsed(() => machine.console(work))) / nativeMs;
+  withinMs += Math.round(factor * 10) * 1_000;
   process.stdout.write(`the machine is ${factor.toFixed(1)} times slower, so a wait may take ${withinMs / 1_000} s\n`);
 });
 afterAll(() => resources.disposeAsync());

@@ -130,5 +130,14 @@ test('the context outlasts the removal of the first server', async () => {
   await first.cutPower();
   await untilReady([second, third]);
   await user.run(berth, 'member', 'remove', 'first');
-  expect(await user.run(...add(second))).toContain('The cluster has 2 servers');
+  expect(await user.run(berth, 'member', 'list')).not.toContain('first');
+});
+
+test('a repetition opens a firewall that was enabled later', async () => {
+  await third.shell('ufw disable; systemctl start firewalld; firewall-cmd --state');
+  const connect = `timeout 5 bash -c ': </dev/tcp/${third.address}/6445'`;
+  await second.shell(`! ${connect}`);
+  expect(await user.run(...add(third))).toContain('The cluster has 2 servers');
+  await third.shell('firewall-cmd --reload');
+  await second.shell(connect);
 });

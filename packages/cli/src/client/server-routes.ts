@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TLSSocket } from 'node:tls';
-import { type CertificateTrust, messageOf, writeFileAtomicallySync } from '@berth/world';
+import { type CertificateTrust, messageOf, realWorld, writeFileAtomicallySync } from '@berth/world';
 import { userCache } from '../machine/user-cache.ts';
 import type { SavedServer, SshTarget } from './saved-servers.ts';
 import { openTunnel } from './ssh-tunnel.ts';
@@ -44,10 +44,13 @@ export async function connectToAny(
     .toSorted((a, b) => Number(b.some(isLast)) - Number(a.some(isLast)))
     .flat();
   const failures = new Map<Route, string>();
+  /** Routes whose ssh has given up early, as it does if it needs a password. */
+  const refused: Route[] = [];
   const found = new AbortController();
   const stop = AbortSignal.any([signal, found.signal]);
   let connection: Connection | undefined;
   const attempt = async (route: Route, mayAsk = false): Promise<void> => {
+    const startMs = realWorld.clock.monotonicMs();
     try {
       const socket = await handshake(route, trust, { mayAsk, signal: stop });
       if (stop.aborted) return void socket.destroy();
@@ -55,6 +58,7 @@ export async function connectToAny(
       found.abort();
     } catch (error) {
       failures.set(route, messageOf(error));
+      if (route.ssh && !mayAsk && realWorld.clock.monotonicMs() - startMs < timeoutMs.direct) refused.push(route);
     }
   };
   const attempts: Promise<void>[] = [];
@@ -65,7 +69,7 @@ export async function connectToAny(
   }
   await Promise.all(attempts);
   // Questions for passwords must come one at a time.
-  if (process.stderr.isTTY) for (const route of routes) if (route.ssh !== undefined) await attempt(route, true);
+  if (process.stderr.isTTY) for (const route of refused) await attempt(route, true);
   if (connection === undefined)
     throw new Error(
       ['no route works', ...routes.map((each) => `${labelOf(each)}: ${failures.get(each)}`)].join('\n  '),

@@ -9,7 +9,7 @@ export interface Peer {
   /** Those of a server: for the API, the gateway and Raft, in this order. Empty for a node. */
   readonly ports: readonly number[];
   /** Absent if this command cannot log in there. */
-  readonly login?: { readonly host: SshHost; readonly firewall: Firewall };
+  readonly login?: { readonly host: Pick<SshHost, 'run' | 'values'>; readonly firewall: Firewall };
 }
 
 /** Only servers take part in Raft. */

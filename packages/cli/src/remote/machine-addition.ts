@@ -190,8 +190,9 @@ export async function connectMachine(
 /** Returns the path of `berth`. A machine that serves a cluster keeps its version, which only an upgrade changes. */
 export async function installPackage(addition: Addition): Promise<string> {
   const { flags, host, local, machine, steps } = addition;
-  const serves = serviceRoles.some((role) => isSetUp(addition, role));
-  if (serves && machine.program !== '') return machine.program;
+  const serves = serviceRoles.some((role) => machine[role].memberName !== undefined);
+  const isReplaced = flags.reinstall === true && flags.package !== undefined;
+  if (serves && !isReplaced && machine.program !== '') return machine.program;
   return await steps.run(`berth ${local.version} is installed`, (progress) =>
     ensureInstalled(host, machine, local, flags, progress),
   );
