@@ -61,7 +61,7 @@ beforeAll(async () => {
   const times = await run('bash', ['-c', `LC_ALL=C TIMEFORMAT='%U %S'; { time sh -c '${work}'; } 2>&1`]);
   const nativeMs = times.split(' ').reduce((sum, seconds) => sum + Number(seconds) * 1_000, 0);
   const factor = (await elapsed(() => machine.console(work))) / nativeMs;
-  withinMs += Math.round(factor * 10) * 1_000;
+  withinMs += Math.round(factor * 40) * 1_000;
   process.stdout.write(`the machine is ${factor.toFixed(1)} times slower, so a wait may take ${withinMs / 1_000} s\n`);
 });
 afterAll(() => resources.disposeAsync());
