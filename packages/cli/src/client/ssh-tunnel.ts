@@ -26,7 +26,10 @@ function sharingOptions(): readonly string[] {
 }
 
 /** A TCP connection to a server's API from its own machine. Only with `mayAsk` does ssh ask for a password. */
-export function openTunnel({ destination, forward, options }: SshTarget, { mayAsk = false } = {}): Duplex {
+export function openTunnel(
+  { destination, forward, options }: SshTarget,
+  { mayAsk = false }: { readonly mayAsk?: boolean } = {},
+): Duplex {
   const flags = sshFlags(mayAsk ? options : ['BatchMode=yes', ...options]);
   // In a process group of its own, ssh outlasts Ctrl-C, after which a command may still have requests to send.
   const child = spawn('ssh', [...flags, '-W', forward, '--', destination], { detached: !mayAsk });
