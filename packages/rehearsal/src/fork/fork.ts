@@ -12,6 +12,8 @@ import type { ForkState } from '../state/fork-state.ts';
 
 export interface ForkOptions {
   readonly seed: number;
+  /** Default: a world with the seed, which starts at the time of the state. */
+  readonly world?: VirtualWorld;
   readonly assume?: readonly Assumption[];
   /** Whether controllers write Events. A plan does not read them. Default: false. */
   readonly recordsEvents?: boolean;
@@ -42,7 +44,7 @@ const commitMs = 5;
 /** Starts the real admission, controllers and scheduler on a state, with modelled nodes and servers. */
 export async function openFork(state: ForkState, options: ForkOptions): Promise<Fork> {
   const { header, kvs, withheld } = state;
-  const world = new VirtualWorld({ seed: options.seed, startWallMs: header.wallMs });
+  const world = options.world ?? new VirtualWorld({ seed: options.seed, startWallMs: header.wallMs });
   const parts = new AsyncDisposableStack();
   const listed = header.servers.length > 0 ? header.servers : [{ name: 'fork', zone: '', role: 'voter' } as const];
   const members = listed.map(({ name, role }) => ({ ...addressOf(name), role }));
