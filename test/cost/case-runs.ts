@@ -2,7 +2,7 @@ import { bodyBounds } from '../../packages/control-plane/src/http/json-text.ts';
 import { requestLimits } from '../../packages/store/src/index.ts';
 import { contextState, MeteredCluster } from './metered-cluster.ts';
 import { int32Max } from './schema-fields.ts';
-import { commonSize, isRepeat, type Raising, raising, type SearchCase, searchCases } from './search-cases.ts';
+import { commonSize, elementsWithin, isRepeat, type Raising, raising, type SearchCase, searchCases } from './search-cases.ts';
 import { type Growth, type Timing, turnMsMax } from './search-process.ts';
 import { hotFunctions, placeOf, takeCounts, type WorkCounts } from './work-counters.ts';
 
@@ -26,13 +26,19 @@ function sizeMax(each: SearchCase, { objectAt }: Raising): number {
     (0.95 * limit) / (measure(large) - measure(small));
   const entries = room(bodyBounds.entries, (text) => text.split(/[,[{]/).length);
   const bytes = room(requestLimits.txnBytes, (text) => text.length);
-  return Math.floor(Math.min(entries, bytes, type === 'map' ? 0.95 * bodyBounds.keys : (schema?.maxItems ?? entries)));
+  const own = Math.max(...each.fields.map(elementsWithin));
+  return Math.floor(Math.min(entries, bytes, own, type === 'map' ? 0.95 * bodyBounds.keys : own));
 }
 
 /** Creates the object within a quarter of the largest size that is accepted. Returns that size, or the rejection. */
-async function createLargest(cluster: MeteredCluster, each: SearchCase, found: Raising): Promise<number | string> {
+async function createLargest(
+  cluster: MeteredCluster,
+  each: SearchCase,
+  found: Raising,
+  most: number,
+): Promise<number | string> {
   const create = (size: number, dryRun = false) => cluster.create(each.seed.kind, found.objectAt(size), { dryRun });
-  let [low, high] = [1, sizeMax(each, found)];
+  let [low, high] = [1, most];
   if ((await create(high)) === undefined) return high;
   while (high > Math.max(low + 1, low * 1.25)) {
     const middle = Math.round(Math.sqrt(low * high));
@@ -50,19 +56,29 @@ export async function timeCase(name: string): Promise<Timing | string> {
   const each = caseOf(name);
   const found = await raised(each);
   if (typeof found === 'string') return found;
-  const run = async () => {
+  const run = async (most: number) => {
     await using cluster = await MeteredCluster.open(state, 'cpu');
-    const size = await createLargest(cluster, each, found);
+    const size = await createLargest(cluster, each, found, most);
     if (typeof size === 'number') await cluster.exercise(each.seed);
-    return { size, turn: cluster.world.longestTurn, agentMs: cluster.agentMs, heapBytes: cluster.heapBytes };
+    const { agentMs, heapBytes, world } = cluster;
+    return { most, size, agentMs, heapBytes, turn: world.longestTurn, hasRefusals: await cluster.hasRefusals() };
   };
-  const { size, turn, ...rest } = await run();
-  if (typeof size === 'string') return size;
-  const timing = { ...rest, size, turnMs: turn.cpuMs, hot: '' };
+  const first = await run(sizeMax(each, found));
+  if (typeof first.size === 'string') return first.size;
+  // The objects that controllers derive can be larger, and reach a limit first.
+  const second = first.hasRefusals && !isCount(each) ? await run(Math.ceil(first.size / 2)) : first;
+  const { heapBytes, most, size, turn } = second.turn.cpuMs > first.turn.cpuMs ? second : first;
+  const timing = {
+    size: Number(size),
+    heapBytes,
+    agentMs: Math.max(first.agentMs, second.agentMs),
+    turnMs: turn.cpuMs,
+    hot: '',
+  };
   // The garbage of an earlier case, or code that is not yet optimized, can make one run slow.
   if (turn.cpuMs > turnMsMax)
     timing.hot = await hotFunctions(async () => {
-      const again = (await run()).turn;
+      const again = (await run(most)).turn;
       timing.turnMs = Math.min(turn.cpuMs, again.cpuMs);
       return again;
     });

@@ -1,14 +1,20 @@
 /** Searches for objects that stall a server. See docs/internals/object-cost.md. */
 
+import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { searchCases } from './search-cases.ts';
-import { SearchProcess, turnMsMax } from './search-process.ts';
+import { SearchProcess, type Timing, turnMsMax } from './search-process.ts';
 
 /** A server ends the session of an agent that is silent for this long. */
 const agentMsMax = 1000;
-const caseTimeoutMs = 60_000;
+const caseTimeoutMs = 180_000;
 
-const { positionals, values } = parseArgs({ allowPositionals: true, options: { only: { type: 'string' } } });
+const { positionals, values } = parseArgs({
+  allowPositionals: true,
+  options: { only: { type: 'string' }, jobs: { type: 'string' } },
+});
+const jobs = Number(values.jobs ?? Math.min(8, availableParallelism()));
+if (!(Number.isInteger(jobs) && jobs > 0)) throw new Error(`--jobs: got "${values.jobs}"; expected a positive integer`);
 if (![undefined, 'growth', 'time'].includes(values.only))
   throw new Error(`--only: got "${values.only}"; expected growth or time`);
 const matching = searchCases.filter(
@@ -43,31 +49,35 @@ async function searchGrowth(): Promise<void> {
   }
 }
 
-async function searchTime(): Promise<void> {
-  using child = new SearchProcess('time', caseTimeoutMs);
-  let unraised = 0;
-  for (const { name, type } of chosen) {
-    const timing = await child.run([name]);
-    if (timing instanceof Error) report('FOUND', name, timing.message);
-    else if (typeof timing === 'string') {
-      if (type === 'field') unraised += 1;
-      report('not raised', name, timing.slice(0, 200));
-    } else {
-      const { agentMs, heapBytes, hot, size, turnMs } = timing;
-      const text = `size ${size}, turn ${turnMs.toFixed()} ms, agent ${agentMs.toFixed()} ms, heap ${heapBytes >> 20} MiB`;
-      report(
-        turnMs > turnMsMax || agentMs > agentMsMax ? 'FOUND' : 'ok',
-        name,
-        turnMs > turnMsMax ? `${text}; ${hot}` : text,
-      );
-    }
+function reportTiming(name: string, timing: Timing | string | Error): void {
+  if (timing instanceof Error) report('FOUND', name, timing.message);
+  else if (typeof timing === 'string') report('not raised', name, timing.slice(0, 200));
+  else {
+    const { agentMs, heapBytes, hot, size, turnMs } = timing;
+    const text = `size ${size}, turn ${turnMs.toFixed()} ms, agent ${agentMs.toFixed()} ms, heap ${heapBytes >> 20} MiB`;
+    if (turnMs > turnMsMax) report('FOUND', name, `${text}; ${hot}`);
+    else report(agentMs > agentMsMax ? 'FOUND' : 'ok', name, text);
   }
+}
+
+async function searchTime(): Promise<void> {
+  const waiting = chosen.values();
+  let unraised = 0;
+  const work = async (): Promise<void> => {
+    using child = new SearchProcess('time', caseTimeoutMs);
+    for (const { name, type } of waiting) {
+      const timing = await child.run([name]);
+      if (typeof timing === 'string' && type === 'field') unraised += 1;
+      reportTiming(name, timing);
+    }
+  };
+  await Promise.all(Array.from({ length: jobs }, work));
   const fields = chosen.filter(({ type }) => type === 'field').length;
   console.log(`Raised ${fields - unraised} of ${fields} fields one by one. Statuses are not searched.`);
   console.log(
-    `${matching.length - chosen.length} more fields repeat the metadata, pod spec or Job spec in other kinds.`,
+    `${matching.length - chosen.length} more fields repeat a definition, such as the pod spec in other kinds.`,
   );
-  console.log('Their lists and maps were raised only together, and their counts not at all.');
+  console.log('They are raised only together with others, or by their full name.');
 }
 
 if (values.only !== 'time') await searchGrowth();

@@ -104,6 +104,12 @@ export class MeteredCluster implements AsyncDisposable {
     await this.#settle();
   }
 
+  /** Whether the API has rejected a controller's write, which hides the cost of the later steps. */
+  async hasRefusals(): Promise<boolean> {
+    const { values } = await this.#core.loopMetrics.reconciliations.get();
+    return values.some(({ labels }) => labels.result === 'refused');
+  }
+
   async #request(send: () => unknown): Promise<string | undefined> {
     try {
       await this.world.run(this.world.timers.sleep(0).then(send));

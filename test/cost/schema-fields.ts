@@ -1,6 +1,7 @@
 import { annotationRules } from '../../packages/api/src/annotation/annotation-table.ts';
 import { customKinds } from '../../packages/api/src/apiextensions/custom-kind.ts';
 import { gatewayDefinitions, type Kind, kinds, snapshotDefinitions } from '../../packages/api/src/index.ts';
+import { elementLimit } from '../../packages/api/src/schema/element-limits.ts';
 import type { ValueType } from '../../packages/api/src/schema/value-type.ts';
 
 /** The part of JSON Schema that the search reads. Built-in kinds are converted to it. */
@@ -14,6 +15,7 @@ export interface Schema {
   readonly items?: Schema;
   readonly enum?: readonly unknown[] | undefined;
   readonly maximum?: number | undefined;
+  /** Also for a map. */
   readonly maxItems?: number | undefined;
 }
 
@@ -31,9 +33,9 @@ export interface Field {
 
 export const int32Max: number = 2 ** 31 - 1;
 
-function schemaOf(type: ValueType): Schema {
-  if (type.kind === 'list') return { type: 'array', items: schemaOf(type.of), maxItems: type.itemsMax };
-  if (type.kind === 'map') return { type: 'object', additionalProperties: schemaOf(type.of) };
+function schemaOf(type: ValueType, limit?: number): Schema {
+  if (type.kind === 'list') return { type: 'array', items: schemaOf(type.of), maxItems: type.itemsMax ?? limit };
+  if (type.kind === 'map') return { type: 'object', additionalProperties: schemaOf(type.of), maxItems: limit };
   if (type.kind === 'text') return { type: 'string', enum: type.values };
   if (type.kind === 'integer') return { type: 'integer', maximum: type.max };
   if (type.kind !== 'message') return { type: type.kind };
@@ -41,7 +43,7 @@ function schemaOf(type: ValueType): Schema {
   return {
     type: 'object',
     title: type.message.name,
-    properties: Object.fromEntries(fields.map((field) => [field.name, schemaOf(field.type)])),
+    properties: Object.fromEntries(fields.map((field) => [field.name, schemaOf(field.type, elementLimit(type.message, field))])),
     required: fields.filter(({ presence }) => presence === 'required').map(({ name }) => name),
   };
 }

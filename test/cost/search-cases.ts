@@ -17,6 +17,15 @@ export interface SearchCase {
 /** The messages that many kinds contain, and the seed in which their fields are raised one by one. */
 const sampledIn: Readonly<Record<string, string>> = { PodSpec: 'Deployment', ObjectMeta: 'Deployment', JobSpec: 'Job' };
 
+/** Lists are raised together only if they are valid at this size. */
+export const commonSize = 200;
+
+/** The cost of these lists is their product with another, which validation limits. They are raised only alone. */
+const limitedProducts: ReadonlySet<string> = new Set([
+  'Service spec.externalIPs',
+  'Service spec.loadBalancerSourceRanges',
+]);
+
 export function isRepeat(seed: Seed, { within }: Field): boolean {
   return within.some((name) => (sampledIn[name.replace(/.*\./, '')] ?? seed.name) !== seed.name);
 }
@@ -43,13 +52,24 @@ function casesOf(seed: Seed): readonly SearchCase[] {
         object: withValue(seed.object, path, value) as Seed['object'],
       })),
     );
-  const alone = (field: Field, suffix = '', object = seed.object): SearchCase => ({
-    ...{ name: `${seed.name} ${pathText(field.path)}${suffix}`, seed: { ...seed, object } },
-    ...{ fields: [field], type: 'field', isRepeat: isRepeat(seed, field) },
+  // Such as the ports of containers and of init containers.
+  const definitionOf = ({ path, within }: Field): string =>
+    within.at(-1)
+      ? `${within.slice(-2)} ${path.slice(path.findLastIndex((step) => step !== 0 && step !== 'key'))}`
+      : pathText(path);
+  const alike = Map.groupBy(fields, definitionOf);
+  const alone = (field: Field): SearchCase => ({
+    ...{ name: `${seed.name} ${pathText(field.path)}`, seed, fields: [field], type: 'field' },
+    isRepeat: isRepeat(seed, field) || alike.get(definitionOf(field))?.[0] !== field,
   });
+  const readsMetadata = ['', 'apps', 'batch'].includes(seed.kind.group);
+  const lists = ofType('list', 'map').filter(
+    ({ path, schema }) =>
+      (schema.maxItems ?? commonSize) >= commonSize && !limitedProducts.has(`${seed.kind.kind} ${pathText(path)}`),
+  );
   return [
     ...ofType('list', 'map', 'count', 'json').map((field) => alone(field)),
-    together('lists', ofType('list', 'map')),
+    together('lists', readsMetadata ? lists : lists.filter(({ path }) => path[0] !== 'metadata')),
     together('counts', counts),
     ...modes.map(({ object, suffix }) => together('counts', counts.filter(isNearTop), suffix, object)),
   ].filter((each) => each.fields.length > 0);
@@ -57,15 +77,17 @@ function casesOf(seed: Seed): readonly SearchCase[] {
 
 export const searchCases: readonly SearchCase[] = seeds.flatMap(casesOf);
 
+/** Leaves room below the limit for the elements of the seed, and for those that controllers add. */
+export function elementsWithin({ schema: { maxItems = Number.POSITIVE_INFINITY }, type }: Field): number {
+  return type === 'count' ? Number.POSITIVE_INFINITY : Math.max(1, Math.floor(0.95 * maxItems));
+}
+
 export interface Raising {
   /** The number of fields that are raised. */
   readonly fieldCount: number;
-  /** With several counts, each stops at its own maximum. */
+  /** Each field stops at its own maximum. */
   objectAt(size: number): object;
 }
-
-/** Lists are raised together only if they are valid at this size. */
-export const commonSize = 200;
 
 /** Returns why not, if no field can be raised. `accepts` runs admission. */
 export async function raising(
@@ -82,7 +104,7 @@ export async function raising(
     return recipe;
   });
   const part = (recipe: Recipe, size: number) =>
-    expanded(recipe, type === 'counts' ? Math.min(size, recipe.size) : size);
+    expanded(recipe, Math.min(size, type === 'counts' ? recipe.size : elementsWithin(recipe.field)));
   const add = (object: object, recipe: Recipe, size: number) =>
     merged(seed.object, object, part(recipe, size)) as object;
   const recipes: Recipe[] = [];

@@ -4,7 +4,7 @@ import { kindSchemas } from './schema-fields.ts';
 
 export interface Manifest {
   readonly kind: string;
-  readonly metadata: { readonly name: string };
+  readonly metadata: { readonly name: string; readonly labels: object };
 }
 
 export interface Seed {

@@ -74,6 +74,7 @@ export async function hotFunctions(work: () => Promise<{ fromUs: number; toUs: n
   const names = inside.flatMap((id) => [...new Set(stacks.get(id))]);
   return [...Map.groupBy(names, (name) => name)]
     .filter(([, { length }]) => length >= inside.length / 5)
+    .slice(-10)
     .map(([name, { length }]) => `${name} ${Math.round((100 * length) / inside.length)}%`)
     .join(', ');
 }

@@ -645,7 +645,7 @@ export {
   selectsNothing,
 } from './selector/label-requirement.ts';
 export { labelSelectorTerms } from './selector/label-selector-match.ts';
-export { selecting, selectorKeys } from './selector/selector-keys.ts';
+export { selecting, selectingServices, selectorKeys, serviceSelectorKeys } from './selector/selector-keys.ts';
 export type * from './storage/v1/csi-driver.ts';
 export type * from './storage/v1/csi-node.ts';
 export type * from './storage/v1/csi-storage-capacity.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { selecting, selectorKeys } from '../src/index.ts';
+import { selecting, selectingServices, selectorKeys, serviceSelectorKeys } from '../src/index.ts';
 
 const labels = fc.dictionary(fc.constantFrom('a', 'a.b', 'b', 'c', 'd'), fc.constantFrom('', '1', '2'));
 
@@ -17,4 +17,14 @@ test('the index finds exactly the selectors that match, each once', () => {
       expect(selecting('other', pod, indexed)).toEqual([]);
     }),
   );
+});
+
+test('a long selector of a Service has few keys, and still needs all its labels', () => {
+  const selector = Object.fromEntries(Array.from({ length: 100 }, (_, at) => [`l${at}`, 'a']));
+  const service = { spec: { selector } };
+  const keys = serviceSelectorKeys('n', service);
+  const indexed = (key: string) => (keys.includes(key) ? [service] : []);
+  expect(keys.length).toBeLessThan(10);
+  expect(selectingServices('n', selector, indexed)).toEqual([service]);
+  expect(selectingServices('n', { ...selector, l99: 'b' }, indexed)).toEqual([]);
 });

@@ -108,6 +108,7 @@ export const usedBy: Readonly<
       'spec.claims',
     ),
   ],
+  sharedEndpoints: [],
   heldUpdates: [],
   deletedVolumes: [],
   hostDirectories: [use(resources.persistentVolumeClaims, (claim) => hostDirectoriesOf(claim).length)],

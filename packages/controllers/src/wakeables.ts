@@ -1,4 +1,11 @@
-import { type DaemonSet, type HorizontalPodAutoscaler, isStopped, resources, type Stored, selecting } from '@berth/api';
+import {
+  type DaemonSet,
+  type HorizontalPodAutoscaler,
+  isStopped,
+  resources,
+  type Stored,
+  selectingServices,
+} from '@berth/api';
 import {
   selectsWorkload,
   type Wakeable,
@@ -64,5 +71,5 @@ export function servicesWokenBy(view: Objects, object: AnyObject): readonly Obje
 export function servicesOfTemplate(view: Objects, workload: DaemonSet | WakeableWorkload): readonly ObjectKey[] {
   const labels = workload.spec.template.metadata?.labels ?? {};
   const select = (key: string) => view.of(services).by('selector', key);
-  return selecting(workload.metadata.namespace ?? '', labels, select).map(objectKey);
+  return selectingServices(workload.metadata.namespace ?? '', labels, select).map(objectKey);
 }

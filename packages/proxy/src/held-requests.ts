@@ -16,6 +16,12 @@ const isEmpty = '{ nbsrv eq 0 }';
 const isMoved = '{ var(txn.hold) -m str moved }';
 const isResumed = isSet('resumed');
 
+/**
+ * Holding adds a socket and about 17 lines to a backend. The budget of routes cannot count them, because workloads decide
+ * what is held. Further backends of a namespace respond with 503 while they have no pod.
+ */
+const heldBackendsMax = 2_000;
+
 /** Whether the server leads to the next worker, and not to a pod. */
 export function isSuccessor(server: string): boolean {
   return server.startsWith(successorPrefix);
@@ -40,6 +46,8 @@ export class HeldRequests {
   /** By backend. */
   readonly subjects: Map<string, HoldSubject> = new Map();
   readonly #binds: Record<Mode, string[]> = { http: [], tcp: [] };
+  /** By namespace. */
+  readonly #backendCounts = new Map<string, number>();
   /** By `serviceKey`. */
   readonly #services: ReadonlyMap<string, ProxyEndpoints>;
   readonly #settings: ProxySettings;
@@ -56,6 +64,9 @@ export class HeldRequests {
     const { holding } = this.#settings;
     const entry = service && this.#services.get(serviceKey(service));
     if (holding === undefined || service === undefined || entry === undefined) return rules;
+    const count = this.#backendCounts.get(route.source.namespace) ?? 0;
+    if (count >= heldBackendsMax) return rules;
+    this.#backendCounts.set(route.source.namespace, count + 1);
     const socket = `abns@berth-held-${holding.digest(`${mode} ${serviceKey(service)} ${identity}`)}`;
     this.subjects.set(backend, { source: route.source, service, ...(!entry.wakes && { staysAwake: true }) });
     this.#binds[mode].push(`bind ${socket} name ${backend}`);

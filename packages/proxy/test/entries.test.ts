@@ -1,5 +1,6 @@
 import type { ProxyFrontend, ProxyRoute, RouteFilter } from '@berth/api';
 import { expect, test } from 'vitest';
+import { HeldRequests } from '../src/held-requests.ts';
 import { parseUsers, proxyPlan, reportedFaults, routeFaults, routeLines, unknownVariables } from '../src/index.ts';
 
 const source = { kind: 'Ingress', namespace: 'shop', name: 'web' };
@@ -77,4 +78,16 @@ test('a request sets the variables for filters only if a route reads them', () =
   expect(variablesOf(route(sources))).toEqual(new Set(['asker', 'client']));
   // The script reads `counted`.
   expect(variablesOf(route(basic))).toEqual(new Set(['client', 'counted']));
+});
+
+test('the held backends of a namespace are limited, without an effect on another namespace', () => {
+  const [{ service }] = action.targets;
+  const holding = { noticeSocket: '/n', digest: String };
+  const held = new HeldRequests([{ kind: 'endpoints', service, endpoints: [], holds: true }], { ...settings, holding });
+  const isHeld = (namespace: string, backend: string): boolean => {
+    const own = { ...route(), source: { ...source, namespace } };
+    return held.around({ backend, mode: 'http', identity: backend, route: own, service }, []).length > 0;
+  };
+  expect(Array.from({ length: 2_001 }, (_, at) => isHeld('shop', `b${at}`)).indexOf(false)).toBe(2_000);
+  expect(isHeld('blog', 'other')).toBe(true);
 });

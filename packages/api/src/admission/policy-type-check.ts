@@ -9,6 +9,7 @@ import type {
 import type { CustomResourceDefinition } from '../apiextensions/v1/custom-resource-definition.ts';
 import { type CelType, dynType } from '../cel/check/cel-type.ts';
 import { ExpressionError } from '../cel/syntax/expression-error.ts';
+import { kinds } from '../kinds.ts';
 import { type ExpressionObject, expressionObject } from './object-types.ts';
 
 /** The maximum number of kinds against which a policy is type-checked. */
@@ -42,15 +43,22 @@ function matchedKinds(
   rules: readonly NamedRuleWithOperations[],
   definitions: readonly CustomResourceDefinition[],
 ): readonly ExpressionObject[] {
-  const found = new Map<string, ExpressionObject>();
-  for (const { apiGroups = [], apiVersions = [], resources = [] } of rules)
-    for (const group of apiGroups)
-      for (const version of apiVersions)
-        for (const resource of resources) {
-          const object = expressionObject({ group, version, resource }, definitions);
-          if (object !== undefined && found.size < kindsMax) found.set(object.name, object);
-        }
-  return [...found.values()];
+  const served = Map.groupBy(
+    [
+      ...kinds.map(({ group, plural, version }) => ({ group, version, resource: plural })),
+      ...definitions.flatMap(({ spec: { group, names, versions } }) =>
+        versions.map(({ name }) => ({ group, version: name, resource: names.plural })),
+      ),
+    ],
+    ({ resource }) => resource,
+  );
+  const matched = rules.flatMap(({ apiGroups, apiVersions, resources = [] }) => {
+    const [groups, versions] = [new Set(apiGroups), new Set(apiVersions)];
+    return resources
+      .flatMap((resource) => served.get(resource) ?? [])
+      .filter(({ group, version }) => groups.has(group) && versions.has(version));
+  });
+  return [...new Set(matched)].slice(0, kindsMax).flatMap((each) => expressionObject(each, definitions) ?? []);
 }
 
 function variablesFor(

@@ -54,6 +54,7 @@ export {
   earlierTargets,
   earlierTargetsAnnotation,
   earlierTargetsMax,
+  hasFixedTargets,
   portIndexLabel,
   portIndexOf,
   recordedPorts,

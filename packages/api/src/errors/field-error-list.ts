@@ -59,6 +59,14 @@ export class FieldErrorList {
     this.required(field);
   }
 
+  /**
+   * Rejects a size that would cost a server too much. The error omits the size, so that validation ratcheting lets a
+   * larger stored object change.
+   */
+  limit(field: string, size: number, max: number, unit: string): void {
+    if (size > max) this.#add('too-many', field, `Too many: must have at most ${max} ${unit}`);
+  }
+
   required(field: string, detail?: string): void {
     this.#add('required', field, detail === undefined ? 'Required value' : `Required value: ${detail}`);
   }

@@ -141,6 +141,7 @@ const rows = {
     needs: 'both',
     earlier: 'stops serving',
   },
+  sharedEndpoints: { title: 'compact rules for port ranges', since: '0.4.0', needs: 'both', earlier: 'harmless' },
   heldUpdates: { title: 'held requests during updates', since: '0.4.0', needs: 'both', earlier: 'harmless' },
   deletedVolumes: { title: 'restores of deleted volumes', since: '0.4.0', needs: 'both', earlier: 'harmless' },
   hostDirectories: {

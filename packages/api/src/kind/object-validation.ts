@@ -187,7 +187,8 @@ function checkMetadataUpdate(next: ObjectMeta, old: ObjectMeta, errors: FieldErr
     if (next[field] !== old[field]) errors.invalid(field, next[field] ?? '', 'field is immutable');
   }
   if (old.deletionTimestamp !== undefined) {
-    const added = (next.finalizers ?? []).filter((finalizer) => !old.finalizers?.includes(finalizer));
+    const known = new Set(old.finalizers);
+    const added = (next.finalizers ?? []).filter((finalizer) => !known.has(finalizer));
     if (added.length > 0) {
       const rule = `no new finalizers can be added if the object is being deleted, found new finalizers ${JSON.stringify(added)}`;
       errors.forbidden('finalizers', rule);

@@ -79,15 +79,9 @@ function parseTargets(text: string): readonly EarlierTarget[] {
 export function targetPort(pod: PodTemplateSpec, port: ServicePort, service?: Service): number | undefined {
   const { name = '', protocol = 'TCP', targetPort: target = port.port } = port;
   const owner = service?.metadata ?? {};
-  const containers = [
-    ...(pod.spec?.containers ?? []),
-    ...(pod.spec?.initContainers?.filter((each) => each.restartPolicy === 'Always') ?? []),
-  ];
-  const declared = (wanted: number | string): number | undefined =>
-    containers
-      .flatMap(({ ports = [] }) => ports)
-      .find((each) => (each.name === wanted || each.containerPort === wanted) && (each.protocol ?? 'TCP') === protocol)
-      ?.containerPort;
+  if (typeof target === 'number' && !recordsTargets(owner)) return target;
+  const { containers, numbers } = declaredPorts(pod);
+  const declared = (wanted: number | string): number | undefined => numbers.get(`${protocol} ${wanted}`);
   const earlier = earlierTargets(owner).find(
     (each) =>
       each.name === name &&
@@ -98,6 +92,38 @@ export function targetPort(pod: PodTemplateSpec, port: ServicePort, service?: Se
   if (typeof target === 'string') return kept ?? declared(target);
   const inferred = kept === undefined || containers.some((each) => mayListenOn(each, target)) ? target : kept;
   return recordedPorts(owner, name, target)[portIndexOf(pod.metadata)] ?? inferred;
+}
+
+/** Whether `targetPort` is the same for all pods. */
+export function hasFixedTargets({ metadata, spec }: Service): boolean {
+  return !recordsTargets(metadata) && (spec.ports ?? []).every((port) => typeof port.targetPort !== 'string');
+}
+
+function recordsTargets({ annotations }: Metadata): boolean {
+  return (annotations?.[earlierTargetsAnnotation] ?? annotations?.[targetPortsAnnotation]) !== undefined;
+}
+
+interface DeclaredPorts {
+  readonly containers: readonly Container[];
+  /** By `PROTOCOL NAME` and `PROTOCOL NUMBER`. The first port with a name wins. */
+  readonly numbers: ReadonlyMap<string, number>;
+}
+
+/** Callers ask for all ports of a Service in turn. An index for every pod would cost memory. */
+const recentPorts = new Map<unknown, DeclaredPorts>();
+const recentPodsMax = 8;
+
+function declaredPorts({ spec }: PodTemplateSpec): DeclaredPorts {
+  const known = recentPorts.get(spec);
+  if (known !== undefined) return known;
+  const sidecars = spec?.initContainers?.filter((each) => each.restartPolicy === 'Always') ?? [];
+  const containers = [...(spec?.containers ?? []), ...sidecars];
+  const numbers = new Map<string, number>();
+  for (const { containerPort, name, protocol = 'TCP' } of containers.flatMap(({ ports = [] }) => ports).reverse())
+    for (const key of [name ?? containerPort, containerPort]) numbers.set(`${protocol} ${key}`, containerPort);
+  if (recentPorts.size >= recentPodsMax) recentPorts.clear();
+  if (Object.isFrozen(spec)) recentPorts.set(spec, { containers, numbers });
+  return { containers, numbers };
 }
 
 /** A container without declared ports may be a proxy that authenticates, which the earlier port would bypass. */

@@ -1,4 +1,5 @@
 import type { FieldErrorList } from '../errors/field-error-list.ts';
+import { elementLimit, lowestElementLimit } from './element-limits.ts';
 import type { Message, NamedField } from './message.ts';
 import { isNonEmpty } from './non-empty.ts';
 import type { IntegerType, ListType, TextType, ValueType } from './value-type.ts';
@@ -21,11 +22,20 @@ export function validateFields<T extends object>(message: Message<T>, value: T, 
     const field = message.fieldsByName.get(name);
     const given = fields[name];
     if (field === undefined || given === undefined) continue;
+    const count = elementCount(field.type, given);
+    if (count > lowestElementLimit && !errors.place.startsWith('status'))
+      errors.limit(name, count, elementLimit(message, field), 'items');
     if (field.unsupported !== undefined && (message.union === true || isNonEmpty(given)))
       errors.forbidden(name, field.unsupported);
     else if (given !== '' || isEmptyTextChecked(field)) checkValue(field.type, name, given, errors);
   }
   if (errors.absentCount === absentBefore) message.check?.(value, errors);
+}
+
+/** 0 for other values, and for a list with a maximum of its own. */
+function elementCount(type: ValueType, value: unknown): number {
+  if (type.kind === 'map') return Object.keys(value as object).length;
+  return type.kind === 'list' && type.itemsMax === undefined ? (value as readonly unknown[]).length : 0;
 }
 
 /** An optional field holds an empty text only where that differs from absence, so it must fit the format like any other. */

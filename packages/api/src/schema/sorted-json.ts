@@ -5,10 +5,12 @@
 export function sortedJson(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(sortedJson).join(',')}]`;
   if (typeof value !== 'object' || value === null) return scalarJson(value);
-  const fields = Object.entries(value)
-    .filter(([, field]) => field !== undefined)
-    .sort(([left], [right]) => (left < right ? -1 : 1));
-  return `{${fields.map(([name, field]) => `${scalarJson(name)}:${sortedJson(field)}`).join(',')}}`;
+  let text = '';
+  for (const name of sortedKeys(value)) {
+    const field = (value as Readonly<Record<string, unknown>>)[name];
+    if (field !== undefined) text += `${text && ','}${scalarJson(name)}:${sortedJson(field)}`;
+  }
+  return `{${text}}`;
 }
 
 const plainText = /^[\w ./:-]*$/;

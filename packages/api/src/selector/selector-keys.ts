@@ -30,3 +30,26 @@ export function selecting<T>(namespace: string, labels: Labels, indexed: (key: s
 function complete(key: string): string {
   return `${key} `;
 }
+
+/** The keys of a selector grow with the square of its length, so further labels are compared after the lookup. */
+const indexedLabelsMax = 8;
+
+interface Selecting {
+  readonly spec: { readonly selector?: Labels };
+}
+
+export function serviceSelectorKeys(namespace: string, { spec }: Selecting): readonly string[] {
+  return selectorKeys(namespace, Object.fromEntries(Object.entries(spec.selector ?? {}).slice(0, indexedLabelsMax)));
+}
+
+/** Like `selecting`, for an index of `serviceSelectorKeys`. */
+export function selectingServices<T extends Selecting>(
+  namespace: string,
+  labels: Labels,
+  indexed: (key: string) => readonly T[],
+): readonly T[] {
+  return selecting(namespace, labels, indexed).filter(({ spec: { selector } }) => {
+    for (const name in selector) if (labels[name] !== selector[name]) return false;
+    return true;
+  });
+}

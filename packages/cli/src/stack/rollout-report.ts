@@ -65,13 +65,23 @@ async function showAddresses(context: StackContext): Promise<boolean> {
     if (unplaced !== undefined) context.terminal.error(`berth: warning: ${metadata.name}: ${unplaced.message}`);
     const address = status?.loadBalancer?.ingress?.[0]?.ip;
     if (spec.type !== 'LoadBalancer' || address === undefined) continue;
-    const ports = (spec.ports ?? [])
-      .filter(
-        ({ port }) => !status?.loadBalancer?.ingress?.[0]?.ports?.some((each) => each.port === port && each.error),
-      )
-      .map(({ port }) => `${address}:${port}`);
-    context.terminal.line(`${metadata.name.replace(/-published$/, '')} is available at ${ports.join(', ')}`);
+    const failed = new Set(
+      status?.loadBalancer?.ingress?.[0]?.ports?.flatMap(({ error, port }) => (error ? port : [])),
+    );
+    const open = (spec.ports ?? []).map(({ port }) => port).filter((port) => !failed.has(port));
+    const ports = portRanges(open).map((range) => `${address}:${range}`);
+    context.terminal.line(`${metadata.name.replace(/-published(?:-\d+)?$/, '')} is available at ${ports.join(', ')}`);
   }
   if (services.some(({ metadata }) => /-ingress(?:-\d+)?$/.test(metadata.name))) await showHosts(context);
   return isOpen;
+}
+
+/** Writes ten or more consecutive ports as `FIRST-LAST`. */
+function portRanges(ports: readonly number[]): readonly (number | string)[] {
+  const runs: number[][] = [];
+  for (const [at, port] of ports.entries()) {
+    if (ports[at - 1] !== port - 1) runs.push([]);
+    runs.at(-1)?.push(port);
+  }
+  return runs.flatMap<number | string>((run) => (run.length < 10 ? run : `${run[0]}-${run.at(-1)}`));
 }

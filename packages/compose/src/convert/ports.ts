@@ -15,27 +15,43 @@ interface PublishedPort {
   readonly hostIp: string;
   readonly onOneNode: boolean;
   readonly appProtocol: string | undefined;
+  readonly isInLongRange: boolean;
 }
+
+/** A longer range is not declared in the pod, and is divided among Services of its own. */
+const shortRangeMax = 1_000;
+/** More would not fit into the last-applied annotation of a Service. */
+const rangePortsMax = 3_000;
 
 const everywhere: ReadonlySet<string> = new Set(['', '0.0.0.0', '::']);
 
 function publishedPorts(fields: Fields): readonly PublishedPort[] {
   const items = fields.items('ports');
+  // The ports of one range have the same place in the file.
+  const ranges = Map.groupBy(items, ({ value }) => value.at);
+  const mapping = (port: Fields): string => `${port.text('published')}:${port.text('target')}`;
+  const withIpv4 = new Set(items.filter((port) => !port.text('host_ip')?.includes(':')).map(mapping));
   return items.flatMap((port): readonly PublishedPort[] => {
     const target = portOf(port, 'target');
     if (target === undefined) return [];
     const hostIp = port.text('host_ip') ?? '';
     const isEverywhere = everywhere.has(hostIp);
     if (!isEverywhere && hostIp.includes(':')) {
-      const isSame = (other: Fields): boolean =>
-        ['target', 'published'].every((key) => other.text(key) === port.text(key));
-      const hasIpv4 = items.some((other) => isSame(other) && !other.text('host_ip')?.includes(':'));
-      if (hasIpv4) port.warn('host_ip', `ignored: the port is open at its IPv4 address only, not at ${hostIp}`);
+      if (withIpv4.has(mapping(port)))
+        port.warn('host_ip', `ignored: the port is open at its IPv4 address only, not at ${hostIp}`);
       else port.error('host_ip', `not supported: IPv6 addresses such as ${hostIp}`);
+      return [];
+    }
+    const range = ranges.get(port.value.at) ?? [];
+    const isInLongRange = range.length > shortRangeMax;
+    if (isInLongRange && !(isEverywhere && port.has('published'))) {
+      const limit = `with a host address or without published ports, the limit is ${shortRangeMax}`;
+      if (port === range[0]) port.error('target', `the range has ${range.length} ports; ${limit}`);
       return [];
     }
     return [
       {
+        isInLongRange,
         target,
         protocol: protocolOf(port),
         published: port.has('published') ? portOf(port, 'published') : undefined,
@@ -45,6 +61,10 @@ function publishedPorts(fields: Fields): readonly PublishedPort[] {
       },
     ];
   });
+}
+
+function declaredPorts(fields: Fields): readonly PublishedPort[] {
+  return publishedPorts(fields).filter(({ isInLongRange }) => !isInLongRange);
 }
 
 function portOf(port: Fields, name: string): number | undefined {
@@ -69,7 +89,7 @@ export function containerPorts(
   const ports = new Map<string, ContainerPort>();
   for (const { protocol, target } of exposedPorts(fields))
     ports.set(`${target}/${protocol}`, { containerPort: target, protocol });
-  for (const port of publishedPorts(fields)) {
+  for (const port of declaredPorts(fields)) {
     const { hostIp, onOneNode, protocol, published, target } = port;
     const key = `${target}/${protocol}`;
     if (!onOneNode) ports.set(key, ports.get(key) ?? { containerPort: target, protocol });
@@ -119,7 +139,7 @@ export function publishedTargets({
 
 /** The ports that the service declares in `ports` and `expose`. */
 export function knownPorts(service: ComposeService): readonly ServicePort[] {
-  const ports = [...exposedPorts(service.fields), ...publishedPorts(service.fields)];
+  const ports = [...exposedPorts(service.fields), ...declaredPorts(service.fields)];
   const known = new Map(ports.map((port) => [`${port.protocol}-${port.target}`.toLowerCase(), port]));
   return [...known].map(([name, { protocol, target }]) => ({ name, protocol, port: target, targetPort: target }));
 }
@@ -149,14 +169,26 @@ export function publishingServices(
   };
   const make = (suffix: string, type: string, ports: readonly ServicePort[]): readonly Service[] => {
     if (ports.length === 0) return [];
-    const metadata = metadataOf(conversion, `${serviceObjectName(service.name).slice(0, 52)}-${suffix}`, {
-      service: service.name,
-    });
+    const metadata = metadataOf(
+      conversion,
+      `${serviceObjectName(service.name).slice(0, Math.min(52, 62 - suffix.length))}-${suffix}`,
+      {
+        service: service.name,
+      },
+    );
     const plain = type === 'LoadBalancer' ? { allocateLoadBalancerNodePorts: false } : {};
     return [{ apiVersion: 'v1', kind: 'Service', metadata, spec: { type, ...plain, selector, ports } }];
   };
+  const numbered = shared.filter(({ published }) => published !== undefined);
+  const single = portsOf(numbered.filter(({ isInLongRange }) => !isInLongRange));
+  const names = new Set(single.map(({ name }) => name));
+  const ranges = numbered.some(({ isInLongRange }) => isInLongRange)
+    ? portsOf(numbered).filter(({ name }) => !names.has(name))
+    : [];
+  const parts = Map.groupBy(ranges, (_, at) => Math.floor(at / rangePortsMax) + 2);
   return [
-    ...make('published', 'LoadBalancer', portsOf(shared.filter(({ published }) => published !== undefined))),
+    ...make('published', 'LoadBalancer', single),
+    ...[...parts].flatMap(([number, ports]) => make(`published-${number}`, 'LoadBalancer', ports)),
     ...make('anywhere', 'NodePort', portsOf(shared.filter(({ published }) => published === undefined))),
   ];
 }

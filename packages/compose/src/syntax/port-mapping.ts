@@ -7,7 +7,7 @@ interface PortRange {
 }
 
 /** The maximum number of ports in one range. */
-const rangeMax = 1_000;
+const rangeMax = 20_000;
 
 const wanted = 'expected ports such as "8080:80", "127.0.0.1:8080:80/udp" or "80"';
 

@@ -1,6 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import {
   type ApiObject,
+  agentLacks,
+  deepEqual,
   type Node,
   networkSettingsKey,
   PersistentMap,
@@ -53,11 +55,13 @@ export class NetworkProvider implements SectionProvider<NetworkEntry> {
   concerns(change: ObjectChange): boolean {
     const { key, resource } = change;
     const keys = affectedServices(change);
-    const isSettings = resource === configMaps.resource && key === networkSettingsKey;
-    if (keys.length === 0 && !isSettings) return false;
+    const changesFormat =
+      resource === nodes.resource && needsAllEndpoints(change.before) !== needsAllEndpoints(change.after);
+    const concernsAll = changesFormat || (resource === configMaps.resource && key === networkSettingsKey);
+    if (keys.length === 0 && !concernsAll) return false;
     for (const each of keys) this.#stale?.services.add(each);
     if (resource === nodes.resource) this.#stale?.nodes.add(key);
-    if (isSettings || (this.#stale?.services.size ?? 0) > staleKeysMax) this.#stale = undefined;
+    if (concernsAll || (this.#stale?.services.size ?? 0) > staleKeysMax) this.#stale = undefined;
     return true;
   }
 
@@ -82,7 +86,7 @@ export class NetworkProvider implements SectionProvider<NetworkEntry> {
       ...this.#serviceChanges([...new Set(serviceKeys)]),
       [networkSection.dnsKey, settings && dnsSettings(settings)],
     ];
-    const entries = known.with(changes.filter(([key, entry]) => !isDeepStrictEqual(entry, known.get(key))));
+    const entries = known.with(changes.filter(([key, entry]) => !deepEqual(entry, known.get(key))));
     if (entries !== known || this.version === 0) this.version = Math.max(1, cache.revision);
     this.#entries = entries;
     this.#stale = { services: new Set(), nodes: new Set() };
@@ -109,6 +113,7 @@ export class NetworkProvider implements SectionProvider<NetworkEntry> {
       slices: changed.flatMap(({ metadata: { name, namespace = '' } }) =>
         cache.of(endpointSlices).labelled(namespace, { [serviceNameLabel]: name }),
       ),
+      mayShareEndpoints: () => !cache.of(nodes).list().some(needsAllEndpoints),
       keepsHostName: (key: string) => keepsHostName(cache.of(pods).get(key)),
     };
     const built = networkEntries({ services: serviceEntries(state, this.#routes), routes: [] });
@@ -141,6 +146,10 @@ function keepsHostName(object: unknown): boolean {
   const pod = object as Stored<Pod> | undefined;
   if (pod?.spec.subdomain === undefined) return false;
   return isPodReady(pod) || wasReadyWhenDisconnected(pod);
+}
+
+function needsAllEndpoints(node: unknown): boolean {
+  return agentLacks(node as Node | undefined, 'sharedEndpoints');
 }
 
 /** Node objects change often, but their routes rarely do. */

@@ -15,7 +15,6 @@ import {
   zoneLabel,
 } from '@berth/api';
 import { isNameServer } from '@berth/api/ingress';
-import { type EndpointSplit, endpointSplits } from '@berth/api/rollout';
 import {
   addressRecordOf,
   containerNameOf,
@@ -28,9 +27,12 @@ import {
 } from '@berth/api/stack';
 import { type agentV1, endpointOrder, routeOrder } from '@berth/wire';
 import { clusterDnsKey, dnsSettings } from './dns-settings.ts';
+import { networkEndpoint, noPort, portEndpoints } from './port-endpoints.ts';
 
 export const serviceNameLabel = 'kubernetes.io/service-name';
 const dnsPort = 53;
+/** Beyond this, ports share their endpoints, so that an entry does not grow with the product of both. */
+const separatePortsMax = 32;
 
 export interface NetworkState {
   readonly services: readonly Service[];
@@ -38,6 +40,8 @@ export interface NetworkState {
   readonly nodes: readonly Node[];
   /** Whether a pod is ready, or unready only because its node has no contact with the servers. Default: no. */
   keepsHostName?(podKey: string): boolean;
+  /** Whether all agents understand ports that share their endpoints. Default: yes. */
+  mayShareEndpoints?(): boolean;
   readonly dnsConfigMap?: ConfigMap | undefined;
 }
 
@@ -68,7 +72,7 @@ export function serviceEntries(
   return state.services.map((service) => {
     const key = objectKey(service);
     const own = slicesOf.get(key) ?? [];
-    const entry = serviceEntry(service, own, routes);
+    const entry = serviceEntry(service, own, routes, state);
     const hasBackends = own.length > 0 || Object.keys(service.spec.selector ?? {}).length > 0;
     return key === clusterDnsKey && !hasBackends ? answeredByNodes(entry, routes) : entry;
   });
@@ -104,8 +108,10 @@ export function serviceEntry(
   service: Service,
   slices: readonly EndpointSlice[],
   routes: readonly agentV1.NodeRoute[],
+  state: Pick<NetworkState, 'mayShareEndpoints'> = {},
 ): agentV1.ServiceEntry {
   const { metadata, spec } = service;
+  const shares = (spec.ports?.length ?? 0) > separatePortsMax && state.mayShareEndpoints?.() !== false;
   const isExternalName = spec.type === 'ExternalName';
   const competesForAddresses = spec.type === 'LoadBalancer' || (spec.externalIPs ?? []).length > 0;
   const aliases = dnsAliasesOf(metadata).join(',');
@@ -114,7 +120,7 @@ export function serviceEntry(
     namespace: metadata.namespace ?? '',
     name: metadata.name ?? '',
     clusterIp: isExternalName || spec.clusterIP === 'None' ? '' : (spec.clusterIP ?? ''),
-    ports: isExternalName ? [] : servicePorts(service, slices, routes),
+    ports: isExternalName ? [] : servicePorts(service, portEndpoints(slices, { shares }), routes),
     affinitySeconds:
       spec.sessionAffinity === 'ClientIP' ? (spec.sessionAffinityConfig?.clientIP?.timeoutSeconds ?? 10_800) : 0,
     externalName: isExternalName ? (spec.externalName ?? '') : '',
@@ -151,22 +157,20 @@ function stackPart(service: Service, slices: readonly EndpointSlice[]): Pick<age
   return { stack: { ...selected, own } };
 }
 
-/** DNS still needs the addresses of a Service without ports, so they are listed under port 0. */
-const noPort: ServicePort = { port: 0 };
-
 function servicePorts(
   service: Service,
-  slices: readonly EndpointSlice[],
+  endpointsOf: ReturnType<typeof portEndpoints>,
   routes: readonly agentV1.NodeRoute[],
 ): agentV1.ServicePort[] {
   const { ports = [] } = service.spec;
+  const balancingOf = balancing(service, routes);
   return (ports.length === 0 ? [noPort] : ports).map((port) => ({
     name: port.name ?? '',
     protocol: port.protocol ?? 'TCP',
     port: port.port,
     nodePort: port.nodePort ?? 0,
-    endpoints: endpointsOf(port, slices),
-    ...balancing(service, port, routes),
+    ...endpointsOf(port),
+    ...balancingOf(port),
   }));
 }
 
@@ -176,63 +180,32 @@ function servicePorts(
  */
 function balancing(
   { spec, status }: Service,
-  { port, protocol = 'TCP' }: ServicePort,
   routes: readonly agentV1.NodeRoute[],
-): Pick<agentV1.ServicePort, 'balancerIps' | 'onNodes'> {
-  if (spec.type !== 'LoadBalancer' || spec.loadBalancerClass !== undefined) return { balancerIps: [] };
-  const listed = (status?.loadBalancer?.ingress ?? []).flatMap(({ ip = [], ports = [] }) =>
-    ports.some((each) => each.port === port && each.protocol === protocol && each.error === undefined) ? ip : [],
+): (port: ServicePort) => Pick<agentV1.ServicePort, 'balancerIps' | 'onNodes'> {
+  if (spec.type !== 'LoadBalancer' || spec.loadBalancerClass !== undefined) return () => ({ balancerIps: [] });
+  const served = Map.groupBy(
+    (status?.loadBalancer?.ingress ?? []).flatMap(({ ip, ports = [] }) =>
+      ip === undefined
+        ? []
+        : ports.filter(({ error }) => error === undefined).map(({ port, protocol }) => ({ ip, port, protocol })),
+    ),
+    ({ port }) => port,
   );
-  const [first, second] = listed;
-  if (first === undefined) return { balancerIps: [] };
   // One address may be from a pool, or be the requested one.
-  const isAlone = (): boolean =>
-    Boolean(spec.loadBalancerIP) || !routes.some(({ nodeIp, publicIp }) => first === nodeIp || first === publicIp);
-  if (second === undefined && isAlone()) return { balancerIps: listed, onNodes: first };
-  return {
-    // Only the status shows whether a name server may serve this port, as it may while public DNS is off.
-    balancerIps: spec.ports?.some((each) => each.port === dnsPort) ? listed : [],
-    onNodes: isPrivateRange(spec.loadBalancerIP ?? '') ? 'private' : 'all',
+  const alone = new Map<string, boolean>();
+  const isAlone = (ip: string): boolean => {
+    if (!alone.has(ip)) alone.set(ip, !routes.some(({ nodeIp, publicIp }) => ip === nodeIp || ip === publicIp));
+    return Boolean(spec.loadBalancerIP) || alone.get(ip) === true;
   };
-}
-
-/** A slice port belongs to the Service port with the same name. */
-function endpointsOf(port: ServicePort, slices: readonly EndpointSlice[]): agentV1.Endpoint[] {
-  // During an update, an endpoint may be in two slices. The slice with the later name wins.
-  const endpoints = new Map<string, agentV1.Endpoint>();
-  for (const slice of slices) {
-    const numbers =
-      port === noPort
-        ? [0]
-        : (slice.ports ?? []).filter(({ name }) => (name ?? '') === (port.name ?? '')).map((entry) => entry.port ?? 0);
-    const splits = endpointSplits(slice);
-    for (const number of numbers)
-      for (const endpoint of slice.endpoints ?? [])
-        for (const ip of endpoint.addresses)
-          endpoints.set(
-            `${ip}:${number}`,
-            networkEndpoint(endpoint, ip, number, splits.get(endpoint.targetRef?.name ?? '')),
-          );
-  }
-  return [...endpoints.values()].sort(endpointOrder.compare);
-}
-
-function networkEndpoint(endpoint: Endpoint, ip: string, port: number, split?: EndpointSplit): agentV1.Endpoint {
-  // An absent condition means ready, see discovery.k8s.io/v1 EndpointConditions.
-  const ready = endpoint.conditions?.ready ?? true;
-  return {
-    ip,
-    port,
-    ready,
-    serving: endpoint.conditions?.serving ?? ready,
-    terminating: endpoint.conditions?.terminating ?? false,
-    nodeName: endpoint.nodeName ?? '',
-    hostname: endpoint.hostname ?? '',
-    zone: endpoint.zone ?? '',
-    forZones: (endpoint.hints?.forZones ?? []).map(({ name }) => name),
-    forNodes: (endpoint.hints?.forNodes ?? []).map(({ name }) => name),
-    ...(split && { group: split.group }),
-    ...(split?.share !== undefined && { share: split.share }),
+  // Only the status shows whether a name server may serve this port, as it may while public DNS is off.
+  const usesDnsPort = spec.ports?.some((each) => each.port === dnsPort);
+  const onNodes = isPrivateRange(spec.loadBalancerIP ?? '') ? 'private' : 'all';
+  return ({ port, protocol = 'TCP' }) => {
+    const listed = (served.get(port) ?? []).filter((each) => each.protocol === protocol).map(({ ip }) => ip);
+    const [first, second] = listed;
+    if (first === undefined) return { balancerIps: [] };
+    if (second === undefined && isAlone(first)) return { balancerIps: listed, onNodes: first };
+    return { balancerIps: usesDnsPort ? listed : [], onNodes };
   };
 }
 

@@ -2,7 +2,6 @@ import {
   type Endpoint,
   type EndpointHints,
   type EndpointSlice,
-  type EndpointSlicePort,
   type Node,
   type Pod,
   resources,
@@ -10,7 +9,7 @@ import {
   type Stored,
   zoneLabel,
 } from '@berth/api';
-import { splitAnnotations, targetPort } from '@berth/api/rollout';
+import { splitAnnotations } from '@berth/api/rollout';
 import { behavesAsDocker, isOwnService, selectedStackService } from '@berth/api/stack';
 import type { AnyObject, Controller, ObjectKey, Plan, View } from '../controller.ts';
 import { keyOf, objectKey, splitKey } from '../object-key.ts';
@@ -24,6 +23,7 @@ import {
   canaryWatches,
   withoutIdleCanaries,
 } from './canary-endpoints.ts';
+import { podPorts } from './pod-ports.ts';
 import { hasSelector, podsBehind, servicesOfPod, servicesOnNode, servingTest } from './service-pods.ts';
 import {
   headlessLabel,
@@ -127,11 +127,12 @@ function groupsOf(
 ): readonly SliceGroup[] {
   const isServing = servingTest(withoutIdleCanaries(pods, canaries));
   const staysOpen = isPublishedByStack(service) && !pods.some(isServing);
+  const portsOf = podPorts(service);
   const found = pods.map((pod) => {
     const state = { serving: isServing(pod), isLastResort: staysOpen && runsAsInDocker(pod) };
     return {
       endpoint: withShare(endpointOf(pod, state, service, view), canaries.get(pod.metadata.name)),
-      ports: portsOf(pod, service),
+      ports: portsOf(pod),
     };
   });
   const groups = ['IPv4', 'IPv6'].flatMap((family) =>
@@ -141,8 +142,13 @@ function groupsOf(
     ),
   );
   return groups.length > 0
-    ? groups
+    ? groups.map(withPortNames)
     : [{ addressType: service.spec.ipFamilies?.[0] ?? 'IPv4', ports: [], endpoints: [] }];
+}
+
+/** Only a single port can lack its name, which is empty in a slice. */
+function withPortNames(group: SliceGroup): SliceGroup {
+  return group.ports.length === 1 ? { ...group, ports: [{ name: '', ...group.ports[0] }] } : group;
 }
 
 /** In Docker, a published port stays open while the health check fails. Host names have Services of their own. */
@@ -158,16 +164,6 @@ function runsAsInDocker(pod: Stored<Pod>): boolean {
 
 export function addressFamily(ip: string): 'IPv4' | 'IPv6' {
   return ip.includes(':') ? 'IPv6' : 'IPv4';
-}
-
-/** A named port that the pod does not have is left out for this pod. */
-function portsOf(pod: Stored<Pod>, service: Stored<Service>): readonly EndpointSlicePort[] {
-  return (service.spec.ports ?? []).flatMap((port) => {
-    const target = targetPort(pod, port, service);
-    if (target === undefined) return [];
-    const { name = '', protocol = 'TCP', appProtocol } = port;
-    return [{ name, port: target, protocol, ...(appProtocol === undefined ? {} : { appProtocol }) }];
-  });
 }
 
 function endpointOf(

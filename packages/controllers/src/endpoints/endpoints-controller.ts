@@ -9,11 +9,11 @@ import {
   type Stored,
   sameValue,
 } from '@berth/api';
-import { targetPort } from '@berth/api/rollout';
 import type { Controller, Plan, Write } from '../controller.ts';
 import { compareText, objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import { type CanaryEndpoints, canaryEndpoints, canaryWatches, withoutIdleCanaries } from './canary-endpoints.ts';
+import { podPorts } from './pod-ports.ts';
 import { hasSelector, podsBehind, servicesOfPod, servingTest } from './service-pods.ts';
 import { headlessLabel } from './slice-labels.ts';
 
@@ -88,46 +88,30 @@ function subsetsOf(
   pods: readonly Stored<Pod>[],
   canaries: CanaryEndpoints,
 ): readonly EndpointSubset[] {
+  const portsOf = podPorts(service);
   const byPorts = new Map<
-    string,
-    { ports: readonly EndpointPort[]; ready: EndpointAddress[]; notReady: EndpointAddress[] }
+    readonly EndpointPort[],
+    { id: string; ready: EndpointAddress[]; notReady: EndpointAddress[] }
   >();
   const isServing = servingTest(withoutIdleCanaries(pods, canaries));
   for (const pod of pods) {
-    const ports = portsOf(pod, service);
+    const ports = portsOf(pod);
     // It has none of the named target ports.
     if (ports.length === 0 && (service.spec.ports ?? []).length > 0) continue;
-    const id = JSON.stringify(ports);
-    const group = byPorts.get(id) ?? { ports, ready: [], notReady: [] };
+    const group = byPorts.get(ports) ?? { id: JSON.stringify(ports), ready: [], notReady: [] };
     const isServed = service.spec.publishNotReadyAddresses === true || isServing(pod);
     const isWithheld = canaries.get(pod.metadata.name)?.isWithheld === true;
     (isServed && !isWithheld ? group.ready : group.notReady).push(addressOf(pod, service));
-    byPorts.set(id, group);
+    byPorts.set(ports, group);
   }
   const byIp = (left: EndpointAddress, right: EndpointAddress): number => compareText(left.ip, right.ip);
   return [...byPorts]
-    .sort(([left], [right]) => compareText(left, right))
-    .map(([, { ports, ready, notReady }]) => ({
+    .sort(([, left], [, right]) => compareText(left.id, right.id))
+    .map(([ports, { ready, notReady }]) => ({
       ...(ready.length === 0 ? {} : { addresses: ready.sort(byIp) }),
       ...(notReady.length === 0 ? {} : { notReadyAddresses: notReady.sort(byIp) }),
       ...(ports.length === 0 ? {} : { ports }),
     }));
-}
-
-function portsOf(pod: Stored<Pod>, service: Stored<Service>): readonly EndpointPort[] {
-  return (service.spec.ports ?? []).flatMap((port) => {
-    const target = targetPort(pod, port, service);
-    if (target === undefined) return [];
-    const { name, protocol = 'TCP', appProtocol } = port;
-    return [
-      {
-        ...(name === undefined || name === '' ? {} : { name }),
-        port: target,
-        protocol,
-        ...(appProtocol === undefined ? {} : { appProtocol }),
-      },
-    ];
-  });
 }
 
 function addressOf(pod: Stored<Pod>, service: Stored<Service>): EndpointAddress {

@@ -6,7 +6,7 @@ import {
   resources,
   type Service,
   type Stored,
-  selecting,
+  selectingServices,
 } from '@berth/api';
 import type { AnyObject, Now, ObjectKey, View } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
@@ -98,7 +98,7 @@ export function servicesOfPod({ metadata }: AnyObject, view: View): readonly Obj
   const last = lastSelections.get(services);
   if (last?.metadata.labels === labels && last.metadata.namespace === namespace && last.version === version)
     return last.keys;
-  const keys = selecting(namespace, labels, (key) => services.by('selector', key))
+  const keys = selectingServices(namespace, labels, (key) => services.by('selector', key))
     .filter(hasSelector)
     .map(objectKey);
   if (version !== undefined && Object.isFrozen(labels)) lastSelections.set(services, { version, metadata, keys });

@@ -39,9 +39,13 @@ export function sliceWrites(
   template: SliceTemplate,
 ): readonly Write[] {
   const free = new Set(existing.filter((slice) => !isDeleting(slice)));
-  const matched = groups.map((group) => ({ group, slices: take(free, (slice) => fits(slice, group)) }));
+  const fitting = Map.groupBy(free, groupId);
+  const matched = groups.map((group) => ({
+    group,
+    slices: (fitting.get(groupId(group)) ?? []).filter((slice) => free.delete(slice)),
+  }));
   const writes = matched.flatMap(({ group, slices }) => {
-    const spare = [...free].find(({ addressType }) => addressType === group.addressType);
+    const spare = free.values().find(({ addressType }) => addressType === group.addressType);
     if (slices.length > 0 || spare === undefined) return groupWrites(group, slices, template);
     free.delete(spare);
     return groupWrites(group, [spare], template);
@@ -66,21 +70,24 @@ export function groupByPorts(
     .map(([, group]) => ({ addressType, ...group }));
 }
 
-function portsId(ports: readonly EndpointSlicePort[] | undefined): string {
-  return (ports ?? [])
-    .map(({ name = '', port = 0, protocol = 'TCP', appProtocol = '' }) => [name, port, protocol, appProtocol].join('/'))
-    .sort()
-    .join(' ');
+/** Many endpoints share one array. */
+const portsIds = new WeakMap<readonly EndpointSlicePort[], string>();
+
+function portsId(ports: readonly EndpointSlicePort[] = []): string {
+  const id =
+    portsIds.get(ports) ??
+    ports
+      .map(
+        ({ name = '', port = 0, protocol = 'TCP', appProtocol = '' }) => `${name}/${port}/${protocol}/${appProtocol}`,
+      )
+      .sort()
+      .join(' ');
+  portsIds.set(ports, id);
+  return id;
 }
 
-function fits({ addressType, ports }: Stored<EndpointSlice>, group: SliceGroup): boolean {
-  return addressType === group.addressType && portsId(ports) === portsId(group.ports);
-}
-
-function take<T>(from: Set<T>, isWanted: (item: T) => boolean): readonly T[] {
-  const taken = [...from].filter(isWanted);
-  for (const item of taken) from.delete(item);
-  return taken;
+function groupId({ addressType, ports }: Pick<EndpointSlice, 'addressType' | 'ports'>): string {
+  return `${addressType} ${portsId(ports)}`;
 }
 
 function groupWrites(
@@ -89,7 +96,8 @@ function groupWrites(
   template: SliceTemplate,
 ): readonly Write[] {
   const isStale = (slice: Stored<EndpointSlice>): boolean =>
-    !fits(slice, group) || !sameValue(ownMetadata(template, slice.endpoints ?? []), pickMetadata(slice.metadata));
+    groupId(slice) !== groupId(group) ||
+    !sameValue(ownMetadata(template, slice.endpoints ?? []), pickMetadata(slice.metadata));
   const { create, update, remove } = packSlices(group.endpoints, slices, isStale);
   return [
     ...create.map((endpoints): Write => {

@@ -178,7 +178,9 @@ function nextSteps(job: Stored<Job>, tally: JobTally, now: Now): Steps {
   if (backoffMs > 0) return { writes: [], waitMs: backoffMs };
   if (!isIndexed(job))
     return { writes: Array.from({ length: Math.min(missing, burst) }, () => creation(job, undefined, 0)) };
-  const free = freeIndexes(job, tally).map((index) => {
+  // Only an index that has failed can be delayed, so these include enough that are ready.
+  const candidates = freeIndexes(job, tally).take(Math.min(missing, burst) + tally.failuresOfIndex.size);
+  const free = [...candidates].map((index) => {
     const failures = tally.failuresOfIndex.get(index);
     const delayMs = hasBackoffPerIndex && failures !== undefined ? remainingBackoffMs(failures, now) : 0;
     return { index, count: failures?.count ?? 0, delayMs };
@@ -206,13 +208,13 @@ function wantedCount({ spec }: Job, { active, completedIndexes, failedIndexes, s
   return Math.min(parallelism, Math.max(0, spec.completions - done));
 }
 
-function freeIndexes(
+function* freeIndexes(
   { spec }: Job,
   { active, completedIndexes, failedIndexes, terminating }: JobTally,
-): readonly number[] {
+): Generator<number> {
   const holders = spec.podReplacementPolicy === 'Failed' ? [...active, ...terminating] : active;
   const taken = new Set([...holders.map(indexOf), ...completedIndexes, ...failedIndexes]);
-  return Array.from({ length: spec.completions ?? 0 }, (_, index) => index).filter((index) => !taken.has(index));
+  for (let index = 0; index < (spec.completions ?? 0); index += 1) if (!taken.has(index)) yield index;
 }
 
 function remainingBackoffMs({ count, lastMs }: Failures, now: Now): number {

@@ -1,7 +1,7 @@
 import { type Job, parseTime, type Stored, secondsToMs } from '@berth/api';
 import { findCondition } from '../conditions.ts';
 import type { Now } from '../controller.ts';
-import { parseIndexes } from './completion-indexes.ts';
+import { countIndexes } from './completion-indexes.ts';
 import { isIndexed } from './job-pods.ts';
 import type { JobTally } from './job-tally.ts';
 
@@ -68,9 +68,10 @@ function isAllDone(job: Job, { active, completedIndexes, failedIndexes, succeede
 
 function successReason(job: Job, { completedIndexes }: JobTally): string | undefined {
   for (const [at, { succeededCount, succeededIndexes }] of (job.spec.successPolicy?.rules ?? []).entries()) {
-    const meant = succeededIndexes === undefined ? completedIndexes : parseIndexes(succeededIndexes);
-    const done = [...meant].filter((index) => completedIndexes.has(index)).length;
-    if (done > 0 && done >= (succeededCount ?? meant.size)) return `Matched rules at index ${at}`;
+    const { size } = completedIndexes;
+    const { found, named } =
+      succeededIndexes === undefined ? { found: size, named: size } : countIndexes(succeededIndexes, completedIndexes);
+    if (found > 0 && found >= (succeededCount ?? named)) return `Matched rules at index ${at}`;
   }
   return undefined;
 }

@@ -24,7 +24,7 @@ import { whenChanged } from '../watch-filters.ts';
 import { balancerClaimsName, claimState } from './balancer-claims.ts';
 import { type BalancerProblem, balancerWarning } from './balancer-warnings.ts';
 import { balancerOf } from './balancers.ts';
-import { ingressAddresses, listedAddressesMax, type NodeAddresses, nodeAddresses } from './node-addresses.ts';
+import { addressesToList, ingressAddresses, type NodeAddresses, nodeAddresses } from './node-addresses.ts';
 import { allocatePoolAddresses, type PoolAllocation } from './pool-allocation.ts';
 import { poolCandidates } from './pool-candidates.ts';
 import { type ClaimedPorts, isBalanced, nodePortsOf, portClaims, portsError } from './port-claims.ts';
@@ -80,21 +80,21 @@ function targetOf(write: Write): string | undefined {
 function keysOfService(object: AnyObject): readonly ReconcileKey[] {
   const service = object as Stored<Service>;
   if (!usesNodePorts(service)) return [];
-  return listedCount(service) < listedAddressesMax ? [allBalancers] : [allBalancers, objectKey(service)];
+  return listedCount(service) < addressesToList(service) ? [allBalancers] : [allBalancers, objectKey(service)];
 }
 
 function balancerPlan(view: View, key: ReconcileKey, now: Now): Plan {
   if (key === allBalancers) return { writes: balancerWrites(view, now) };
   const service = view.of(resources.services).get(key);
-  if (service === undefined || listedCount(service) < listedAddressesMax) return { writes: [] };
-  const isCurrent = mayOmitNodes(view, service) === (listedCount(service) === listedAddressesMax);
+  if (service === undefined || listedCount(service) < addressesToList(service)) return { writes: [] };
+  const isCurrent = mayOmitNodes(view, service) === (listedCount(service) === addressesToList(service));
   return { writes: isCurrent ? [] : balancerWrites(view, now), requeueAfterMs: serverCheckMs };
 }
 
 /** A server of an earlier release opens the ports only on the nodes that the status lists. */
 function mayOmitNodes(view: View, service: Stored<Service>): boolean {
   const earlier = view.earlierServers?.('unlistedNodes') ?? [];
-  return earlier === 'unknown' ? listedCount(service) <= listedAddressesMax : earlier.length === 0;
+  return earlier === 'unknown' ? listedCount(service) <= addressesToList(service) : earlier.length === 0;
 }
 
 function listedCount(service: Stored<Service>): number {

@@ -20,7 +20,14 @@ import { compareText } from '../object-key.ts';
 import { dnsZone } from '../routes/inputs/route-inputs.ts';
 
 /** The most addresses in a status. The other nodes serve the Service too. */
-export const listedAddressesMax = 16;
+const listedAddressesMax = 16;
+/** Each address repeats all ports. Beyond this many in total, a status lists fewer addresses. */
+const listedPortsMax = 16_000;
+
+/** At least two, because a single address can mean that only its node serves. */
+export function addressesToList({ spec }: Service): number {
+  return Math.max(2, Math.min(listedAddressesMax, Math.floor(listedPortsMax / (spec.ports?.length ?? 1))));
+}
 
 interface ServingNode extends PublishedAddresses {
   readonly zone: string;
@@ -59,11 +66,12 @@ export function nodeAddresses(view: Pick<View, 'of'>): NodeAddresses {
 
 /** `localTo` holds the slices of a Service that is served only by nodes with one of its endpoints. */
 export function ingressAddresses(
-  { spec: { loadBalancerIP: requested = '', ports = [] }, status }: Service,
+  service: Service,
   { ofNameServers, serving }: NodeAddresses,
   localTo: readonly EndpointSlice[] | undefined,
   mayOmit: () => boolean,
 ): readonly string[] {
+  const { loadBalancerIP: requested = '', ports = [] } = service.spec;
   const names = localTo === undefined ? [...serving.keys()] : servingNodes(localTo);
   // Otherwise the Service would answer for the public zone while a name server restarts.
   const usesDnsPort = ports.some(({ port }) => port === publicDnsPort);
@@ -74,12 +82,13 @@ export function ingressAddresses(
   // A Service that asks for a private address must not become public while that node is down.
   const field = isPrivateRange(requested) ? 'internal' : 'ipv4';
   const byAddress = Map.groupBy(nodes, (node) => node[field]);
-  if (byAddress.size <= listedAddressesMax || !mayOmit()) return [...byAddress.keys()].sort(compareText);
-  return chosenAddresses(byAddress, new Set(status?.loadBalancer?.ingress?.map(({ ip }) => ip))).sort(compareText);
+  if (byAddress.size <= addressesToList(service) || !mayOmit()) return [...byAddress.keys()].sort(compareText);
+  const listed = new Set(service.status?.loadBalancer?.ingress?.map(({ ip }) => ip));
+  return rankedAddresses(byAddress, listed).slice(0, addressesToList(service)).sort(compareText);
 }
 
 /** In order of importance: public addresses, nodes without a drain, an even spread over zones, and no change. */
-function chosenAddresses(
+function rankedAddresses(
   byAddress: ReadonlyMap<string, readonly ServingNode[]>,
   listed: ReadonlySet<string | undefined>,
 ): string[] {
@@ -94,7 +103,6 @@ function chosenAddresses(
       return { address, tier, rank };
     })
     .sort((left, right) => left.tier - right.tier || left.rank - right.rank)
-    .slice(0, listedAddressesMax)
     .map(({ address }) => address);
 }
 

@@ -18,15 +18,15 @@ export function lostPort(
     const service = view.of(resources.services).get(key);
     return (service?.spec.ports ?? []).map((port) => ({ key, port, on: (pod: Pod) => targetPort(pod, port, service) }));
   });
-  const reached = targets.flatMap(({ on }) => on(fresh) ?? []);
-  const unreached = portsOf(fresh).filter(({ containerPort }) => !reached.includes(containerPort));
+  const reached = new Set(targets.flatMap(({ on }) => on(fresh) ?? []));
+  const unreached = portsOf(fresh).filter(({ containerPort }) => !reached.has(containerPort));
   const lost = targets.find(({ key, on }) => {
     if (on(fresh) !== undefined) return false;
     const served = old.find((pod) => on(pod) !== undefined && servicesOfPod(pod, view).includes(key));
     if (served === undefined) return false;
     if (unreached.some(({ containerPort }) => containerPort === on(served))) return true;
     const hasNewPort = unreached.some(({ name }) => !portsOf(served).some((each) => each.name === name));
-    return isCanary ? hasNewPort || reached.length === 0 : hasNewPort && reached.length === 0;
+    return isCanary ? hasNewPort || reached.size === 0 : hasNewPort && reached.size === 0;
   });
   return lost && `the Service ${lost.key} leads to the port ${lost.port.targetPort}, which the new pods lack`;
 }

@@ -12,7 +12,7 @@ import { type SetReplicas, setReport } from './set-progress.ts';
 import { type RevisionedSet, type SetPods, type SetTarget, setRollout, setTarget } from './set-rollout.ts';
 
 /** Writes of pods and claims in one plan; the rest follows in the next. */
-const burst = 500;
+export const burst = 500;
 
 /** What a StatefulSet and a DaemonSet do differently. */
 export interface SetKind<Set extends RevisionedSet> extends Pick<Controller, 'name' | 'watches'>, SetPods<Set> {

@@ -6,7 +6,7 @@ import { isDeleting } from '../ownership.ts';
 import { disconnection, wasReadyWhenDisconnected } from '../pod-disconnection.ts';
 import { isFinished, replacementDelayMs } from '../pod-state.ts';
 import { revisionOfPod } from '../revision-history.ts';
-import { type Replacement, setController } from '../rollout/set-controller.ts';
+import { burst, type Replacement, setController } from '../rollout/set-controller.ts';
 import { maxUnavailableOf, type SetTarget } from '../rollout/set-rollout.ts';
 import { positiveCounts } from '../status-write.ts';
 import { inDomain, replicasToUpdate, upgradeDomains, waitsForEarlierDomain } from '../upgrade-domains.ts';
@@ -124,7 +124,7 @@ function nextSteps(target: StatefulTarget): readonly Write[] {
       waitsForNode = true;
       continue;
     } else if (isStuckInOldRevision(target, replica)) steps.push(podDeletion(statefulSet, replica.pod));
-    if (isOrdered) return steps;
+    if (isOrdered || steps.length >= burst) return steps;
   }
   if (waitsForNode) return steps;
   const condemned = replicas.filter(({ ordinal }) => ordinal < first || ordinal >= end).toReversed();

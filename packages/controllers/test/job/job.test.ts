@@ -334,3 +334,12 @@ test('the pods of a deleted Job lose their finalizer, although a new Job has its
   loops.settle();
   expect(cluster.at('pods', keyOf(pod)).metadata.finalizers).toBeUndefined();
 });
+
+test('a Job with billions of indexes runs, and meets a success policy that names them all', () => {
+  const successPolicy = { rules: [{ succeededIndexes: '1-1999999999', succeededCount: 1 }] };
+  const world = job({ completionMode: 'Indexed', completions: 2_000_000_000, successPolicy });
+  end(world, world.pods()[0], 'Succeeded');
+  expect(conditionsOf(world)).toEqual([]);
+  end(world, world.pods()[0], 'Succeeded');
+  expect(conditionsOf(world)).toContain('Complete SuccessPolicy');
+});

@@ -6,7 +6,7 @@ import type { NetworkUpdate } from '../network/network-update.ts';
 import { perEntry } from '../network/per-entry.ts';
 import { ServiceIndex } from '../network/service-index.ts';
 import { concernsService } from '../network/service-reach.ts';
-import { usableEndpoints } from '../network/service-targets.ts';
+import { endpointsKey, usableEndpoints } from '../network/service-targets.ts';
 
 /** The DNS records of one name. */
 export interface ZoneEntry {
@@ -221,7 +221,17 @@ class ServiceNames {
     const { ports, publishNotReadyAddresses } = service;
     // Host names mark the governing Service of a StatefulSet, at which a database must find all its members.
     const listsMembers = ports.some(({ endpoints }) => endpoints.some(({ hostname }) => hostname !== ''));
+    const listed = new Map<string, readonly ServiceRecord[]>();
     for (const port of ports) {
+      const { targetPort } = port;
+      if (targetPort !== undefined) {
+        this.#addPort(
+          name,
+          port,
+          (listed.get(endpointsKey(port)) ?? []).map(({ target }) => ({ port: targetPort, target })),
+        );
+        continue;
+      }
       const endpoints = usableEndpoints(port.endpoints);
       const chosen = new Set(
         listsMembers
@@ -239,6 +249,7 @@ class ServiceNames {
       for (const endpoint of port.endpoints)
         if (endpoint.hostname !== '' && endpoint.serving && !endpoint.terminating && endpoint.group === undefined)
           this.#addEndpoint(name, endpoint);
+      listed.set(endpointsKey(port), records);
       this.#addPort(name, port, records);
     }
   }

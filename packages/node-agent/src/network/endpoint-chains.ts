@@ -97,14 +97,14 @@ function balancingRules(
   const endpoints = choice.preferred;
   const [port, ...otherPorts] = new Set(endpoints.map((endpoint) => endpoint.port));
   if (target.affinitySeconds > 0 || otherPorts.length > 0) return choosingRules(parts, target, choice);
-  const first = translation(target, `${endpoints[0]?.ip}:${port}`);
+  const first = translation(target, `${endpoints[0]?.ip}`, `:${port}`);
   if (endpoints.length === 1) return [first];
   const address = choice.parts === undefined ? parts.randomOf(endpoints.map(({ ip }) => ip)) : undefined;
   // While the list shrinks, a packet can meet the old rule and the new elements. The second rule takes it.
-  if (address !== undefined) return [translation(target, `${address} : ${port}`), first];
+  if (address !== undefined) return [translation(target, address, ` : ${port}`), first];
   const { keys, modulus } = randomKeys(choice);
   const choices = endpoints.map(({ ip }, index) => `${keys[index]} : ${ip}`).join(', ');
-  return [translation(target, `numgen random mod ${modulus} map { ${choices} }:${port}`)];
+  return [translation(target, `numgen random mod ${modulus} map { ${choices} }`, `:${port}`)];
 }
 
 /** Translates only the address, for all protocols. Empty without endpoints, and a single rule without `randomOf`. */
@@ -141,8 +141,8 @@ function randomKeys<E>({ parts, preferred }: EndpointChoice<E>): { keys: string[
 }
 
 /** nft requires the protocol match in the same rule as the port translation. */
-function translation({ protocol }: ServiceTarget, destination: string): string {
-  return `meta l4proto ${protocol} dnat ip to ${destination}`;
+function translation({ keepsPort, protocol }: ServiceTarget, address: string, portSuffix: string): string {
+  return `meta l4proto ${protocol} dnat ip to ${address}${keepsPort ? '' : portSuffix}`;
 }
 
 /**
@@ -160,7 +160,7 @@ function choosingRules(
   const ids = choice.preferred.map((endpoint) => {
     const id = hashOf(name, protocol, String(port), endpoint.ip, String(endpoint.port));
     const remember = `update @seen-${id} { ip saddr timeout ${affinitySeconds}s }`;
-    const translate = translation(target, `${endpoint.ip}:${endpoint.port}`);
+    const translate = translation(target, endpoint.ip, `:${endpoint.port}`);
     chains.set(`end-${id}`, { rules: isSticky ? [remember, translate] : [translate] });
     const declaration = `type ipv4_addr; flags dynamic,timeout; timeout ${affinitySeconds}s;`;
     if (isSticky) sets.set(`seen-${id}`, { kind: 'set', declaration });

@@ -118,6 +118,7 @@ function checkedService(received: agentV1.ServiceEntry, podCidr: Cidr) {
         ...port,
         port: portNumber(port.port),
         nodePort: portNumber(port.nodePort),
+        ...(port.targetPort !== undefined && { targetPort: portNumber(port.targetPort) }),
         balancerIps: port.balancerIps.map((ip) => formatIpv4(parseIpv4(ip))),
         endpoints: kept(port.endpoints, () => `endpoint of ${serviceName(service)}`, checkedEndpoint),
       }),

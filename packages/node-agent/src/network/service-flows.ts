@@ -3,7 +3,7 @@ import type { HostCommands } from '../host/host-commands.ts';
 import { dropFlows, flowKey, type StaleFlow } from './connection-tracking.ts';
 import { type Reach, reachableOrAll, splitEndpoints } from './endpoint-choice.ts';
 import { putEntry } from './network-update.ts';
-import { kernelProtocols, type ServiceTarget, targetsOf, usableEndpoints } from './service-targets.ts';
+import { endpointsKey, kernelProtocols, type ServiceTarget, targetsOf, usableEndpoints } from './service-targets.ts';
 import { dropUntranslatedFlows, servedUdpPorts, type UdpPort } from './untranslated-flows.ts';
 
 /**
@@ -16,26 +16,45 @@ export function staleFlows(
   after: readonly agentV1.ServiceEntry[],
   withEndpointAt: (ip: string) => readonly agentV1.ServiceEntry[] = () => [],
 ): readonly StaleFlow[] {
-  const flows = before
-    .flatMap((service) => targetsOf(service))
-    .flatMap(({ protocol, endpoints }) => endpoints.map(({ ip, port }) => ({ protocol, ip, port })));
-  const candidates = withoutUsed(flows, after);
-  return withoutUsed(candidates, [...new Set(candidates.flatMap(({ ip }) => withEndpointAt(ip)))]);
+  const [candidates, isUsed] = [[] as StaleFlow[], usedFlows(after)];
+  for (const { endpoints, keepsPort, port: own, protocol } of before.flatMap((service) => targetsOf(service)))
+    for (const { ip, port } of endpoints) {
+      const flow = { protocol, ip, port: keepsPort ? own : port };
+      if (!isUsed(flow)) candidates.push(flow);
+    }
+  const ips = [...new Set(candidates.map(({ ip }) => ip))];
+  const isUsedElsewhere = usedFlows([...new Set(ips.flatMap((ip) => withEndpointAt(ip)))]);
+  return candidates.filter((flow) => !isUsedElsewhere(flow));
 }
 
-function withoutUsed(flows: readonly StaleFlow[], services: readonly agentV1.ServiceEntry[]): readonly StaleFlow[] {
-  if (flows.length === 0) return flows;
-  const used = new Set(services.flatMap(usedFlows));
-  return flows.filter((flow) => !used.has(flowKey(flow)));
+/** Returns the test for whether one of the Services uses a flow's endpoint. It reads them at its first call. */
+function usedFlows(services: readonly agentV1.ServiceEntry[]): (flow: StaleFlow) => boolean {
+  let byAddress: ReadonlyMap<string, readonly EndpointUse[]> | undefined;
+  return ({ ip, port, protocol }) => {
+    byAddress ??= Map.groupBy(services.flatMap(endpointUses), (use) => use.ip);
+    return byAddress.get(ip)?.some((use) => use.protocol === protocol && use.ports.has(port)) === true;
+  };
 }
 
-function usedFlows({ clusterIp, ports }: agentV1.ServiceEntry): readonly string[] {
-  return ports.flatMap(({ endpoints, protocol: name }) => {
+interface EndpointUse extends Pick<StaleFlow, 'ip' | 'protocol'> {
+  readonly ports: Set<number>;
+}
+
+function endpointUses({ clusterIp, ports }: agentV1.ServiceEntry): readonly EndpointUse[] {
+  const [listed, shared] = [new Map<string, EndpointUse>(), [] as EndpointUse[]];
+  for (const [first, ...sharing] of Map.groupBy(ports, endpointsKey).values()) {
+    const { endpoints, protocol: name } = first as agentV1.ServicePort;
     const protocol = kernelProtocols.get(name);
-    if (protocol === undefined || (protocol === 'udp' && clusterIp === '')) return [];
-    const used = protocol === 'udp' ? splitEndpoints(usableEndpoints(endpoints)).preferred : endpoints;
-    return used.map(({ ip, port }) => flowKey({ protocol, ip, port }));
-  });
+    if (protocol === undefined || (protocol === 'udp' && clusterIp === '')) continue;
+    const targets = new Set(sharing.flatMap(({ targetPort }) => targetPort ?? []));
+    for (const { ip, port } of protocol === 'udp' ? splitEndpoints(usableEndpoints(endpoints)).preferred : endpoints) {
+      const use = listed.get(protocol + ip) ?? { protocol, ip, ports: new Set<number>() };
+      listed.set(protocol + ip, use);
+      use.ports.add(port);
+      if (targets.size > 0) shared.push({ protocol, ip, ports: targets });
+    }
+  }
+  return [...listed.values(), ...shared];
 }
 
 /**
@@ -46,7 +65,12 @@ function avoidedFlows(target: ServiceTarget, reach: Reach): readonly StaleFlow[]
   const [{ endpoints, protocol }, reachable] = [target, reachableOrAll(target, reach)];
   if (reachable.length === endpoints.length || protocol === 'sctp') return [];
   const avoided = [...new Set(endpoints).difference(new Set(reachable))];
-  return avoided.map(({ ip, port }) => ({ protocol, ip, port, ...(protocol === 'tcp' && { state: 'SYN_SENT' }) }));
+  return avoided.map(({ ip, port }) => ({
+    protocol,
+    ip,
+    port: target.keepsPort ? target.port : port,
+    ...(protocol === 'tcp' && { state: 'SYN_SENT' }),
+  }));
 }
 
 /** What a Service's rules do apart from using its endpoints. */
@@ -70,9 +94,10 @@ export class ServiceFlows {
 
   /** Call when the kernel has the rules of these Services. */
   applied(targets: ReadonlyMap<string, readonly ServiceTarget[]>, stale: readonly StaleFlow[], reach: Reach): void {
+    // An endpoint may return before a failed cleanup is repeated.
+    const isUsed = usedFlows([...targets.values()].flatMap((own) => own[0]?.service ?? []));
+    for (const [key, flow] of this.#stale) if (flow.state === undefined && isUsed(flow)) this.#stale.delete(key);
     for (const [key, own] of targets) {
-      // An endpoint may return before a failed cleanup is repeated.
-      if (this.#stale.size > 0 && own[0]) for (const flow of usedFlows(own[0].service)) this.#stale.delete(flow);
       const avoided = own.flatMap((target) => avoidedFlows(target, reach));
       this.#pending.set(key, { avoided, udpPorts: servedUdpPorts(own) });
     }

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type Cidr, cidrContains, parseCidr, parseIpv4 } from '@berth/api';
+import { type Cidr, cidrContains, deepEqual, parseCidr, parseIpv4 } from '@berth/api';
 import { type agentV1, entryKey, withBalancerIps } from '@berth/wire';
 import { addressOwners, type OwnedAddresses, type OwnersInput, type PortPredicate } from './address-owners.ts';
 import { addTargetChains, type TargetChains } from './endpoint-chains.ts';
@@ -104,7 +104,7 @@ export class ServiceRules {
     }
     for (const key of this.#stale) {
       const claim = claimOf(this.#entry(key), host);
-      this.#areOwnersStale ||= !isDeepStrictEqual(claim, this.#claims.get(key));
+      this.#areOwnersStale ||= !deepEqual(claim, this.#claims.get(key));
       putEntry(this.#claims, key, claim);
     }
   }
@@ -116,7 +116,9 @@ export class ServiceRules {
     const { conflicts, owned } = addressOwners(targets, { ...this.#host, services, isTaken });
     const before = this.#owned;
     this.#owned = Map.groupBy(owned, ({ target }) => target.name);
-    for (const [key, own] of this.#owned) if (!isDeepStrictEqual(own, before.get(key))) this.#stale.add(key);
+    for (const [key, own] of this.#owned)
+      if (!this.#stale.has(key) && !deepEqual(own.map(withoutTarget), before.get(key)?.map(withoutTarget)))
+        this.#stale.add(key);
     this.#hasRouter = owned.some(({ routerIps }) => routerIps.length > 0);
     this.#areOwnersStale = false;
     return conflicts;
@@ -138,7 +140,7 @@ export class ServiceRules {
       forwardings.set(key, forwarding);
       if (known !== undefined) before.push(known);
       after.push(part);
-      unused.push(...(known?.lists.slice(part.lists.length) ?? []));
+      for (const list of known?.lists.slice(part.lists.length) ?? []) unused.push(list);
       putEntry(this.#parts, key, own.length + part.elements.length > 0 ? part : undefined);
     }
     this.#stale.clear();
@@ -184,14 +186,14 @@ export class ServiceRules {
       return randomAddress(list);
     };
     const podBlocks = this.#host.podCidrs.map(parseCidr);
-    const elements = targets.flatMap((target, at) => [
-      ...addressElements(
-        target,
-        addTargetChains({ sets, chains, randomOf }, target, reach),
-        this.#owned.get(key)?.[at],
-      ),
-      ...endpointElements(target, podBlocks),
-    ]);
+    const shared = new Map<ServiceTarget['endpoints'], TargetChains | undefined>();
+    const elements = targets.flatMap((target, at) => {
+      const owned = this.#owned.get(key)?.[at];
+      if (shared.has(target.endpoints)) return addressElements(target, shared.get(target.endpoints), owned);
+      const own = addTargetChains({ sets, chains, randomOf }, target, reach);
+      if (target.keepsPort) shared.set(target.endpoints, own);
+      return [...addressElements(target, own, owned), ...endpointElements(target, podBlocks)];
+    });
     if (forwarding?.forwarded.length) {
       const value = `goto ${addForwardingChain({ sets, chains, randomOf }, key, forwarding)}`;
       elements.push(...forwarding.forwarded.map((ip) => ({ set: 'replicas', key: ip, value, rank: key })));
@@ -208,6 +210,8 @@ export class ServiceRules {
   }
 }
 
+/** Each target refers to its whole Service, whose changes make it stale anyway. */
+const withoutTarget = (owned: OwnedAddresses): object => ({ ...owned, target: undefined });
 const idOf = ({ set, key }: SharedElement): string => `${set} ${key}`;
 const higher = (left: SharedElement, right: SharedElement): SharedElement => (left.rank > right.rank ? left : right);
 

@@ -40,6 +40,8 @@ export interface ServiceTarget {
   /** The client CIDRs that the load balancer admits. Empty means all. */
   readonly sourceRanges: readonly string[];
   readonly endpoints: readonly TargetEndpoint[];
+  /** Only the address is translated. Such targets share one `endpoints` array, whose port numbers do not apply. */
+  readonly keepsPort?: true;
   readonly publishNotReadyAddresses: boolean;
   readonly affinitySeconds: number;
   readonly internalLocal: boolean;
@@ -65,44 +67,56 @@ export function targetsOf(
   if (service.clusterIp === '') return [];
   const local = new Set(localNodes.map(({ nodeName }) => nodeName));
   const localIps = new Set(localNodes.map(({ nodeIp }) => nodeIp));
+  const addresses = [service.clusterIp, ...service.externalIps];
+  const name = `${service.namespace}/${service.name}`;
+  const listed = new Map<string, readonly TargetEndpoint[]>();
+  const endpointsOf = (port: agentV1.ServicePort): Pick<ServiceTarget, 'endpoints' | 'keepsPort'> => {
+    const [key, { targetPort }] = [endpointsKey(port), port];
+    if (targetPort === undefined)
+      listed.set(
+        key,
+        usableEndpoints(port.endpoints).map((each) => targetEndpoint(each, local)),
+      );
+    const endpoints = listed.get(key) ?? [];
+    if (targetPort === undefined) return { endpoints };
+    if (targetPort === port.port && port.nodePort === 0) return { endpoints, keepsPort: true };
+    return { endpoints: endpoints.map((each) => ({ ...each, port: targetPort })) };
+  };
   return service.ports.flatMap((port): ServiceTarget | [] => {
     const protocol = kernelProtocols.get(port.protocol);
     if (protocol === undefined) return [];
     return {
       service,
-      name: `${service.namespace}/${service.name}`,
+      name,
       createdAtMs: service.createdAtMs ?? 0,
       protocol,
       port: port.port,
       nodePort: port.nodePort,
       clusterIp: service.clusterIp,
-      addresses: [service.clusterIp, ...service.externalIps],
+      addresses,
       // Translate only this host's addresses. On another host, a local process may own the port.
       balancerIps: port.balancerIps.filter((ip) => localIps.has(ip)),
       poolIps: port.balancerIps.filter((ip) => poolAddresses.has(ip)),
       sourceRanges: service.sourceRanges,
-      endpoints: usableEndpoints(port.endpoints).map((endpoint) => {
-        const { forNodes, forZones, ip, nodeName, port: number, serving, zone } = endpoint;
-        const split = endpoint.group !== undefined && { group: endpoint.group, share: endpoint.share };
-        return {
-          ip,
-          port: number,
-          nodeName,
-          isLocal: local.has(nodeName),
-          forNodes,
-          forZones,
-          serving,
-          zone,
-          ...split,
-        };
-      }),
       publishNotReadyAddresses: service.publishNotReadyAddresses,
       affinitySeconds: service.affinitySeconds,
       internalLocal: service.internalTrafficPolicy === 'Local',
       externalLocal: service.externalTrafficPolicy === 'Local',
       localNodes,
+      ...endpointsOf(port),
     };
   });
+}
+
+/** The same for a port that lists endpoints, and for the later ports that share them. */
+export function endpointsKey({ port, protocol, endpointsOf = port }: agentV1.ServicePort): string {
+  return `${protocol} ${endpointsOf}`;
+}
+
+function targetEndpoint(endpoint: agentV1.Endpoint, localNodes: ReadonlySet<string>): TargetEndpoint {
+  const { forNodes, forZones, ip, nodeName, port, serving, zone } = endpoint;
+  const split = endpoint.group !== undefined && { group: endpoint.group, share: endpoint.share };
+  return { ip, port, nodeName, isLocal: localNodes.has(nodeName), forNodes, forZones, serving, zone, ...split };
 }
 
 /**

@@ -86,10 +86,10 @@ function withOpenPorts(
   if (before === service || service.clusterIp === '' || before.clusterIp !== service.clusterIp) return service;
   // A new restriction must apply at once.
   if (String(before.sourceRanges) !== String(service.sourceRanges)) return service;
-  const earlier = withBalancerIps(before, [node], routes).ports;
+  const earlier = Map.groupBy(withBalancerIps(before, [node], routes).ports, ({ port }) => port);
   const here = withBalancerIps(service, [node], routes).ports;
   const ports = here.map((port) => {
-    const was = earlier.find((each) => each.port === port.port && each.protocol === port.protocol);
+    const was = earlier.get(port.port)?.find((each) => each.protocol === port.protocol);
     return was === undefined ? port : keptOpen(service, was, port, node);
   });
   if (ports.every((port, at) => port === here[at])) return service;

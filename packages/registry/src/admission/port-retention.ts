@@ -22,9 +22,12 @@ export const portRetention: AdmissionStep = {
     const workloads = (await protectedWorkloads(reader, namespace)).filter((each) =>
       [old, service].some((form) => form.spec && selectsWorkload(form, each)),
     );
+    const byNumber = Map.groupBy(old.spec.ports ?? [], ({ port }) => port);
+    const byName = Map.groupBy(old.spec.ports ?? [], ({ name = '' }) => name);
     const targets = ports.map(({ name = '', port, protocol, targetPort: wanted }) => {
-      const alike = old.spec.ports?.filter((each) => each.protocol === protocol) ?? [];
-      const was = alike.find((each) => each.port === port) ?? alike.find((each) => (each.name ?? '') === name);
+      const was = [...(byNumber.get(port) ?? []), ...(byName.get(name) ?? [])].find(
+        (each) => each.protocol === protocol,
+      );
       if (was === undefined) return [];
       return [
         ...workloads.map(({ spec }) => ({
@@ -34,9 +37,8 @@ export const portRetention: AdmissionStep = {
         ...earlierTargets(old.metadata).filter((each) => each.name === (was.name ?? '')),
       ].flatMap((each) => (each.targetPort === wanted ? [] : { ...each, name }));
     });
-    const kept = targets.flatMap((own) =>
-      own.slice(0, earlierTargetsMax / targets.filter(({ length }) => length).length),
-    );
+    const changedCount = targets.filter(({ length }) => length > 0).length;
+    const kept = targets.flatMap((own) => own.slice(0, earlierTargetsMax / changedCount));
     const { [earlierTargetsAnnotation]: recorded, ...annotations } = draft.metadata.annotations ?? {};
     if (kept.length === 0 && recorded === undefined) return;
     draft.metadata = {

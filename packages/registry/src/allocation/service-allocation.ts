@@ -78,11 +78,23 @@ async function allocatePorts(
     return port;
   };
   const ports = [...(spec.ports ?? [])];
+  const positions = Map.groupBy(ports.keys(), (at) => ports[at]?.port);
+  // The same port number in another protocol, such as 53/UDP beside 53/TCP, gets the same node port.
+  const shared = new Set(ports.map(({ nodePort, protocol }) => `${protocol} ${nodePort}`));
+  const sharedNodePort = ({ port, protocol }: ServicePort): number | undefined => {
+    const nodePort = positions
+      .get(port)
+      ?.map((at) => ports[at]?.nodePort)
+      .find((each) => each !== undefined);
+    if (nodePort === undefined || shared.has(`${protocol} ${nodePort}`)) return undefined;
+    shared.add(`${protocol} ${nodePort}`);
+    return nodePort;
+  };
   for (const [index, port] of ports.entries()) {
     if (spec.type === 'ExternalName' || (port.nodePort === undefined && !getsNodePorts(spec))) continue;
     ports[index] = {
       ...port,
-      nodePort: await take(port.nodePort ?? sharedNodePort(port, ports), `spec.ports[${index}].nodePort`),
+      nodePort: await take(port.nodePort ?? sharedNodePort(port), `spec.ports[${index}].nodePort`),
     };
   }
   const allocated = spec.ports === undefined ? spec : { ...spec, ports };
@@ -91,12 +103,6 @@ async function allocatePorts(
   if (requested !== undefined && ports.some(({ nodePort }) => nodePort === requested))
     errors.invalid(field, requested, 'provided port is already allocated');
   return { ...allocated, healthCheckNodePort: await take(requested, field) };
-}
-
-/** The same port number in another protocol, such as 53/UDP beside 53/TCP, gets the same node port. */
-function sharedNodePort({ port, protocol }: ServicePort, ports: readonly ServicePort[]): number | undefined {
-  const nodePort = ports.find((other) => other.port === port && other.nodePort !== undefined)?.nodePort;
-  return ports.some((other) => other.nodePort === nodePort && other.protocol === protocol) ? undefined : nodePort;
 }
 
 /** `clusterIP` and `clusterIPs[0]` are the same address; clients may send either. */

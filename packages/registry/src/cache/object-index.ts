@@ -16,7 +16,7 @@ import {
   resources,
   type Service,
   type Stored,
-  selectorKeys,
+  serviceSelectorKeys,
 } from '@berth/api';
 import type { NodeMaintenance } from '@berth/api/maintenance';
 import { addressRecordOf } from '@berth/api/stack';
@@ -27,7 +27,7 @@ import { OrderedObjects } from './ordered-objects.ts';
 /**
  * Indexes besides namespace, owner and label. `node`: pods, local volumes and maintenances by node name. `claim`: pods by the claims that they use, as
  * `NAMESPACE/NAME`. `pod`: PodCertificateRequests by pod UID. `dependent`: pods that depend on workloads, by their
- * `dependentKeys`. `selector`: Services by their `selectorKeys`. `subject`: role bindings by subject, as `NAMESPACE/SUBJECT` for namespaced ones.
+ * `dependentKeys`. `selector`: Services by their `serviceSelectorKeys`. `subject`: role bindings by subject, as `NAMESPACE/SUBJECT` for namespaced ones.
  * `time`: Events by the second of their last occurrence, and finished pods by the minute of their creation, in milliseconds.
  * `address`: nodes by their pod CIDR, and EndpointSlices by the addresses that they record for a stack's service.
  */
@@ -70,7 +70,7 @@ export const fieldIndexes: Readonly<Record<IndexName, FieldIndex>> = {
   },
   selector: {
     [resources.services.resource]: (service) =>
-      selectorKeys(service.metadata.namespace ?? '', (service as Service).spec.selector),
+      serviceSelectorKeys(service.metadata.namespace ?? '', service as Service),
   },
   subject: {
     [resources.clusterRoleBindings.resource]: (binding) => keysOfSubjects((binding as ClusterRoleBinding).subjects),

@@ -37,7 +37,7 @@ import { changedDraft } from './changed-draft.ts';
 import { DynamicAdmissionRun } from './dynamic-admission-run.ts';
 import { type Decision, guardedWrite, putDecision, putDecisionInSteps } from './guarded-write.ts';
 import { isUnchanged, updateManagedFields } from './managed-fields.ts';
-import { rejectOversizedEarly } from './object-size.ts';
+import { rejectOversizedEarly, withObjectSize } from './object-size.ts';
 import { keepStateAnnotations } from './state-annotations.ts';
 import { groupResource, type WriteDependencies } from './write-dependencies.ts';
 
@@ -64,14 +64,14 @@ export function changeObject<T extends ApiObject>(
   dependencies: WriteDependencies,
   change: ObjectChange<T>,
 ): Promise<Outcome<T>> {
-  const { name, part, context } = change;
+  const { name, part } = change;
   const kind = storage(change.kind);
   const dynamic = dynamicAdmissionOf(dependencies, change);
   return guardedWrite(dependencies, {
     kind,
     name,
     startFrom: 'stored',
-    context,
+    context: change.context,
     async decide(kv, additionalOps) {
       if (kv === undefined) throw notFound(groupResource(change.kind), name.name);
       // A custom resource may have been stored in an earlier version; the draft is in the current storage version.
@@ -79,9 +79,14 @@ export function changeObject<T extends ApiObject>(
       const converted = change.kind === kind ? before : decodeStored<T>(await convertOne(change.kind, kv));
       const value = change.make(converted);
       if (value === undefined) return { kind: 'keep' };
-      const bytes = Math.max(kv.value.length, context.sentBytes ?? 0);
-      await dependencies.steps.next(bytes);
       const isStatus = part === 'status' || part === 'status-and-labels';
+      const context = withObjectSize(
+        change.context,
+        isStatus ? (value as StoredObject | null)?.['status'] : value,
+        kv.value.length,
+      );
+      const bytes = context.sentBytes;
+      await dependencies.steps.next(bytes);
       const draft = await changedDraft(change, value, converted);
       rejectOversizedEarly(draft, bytes);
       await dependencies.steps.next(bytes);
@@ -219,10 +224,11 @@ async function changeStatus(
   if (part !== 'status') draft.metadata.managedFields = sent.metadata.managedFields ?? [];
   updateManagedFields(dependencies, kind, draft, before, context, 'status');
   if (isUnchanged(draft, decodeStored(stored))) return { kind: 'keep' };
+  await dependencies.steps.next(context.sentBytes);
   rejectIfInvalid(kind, draft, validateStatusUpdate(kind, draft, before, writerOf(context)));
   await dynamic.validate(draft, stored);
   await admission.admit(draft, request);
-  return putDecision(kind, draft);
+  return await putDecisionInSteps(dependencies, kind, draft, context);
 }
 
 function keepLabels({ metadata }: ObjectDraft, { metadata: { labels } }: StoredObject): void {

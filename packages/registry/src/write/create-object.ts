@@ -30,7 +30,7 @@ import { createSibling, mayHaveSiblings } from './create-sibling.ts';
 import { DynamicAdmissionRun } from './dynamic-admission-run.ts';
 import { guardedWrite, putDecisionInSteps } from './guarded-write.ts';
 import { updateManagedFields } from './managed-fields.ts';
-import { rejectOversizedEarly } from './object-size.ts';
+import { rejectOversizedEarly, withObjectSize } from './object-size.ts';
 import { groupResource, type WriteDependencies } from './write-dependencies.ts';
 
 /** The number of names that are tried for `generateName`. */
@@ -46,8 +46,9 @@ export interface Creation<T extends ApiObject = ApiObject> {
 
 export async function createObject<T extends ApiObject>(
   dependencies: WriteDependencies,
-  creation: Creation<T>,
+  requested: Creation<T>,
 ): Promise<Written<T>> {
+  const creation = { ...requested, context: withObjectSize(requested.context, requested.value) };
   const { siblings } = creation.context;
   if (siblings === undefined || !mayHaveSiblings(dependencies, creation))
     return await createAlone(dependencies, creation);

@@ -68,6 +68,7 @@ export async function createSibling<T extends ApiObject>(
           additionalOps,
         } as const;
         const draft = { ...first, metadata: { ...metadata, ...identity } } as ObjectDraft;
+        await dependencies.steps.next(context.sentBytes);
         await admission.permit(request);
         await admission.admit(draft, request, { isSibling: true });
         return putDecision(kind, draft);

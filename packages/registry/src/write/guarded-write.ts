@@ -3,6 +3,7 @@ import {
   type ApiObject,
   encodeOrdered,
   frozenEncoding,
+  frozenObject,
   type Kind,
   objectModified,
   orderedObject,
@@ -249,7 +250,7 @@ export function putDecision(kind: Kind, draft: ApiObject): Decision {
   return { kind: 'put', ...frozenEncoding(kind, draft) };
 }
 
-/** Like `putDecision`, for a client's object that may be large: yields before each half of the work. */
+/** Like `putDecision`, for an object that may be large: yields before each part of the work. */
 export async function putDecisionInSteps(
   { steps }: Pick<WriteDependencies, 'steps'>,
   kind: Kind,
@@ -259,9 +260,11 @@ export async function putDecisionInSteps(
   if ((sentBytes ?? 0) <= largeBytes) return putDecision(kind, draft);
   await steps.next(sentBytes);
   rejectOversized(draft, sentBytes);
-  const ordered = orderedObject(kind, draft);
   await steps.next(sentBytes);
-  return { kind: 'put', value: encodeOrdered(ordered) };
+  const object = frozenObject(kind, draft);
+  const ordered = object ?? orderedObject(kind, draft);
+  await steps.next(sentBytes);
+  return { kind: 'put', value: encodeOrdered(ordered), ...(object && { object }) };
 }
 
 /** A writer that holds the lock for longer, e.g. because of a slow webhook, no longer blocks the others. */

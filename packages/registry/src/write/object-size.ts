@@ -1,5 +1,6 @@
 import { requestEntityTooLarge } from '@berth/api';
 import { requestLimits } from '@berth/store';
+import type { WriteContext } from '../contract/registry.ts';
 import { largeBytes } from './large-object-scheduler.ts';
 
 /**
@@ -16,6 +17,15 @@ export function rejectOversized(object: object, sentBytes: number | undefined): 
  */
 export function rejectOversizedEarly(object: object, sentBytes: number | undefined): void {
   rejectAbove(2 * requestLimits.txnBytes, object, sentBytes);
+}
+
+/**
+ * A write yields by the size of its request. This gives the context that size also for a small patch of a large stored
+ * object, and for a controller's large `value`.
+ */
+export function withObjectSize(context: WriteContext, value: unknown, storedBytes = 0): WriteContext {
+  const bytes = Math.max(storedBytes, context.sentBytes ?? largeBytes - textLeft(value, largeBytes));
+  return bytes > largeBytes ? { ...context, sentBytes: bytes } : context;
 }
 
 function rejectAbove(bytesMax: number, object: object, sentBytes: number | undefined): void {
@@ -35,7 +45,8 @@ function textLeft(value: unknown, bytes: number): number {
     }
     return left;
   }
-  for (const [key, field] of Object.entries(value)) {
+  for (const key in value) {
+    const field = (value as Readonly<Record<string, unknown>>)[key];
     if (field === undefined) continue;
     left = textLeft(field, left - key.length - 4);
     if (left < 0) return left;

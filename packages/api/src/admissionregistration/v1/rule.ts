@@ -72,21 +72,21 @@ function checkRule(rule: RuleWithOperations, errors: FieldErrorList): void {
 }
 
 function checkResources(resources: readonly string[], errors: FieldErrorList): void {
-  const whole = resources.filter((resource) => !resource.includes('/'));
-  const allBelow = resources.includes('*/*');
+  const all = new Set(resources);
+  const allBelow = all.has('*/*');
   for (const [index, resource] of resources.entries()) {
     const [name = '', part] = resource.split('/');
     const place = `resources[${index}]`;
     if (resource === '') errors.required(place);
     else if (allBelow && resource !== '*/*')
       errors.invalid('resources', resources, "if '*/*' is present, must not specify other resources");
-    else if (part === undefined && name !== '*' && whole.includes('*'))
+    else if (part === undefined && name !== '*' && all.has('*'))
       errors.invalid(
         'resources',
         resources,
         "if '*' is present, must not specify other resources without subresources",
       );
-    else if (part !== undefined && part !== '*' && resources.includes(`${name}/*`))
+    else if (part !== undefined && part !== '*' && all.has(`${name}/*`))
       errors.invalid(place, resource, `if '${name}/*' is present, must not specify ${resource}`);
   }
 }

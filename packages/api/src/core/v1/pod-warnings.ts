@@ -1,5 +1,6 @@
 import type { ApiObject } from '../../kind/api-object.ts';
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
+import { repeatedIndexes } from '../../schema/field-validation.ts';
 import type { WarningList } from '../../schema/field-warnings.ts';
 import { checkDnsLabel, checkLabelValue } from '../../text/name-format.ts';
 import type { Container, ContainerPort } from './container.ts';
@@ -163,5 +164,5 @@ export function warnOfResources({ limits = {}, requests = {} }: ResourceRequirem
 
 /** Returns the values that repeat an earlier value, with their indexes. */
 function repeated(values: readonly string[]): readonly (readonly [index: number, value: string])[] {
-  return [...values.entries()].filter(([index, value]) => values.indexOf(value) < index);
+  return repeatedIndexes(values).map((index) => [index, values[index] as string]);
 }

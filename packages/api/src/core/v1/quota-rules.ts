@@ -70,17 +70,18 @@ export function checkQuotaAmounts(
 /** Rejects a quota that would not limit what it appears to limit. */
 export function checkQuotaSpec(spec: ResourceQuotaSpec, errors: FieldErrorList): void {
   const { hard = {}, scopeSelector: { matchExpressions = [] } = {}, scopes = [] } = spec;
-  const names = Object.keys(hard);
+  const names = Object.keys(hard).filter((name) => standardNames.has(name));
   checkQuotaAmounts('hard', hard, errors);
-  const checkScope = (field: string, scope: string, beside: readonly string[], whole = field): void => {
+  const checkScope = (field: string, scope: string, beside: ReadonlySet<string | undefined>, whole = field): void => {
     const rule = scopeRules.get(scope);
-    const unfit = names.find((name) => standardNames.has(name) && rule?.names.includes(name) === false);
+    const unfit = names.find((name) => rule?.names.includes(name) === false);
     if (rule === undefined) errors.unsupported(field, scope, [...scopeRules.keys()]);
     else if (unfit !== undefined) errors.invalid(whole, scope, `unsupported scope applied to resource ${unfit}`);
-    else if (beside.some((other) => other === rule.opposite)) errors.invalid(whole, scope, 'conflicting scopes');
+    else if (beside.has(rule.opposite)) errors.invalid(whole, scope, 'conflicting scopes');
   };
-  for (const [index, scope] of scopes.entries()) checkScope(`scopes[${index}]`, scope, scopes);
-  const selected = matchExpressions.map(({ scopeName }) => scopeName);
+  const listed = new Set(scopes);
+  for (const [index, scope] of scopes.entries()) checkScope(`scopes[${index}]`, scope, listed);
+  const selected = new Set(matchExpressions.map(({ scopeName }) => scopeName));
   for (const [index, condition] of matchExpressions.entries())
     errors.within(`scopeSelector.matchExpressions[${index}]`, () => {
       checkScope('scopeName', condition.scopeName, selected, '');

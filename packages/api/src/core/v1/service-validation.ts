@@ -22,7 +22,21 @@ export function checkServiceSpec(spec: ServiceSpec, errors: FieldErrorList): voi
   checkExternalAddresses(spec, errors);
   checkTrafficPolicies(spec, errors);
   checkSourceRanges(spec, errors);
+  checkPairs(spec, errors);
   if (spec.type === 'ExternalName') checkExternalName(spec, errors);
+}
+
+/** Nodes can need a rule for each pair of a port and an element of these lists. A Service with more is rejected. */
+const pairsMax = { externalIPs: 25_000, loadBalancerSourceRanges: 250_000 };
+
+function checkPairs(spec: ServiceSpec, errors: FieldErrorList): void {
+  for (const field of ['externalIPs', 'loadBalancerSourceRanges'] as const)
+    errors.limit(
+      field,
+      (spec.ports?.length ?? 0) * (spec[field]?.length ?? 0),
+      pairsMax[field],
+      'combinations with ports',
+    );
 }
 
 function checkPorts({ ports = [], type, clusterIP }: ServiceSpec, errors: FieldErrorList): void {

@@ -111,8 +111,9 @@ function settingProblems(view: StepView, name: string): readonly string[] {
     ...(entryPoints?.https ?? []),
   ];
   const own = view.result(entranceNamed, name) as EntranceSettings;
+  const owners = new Map(all.toReversed().flatMap((each) => pointsOf(each).map((point) => [point, each.name])));
   const taken = pointsOf(own).flatMap((point) => {
-    const first = all.find((each) => pointsOf(each).includes(point))?.name;
+    const first = owners.get(point);
     return first === name
       ? []
       : `spec.entryPoints has ${point}, which means the Entrance ${first}; remove it from one of them`;

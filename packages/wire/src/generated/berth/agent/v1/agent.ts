@@ -711,7 +711,15 @@ export interface ServicePort {
    * The nodes serve `port` too, at these of their addresses: `all`, `private`, or one IPv4 address. With the external
    * traffic policy Local, only nodes with a ready endpoint do. Agents up to 0.2.0 get the result in `balancer_ips`.
    */
-  onNodes?: string | undefined;
+  onNodes?:
+    | string
+    | undefined;
+  /**
+   * In a Service with many ports: `endpoints` is empty, and the port has those of the earlier port with this number and
+   * the same protocol, at `target_port`. Servers set neither field while an agent up to 0.3.0 is in the cluster.
+   */
+  endpointsOf?: number | undefined;
+  targetPort?: number | undefined;
 }
 
 export interface Endpoint {
@@ -5486,7 +5494,17 @@ export const StackReplica: MessageFns<StackReplica> = {
 };
 
 function createBaseServicePort(): ServicePort {
-  return { name: "", protocol: "", port: 0, nodePort: 0, endpoints: [], balancerIps: [], onNodes: undefined };
+  return {
+    name: "",
+    protocol: "",
+    port: 0,
+    nodePort: 0,
+    endpoints: [],
+    balancerIps: [],
+    onNodes: undefined,
+    endpointsOf: undefined,
+    targetPort: undefined,
+  };
 }
 
 export const ServicePort: MessageFns<ServicePort> = {
@@ -5511,6 +5529,12 @@ export const ServicePort: MessageFns<ServicePort> = {
     }
     if (message.onNodes !== undefined) {
       writer.uint32(58).string(message.onNodes);
+    }
+    if (message.endpointsOf !== undefined) {
+      writer.uint32(64).uint32(message.endpointsOf);
+    }
+    if (message.targetPort !== undefined) {
+      writer.uint32(72).uint32(message.targetPort);
     }
     return writer;
   },
@@ -5582,6 +5606,22 @@ export const ServicePort: MessageFns<ServicePort> = {
             }
 
             message.onNodes = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.endpointsOf = reader.uint32();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.targetPort = reader.uint32();
             continue;
           }
         }

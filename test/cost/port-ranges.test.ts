@@ -1,0 +1,101 @@
+import { expect, test } from 'vitest';
+import { buildVersionAnnotation, type EndpointSlice, resources, type Service } from '../../packages/api/src/index.ts';
+import { NetworkProvider } from '../../packages/control-plane/src/gateway/network-provider.ts';
+import { serviceEntry } from '../../packages/control-plane/src/gateway/network-table.ts';
+import { ClusterZone } from '../../packages/node-agent/src/dns/cluster-zone.ts';
+import { staleFlows } from '../../packages/node-agent/src/network/service-flows.ts';
+import { serviceRuleset } from '../../packages/node-agent/src/network/service-ruleset.ts';
+import { modelContext } from '../../packages/rehearsal/src/fork/machines.ts';
+import { openSimulatedCluster } from '../../packages/rehearsal/src/serve/simulated-cluster.ts';
+import type { agentV1 } from '../../packages/wire/src/index.ts';
+import { convert } from '../support/compose/converted.ts';
+
+const metadata = { name: 'media', namespace: 'default', labels: { app: 'media' } };
+const range = (length: number) =>
+  Array.from({ length }, (_, at) => ({ name: `udp-${10_000 + at}`, protocol: 'UDP', port: 10_000 + at }));
+const pods = ['10.244.0.2', '10.244.0.3'];
+
+/** Port 10005 leads to another number, and the last port is a TCP port. */
+function entryOf({ ips = pods, count = 100, shares = true, clusterIP = '10.96.0.9' }): agentV1.ServiceEntry {
+  const ports = [...range(count), { name: 'web', protocol: 'TCP', port: 10_001 }];
+  const targets = ports.map((each) => (each.port === 10_005 ? { ...each, port: 5060 } : each));
+  const slice = { metadata, addressType: 'IPv4', ports: targets, endpoints: ips.map((ip) => ({ addresses: [ip] })) };
+  const service = { metadata, spec: { clusterIP, ports } } as unknown as Service;
+  return serviceEntry(service, [slice as unknown as EndpointSlice], [], { mayShareEndpoints: () => shares });
+}
+
+test('the ports of a range share one chain, and a port with another target keeps its own', () => {
+  const host = { podCidrs: ['10.244.0.0/16'], serviceCidr: '10.96.0.0/16', localNodes: [], createdAddresses: [] };
+  const { chains, sets } = serviceRuleset({
+    ...host,
+    services: [entryOf({ ips: ['10.244.0.2'] })],
+    isTaken: () => false,
+  });
+  const chainAt = (place: string) =>
+    chains.get(sets.get('addresses')?.elements?.get(`10.96.0.9 . ${place}`)?.replace('goto ', '') ?? '');
+  expect(chainAt('udp . 10099')).toBe(chainAt('udp . 10001'));
+  expect(chainAt('udp . 10099')?.rules).toEqual(['meta l4proto udp dnat ip to 10.244.0.2']);
+  expect(chainAt('udp . 10005')?.rules).toEqual(['meta l4proto udp dnat ip to 10.244.0.2:5060']);
+  expect(chainAt('tcp . 10001')?.rules).toEqual(['meta l4proto tcp dnat ip to 10.244.0.2:10001']);
+});
+
+test.each([
+  ['a pod', { ips: pods.slice(1) }, 101],
+  ['a port', { count: 99 }, 2],
+])('when %s is removed from a range, only its flows are deleted', (_, change, count) => {
+  const flows = (shares: boolean) => staleFlows([entryOf({ shares })], [entryOf({ ...change, shares })]);
+  expect(flows(true)).toHaveLength(count);
+  expect(flows(true)).toEqual(flows(false));
+});
+
+test('each port of a headless range has its SRV records', () => {
+  const zone = new ClusterZone('cluster.local', { services: [entryOf({ clusterIP: 'None' })] });
+  expect(zone.find('_udp-10005._udp.media.default.svc.cluster.local.')?.services).toMatchObject([
+    { port: 5060 },
+    { port: 5060 },
+  ]);
+});
+
+test('all nodes serve 10,001 ports, and an agent of 0.3.0 gets the endpoints of each', async () => {
+  await using fork = await openSimulatedCluster(
+    { dataCenters: 1, nodesPerDataCenter: 4, servers: 1, demo: false },
+    Date.UTC(2026, 0, 1),
+  );
+  const [{ cache, registry }, { world }] = [fork.core, fork];
+  const provider = new NetworkProvider(cache);
+  using _following = cache.onChange((change) => provider.concerns(change));
+  const lastPort = () => (provider.build()().get('default/media') as agentV1.ServiceEntry).ports.at(-1);
+  const spec = {
+    type: 'LoadBalancer',
+    allocateLoadBalancerNodePorts: false,
+    selector: metadata.labels,
+    ports: range(10_001),
+  };
+  const containers = [{ name: 'media', image: 'media:1' }];
+  await world.run(registry.create(resources.pods, 'default', { metadata, spec: { containers } }, modelContext));
+  await world.run(registry.create(resources.services, 'default', { metadata, spec }, modelContext));
+  await world.runFor(20_000);
+  expect(lastPort()).toMatchObject({ onNodes: 'all', endpoints: [], endpointsOf: 10_000, targetPort: 20_000 });
+
+  const value = { metadata: { annotations: { [buildVersionAnnotation]: '0.3.0' } } };
+  await world.run(
+    registry.patch(resources.nodes, { name: 'node-1' }, 'object', { type: 'merge', value }, modelContext),
+  );
+  await world.runFor(100);
+  expect(lastPort()).toMatchObject({ onNodes: 'all', endpoints: [{ port: 20_000 }] });
+});
+
+const stackWith = (ports: string) => convert(`services: {media: {image: media, ports: ["5060:5060/udp", "${ports}"]}}`);
+
+test('a stack publishes a long range with objects that fit into their last-applied annotation', () => {
+  const { errors, stack } = stackWith('10000-20000:10000-20000/udp');
+  const objects = [...stack.shared, ...stack.services.map(({ workload }) => workload)];
+  const published = (objects as Service[]).flatMap(({ spec }) => (spec?.type === 'LoadBalancer' && spec.ports) || []);
+  expect(errors).toEqual([]);
+  expect(published.map(({ port }) => port)).toEqual([5060, ...range(10_001).map(({ port }) => port)]);
+  expect(Math.max(...objects.map((each) => JSON.stringify(each).length))).toBeLessThan(250_000);
+});
+
+test.each(['127.0.0.1:10000-20000:10000-20000', '10000-20000'])('the long range %s is rejected once', (ports) => {
+  expect(stackWith(ports).errors).toEqual([expect.stringContaining('the range has 10001 ports')]);
+});
