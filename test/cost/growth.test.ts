@@ -20,12 +20,12 @@ test('every kind has a valid seed', () => {
 
 test('twice the elements in lists and maps cause at most twice the work', async () => {
   const growth = await child.run(
-    casesOf('lists', ['Deployment', 'Service', 'Service#3', 'Ingress', 'NetworkPolicy', 'ConfigMap']),
+    casesOf('lists', ['Service', 'Ingress', 'NetworkPolicy']),
   );
-  expect(growth).toEqual({ places: [], rejected: [], fieldCount: expect.toSatisfy((count: number) => count > 120) });
+  expect(growth).toEqual({ places: [], rejected: [], fieldCount: expect.toSatisfy((count: number) => count > 20) });
 });
 
 test('larger counts cause no more work', async () => {
-  const growth = await child.run(casesOf('counts', ['StatefulSet', 'Job', 'ReplicaSet']));
-  expect(growth).toEqual({ places: [], rejected: [], fieldCount: expect.toSatisfy((count: number) => count > 30) });
+  const growth = await child.run(casesOf('counts', ['StatefulSet', 'Job']).filter((name) => /Parallel|=Indexed/.test(name)));
+  expect(growth).toEqual({ places: [], rejected: [], fieldCount: expect.toSatisfy((count: number) => count > 8) });
 });

@@ -3,6 +3,8 @@ import { buildVersionAnnotation, type EndpointSlice, resources, type Service } f
 import { NetworkProvider } from '../../packages/control-plane/src/gateway/network-provider.ts';
 import { serviceEntry } from '../../packages/control-plane/src/gateway/network-table.ts';
 import { ClusterZone } from '../../packages/node-agent/src/dns/cluster-zone.ts';
+import type { HostCommands } from '../../packages/node-agent/src/host/host-commands.ts';
+import { dropFlows } from '../../packages/node-agent/src/network/connection-tracking.ts';
 import { staleFlows } from '../../packages/node-agent/src/network/service-flows.ts';
 import { serviceRuleset } from '../../packages/node-agent/src/network/service-ruleset.ts';
 import { modelContext } from '../../packages/rehearsal/src/fork/machines.ts';
@@ -46,6 +48,18 @@ test.each([
   const flows = (shares: boolean) => staleFlows([entryOf({ shares })], [entryOf({ ...change, shares })]);
   expect(flows(true)).toHaveLength(count);
   expect(flows(true)).toEqual(flows(false));
+});
+
+test('the UDP flows of a range are deleted in one pass over the conntrack table', async () => {
+  const flows = range(200).map(({ port }) => ({ protocol: 'udp', ip: '10.244.0.2', port }) as const);
+  const listing = flows.map(({ ip, port }) => `udp 17 29 src=192.0.2.1 src=${ip} dst=192.0.2.1 sport=${port} \n`);
+  const calls: string[] = [];
+  const run = async (_program: string, args: readonly string[]): Promise<string> => {
+    calls.push(args.join(' '));
+    return listing.join('');
+  };
+  await dropFlows({ run } as HostCommands, flows);
+  expect(calls.slice(1)).toEqual(['-D --proto udp --reply-src 10.244.0.2 --dst-nat']);
 });
 
 test('each port of a headless range has its SRV records', () => {

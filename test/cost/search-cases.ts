@@ -22,6 +22,7 @@ export const commonSize = 200;
 
 /** The cost of these lists is their product with another, which validation limits. They are raised only alone. */
 const limitedProducts: ReadonlySet<string> = new Set([
+  'Endpoints subsets',
   'Service spec.externalIPs',
   'Service spec.loadBalancerSourceRanges',
 ]);

@@ -23,13 +23,19 @@ export function withBalancerIps(
     ? cluster.filter((each) => each.isNameServer)
     : [];
   const reserved = new Set(nameServers.map(({ nodeIp, publicIp = nodeIp }) => publicIp));
+  // The ports of a range have the same addresses.
+  const known = new Map<string, string[]>();
   const ports = entry.ports.map(({ onNodes, ...port }) => {
+    const key = `${onNodes} ${port.balancerIps}`;
+    if (known.has(key)) return Object.assign(port, { balancerIps: known.get(key) });
     const addresses = nodes.flatMap(({ nodeIp, publicIp = nodeIp }) => {
       if (reserved.has(publicIp) && !port.balancerIps.includes(publicIp)) return [];
       if (onNodes === 'all' || onNodes === publicIp) return [publicIp, nodeIp];
       return onNodes === 'private' ? [nodeIp] : [];
     });
-    return { ...port, balancerIps: [...new Set([...port.balancerIps, ...addresses])] };
+    const balancerIps = [...new Set([...port.balancerIps, ...addresses])];
+    known.set(key, balancerIps);
+    return { ...port, balancerIps };
   });
   return { ...entry, ports };
 }

@@ -4,20 +4,19 @@ import type { Message, NamedField } from './message.ts';
  * Servers validate, compare and index a list or map without a pause, so a longer one is rejected. Amounts of resources
  * cost more, because they are parsed at each use.
  */
-const elementsMax = { usual: 4_000, amounts: 500, ports: 11_000 };
+const elementsMax = { usual: 4_000, amounts: 500, generated: 11_000 };
 
 /** These can be longer in real use. Their bytes or the budgets of routes and policies limit them. */
 const unlimitedMessages = /^(?:core\.v1\.(?:ConfigMap|Secret)$|networking\.v1\.|berth\.v1\.(?:Backup|Restore))/;
-/** Lists of clients or users, which a program may generate. */
-const unlimitedFields: ReadonlySet<string> = new Set(['loadBalancerSourceRanges', 'sourceRanges', 'subjects']);
+/** Programs generate these lists. With more ports, the status of a load balancer would not fit into the store. */
+const generatedFields: ReadonlySet<string> = new Set(['ports', 'loadBalancerSourceRanges', 'sourceRanges', 'subjects']);
 
 /** No list or map up to this size exceeds its limit. */
 export const lowestElementLimit: number = elementsMax.amounts;
 
 /** The most elements in a list or map outside a status. */
 export function elementLimit(message: Pick<Message<object>, 'name'>, { name, type }: NamedField): number {
-  if (unlimitedMessages.test(message.name) || unlimitedFields.has(name)) return Number.POSITIVE_INFINITY;
+  if (unlimitedMessages.test(message.name)) return Number.POSITIVE_INFINITY;
   if (type.kind === 'map' && type.of.kind === 'quantity') return elementsMax.amounts;
-  // With more ports, the status of a load balancer would not fit into the store.
-  return name === 'ports' ? elementsMax.ports : elementsMax.usual;
+  return generatedFields.has(name) ? elementsMax.generated : elementsMax.usual;
 }

@@ -33,13 +33,14 @@ export interface ClaimState {
 export function claimState(view: Pick<View, 'of'>): ClaimState {
   const configMaps = view.of(resources.configMaps);
   const recorded = configMaps.get(`kube-system/${balancerClaimsName}`)?.data ?? {};
-  const entries = Object.entries(recorded);
+  const entries = Object.keys(recorded).map((key) => [key, recorded[key] as string] as const);
+  const byType = Map.groupBy(entries, ([key]) => (/^\d+\.[A-Z]+$/.test(key) ? 'port' : isIpv4(key) && 'address'));
   const nodes = nodesForClients(view);
   return {
     view,
     recorded,
-    addresses: new Map(entries.filter(([key]) => isIpv4(key)).map(([address, holder]) => [holder, address])),
-    onNodes: new Set(entries.filter(([key]) => /^\d+\.[A-Z]+$/.test(key)).map(([, holder]) => holder)),
+    addresses: new Map(byType.get('address')?.map(([address, holder]) => [holder, address])),
+    onNodes: new Set(byType.get('port')?.map(([, holder]) => holder)),
     gateways: ownGateways(view),
     pools: loadBalancerPools(configMaps.get(addressPoolsKey)),
     nodeIps: allNodeAddresses(nodes),

@@ -49,7 +49,7 @@ export function portClaims(state: ClaimState, balancers: readonly Balancer[], po
   const keep = (holder: string, places: readonly string[]): void =>
     claim(
       holder,
-      places.filter((place) => state.recorded[recordKey(place)] === holder),
+      places.filter((place) => state.recorded[place] === holder),
     );
   for (const { holder, service } of balancers) keep(holder, portKeysOf(service));
   for (const [holder, { ports }] of state.gateways)
@@ -58,9 +58,10 @@ export function portClaims(state: ClaimState, balancers: readonly Balancer[], po
         holder,
         [...ports].map((port) => portKeyOf({ port })),
       );
-  for (const { holder, service } of balancers) claim(holder, shownPorts(state, service));
+  const waiting = balancers.filter(({ service }) => portKeysOf(service).some((place) => !holders.has(place)));
+  for (const { holder, service } of waiting) claim(holder, shownPorts(state, service));
   const refusalOf = portRefusals(state);
-  for (const balancer of balancers.toSorted((left, right) => rankOf(left) - rankOf(right)))
+  for (const balancer of waiting.toSorted((left, right) => rankOf(left) - rankOf(right)))
     claim(
       balancer.holder,
       portKeysOf(balancer.service).filter((place) => refusalOf(balancer, place) === undefined),
@@ -70,7 +71,7 @@ export function portClaims(state: ClaimState, balancers: readonly Balancer[], po
     if (holder === balancer.holder || holder === objectKey(balancer.service)) return undefined;
     return holder === undefined ? refusalOf(balancer, place) : inUse(balancer, place, holder);
   };
-  const claims = [...holders].map(([place, holder]): Claim => [recordKey(place), holder]);
+  const claims = [...holders];
   return { claims, of: (balancer) => claimedPorts(balancer.service, (place) => problemOf(balancer, place)) };
 }
 
@@ -112,7 +113,7 @@ function portRefusals({ view }: ClaimState): (balancer: Balancer, place: string)
     .flatMap(({ spec }) => (spec?.ports && !spec.address && !spec.addressPool ? Object.values(spec.ports) : []));
   return ({ gateway, holder, namespace, service }, place) => {
     const port = Number.parseInt(place, 10);
-    if (!place.endsWith('/TCP') || namespace === systemNamespace) return undefined;
+    if (!place.endsWith('.TCP') || namespace === systemNamespace) return undefined;
     const own = gateway && pass.result(compileGateway, objectKey(gateway.object))?.entrance?.spec;
     if (own?.namespaces?.includes(namespace) && Object.values(own.ports ?? {}).includes(port)) return undefined;
     if (!ingressPorts.includes(port))
@@ -131,11 +132,7 @@ function portRefusals({ view }: ClaimState): (balancer: Balancer, place: string)
 function inUse({ namespace }: Balancer, place: string, holder: string): BalancerProblem {
   const name = holder.includes('/gateway/') ? `gateway ${holder.replace('/gateway/', '/')}` : `service ${holder}`;
   const owner = holder.startsWith(`${namespace}/`) ? name : 'a service in another namespace';
-  return { reason: 'PortInUse', message: `node port ${place} is already used by ${owner}` };
-}
-
-function recordKey(place: string): string {
-  return place.replace('/', '.');
+  return { reason: 'PortInUse', message: `node port ${place.replace('.', '/')} is already used by ${owner}` };
 }
 
 export function nodePortsOf({ spec }: Service): readonly string[] {
@@ -145,11 +142,16 @@ export function nodePortsOf({ spec }: Service): readonly string[] {
   );
 }
 
+/** Each reconciliation reads all load balancers several times. */
+const portKeys = new WeakMap<Service['spec'], readonly string[]>();
+
 function portKeysOf({ spec }: Service): readonly string[] {
-  return (spec.ports ?? []).map(portKeyOf);
+  const keys = portKeys.get(spec) ?? (spec.ports ?? []).map(portKeyOf);
+  portKeys.set(spec, keys);
+  return keys;
 }
 
-/** e.g. `80/TCP`. */
+/** As in the record, e.g. `80.TCP`. */
 function portKeyOf({ port, protocol = 'TCP' }: { readonly port: number; readonly protocol?: string }): string {
-  return `${port}/${protocol}`;
+  return `${port}.${protocol}`;
 }

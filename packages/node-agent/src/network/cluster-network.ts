@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { agentV1, entryKey, withBalancerIps } from '@berth/wire';
-import { failureText, RetryLoop, WorkStatus, type World } from '@berth/world';
+import { failureText, RetryLoop, runInTurns, WorkStatus, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';
 import type { PortPredicate } from './address-owners.ts';
@@ -305,7 +305,7 @@ export class ClusterNetwork implements Disposable {
       if (known === undefined) this.#checkedPorts = [];
       if (rules.areOwnersStale) this.#logConflicts(rules.assignAddresses(await this.#takenPorts(host)));
       const { current } = reach;
-      const { from, to, targets, forwardings } = rules.nextStep(current);
+      const { from, to, targets, forwardings } = await runInTurns(this.#options.world, rules.resumableStep(current));
       await nft.apply(known ? rulesetChange(this.#table, from, to) : rulesetReplacement(this.#table, to));
       this.#flows.applied(targets, stale, current);
       this.#forwardedFlows.applied(forwardings);

@@ -25,15 +25,28 @@ const listedFlow = /^(\w+) +[\d ]+(\w+ )?src=.*? src=(\S+) dst=\S+ sport=(\d+) /
 /** The IPv4 source and destination of the first packet, and the source of the replies. */
 const listedAddresses = /^[^=]* src=([\d.]+) dst=([\d.]+) .*? src=([\d.]+) /gm;
 
+/**
+ * Each deletion reads the kernel's whole table, and new rules wait for it. Beyond this many, the UDP flows of an address
+ * are deleted together. The next datagram restores one that was still valid.
+ */
+export const separateDeletionsMax = 100;
+
 /** Few endpoints have flows on this node, and each deletion reads the kernel's whole table, so they are listed first. */
 export async function dropFlows(commands: HostCommands, flows: readonly StaleFlow[]): Promise<void> {
   // A busy node can have more flows than a listing may print. If conntrack is broken, the deletion reports it.
   const existing = flows.length <= 1 ? flows : await existingFlows(commands, flows).catch(() => flows);
-  const filters = existing.map(({ protocol, ip, port, state }) => [
-    ...['--proto', protocol, ...(state === undefined ? [] : ['--state', state])],
-    ...['--reply-src', ip, '--reply-port-src', String(port), '--dst-nat'],
-  ]);
-  await deleteFlows(commands, filters);
+  const udpFlows = Map.groupBy(
+    existing.filter(({ protocol }) => protocol === 'udp'),
+    ({ ip }) => ip,
+  );
+  const filters = existing.map(({ protocol, ip, port, state }) => {
+    const isRange = protocol === 'udp' && (udpFlows.get(ip)?.length ?? 0) > separateDeletionsMax;
+    return [
+      ...['--proto', protocol, ...(state === undefined ? [] : ['--state', state])],
+      ...['--reply-src', ip, ...(isRange ? [] : ['--reply-port-src', String(port)]), '--dst-nat'],
+    ];
+  });
+  await deleteFlows(commands, [...new Map(filters.map((filter) => [filter.join(), filter])).values()]);
 }
 
 async function existingFlows(commands: HostCommands, flows: readonly StaleFlow[]): Promise<readonly StaleFlow[]> {

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type Cidr, cidrContains, deepEqual, parseCidr, parseIpv4 } from '@berth/api';
+import { type Cidr, cidrContains, completed, deepEqual, parseCidr, parseIpv4, type Resumable } from '@berth/api';
 import { type agentV1, entryKey, withBalancerIps } from '@berth/wire';
 import { addressOwners, type OwnedAddresses, type OwnersInput, type PortPredicate } from './address-owners.ts';
 import { addTargetChains, type TargetChains } from './endpoint-chains.ts';
@@ -126,16 +126,24 @@ export class ServiceRules {
 
   /** The first step has the whole table. */
   nextStep(reach: Reach): RulesStep {
+    return completed(this.resumableStep(reach));
+  }
+
+  /** Like `nextStep`. No other method may be called until it has finished. */
+  *resumableStep(reach: Reach): Resumable<RulesStep> {
     const { localNodes, poolAddresses } = this.#host;
     const targets = new Map<string, readonly ServiceTarget[]>();
     const forwardings = new Map<string, ReplicaForwarding | undefined>();
     const [before, after]: [ServicePart[], ServicePart[]] = [[], []];
     const unused: EndpointList[] = [];
+    const [removed, added]: [SharedElement[], SharedElement[]] = [[], []];
     for (const key of this.#stale) {
       const [entry, known] = [this.#entry(key), this.#parts.get(key)];
       const own = entry === undefined ? [] : targetsOf(entry, localNodes, poolAddresses);
       const forwarding = replicaForwarding(entry, localNodes, reach);
-      const part = this.#partOf(key, own, forwarding, reach);
+      const part = yield* this.#partOf(key, own, forwarding, reach);
+      for (const [at, each] of known?.elements.entries() ?? []) if (each !== part.elements[at]) removed.push(each);
+      for (const [at, each] of part.elements.entries()) if (each !== known?.elements[at]) added.push(each);
       targets.set(key, own);
       forwardings.set(key, forwarding);
       if (known !== undefined) before.push(known);
@@ -146,14 +154,11 @@ export class ServiceRules {
     this.#stale.clear();
     // Only now, because a packet may still meet an old rule when the kernel already has the new elements.
     for (const list of unused) this.#maps.release(list);
-    const [removed, added] = [before.flatMap(({ elements }) => elements), after.flatMap(({ elements }) => elements)];
-    const touched = [...new Set([...removed, ...added].map(idOf))];
-    const winners = () => touched.flatMap((id) => this.#shared.get(id)?.reduce(higher) ?? []);
-    const from = assembled(this.#fixed, before, winners());
-    this.#replaceShared(removed, added);
+    const winners = yield* this.#replaceShared(removed, added);
+    const from = assembled(this.#fixed, before, winners.before);
     const fixed = fixedRules({ ...this.#host, hasRouter: this.#hasRouter });
     this.#fixed = { ...fixed, sets: new Map([...fixed.sets, ...this.#maps.declarations()]) };
-    return { from, to: assembled(this.#fixed, after, winners()), targets, forwardings };
+    return { from, to: assembled(this.#fixed, after, winners.after), targets, forwardings };
   }
 
   #moveTo(host: RulesHost): void {
@@ -172,12 +177,12 @@ export class ServiceRules {
     return entry && withBalancerIps(entry, localNodes, nameServers);
   }
 
-  #partOf(
+  *#partOf(
     key: string,
     targets: readonly ServiceTarget[],
     forwarding: ReplicaForwarding | undefined,
     reach: Reach,
-  ): ServicePart {
+  ): Resumable<ServicePart> {
     const [sets, chains, lists] = [new Map<string, NamedSet>(), new Map<string, Chain>(), [] as EndpointList[]];
     const randomOf = (ips: readonly string[]): string | undefined => {
       if (this.#layout === 'anonymous' || ips.length > listLengthMax) return undefined;
@@ -187,13 +192,19 @@ export class ServiceRules {
     };
     const podBlocks = this.#host.podCidrs.map(parseCidr);
     const shared = new Map<ServiceTarget['endpoints'], TargetChains | undefined>();
-    const elements = targets.flatMap((target, at) => {
-      const owned = this.#owned.get(key)?.[at];
-      if (shared.has(target.endpoints)) return addressElements(target, shared.get(target.endpoints), owned);
-      const own = addTargetChains({ sets, chains, randomOf }, target, reach);
+    const [known, elements, separate] = [this.#parts.get(key)?.elements, [] as SharedElement[], [] as ServiceTarget[]];
+    // An unchanged element keeps its identity. Those of addresses come first, so a change of endpoints moves none.
+    const add = (element: SharedElement): void => {
+      const old = known?.[elements.length];
+      elements.push(old !== undefined && deepEqual(old, element) ? old : element);
+    };
+    yield* visit(targets, (target, at) => {
+      const own = shared.get(target.endpoints) ?? addTargetChains({ sets, chains, randomOf }, target, reach);
       if (target.keepsPort) shared.set(target.endpoints, own);
-      return [...addressElements(target, own, owned), ...endpointElements(target, podBlocks)];
+      else separate.push(target);
+      addressElements(target, own, this.#owned.get(key)?.[at]).forEach(add);
     });
+    yield* visit(separate, (target) => endpointElements(target, podBlocks).forEach(add));
     if (forwarding?.forwarded.length) {
       const value = `goto ${addForwardingChain({ sets, chains, randomOf }, key, forwarding)}`;
       elements.push(...forwarding.forwarded.map((ip) => ({ set: 'replicas', key: ip, value, rank: key })));
@@ -201,12 +212,32 @@ export class ServiceRules {
     return { sets, chains, lists, elements };
   }
 
-  #replaceShared(removed: readonly SharedElement[], added: readonly SharedElement[]): void {
-    const [gone, arrived] = [new Set(removed), Map.groupBy(added, idOf)];
-    for (const id of new Set([...removed.map(idOf), ...arrived.keys()])) {
-      const holders = (this.#shared.get(id) ?? []).filter((each) => !gone.has(each)).concat(arrived.get(id) ?? []);
+  /** Returns the elements that apply at the affected keys. */
+  *#replaceShared(
+    removed: readonly SharedElement[],
+    added: readonly SharedElement[],
+  ): Resumable<Record<'after' | 'before', readonly SharedElement[]>> {
+    const [gone, arrived] = [new Set(removed), new Map<string, SharedElement[]>()];
+    yield* visit(removed, (each) => arrived.set(idOf(each), []));
+    yield* visit(added, (each) => arrived.get(idOf(each))?.push(each) ?? arrived.set(idOf(each), [each]));
+    const [before, after]: [SharedElement[], SharedElement[]] = [[], []];
+    yield* visit(arrived, ([id, own]) => {
+      const known = this.#shared.get(id);
+      const holders = known?.filter((each) => !gone.has(each)).concat(own) ?? own;
+      if (known !== undefined) before.push(known.reduce(higher));
+      if (holders.length > 0) after.push(holders.reduce(higher));
       putEntry(this.#shared, id, holders.length > 0 ? holders : undefined);
-    }
+    });
+    return { before, after };
+  }
+}
+
+/** Yields after every 500 items, so that the agent sends heartbeats during the change of a port range. */
+function* visit<T>(items: Iterable<T>, take: (item: T, at: number) => unknown): Resumable<void> {
+  let at = 0;
+  for (const item of items) {
+    take(item, at++);
+    if (at % 500 === 0) yield;
   }
 }
 

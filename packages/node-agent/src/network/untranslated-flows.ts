@@ -1,5 +1,5 @@
 import type { HostCommands } from '../host/host-commands.ts';
-import { deleteFlows } from './connection-tracking.ts';
+import { deleteFlows, separateDeletionsMax } from './connection-tracking.ts';
 import { hostAddresses } from './host-addresses.ts';
 import type { ServiceTarget } from './service-targets.ts';
 
@@ -42,20 +42,12 @@ export async function dropUntranslatedFlows(
   const isOpened = (ip: string, { toPort }: Flow): boolean => opened.has(portKey({ ip, port: Number(toPort) }));
   const candidates = untranslatedFlows(listing);
   const host = candidates.some((flow) => isOpened('', flow)) ? await hostAddresses(commands) : undefined;
-  const filters = candidates
-    .filter((flow) => isOpened(flow.to, flow) || (host?.isOwn(flow.to) && isOpened('', flow)))
-    .map(({ from, fromPort, to, toPort }) => [
-      '-p',
-      'udp',
-      '-s',
-      from,
-      '-d',
-      to,
-      '--sport',
-      fromPort,
-      '--dport',
-      toPort,
-    ]);
+  const stale = candidates.filter((flow) => isOpened(flow.to, flow) || (host?.isOwn(flow.to) && isOpened('', flow)));
+  const filters = [...Map.groupBy(stale, ({ to }) => to)].flatMap(([to, flows]) =>
+    flows.length > separateDeletionsMax
+      ? [['-p', 'udp', '-d', to, '--reply-src', to]]
+      : flows.map((flow) => ['-p', 'udp', '-s', flow.from, '-d', to, '--sport', flow.fromPort, '--dport', flow.toPort]),
+  );
   await deleteFlows(commands, filters);
 }
 

@@ -24,11 +24,17 @@ export class NodePortAllocation {
     this.#candidates = candidatesOf(range);
   }
 
-  async allocateAny(additionalOps: AdditionalOperations, used: ReadonlySet<number>): Promise<number> {
-    const also = new Set([...used, ...(this.#portsInUse?.() ?? [])].map(String));
-    const port = await ports.draw(additionalOps.reader, this.#candidates, additionalOps.integer, also);
+  /** The ports that `allocateAny` must not choose for a Service that already uses these. */
+  excluded(used: ReadonlySet<number>): Set<string> {
+    return new Set([...used, ...(this.#portsInUse?.() ?? [])].map(String));
+  }
+
+  /** Adds the port to `excluded`. */
+  async allocateAny(additionalOps: AdditionalOperations, excluded: Set<string>): Promise<number> {
+    const port = await ports.draw(additionalOps.reader, this.#candidates, additionalOps.integer, excluded);
     if (port === undefined) throw internalError('failed to allocate a nodePort: range is full');
     additionalOps.take(ports, port);
+    excluded.add(port);
     return Number(port);
   }
 

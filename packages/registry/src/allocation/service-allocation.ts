@@ -69,11 +69,15 @@ async function allocatePorts(
   const used = nodePortsOf(spec);
   for (const port of held) if (!used.has(port)) pool.free(additionalOps, port);
   const taken = new Set(held);
+  let excluded: Set<string> | undefined;
+  const allocateAny = (): Promise<number> => {
+    excluded ??= pool.excluded(used);
+    return pool.allocateAny(additionalOps, excluded);
+  };
   const take = async (requested: number | undefined, field: string): Promise<number> => {
-    const port = requested ?? (await pool.allocateAny(additionalOps, used));
+    const port = requested ?? (await allocateAny());
     if (requested !== undefined && !taken.has(requested))
       await pool.allocateRequested(additionalOps, requested, field, errors);
-    used.add(port);
     taken.add(port);
     return port;
   };

@@ -72,8 +72,9 @@ function checkVariables(
   return known();
 }
 
+/** The map is not copied, so check an expression before adding the next variable. */
 export function variablesType(fields: ReadonlyMap<string, CelType>): CelType {
-  return { kind: 'object', name: 'kubernetes.variables', fields: new Map(fields) };
+  return { kind: 'object', name: 'kubernetes.variables', fields };
 }
 
 function checkValidation(

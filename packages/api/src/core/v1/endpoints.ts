@@ -69,6 +69,18 @@ export interface Endpoints extends ApiObject {
   readonly subsets?: readonly EndpointSubset[];
 }
 
+/** Every 100 addresses of a subset are mirrored to a slice, which repeats its ports and the labels and annotations. */
+const mirroredItemsMax = 20_000;
+
+function mirroredItems({ metadata: { annotations, labels }, subsets = [] }: Endpoints): number {
+  const copied = Object.keys({ ...annotations, ...labels }).length;
+  return subsets.reduce(
+    (sum, { addresses = [], notReadyAddresses = [], ports = [] }) =>
+      sum + Math.ceil((addresses.length + notReadyAddresses.length) / 100) * (copied + ports.length),
+    0,
+  );
+}
+
 const endpointsMessage: Message<Endpoints> = message({
   name: 'core.v1.Endpoints',
   description: 'The backend addresses of a Service. Deprecated in favor of EndpointSlice.',
@@ -76,6 +88,8 @@ const endpointsMessage: Message<Endpoints> = message({
     ...apiObjectFields,
     subsets: list(2, 'The addresses and ports.', endpointSubset, atomicList),
   },
+  check: (object, errors) =>
+    errors.limit('subsets', mirroredItems(object), mirroredItemsMax, 'ports, labels and annotations in their slices'),
 });
 
 const displayedMax = 3;
@@ -84,13 +98,14 @@ function endpointsText({ subsets = [] }: Endpoints): string {
   const hostPorts = subsets.flatMap(({ addresses = [], ports = [] }) =>
     ports.length === 0
       ? addresses.map(({ ip }) => ip)
-      : ports.flatMap(({ port }) =>
-          addresses.map(({ ip }) => (ip.includes(':') ? `[${ip}]:${port}` : `${ip}:${port}`)),
-        ),
+      : ports
+          .slice(0, displayedMax)
+          .flatMap(({ port }) => addresses.map(({ ip }) => (ip.includes(':') ? `[${ip}]:${port}` : `${ip}:${port}`))),
   );
   if (hostPorts.length === 0) return none;
   const displayed = hostPorts.slice(0, displayedMax).join(',');
-  return hostPorts.length > displayedMax ? `${displayed} + ${hostPorts.length - displayedMax} more...` : displayed;
+  const count = subsets.reduce((sum, { addresses = [], ports = [] }) => sum + addresses.length * (ports.length || 1), 0);
+  return count > displayedMax ? `${displayed} + ${count - displayedMax} more...` : displayed;
 }
 
 export const endpoints: Kind<Endpoints> = kind({

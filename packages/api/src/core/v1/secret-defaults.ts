@@ -7,7 +7,9 @@ export function fillSecret(secret: Draft<Secret>): void {
   if (secret.stringData === undefined) return;
   const data: Record<string, string> = { ...secret.data };
   const encoder = new TextEncoder();
-  for (const [key, text] of Object.entries(secret.stringData)) data[key] = base64Encode(encoder.encode(text));
+  // Allocating a buffer costs more than encoding a short text.
+  for (const [key, text] of Object.entries(secret.stringData))
+    data[key] = /[^ -~]/.test(text) ? base64Encode(encoder.encode(text)) : btoa(text);
   secret.data = data;
   delete secret.stringData;
 }
