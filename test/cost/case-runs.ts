@@ -2,7 +2,15 @@ import { bodyBounds } from '../../packages/control-plane/src/http/json-text.ts';
 import { requestLimits } from '../../packages/store/src/index.ts';
 import { contextState, MeteredCluster } from './metered-cluster.ts';
 import { int32Max } from './schema-fields.ts';
-import { commonSize, elementsWithin, isRepeat, type Raising, raising, type SearchCase, searchCases } from './search-cases.ts';
+import {
+  commonSize,
+  elementsWithin,
+  isRepeat,
+  type Raising,
+  raising,
+  type SearchCase,
+  searchCases,
+} from './search-cases.ts';
 import { type Growth, type Timing, turnMsMax } from './search-process.ts';
 import { hotFunctions, placeOf, takeCounts, type WorkCounts } from './work-counters.ts';
 
@@ -112,6 +120,8 @@ export async function countCases(names: readonly string[]): Promise<Growth> {
     rejected: [...rejected].map(({ name }) => name),
     places: [...large]
       .filter(([key, count]) => count >= least && count > factor * (small.get(key) ?? 0))
+      // Cubic work grows by 8. More comes from code that runs only above some size.
+      .filter(([key, count]) => cases.some(isCount) || count < 10 * (small.get(key) ?? 0))
       .map(([key, count]) => ({ place: placeOf(key), small: small.get(key) ?? 0, large: count })),
   };
 }

@@ -19,13 +19,13 @@ test('every kind has a valid seed', () => {
 });
 
 test('twice the elements in lists and maps cause at most twice the work', async () => {
-  const growth = await child.run(
-    casesOf('lists', ['Service', 'Ingress', 'NetworkPolicy']),
-  );
+  const growth = await child.run(casesOf('lists', ['Service', 'Ingress', 'NetworkPolicy']));
   expect(growth).toEqual({ places: [], rejected: [], fieldCount: expect.toSatisfy((count: number) => count > 20) });
 });
 
 test('larger counts cause no more work', async () => {
-  const growth = await child.run(casesOf('counts', ['StatefulSet', 'Job']).filter((name) => /Parallel|=Indexed/.test(name)));
+  const growth = await child.run(
+    casesOf('counts', ['StatefulSet', 'Job']).filter((name) => /Parallel|=Indexed/.test(name)),
+  );
   expect(growth).toEqual({ places: [], rejected: [], fieldCount: expect.toSatisfy((count: number) => count > 8) });
 });

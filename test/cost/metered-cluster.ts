@@ -50,10 +50,12 @@ export class MeteredCluster implements AsyncDisposable {
     this.#core = this.#parts.use(fork).core;
     const { cache } = fork.core;
     const reports = new NodeReports(world);
-    let due: Disposable | undefined;
+    let isDue = false;
     const changed = (): void => {
-      due ??= world.timers.after(announceMs, () => {
-        due = undefined;
+      if (isDue) return;
+      isDue = true;
+      world.timers.after(announceMs, () => {
+        isDue = false;
         for (const feed of feeds) if (feed.isReady()) this.#send(feed);
       });
     };

@@ -43,7 +43,9 @@ function schemaOf(type: ValueType, limit?: number): Schema {
   return {
     type: 'object',
     title: type.message.name,
-    properties: Object.fromEntries(fields.map((field) => [field.name, schemaOf(field.type, elementLimit(type.message, field))])),
+    properties: Object.fromEntries(
+      fields.map((field) => [field.name, schemaOf(field.type, elementLimit(type.message, field))]),
+    ),
     required: fields.filter(({ presence }) => presence === 'required').map(({ name }) => name),
   };
 }

@@ -104,7 +104,10 @@ function endpointsText({ subsets = [] }: Endpoints): string {
   );
   if (hostPorts.length === 0) return none;
   const displayed = hostPorts.slice(0, displayedMax).join(',');
-  const count = subsets.reduce((sum, { addresses = [], ports = [] }) => sum + addresses.length * (ports.length || 1), 0);
+  const count = subsets.reduce(
+    (sum, { addresses = [], ports = [] }) => sum + addresses.length * (ports.length || 1),
+    0,
+  );
   return count > displayedMax ? `${displayed} + ${count - displayedMax} more...` : displayed;
 }
 
