@@ -82,7 +82,7 @@ export class MeteredCluster implements AsyncDisposable {
   }
 
   /** Returns the message of a rejection. */
-  create(kind: Kind, object: object, { dryRun = false } = {}): Promise<string | undefined> {
+  create(kind: Kind, object: object, { dryRun = false }: { dryRun?: boolean } = {}): Promise<string | undefined> {
     const text = JSON.stringify(object);
     const [body, sent] = [JSON.parse(text), { ...context, dryRun, sentBytes: text.length }];
     return this.#request(() => boundedJson(text) && this.#core.registry.create(kind, namespaceOf(kind), body, sent));
@@ -94,7 +94,7 @@ export class MeteredCluster implements AsyncDisposable {
     const name = { name: object.metadata.name, ...(kind.namespaced && { namespace }) };
     for (const user of users) await this.create(kindOf(user), user);
     await this.#settle();
-    await this.#runAgent();
+    const sections = new Map(this.#sent);
     const change = { metadata: { annotations: { changed: 'true' } } };
     const rolls = kind.group === 'apps' && valueAt(object, ['spec', 'template']) !== undefined;
     const value = rolls ? { spec: { template: change } } : change;
@@ -104,6 +104,8 @@ export class MeteredCluster implements AsyncDisposable {
     await this.#settle();
     await this.#request(() => registry.delete(kind, name, {}, context));
     await this.#settle();
+    // Last, because the agent's background work would count towards the server's turns.
+    await this.#runAgent(sections);
   }
 
   /** Whether the API has rejected a controller's write, which hides the cost of the later steps. */
@@ -134,9 +136,9 @@ export class MeteredCluster implements AsyncDisposable {
     this.#sent.set(feed.name, current);
   }
 
-  async #runAgent(): Promise<void> {
+  async #runAgent(sections: ReadonlyMap<string, NodeSection>): Promise<void> {
     const entriesOf = (name: string) =>
-      new Map(this.#sent.get(name)?.values as ReadonlyMap<string, { address?: string }>);
+      new Map(sections.get(name)?.values as ReadonlyMap<string, { address?: string }>);
     const policies = entriesOf(policySection.name);
     // The agent has one sandbox, whose pod has the UID u1.
     const pod = policies.values().find(({ address }) => address !== undefined);

@@ -21,7 +21,9 @@ export function base64Encode(bytes: Uint8Array): string {
 /** Decodes a text that `base64Error` accepts. */
 export function base64Decode(text: string): Uint8Array {
   const binary = atob(withoutLineBreaks(text));
-  return Uint8Array.from(binary, (character) => character.charCodeAt(0));
+  const bytes = new Uint8Array(binary.length);
+  for (let at = 0; at < binary.length; at += 1) bytes[at] = binary.charCodeAt(at);
+  return bytes;
 }
 
 /** The decoded length in bytes. */

@@ -74,7 +74,7 @@ test('other requests run between the steps of a large write, and a small write d
 
 test('an object that defaulting makes too large is rejected, also in a dry run', async () => {
   await using server = await openServer();
-  const containers = Array.from({ length: 12_000 }, (_, at) => ({ name: `c${at}`, image: 'x' }));
+  const containers = Array.from({ length: 4_000 }, (_, at) => ({ name: `c${at}`, image: 'x'.repeat(320) }));
   const rejection = await server.call('POST', '/api/v1/namespaces/default/pods?dryRun=All', {
     metadata: { name: 'a' },
     spec: { containers },

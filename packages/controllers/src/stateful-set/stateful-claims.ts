@@ -47,6 +47,7 @@ function newClaim(
   template: PodTemplateSpec,
 ): NewClaim {
   const { metadata, spec } = claim;
+  const { labels = {} } = template.metadata ?? {};
   const goesWithSet = statefulSet.spec.persistentVolumeClaimRetentionPolicy?.whenDeleted === 'Delete';
   return {
     apiVersion: 'v1',
@@ -55,7 +56,7 @@ function newClaim(
       name: claimName(claim, pod),
       namespace: statefulSet.metadata.namespace ?? '',
       ...(goesWithSet ? { ownerReferences: [controllerReference(statefulSet)] } : {}),
-      labels: { ...template.metadata?.labels, ...metadata.labels },
+      labels: metadata.labels === undefined ? labels : { ...labels, ...metadata.labels },
       ...(metadata.annotations === undefined ? {} : { annotations: metadata.annotations }),
     },
     ...(spec === undefined ? {} : { spec }),
