@@ -94,7 +94,7 @@ const canaryBugs: readonly Mutant[] = [
     'undefined',
   ]),
   mutant('K2', 'the Service table of a node has no shares', [
-    `${gateway}/network-table.ts`,
+    `${gateway}/port-endpoints.ts`,
     '...(split?.share !== undefined && { share: split.share }),',
     '',
   ]),
