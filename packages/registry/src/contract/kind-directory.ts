@@ -41,7 +41,8 @@ export class KindDirectory {
 
   /** Replaces kinds atomically: a request sees either the old or the new ones. Throws if a path is in use. */
   replace(before: readonly Kind[], after: readonly Kind[]): void {
-    const others = this.#all.filter((kind) => !before.includes(kind));
+    const replaced = new Set(before);
+    const others = this.#all.filter((kind) => !replaced.has(kind));
     for (const { group, version, plural, apiVersion } of after)
       if (others.some((other) => other.plural === plural && other.version === version && other.group === group))
         throw new Error(`${apiVersion} already has a kind with the plural ${plural}`);
