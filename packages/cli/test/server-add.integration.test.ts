@@ -107,6 +107,8 @@ test('an unsuitable machine, a taken name and a server of another cluster are re
   write('.kube/config', textOf(other));
   await expect(add({ sshOption: ['ProxyCommand=true'] })).rejects.toThrow('put it into ~/.ssh/config');
   await expect(add({ context, name: 'server-1' })).rejects.toThrow('already has a server server-1');
+  await expect(add({ context, serverFlags: ['--zoen', 'a'] })).rejects.toThrow('has no flag --zoen');
+  await expect(add({ context, serverFlags: ['--advertise-address=127.0.0.9'] })).rejects.toThrow('has only 127.0.0.2');
   const tools = {
     uname: 'echo riscv64',
     systemctl: 'exit 1',
@@ -153,4 +155,20 @@ test('a repetition replaces credentials that the cluster no longer accepts', asy
   write('.kube/config', JSON.stringify(config));
   expect(await add(flags)).toBe(0);
   expect(JSON.parse(read('.kube/config')).users[0].user).toEqual(user);
+});
+
+test('the command names a web server on port 80, and an address at which kubectl cannot connect', async () => {
+  const { add, read, runServer, script, terminal, write } = setUp();
+  const flags = runServer();
+  await add(flags);
+  expect(JSON.stringify(terminal.take())).not.toMatch(/port 80|kubectl/);
+  script('tools/ss', 'echo a 0 0 :80');
+  write(
+    '.kube/config',
+    read('.kube/config').replace(/ server: .*/, ` server: https://127.0.0.1:${await freePorts(1)}`),
+  );
+  await add(flags);
+  const output = JSON.stringify(terminal.take());
+  for (const text of ['another program on server-1 uses port 80', 'does not respond directly'])
+    expect(output).toContain(text);
 });

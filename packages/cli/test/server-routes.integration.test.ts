@@ -1,12 +1,13 @@
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
+import { createServer as createHttpsServer } from 'node:https';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { ApiClient, ServerUnreachable } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import type { SavedServer } from '../src/client/saved-servers.ts';
-import { addContext } from '../src/remote/saved-context.ts';
+import { addContext, forgetServer } from '../src/remote/saved-context.ts';
 import { type ClusterFixture, openCluster } from './cluster-fixture.ts';
 import { sshStandIn } from './ssh-stand-in.ts';
 
@@ -69,6 +70,28 @@ test('requests and WebSockets pass a lost server, and reach the next through SSH
   // A question for one server must not be answered by another.
   const only = await client.atServer({ name: 'a', apiAddress: '127.0.0.1:1' });
   await expect(only.json(request)).rejects.toThrow(/ECONNREFUSED.*ssh me@down: No route to host/s);
+});
+
+test('a server without a leader is used only if no other is ready', async () => {
+  const [cert, key] = ['crt', 'key'].map((part) => readFileSync(join(cluster.dataDir, `pki/server.${part}`)));
+  await using cutOff = createHttpsServer({ cert, key }, (_request, response) =>
+    response.writeHead(500).end('no leader'),
+  );
+  await once(cutOff.listen(0, '127.0.0.1'), 'listening');
+  const first = { name: 'a', url: `https://127.0.0.1:${(cutOff.address() as AddressInfo).port}` };
+  using client = setUp([first, { name: 'b', url: cluster.server.url }]).open();
+  expect(await client.json(request)).toMatchObject({ kind: 'Namespace' });
+  using alone = setUp([first, { name: 'b', url: refused }]).open();
+  await expect(alone.json(request)).rejects.toMatchObject({ code: 500 });
+});
+
+test('a removed server leaves the context, also as the address for other clients', () => {
+  const kept = { name: 'b', url: cluster.server.url };
+  const { open } = setUp([{ name: 'a', url: refused }, kept]);
+  using before = open();
+  forgetServer(before.access, 'a');
+  using after = open();
+  expect(after.access).toMatchObject({ server: kept.url, servers: [kept] });
 });
 
 test('a server of another cluster is refused, directly and through SSH', async () => {

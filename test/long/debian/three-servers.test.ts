@@ -131,6 +131,9 @@ test('the context outlasts the removal of the first server', async () => {
   await untilReady([second, third]);
   await user.run(berth, 'member', 'remove', 'first');
   expect(await user.run(berth, 'member', 'list')).not.toContain('first');
+  expect(await user.run(berth, 'kubeconfig')).not.toContain(first.address);
+  await first.bootAgain();
+  expect((await user.attempt(...add(first))).stderr).toContain('its server was removed from the cluster');
 });
 
 test('a repetition opens a firewall that was enabled later', async () => {

@@ -9,6 +9,8 @@ export interface ClusterAccess {
   readonly server: string;
   /** If present, connections go to any of these. */
   readonly servers?: readonly SavedServer[] | undefined;
+  /** Where those are saved. */
+  readonly savedIn?: { readonly path: string; readonly context: string };
   readonly ca: string | undefined;
   readonly clientCertificate: string | undefined;
   readonly clientKey: string | undefined;
@@ -131,6 +133,7 @@ export function kubeconfigContext(path: string, contextName?: string): Kubeconfi
     server: url,
     // The user may have entered another address, such as that of a load balancer.
     ...(saved && { servers: saved.some((each) => each.url === url) ? saved : [{ name: '', url }, ...saved] }),
+    ...(saved && { savedIn: { path, context: String(wanted) } }),
     ca: inlineOrFile(cluster, 'certificate-authority', base),
     clientCertificate: inlineOrFile(user, 'client-certificate', base),
     clientKey: inlineOrFile(user, 'client-key', base),

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { once } from 'node:events';
+import { on, once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TLSSocket } from 'node:tls';
@@ -26,11 +26,14 @@ const headStartMs = { direct: 500, ssh: 2_000 } as const;
 /** After this time, a route has failed. */
 const timeoutMs = { direct: 10_000, ssh: 30_000, asking: 120_000 } as const;
 
+/** A server without a leader is taken if no ready one has been found this long after it. */
+const unreadyWaitMs = 5_000;
+
 const labelOf = ({ ssh, url }: Route): string => (ssh === undefined ? url : `ssh ${ssh.destination}`);
 
 /**
- * Connects to the first server that proves its identity: directly, or else through SSH, or else to the next server.
- * The route that worked last is tried without delay, also by later commands.
+ * Connects to the first ready server that proves its identity: directly, or else through SSH, or else to the next server.
+ * The route that worked last is tried without delay, also by later commands. If no server is ready, any is taken.
  */
 export async function connectToAny(
   servers: readonly SavedServer[],
@@ -49,15 +52,20 @@ export async function connectToAny(
   const found = new AbortController();
   const stop = AbortSignal.any([signal, found.signal]);
   let connection: Connection | undefined;
+  let unready: Route | undefined;
+  using timers = new DisposableStack();
   const attempt = async (route: Route, mayAsk = false): Promise<void> => {
     const startMs = realWorld.clock.monotonicMs();
     try {
-      const socket = await handshake(route, trust, { mayAsk, signal: stop });
+      const socket = await handshake(route, trust, { mayAsk, signal: stop, needsReady: servers.length > 1 && !mayAsk });
       if (stop.aborted) return void socket.destroy();
       connection = { route, socket };
       found.abort();
     } catch (error) {
       failures.set(route, messageOf(error));
+      if (!(error instanceof NotReady) || unready !== undefined) return;
+      unready = route;
+      timers.use(setTimeout(() => found.abort(), unreadyWaitMs));
       if (route.ssh && !mayAsk && realWorld.clock.monotonicMs() - startMs < timeoutMs.direct) refused.push(route);
     }
   };
@@ -68,6 +76,8 @@ export async function connectToAny(
     if (!routes.slice(index + 1).some(isLast)) await atMost(headStartMs[route.ssh ? 'ssh' : 'direct'], started);
   }
   await Promise.all(attempts);
+  if (connection === undefined && unready !== undefined)
+    return { route: unready, socket: await handshake(unready, trust, { mayAsk: false, signal, needsReady: false }) };
   // Questions for passwords must come one at a time.
   if (process.stderr.isTTY) for (const route of refused) await attempt(route, true);
   if (connection === undefined)
@@ -87,7 +97,11 @@ async function atMost(milliseconds: number, work: Promise<void>): Promise<void> 
 async function handshake(
   { ssh, url }: Route,
   trust: CertificateTrust,
-  { mayAsk, signal }: { readonly mayAsk: boolean; readonly signal: AbortSignal },
+  {
+    mayAsk,
+    needsReady,
+    signal,
+  }: { readonly mayAsk: boolean; readonly needsReady: boolean; readonly signal: AbortSignal },
 ): Promise<TLSSocket> {
   signal.throwIfAborted();
   const { hostname, port } = new URL(url);
@@ -101,12 +115,32 @@ async function handshake(
     await once(socket, 'secureConnect', { signal });
     // The verification runs in an earlier listener of the same event.
     if (socket.destroyed) throw socket.errored;
+    if (needsReady) await expectReady(socket, signal);
     return socket;
   } catch (error) {
     socket.destroy();
     tunnel?.destroy();
     throw error;
   }
+}
+
+class NotReady extends Error {}
+
+/**
+ * A server that is cut off or removed still completes handshakes. The connection stays usable, which the HTTP client
+ * of Node.js would allow only within an agent's pool.
+ */
+async function expectReady(socket: TLSSocket, signal: AbortSignal): Promise<void> {
+  socket.write(`GET /readyz HTTP/1.1\r\nHost: ${servername}\r\n\r\n`);
+  let response = '';
+  for await (const [chunk] of on(socket, 'data', { signal, close: ['close'] })) {
+    response += chunk;
+    const [head = '', body] = response.split('\r\n\r\n');
+    if (body === undefined) continue;
+    if (!head.startsWith('HTTP/1.1 200') || /^connection: close|^transfer-encoding:/im.test(head)) break;
+    if (body.length >= Number(/^content-length: (\d+)/im.exec(head)?.[1] ?? 0)) return;
+  }
+  throw new NotReady('the server is not ready');
 }
 
 /** Without a usable cache, commands only take longer to connect. */

@@ -1,4 +1,5 @@
 import type { ApiClient } from '../client/api-client.ts';
+import { closedPortNotes } from '../remote/cluster-ports.ts';
 import { type OutputFlags, printJson } from '../terminal/list-output.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
@@ -57,6 +58,7 @@ export async function addAccount(
 ): Promise<number> {
   if (!URL.canParse(server) || new URL(server).protocol !== 'https:')
     throw new Error(`--server must look like https://10.0.0.1:6443, got "${server}"`);
+  if (server === client.server) for (const note of await closedPortNotes(client)) terminal.error(note);
   const { createCertificateRequest, generateKeyPair, printKubeconfig } = await import('@berth/control-plane');
   const keys = await generateKeyPair();
   const certificateRequest = await createCertificateRequest(keys, name);

@@ -33,6 +33,11 @@ export function memberCommand(member: Command, { terminal, withClient }: ObjectC
       .command(`${action} <name>`)
       .description(description)
       .action(async (name: string) =>
-        withClient(async (client) => (await import('./member.ts')).changeMember(client, terminal, action, name)),
+        withClient(async (client) => {
+          const code = await (await import('./member.ts')).changeMember(client, terminal, action, name);
+          if (action === 'remove' && code === 0)
+            (await import('../remote/saved-context.ts')).forgetServer(client.access, name);
+          return code;
+        }),
       );
 }

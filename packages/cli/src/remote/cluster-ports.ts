@@ -1,4 +1,5 @@
 import { isIPv4 } from 'node:net';
+import type { ApiClient } from '../client/api-client.ts';
 import type { Firewall } from './machine-inspection.ts';
 import type { SshHost } from './ssh.ts';
 
@@ -82,4 +83,18 @@ function portRemedy(from: Peer, to: Peer): string {
     'or with firewalld:',
     ...lines({ kind: 'firewalld', zone: 'public' }),
   ].join('\n');
+}
+
+/** Only this command can use the SSH targets of a context, so its user must know if others cannot connect. */
+export async function closedPortNotes(client: ApiClient): Promise<readonly string[]> {
+  const { server: url, servers } = client.access;
+  if (servers === undefined) return [];
+  try {
+    await client.at(url, { name: '', url }).json({ path: '/version', signal: AbortSignal.timeout(3_000) });
+    return [];
+  } catch {
+    return [
+      `Note: ${url} does not respond directly, so kubectl, Helm and other kubeconfigs cannot connect. To admit a client, open that port in the server's firewalls, for example with: ufw allow proto tcp from ADDRESS to any port ${new URL(url).port || 443}`,
+    ];
+  }
 }

@@ -80,16 +80,29 @@ export function sharesAuthority(first: string, second: string): boolean {
   return certificatesIn(second).some((each) => known.includes(each.fingerprint256));
 }
 
+/** Values can name files on the machine, so only the installation checks them. */
+async function checkFlagNames(role: ServiceRole, given: readonly string[]): Promise<void> {
+  const reserved = given
+    .map((flag) => /^--(token|token-file|name|check|join|with-agent|help)(?==|$)/.exec(flag)?.[0])
+    .find(Boolean);
+  if (reserved !== undefined) throw new Error(`${reserved} cannot be passed to the ${role} by "${commandNames[role]}"`);
+  const names = given.flatMap((flag) => /^--([^=]*)/.exec(flag)?.[1] ?? []).filter((name) => name !== 'force');
+  if (names.length === 0) return;
+  const table =
+    role === 'server'
+      ? (await import('@berth/control-plane')).serverFlags
+      : (await import('@berth/node-agent')).agentFlags;
+  const unknown = names.find((name) => !Object.hasOwn(table, name));
+  if (unknown !== undefined) throw new Error(`the ${role} has no flag --${unknown}; "berth ${role} --help" lists all`);
+}
+
 export async function observeMachine(
   context: AdditionContext,
   wanted: Pick<Addition, 'host' | 'flags' | 'role' | 'given'>,
   cluster: ClusterMachines | undefined,
 ): Promise<Addition> {
   const { flags, given, host, role } = wanted;
-  const reserved = given
-    .map((flag) => /^--(token|token-file|name|check|join|with-agent|help)(?==|$)/.exec(flag)?.[0])
-    .find(Boolean);
-  if (reserved !== undefined) throw new Error(`${reserved} cannot be passed to the ${role} by "${commandNames[role]}"`);
+  await checkFlagNames(role, given);
   const steps = terminalSteps(context.terminal, context.world.clock);
   const [first] = cluster?.servers ?? [];
   const options = {
@@ -262,4 +275,8 @@ export async function untilNodeReady(addition: Addition, client: ApiClient): Pro
     if (ready?.status !== 'True') throw new Error(ready?.message ?? 'the node has not reported its state');
     return true;
   });
+  for (const port of [80, 443].filter((each) => addition.machine.listeningPorts.includes(each)))
+    addition.terminal.error(
+      `Warning: another program on ${name} uses port ${port}, so requests to that port do not reach your applications. "ss -ltnp sport = :${port}" there names it. Berth takes the port when you stop that program.`,
+    );
 }

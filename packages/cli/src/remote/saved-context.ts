@@ -2,12 +2,13 @@ import { existsSync, mkdirSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { writeFileAtomicallySync } from '@berth/world';
 import { type Document, isSeq, parse, parseDocument } from 'yaml';
-import { type SavedCluster, serversExtension } from '../client/saved-servers.ts';
+import type { ClusterAccess } from '../client/kubeconfig.ts';
+import { type SavedCluster, savedCluster, serversExtension } from '../client/saved-servers.ts';
 
 interface Entry {
   readonly name: string;
   readonly context?: { readonly cluster: string; readonly user: string };
-  readonly cluster?: { readonly extensions?: readonly Entry[] };
+  readonly cluster?: { readonly server?: string; readonly extensions?: readonly Entry[] };
   readonly user?: object;
 }
 
@@ -59,12 +60,30 @@ export function updateContext(path: string, name: string, saved: SavedCluster, i
     const cluster = entries('clusters').findIndex((entry) => entry.name === context?.cluster);
     const user = entries('users').findIndex((entry) => entry.name === context?.user);
     if (cluster < 0 || user < 0) throw new Error(`${path} no longer has the context ${name}`);
-    const others = entries('clusters')[cluster]?.cluster?.extensions?.filter((each) => each.name !== serversExtension);
-    document.setIn(
-      ['clusters', cluster, 'cluster', 'extensions'],
-      [...(others ?? []), { name: serversExtension, extension: saved }],
-    );
+    setServers(document, cluster, saved);
     if (issued !== undefined) document.setIn(['users', user, 'user'], parse(issued).users[0].user);
     document.set('current-context', name);
   });
+}
+
+/** Drops a removed server from the context of this access, if it has saved servers. */
+export function forgetServer({ savedIn }: ClusterAccess, server: string): void {
+  if (savedIn === undefined) return;
+  edit(savedIn.path, (document, entries) => {
+    const { context } = entries('contexts').find(({ name }) => name === savedIn.context) ?? {};
+    const at = entries('clusters').findIndex(({ name }) => name === context?.cluster);
+    const saved = savedCluster(entries('clusters')[at]?.cluster ?? {}, savedIn.path);
+    const servers = saved?.servers.filter(({ name }) => name !== server) ?? [];
+    if (saved !== undefined && servers.length > 0) setServers(document, at, { ...saved, servers });
+  });
+}
+
+/** Other clients read only the field `server`, so it moves on when its server leaves the list. */
+function setServers(document: Document, at: number, saved: SavedCluster): void {
+  const { cluster = {} } = document.toJS().clusters[at] as Entry;
+  const hasServer = (list?: SavedCluster) => list?.servers.some(({ url }) => url === cluster.server);
+  const others = cluster.extensions?.filter(({ name }) => name !== serversExtension) ?? [];
+  document.setIn(['clusters', at, 'cluster', 'extensions'], [...others, { name: serversExtension, extension: saved }]);
+  if (hasServer(savedCluster(cluster, 'the kubeconfig')) && !hasServer(saved))
+    document.setIn(['clusters', at, 'cluster', 'server'], saved.servers[0]?.url);
 }

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { isIPv6 } from 'node:net';
+import { isIPv4, isIPv6 } from 'node:net';
 import { resolve } from 'node:path';
 import { splitAddress } from '@berth/api';
 import { certificatesIn, messageOf } from '@berth/world';
@@ -10,6 +10,7 @@ import { canSaveOption, type SavedCluster, type SavedServer, savedCluster } from
 import { typed } from '../installation.ts';
 import { flagValue } from '../service/flag-value.ts';
 import { type ChoiceFlags, chooseCluster, type LocalClusters } from './cluster-choice.ts';
+import { closedPortNotes } from './cluster-ports.ts';
 import {
   type Addition,
   type AdditionContext,
@@ -113,6 +114,7 @@ export async function addServer(
   await untilNodeReady(addition, client);
   terminal.line();
   terminal.line(await toleranceText(client.withRetries(world)));
+  for (const note of await closedPortNotes(client)) terminal.line(note);
   for (const line of nextSteps(addition, { contextName, path, devKubeconfig: context.devKubeconfig }))
     terminal.line(line);
   return 0;
@@ -138,6 +140,11 @@ async function planServer(
   const hostName = await host.hostName();
   const recorded = cluster?.servers.find((each) => each.name === name);
   const fixed = flagValue(flags, '--advertise-address') ?? bound;
+  const isForeign = fixed !== undefined && isIPv4(fixed) && ![hostName, ...machine.addresses].includes(fixed);
+  if (isForeign && !isSetUp(addition, 'server') && !given.includes('--force'))
+    throw new Error(
+      `the server cannot advertise ${fixed}, because ${host.destination} has only ${machine.addresses.join(', ')}. If NAT forwards that address to the machine, add --force after --`,
+    );
   // The first server decides on which network the machines reach each other.
   const found = cluster === undefined && machine.addresses.includes(hostName) ? hostName : machine.address;
   const address = fixed ?? (recorded && splitAddress(recorded.apiAddress).host) ?? found ?? '';
@@ -175,11 +182,17 @@ async function requireOpenPorts(
 ): Promise<void> {
   const { machine, steps, terminal } = addition;
   await steps.run('the ports between the machines are checked', async () => {
+    // With etcd as the store, servers are no members.
+    const lost = (await readMembers(client).catch(() => undefined))?.items.find(
+      ({ name, unreachable }) => unreachable !== undefined && name !== addition.name,
+    );
+    if (lost !== undefined && machine.server.memberName === undefined)
+      throw new Error(
+        `the server ${lost.name} does not respond. Start it, or run "berth member remove ${lost.name}" if it is lost for good. Then repeat this command`,
+      );
     const closed = await connectMachine(addition, plan, client, cluster);
     if (closed.length > 0 && machine.server.memberName === undefined)
-      throw new Error(
-        `${closed.join('\n')}\nThen repeat this command. If a server is lost for good, first run "berth member remove NAME"`,
-      );
+      throw new Error(`${closed.join('\n')}\nThen repeat this command`);
     for (const path of closed) terminal.error(`Warning: ${path}`);
   });
 }
