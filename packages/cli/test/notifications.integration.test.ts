@@ -87,6 +87,12 @@ test('a call to a receiver that does not respond times out', async () => {
   expect(await called).toContain('did not respond within 10 s');
 });
 
+test("the error for Discord's plain webhook names its other form", async () => {
+  using receiver = await startReceiver();
+  receiver.status = 400;
+  await expect(set(`${receiver.url}/api/webhooks/1/a`, {})).rejects.toThrow('append /slack');
+});
+
 test('a heartbeat URL that Healthchecks.io does not know fails the test', async () => {
   using receiver = await startReceiver();
   await using checks = createPlainServer((_request, response) => response.end('OK (not found)'));

@@ -94,6 +94,14 @@ test('a server joins with a token, after its firewall has admitted only the clus
   expect(await cluster.client.json({ path: '/berth/v1/tokens' })).toMatchObject({ items: [] });
 });
 
+test('the remedy for a closed port names the floating address from which the machine connects', async () => {
+  const { add, script, write } = setUp();
+  write('.kube/config', textOf(cluster));
+  script('tools/timeout', 'exit 124');
+  script('tools/ip', 'echo "2: en0 inet 127.0.0.2/8 src 127.0.0.53"');
+  await expect(add({ context, serverFlags: ['--advertise-address=127.0.0.2'] })).rejects.toThrow('from 127.0.0.53 to');
+});
+
 test('a cluster that does not respond is an error, and only --new-cluster creates another', async () => {
   const { add, isChanged, write } = setUp();
   write('.kube/config', textOf(cluster).replace(cluster.server.url, `https://127.0.0.1:${await freePorts(1)}`));

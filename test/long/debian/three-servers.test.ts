@@ -126,13 +126,10 @@ test.each([0, 1, 2])('the cluster, its agents and the context survive the loss o
   for (const machine of all) await untilSiteAnswers(machine);
 });
 
-test('the context outlasts the removal of the first server', async () => {
-  await first.cutPower();
-  await untilReady([second, third]);
+test('the context outlasts the removal of the first server, which keeps running', async () => {
   await user.run(berth, 'member', 'remove', 'first');
   expect(await user.run(berth, 'member', 'list')).not.toContain('first');
   expect(await user.run(berth, 'kubeconfig')).not.toContain(first.address);
-  await first.bootAgain();
   expect((await user.attempt(...add(first))).stderr).toContain('its server was removed from the cluster');
 });
 

@@ -34,10 +34,10 @@ export function memberCommand(member: Command, { terminal, withClient }: ObjectC
       .description(description)
       .action(async (name: string) =>
         withClient(async (client) => {
-          const code = await (await import('./member.ts')).changeMember(client, terminal, action, name);
-          if (action === 'remove' && code === 0)
-            (await import('../remote/saved-context.ts')).forgetServer(client.access, name);
-          return code;
+          const { changeMember, removeMember } = await import('./member.ts');
+          return action === 'remove'
+            ? removeMember(client, terminal, name)
+            : changeMember(client, terminal, action, name);
         }),
       );
 }

@@ -1,6 +1,7 @@
-import type { ApiClient } from '../client/api-client.ts';
+import { ApiClient } from '../client/api-client.ts';
 import { readMembers } from '../client/members.ts';
 import { createToken } from '../client/token.ts';
+import { forgetServer } from '../remote/saved-context.ts';
 import { type OutputFlags, printJson } from '../terminal/list-output.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
@@ -78,4 +79,13 @@ export async function changeMember(
   await client.json({ method: 'POST', path: `/berth/v1/members/${encodeURIComponent(name)}/${action}` });
   terminal.line(done[action](name));
   return 0;
+}
+
+/** Asks another server if the context has one, because a follower may never learn of its own removal. */
+export async function removeMember(client: ApiClient, terminal: Terminal, name: string): Promise<number> {
+  const servers = client.access.servers?.filter((server) => server.name !== name) ?? [];
+  using other = servers.length > 0 ? new ApiClient({ ...client.access, servers }) : undefined;
+  const code = await changeMember(other ?? client, terminal, 'remove', name);
+  if (code === 0) forgetServer(client.access, name);
+  return code;
 }

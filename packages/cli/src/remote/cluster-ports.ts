@@ -7,6 +7,8 @@ import type { SshHost } from './ssh.ts';
 export interface Peer {
   readonly name: string;
   readonly address: string;
+  /** The address from which it connects, which can be a floating one. Default: `address`. */
+  readonly source?: string | undefined;
   /** Those of a server: for the API, the gateway and Raft, in this order. Empty for a node. */
   readonly ports: readonly number[];
   /** Absent if this command cannot log in there. */
@@ -41,7 +43,11 @@ export async function openPorts(added: Peer, others: readonly Peer[], podCidr: s
     const { firewall, host } = to.login;
     const sources = (to === added ? others : [added]).filter(({ address }) => isIPv4(address));
     const commands = [
-      ...sources.flatMap((from) => allowCommands(firewall, from.address, neededPorts(from, to))),
+      ...sources.flatMap((from) =>
+        [...new Set([from.address, from.source ?? from.address])].flatMap((source) =>
+          allowCommands(firewall, source, neededPorts(from, to)),
+        ),
+      ),
       ...allowCommands(firewall, podCidr, to.ports.slice(0, 1)),
     ];
     if (commands.length > 0) await host.run(commands.join('\n'));
@@ -73,10 +79,11 @@ export async function closedPaths(added: Peer, others: readonly Peer[]): Promise
 
 function portRemedy(from: Peer, to: Peer): string {
   const ports = neededPorts(from, to);
-  const lines = (firewall: Firewall) => allowCommands(firewall, from.address, ports).map((line) => `  ${line}`);
+  const { source = from.address } = from;
+  const lines = (firewall: Firewall) => allowCommands(firewall, source, ports).map((line) => `  ${line}`);
   const provider = `Allow these connections in your provider's firewall. On ${to.name}, run as root`;
   if (to.login !== undefined)
-    return `${provider} if it has iptables rules of its own, and save the rules:\n  iptables -I INPUT -p tcp -s ${from.address} -m multiport --dports ${ports.join()} -j ACCEPT`;
+    return `${provider} if it has iptables rules of its own, and save the rules:\n  iptables -I INPUT -p tcp -s ${source} -m multiport --dports ${ports.join()} -j ACCEPT`;
   return [
     `${provider} with ufw:`,
     ...lines({ kind: 'ufw' }),

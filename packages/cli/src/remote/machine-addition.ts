@@ -104,7 +104,9 @@ export async function observeMachine(
   const { flags, given, host, role } = wanted;
   await checkFlagNames(role, given);
   const steps = terminalSteps(context.terminal, context.world.clock);
-  const [first] = cluster?.servers ?? [];
+  const first = cluster?.servers.find(
+    ({ apiAddress }) => !host.destination.endsWith(`@${splitAddress(apiAddress).host}`),
+  );
   const options = {
     prefix: flags.prefix,
     towards: first && splitAddress(first.apiAddress).host,
@@ -163,6 +165,11 @@ export async function checkMachine(
   });
 }
 
+/** Behind NAT, other machines see only the advertised address. */
+function sourceOf({ address, addresses }: RemoteMachine, advertised: string): string | undefined {
+  return addresses.includes(advertised) ? address : undefined;
+}
+
 /** Opens the ports between the machine and the cluster, and returns a description of each path that stays closed. */
 export async function connectMachine(
   { flags, host, machine, name, terminal }: Addition,
@@ -180,7 +187,7 @@ export async function connectMachine(
     try {
       const found = await inspectMachine(other, { prefix: flags.prefix, towards: own.address });
       podCidr ??= found.podCidr;
-      return { ...peer, login: { host: other, firewall: found.firewall } };
+      return { ...peer, source: sourceOf(found, peer.address), login: { host: other, firewall: found.firewall } };
     } catch (error) {
       terminal.error(`Warning: the firewall of ${server.name} stays as it is: ${messageOf(error)}`);
       return peer;
@@ -195,7 +202,7 @@ export async function connectMachine(
       peers.push({ name: metadata.name ?? address, address, ports: [] });
   }
   if (peers.length === 0) return [];
-  const added = { ...own, name, login: { host, firewall: machine.firewall } };
+  const added = { ...own, name, source: sourceOf(machine, own.address), login: { host, firewall: machine.firewall } };
   await openPorts(added, peers, podCidr ?? '10.244.0.0/16');
   return await closedPaths(added, peers);
 }

@@ -32,6 +32,8 @@ export function notificationRoutes(app: FastifyInstance, registry: Registry, clu
     let failure = 'cannot send the test message';
     try {
       const { format, heartbeat, url } = notificationSettingsOf(secret.object());
+      if (url.includes('/api/webhooks/') && !(format === 'slack' && url.includes('/slack')))
+        failure += ' (for Discord, append /slack to the URL, and pass --format slack)';
       await call(url, payloadOf(format, message, clusterId));
       failure = 'the test message was sent, but the call of the heartbeat URL failed';
       if (heartbeat !== undefined) await call(heartbeat);
