@@ -113,3 +113,9 @@ test('a stack publishes a long range with objects that fit into their last-appli
 test.each(['127.0.0.1:10000-20000:10000-20000', '10000-20000'])('the long range %s is rejected once', (ports) => {
   expect(stackWith(ports).errors).toEqual([expect.stringContaining('the range has 10001 ports')]);
 });
+
+test('a long range needs no declaration in expose', () => {
+  const service = (fields: string) => convert(`services: {media: {image: media, ${fields}}}`);
+  const exposed = service('expose: ["10000-20000/udp"]');
+  expect([exposed.errors, JSON.stringify(exposed.stack.shared).includes('15000')]).toEqual([[], false]);
+});

@@ -122,6 +122,8 @@ function exposedPorts(fields: Fields): readonly { readonly target: number; reado
       fields.error('expose', `expected ports such as "3000" or "8000-8010/tcp", got ${JSON.stringify(text)}`);
       return [];
     }
+    // Other services reach all ports anyway.
+    if (range.last - range.first >= shortRangeMax) return [];
     const kind: Protocol = ({ udp: 'UDP', sctp: 'SCTP' } as const)[protocol.toLowerCase()] ?? 'TCP';
     return Array.from({ length: range.last - range.first + 1 }, (_, index) => ({
       target: range.first + index,
