@@ -176,8 +176,8 @@ export class ControlLoop implements AsyncDisposable {
     };
     const task: PlanTask = {
       id: `${this.name} ${key}`,
-      objects: () => this.#faults.objectsOf(key),
-      fail: (reason, isSetAside) => fail(reason, isSetAside, isSetAside ? 0 : maxThrottleMs),
+      objects: () => this.#faults.inputsOf(key),
+      fail: (reason, isSetAside) => fail(reason, isSetAside, maxThrottleMs),
       plan: () => {
         const now = this.#now();
         try {

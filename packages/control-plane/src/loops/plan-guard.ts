@@ -18,7 +18,7 @@ const retryMsMax = 86_400_000;
 export interface PlanTask {
   /** The controller and the key. */
   readonly id: string;
-  /** The objects that the key names. */
+  /** The objects whose change may remove the cause of a failure. */
   objects(): readonly AnyObject[];
   /** Computes the plan, and returns the function that executes it. It may be terminated at any point. */
   plan(): () => void;
@@ -80,7 +80,7 @@ export class PlanGuard {
         cause === 'crash'
           ? 'the server died repeatedly during its reconciliation'
           : 'its reconciliation takes too much CPU time';
-      task.fail(`it is set aside, because ${why}; reduce its largest lists and numbers, or delete it`, true);
+      task.fail(`it is set aside, because ${why}; undo the last change of the object, or delete it`, true);
     } else this.#runTogether([[task]], 0, { version, slowdown: suspect.slowdown });
   }
 
@@ -123,12 +123,16 @@ export class PlanGuard {
   }
 }
 
+const objectVersions = new WeakMap<AnyObject, string>();
+
 /** Changes with everything that a user writes, but not with the status. */
 function versionOf(task: PlanTask): string {
-  const contents = task.objects().map((object) => ({
-    ...object,
-    status: undefined,
-    metadata: { ...object.metadata, managedFields: undefined, resourceVersion: undefined },
-  }));
-  return hash('sha256', JSON.stringify(contents));
+  const versions = task.objects().map((object) => {
+    const metadata = { ...object.metadata, managedFields: undefined, resourceVersion: undefined };
+    const version =
+      objectVersions.get(object) ?? hash('sha256', JSON.stringify({ ...object, metadata, status: undefined }));
+    objectVersions.set(object, version);
+    return version;
+  });
+  return hash('sha256', versions.join());
 }

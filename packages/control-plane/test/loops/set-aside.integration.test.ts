@@ -1,15 +1,15 @@
 import { cpSync } from 'node:fs';
 import { resources } from '@berth/api';
-import type { Controller } from '@berth/controllers';
+import type { Controller, Now } from '@berth/controllers';
 import { temporaryDirectory } from '@berth/testing';
 import { realThread, type ThreadControl, type World, withFailureRegistry } from '@berth/world';
 import { expect, onTestFinished, test } from 'vitest';
 import { CrashRecord } from '../../src/loops/crash-record.ts';
 import { admin } from './loop-cluster.ts';
-import { configMap, copier, namespace, open, setValue, valueIn } from './small-controllers.ts';
+import { configMap, copier, namespace, open, setValue, standing, valueIn } from './small-controllers.ts';
 
 /** Runs the copier, which calls `harm` for a ConfigMap with the value `bad`. */
-async function openWith(harm: () => void, server: { thread?: ThreadControl; crashes?: CrashRecord }) {
+async function openWith(harm: () => void, server: { thread?: ThreadControl; crashes?: CrashRecord }, isShared = false) {
   const controller: Controller = {
     name: 'copier',
     watches: [
@@ -22,7 +22,7 @@ async function openWith(harm: () => void, server: { thread?: ThreadControl; cras
   };
   let world: World | undefined;
   const cluster = await open({
-    controllers: [controller],
+    controllers: [isShared ? standing((view) => controller.reconcile(view, `${namespace}/b`, {} as Now)) : controller],
     process({ clock, random, timers }) {
       world = withFailureRegistry({ clock: { ...clock, ...server }, random, timers });
       return { ...server, world };
@@ -80,6 +80,16 @@ test('an endless reconciliation is set aside and reported, others continue, and 
   expect([await copiesAfter(5), problem()]).toEqual([['1', '2', '3'], undefined]);
 });
 
+test('a key that stands for many objects is released by a change of one of them', async () => {
+  const { spin, thread } = fastThread(1);
+  const { cluster, copiesAfter, problem } = await openWith(spin, { thread }, true);
+  cluster.start();
+  await copiesAfter(25);
+  expect(problem()).toContain('(standing *): it is set aside');
+  await setValue(cluster, 'b', '2');
+  expect([(await copiesAfter(5))[1], problem()]).toEqual(['2', undefined]);
+});
+
 test('a reconciliation that only lacked CPU time gets a longer timeout', async () => {
   const { spin, state, thread } = fastThread(0.05);
   const { cluster, copiesAfter } = await openWith(() => state.timeoutMs < 8000 && spin(), { thread });
@@ -111,7 +121,7 @@ test('a reconciliation during which the server died twice is set aside until its
   expect([await copiesAfter(200), attempts]).toEqual([['1', undefined, '3'], 0]);
   expect(problem()).toContain('the server died repeatedly');
   await cluster.registry.typed.delete(resources.configMaps, { namespace, name: 'b' }, {}, admin);
-  await copiesAfter(1);
+  await copiesAfter(5);
   expect([problem(), records.use(new CrashRecord(directory.path)).of('copier default/b')]).toEqual([
     undefined,
     undefined,
