@@ -106,7 +106,7 @@ async function addNode(at: number): Promise<void> {
     identity: { ...(await join(nodeName)), nodeName },
     capacity: { cpu: '8', memory: '32Gi', pods: '110' },
     network: {
-      metadata: { labels: { [zoneLabel]: `dc-${zone}` }, annotations: { [buildVersionAnnotation]: '0.3.0' } },
+      metadata: { labels: { [zoneLabel]: `dc-${zone}` }, annotations: { [buildVersionAnnotation]: '0.4.0' } },
       address: `10.${zone}.${Math.floor(inZone / 250)}.${2 + (inZone % 250)}`,
       sections,
       reports: {
