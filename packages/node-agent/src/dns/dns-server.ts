@@ -5,7 +5,10 @@ import { SharedSlots } from '../concurrency/shared-slots.ts';
 import type { Log } from '../logging/log.ts';
 import { framed, readFramed } from './dns-framing.ts';
 import type { DnsResponder } from './dns-responder.ts';
+import { QueryPacer } from './query-pacer.ts';
 
+/** A longer datagram is dropped, which bounds the memory of waiting queries. */
+const queryBytesMax = 4096;
 const idleMs = 10_000;
 const connectionsMax = 256;
 /** A client gets this many even when other clients have reached the limit. */
@@ -26,13 +29,15 @@ export interface DnsServerOptions {
  */
 export class DnsServer implements AsyncDisposable {
   readonly #options: DnsServerOptions;
-  readonly #udp: UdpSocket = createSocket({ type: 'udp4', reusePort: true, recvBufferSize: 2 ** 20 });
+  readonly #udp: UdpSocket = createSocket({ type: 'udp4', reusePort: true, recvBufferSize: 4 * 2 ** 20 });
+  readonly #pacer: QueryPacer;
   readonly #tcp: Server;
   readonly #connections = new Set<Socket>();
   readonly #slots = new SharedSlots({ shared: connectionsMax, guaranteed: connectionsPerClient });
 
   private constructor(options: DnsServerOptions) {
     this.#options = options;
+    this.#pacer = new QueryPacer(options.world);
     this.#tcp = createServer((socket) => this.#serve(socket));
   }
 
@@ -56,6 +61,7 @@ export class DnsServer implements AsyncDisposable {
     for (const connection of this.#connections) connection.destroy();
     await new Promise<void>((resolve) => this.#tcp.close(() => resolve()));
     await new Promise<void>((resolve) => {
+      this.#pacer[Symbol.dispose]();
       try {
         this.#udp.close(resolve);
       } catch {
@@ -74,12 +80,15 @@ export class DnsServer implements AsyncDisposable {
     this.#udp.removeAllListeners('error');
     this.#udp.on('error', (error) => log.warn({ error }, 'DNS server socket failed'));
     this.#udp.on('message', (message, { address: client, port: from }) => {
-      this.#options.responder
-        .respond(message, false, client)
-        .then((answer) => {
-          if (answer !== undefined) this.#udp.send(answer, from, client, () => undefined);
-        })
-        .catch((error: unknown) => log.warn({ error }, 'cannot answer a DNS query'));
+      if (message.length > queryBytesMax) return;
+      this.#pacer.add(client, () => {
+        this.#options.responder
+          .respond(message, false, client)
+          .then((answer) => {
+            if (answer !== undefined) this.#udp.send(answer, from, client, () => undefined);
+          })
+          .catch((error: unknown) => log.warn({ error }, 'cannot answer a DNS query'));
+      });
     });
     await new Promise<void>((resolve, reject) => {
       this.#tcp.once('error', reject);

@@ -7,6 +7,8 @@ import type { Log } from '../logging/log.ts';
 const minimums: Readonly<Record<string, number>> = {
   'fs.inotify.max_user_instances': 8192,
   'fs.inotify.max_user_watches': 524_288,
+  // For the socket of the DNS server, which must hold the burst of one pod.
+  'net.core.rmem_max': 4 * 2 ** 20,
 };
 
 /** Never lowers a limit, and never rejects. */
@@ -16,6 +18,8 @@ export async function raiseKernelLimits(log: Pick<Log, 'warn'>, directory = '/pr
     try {
       if (Number(await readFile(path, 'utf8')) < minimum) await writeFile(path, String(minimum));
     } catch (error) {
+      // Only the machine's own network namespace can change that limit.
+      if (name.startsWith('net.')) continue;
       log.warn(
         { error: messageOf(error) },
         `cannot raise a limit that many pods need: run "sysctl ${name}=${minimum}"`,

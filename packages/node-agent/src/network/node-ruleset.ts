@@ -4,9 +4,9 @@ import type { Chain, NamedSet, Ruleset } from './ruleset.ts';
 import type { StaticRoute } from './stack-addresses.ts';
 
 /** Further queries of a pod are dropped before they reach the socket that all pods share. */
-const queriesPerSecond = 1000;
+const queriesPerSecond = 5000;
 /** Less than half of what that socket holds. */
-const queryBurst = 250;
+const queryBurst = 4000;
 
 export interface OpenedPort extends HostPort {
   readonly podIp: string;

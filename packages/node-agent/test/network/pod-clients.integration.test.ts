@@ -67,14 +67,14 @@ test("a flood of DNS queries is dropped, and those of the pod's neighbour are no
     'pod',
     `const [flood, calm] = ['${pod}', '10.244.1.3'].map((ip) => dgram.createSocket('udp4').bind(0, ip));
     (async () => {
-      for (let at = 0; at < 20000; at++) await new Promise((done) => (at % 100 ? flood : calm).send('?', 53, '10.244.1.1', done));
+      for (let at = 0; at < 60000; at++) await new Promise((done) => (at % 100 ? flood : calm).send('?', 53, '10.244.1.1', done));
       process.exit();
     })()`,
   );
   const [flood, calm] = [...(await network.shell('node', 'nft list table count')).matchAll(/packets (\d+)/g)].map(
     ([, count]) => Number(count),
   );
-  expect(calm).toBe(200);
-  expect(flood).toBeGreaterThanOrEqual(250);
-  expect(flood).toBeLessThan(19_800);
+  expect(calm).toBe(600);
+  expect(flood).toBeGreaterThanOrEqual(4000);
+  expect(flood).toBeLessThan(59_400);
 });
