@@ -119,3 +119,12 @@ test('a long range needs no declaration in expose', () => {
   const exposed = service('expose: ["10000-20000/udp"]');
   expect([exposed.errors, JSON.stringify(exposed.stack.shared).includes('15000')]).toEqual([[], false]);
 });
+
+test('a port stays in its Service when its range grows or shrinks', () => {
+  const holders = ['10000-20000', '9000-20000', '14000-16000'].map((ports) =>
+    (stackWith(`${ports}:${ports}/udp`).stack.shared as Service[]).find(({ spec }) =>
+      spec?.ports?.some(({ port }) => port === 15_500),
+    ),
+  );
+  expect(holders.map((each) => each?.metadata.name)).toEqual(Array(3).fill('media-published-udp-15000'));
+});

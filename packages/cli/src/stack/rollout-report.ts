@@ -70,14 +70,16 @@ async function showAddresses(context: StackContext): Promise<boolean> {
     );
     const open = (spec.ports ?? []).map(({ port }) => port).filter((port) => !failed.has(port));
     const ports = portRanges(open).map((range) => `${address}:${range}`);
-    context.terminal.line(`${metadata.name.replace(/-published(?:-\d+)?$/, '')} is available at ${ports.join(', ')}`);
+    context.terminal.line(
+      `${metadata.name.replace(/-published(?:-[a-z]+-\d+)?$/, '')} is available at ${ports.join(', ')}`,
+    );
   }
   if (services.some(({ metadata }) => /-ingress(?:-\d+)?$/.test(metadata.name))) await showHosts(context);
   return isOpen;
 }
 
 /** Writes ten or more consecutive ports as `FIRST-LAST`. */
-function portRanges(ports: readonly number[]): readonly (number | string)[] {
+export function portRanges(ports: readonly number[]): readonly (number | string)[] {
   const runs: number[][] = [];
   for (const [at, port] of ports.entries()) {
     if (ports[at - 1] !== port - 1) runs.push([]);

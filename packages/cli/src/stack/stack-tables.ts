@@ -21,6 +21,7 @@ import { type ListFlags, type OutputFlags, printJson } from '../terminal/list-ou
 import { cellText } from '../terminal/plain-text.ts';
 import { formatTable } from '../terminal/table.ts';
 import { restoreNotes } from './restore-notes.ts';
+import { portRanges } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';
 
 type ListContext = Pick<StackContext, 'client' | 'terminal' | 'world'>;
@@ -125,19 +126,27 @@ function stateOf({ autoscaler, pods, workload }: LiveService): { readonly phase:
   return serviceState(workload, pods, autoscaler);
 }
 
+/** More published ports are shown as ranges, without their targets. */
+const mappingsMax = 100;
+
 function portsOf(workload: Workload, published: readonly (StackObject & Service)[]): readonly string[] {
   const everywhere = published
     .filter(({ spec }) => spec.selector?.[serviceLabel] === workload.metadata.name)
     .filter(({ spec }) => ['LoadBalancer', 'NodePort'].includes(spec.type ?? ''))
     .flatMap(({ spec }) =>
-      (spec.ports ?? []).map(
-        ({ nodePort, port, targetPort }) => `${spec.type === 'NodePort' ? nodePort : port}→${targetPort}`,
-      ),
+      (spec.ports ?? []).map(({ nodePort = 0, port, targetPort }) => ({
+        port: spec.type === 'NodePort' ? nodePort : port,
+        targetPort,
+      })),
     );
+  const shown =
+    everywhere.length > mappingsMax
+      ? portRanges([...new Set(everywhere.map(({ port }) => port))].sort((a, b) => a - b)).map(String)
+      : everywhere.map(({ port, targetPort }) => `${port}→${targetPort}`);
   const onOwnNode = (templateOf(workload).spec?.containers ?? [])
     .flatMap(({ ports = [] }) => ports)
     .flatMap(({ containerPort, hostIP, hostPort }) =>
       hostPort === undefined ? [] : [`${hostIP === undefined ? '' : `${hostIP}:`}${hostPort}→${containerPort}`],
     );
-  return [...everywhere, ...onOwnNode];
+  return [...shown, ...onOwnNode];
 }

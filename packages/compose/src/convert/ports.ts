@@ -70,7 +70,10 @@ function declaredPorts(fields: Fields): readonly PublishedPort[] {
 function portOf(port: Fields, name: string): number | undefined {
   const text = port.text(name) ?? '';
   if (name === 'published' && isAnyPort(text)) return undefined;
-  return parseRange(text)?.first ?? port.error(name, `expected a port from 1 to 65535, got ${JSON.stringify(text)}`);
+  const range = parseRange(text);
+  if (name === 'target' && range !== undefined && range.last > range.first)
+    port.warn(name, `only port ${range.first} is used; write a range as "${text}:${text}"`);
+  return range?.first ?? port.error(name, `expected a port from 1 to 65535, got ${JSON.stringify(text)}`);
 }
 
 function protocolOf(port: Fields): Protocol {
@@ -187,10 +190,14 @@ export function publishingServices(
   const ranges = numbered.some(({ isInLongRange }) => isInLongRange)
     ? portsOf(numbered).filter(({ name }) => !names.has(name))
     : [];
-  const parts = Map.groupBy(ranges, (_, at) => Math.floor(at / rangePortsMax) + 2);
+  // A port stays in its Service when the range changes, so the earlier and the new ports fit together.
+  const parts = Map.groupBy(
+    ranges,
+    ({ port, protocol = 'TCP' }) => `${protocol.toLowerCase()}-${port - (port % rangePortsMax)}`,
+  );
   return [
     ...make('published', 'LoadBalancer', single),
-    ...[...parts].flatMap(([number, ports]) => make(`published-${number}`, 'LoadBalancer', ports)),
+    ...[...parts].flatMap(([block, ports]) => make(`published-${block}`, 'LoadBalancer', ports)),
     ...make('anywhere', 'NodePort', portsOf(shared.filter(({ published }) => published === undefined))),
   ];
 }
