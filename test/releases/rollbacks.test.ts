@@ -1,7 +1,7 @@
 import { imageUses, resources } from '@berth/api';
-import { actOnRollout, readRollout } from '@berth/client';
+import { ApiFailure, actOnRollout, readRollout } from '@berth/client';
 import { removeReleases } from '@berth/compose';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { showHistory } from '../../packages/cli/src/stack/stack-history.ts';
 import { removeStack } from '../../packages/cli/src/stack/stack-removal.ts';
 import { StackUser } from './stack-user.ts';
@@ -226,4 +226,23 @@ test('a service that is deployed alone is admitted by the services of its networ
     user.cluster.get(resources.networkPolicies, `${name}-networks`)?.spec?.ingress?.[0]?.from?.[0]?.podSelector
       ?.matchExpressions?.[0]?.values;
   expect([admitted('db'), admitted('web')]).toEqual([['db', 'mail'], ['web']]);
+});
+
+test('a release with a refused object has failed, although its unchanged workloads serve', async () => {
+  const user = await StackUser.open();
+  await user.deploy(site('web:1', { ports: ['8080:80'] }));
+  const { client } = user.cluster;
+  const send = client.json.bind(client);
+  const refusing = vi.spyOn(client, 'json').mockImplementation((request) => {
+    const isWrite = (request.method ?? 'GET') !== 'GET' && request.query?.['dryRun'] === undefined;
+    return isWrite && request.path.includes('/services')
+      ? Promise.reject(new ApiFailure(403, 'Forbidden', 'denied'))
+      : send(request);
+  });
+  const next = site('web:1', { ports: ['8081:80'] });
+  await expect(user.deploy(next)).rejects.toThrow('denied');
+  expect(await user.history()).toBe('1 served, 2 failed');
+  refusing.mockRestore();
+  await user.deploy(next);
+  expect(await user.history()).toBe('1 served, 2 failed, 3 served');
 });

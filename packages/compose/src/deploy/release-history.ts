@@ -63,8 +63,8 @@ export async function recordRelease(
     const remaining = plan.members.filter((each) => isVersion(each) || !surplus.includes(each));
     const content = releaseContent([...objectsIn(plan), ...asApplied(remaining)]);
     const newest = releases.at(-1);
-    if (newest && isSameContent(newest.content, content) && isDeployed(newest, plan.live) && !details.snapshots)
-      return newest.number;
+    const isRepeated = newest && !newest.isIncomplete && isSameContent(newest.content, content);
+    if (isRepeated && isDeployed(newest, plan.live) && !details.snapshots) return newest.number;
     const { returnsTo } = plan;
     const summary: ReleaseSummary = {
       ...nextSummary(releases, content),

@@ -25,6 +25,8 @@ export interface ReleaseSummary extends ReleaseDetails {
   readonly number: number;
   /** `superseded`: the next release began before this one was seen to serve or fail. */
   readonly result: 'pending' | 'served' | 'failed' | 'superseded';
+  /** The server refused one of its objects, so it has failed even if its workloads serve. */
+  readonly isIncomplete?: true;
   /** The user and time are unknown for a release that was found running. */
   readonly user?: string | undefined;
   readonly time?: string;
@@ -135,6 +137,12 @@ export async function updateRecord(context: StackAccess, release: Release): Prom
     contentType: 'application/merge-patch+json',
     body: { data: { release: encodeText(JSON.stringify(summaryOf(release))) } },
   });
+}
+
+/** A release that has served before keeps its result. */
+export async function recordRefusal(context: StackAccess, number: number | undefined): Promise<void> {
+  const release = (await storedReleases(context)).find((each) => each.number === number && each.result !== 'served');
+  if (release !== undefined) await updateRecord(context, { ...release, result: 'failed', isIncomplete: true });
 }
 
 export async function removeRecord(context: StackAccess, { number, uid }: Release): Promise<void> {

@@ -1,6 +1,6 @@
 import { type ApiObject, stoppedAnnotation, volumeHandoverAnnotation, waitsForWorkloads } from '@berth/api';
 import { autoRollbackAnnotation, hasAutoRollback, workloadMarksOf, workloadMarksPatch } from '@berth/api/rollout';
-import { pathOf, podOf } from '@berth/client';
+import { ApiFailure, pathOf, podOf } from '@berth/client';
 import type { StackService } from '../convert/stack.ts';
 import { inStartOrder } from '../convert/start-order.ts';
 import { templateOf } from '../convert/workload-template.ts';
@@ -13,7 +13,7 @@ import { isHeldSchedule } from './held-schedules.ts';
 import { type CheckedPlan, checkPlan } from './plan-checks.ts';
 import { isLogin } from './release-content.ts';
 import { recordRelease } from './release-history.ts';
-import type { ReleaseDetails } from './release-records.ts';
+import { type ReleaseDetails, recordRefusal } from './release-records.ts';
 import { readAhead } from './shared-reads.ts';
 import { applyObject, manifestOf, nameOf, removeObject, targetOfObject } from './stack-objects.ts';
 import { objectsIn, type StackPlan } from './stack-plan.ts';
@@ -61,7 +61,14 @@ export async function beginDeploy(
   const release = await recordRelease(context, { ...checked.plan, services }, options.details);
   const plan = { ...checked.plan, services, release };
   await readAhead(context, objectsIn(plan));
-  return { plan, deferred: await writeObjects(context, { ...checked, plan }, options) };
+  try {
+    return { plan, deferred: await writeObjects(context, { ...checked, plan }, options) };
+  } catch (error) {
+    const isRefused = [error, (error as Error).cause].some((each) => each instanceof ApiFailure && each.code < 500);
+    // The first error is the one to report.
+    if (isRefused) await recordRefusal(context, release).catch(() => undefined);
+    throw error;
+  }
 }
 
 async function writeObjects(
