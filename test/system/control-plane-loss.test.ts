@@ -158,7 +158,10 @@ describe('two of three servers lost', () => {
 
   test('writes and consistent reads are rejected with a Status that gives the reason', async () => {
     survivor = new ApiClient(urls[2] ?? '', credentials);
-    await Promise.all(['server-1', 'server-2'].map((name) => cluster.killProcess(name)));
+    // The leader goes last. A survivor that sees a new leader, and loses it before it has read the revocations, accepts
+    // no client until a quorum is back.
+    const order = (await cluster.leader()) === 'server-1' ? ['server-2', 'server-1'] : ['server-1', 'server-2'];
+    for (const name of order) await cluster.killProcess(name);
     rejected = await untilWritesRejected(survivor, podNamespace, 30_000);
     expect(rejected.status).toMatchObject({ kind: 'Status', status: 'Failure', reason: 'ServiceUnavailable' });
     expect(rejected.status.message).toMatch(/no quorum: .*nothing was applied/);
