@@ -1,4 +1,5 @@
 import { type Command, Option } from 'commander';
+import { serviceFlagTable } from '../service/flag-value.ts';
 import { ClusterNames, type ClusterSettings } from './cluster-names.ts';
 import { argumentSource, flagSource, type Source } from './completion-sources.ts';
 import { flagsIn, readWords, shellWords, type TypedLine } from './typed-line.ts';
@@ -33,10 +34,7 @@ async function readWithServiceFlags(berth: Command, words: readonly string[]): P
     return readWithServiceFlags(berth, [passedTo, 'install', ...words.slice(words.indexOf('--') + 1)]);
   const role = (command.name() === 'install' ? command.parent : command)?.name();
   if (role !== 'server' && role !== 'agent') return typed;
-  const table =
-    role === 'server'
-      ? (await import('@berth/control-plane')).serverFlags
-      : (await import('@berth/node-agent')).agentFlags;
+  const table = await serviceFlagTable(role);
   for (const [name, { help, value }] of Object.entries(table)) {
     const option = new Option(value === '' ? `--${name}` : `--${name} <${value.toLowerCase()}>`, help);
     const choices = /^one of ([\w, ]+\w)/.exec(help)?.[1]?.split(', ');

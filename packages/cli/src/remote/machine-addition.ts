@@ -3,7 +3,7 @@ import { certificatesIn, messageOf, type World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
 import { createToken } from '../client/token.ts';
 import { waitFor } from '../machine/waiting.ts';
-import { flagValue } from '../service/flag-value.ts';
+import { flagValue, serviceFlagTable } from '../service/flag-value.ts';
 import { type ServiceRole, serviceRoles, unitName } from '../service/service-files.ts';
 import { type Steps, terminalSteps } from '../terminal/steps.ts';
 import type { Terminal } from '../terminal/terminal.ts';
@@ -88,10 +88,7 @@ async function checkFlagNames(role: ServiceRole, given: readonly string[]): Prom
   if (reserved !== undefined) throw new Error(`${reserved} cannot be passed to the ${role} by "${commandNames[role]}"`);
   const names = given.flatMap((flag) => /^--([^=]*)/.exec(flag)?.[1] ?? []).filter((name) => name !== 'force');
   if (names.length === 0) return;
-  const table =
-    role === 'server'
-      ? (await import('@berth/control-plane')).serverFlags
-      : (await import('@berth/node-agent')).agentFlags;
+  const table = await serviceFlagTable(role);
   const unknown = names.find((name) => !Object.hasOwn(table, name));
   if (unknown !== undefined) throw new Error(`the ${role} has no flag --${unknown}; "berth ${role} --help" lists all`);
 }

@@ -25,7 +25,7 @@ echo "berth-program=$program"
 echo "berth-version=$("$program" version --client 2>/dev/null || "$program" --version)"`;
 
 /**
- * Unlike apt, apt-get waits for dpkg's lock only if told to. A new machine often holds it for its automatic updates.
+ * Unlike apt, apt-get waits for dpkg's lock only with an option. A new machine often holds it for its automatic updates.
  * The output goes to a file, so that a lost connection does not stop dpkg. Some providers turn recommended packages off.
  */
 const withApt = `work=$(mktemp -d); trap 'rm -rf "$work"' EXIT

@@ -188,7 +188,7 @@ async function requireOpenPorts(
     );
     if (lost !== undefined && machine.server.memberName === undefined)
       throw new Error(
-        `the server ${lost.name} does not respond. Start it, or run "berth member remove ${lost.name}" if it is lost for good. Then repeat this command`,
+        `the server ${lost.name} does not respond. Start it, or run "berth member remove ${lost.name}" if it is lost permanently. Then repeat this command`,
       );
     const closed = await connectMachine(addition, plan, client, cluster);
     if (closed.length > 0 && machine.server.memberName === undefined)
