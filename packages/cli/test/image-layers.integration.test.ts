@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { realWorld as world } from '@berth/world';
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { type ArchiveFiles, archiveOf, digestOf } from '../../../test/support/node-agent/image-store.ts';
 import { createToken } from '../src/client/token.ts';
 import { sendImages } from '../src/image/image-transfer.ts';
@@ -92,4 +92,22 @@ test('an agent that lists no layers gets the whole archive', async () => {
   await sent([base, 'code 1'], legacy);
   const list = async (name: string) => (await own.list(name))?.map(({ layers: _, ...image }) => image);
   expect(await sent([base, 'code 2'], legacy, own, list)).toEqual(['large']);
+});
+
+test('nodes that lack the same layers share one read of the image', async () => {
+  const files = [base, 'code'].map(legacy);
+  const manifest = JSON.stringify([{ Layers: files.map(([path]) => path) }]);
+  const archive = await archiveOf({ ...Object.fromEntries(files), 'manifest.json': manifest });
+  await sent([base, 'code 1'], legacy);
+  const nodes = ['a', 'b', 'c'].map((name) => ({ name, address: '', ready: true, schedulable: true }));
+  const [read, uploads] = [vi.fn(() => Readable.from([archive])), [] as Buffer[]];
+  const load: NodeImages['load'] = async (_to, _name, stream) => void uploads.push(await buffer(stream));
+  await sendImages(
+    { terminal: recordingTerminal(), world },
+    { list: () => own.list('a'), load, nodes: async () => nodes },
+    [{ name: 'web:0', layers: [base, 'code'].map(digestOf), sizeBytes: 1, content: 'image', open: read }],
+    nodes,
+  );
+  expect(read).toHaveBeenCalledOnce();
+  expect(uploads.map((bytes) => bytes.length < 20_000 && bytes.includes('code'))).toEqual([true, true, true]);
 });

@@ -6,6 +6,7 @@ import { terminalSteps } from '../terminal/steps.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { type LocalImage, savedImage } from './local-images.ts';
 import type { ArchiveContent, NodeImages } from './node-images.ts';
+import type { PartialArchive } from './partial-archive.ts';
 
 /** Transfers share the connection to a server, so more of them would not be faster. */
 const transfersAtOnce = 3;
@@ -52,13 +53,14 @@ export async function sendImages(
       `Warning: ${image.name} is for ${image.architecture}, so it is not sent to ${withArchitectures(others)}`,
     );
   }
+  await using partials = new PartialArchives();
   const sendTo = async ({ architecture, name: node }: ImageNode): Promise<void> => {
     const present = await target.list(node);
     for (const image of images) {
       if (!runsOn(image.architecture, architecture) || present?.some((listed) => isSame(listed, image)) === true)
         continue;
       await steps.run(`${image.name} to ${node}`, (progress) =>
-        sendMissingLayers(image, present ?? [], (archive) => send(target, node, archive, progress)),
+        sendMissingLayers(image, present ?? [], partials, (archive) => send(target, node, archive, progress)),
       );
     }
   };
@@ -72,10 +74,30 @@ export async function sendImages(
   }
 }
 
+/** Nodes usually lack the same layers, so they share one `docker save` and its temporary file. */
+class PartialArchives implements AsyncDisposable {
+  readonly #archives = new Map<string, Promise<PartialArchive>>();
+  readonly #files = new AsyncDisposableStack();
+
+  of({ name, open }: OutgoingImage, omittedLayers: number): Promise<PartialArchive> {
+    const key = `${name} ${omittedLayers}`;
+    const create = async () =>
+      this.#files.use(await (await import('./partial-archive.ts')).partialArchive(open, omittedLayers));
+    const archive = this.#archives.get(key) ?? create();
+    this.#archives.set(key, archive);
+    return archive;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#files.disposeAsync();
+  }
+}
+
 /** Leaves out the longest chain of layers that one of the node's images has too. */
 async function sendMissingLayers(
   image: OutgoingImage,
   present: readonly ListedImage[],
+  partials: PartialArchives,
   sendArchive: (archive: OutgoingImage) => Promise<void>,
 ): Promise<void> {
   const { layers: own = [] } = image;
@@ -83,8 +105,7 @@ async function sendMissingLayers(
   const shared = firstDifferences.includes(-1) ? own.length : Math.max(0, ...firstDifferences);
   if (shared === 0) return await sendArchive(image);
   try {
-    await using partial = await (await import('./partial-archive.ts')).partialArchive(image.open, shared);
-    await sendArchive({ ...image, ...partial, content: 'partial' });
+    await sendArchive({ ...image, ...(await partials.of(image, shared)), content: 'partial' });
   } catch {
     // The node may have removed its image meanwhile. A lasting fault occurs again, and is reported then.
     await sendArchive(image);
