@@ -142,14 +142,17 @@ export class ApiClient implements Disposable {
 
   /** The response as text; throws `ApiFailure` for a non-2xx status. */
   async text(apiRequest: ApiRequest): Promise<string> {
-    return this.#retrying(apiRequest, async () => {
+    const { method = 'GET', path } = apiRequest;
+    const ask = async (): Promise<string> => {
       const response = await this.#open(apiRequest);
       return text(response).catch((error: Error) => {
         throw new ServerUnreachable(`${this.server} closed the connection during the response: ${error.message}`, {
           cause: error,
         });
       });
-    });
+    };
+    const isRead = method === 'GET' || path.endsWith('/selfsubjectaccessreviews');
+    return this.#retrying(apiRequest, isRead ? () => this.#agent.inTurn(ask) : ask);
   }
 
   /** The response as a stream, once a 2xx status has arrived. Used for logs and watches. */

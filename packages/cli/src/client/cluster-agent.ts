@@ -6,6 +6,9 @@ import type { ClusterAccess } from './kubeconfig.ts';
 import type { SavedServer } from './saved-servers.ts';
 import type { Route } from './server-routes.ts';
 
+/** About the CPU time of a TLS handshake at both ends. */
+const handshakeMs = 15;
+
 const routes = new WeakMap<Duplex, Route>();
 
 /** How a connection reaches its server. Undefined if the kubeconfig lists no servers. */
@@ -21,6 +24,9 @@ export class ClusterAgent extends Agent {
   #trust: CertificateTrust | undefined;
   /** Later connections wait for the first, so that they find its route and its SSH connection. */
   #first: Promise<unknown> | undefined;
+  /** Each function starts a read. Undefined while no read is in progress. */
+  #waitingReads: (() => void)[] | undefined;
+  #isSlow = false;
 
   constructor(access: ClusterAccess) {
     super({ keepAlive: true });
@@ -32,6 +38,28 @@ export class ClusterAgent extends Agent {
     const child = new ClusterAgent(access);
     this.#children.push(child);
     return child;
+  }
+
+  /**
+   * Runs concurrent reads one after another, because a near server answers them faster than it accepts a connection for
+   * each. Once a slow response has delayed other reads, they all start at once.
+   */
+  async inTurn<T>(read: () => Promise<T>): Promise<T> {
+    const waiting = this.#waitingReads ?? [];
+    if (waiting === this.#waitingReads && !this.#isSlow) await new Promise<void>((start) => waiting.push(start));
+    if (this.#isSlow) return await read();
+    this.#waitingReads = waiting;
+    const timer = setInterval(() => {
+      this.#isSlow ||= waiting.length > 0;
+      for (const start of waiting.splice(0)) start();
+    }, handshakeMs);
+    try {
+      return await read();
+    } finally {
+      clearInterval(timer);
+      if (waiting.length === 0) this.#waitingReads = undefined;
+      waiting.shift()?.();
+    }
   }
 
   override createConnection(
