@@ -47,8 +47,7 @@ export function customObjectSchema(schema: CustomSchema, definitionName: string)
   ): void => {
     errors.within('metadata', () => validateFields(customMeta, metadataOf(sent), errors));
     // An update carries the status, or all but the status, as it is stored.
-    const object = stored === undefined ? sent : asRead(schema, sent);
-    const old = stored === undefined ? undefined : asRead(schema, stored);
+    const [object, old] = stored === undefined ? [sent] : bothAsRead(schema, sent, stored);
     if (old !== undefined && isMetadataChange(object, old)) return;
     if (part === 'whole') {
       checkValue(schema, object, old === undefined ? undefined : withoutType(old), errors);
@@ -104,6 +103,14 @@ export function customObjectSchema(schema: CustomSchema, definitionName: string)
  */
 function asRead(schema: CustomSchema, { metadata, ...content }: JsonObject): JsonObject {
   return { ...(defaultedValue(schema, prunedObject(schema, content).value) as JsonObject), metadata };
+}
+
+/** Reads the fields that both objects share only once, such as the spec in an update of the status. */
+function bothAsRead(schema: CustomSchema, sent: JsonObject, stored: JsonObject): readonly [JsonObject, JsonObject] {
+  const fieldsOf = (object: JsonObject, areShared: boolean): JsonObject =>
+    Object.fromEntries(Object.entries(object).filter(([name]) => (sent[name] === stored[name]) === areShared));
+  const old = asRead(schema, stored);
+  return [{ ...asRead(schema, fieldsOf(sent, false)), ...fieldsOf(old, true) }, old];
 }
 
 function withoutType(object: JsonObject): JsonObject {

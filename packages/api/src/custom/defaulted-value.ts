@@ -33,7 +33,8 @@ function defaultedFields(schema: CustomSchema, object: JsonObject): JsonObject {
     const isMissing = !Object.hasOwn(object, name) || object[name] === undefined || isBareNull(property, object[name]);
     if (initial !== undefined && isMissing) change()[name] = defaultOf(property);
   }
-  for (const [name, given] of Object.entries(next ?? object)) {
+  for (const name of Object.keys(next ?? object)) {
+    const given = (next ?? object)[name];
     const part = fieldOf(schema, name);
     if (part === undefined) continue;
     const value = isBareNull(part, given) ? defaultOf(part) : given;

@@ -12,9 +12,11 @@ export function checkNested(
   if (schema === undefined || typeof value !== 'object' || value === null) return;
   check(schema, value, errors);
   if (Array.isArray(value))
-    for (const [index, item] of value.entries())
-      errors.within(index, () => checkNested(schema.items, item, errors, check));
+    value.forEach((item, index) => {
+      if (typeof item === 'object') errors.within(index, () => checkNested(schema.items, item, errors, check));
+    });
   else if (isJsonObject(value))
-    for (const [name, part] of Object.entries(value))
-      if (typeof part === 'object') errors.within(name, () => checkNested(fieldOf(schema, name), part, errors, check));
+    for (const name of Object.keys(value))
+      if (typeof value[name] === 'object')
+        errors.within(name, () => checkNested(fieldOf(schema, name), value[name], errors, check));
 }

@@ -53,9 +53,10 @@ class PruneWalk {
     if (Array.isArray(sent)) {
       const { items } = schema ?? {};
       const keeps = schema?.['x-kubernetes-preserve-unknown-fields'] === true;
-      return sent.map((item, index) =>
-        keeps ? this.#kept(items, item, [...place, index]) : this.#value(items, item, [...place, index]),
-      );
+      return sent.map((item, index) => {
+        if (typeof item !== 'object') return item;
+        return keeps ? this.#kept(items, item, [...place, index]) : this.#value(items, item, [...place, index]);
+      });
     }
     return isJsonObject(sent) ? this.object(schema, sent, place) : sent;
   }
@@ -74,17 +75,19 @@ class PruneWalk {
 
   #fields(schema: CustomSchema, sent: JsonObject, place: Place, keepsUnknown: boolean): JsonObject {
     const value: Record<string, unknown> = {};
-    for (const [name, given] of Object.entries(sent)) {
-      const at = [...place, name];
+    // On a large map, `Object.entries` takes several times as long.
+    for (const name of Object.keys(sent)) {
+      const given = sent[name];
+      const isScalar = typeof given !== 'object';
       const known = Object.hasOwn(schema.properties ?? {}, name) ? schema.properties?.[name] : undefined;
-      if (name === '__proto__') this.unknownFields.push(pathOf(at));
+      if (name === '__proto__') this.unknownFields.push(pathOf([...place, name]));
       else if (schema['x-kubernetes-embedded-resource'] === true && objectFields.has(name))
-        value[name] = name === 'metadata' ? this.#metadata(known, given, at) : given;
-      else if (known !== undefined) value[name] = this.#value(known, given, at);
+        value[name] = name === 'metadata' ? this.#metadata(known, given, [...place, name]) : given;
+      else if (known !== undefined) value[name] = isScalar ? given : this.#value(known, given, [...place, name]);
       else if ((schema.additionalProperties ?? false) !== false || isClosed(schema))
-        value[name] = this.#value(valuesOf(schema), given, [...place, { key: name }]);
+        value[name] = isScalar ? given : this.#value(valuesOf(schema), given, [...place, { key: name }]);
       else if (keepsUnknown) value[name] = given;
-      else this.unknownFields.push(pathOf(at));
+      else this.unknownFields.push(pathOf([...place, name]));
     }
     return value;
   }

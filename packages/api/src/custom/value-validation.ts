@@ -95,6 +95,7 @@ function checkCombinations(
   value: unknown,
   errors: FieldErrorList,
 ): void {
+  if (allOf.length + anyOf.length + oneOf.length === 0 && not === undefined) return;
   const place = JSON.stringify(errors.place);
   if (anyOf.length > 0) {
     const attempts = anyOf.map((part) => attempt(part, value, errors));

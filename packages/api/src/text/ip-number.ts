@@ -1,4 +1,5 @@
 import { checkCidr, isIpv4, isIpv6 } from './ip-address.ts';
+import { parseIpv4 } from './ipv4.ts';
 
 /** An address as a number, to be masked and compared. */
 export interface IpNumber {
@@ -8,7 +9,7 @@ export interface IpNumber {
 
 /** Undefined if the string is not an IP address. */
 export function parseIpNumber(text: string): IpNumber | undefined {
-  if (isIpv4(text)) return { bits: 32, value: fromParts(text.split('.').map(BigInt), 8n) };
+  if (isIpv4(text)) return { bits: 32, value: BigInt(parseIpv4(text)) };
   if (!isIpv6(text)) return undefined;
   const [head = '', tail] = text.split('::');
   const before = groups(head);
@@ -33,8 +34,8 @@ export function ipNumberText({ bits, value }: IpNumber): string {
 
 /** The first address and prefix length of a network such as `10.0.0.0/8`; undefined if it is invalid. */
 export function parseNetwork(text: string): (IpNumber & { readonly prefix: number }) | undefined {
-  const [address = '', length] = text.split('/');
-  const number = parseIpNumber(address);
+  const slash = text.indexOf('/');
+  const [number, length] = [parseIpNumber(text.slice(0, slash)), text.slice(slash + 1)];
   if (number === undefined || checkCidr(text) !== undefined) return undefined;
   const hostBits = BigInt(number.bits - Number(length));
   return { bits: number.bits, value: (number.value >> hostBits) << hostBits, prefix: Number(length) };

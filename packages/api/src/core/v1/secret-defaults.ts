@@ -8,8 +8,10 @@ export function fillSecret(secret: Draft<Secret>): void {
   const data: Record<string, string> = { ...secret.data };
   const encoder = new TextEncoder();
   // Allocating a buffer costs more than encoding a short text.
-  for (const [key, text] of Object.entries(secret.stringData))
+  for (const key of Object.keys(secret.stringData)) {
+    const text = secret.stringData[key] ?? '';
     data[key] = /[^ -~]/.test(text) ? base64Encode(encoder.encode(text)) : btoa(text);
+  }
   secret.data = data;
   delete secret.stringData;
 }

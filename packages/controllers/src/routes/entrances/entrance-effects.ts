@@ -64,9 +64,11 @@ function listeningEntrance(view: StepView, entrance: EntranceSettings): Entrance
 
 function filtersOf(view: StepView, { middlewareNamespaces: shared, name, spec }: EntranceSettings) {
   const compiled = metered(view, (meter) => {
-    const resolved = (spec.middlewares ?? []).map((each) =>
-      resolveMiddlewares(view, { namespace: each.namespace, shared, meter }, [each.name]),
-    );
+    const resolved: ReturnType<typeof resolveMiddlewares>[] = [];
+    // One error closes all routes, and each missing middleware is searched in every shared namespace.
+    for (const each of spec.middlewares ?? [])
+      if (!resolved.at(-1)?.errors.length)
+        resolved.push(resolveMiddlewares(view, { namespace: each.namespace, shared, meter }, [each.name]));
     const filters = [...headerFilters(spec), ...resolved.flatMap((each) => each.filters)];
     const source = { kind: 'Entrance', namespace: name, name };
     const route: ProxyRoute = { kind: 'route', source, filters, action: { type: 'respond', status: 404 } };
