@@ -33,7 +33,8 @@ export class LoadClient implements Disposable {
 
   constructor(server: string, { ca, cert, key, token }: Credentials) {
     this.#url = new URL(server);
-    this.#agent = new Agent({ keepAlive: true, ca, cert, key });
+    // Idle connections are closed before a server closes them, which could reset the next request.
+    this.#agent = new Agent({ keepAlive: true, timeout: 30_000, ca, cert, key });
     this.#headers = { 'user-agent': 'bench', ...(token === undefined ? {} : { authorization: `Bearer ${token}` }) };
   }
 

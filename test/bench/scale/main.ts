@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { availableParallelism, cpus, loadavg } from 'node:os';
 import { join } from 'node:path';
 import { inspect, parseArgs } from 'node:util';
@@ -26,8 +26,9 @@ const { values: flags } = parseArgs({
   },
 });
 
-/** The log is deleted with the cluster. */
+/** The log is deleted with its server. */
 function printWarnings({ directory, name }: Server): void {
+  if (!existsSync(directory)) return;
   const lines = readFileSync(join(directory, 'log'), 'utf8').split('\n');
   const warnings = lines.filter((line) => line !== '' && !line.startsWith('{"level":"info"'));
   process.stderr.write(`The last warnings of ${name}:\n${warnings.slice(-20).join('\n')}\n`);
@@ -62,7 +63,9 @@ async function main(): Promise<number> {
 // By default, these would end this process and leave its servers running.
 process.on('unhandledRejection', interrupt).on('uncaughtException', interrupt);
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interrupt(new Error(`stopped by ${signal}`)));
-process.exitCode = await main().catch((error: unknown) => {
+const exitCode = await main().catch((error: unknown) => {
   process.stderr.write(`${inspect(error)}\n`);
   return 1;
 });
+// After a failure, the other requests of its stage would wait forever.
+process.exit(exitCode);
