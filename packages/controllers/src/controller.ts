@@ -127,6 +127,8 @@ export interface MetricReadings {
   external(namespace: string, metric: MetricIdentifier): readonly number[];
   /** Why the metrics adapter returned no value. Undefined if no adapter serves the metric. */
   adapterError?(namespace: string, subject: MetricSubject, metric: MetricIdentifier): string | undefined;
+  /** Whether the first query to the metrics adapter has neither returned nor timed out. */
+  isPending?(namespace: string, subject: MetricSubject, metric: MetricIdentifier): boolean;
 }
 
 /** The requests for the Services that can be woken. Only a newly held request triggers a reconciliation. */

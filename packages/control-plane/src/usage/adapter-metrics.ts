@@ -101,8 +101,14 @@ export class AdapterMetrics implements MetricReadings, Disposable {
       return `the limit of ${queriesMax} adapter metrics has been reached`;
     if (adapterQuery?.failure !== undefined)
       return `unable to fetch metrics from ${api.group}: ${adapterQuery.failure}`;
-    if (adapterQuery?.answer === undefined) return `the adapter of ${api.group} has not responded yet`;
     return `no metrics returned from ${api.group}`;
+  }
+
+  isPending(namespace: string, subject: MetricSubject, metric: MetricIdentifier): boolean {
+    const api = this.#adapter(subject);
+    const path = api && this.#pathOf(api, namespace, subject, metric);
+    const adapterQuery = path === undefined ? undefined : this.#queries.get(path);
+    return adapterQuery !== undefined && adapterQuery.answer === undefined && adapterQuery.failure === undefined;
   }
 
   #adapter({ kind }: MetricSubject): ExtensionApi | undefined {

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { Readable } from 'node:stream';
 import { labelSelectorTerms, type Pod, resources, type Stored } from '@berth/api';
 import { FakeWorld } from '@berth/testing';
@@ -8,6 +9,7 @@ import { AdapterMetrics } from '../../src/usage/adapter-metrics.ts';
 const pod = { metadata: { name: 'web-1', namespace: 'default' } } as Stored<Pod>;
 const selector = labelSelectorTerms({ matchLabels: { app: 'web' } });
 const metric = { name: 'requests', selector: { matchLabels: { path: '/' } } };
+const noResponse = {};
 
 /** An adapter for one API, which answers from a table. */
 function adapterFor(group: string, answers: Readonly<Record<string, object>>) {
@@ -21,10 +23,11 @@ function adapterFor(group: string, answers: Readonly<Record<string, object>>) {
     extensions: {
       all: [{ group: 'example.com', resources: [{ name: 'flunders', kind: 'Flunder' }] } as unknown as ExtensionApi],
       at: (wanted, version) => (wanted === group && version === 'v1beta1' ? { ...api } : undefined),
-      async ask(askedApi, { user }, { path }) {
+      async ask(askedApi, { user }, { path }, signal) {
         askedApis.push(askedApi);
         asked.push(`${user.split(':').at(-1)} ${path}`);
         const body = answers[path];
+        if (body === noResponse) await once(signal, 'abort').then(() => signal.throwIfAborted());
         const message = Object.assign(
           Readable.from([Buffer.from(JSON.stringify(body ?? { kind: 'Status', message: 'no such metric' }))]),
           {
@@ -97,7 +100,6 @@ test("an adapter's failure reason is kept for the autoscaler to report", async (
   using _closing = metrics;
   const why = () => metrics.adapterError('default', { kind: 'external' }, { name: 'queue' });
   metrics.external('default', { name: 'queue' });
-  expect(why()).toBe('the adapter of external.metrics.k8s.io has not responded yet');
   await world.advance(1);
   expect(why()).toBe(
     'unable to fetch metrics from external.metrics.k8s.io: the server responded with status 404: no such metric',
@@ -106,6 +108,23 @@ test("an adapter's failure reason is kept for the autoscaler to report", async (
   await world.advance(10_000);
   expect(why()).toBe('no metrics returned from external.metrics.k8s.io');
   expect(metrics.adapterError('default', { kind: 'pods', selector }, metric)).toBeUndefined();
+});
+
+test('a metric is pending until the adapter has responded, failed or timed out', async () => {
+  const path = '/apis/external.metrics.k8s.io/v1beta1/namespaces/default';
+  const answers = { [`${path}/empty`]: { items: [] }, [`${path}/slow`]: noResponse };
+  const { metrics, world } = adapterFor('external.metrics.k8s.io', answers);
+  using _closing = metrics;
+  const names = ['empty', 'missing', 'slow'];
+  const pending = () => names.filter((name) => metrics.isPending('default', { kind: 'external' }, { name }));
+  expect(pending()).toEqual([]);
+  for (const name of names) metrics.external('default', { name });
+  expect(pending()).toEqual(names);
+  await world.advance(4_000);
+  expect(pending()).toEqual(['slow']);
+  await world.advance(2_000);
+  expect(pending()).toEqual([]);
+  expect(metrics.adapterError('default', { kind: 'external' }, { name: 'slow' })).toContain('did not respond in time');
 });
 
 test('queries follow a changed APIService', async () => {

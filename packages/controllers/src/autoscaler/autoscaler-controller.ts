@@ -225,7 +225,8 @@ function scaleByMetrics(
   const leading = recommendations.toSorted((left, right) => right.replicas - left.replicas)[0];
   const [firstError] = unknown;
   // An unavailable metric might require more replicas, so it prevents scaling down.
-  if (leading === undefined || (firstError !== undefined && leading.replicas < replicas)) {
+  if (leading === undefined || (known.length < answers.length && leading.replicas < replicas)) {
+    if (firstError === undefined && answers.some(({ kind }) => kind === 'pending')) return [];
     const counted = `invalid metrics (${unknown.length} invalid out of ${answers.length}), first error is: ${firstError?.why}`;
     const conditions = [
       gotScale,

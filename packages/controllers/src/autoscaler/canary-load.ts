@@ -45,6 +45,7 @@ export function withCanaryLoad(scaled: ScaledPods, view: View): ScaledPods {
       ofObject: (...query) => metrics.ofObject(...query),
       external: (...query) => metrics.external(...query),
       adapterError: (...query) => metrics.adapterError?.(...query),
+      isPending: (...query) => metrics.isPending?.(...query) === true,
       ofPod(pod, metric, selector) {
         const own = metrics.ofPod(pod, metric, selector);
         if (own === undefined || !isServing(pod)) return own;

@@ -6,6 +6,7 @@ import {
   type PodsMetricSource,
   parseQuantity,
 } from '@berth/api';
+import type { MetricReadings, MetricSubject } from '../controller.ts';
 import { isReady } from '../pod-state.ts';
 import { isWithin, neededReplicas } from './needed-replicas.ts';
 import { groupPods } from './pod-groups.ts';
@@ -26,11 +27,8 @@ export function replicasForPodsMetric(
   });
   const groups = groupPods(measured, metric.name, now);
   if (groups.measured.size === 0) {
-    const adapterError = metrics.adapterError?.(namespace, { kind: 'pods', selector }, metric);
-    return metricUnavailable(
-      metric,
-      adapterError ?? withScrapeHint(`no pod of the workload in namespace ${namespace} reports this metric`),
-    );
+    const unreported = `no pod of the workload in namespace ${namespace} reports this metric`;
+    return withoutValue(scaled.metrics, [namespace, { kind: 'pods', selector }, metric], unreported);
   }
   const wanted = millis(target.averageValue);
   if (wanted <= 0) return notPositive(target);
@@ -50,12 +48,9 @@ export function replicasForObjectMetric(
 ): MetricResult {
   const value = scaled.metrics.ofObject(namespace, describedObject, metric);
   if (value !== undefined) return replicasForValue(value, target, scaled);
-  const adapterError = scaled.metrics.adapterError?.(namespace, { kind: 'object', object: describedObject }, metric);
   const { kind, name } = describedObject;
-  return metricUnavailable(
-    metric,
-    adapterError ?? withScrapeHint(`no pod reports this metric for ${kind} ${namespace}/${name}`),
-  );
+  const unreported = `no pod reports this metric for ${kind} ${namespace}/${name}`;
+  return withoutValue(scaled.metrics, [namespace, { kind: 'object', object: describedObject }, metric], unreported);
 }
 
 export function replicasForExternalMetric(
@@ -65,11 +60,8 @@ export function replicasForExternalMetric(
 ): MetricResult {
   const values = scaled.metrics.external(namespace, metric);
   if (values.length === 0) {
-    const adapterError = scaled.metrics.adapterError?.(namespace, { kind: 'external' }, metric);
-    return metricUnavailable(
-      metric,
-      adapterError ?? withScrapeHint(`no pod in namespace ${namespace} reports this metric`),
-    );
+    const unreported = `no pod in namespace ${namespace} reports this metric`;
+    return withoutValue(scaled.metrics, [namespace, { kind: 'external' }, metric], unreported);
   }
   return replicasForValue(
     values.reduce((sum, value) => sum + value, 0),
@@ -101,12 +93,18 @@ function replicasForValue(
   return { kind: 'known', replicas: isWithin(tolerance, ratio) ? replicas : Math.ceil(ratio * ready), current };
 }
 
-function metricUnavailable({ name }: MetricIdentifier, why: string): MetricResult {
+/** `unreported` is the reason if no adapter serves the metric. */
+function withoutValue(
+  metrics: MetricReadings,
+  query: readonly [namespace: string, subject: MetricSubject, metric: MetricIdentifier],
+  unreported: string,
+): MetricResult {
+  if (metrics.isPending?.(...query)) return { kind: 'pending' };
+  const [, , { name }] = query;
+  const why =
+    metrics.adapterError?.(...query) ??
+    `${unreported}; only pods with the annotation prometheus.io/scrape: "true" are scraped`;
   return { kind: 'unknown', why: `unable to get metric ${name}: ${why}` };
-}
-
-function withScrapeHint(why: string): string {
-  return `${why}; only pods with the annotation prometheus.io/scrape: "true" are scraped`;
 }
 
 function notPositive({ averageValue, value }: MetricTarget): MetricResult {

@@ -21,6 +21,7 @@ export type MetricRecommendation =
       readonly target: MetricTarget;
       readonly status: MetricStatus;
     }
+  | { readonly kind: 'pending' }
   /** `reason`: one word, e.g. `FailedGetResourceMetric`. */
   | { readonly kind: 'unknown'; readonly reason: string; readonly why: string };
 
@@ -93,6 +94,7 @@ function toRecommendation(
   type: string,
   statusWith: (current: MetricValueStatus) => MetricStatus,
 ): MetricRecommendation {
+  if (answer.kind === 'pending') return answer;
   if (answer.kind === 'unknown')
     return { kind: 'unknown', reason: `FailedGet${type}Metric`, why: `failed to get ${name}: ${answer.why}` };
   const { current, replicas } = answer;

@@ -30,6 +30,7 @@ export interface ScaledPods {
 
 export type MetricResult =
   | { readonly kind: 'known'; readonly replicas: number; readonly current: MetricValueStatus }
+  | { readonly kind: 'pending' }
   | { readonly kind: 'unknown'; readonly why: string };
 
 /** Calculates the replica count that brings the usage of a resource to its target. */

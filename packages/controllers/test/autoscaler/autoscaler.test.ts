@@ -273,6 +273,31 @@ describe('a custom resource as the target', () => {
   });
 });
 
+describe('a metric that the adapter has not returned yet', () => {
+  const source = { metric: { name: 'queue' }, target: { type: 'AverageValue', averageValue: '10' } };
+  const external = { type: 'External', external: source };
+  const object = { type: 'Object', object: { ...source, describedObject: { kind: 'Service', name: 'web' } } };
+
+  test.each([external, object, { type: 'Pods', pods: source }])('is no failure: $type', (metric) => {
+    scaled(1, { metrics: [metric] });
+    cluster.metrics.isPending = () => true;
+    evaluate();
+    expect([condition(autoscaler(), 'ScalingActive'), cluster.events]).toEqual([undefined, []]);
+    cluster.metrics.isPending = () => false;
+    evaluate();
+    expect(condition(autoscaler(), 'ScalingActive')?.reason).toBe(`FailedGet${metric.type}Metric`);
+  });
+
+  test('prevents scaling down, but not up', () => {
+    scaled(2, { metrics: [cpu80, external], behavior: { scaleDown: { stabilizationWindowSeconds: 0 } } });
+    cluster.metrics.isPending = () => true;
+    use(10);
+    expect([evaluate(), cluster.events]).toEqual([2, []]);
+    use(160);
+    expect(evaluate()).toBe(4);
+  });
+});
+
 describe('an autoscaler that cannot work says why', () => {
   test.each([
     ['pods have no CPU request', cpu80, 'missing request for cpu in container web of Pod web-1'],
