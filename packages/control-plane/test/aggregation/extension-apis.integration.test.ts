@@ -30,6 +30,7 @@ beforeAll(async () => {
     extensions = new ExtensionApis({ cache, world, outbound: networkOutbound(openStream), frontProxy, kinds, onProbe });
     return { extensions };
   });
+  expect(await v2Types()).toEqual([]);
   await addNode(server.registry);
   const made = await server.registry.create('pods', 'default', pod('box'), admin);
   await server.registry.bind('default', 'box', made.metadata.uid, 'n1', admin);
@@ -46,6 +47,13 @@ afterAll(async () => {
   await server[Symbol.asyncDispose]();
   await extension[Symbol.asyncDispose]();
 });
+
+async function v2Types(): Promise<readonly object[]> {
+  const { definitions } = (await server.call('GET', '/openapi/v2')).json;
+  return Object.values<Record<string, { group: string }[]>>(definitions)
+    .flatMap((schema) => schema['x-kubernetes-group-version-kind'] ?? [])
+    .filter((type) => type.group === group);
+}
 
 async function create(path: string, body: object): Promise<void> {
   expect(await server.call('POST', path, body)).toMatchObject({ code: 201 });
@@ -102,6 +110,7 @@ test('once its Service exists, its kinds appear in every discovery format', asyn
   expect((await server.call('GET', `/apis/${group}/v1`)).json).toMatchObject({ kind: 'APIResourceList' });
   const { serverRelativeURL } = (await server.call('GET', '/openapi/v3')).json.paths[`apis/${group}/v1`];
   expect((await server.call('GET', serverRelativeURL)).json.url).toBe(serverRelativeURL);
+  expect(await v2Types()).toEqual(['Flunder', 'FlunderList'].map((kind) => ({ group, version: 'v1', kind })));
 });
 
 test('a request is proxied unchanged, with the front proxy certificate and only the authenticated identity', async () => {

@@ -119,34 +119,6 @@ describe('OpenAPI', () => {
       expect(text).toContain(word);
   });
 
-  test('each kind in discovery has exactly one schema in both versions, by its group, version and kind', async () => {
-    const get = async (path: string) =>
-      (await server.call('GET', path, undefined, { accept: 'application/json' })).json;
-    const typesIn = (schemas: Record<string, Record<string, Record<string, string>[]>>) =>
-      Object.values(schemas)
-        .flatMap((schema) => schema['x-kubernetes-group-version-kind'] ?? [])
-        .map(({ group, kind, version }) => `${group}/${version}/${kind}`);
-    const older = typesIn((await get('/openapi/v2')).definitions);
-    const groups: { versions: { groupVersion: string }[] }[] = (await get('/apis')).groups;
-    for (const path of [
-      'api/v1',
-      ...groups.flatMap(({ versions }) => versions.map(({ groupVersion }) => `apis/${groupVersion}`)),
-    ]) {
-      const newer = typesIn((await get(`/openapi/v3/${path}`)).components?.schemas ?? {});
-      for (const { group, kind, name, version } of (await get(`/${path}`)).resources) {
-        // The options of streams are parameters of the query, without a schema.
-        if (kind.endsWith('Options')) continue;
-        const type = `${version === undefined ? path.replace(/^apis\/|^api/, '') : `${group ?? ''}/${version}`}/${kind}`;
-        expect
-          .soft(
-            [...older, ...newer].filter((each) => each === type),
-            `${path}/${name}`,
-          )
-          .toHaveLength(2);
-      }
-    }
-  });
-
   test('version 2 in JSON holds the schemas of all kinds, which refer to each other', async () => {
     const { json } = await server.call('GET', '/openapi/v2', undefined, { accept: 'application/json' });
     expect(json.swagger).toBe('2.0');

@@ -12,11 +12,14 @@ export interface EncodedDocument {
   readonly hash: string;
 }
 
+/** A kind that Berth serves, or `GROUP/VERSION/KIND` of an extension API server. */
+export type PublishedKind = Kind | string;
+
 const info = { title: 'Berth', version: 'v1' };
 const typeKeyword = 'x-kubernetes-group-version-kind';
 
 /** The OpenAPI v3 document of one group version. */
-export function* v3Json(kinds: readonly Kind[]): Resumable<EncodedDocument> {
+export function* v3Json(kinds: readonly PublishedKind[]): Resumable<EncodedDocument> {
   const { paths, schemas } = yield* contentOf(kinds);
   return yield* hashed([
     Buffer.from(`{"openapi":"3.0.0","info":${JSON.stringify(info)},"paths":{`),
@@ -28,7 +31,7 @@ export function* v3Json(kinds: readonly Kind[]): Resumable<EncodedDocument> {
 }
 
 /** The Swagger 2.0 document of all kinds, for clients and code generators that predate OpenAPI v3. */
-export function* v2Json(kinds: readonly Kind[]): Resumable<EncodedDocument> {
+export function* v2Json(kinds: readonly PublishedKind[]): Resumable<EncodedDocument> {
   const { paths, schemas } = yield* contentOf(kinds);
   return yield* hashed([
     Buffer.from(`{"swagger":"2.0","info":${JSON.stringify(info)},"paths":{`),
@@ -39,7 +42,7 @@ export function* v2Json(kinds: readonly Kind[]): Resumable<EncodedDocument> {
   ]);
 }
 
-export function* v2Protobuf(kinds: readonly Kind[]): Resumable<EncodedDocument> {
+export function* v2Protobuf(kinds: readonly PublishedKind[]): Resumable<EncodedDocument> {
   const { paths, schemas } = yield* contentOf(kinds);
   return yield* hashed(
     v2Message(info, yield* encoded(paths, v2Path, v2PathItem), yield* encoded(schemas, v2Definition, v2Schema)),
@@ -47,10 +50,12 @@ export function* v2Protobuf(kinds: readonly Kind[]): Resumable<EncodedDocument> 
 }
 
 /** A schema that several kinds use gets the types of all, so that the order of the kinds does not matter. */
-function* contentOf(kinds: readonly Kind[]): Resumable<Record<'paths' | 'schemas', ReadonlyMap<string, Fields>>> {
+function* contentOf(
+  kinds: readonly PublishedKind[],
+): Resumable<Record<'paths' | 'schemas', ReadonlyMap<string, Fields>>> {
   const [paths, schemas] = [new Map<string, Fields>(), new Map<string, Fields>()];
   for (const kind of kinds) {
-    const document = openApiDocument([kind]);
+    const document = typeof kind === 'string' ? extensionDocument(kind) : openApiDocument([kind]);
     for (const [path, item] of Object.entries(document.paths)) paths.set(path, item as Fields);
     for (const [name, schema] of Object.entries(document.components.schemas)) {
       const known = schemas.get(name) ?? schema;
@@ -62,6 +67,19 @@ function* contentOf(kinds: readonly Kind[]): Resumable<Record<'paths' | 'schemas
     yield;
   }
   return { paths, schemas };
+}
+
+/**
+ * Describes the kind as an object with any fields. The extension's own schemas are not merged, because clients reject
+ * the whole document if one definition is invalid.
+ */
+function extensionDocument(type: string): Pick<ReturnType<typeof openApiDocument>, 'components' | 'paths'> {
+  const [group = '', version = '', kind = ''] = type.split('/');
+  const name = `extension.${group}.${version}.${kind}`;
+  return {
+    paths: {},
+    components: { schemas: { [name]: { type: 'object', [typeKeyword]: [{ group, kind, version }] } } },
+  };
 }
 
 function jsonMember(name: string, value: Fields, index: number): Buffer {

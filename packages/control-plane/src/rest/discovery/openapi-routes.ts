@@ -6,7 +6,7 @@ import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { ExtensionApis } from '../../aggregation/extension-apis.ts';
 import type { endpointDocument } from '../../endpoints/openapi-document.ts';
 import { parseAccept } from '../../http/media-type.ts';
-import { type EncodedDocument, v2Json, v2Protobuf, v3Json } from './openapi-content.ts';
+import { type EncodedDocument, type PublishedKind, v2Json, v2Protobuf, v3Json } from './openapi-content.ts';
 import { openApiV2Protobuf } from './openapi-v2-protobuf.ts';
 
 const endpoints = onDemand<{ endpointDocument: typeof endpointDocument }>(
@@ -26,7 +26,9 @@ export function openApiRoutes(
   extensions?: ExtensionApis,
 ): void {
   const groups = kinds.derived((all) => Map.groupBy(all, pathOf));
-  const documentOf = documentCache(world, (name) => (name.startsWith('v2') ? kinds.all : groups().get(name)));
+  const documentOf = documentCache(world, (name) =>
+    name.startsWith('v2') ? [...kinds.all, ...extensionKinds(extensions)] : groups().get(name),
+  );
 
   app.get('/openapi/v2', async ({ headers }, reply) => {
     const wantsProtobuf = parseAccept(headers.accept).some(({ type }) => type.endsWith('+protobuf'));
@@ -59,14 +61,14 @@ export function openApiRoutes(
   });
 }
 
-type Encoder = (kinds: readonly Kind[]) => Resumable<EncodedDocument>;
+type Encoder = (kinds: readonly PublishedKind[]) => Resumable<EncodedDocument>;
 
 /** Builds one document at a time, on request, and keeps it until its own kinds change. */
 function documentCache(
   world: World,
-  kindsOf: (name: string) => readonly Kind[] | undefined,
+  kindsOf: (name: string) => readonly PublishedKind[] | undefined,
 ): (name: string, encode: Encoder) => Promise<EncodedDocument> {
-  const built = new Map<string, EncodedDocument & { readonly kinds: readonly Kind[] }>();
+  const built = new Map<string, EncodedDocument & { readonly kinds: readonly PublishedKind[] }>();
   const mutex = new KeyedMutex();
   const current = (name: string): EncodedDocument | undefined => {
     const [known, kinds] = [built.get(name), kindsOf(name)];
@@ -85,6 +87,17 @@ function documentCache(
   };
   return async (name, encode) =>
     current(name) ?? (await mutex.run('', async () => current(name) ?? (await build(name, encode))));
+}
+
+function extensionKinds(extensions: ExtensionApis | undefined): ReadonlySet<string> {
+  const types = extensions?.all.flatMap(({ group, resources, version }) =>
+    resources
+      // A subresource may have a kind of another group, such as Scale.
+      .filter((resource) => (resource.group || group) === group)
+      .flatMap(({ kind, verbs }) => (verbs.includes('list') ? [kind, `${kind}List`] : [kind]))
+      .map((kind) => `${group}/${version}/${kind}`),
+  );
+  return new Set(types);
 }
 
 function pathOf({ group, apiVersion }: Kind): string {
