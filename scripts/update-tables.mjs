@@ -2,6 +2,7 @@
 // them.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { tablesOf } from '../test/repository/markdown.ts';
+import { annotationsPage, withIgnoredAnnotations } from '../test/repository/tables/annotation-tables.ts';
 import { commandsPage, withCommandSections } from '../test/repository/tables/command-tables.ts';
 import { derivedSchemasFile, derivedSchemasText } from '../test/repository/tables/derived-schemas.ts';
 import { pageTables } from '../test/repository/tables/page-tables.ts';
@@ -28,4 +29,5 @@ for (const { heading, page, rows } of pageTables) {
 }
 writeFileSync(`${root}${derivedSchemasFile}`, derivedSchemasText());
 writeFileSync(root + commandsPage, await withCommandSections(readFileSync(root + commandsPage, 'utf8')));
+writeFileSync(root + annotationsPage, withIgnoredAnnotations(readFileSync(root + annotationsPage, 'utf8')));
 process.exit(0);

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { tablesOf } from './markdown.ts';
 import { readSource } from './source-tree.ts';
+import { annotationsPage, withIgnoredAnnotations } from './tables/annotation-tables.ts';
 import { commandsPage, withCommandSections } from './tables/command-tables.ts';
 import { derivedSchemasFile, derivedSchemasText } from './tables/derived-schemas.ts';
 import { pageTables } from './tables/page-tables.ts';
@@ -20,4 +21,13 @@ test('each command has a section with its help and examples', async () => {
   const page = readSource(commandsPage);
   expect(page, 'run `npm run tables` to regenerate them').toBe(await withCommandSections(page));
   expect(page).not.toContain('```sh\n```');
+});
+
+test("the patterns for Terraform match Berth's state, and not the options of users", () => {
+  const page = readSource(annotationsPage);
+  expect(page, 'run `npm run tables` to regenerate them').toBe(withIgnoredAnnotations(page));
+  const patterns = page.match(/"\^.*\$"/g)?.map((text) => new RegExp(JSON.parse(text)));
+  const isIgnored = (key: string) => patterns?.some((pattern) => pattern.test(key));
+  const state = ['berth.dev/earlier-target-ports', 'folder.berth.dev/made'];
+  expect([...state, 'berth.dev/canary'].filter(isIgnored)).toEqual(state);
 });

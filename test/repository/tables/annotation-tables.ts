@@ -4,6 +4,7 @@ import { code, type PageRow, type TableSource } from './page-rows.ts';
 type AnnotationRule = (typeof annotationTable)[string][number];
 
 const page = 'docs/reference/annotations.md';
+export const annotationsPage: string = page;
 const isState = ({ setBy }: AnnotationRule): boolean => setBy === 'controller';
 
 export const annotationTables: readonly TableSource[] = [
@@ -50,4 +51,17 @@ function descriptionOf({ effect, podSecurity, schema }: AnnotationRule): string 
     ...(schema.description === 'any text' ? [] : [`Value: ${schema.description}.`]),
     ...(podSecurity === undefined ? [] : [`With Pod Security \`baseline\` or \`restricted\`: ${podSecurity.allowed}.`]),
   ].join(' ');
+}
+
+/** Fills in the provider's `ignore_annotations`. The provider ignores the annotations of Kubernetes by itself. */
+export function withIgnoredAnnotations(text: string): string {
+  const keys = Object.values(annotationTable)
+    .flat()
+    .flatMap((rule) => (isState(rule) && rule.key.includes('berth.dev/') ? rule.key : []));
+  const patterns = [...Map.groupBy(new Set(keys.sort()), (key) => key.split('/')[0])].flatMap(([prefix, members]) => {
+    const names = members.map((key) => key.split('/')[1]).join('|');
+    return [...names.matchAll(/(.{1,75})(?:\||$)/g)].map(([, line]) => `^${prefix}/(${line})$`.replaceAll('.', '\\.'));
+  });
+  const lines = patterns.map((pattern) => `    ${JSON.stringify(pattern)},\n`).join('');
+  return text.replace(/(?<=ignore_annotations = \[\n)(?: {4}.*\n)*/, () => lines);
 }
