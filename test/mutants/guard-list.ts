@@ -21,6 +21,11 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: ['api/test/image-placement.test.ts', 'controllers/test/loaded-images.test.ts'],
     },
     {
+      name: "the kubelet's pod directories",
+      code: { 'node-agent/src/volume/files/agent-files.ts': { only: ['removeLinks'] } },
+      tests: ['node-agent/test/volume/pod-files.test.ts'],
+    },
+    {
       name: 'releases of stacks',
       code: { 'compose/src/deploy/release-retention.ts': {} },
       tests: ['compose/test/releases.test.ts', 'compose/test/release-snapshots.test.ts'],

@@ -58,7 +58,7 @@ export const agentFlags: FlagTable = {
   'engine-socket': { value: 'PATH', help: 'socket of the Docker Engine (default: /var/run/docker.sock)' },
   'kubelet-dir': {
     value: 'DIR',
-    help: 'directory for the sockets and mounts of CSI drivers (default: /var/lib/kubelet)',
+    help: 'directory in which CSI drivers and backup programs find the volumes of pods (default: /var/lib/kubelet)',
   },
   'machine-pid': {
     value: 'PID',

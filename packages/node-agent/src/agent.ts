@@ -272,10 +272,11 @@ async function prepareNode(
   scope: NodeScope,
   identity: NodeIdentity,
 ): Promise<NodeFacts> {
-  const { containerLogDir, dataDir, runtimeDir, engineSocket, machinePid, nodeIp } = options;
+  const { containerLogDir, dataDir, kubeletDir, runtimeDir, engineSocket, machinePid, nodeIp } = options;
   const hostProcess = machinePid === undefined ? {} : { machinePid };
   const address = nodeIp ?? (await ownAddress(options, identity));
-  await writeNodeRecord(dataDir, { ...scope, runtimeDir, engineSocket, containerLogDir, address, ...hostProcess });
+  const paths = { runtimeDir, engineSocket, containerLogDir, kubeletDir };
+  await writeNodeRecord(dataDir, { ...scope, ...paths, address, ...hostProcess });
   if (options.createNodeIp && nodeIp !== undefined) await addNodeAddress(host.commands, bridgeName(scope), nodeIp);
   return describeNode(options, host, address);
 }

@@ -37,6 +37,7 @@ import { claimsDirectory } from './sandbox/sandbox-claims.ts';
 import { sandboxRepository } from './sandbox/sandbox-image.ts';
 import { listNames, removeFile } from './volume/files/agent-files.ts';
 import { removeTree } from './volume/files/remove-tree.ts';
+import { removeKubeletPod } from './volume/kubelet-pods.ts';
 import { MountTool } from './volume/mount-tool.ts';
 import { PodDirectories } from './volume/pod-directories.ts';
 
@@ -61,7 +62,7 @@ export async function cleanup({ nodeName, dataDir, machinePid }: CleanupOptions)
   if (record === undefined || record.nodeName !== nodeName) return;
   // First, so that no boot starts the pods again, even if the rest fails.
   await generationFile(dataDir).erase();
-  const { clusterId, runtimeDir, engineSocket } = record;
+  const { clusterId, kubeletDir, runtimeDir, engineSocket } = record;
   const identity = await new IdentityFiles(dataDir).load();
   const scope = { clusterId, nodeName };
   const commands = new HostCommands(machinePid ?? record.machinePid);
@@ -103,6 +104,8 @@ export async function cleanup({ nodeName, dataDir, machinePid }: CleanupOptions)
     if (record.containerLogDir !== undefined)
       await new LogDirectory(record.containerLogDir, directories.root).removeIfEmpty();
   });
+  if (kubeletDir !== undefined)
+    for (const uid of uids) await attempt(() => removeKubeletPod(directories.own(kubeletDir), uid));
   for (const path of [runtimeDir, directories.onDisk, directories.imageVolumes, directories.retainedLogs]) {
     await attempt(async () => {
       // Unmount first, so that files mounted from elsewhere are never deleted.

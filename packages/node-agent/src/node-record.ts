@@ -10,6 +10,7 @@ export interface NodeRecord {
   readonly runtimeDir: string;
   readonly engineSocket: string;
   readonly containerLogDir?: string | undefined;
+  readonly kubeletDir?: string;
   readonly machinePid?: number;
   /** The node's address, for a start without a route to the servers. */
   readonly address?: string;

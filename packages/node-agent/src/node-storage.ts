@@ -11,6 +11,7 @@ import { DriverVolumes } from './volume/csi/driver-volumes.ts';
 import { DirectoryQuota } from './volume/directory-quota.ts';
 import { VolumeWorker } from './volume/files/volume-worker.ts';
 import { ImageVolumes } from './volume/image-volumes.ts';
+import { KubeletPods } from './volume/kubelet-pods.ts';
 import { LocalVolumes } from './volume/local-volumes.ts';
 import { hostSpace } from './volume/space/host-space.ts';
 import type { VolumeSpace } from './volume/space/volume-space.ts';
@@ -44,6 +45,7 @@ export interface NodeStorage extends Disposable {
   readonly localVolumes: LocalVolumes;
   readonly drivers: DriverMounter;
   readonly mounter: VolumeMounter;
+  readonly kubeletPods: KubeletPods;
   /** Starts discovering CSI drivers. Never rejects. */
   start(): Promise<void>;
 }
@@ -96,6 +98,7 @@ export function createNodeStorage(options: NodeStorageOptions): NodeStorage {
     localVolumes,
     drivers,
     mounter: new VolumeMounter({ directories, mounts, access, config, localVolumes, drivers, events }),
+    kubeletPods: new KubeletPods({ directories, kubeletDir, config, log }),
     start: () => registry.open(),
     [Symbol.dispose]() {
       reclaiming[Symbol.dispose]();

@@ -391,6 +391,7 @@ function createPodFiles(
     imageVolumes: storage.imageVolumes,
     mounter: storage.mounter,
     drivers: storage.drivers,
+    kubeletPods: storage.kubeletPods,
     // A downward API volume cannot expose the pod's IP address (core/v1 DownwardAPIVolumeFile).
     sources: { config, facts: { nodeName, hostIps, allocatable, podIp: '' } },
     cluster: () => network.resolver(),

@@ -12,6 +12,7 @@ import type { VolumeAccess } from './files/volume-operations.ts';
 import { prepareHostPath } from './host-path.ts';
 import { hostNetworkHostsFile, hostsFile, podHostname } from './identity-files.ts';
 import type { ImageVolumes } from './image-volumes.ts';
+import type { KubeletPods } from './kubelet-pods.ts';
 import type { MountTool } from './mount-tool.ts';
 import type { PodCertificateManager } from './pod-certificate-manager.ts';
 import type { PodDirectories } from './pod-directories.ts';
@@ -33,6 +34,7 @@ export interface HostPodFilesOptions {
   readonly mounter: Pick<VolumeMounter, 'mount'>;
   readonly imageVolumes: Pick<ImageVolumes, 'removeUnused'>;
   readonly drivers: Pick<DriverMounter, 'release'>;
+  readonly kubeletPods: KubeletPods;
   /** The node's DNS server as pods reach it, and the cluster's domain. */
   readonly cluster: () => { readonly address: string; readonly clusterDomain: string };
   readonly hostResolver: () => Promise<ResolverSettings>;
@@ -48,14 +50,18 @@ export class HostPodFiles implements PodFiles {
 
   /** A failing volume does not block the others. */
   async prepare(pod: Pod): Promise<PodStepError | undefined> {
+    const { directories, kubeletPods } = this.#options;
+    const usable = new Map<Volume, string>();
     let missing: PodStepError | undefined;
     let outdated: PodStepError | undefined;
     for (const volume of pod.spec.volumes ?? []) {
       const problem = await this.#prepareVolume(pod, volume);
-      if (problem === undefined) continue;
-      if (await this.#isUsable(pod, volume)) outdated ??= problem;
-      else missing ??= problem;
+      if (problem === undefined || (await this.#isUsable(pod, volume))) {
+        usable.set(volume, volumePath(directories, pod, volume));
+        outdated ??= problem;
+      } else missing ??= problem;
     }
+    await kubeletPods.publish(pod, usable);
     if (missing !== undefined) throw missing;
     return outdated;
   }
@@ -129,9 +135,11 @@ export class HostPodFiles implements PodFiles {
   }
 
   async unmount(uid: string): Promise<void> {
-    const { certificates, drivers, directories, mounts, tokens } = this.#options;
+    const { certificates, drivers, directories, kubeletPods, mounts, tokens } = this.#options;
     tokens.forget(uid);
     certificates.forget(uid);
+    // First, so that no link leads to an empty mount point.
+    await kubeletPods.remove(uid);
     await mounts.unmountBelow(directories.podInMemory(uid));
     await drivers.release(uid);
   }

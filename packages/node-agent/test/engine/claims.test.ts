@@ -1,7 +1,7 @@
 // Requires: root, docker, busybox, ip, nft, iptables, conntrack
 
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -62,6 +62,13 @@ test('the directory of a claim outlives its pods, and is removed at the request 
 
   const second = await run('second', { persistentVolumeClaim });
   expect(await node.exec('second', ['cat', '/data/file', '/part/file'])).toBe('kept\nx\n');
+  // Velero's pods mount the kubelet's path of the volume.
+  const podDirectory = join(node.directory, `kubelet/pods/${second.metadata.uid}`);
+  const mover = await run('mover', { hostPath: { path: `${podDirectory}/volumes/berth.dev~local/v/mount` } });
+  await node.exec('mover', ['cp', '/data/file', '/data/restored']);
+  await node.delete(mover);
+  rmSync(podDirectory, { recursive: true });
+  expect(await node.exec('second', ['cat', '/data/restored'])).toBe('kept\n');
   await node.delete(second);
   node.server.send({ $case: 'removeFolder', value: { name: 'v', uid: 'volume-1', folder: 'pvc-1' } });
   await expect.poll(() => readFileSync(join(folder, '../.records/pvc-1'), 'utf8')).toContain('replacedMs');

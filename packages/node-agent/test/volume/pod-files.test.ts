@@ -1,9 +1,11 @@
-import { existsSync } from 'node:fs';
+import { existsSync, globSync, mkdirSync, readdirSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import { mkdtempDisposable, readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { silentLog } from '../../src/logging/log.ts';
 import { ConfigStore } from '../../src/pod-spec/config-store.ts';
+import { KubeletPods } from '../../src/volume/kubelet-pods.ts';
 import { PodDirectories } from '../../src/volume/pod-directories.ts';
 import { HostPodFiles, type HostPodFilesOptions } from '../../src/volume/pod-files.ts';
 import { aPod } from '../support/fake-node.ts';
@@ -24,7 +26,11 @@ function openFiles(root: string) {
   const files = new HostPodFiles({
     directories,
     sources: { config },
-    mounts: { unmountBelow: note('unmount') },
+    kubeletPods: new KubeletPods({ directories, kubeletDir: '/kubelet', config, log: silentLog }),
+    mounter: {
+      mount: (_: unknown, { name }: { name: string }) => name === 'failing' && Promise.reject(new Error('no')),
+    },
+    mounts: { unmountBelow: note('unmount'), isMounted: () => false },
     imageVolumes: { removeUnused: async () => undefined },
     drivers: { release: note('release drivers') },
     tokens: { forVolume, forget: note('forget tokens') },
@@ -65,4 +71,71 @@ test('a volume whose object is deleted keeps its files, and the error is reporte
   config.delete('ConfigMap', 'default', 'a');
   expect(await files.prepare(pod)).toMatchObject({ reason: 'FailedMount' });
   expect(await readFile(join(root.path, 'disk/pods/u1/volumes/config/key'), 'utf8')).toBe('first');
+});
+
+test("a pod's kubelet directory links its mounted data volumes where Velero looks for them", async () => {
+  await using root = await mkdtempDisposable(join(tmpdir(), 'pod-files-'));
+  const { config, files } = openFiles(root.path);
+  const nfs = { server: 'nas', path: '/' };
+  const specs = {
+    own: { csi: { driver: 'folder.berth.dev', volumeHandle: 'moved', volumeAttributes: { node: 'n' } } },
+    disk: { local: { path: '/mnt' } },
+    share: { nfs },
+    failing: { nfs },
+    block: { local: { path: '/dev/sdb' }, volumeMode: 'Block' },
+    driven: { csi: { driver: 'other', volumeHandle: 'v' } },
+    host: { hostPath: { path: '/srv' } },
+  } as const;
+  const claims = Object.entries(specs).map(([name, spec]) => {
+    const volumeName = `pv-${name}`;
+    const claim = { metadata: { ...metadata, name }, spec: { volumeName } };
+    config.put('PersistentVolumeClaim', { apiVersion: 'v1', kind: 'PersistentVolumeClaim', ...claim });
+    config.put('PersistentVolume', {
+      apiVersion: 'v1',
+      kind: 'PersistentVolume',
+      metadata: { name: volumeName },
+      spec,
+    });
+    return { name, persistentVolumeClaim: { claimName: name } };
+  });
+  const pod = aPod({ volumes: [...claims, secretVolume, { name: 'tmp', emptyDir: {} }, { name: 'inline', nfs }] });
+  const pods = join(root.path, 'kubelet/pods');
+  await files.prepare(aPod({}, { uid: 'plain' }));
+  await expect(files.prepare(pod)).rejects.toThrow('failing');
+  const links = globSync(`${pods}/u1/volumes/**`, { withFileTypes: true })
+    .filter((entry) => entry.isSymbolicLink())
+    .map(({ name, parentPath }) => join(parentPath, name));
+  expect(Object.fromEntries(links.map((path) => [path.split('/volumes/')[1], readlinkSync(path)]))).toEqual({
+    'berth.dev~local/pv-own/mount': '/memory/pods/u1/volumes/own',
+    'kubernetes.io~empty-dir/tmp': '/disk/pods/u1/volumes/tmp',
+    'kubernetes.io~local-volume/pv-disk': '/memory/pods/u1/volumes/disk',
+    'kubernetes.io~nfs/inline': '/memory/pods/u1/volumes/inline',
+    'kubernetes.io~nfs/pv-share': '/memory/pods/u1/volumes/share',
+  });
+  await files.unmount('u1');
+  expect(readdirSync(pods)).toEqual(['plain']);
+});
+
+test('the release of a pod deletes no file in its kubelet directory', async () => {
+  await using root = await mkdtempDisposable(join(tmpdir(), 'pod-files-'));
+  const directories = ['kubernetes.io~csi/v/mount', 'kubernetes.io~nfs/v', 'berth.dev~local/v'].map((path) =>
+    join(root.path, 'kubelet/pods/u1/volumes', path),
+  );
+  for (const path of directories) {
+    mkdirSync(path, { recursive: true });
+    writeFileSync(join(path, 'rows'), '');
+  }
+  await openFiles(root.path).files.release('u1');
+  expect(directories.flatMap((path) => readdirSync(path))).toEqual(['rows', 'rows', 'rows']);
+});
+
+test('a pod starts and ends without its kubelet directory, and gets it when its volumes are next prepared', async () => {
+  await using root = await mkdtempDisposable(join(tmpdir(), 'pod-files-'));
+  const { files } = openFiles(root.path);
+  writeFileSync(join(root.path, 'kubelet'), '');
+  for (const uid of ['gone', 'there']) expect(await files.prepare(aPod({}, { uid }))).toBeUndefined();
+  await files.release('gone');
+  rmSync(join(root.path, 'kubelet'));
+  await files.prepare(aPod({}, { uid: 'there' }));
+  expect(readdirSync(join(root.path, 'kubelet/pods'))).toEqual(['there']);
 });

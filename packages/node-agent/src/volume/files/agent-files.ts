@@ -1,6 +1,6 @@
 import { constants } from 'node:fs';
-import { chmod, lchown, mkdir, open, readdir, readFile, rename, rmdir, unlink } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { chmod, lchown, mkdir, open, readdir, readFile, rename, rmdir, symlink, unlink } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import type { FileAttributes } from '@berth/api/stack';
 import { undefinedIfMissing } from '../../host/missing-file.ts';
 import { ignoring } from './open-path.ts';
@@ -81,4 +81,18 @@ export function renameEntry(from: string, to: string): Promise<void> {
 /** Does nothing when the directory has entries or something is mounted on it. */
 export function removeIfEmpty(path: string): Promise<void> {
   return rmdir(path).catch(() => undefined);
+}
+
+/** Creates a symbolic link and its parents, unless the name exists. */
+export async function makeLink(path: string, target: string): Promise<void> {
+  await makeDirectory(dirname(path));
+  await symlink(target, path).catch(ignoring('EEXIST'));
+}
+
+/** Removes the symbolic links in a directory, and then the directory if it is empty. */
+export async function removeLinks(path: string): Promise<void> {
+  const entries = await readdir(path, { withFileTypes: true }).catch(undefinedIfMissing);
+  if (entries === undefined) return;
+  for (const entry of entries) if (entry.isSymbolicLink()) await removeFile(join(path, entry.name));
+  await removeIfEmpty(path);
 }
