@@ -48,7 +48,7 @@ export type { APIService } from './apiregistration/v1/api-service.ts';
 export { frontProxyName } from './apiregistration/v1/api-service.ts';
 export { type Applied, type ApplyRequest, applyObject } from './apply/applied-object.ts';
 export { applyConflict } from './apply/apply-conflict.ts';
-export { withOwnFields } from './apply/derived-ownership.ts';
+export { withControllerManager, withOwnFields } from './apply/derived-ownership.ts';
 export { UnmergeableError } from './apply/item-identity.ts';
 export { isOwnEntry, ownManager, unknownManager } from './apply/managers.ts';
 export { type MergeType, mergeTypeOf } from './apply/merge-type.ts';

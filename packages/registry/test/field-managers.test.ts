@@ -14,6 +14,7 @@ import { createRegistry, type StoredObject, type WriteContext } from '../src/ind
 import { storageKey } from '../src/stored/resource-key.ts';
 
 const berth = 'berth-control-plane';
+const kubernetes = 'kube-controller-manager';
 const name = { namespace: 'default', name: 'web' };
 const controller: WriteContext = { requester: { user: 'c', groups: ['system:servers'] }, cause: 'controller:test' };
 const client = (manager: string, subresource = ''): WriteContext => ({
@@ -71,16 +72,43 @@ test('a count that Berth scaled stays when a manifest drops it, and returns to a
   await patch({ spec: { replicas: 4 } }, controller);
   for (let index = 0; index < 12; index += 1)
     await patch({ metadata: { labels: { [`l${index}`]: '' } } }, client(`tool-${index}`));
-  expect(await owners('replicas')).toEqual([`${berth}/scale`]);
+  expect(await owners('replicas')).toEqual([`${berth}/scale`, `${kubernetes}/scale`]);
   await apply(withoutReplicas);
   expect(at(await read(), 'spec', 'replicas')).toBe(4);
   await apply(deployment('web', 2));
   expect(await owners('replicas')).toEqual(['flux']);
 });
 
+test("Kubernetes' manager shares only the spec fields that Berth changes in a client's object", async () => {
+  const { create, owners, patch } = await open(resources.persistentVolumeClaims);
+  await create(claim('1Gi'), client('argocd'));
+  await patch(binding, controller);
+  await patch({ status: { phase: 'Bound' } }, controller);
+  expect(await Promise.all(['volumeName', 'storage', 'annotations', 'phase'].map(owners))).toEqual([
+    [berth, kubernetes],
+    ['argocd'],
+    [berth],
+    [`${berth}/status`],
+  ]);
+});
+
+test('a count that 0.3.0 scaled gets its second manager when it next changes', async () => {
+  const { apply, owners, patch, patchUnrecorded, read } = await open(resources.deployments);
+  await apply(deployment('web', 2));
+  await patch({ spec: { replicas: 4 } }, controller);
+  const managedFields = (await read()).metadata.managedFields?.filter(({ manager }) => manager !== kubernetes);
+  await patchUnrecorded({ metadata: { managedFields } });
+  expect((await patch({ spec: { replicas: 4 } }, controller)).kind).toBe('unchanged');
+  await patch({ spec: { replicas: 0 } }, controller);
+  expect(await owners('replicas')).toEqual([`${berth}/scale`, `${kubernetes}/scale`]);
+  await patch({ spec: { replicas: 3 } }, client('kubectl'));
+  expect(await owners('replicas')).toEqual(['kubectl']);
+});
+
 test.each([
   ['flux', berth],
   [berth, 'flux'],
+  [kubernetes, 'flux'],
 ])('the applier %s conflicts with the applier %s', async (first, second) => {
   const { apply } = await open(resources.deployments);
   await apply(deployment('web', 2), first);

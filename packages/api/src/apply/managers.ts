@@ -14,12 +14,14 @@ export interface Manager {
 
 /** The manager of the controllers, the scheduler and the agents. A client that uses the name only loses protection. */
 export const ownManager = 'berth-control-plane';
+/** Shares the spec fields that Berth changes in a client's object, because rules of other programs name it. */
+export const controllerManager = 'kube-controller-manager';
 /** The manager of the existing fields when an object without managedFields is applied for the first time. */
 export const unknownManager = 'before-first-apply';
 
 /** Berth never applies, so an applier of the same name is a client like any other. */
 export function isOwnEntry({ manager, operation }: ManagedFieldsEntry): boolean {
-  return manager === ownManager && operation === 'Update';
+  return (manager === ownManager || manager === controllerManager) && operation === 'Update';
 }
 
 export interface Ownership extends Manager {
@@ -102,7 +104,9 @@ const mergedName = 'ancient-changes';
 
 /** Merges the oldest Update entries, separately for each API version, until the limit is met. */
 export function limitUpdaters(owners: Owners): Owners {
-  const updaters = [...owners].filter(([, { name, operation }]) => operation === 'Update' && name !== ownManager);
+  const updaters = [...owners].filter(
+    ([, { name, operation }]) => operation === 'Update' && !isOwnEntry({ manager: name, operation }),
+  );
   let surplus = updaters.length - updatersMax;
   if (surplus <= 0) return owners;
   const limited = new Map(owners);

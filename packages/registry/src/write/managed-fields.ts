@@ -6,6 +6,7 @@ import {
   type ManagedFieldsEntry,
   managedFieldsAfterUpdate,
   ownManager,
+  withControllerManager,
 } from '@berth/api';
 import type { WriteContext } from '../contract/registry.ts';
 import type { StoredObject } from '../contract/stored-object.ts';
@@ -39,7 +40,8 @@ export function updateManagedFields(
       ignored: ignoredFields(kind, part),
       time: formatTime(world.clock.wallMs()),
     };
-    return managedFieldsAfterUpdate(writing, old, draft);
+    const entries = managedFieldsAfterUpdate(writing, old, draft);
+    return isOwn && part === 'object' && changesSpec(kind, draft, old) ? withControllerManager(entries) : entries;
   };
   // An apply has recorded its owners already.
   if (fieldManager === undefined && !isOwn) setEntries(draft, sent ?? stored);
@@ -69,6 +71,11 @@ export function updateManagedFields(
 function isStoredWithoutManagers({ kind }: Kind, { metadata }: ObjectDraft): boolean {
   if (kind === 'ConfigMap') return metadata.namespace === 'kube-system';
   return kind === 'Pod' || kind === 'Event' || kind === 'Lease';
+}
+
+/** The binding of a pod does not count, because Kubernetes' controller manager does not make it. */
+function changesSpec({ kind }: Kind, draft: ObjectDraft, old: Readonly<Record<string, unknown>> | undefined): boolean {
+  return old !== undefined && kind !== 'Pod' && !deepEqual(draft['spec'], old['spec']);
 }
 
 /** In Kubernetes, only a Deployment changes a replica count without the scale subresource. */
