@@ -42,6 +42,8 @@ const programs = {
   },
   // The users of the game day also need a DNS client.
   locust: { packages: null, apt: ['python3-locust', 'python3-dnspython'] },
+  // It implements Lua 5.1, as Argo CD does.
+  luajit: { packages: ['luajit'] },
   'mkfs.ext4': { packages: ['e2fsprogs'] },
   'mkfs.xfs': { packages: ['xfsprogs'] },
   mmdebstrap: { packages: null, apt: ['mmdebstrap', 'debian-archive-keyring'] },
