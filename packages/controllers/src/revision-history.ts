@@ -61,14 +61,15 @@ function contentOf({ template }: Workload['spec']): Readonly<Record<string, unkn
   const { spec } = template;
   const containers = spec?.containers.map((container) => ({ resources: {}, ...container }));
   const content = { ...template, $patch: 'replace', ...(spec === undefined ? {} : { spec: { ...spec, containers } }) };
-  return { spec: { template: inOrder(content) } };
+  return { spec: { template: content } };
 }
 
 function inOrder(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(inOrder);
   if (typeof value !== 'object' || value === null) return value;
-  const sorted = Object.entries(value).sort(([left], [right]) => (left < right ? -1 : 1));
-  return Object.fromEntries(sorted.map(([key, inner]) => [key, inOrder(inner)]));
+  const sorted: Record<string, unknown> = {};
+  for (const key of Object.keys(value).sort()) sorted[key] = inOrder((value as typeof sorted)[key]);
+  return sorted;
 }
 
 /** The roles of the revisions of a Deployment, StatefulSet or DaemonSet. */
@@ -92,7 +93,7 @@ export function revisionHistory(workload: Workload, view: View, live: ReadonlySe
   const equal = known.filter((revision) => deepEqual(revision.data, data));
   const same = equal.findLast((revision) => live.has(revisionLabelOf(revision))) ?? equal.at(-1);
   const newest = known.at(-1);
-  const hash = podTemplateHash(data);
+  const hash = same === undefined ? podTemplateHash(data) : '';
   const name = same?.metadata.name ?? `${workload.metadata.name}-${hash}`;
   // The name of a DaemonSet may be too long for a label; that of a StatefulSet is one of its pods' host names.
   const updateLabel = same === undefined ? (workload.kind === 'DaemonSet' ? hash : name) : revisionLabelOf(same);
@@ -160,7 +161,7 @@ function creation(
       ...(annotations.length === 0 ? {} : { annotations: Object.fromEntries(annotations) }),
       ownerReferences: [controllerReference(workload)],
     },
-    data,
+    data: inOrder(data) as object,
     revision,
   };
   return { kind: 'create', resource: controllerRevisions.resource, object };
