@@ -4,6 +4,8 @@ import type { PlanGuard, PlanTask } from './plan-guard.ts';
 
 /** The API server shares this thread, so the loops yield after this time. */
 const sliceMs = 5;
+/** The guard's timeout starts a thread, which costs more than most plans. Keys that arrive within this time share one. */
+const batchMs = 10;
 
 /** Runs all loops round-robin, one key each, in time slices that leave the thread free for other work. */
 export class LoopDispatcher implements Disposable {
@@ -12,6 +14,7 @@ export class LoopDispatcher implements Disposable {
   readonly #guard: PlanGuard;
   #isScheduled = false;
   #pause: Disposable | undefined;
+  #lastBatchMs = Number.NEGATIVE_INFINITY;
 
   constructor(world: World, loops: readonly Pick<ControlLoop, 'tasks'>[], guard: PlanGuard) {
     this.#guard = guard;
@@ -26,7 +29,10 @@ export class LoopDispatcher implements Disposable {
   wake(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    queueMicrotask(() => this.#run());
+    const { clock, timers } = this.#world;
+    const delayMs = clock.thread === undefined ? 0 : this.#lastBatchMs + batchMs - clock.monotonicMs();
+    if (delayMs >= 1) this.#pause = timers.after(Math.floor(delayMs), () => this.#run());
+    else queueMicrotask(() => this.#run());
   }
 
   [Symbol.dispose](): void {
@@ -48,6 +54,7 @@ export class LoopDispatcher implements Disposable {
     const { clock, timers } = this.#world;
     const endMs = clock.monotonicMs() + sliceMs;
     for (let rounds = this.#rounds(); rounds.length > 0; rounds = this.#rounds()) {
+      this.#lastBatchMs = clock.monotonicMs();
       this.#guard.run(rounds, endMs);
       if (clock.monotonicMs() >= endMs) {
         this.#pause = timers.after(0, () => this.#run());
