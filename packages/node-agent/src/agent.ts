@@ -12,6 +12,7 @@ import { requireIpv6 } from './ipv6/host-ipv6.ts';
 import type { Log } from './logging/log.ts';
 import { processLog } from './logging/process-log.ts';
 import { agentInstruments, agentMetrics } from './metrics/agent-metrics.ts';
+import type { KubeletInstruments } from './metrics/kubelet-instruments.ts';
 import { KubeletPort } from './metrics/kubelet-port.ts';
 import { agentEndpoints, MetricsServer } from './metrics/metrics-server.ts';
 import { registerNetworkMetrics } from './metrics/network-metrics.ts';
@@ -148,7 +149,9 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     { ...work.gauges, connected: () => session.connected, reportsWaiting: () => reports.depth },
     instruments,
   );
-  const identityManager = stack.use(startIdentityManager(options, { epoch, identityRef, files, servers, world, log }));
+  const identityManager = stack.use(
+    startIdentityManager(options, { epoch, identityRef, files, servers, metrics, world, log }),
+  );
   const onUnreachable = () => identityManager.discovery.begin();
   const onRemoved = () => {
     void pool[Symbol.asyncDispose]();
@@ -163,7 +166,8 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     ...(session.connected ? [] : [session.rejection ?? 'no server can be reached']),
   ];
   const images = nodeImages(work, world, log);
-  const kubelet = nodeEndpoints({ options, work, metrics, identity: () => identityRef.current, world });
+  const isConnected = () => session.connected;
+  const kubelet = nodeEndpoints({ options, work, metrics, isConnected, identity: () => identityRef.current, world });
   const containersOf = (uid: string) => work.containers.ofPod(uid);
   // Users take this state as the confirmation of a policy, so a boot must not return to a weaker one.
   const state = () => Promise.resolve(offline?.saved.revocationsSaved()).then(() => work.network.policies.state());
@@ -197,7 +201,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const prepareRestart = () => work.network.prepareRestart();
   const { sections, watch } = work;
   stack.use(openNodeUpgrades(options, { sections, servers, watch, identity, notReady, prepareRestart, world, log }));
-  stack.use(openMemoryGuard(options, linked));
+  stack.use(openMemoryGuard(options, linked, metrics));
   const beforeCopy = (directory: string) => offline?.saved.beforeCopy(directory);
   const machine = stack.use(openHostLink({ ...linked, checkpoint, addresses: servers, beforeCopy, endpoints, sender }));
   stack.use(
@@ -229,6 +233,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
         identity: () => identityRef.current,
         askCertificate: (request) => session.issueServingCertificate(request),
         askReview: (request) => session.reviewKubeletRequest(request),
+        onRenewalFailure: () => metrics.servingRenewalErrors.inc(),
         onListening: (listening) => work.watch.listensAt(listening),
         world,
         log,
@@ -294,6 +299,7 @@ interface IdentityDependencies {
   readonly epoch: NodeEpoch;
   readonly files: IdentityFiles;
   readonly servers: ServerLocator;
+  readonly metrics: Pick<KubeletInstruments, 'clientRenewalErrors'>;
   readonly world: World;
   readonly log: Log;
 }
@@ -310,7 +316,7 @@ interface IdentityManager extends AsyncDisposable {
  */
 function startIdentityManager(
   options: AgentOptions,
-  { epoch, identityRef, files, servers, world, log }: IdentityDependencies,
+  { epoch, identityRef, files, servers, metrics, world, log }: IdentityDependencies,
 ): IdentityManager {
   const stop = new AbortController();
   let caBundleChange = Promise.withResolvers<void>();
@@ -331,7 +337,8 @@ function startIdentityManager(
     const { current, former } = servers.list;
     return [...[...current, ...former].map(({ apiAddress }) => `https://${apiAddress}`), ...options.servers];
   };
-  const renewing = keepCertificateFresh({ ...dependencies, servers: serverUrls, token: options.token });
+  const onFailure = () => metrics.clientRenewalErrors.inc();
+  const renewing = keepCertificateFresh({ ...dependencies, servers: serverUrls, token: options.token, onFailure });
   const ask = (urls: readonly string[]) => renew(dependencies, urls);
   const discovery = new ServerDiscovery({ urls: options.servers, knownServers: servers, ask, world, log });
   return {

@@ -26,6 +26,7 @@ export interface NodeEndpointsOptions {
   readonly work: NodeWork;
   readonly metrics: Pick<AgentMetrics, 'probesOfPods' | 'registry'>;
   readonly identity: () => NodeIdentity;
+  readonly isConnected: () => boolean;
   readonly world: World;
 }
 
@@ -69,6 +70,7 @@ export function nodeEndpoints(parts: NodeEndpointsOptions): KubeletEndpoints {
     ['/metrics/cadvisor', ofMetrics(async () => cadvisorMetrics(await reader.read(), engineFacts.fixed))],
     ['/metrics/resource', ofMetrics(async () => resourceMetrics(await reader.read()))],
     ['/metrics/probes', ofMetrics(() => metrics.probesOfPods.registry.metrics())],
+    ['/metrics/slis', ofMetrics(() => healthMetrics(parts))],
     ['/stats/summary', { subresources: ['stats'], type: jsonType, render: summary }],
     ['/pods', json('pods', () => ({ kind: 'PodList', apiVersion: 'v1', metadata: {}, items: podsOf(work) }))],
     [
@@ -90,6 +92,15 @@ export function nodeEndpoints(parts: NodeEndpointsOptions): KubeletEndpoints {
     ['/configz', json('configz', () => ({ kubeletconfig: kubeletConfiguration(parts) }))],
     ['/healthz', { subresources: ['healthz', 'proxy'], type: textType, render: () => 'ok\n' }],
   ]);
+}
+
+/** The checks behind the agent's `/readyz`. */
+function healthMetrics({ isConnected, work }: NodeEndpointsOptions): string {
+  const checks = { engine: work.gauges.engineResponds(), network: work.network.isOpen, session: isConnected() };
+  const text = new MetricText();
+  for (const [name, passes] of Object.entries(checks))
+    text.add('kubernetes_healthcheck', 'Whether a health check passes.', { name, type: 'readyz' }, Number(passes));
+  return text.toString();
 }
 
 /** With the status that the agent last reported. */

@@ -4,6 +4,7 @@ import type { World } from '@berth/world';
 import type { AgentOptions } from './agent-options.ts';
 import { lockFile } from './host/file-lock.ts';
 import type { Log } from './logging/log.ts';
+import type { KubeletInstruments } from './metrics/kubelet-instruments.ts';
 import { memoryAvailableBytes } from './node/host-facts.ts';
 import { evictionMemoryBytesDefault } from './node/node-watch.ts';
 import type { NodeWork } from './node-work.ts';
@@ -26,6 +27,7 @@ interface ProtectionContext {
 export function openMemoryGuard(
   options: AgentOptions,
   { log, work, world }: ProtectionContext,
+  { evictions }: Pick<KubeletInstruments, 'evictions'>,
 ): Disposable | undefined {
   const { evictionMemoryBytes: thresholdBytes = evictionMemoryBytesDefault } = options;
   if (thresholdBytes === 0) return undefined;
@@ -42,6 +44,7 @@ export function openMemoryGuard(
     isRunning: (uid) => podManager.isRunning(uid),
     evict(uid, message) {
       watch.evictedForMemory();
+      evictions.inc({ eviction_signal: 'memory.available' });
       podManager.evict(uid, message);
     },
     lock: () => lockEvictions(options.dataDir),

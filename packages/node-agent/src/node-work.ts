@@ -19,6 +19,7 @@ import { diskSpace } from './node/host-facts.ts';
 import { missingDirectoriesOf, nodeStatus } from './node/node-status.ts';
 import type { NodeWatch } from './node/node-watch.ts';
 import { createNodeCaptures } from './node-captures.ts';
+import { openDiskGuard } from './node-disk-guard.ts';
 import { openNodeWatch } from './node-health.ts';
 import { openNodeIngress } from './node-ingress.ts';
 import { openLogRetention } from './node-logs.ts';
@@ -42,8 +43,6 @@ import { NodeSections } from './session/node-sections.ts';
 import type { ReportQueue } from './session/report-queue.ts';
 import type { PauseGate } from './suspension/pause-gate.ts';
 import { ActivityMeter } from './usage/activity-meter.ts';
-import { DiskGuard } from './usage/disk-guard.ts';
-import { diskUse } from './usage/disk-use.ts';
 import { ProbeTiming } from './usage/probe-timing.ts';
 import { type AddressedPod, fetchText, SeriesReader } from './usage/series-reader.ts';
 import { StorageStats } from './usage/storage-stats.ts';
@@ -105,7 +104,10 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   stack.use(logs);
   const onLost = (containerIds: readonly string[]) => void killOrphans(containerIds, log);
   const oomKills = stack.use(new KernelOomLog());
-  const containers = stack.use(await ContainerTable.open({ engine: host.engine, world, scope, log, onLost, oomKills }));
+  const onListed = (seconds: number) => context.metrics.relistSeconds.observe(seconds);
+  const containers = stack.use(
+    await ContainerTable.open({ engine: host.engine, world, scope, log, onListed, onLost, oomKills }),
+  );
 
   // Do not await between here and `subscribe`: the callbacks may run only once all components exist.
   const onDue = (uid: string): void => podManager.filesDue(uid);
@@ -210,13 +212,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     onRemoved: () => context.metrics.imagesRemoved.inc(),
   });
   const diskContext = { ...host, engineDirectory: host.engineFacts.fixed.rootDirectory };
-  const diskGuard = new DiskGuard({
-    pods: () => podManager.reported(),
-    measure: (pod) => diskUse(diskContext, pod, containers.ofPod(pod.metadata.uid ?? '')),
-    evict: (pod, message) => podManager.evict(pod.metadata.uid ?? '', message),
-    world,
-    log,
-  });
+  const diskGuard = openDiskGuard({ ...context, diskContext, containers, podManager });
   const seriesReader = new SeriesReader({ pods: () => runningPods(podManager), fetchText, clock: world.clock });
   const groups = new CgroupUsage(host.commands);
   const activity = new ActivityMeter({

@@ -66,6 +66,7 @@ export function openPodRuntime(options: PodRuntimePorts): PodRuntime {
       options.onStatus?.(pod, status);
       options.retainedLogs?.describe(pod);
     },
+    onStartStep: (seconds) => metrics.podStepSeconds.observe({ operation_type: 'create' }, seconds),
     onGone: (uid, pod) => {
       prober.forget(uid);
       options.retainedLogs?.forget(uid);

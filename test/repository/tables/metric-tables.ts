@@ -79,7 +79,7 @@ async function scrapeLeader(): Promise<string> {
 function scrapeAgent(): Promise<string> {
   const zero = (): number => 0;
   const no = (): boolean => false;
-  const { probes, registry } = agentMetrics({
+  const { podStepSeconds, probes, registry } = agentMetrics({
     pods: zero,
     containers: zero,
     connected: no,
@@ -102,6 +102,7 @@ function scrapeAgent(): Promise<string> {
   registerNetworkMetrics(registry, () => ({ problems: [], peers: [peer], addresses: [{ address: '', pool: '' }] }));
   const omitted = [{ uid: '', namespace: '', name: '', reason: 'Ended' } as const];
   registerOfflineMetrics(registry, { run: { startedMs: 0, contactMs: 0, startedPods: 0, omitted } });
+  podStepSeconds.observe({ operation_type: 'create' }, 1);
   probes.inc({ kind: 'startup', outcome: 'success' });
   return registry.metrics();
 }

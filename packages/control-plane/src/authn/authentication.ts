@@ -49,6 +49,8 @@ export interface ApiAuthenticatorOptions {
   readonly trust: Pick<ClusterTrust, 'trusts' | 'onChange'>;
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly reviewToken: ReviewToken;
+  /** Called whenever a certificate is accepted, with the time until it expires. */
+  readonly onCertificate?: (remainingSeconds: number) => void;
 }
 
 /**
@@ -64,6 +66,7 @@ const servedWhileStale: ReadonlySet<string> = new Set(['/berth/v1/members', '/be
  */
 export function createApiAuthenticator({
   clock,
+  onCertificate,
   reviewToken,
   identityCache,
   trust,
@@ -87,6 +90,7 @@ export function createApiAuthenticator({
     if (rejectionOf(peer, identityCache) !== undefined) await identityCache.readNewest();
     const rejection = rejectionOf(peer, identityCache);
     if (rejection !== undefined) throw new ApiError('Unauthorized', rejection);
+    onCertificate?.((peer.notAfterMs - clock.wallMs()) / 1000);
     return peer.requester;
   };
   const following = new DisposableStack();

@@ -11,6 +11,7 @@ import { dynamicAdmission } from '../admission/dynamic-admission.ts';
 import { podCertificates } from '../admission/pod-certificates.ts';
 import { trustBundles } from '../admission/trust-bundles.ts';
 import type { SkippedWebhook } from '../admission/webhook-dispatcher.ts';
+import { availabilityMetrics } from '../aggregation/availability-metrics.ts';
 import { reportAvailability } from '../aggregation/availability-reports.ts';
 import { ExtensionApis } from '../aggregation/extension-apis.ts';
 import { accountSecrets } from '../authn/account-secrets.ts';
@@ -156,6 +157,7 @@ export function openCore(store: Store, world: World, ports: CorePorts): Core & A
       onProbe: (api) => reportAvailability({ registry, store, world, log }, api),
     }),
   );
+  parts.use(availabilityMetrics(metrics, extensions));
   return {
     ...{ store, world, self, settings, signer, outbound, log, metrics, loopMetrics },
     ...{ cache, registry, newest, authorize, events, extensions, admissionFailures },

@@ -3,6 +3,7 @@ import { epochHeader } from '@berth/wire';
 import { AuditFile } from '../audit/audit-file.ts';
 import { AuditTrail } from '../audit/audit-trail.ts';
 import { createApiAuthenticator } from '../authn/authentication.ts';
+import { certificateExpiryMetric } from '../authn/certificate-metrics.ts';
 import { FailureLimiter } from '../authn/failure-limiter.ts';
 import type { Authenticate } from '../authz/access.ts';
 import type { BackupContext } from '../backup/backup-context.ts';
@@ -59,10 +60,13 @@ export async function openApi(
     http2: options.http2,
   });
   const { namespaceWriteBytesPerHour } = options;
+  const onCertificate = certificateExpiryMetric(state.metrics);
   const api = starting.use(
     await openCoreApi(state, {
       ...nodes,
-      authenticator: starting.use(createApiAuthenticator({ ...identities, trust, reviewToken, clock: world.clock })),
+      authenticator: starting.use(
+        createApiAuthenticator({ ...identities, trust, reviewToken, onCertificate, clock: world.clock }),
+      ),
       reviewToken,
       issuers: state.issuers,
       tokens,

@@ -37,11 +37,22 @@ const secondsBuckets = [0.005, 0.01, 0.025, 0.05, 0.1, 0.2, 0.4, 0.8, 1.25, 2, 4
 /** The kubernetes-mixin's rules select the bounds 1, 5 and 30. */
 const sliBuckets = [0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1, 1.25, 1.5, 2, 3, 4, 5, 6, 8, 10, 15, 20, 30, 45, 60];
 
+/** The status of an eviction comes from a disruption budget, and that of a proxied request from its target. */
+function isTermination({ subresource }: RequestLabels, code: number): boolean {
+  return (code === 429 || code === 504) && subresource !== 'eviction' && subresource !== 'proxy';
+}
+
 export function createRequestMetrics(registry: MetricsRegistry): RequestMetrics {
   const registers = [registry];
   const total = new Counter({
     name: 'apiserver_request_total',
     help: 'Completed API requests.',
+    labelNames: [...requestLabels, 'code'],
+    registers,
+  });
+  const terminations = new Counter({
+    name: 'apiserver_request_terminations_total',
+    help: 'Requests that the server rejected at a limit (429), or that timed out (504).',
     labelNames: [...requestLabels, 'code'],
     registers,
   });
@@ -91,6 +102,7 @@ export function createRequestMetrics(registry: MetricsRegistry): RequestMetrics 
   return {
     finished(labels, code, seconds) {
       total.inc({ ...labels, code: String(code) });
+      if (isTermination(labels, code)) terminations.inc({ ...labels, code: String(code) });
       if (labels.verb !== 'WATCH') duration.observe({ ...labels }, seconds);
     },
     served: (labels, seconds) => sliDuration.observe({ ...labels, component: 'apiserver' }, seconds),

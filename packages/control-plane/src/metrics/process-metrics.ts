@@ -1,3 +1,4 @@
+import { kubernetesVersion } from '@berth/api';
 import { collectProcessMetrics, type World } from '@berth/world';
 import { collectDefaultMetrics, Gauge, Registry } from 'prom-client';
 
@@ -14,5 +15,12 @@ export function createMetrics(world: World): Registry {
       this.set((world.clock.monotonicMs() - startedMs) / 1000);
     },
   });
+  const { major, minor, gitVersion } = kubernetesVersion;
+  new Gauge({
+    name: 'kubernetes_build_info',
+    help: 'Always 1. The Kubernetes version of the API.',
+    labelNames: ['major', 'minor', 'git_version'],
+    registers: [registry],
+  }).set({ major, minor, git_version: gitVersion }, 1);
   return registry;
 }

@@ -19,6 +19,7 @@ export interface RenewalOptions {
   readonly identity: () => NodeIdentity;
   /** New sessions use the renewed identity. Existing sessions continue. */
   readonly onRenewed: (identity: NodeIdentity) => void;
+  readonly onFailure?: () => void;
   /** The servers to try, in order, as `https://host:port`. */
   readonly servers: () => readonly string[];
   /** Called with the complete server list from the response. */
@@ -61,7 +62,10 @@ export async function keepCertificateFresh(options: RenewalOptions): Promise<voi
           { againInMs: pauseMs },
           "the new certificate is already due for renewal: this node's clock differs from the server's",
         );
-    } else pauseMs = longerPauseMs;
+    } else {
+      options.onFailure?.();
+      pauseMs = longerPauseMs;
+    }
   }
 }
 

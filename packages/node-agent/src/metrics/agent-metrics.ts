@@ -4,6 +4,7 @@ import { type TrafficInstruments, trafficInstruments } from '../ingress/traffic-
 import { type PolicyMetricSource, registerPolicyMetrics } from '../policy/policy-metrics.ts';
 import { ProbeMetrics } from '../probe/probe-metrics.ts';
 import { type NameServerInstruments, nameServerInstruments } from '../public-dns/name-server.ts';
+import { type KubeletInstruments, kubeletInstruments } from './kubelet-instruments.ts';
 
 /** Values that are read at scrape time. */
 export interface AgentGauges {
@@ -16,7 +17,7 @@ export interface AgentGauges {
 }
 
 /** Metrics that the agent's components update. */
-export interface AgentInstruments extends TrafficInstruments, NameServerInstruments {
+export interface AgentInstruments extends TrafficInstruments, NameServerInstruments, KubeletInstruments {
   readonly podStartSeconds: Histogram;
   /** The same times under the kubelet's name. */
   readonly kubeletPodStartSeconds: Histogram;
@@ -66,6 +67,7 @@ export function agentInstruments(): AgentInstruments {
   return {
     ...trafficInstruments(),
     ...nameServerInstruments(),
+    ...kubeletInstruments(),
     podStartSeconds: new Histogram({
       name: 'berth_agent_pod_start_seconds',
       help: 'Time from when the agent first sees a pod until all its containers run.',

@@ -34,6 +34,7 @@ export interface KubeletPortOptions {
   readonly askCertificate: (request: string) => Promise<string>;
   readonly askReview: AskReview;
   readonly onListening: (port: number) => void;
+  readonly onRenewalFailure?: () => void;
   readonly world: World;
   readonly log: Log;
 }
@@ -95,7 +96,10 @@ export class KubeletPort implements AsyncDisposable {
     using status = new WorkStatus('kubeletPort', { world });
     for (let pauseMs = retryMsMin; !signal.aborted; pauseMs = nextBackoffDelay(pauseMs, retryMsMax)) {
       try {
-        await this.#renewCertificate();
+        await this.#renewCertificate().catch((error: unknown) => {
+          if (this.#certificate !== undefined) this.#options.onRenewalFailure?.();
+          throw error;
+        });
         if (!this.#server.listening && !signal.aborted) {
           await once(this.#server.listen(port, host), 'listening');
           onListening((this.#server.address() as AddressInfo).port);
@@ -131,7 +135,8 @@ export class KubeletPort implements AsyncDisposable {
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const socket = request.socket as TLSSocket;
     const page = endpointOf(this.#options.pages, request);
-    const subresources = [...(page?.subresources ?? ['proxy'])];
+    // A 403 that names `nodes/proxy` would invite granting that permission to a scraper.
+    const subresources = [...(page?.subresources ?? [request.url?.startsWith('/metrics/') ? 'metrics' : 'proxy'])];
     // A resumed session counts as authorized even when the client has no certificate.
     const certificate = (socket.authorized ? socket.getPeerX509Certificate()?.raw : undefined) ?? Buffer.alloc(0);
     try {

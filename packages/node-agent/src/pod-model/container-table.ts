@@ -20,6 +20,8 @@ export interface ContainerTableOptions {
   readonly world: World;
   readonly scope: NodeScope;
   readonly log: Log;
+  /** Called with the duration of each listing, also of one that failed. */
+  readonly onListed?: (seconds: number) => void;
   /** Called for containers that the engine reports as not running, but whose processes may have survived. */
   readonly onLost?: (containerIds: readonly string[]) => void;
   /** The containers that were killed for lack of memory, even if the engine has missed it. */
@@ -112,11 +114,15 @@ export class ContainerTable implements AsyncDisposable {
 
   /** Lists all containers, since no event reports a creation. Rejects if the engine does not respond. */
   async relist(): Promise<void> {
-    const { engine, scope } = this.#options;
+    const { engine, onListed, scope, world } = this.#options;
     const query = ++this.#queryCount;
     // Also those that were removed since the last listing.
     const missing = new Set([...this.#byId.keys(), ...this.#lastQueries.keys()]);
-    const records = await engine.list(scopeLabels(scope)).catch((error: unknown) => {
+    const beganMs = world.clock.monotonicMs();
+    const listing = engine.list(scopeLabels(scope));
+    const measure = () => onListed?.((world.clock.monotonicMs() - beganMs) / 1000);
+    listing.then(measure, measure);
+    const records = await listing.catch((error: unknown) => {
       // The engine can hang on requests while its event stream stays open.
       if (isUnreachable(error)) this.#setHealthy(false);
       throw error;

@@ -16,6 +16,7 @@ export interface PodManagerOptions {
   /** Called when the pod is fully cleaned up. `pod` is its last known object. */
   readonly onGone: (uid: string, pod: Pod | undefined) => void;
   readonly onPass: (situation: PodSituation) => void;
+  readonly onStartStep?: (seconds: number) => void;
 }
 
 /** Manages one worker for each pod that is assigned to the node or still has resources on it. */
@@ -164,7 +165,7 @@ export class PodManager implements Disposable {
   #worker(uid: string): PodWorker {
     const known = this.#workers.get(uid);
     if (known !== undefined) return known;
-    const { allocatable, ports, hostIps, onStatus, onPass } = this.#options;
+    const { allocatable, ports, hostIps, onStatus, onPass, onStartStep } = this.#options;
     const worker = new PodWorker({
       uid,
       ports,
@@ -175,6 +176,7 @@ export class PodManager implements Disposable {
         this.#retryDeferredResizes();
       },
       onPass,
+      onStartStep,
       onReleased: () => this.#released(uid, worker),
     });
     if (this.#closed) worker[Symbol.dispose]();

@@ -39,6 +39,8 @@ export interface PodWorkerOptions {
   readonly onStatus: (pod: Pod, status: PodStatus) => void;
   /** Called with the situation after each pass. Drives the probes. */
   readonly onPass: (situation: PodSituation) => void;
+  /** Called with the duration of each step that starts the pod. */
+  readonly onStartStep?: ((seconds: number) => void) | undefined;
   /** Nothing of the pod is left on this node. */
   readonly onReleased: (uid: string) => void;
 }
@@ -217,12 +219,15 @@ export class PodWorker implements Disposable {
   }
 
   #begin(action: PodAction): void {
-    const { uid, ports, onReleased } = this.#options;
+    const { uid, ports, onReleased, onStartStep } = this.#options;
     const key = actionKey(action);
     this.#workerState.busy.add(key);
     const context = { uid, pod: this.#goal.pod, workerState: this.#workerState, ports, ending: this.#ending.signal };
+    const isStarting = this.#status.phase === 'Pending' && !context.ending.aborted;
+    const beganMs = ports.world.clock.monotonicMs();
     runStep(context, action)
       .then(() => {
+        if (isStarting) onStartStep?.((ports.world.clock.monotonicMs() - beganMs) / 1000);
         if (action.kind === 'release' && !this.#closed) onReleased(uid);
       })
       .catch((error: unknown) => {

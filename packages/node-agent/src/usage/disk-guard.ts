@@ -3,7 +3,7 @@ import { onSharedTick, WorkStatus, type World } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
 import { CommandError } from '../host/host-commands.ts';
 import type { Log } from '../logging/log.ts';
-import { type DiskUse, diskExcess, hasContainerLimit, hasVolumeLimit } from './disk-limits.ts';
+import { type DiskExcess, type DiskUse, diskExcess, hasContainerLimit, hasVolumeLimit } from './disk-limits.ts';
 
 /** As often as the kubelet. */
 const scanIntervalMs = 10_000;
@@ -14,7 +14,7 @@ const restPerWork = 9;
 export interface DiskGuardOptions {
   readonly pods: () => readonly { readonly pod: Pod; readonly status: PodStatus }[];
   readonly measure: (pod: Pod) => Promise<DiskUse>;
-  readonly evict: (pod: Pod, message: string) => void;
+  readonly evict: (pod: Pod, excess: DiskExcess) => void;
   readonly world: World;
   readonly log: Log;
 }

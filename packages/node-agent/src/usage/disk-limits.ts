@@ -25,22 +25,35 @@ export function hasContainerLimit({ spec }: Pod): boolean {
   return podAmounts(spec, 'limits').has(resource);
 }
 
-/** The eviction message for the first exceeded limit. Undefined if the pod is within all limits. */
-export function diskExcess({ spec }: Pod, { containers, volumes }: DiskUse): string | undefined {
+export interface DiskExcess {
+  /** The kubelet's name for the kind of limit. */
+  readonly signal: string;
+  readonly message: string;
+}
+
+/** The first exceeded limit. Undefined if the pod is within all limits. */
+export function diskExcess({ spec }: Pod, { containers, volumes }: DiskUse): DiskExcess | undefined {
   for (const { emptyDir, name } of spec.volumes ?? []) {
     const limit = emptyDir?.sizeLimit;
-    if (isBeyond(volumes.get(name), limit)) return `the volume ${name} holds more than its limit of ${limit}`;
+    if (isBeyond(volumes.get(name), limit))
+      return { signal: 'emptydirfs.limit', message: `the volume ${name} holds more than its limit of ${limit}` };
   }
   for (const { name, resources } of [...(spec.initContainers ?? []), ...spec.containers]) {
     const limit = resources?.limits?.[resource];
     if (isBeyond(containers.get(name), limit))
-      return `the container ${name} has written more to the disk than its limit of ${limit}`;
+      return {
+        signal: 'ephemeralcontainerfs.limit',
+        message: `the container ${name} has written more to the disk than its limit of ${limit}`,
+      };
   }
   const together = podAmounts(spec, 'limits').get(resource);
   const limit = together === undefined ? undefined : formatQuantity(together);
   const used = [...volumes.values(), ...containers.values()].reduce((sum, bytes) => sum + bytes, 0);
   if (!isBeyond(used, limit)) return undefined;
-  return `containers and volumes have written more to the disk than the limit of all containers together, ${limit}`;
+  return {
+    signal: 'ephemeralpodfs.limit',
+    message: `containers and volumes have written more to the disk than the limit of all containers together, ${limit}`,
+  };
 }
 
 /** Zero means no limit. */

@@ -1,4 +1,3 @@
-import { createPublicKey } from 'node:crypto';
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { get, type RequestOptions } from 'node:https';
@@ -11,7 +10,7 @@ import { beforeEach, expect, test } from 'vitest';
 import { silentLog } from '../../src/logging/log.ts';
 import { textType } from '../../src/metrics/kubelet-endpoints.ts';
 import { KubeletPort, type KubeletPortOptions } from '../../src/metrics/kubelet-port.ts';
-import { TestCa } from '../support/test-authority.ts';
+import { keyOf, TestCa } from '../support/test-authority.ts';
 
 let ca: TestCa;
 let world: FakeWorld;
@@ -26,16 +25,6 @@ beforeEach(() => {
   port = 0;
   isServerDown = false;
 });
-
-/** In a request for a P-256 key, the SubjectPublicKeyInfo has 91 bytes and this beginning. */
-function keyOf(request: string): Uint8Array {
-  const der = Buffer.from(request.replaceAll(/-----[^-]+-----/g, ''), 'base64');
-  const at = der.indexOf(Buffer.from('3059301306072a8648ce3d0201', 'hex'));
-  return createPublicKey({ key: der.subarray(at, at + 91), format: 'der', type: 'spki' }).export({
-    type: 'spki',
-    format: 'der',
-  });
-}
 
 function open(more: Partial<KubeletPortOptions> = {}): KubeletPort {
   return new KubeletPort({
@@ -86,6 +75,7 @@ test('an endpoint is served only to a client that a server has authenticated and
   expect(await ask('/metrics', { headers: { authorization: 'Bearer bad' } })).toBe('401 Unauthorized');
   expect(await ask('/metrics?a=b', good)).toBe('200 the metrics');
   expect(await ask('/pods', good)).toBe('403 Forbidden (user=prometheus, verb=get, resource=nodes, subresource=pods)');
+  expect(await ask('/metrics/unknown', good)).toBe('404 this port serves /metrics, /pods');
   expect(await ask('/images', good)).toMatch(/^403 .*subresource=proxy/);
   expect(await ask('/metrics', { ...good, method: 'POST' })).toMatch(/^405 /);
 });

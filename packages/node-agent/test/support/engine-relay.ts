@@ -13,6 +13,7 @@ export class EngineRelay implements AsyncDisposable {
   readonly socketPath: string = join(this.#directory, 'socket');
   /** The device requests of the newest container of each pod, which the real engine does not get. */
   readonly deviceRequests: Map<string, unknown> = new Map();
+  onRequest: ((path: string) => void) | undefined;
   #info: object = {};
 
   /** `info` replaces fields of the engine's `/info`. */
@@ -37,6 +38,7 @@ export class EngineRelay implements AsyncDisposable {
 
   async #relay(asked: IncomingMessage, answer: ServerResponse): Promise<void> {
     const { method, url: path = '' } = asked;
+    this.onRequest?.(path);
     const given = await buffer(asked);
     const body = path.includes('/containers/create') ? this.#withoutDevices(given) : given;
     const headers = { 'content-type': asked.headers['content-type'] ?? 'application/json' };

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import type { ApiObject, ConfigKind, ConfigMap, Node, Pod, PodStatus, Secret } from '@berth/api';
 import { agentV1, epochHeader } from '@berth/wire';
-import { Metadata, Server, ServerCredentials, type ServerDuplexStream, type StatusObject, status } from '@grpc/grpc-js';
+import { Metadata, Server, ServerCredentials, type ServerDuplexStream, type StatusObject } from '@grpc/grpc-js';
 import type { ClusterSettings, KnownServer, NodeIdentity } from '../../src/identity/node-identity.ts';
-import type { Issued, TestCa } from './test-authority.ts';
+import { type Issued, keyOf, type TestCa } from './test-authority.ts';
 
 type Session = ServerDuplexStream<agentV1.AgentMessage, agentV1.ServerMessage>;
 type Tunnel = ServerDuplexStream<agentV1.TunnelFrame, agentV1.TunnelFrame>;
@@ -71,9 +71,11 @@ export class ScriptedServer implements AsyncDisposable {
         answer(null, { name: `req-${server.proofs.length}` });
         for (const check of server.#watchers) check();
       },
-      // Like a server of the first release, it serves no kubelet ports.
-      issueServingCertificate: (_call, answer) => answer({ code: status.UNIMPLEMENTED }),
-      reviewKubeletRequest: (_call, answer) => answer({ code: status.UNIMPLEMENTED }),
+      issueServingCertificate: ({ request }, answer) =>
+        answer(null, { certificate: ca.certify('system:nodes', 'kubelet', keyOf(request.request), 1) }),
+      // Every client has the permission of a scraper, and no other.
+      reviewKubeletRequest: ({ request }, answer) =>
+        answer(null, { user: 'prometheus', allowed: request.subresources.includes('metrics') }),
       issuePodToken: ({ request }, answer) => {
         server.tokens += 1;
         answer(null, { token: `token ${server.tokens} for ${request.audience || 'the API server'}` });

@@ -81,3 +81,13 @@ function tagged(tag: number, content: Uint8Array): Uint8Array {
   if (content.length > 127) throw new Error('the content is too long for a short-form DER length');
   return Uint8Array.of(tag, content.length, ...content);
 }
+
+/** In a request for a P-256 key, the SubjectPublicKeyInfo has 91 bytes and this beginning. */
+export function keyOf(request: string): Uint8Array {
+  const der = Buffer.from(request.replaceAll(/-----[^-]+-----/g, ''), 'base64');
+  const at = der.indexOf(Buffer.from('3059301306072a8648ce3d0201', 'hex'));
+  return createPublicKey({ key: der.subarray(at, at + 91), format: 'der', type: 'spki' }).export({
+    type: 'spki',
+    format: 'der',
+  });
+}

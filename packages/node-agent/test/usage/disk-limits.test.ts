@@ -47,7 +47,7 @@ test.each<[string, Partial<PodSpec>, DiskUse, string | undefined]>([
     'containers and volumes have written more to the disk than the limit of all containers together, 3Mi',
   ],
 ])('ephemeral storage limits: %s', (_, spec, used, excess) => {
-  expect(diskExcess(aPod(spec), used)).toBe(excess);
+  expect(diskExcess(aPod(spec), used)?.message).toBe(excess);
 });
 
 test('a pod that exceeds its disk limit is evicted at once, and marked as disrupted', async () => {
@@ -58,7 +58,7 @@ test('a pod that exceeds its disk limit is evicted at once, and marked as disrup
   using _guard = new DiskGuard({
     pods: () => node.podManager.reported(),
     measure: async () => use({}, { web: written }),
-    evict: ({ metadata: { uid = '' } }, message) => node.podManager.evict(uid, message),
+    evict: ({ metadata: { uid = '' } }, { message }) => node.podManager.evict(uid, message),
     world: node.world,
     log: silentLog,
   });
