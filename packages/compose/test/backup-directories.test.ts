@@ -55,6 +55,14 @@ test('a directory stays listed when nodes join, but not when a file takes its pl
   expect(listed(convert({ ...files, data: 'text' }, { cluster }))).toEqual([[]]);
 });
 
+test('a directory stays on its node when a removed stack is deployed again after nodes have joined', () => {
+  const files = file('volumes: ["./data:/d"]');
+  const first = convert(files);
+  const again = convert(files, { cluster: { ...deployed(first), workloads: new Map() }, hasLocalNodes: false });
+  expect(listed(again)).toEqual([['/srv/shop/data']]);
+  expect(again.find('Deployment', 's0')).toEqual(first.find('Deployment', 's0'));
+});
+
 test.each([
   ['volumes: ["./data:/d"], x-berth-backup: { ./data: true }', 'expected the path of a mount in the container'],
   ['volumes: ["./app.conf:/c"], x-berth-backup: { /c: true }', 'it is not a writable directory of the node'],

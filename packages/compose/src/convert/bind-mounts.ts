@@ -1,10 +1,11 @@
 import { base64Encode, namespaceImage, podTemplateHash } from '@berth/api';
+import { hostDirectoriesOf } from '@berth/api/backup';
 import { originText } from '../document/problems.ts';
 import { baseName, pathBelow, relativePath, resolvePath } from '../syntax/file-path.ts';
 import { deployedSeed } from './anonymous-volumes.ts';
 import { deployedVolumes, isBound } from './cluster-facts.ts';
 import type { BindMount } from './declared-mounts.ts';
-import { type Conversion, metadataOf, objectName, present } from './object-parts.ts';
+import { type Conversion, metadataOf, objectName, present, stackLabel } from './object-parts.ts';
 import type { ResolvedMount, StackStorage } from './stack-storage.ts';
 import { claimOf } from './volume-sources.ts';
 
@@ -28,8 +29,15 @@ export function bindMount(mount: BindMount, storage: StackStorage): ResolvedMoun
   const claimName = nameFor('dir', root, storage.conversion);
   const isOnNode =
     deployedVolumes(cluster).some(({ hostPath }) => hostPath?.path === root) ||
-    (hasLocalNodes && cluster?.claims.has(claimName) !== true);
+    ((hasLocalNodes || isListed(root, storage.conversion)) && cluster?.claims.has(claimName) !== true);
   return isOnNode ? nodePath(mount, storage.conversion) : directoryClaim(mount, { claimName, root }, storage);
+}
+
+/** After `rm`, only the stack's claims still record that the directory is on a node. */
+function isListed(path: string, { cluster, stack }: Conversion): boolean {
+  return [...(cluster?.claims.values() ?? [])].some(
+    (claim) => claim.metadata.labels?.[stackLabel] === stack && hostDirectoriesOf(claim).includes(path),
+  );
 }
 
 function nodePath({ item, path }: BindMount, conversion: Conversion): ResolvedMount {
