@@ -304,7 +304,7 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   ),
   BackupExceedsClaim: warning(
     'The files of a claim in its newest backup are larger than the claim, so a node may refuse to restore them.',
-    'Raise spec.resources.requests.storage of the claim and run "berth backup create -n {namespace}".',
+    'Raise spec.resources.requests.storage of the claim, or deploy its stack with a larger x-berth-size. Then run "berth backup create -n {namespace}".',
   ),
   BackupOverdue: warning(
     'A BackupSchedule has had no complete and consistent backup at its last two times.',
