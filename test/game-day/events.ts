@@ -1,14 +1,18 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { canaryStateOf, type ReplicaSet } from '@berth/api';
+import type { Load } from '../load/load.ts';
+import type { RequestRecord } from '../load/requests.ts';
 import type { Shop } from '../long/shop/deployment.ts';
 import { hasSucceeded } from '../long/shop/order-client.ts';
 import { otherVersion, untilUpgradeEnds } from '../system/support/upgrade.ts';
 import { seconds, until } from '../system/support/waiting.ts';
 import type { GameDayCluster } from './cluster.ts';
-import { type Load, peakUsers, usualUsers } from './load.ts';
 import type { Observer } from './observer.ts';
-import type { EventKind, EventRecord, RequestRecord } from './record.ts';
+import type { EventKind, EventRecord } from './record.ts';
 import { connect, cutOff, type Site } from './sites.ts';
+
+export const usualUsers = 600;
+const peakUsers = 2_000;
 
 export interface Scene {
   readonly cluster: GameDayCluster;

@@ -1,5 +1,6 @@
+import { hasFailed, overlaps, type RequestRecord } from '../load/requests.ts';
 import { compareOrders, type Order } from '../long/shop/order-client.ts';
-import type { EventKind, EventRecord, GameDayRecord, OrderComparison, RequestRecord } from './record.ts';
+import type { EventKind, EventRecord, GameDayRecord, OrderComparison } from './record.ts';
 
 export const eventNames: Readonly<Record<EventKind, string>> = {
   peak: 'peak',
@@ -10,14 +11,6 @@ export const eventNames: Readonly<Record<EventKind, string>> = {
   partition: 'partition',
   upgrade: 'upgrade of Berth',
 };
-
-export function hasFailed({ status }: RequestRecord): boolean {
-  return status < 200 || status >= 300;
-}
-
-export function overlaps(request: RequestRecord, { startMs, endMs }: EventRecord): boolean {
-  return request.endMs >= startMs && request.startMs <= endMs;
-}
 
 /**
  * The event that a failed request counts for; undefined between events. Of overlapping events, the bad canary takes only

@@ -3,16 +3,16 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { temporaryDirectory } from '@berth/testing';
 import { messageOf } from '@berth/world';
-import { Shop } from '../long/shop/deployment.ts';
+import { Load } from '../load/load.ts';
+import { Shop, shopHost } from '../long/shop/deployment.ts';
 import { buildShopImages, removeShopImages } from '../long/shop/images.ts';
 import { hasSucceeded } from '../long/shop/order-client.ts';
 import { ApiClient, adminCredentials, serverUrls } from '../system/support/api-client.ts';
 import { makePackage } from '../system/support/upgrade.ts';
 import { until } from '../system/support/waiting.ts';
 import { GameDayCluster } from './cluster.ts';
-import { preparations, restore, type Scene, upgradeVersion } from './events.ts';
+import { preparations, restore, type Scene, upgradeVersion, usualUsers } from './events.ts';
 import { comparisonOf } from './figures.ts';
-import { Load, usualUsers } from './load.ts';
 import { addressesAt, Observer } from './observer.ts';
 import type { EventRecord, GameDayRecord } from './record.ts';
 import { ShopLogs } from './shop-logs.ts';
@@ -55,7 +55,9 @@ export async function runGameDay(options: GameDayOptions): Promise<void> {
   const [credentials, urls] = [await adminCredentials(cluster), await serverUrls(cluster)];
   const servers = urls.map((url) => stack.use(new ApiClient(url, credentials)));
 
-  const load = stack.use(new Load(sites, shop.certificate, directory));
+  const target = { host: shopHost, certificate: shop.certificate, sites, usesDns: true };
+  const users = { users: usualUsers, pauseSeconds: [10, 20], orderProbability: 0.1 } as const;
+  const load = stack.use(new Load({ ...target, ...users }, directory));
   const observer = stack.use(new Observer({ sites, servers, shop, load }));
   const events: EventRecord[] = [];
   const scene = { cluster, sites, shop, load, observer, upgradePackage, events, log };
@@ -64,7 +66,9 @@ export async function runGameDay(options: GameDayOptions): Promise<void> {
     await Promise.race([play(options.timeline, scene, events, logs), load.crash()]);
     await observer[Symbol.asyncDispose]();
     await load.stop();
-    return { orders: comparisonOf(load, await shop.storedOrders(`${(await shop.primary()).metadata.name}`)) };
+    const acknowledged = load.acknowledged.map(({ key, id }) => [key, id] as const);
+    const stored = await shop.storedOrders(`${(await shop.primary()).metadata.name}`);
+    return { orders: comparisonOf({ sent: load.sent, acknowledged }, stored) };
   };
   const outcome = await Promise.race([playAndCompare(), aborted]).catch((error: unknown) => ({
     abortReason: messageOf(error),

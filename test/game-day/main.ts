@@ -5,10 +5,12 @@ import { dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { messageOf } from '@berth/world';
 import { ensureRequirements } from '../../scripts/test-requirements.mjs';
+import { interruptionSignal, kindsOf, log, seedOf } from '../load/command-line.ts';
+import { publish, type Report } from '../load/report.ts';
 import { root } from '../system/support/command.ts';
 import { runGameDay } from './game-day.ts';
-import type { EventKind, GameDayRecord } from './record.ts';
-import { type Report, reportOf } from './report.ts';
+import type { GameDayRecord } from './record.ts';
+import { reportOf } from './report.ts';
 import { eventKinds, timelineOf } from './timeline.ts';
 
 const usage = `npm run game-day [-- --seed N] [--only EVENT,...] [--out DIR] [--report FILE]
@@ -21,25 +23,6 @@ upgraded. It needs root and Debian 12. test/game-day/README.md describes the met
   --out DIR         directory for the record, the picture and the logs (default: out/game-day)
   --report FILE     print the table of a saved record.json, and draw its picture beside it
 `;
-
-function log(line: string): void {
-  const elapsed = new Date(performance.now()).toISOString().slice(14, 19);
-  process.stdout.write(`${elapsed}  ${line}\n`);
-}
-
-function seedOf(text: string | undefined): number | undefined {
-  if (text !== undefined && !/^\d{1,15}$/.test(text))
-    throw new Error(`--seed is "${text}"; expected a whole number of at most 15 digits`);
-  return text === undefined ? undefined : Number(text);
-}
-
-function kindsOf(text: string | undefined): readonly EventKind[] | undefined {
-  return text?.split(',').map((word) => {
-    const kind = eventKinds.find((each) => each === word);
-    if (kind === undefined) throw new Error(`--only has "${word}"; expected some of ${eventKinds.join(', ')}`);
-    return kind;
-  });
-}
 
 function reportOfFile(path: string): Report {
   const text = readFileSync(path, 'utf8');
@@ -54,11 +37,7 @@ function reportOfFile(path: string): Report {
 
 /** Prints the table of a saved record, saves its picture, and returns the exit code. */
 function report(path: string): number {
-  const { table, svg, holds } = reportOfFile(path);
-  const picture = resolve(dirname(path), 'game-day.svg');
-  writeFileSync(picture, svg);
-  process.stdout.write(`\nThe picture is ${picture}\n\n${table}\n`);
-  return holds ? 0 : 1;
+  return publish(reportOfFile(path), resolve(dirname(path), 'game-day.svg'));
 }
 
 async function main(args: readonly string[]): Promise<number> {
@@ -72,20 +51,18 @@ async function main(args: readonly string[]): Promise<number> {
   if (values.report !== undefined) return report(values.report);
 
   const seed = seedOf(values.seed);
-  const timeline = timelineOf(seed, kindsOf(values.only));
+  const timeline = timelineOf(seed, kindsOf('--only', values.only, eventKinds));
   await ensureRequirements(['test/game-day/main.ts']);
   const directory = resolve(values.out ?? join(root, 'out/game-day'));
   mkdirSync(directory, { recursive: true });
-  const interruption = new AbortController();
-  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'])
-    process.on(name, () => interruption.abort(new Error(`interrupted by ${name}`)));
+  const signal = interruptionSignal();
   log(`timeline: ${timeline.map((stage) => stage.map(({ kind }) => kind).join(' with ')).join('; ')}`);
   const path = join(directory, 'record.json');
   // A run that fails before its load starts must not leave the results of an earlier one.
   for (const file of [path, join(directory, 'game-day.svg')]) rmSync(file, { force: true });
   let hasFailed = false;
   const save = (record: Omit<GameDayRecord, 'seed'>) => writeFileSync(path, JSON.stringify({ seed, ...record }));
-  await runGameDay({ timeline, directory, signal: interruption.signal, save, log }).catch((error: unknown) => {
+  await runGameDay({ timeline, directory, signal, save, log }).catch((error: unknown) => {
     process.stderr.write(`game day: ${messageOf(error)}\n`);
     hasFailed = true;
   });

@@ -1,9 +1,9 @@
 import { Resolver } from 'node:dns/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isPodReady, type Pod } from '@berth/api';
+import type { Load } from '../load/load.ts';
 import { type Shop, shopHost } from '../long/shop/deployment.ts';
 import type { ApiClient } from '../system/support/api-client.ts';
-import type { Load } from './load.ts';
 import type { Sample, StatusSample } from './record.ts';
 import type { Site } from './sites.ts';
 

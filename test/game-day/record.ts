@@ -1,18 +1,6 @@
 // What a game day observed. All times are milliseconds since the start of the load.
 
-export interface RequestRecord {
-  readonly startMs: number;
-  readonly endMs: number;
-  readonly kind: 'read' | 'order';
-  /** The data center whose address the user got from DNS; undefined if DNS gave no address. */
-  readonly site: string | undefined;
-  /** The HTTP status, or 0 without a response. Each attempt is a record of its own. */
-  readonly status: number;
-  /** Why there was no response. */
-  readonly error?: string;
-  /** For a response with an error: the pod that sent it, and the start of its body. */
-  readonly detail?: string;
-}
+import type { RequestRecord } from '../load/requests.ts';
 
 /** The state of the cluster, about once per second. */
 export interface Sample {

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
+import type { RequestRecord } from '../load/requests.ts';
 import type { Order } from '../long/shop/order-client.ts';
 import { comparisonOf } from './figures.ts';
-import type { EventRecord, GameDayRecord, RequestRecord } from './record.ts';
+import type { EventRecord, GameDayRecord } from './record.ts';
 import { reportOf } from './report.ts';
 
 const sites = ['dc-1', 'dc-2'];

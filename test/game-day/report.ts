@@ -1,31 +1,14 @@
-import { chartOf } from './chart.ts';
-import {
-  dnsRemovalMs,
-  eventNames,
-  failuresByEvent,
-  falselyHealthyMs,
-  hasFailed,
-  overlaps,
-  recoveryMs,
-  statusGapMs,
-} from './figures.ts';
-import type { EventRecord, GameDayRecord, OrderComparison, RequestRecord } from './record.ts';
+import { count, markdownTable, type Report, type Row } from '../load/report.ts';
+import { hasFailed, overlaps, type RequestRecord } from '../load/requests.ts';
+import { dnsRemovalMs, eventNames, failuresByEvent, falselyHealthyMs, recoveryMs, statusGapMs } from './figures.ts';
+import { pictureOf } from './picture.ts';
+import type { EventRecord, GameDayRecord, OrderComparison } from './record.ts';
 
-export interface Report {
-  /** Markdown. */
-  readonly table: string;
-  readonly svg: string;
-  /** Every event ended as planned, no order is wrong, and only the bad canary and recent faults failed requests. */
-  readonly holds: boolean;
-}
-
-type Row = readonly string[];
-
-const count = (value: number): string => value.toLocaleString('en-US');
 const seconds = (ms: number | undefined): string =>
   ms === undefined ? 'not before the repair' : `${(ms / 1000).toFixed(1)} s`;
 const percent = (part: number): string => `${(part * 100).toFixed(1)} %`;
 
+/** It holds if every event ended as planned, no order is wrong, and only the bad canary and recent faults failed requests. */
 export function reportOf(record: GameDayRecord): Report {
   const { abortReason, events, orders, requests } = record;
   const failures = failuresByEvent(record);
@@ -49,7 +32,7 @@ export function reportOf(record: GameDayRecord): Report {
     failures.entries().every(([event, own]) => own.every((request) => mayFail(request, event))) &&
     events.every((event) => event.failure === undefined && requests.some((request) => overlaps(request, event)));
   const abort = abortReason === undefined ? '' : `\n\nThe run was aborted (orders: not compared): ${abortReason}`;
-  return { table: markdownTable(rows) + abort, svg: chartOf(record), holds };
+  return { table: markdownTable(rows) + abort, svg: pictureOf(record), holds };
 }
 
 /** A fault accounts for the failures of requests that start at most this long after its repair has ended. */
@@ -111,12 +94,4 @@ function resultOf(record: GameDayRecord, event: EventRecord, failures: readonly 
   const during = record.requests.filter(({ endMs }) => endMs >= firstMs && endMs <= lastMs).length;
   const given = share === undefined ? '' : `, with a share of ${percent(share)}`;
   return `failed ${percent(failures.length / during)} of the requests for ${seconds(lastMs - firstMs)}${given}`;
-}
-
-function markdownTable(rows: readonly Row[]): string {
-  const cells = rows.map((row) => row.map((cell) => cell.replaceAll(/\s+/g, ' ').replaceAll('|', '\\|')));
-  const widths = [0, 1, 2].map((column) => Math.max(...cells.map((row) => row[column]?.length ?? 0)));
-  const line = (row: Row) => `| ${row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join(' | ')} |`;
-  const [header = [], ...body] = cells;
-  return [header, [...widths, 3].map((width) => '-'.repeat(width)), ...body].map(line).join('\n');
 }

@@ -1,12 +1,17 @@
 import { quantile } from '../bench/scheduler/measure.ts';
-import { eventNames, hasFailed } from './figures.ts';
-import type { EventRecord, GameDayRecord, RequestRecord } from './record.ts';
+import { hasFailed, type Period, type RequestRecord } from './requests.ts';
 
 const [width, left, right] = [1000, 56, 980];
 const [laneHeight, panelHeight, panelGap] = [20, 120, 42];
 const shadeOpacity = 0.08;
 const bucketMs = 2_000;
-const colors = { good: '#1a7f5a', bad: '#cf222e', first: '#0b62c4', second: '#b36b00', grey: '#59636e' };
+export const colors: Readonly<Record<'good' | 'bad' | 'first' | 'second' | 'grey', string>> = {
+  good: '#1a7f5a',
+  bad: '#cf222e',
+  first: '#0b62c4',
+  second: '#b36b00',
+  grey: '#59636e',
+};
 
 interface Series {
   readonly name: string;
@@ -21,35 +26,50 @@ interface Panel {
   readonly isLogarithmic?: true;
 }
 
+interface ChartEvent extends Period {
+  readonly name: string;
+  readonly color: string;
+  readonly repairMs?: number | undefined;
+}
+
+export interface Chart {
+  readonly title: string;
+  readonly requests: readonly RequestRecord[];
+  readonly events: readonly ChartEvent[];
+  /** They follow the panels of the requests. */
+  readonly panels: readonly Panel[];
+  /** The time before a repair has two layers of its color. */
+  readonly legend: readonly (readonly [name: string, color: string, layers: 1 | 2])[];
+}
+
 type Scale = (atMs: number) => number;
 
-/** Draws requests, latency and replicas over time as SVG, with the events above them. */
-export function chartOf(record: GameDayRecord): string {
-  const endMs = [...record.requests, ...record.events].reduce((latest, each) => Math.max(latest, each.endMs), bucketMs);
+/** Draws requests and latency over time as SVG, with the events above them. */
+export function chartOf(chart: Chart): string {
+  const { events, legend, requests, title } = chart;
+  const endMs = [...requests, ...events].reduce((latest, each) => Math.max(latest, each.endMs), bucketMs);
   const x: Scale = (atMs) => Math.round((left + ((right - left) * atMs) / endMs) * 10) / 10;
-  const lanes = lanesOf(record.events, x);
+  const lanes = lanesOf(events, x);
   const top = 44 + (Math.max(0, ...lanes) + 1) * laneHeight + 28;
-  const panels = panelsOf(record, endMs);
+  const panels = [...panelsOf(requests, endMs), ...chart.panels];
   const bottom = top + panels.length * (panelHeight + panelGap) - panelGap;
-  const users = record.samples.reduce((most, sample) => Math.max(most, sample.users), 0).toLocaleString('en-US');
-  const title = `A shop in three data centers, with up to ${users} users${record.seed === undefined ? '' : ` (seed ${record.seed})`}`;
   const minutes = Array.from({ length: Math.floor(endMs / 60_000) + 1 }, (_, minute) => minute);
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${bottom + 56}" font-family="sans-serif" font-size="12" fill="#1f2328">`,
     `<title>${title}</title><rect width="100%" height="100%" fill="#fff"/>`,
     `<text x="${left}" y="24" font-size="16" font-weight="bold">${title}</text>`,
-    ...record.events.map((event, index) => drawEvent(event, x, 44 + (lanes[index] ?? 0) * laneHeight, bottom)),
+    ...events.map((event, index) => drawEvent(event, x, 44 + (lanes[index] ?? 0) * laneHeight, bottom)),
     ...panels.map((panel, index) => drawPanel(panel, x, top + index * (panelHeight + panelGap))),
     ...minutes.map(
       (minute) =>
         `<text x="${x(minute * 60_000)}" y="${bottom + 18}" text-anchor="middle" fill="${colors.grey}">${minute} min</text>`,
     ),
-    drawLegend(bottom + 44),
+    drawLegend(legend, bottom + 44),
     '</svg>\n',
   ].join('\n');
 }
 
-function panelsOf({ requests, samples }: GameDayRecord, endMs: number): readonly Panel[] {
+function panelsOf(requests: readonly RequestRecord[], endMs: number): readonly Panel[] {
   const buckets = Map.groupBy(requests, (request) => Math.floor(request.endMs / bucketMs));
   const over = (value: (bucket: readonly RequestRecord[]) => number | undefined): Series['points'] =>
     Array.from({ length: Math.floor(endMs / bucketMs) }, (_, index) => [
@@ -84,15 +104,11 @@ function panelsOf({ requests, samples }: GameDayRecord, endMs: number): readonly
         { name: '99th percentile', color: colors.second, points: latency(0.99) },
       ],
     },
-    {
-      title: 'Replicas of the web service',
-      series: [{ name: 'ready', color: colors.first, points: samples.map(({ atMs, replicas }) => [atMs, replicas]) }],
-    },
   ];
 }
 
 /** The row of each event, so that no two labels or bars touch, and no band covers the label of an earlier event. */
-function lanesOf(events: readonly EventRecord[], x: Scale): readonly number[] {
+function lanesOf(events: readonly ChartEvent[], x: Scale): readonly number[] {
   const ends: number[] = [];
   return events.map((event) => {
     const startX = labelX(event, x);
@@ -102,35 +118,29 @@ function lanesOf(events: readonly EventRecord[], x: Scale): readonly number[] {
   });
 }
 
-const labelWidth = ({ kind }: EventRecord): number => eventNames[kind].length * 6.8 + 4;
-const labelX = (event: EventRecord, x: Scale): number => Math.min(x(event.startMs), width - labelWidth(event));
+const labelWidth = ({ name }: ChartEvent): number => name.length * 6.8 + 4;
+const labelX = (event: ChartEvent, x: Scale): number => Math.min(x(event.startMs), width - labelWidth(event));
 
-function drawLegend(y: number): string {
-  const entries = [
-    ['planned event', colors.grey, shadeOpacity],
-    ['bad canary', colors.second, shadeOpacity],
-    ['no power or links', colors.bad, 2 * shadeOpacity],
-    ['repair and recovery', colors.bad, shadeOpacity],
-  ] as const;
+function drawLegend(entries: Chart['legend'], y: number): string {
   return entries
     .map(
-      ([name, color, opacity], index) =>
-        `<rect x="${left + 150 * index}" y="${y - 11}" width="14" height="14" fill="${color}" fill-opacity="${opacity}" stroke="#d1d9e0"/><text x="${left + 150 * index + 19}" y="${y}">${name}</text>`,
+      ([name, color, layers], index) =>
+        `<rect x="${left + 150 * index}" y="${y - 11}" width="14" height="14" fill="${color}" fill-opacity="${layers * shadeOpacity}" stroke="#d1d9e0"/><text x="${left + 150 * index + 19}" y="${y}">${name}</text>`,
     )
     .join('');
 }
 
-/** Shades the event. Of a fault, the time without power or links is darker than the repair. */
-function drawEvent(event: EventRecord, x: Scale, y: number, bottom: number): string {
-  const color = event.kind === 'bad-canary' ? colors.second : event.fault === undefined ? colors.grey : colors.bad;
+/** Shades the event. Of a fault, the time before the repair is darker. */
+function drawEvent(event: ChartEvent, x: Scale, y: number, bottom: number): string {
+  const { color, repairMs } = event;
   const shade = (untilMs: number) =>
     `<rect x="${x(event.startMs)}" y="${y}" width="${(x(untilMs) - x(event.startMs)).toFixed(1)}" height="${bottom - y}" fill="${color}" opacity="${shadeOpacity}"/>`;
   return [
     shade(event.endMs),
-    event.fault === undefined ? '' : shade(event.fault.repairMs),
+    repairMs === undefined ? '' : shade(repairMs),
     `<path d="M${x(event.startMs)} ${y}V${bottom}" stroke="${color}" opacity="0.5"/>`,
     `<path d="M${x(event.startMs)} ${y}H${x(event.endMs)}" stroke="${color}" stroke-width="2"/>`,
-    `<text x="${labelX(event, x) + 3}" y="${y + 14}">${eventNames[event.kind]}</text>`,
+    `<text x="${labelX(event, x) + 3}" y="${y + 14}">${event.name}</text>`,
   ].join('');
 }
 

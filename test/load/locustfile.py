@@ -1,8 +1,9 @@
-"""The users of the shop. load.ts starts Locust with this file, and reads one JSON object per line of its output."""
+"""The users of a shop. load.ts starts Locust with this file, and reads one JSON object per line of its output."""
 
 import contextlib
 import http.client
 import json
+import math
 import os
 import random
 import socket
@@ -17,12 +18,12 @@ import dns.rdatatype
 import gevent
 from locust import LoadTestShape, User, between, events, task
 
-SETTINGS = json.loads(os.environ["GAME_DAY"])
-HOST, NAME_SERVERS = SETTINGS["host"], SETTINGS["nameServers"]
-TLS = ssl.create_default_context(cadata=SETTINGS["certificate"])
+SETTINGS = json.loads(os.environ["LOAD_SETTINGS"])
+HOST, NAME_SERVERS = SETTINGS["host"], SETTINGS["addresses"] if SETTINGS["usesDns"] else []
+TLS = ssl.create_default_context(cadata=SETTINGS["certificate"]) if "certificate" in SETTINGS else None
 DNS_TIMEOUT_SECONDS, CONNECT_TIMEOUT_SECONDS, RESPONSE_TIMEOUT_SECONDS = 1, 2, 10
 ARRIVALS_PER_SECOND, DEPARTURES_PER_SECOND = 20, 100
-ORDER_PROBABILITY = 0.1
+ORDER_PROBABILITY = SETTINGS["orderProbability"]
 # This share of the orders repeats an acknowledged key of any user, and must get the same number again.
 REPETITION_PROBABILITY = 0.05
 acknowledged_keys = []
@@ -45,7 +46,7 @@ def is_closed(idle):
     try:
         idle.settimeout(0)
         idle.recv(1)
-    except ssl.SSLWantReadError:
+    except (ssl.SSLWantReadError, BlockingIOError):
         idle.settimeout(RESPONSE_TIMEOUT_SECONDS)
         return False
     except OSError:
@@ -59,7 +60,7 @@ class Customer(User):
     abstract = True
 
     def on_start(self):
-        self.addresses, self.expiry = [], 0
+        self.addresses, self.expiry = ([], 0) if NAME_SERVERS else (SETTINGS["addresses"], math.inf)
         self.connection = self.address = None
         # The key of an order that has not been acknowledged yet.
         self.key = None
@@ -98,14 +99,14 @@ class Customer(User):
         # create_connection would wait for a thread to call getaddrinfo.
         plain = socket.socket()
         plain.settimeout(CONNECT_TIMEOUT_SECONDS)
-        plain.connect((self.address, 443))
+        plain.connect((self.address, 443 if TLS else 80))
         plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         plain.settimeout(RESPONSE_TIMEOUT_SECONDS)
-        secure = TLS.wrap_socket(plain, server_hostname=HOST)
+        stream = TLS.wrap_socket(plain, server_hostname=HOST) if TLS else plain
         self.connection = http.client.HTTPConnection(HOST)
         # Without this, http.client could open a connection through the machine's resolver.
         self.connection.auto_open = False
-        self.connection.sock = secure
+        self.connection.sock = stream
 
     def disconnect(self):
         if self.connection:
@@ -144,7 +145,7 @@ class Customer(User):
 
 
 class Visitor(Customer):
-    wait_time = between(10, 20)
+    wait_time = between(*SETTINGS["pauseSeconds"])
 
     @task
     def browse_or_order(self):
@@ -158,6 +159,7 @@ class Visitor(Customer):
 class Resident(Customer):
     """A reader who prefers the name server of one site. Visitors with a pending order do not read, but residents do."""
 
+    abstract = not NAME_SERVERS
     fixed_count = 5 * len(NAME_SERVERS)
     wait_time = between(0.5, 1.5)
     started = 0
@@ -176,7 +178,7 @@ class Resident(Customer):
 
 
 class Timeline(LoadTestShape):
-    """Follows the number of users in a file. The load ends when that is 0, or when the game day has gone."""
+    """Follows the number of users in a file. The load ends when that is 0, or when the parent process has gone."""
 
     target = rate = 0
 

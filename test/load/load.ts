@@ -1,13 +1,21 @@
 import { join } from 'node:path';
 import { writeFileAtomicallySync } from '@berth/world';
-import { shopHost } from '../long/shop/deployment.ts';
 import { RunningCommand } from '../system/support/command.ts';
 import { lines } from '../system/support/object-watch.ts';
-import type { RequestRecord } from './record.ts';
-import type { Site } from './sites.ts';
+import type { Acknowledgement, RequestRecord } from './requests.ts';
 
-export const usualUsers = 600;
-export const peakUsers = 2_000;
+export interface LoadSettings {
+  readonly host: string;
+  /** Without a certificate, the users speak HTTP. */
+  readonly certificate?: string;
+  readonly sites: readonly { readonly name: string; readonly address: string }[];
+  /** Whether the sites are name servers for the host. Otherwise the users connect to their addresses directly. */
+  readonly usesDns: boolean;
+  readonly users: number;
+  readonly pauseSeconds: readonly [least: number, most: number];
+  /** The part of the requests that start an order. */
+  readonly orderProbability: number;
+}
 
 /** A line of locustfile.py. Its times count from 1970. */
 type Line =
@@ -21,25 +29,24 @@ export class Load implements AsyncDisposable {
   readonly requests: RequestRecord[] = [];
   /** The keys of all orders that users have started. */
   readonly sent: Set<string> = new Set();
-  /** The key and the ID of every acknowledgement. */
-  readonly acknowledged: (readonly [key: string, id: number])[] = [];
+  readonly acknowledged: Acknowledgement[] = [];
   readonly startedAtMs: number = Date.now();
   users = 0;
   readonly #usersFile: string;
   readonly #locust: RunningCommand;
 
-  constructor(sites: readonly Site[], certificate: string, directory: string) {
+  constructor({ sites, users, ...behavior }: LoadSettings, directory: string) {
     this.#usersFile = join(directory, 'users');
-    this.setUsers(usualUsers);
+    this.setUsers(users);
     const settings = {
-      ...{ host: shopHost, certificate, nameServers: sites.map(({ address }) => address) },
+      ...{ ...behavior, addresses: sites.map(({ address }) => address) },
       ...{ usersFile: this.#usersFile, parent: process.pid },
     };
     const locust = [
       ...['--locustfile', join(import.meta.dirname, 'locustfile.py'), '--headless', '--only-summary'],
       ...['--stop-timeout', '30', '--logfile', join(directory, 'locust.log')],
     ];
-    const env = { GAME_DAY: JSON.stringify(settings), PYTHONDONTWRITEBYTECODE: '1' };
+    const env = { LOAD_SETTINGS: JSON.stringify(settings), PYTHONDONTWRITEBYTECODE: '1' };
     this.#locust = new RunningCommand('locust', locust, { env });
     this.#locust.onOutput(lines((line) => line.startsWith('{') && this.#take(JSON.parse(line) as Line, sites)));
   }
@@ -74,7 +81,7 @@ export class Load implements AsyncDisposable {
     await this.#locust[Symbol.asyncDispose]();
   }
 
-  #take(line: Line, sites: readonly Site[]): void {
+  #take(line: Line, sites: LoadSettings['sites']): void {
     if ('users' in line) {
       this.users = line.users;
       return;
@@ -85,7 +92,8 @@ export class Load implements AsyncDisposable {
     }
     const { address, order, startMs, endMs, ...rest } = line;
     const site = sites.find((each) => each.address === address)?.name;
-    this.requests.push({ ...rest, site, startMs: startMs - this.startedAtMs, endMs: endMs - this.startedAtMs });
-    if (order !== undefined) this.acknowledged.push(order);
+    const period = { startMs: startMs - this.startedAtMs, endMs: endMs - this.startedAtMs };
+    this.requests.push({ ...rest, site, ...period });
+    if (order !== undefined) this.acknowledged.push({ key: order[0], id: order[1], ...period });
   }
 }
