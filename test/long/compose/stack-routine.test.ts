@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { temporaryDirectory } from '@berth/testing';
 import { afterAll, expect, test } from 'vitest';
 import { makePackageImage } from '../../images/package-image.ts';
+import { postgresDockerfile } from '../../images/postgres-dockerfile.ts';
 import { blocksOf } from '../../repository/markdown.ts';
 import { readSource } from '../../repository/source-tree.ts';
 import type { Cluster } from '../../system/support/cluster.ts';
@@ -20,19 +21,11 @@ const directory = await temporaryDirectory('stack-routine');
 const cwd = join(directory.path, 'orders');
 const [base, postgres] = ['berth.test/routine-base:1', 'berth.test/routine-postgres:1'];
 
-/** Starts like the official image: it creates the database, and runs as the user 999. */
-const postgresDockerfile = `FROM ${base}
-ENV PATH=/usr/lib/postgresql/15/bin:/usr/sbin:/usr/bin:/bin PGDATA=/var/lib/postgresql/data PGHOST=/tmp
-RUN echo postgres:x:999:999::/tmp:/bin/sh >>/etc/passwd && install -d -o 999 $PGDATA
-STOPSIGNAL SIGINT
-CMD exec chroot --userspec 999:999 / sh -ec '[ -e $PGDATA/PG_VERSION ] || { echo $POSTGRES_PASSWORD >/tmp/password; \
-initdb --pwfile /tmp/password; echo host all all all md5 >>$PGDATA/pg_hba.conf; }; exec postgres -h 0.0.0.0 -k /tmp -c jit=off'`;
-
 const cluster: Cluster = suiteWithCluster(async (each) => {
   const replace = async (name: string, from: RegExp, to: string) =>
     writeFile(join(cwd, name), (await readFile(join(cwd, name), 'utf8')).replace(from, to));
   await makePackageImage(base, ['postgresql-15', 'python3', 'python3-psycopg2', 'tar']);
-  await run('docker', ['build', '--network', 'none', '--tag', postgres, '-'], { input: postgresDockerfile });
+  await run('docker', ['build', '--network', 'none', '--tag', postgres, '-'], { input: postgresDockerfile(base) });
   await cp(join(root, 'examples/orders'), cwd, { recursive: true });
   await replace('app/Dockerfile', /^FROM .*\nRUN .*/, `FROM ${base}`);
   await replace('compose.yaml', /postgres:17/, postgres);

@@ -1,0 +1,86 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import type { PersistentVolumeClaim } from '@berth/api';
+import { attempt } from '../system/support/command.ts';
+import { remedyIn } from './messages.ts';
+import { compareSite, deploy, recoveryMsMax, type Scene, siteAnswers } from './scene.ts';
+
+/** The number of snapshots in the target that have PostgreSQL's files, according to restic itself. */
+async function databaseCopies({ backups, project }: Scene): Promise<number> {
+  const repository = ['-r', join(backups, 'volumes/orders'), '-p', join(project.directory, 'backup.password')];
+  const { stdout } = await attempt('restic', ['--no-cache', '--no-lock', ...repository, 'find', 'pg_control']);
+  return stdout.match(/\/global\/pg_control$/gm)?.length ?? 0;
+}
+
+async function runBackup(scene: Scene, command: string): Promise<void> {
+  const before = await databaseCopies(scene);
+  const result = await scene.operator.run(command);
+  scene.operator.compare(result, { databaseCopies: before + 1 }, { databaseCopies: await databaseCopies(scene) });
+}
+
+/** docs/start/one-machine.md, "Back up every night". Returns the name of the backup. */
+export async function backUp(scene: Scene): Promise<string> {
+  const name = `backup-${scene.nextNumber()}`;
+  await runBackup(scene, `berth backup create ${name}`);
+  return name;
+}
+
+/** As `git clean` would, some orders after a backup. */
+export async function deleteDataDirectory(scene: Scene): Promise<string> {
+  const name = await backUp(scene);
+  await siteAnswers(scene, recoveryMsMax);
+  rmSync(join(scene.project.directory, 'data'), { recursive: true, maxRetries: 5 });
+  return name;
+}
+
+/** docs/reference/host-directories.md, "Restores". */
+export async function restoreBackup(scene: Scene, name: string): Promise<void> {
+  const result = await scene.operator.confirm(`berth backup restore ${name} -n orders --replace`);
+  await compareSite(scene, result, recoveryMsMax);
+}
+
+async function uploadsClaim({ operator }: Scene): Promise<PersistentVolumeClaim> {
+  return JSON.parse((await operator.run('berth get pvc uploads -n orders -o json')).output) as PersistentVolumeClaim;
+}
+
+const status = async ({ operator }: Scene): Promise<string> => (await operator.attempt('berth status')).output;
+
+export async function deleteVolume(scene: Scene): Promise<string> {
+  await scene.operator.run('berth delete pvc uploads -n orders --no-wait');
+  return status(scene);
+}
+
+export async function restoreVolume(scene: Scene, output: string): Promise<void> {
+  const result = await scene.operator.confirm(remedyIn(output, /orders\/uploads/));
+  const { deletionTimestamp } = (await uploadsClaim(scene)).metadata;
+  scene.operator.compare(result, { deletionTimestamp: undefined }, { deletionTimestamp });
+}
+
+export async function deleteStack({ operator, site }: Scene): Promise<string> {
+  const result = await operator.run('berth stack rm orders --volumes');
+  operator.compare(result, { webVersion: undefined }, await site.facts(0));
+  return result.output;
+}
+
+/** docs/operations/deleted-volumes.md: the printed command, and then a deploy. */
+export async function restoreStack(scene: Scene, output: string): Promise<void> {
+  await scene.operator.confirm(remedyIn(output, /keep deleted local volumes/));
+  await deploy(scene);
+}
+
+/** The next backup measures the volume. */
+export async function outgrowVolume(scene: Scene): Promise<string> {
+  scene.uploads.push(await scene.site.upload(scene.project.settings.uploadsMiB));
+  await backUp(scene);
+  return status(scene);
+}
+
+export async function expandVolume(scene: Scene, output: string): Promise<void> {
+  const { operator, project } = scene;
+  const remedy = remedyIn(output, /x-berth-size/);
+  project.edit({ uploadsMiB: 2 * project.settings.uploadsMiB });
+  const result = await operator.run('berth stack deploy orders');
+  const size = (await uploadsClaim(scene)).status?.capacity?.['storage'];
+  operator.compare(result, { size: `${project.settings.uploadsMiB}Mi` }, { size });
+  await runBackup(scene, remedy);
+}

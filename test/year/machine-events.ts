@@ -1,0 +1,54 @@
+import { rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { hasFailed } from '../load/requests.ts';
+import { attempt, run } from '../system/support/command.ts';
+import { imageArchive } from './images.ts';
+import { release } from './release-events.ts';
+import { expectedFacts, recoveryMsMax, type Scene, siteAnswers } from './scene.ts';
+import { Site, within } from './site.ts';
+
+export const diskMiB = 3_072;
+
+const dumpPath = ({ project }: Scene): string => join(project.directory, 'old-dumps.tar');
+
+/** Leaves 2 % of the first machine's disk, which has the server's store, the volumes and `./data`. */
+export async function fillDisk(scene: Scene): Promise<void> {
+  const { bavail, blocks, bsize } = statfsSync(scene.project.directory);
+  await run('fallocate', ['--length', `${Math.round(bavail - 0.02 * blocks) * bsize}`, dumpPath(scene)]);
+}
+
+/** docs/operations/troubleshooting.md, "Disk full on a server". The rest of the disk fills up before the team reacts. */
+export async function freeDisk(scene: Scene): Promise<void> {
+  const { load, signal } = scene;
+  // It fails after it has allocated all free blocks.
+  await attempt('fallocate', ['--length', `${diskMiB}MiB`, dumpPath(scene)]);
+  await within(20_000, signal, () => load.recent(1_000).find(hasFailed));
+  rmSync(dumpPath(scene));
+  await awaitRecovery(scene);
+  await release(scene);
+}
+
+export async function reboot(scene: Scene): Promise<void> {
+  await scene.machines.powerCycle('machine-1');
+  await awaitRecovery(scene);
+}
+
+/** The team does nothing but watch the site and `berth status`. The job's next run may be needed to clear its failure. */
+async function awaitRecovery(scene: Scene): Promise<void> {
+  await siteAnswers(scene, recoveryMsMax);
+  const isHealthy = async () => (await scene.operator.attempt('berth status')).code === 0 || undefined;
+  if (!(await within(recoveryMsMax, scene.signal, isHealthy, 2_000))) await scene.operator.run('berth status');
+}
+
+/** docs/start/install.md, "Join the nodes". The next release is the first that the team's files are copied for. */
+export async function addNode(scene: Scene): Promise<void> {
+  const { machines, operator, signal } = scene;
+  const [first, second = ''] = machines.addresses;
+  await machines.shell('machine-2', `docker load --input ${await imageArchive()}`);
+  const token = await machines.shell('machine-1', 'berth token create --role agent');
+  writeFileSync(join(machines.diskOf('machine-2'), 'projects/agent.token'), token, { mode: 0o600 });
+  const install = `berth agent install --server https://${first}:6443 --token-file agent.token --zone dc-1`;
+  const result = await operator.run(install, 'machine-2');
+  operator.compare(result, expectedFacts(scene), await new Site(second, signal).facts(recoveryMsMax));
+  await release(scene);
+}

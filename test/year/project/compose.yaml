@@ -1,0 +1,64 @@
+x-app: &app
+  build: app
+  # Backups store each name of an image separately, so a name for each service would take four times as long.
+  image: orders-app
+  init: true
+  environment:
+    DATABASE_URL: postgres://postgres:${DB_PASSWORD}@db/postgres?connect_timeout=3
+  depends_on:
+    migrate: { condition: service_completed_successfully }
+
+x-server: &server
+  restart: unless-stopped
+  deploy:
+    update_config: { monitor: 2s }
+
+services:
+  proxy:
+    <<: *server
+    image: berth.test/year-nginx:${PROXY_TAG}
+    command: /usr/sbin/nginx
+    volumes: ["./nginx.conf:/etc/nginx/nginx.conf:ro"]
+    depends_on: [web, worker]
+    x-berth-host: { host: orders.test, port: 80 }
+
+  db:
+    image: berth.test/year-postgres:1
+    restart: unless-stopped
+    environment:
+      POSTGRES_PASSWORD: ${DB_PASSWORD}
+    volumes: ["./data:/var/lib/postgresql/data"]
+    healthcheck: { test: pg_isready -h 127.0.0.1 -U postgres, interval: 3s, start_period: 1m, start_interval: 1s }
+
+  migrate:
+    <<: *app
+    command: orders migrate
+    restart: "no"
+    depends_on:
+      db: { condition: service_healthy }
+
+  web:
+    <<: [*app, *server]
+    command: orders serve
+    secrets: [payment_key]
+    volumes: ["uploads:/uploads"]
+
+  worker:
+    <<: [*app, *server]
+    command: orders ship
+    env_file: worker.env
+    mem_limit: ${WORKER_MEMORY}
+
+  report:
+    <<: *app
+    command: orders report
+    restart: "no"
+    # Every minute is a night, so that the job meets the other events.
+    x-berth-schedule: "* * * * *"
+
+secrets:
+  payment_key: { file: ./payment.key }
+
+volumes:
+  uploads:
+    x-berth-size: ${UPLOADS_SIZE}

@@ -1,0 +1,46 @@
+import { remedyIn } from './messages.ts';
+import type { Settings } from './project-files.ts';
+import { compareSite, deploy, type Scene } from './scene.ts';
+
+export async function change(scene: Scene, changes: Partial<Settings>, ...args: readonly string[]): Promise<string> {
+  scene.project.edit(changes);
+  return await deploy(scene, ...args);
+}
+
+export function release(scene: Scene, changes: Partial<Settings> = {}): Promise<string> {
+  return change(scene, { version: scene.nextNumber(), bug: undefined, ...changes });
+}
+
+/** If this deploy exits with 0, the check of the commands fails, because the site cannot run these files. */
+export async function failingDeploy(scene: Scene, changes: Partial<Settings>, flags = ''): Promise<string> {
+  scene.project.edit(changes);
+  return compareSite(scene, await scene.operator.attempt(`berth stack deploy orders ${flags}`));
+}
+
+export function correctFile(scene: Scene): Promise<string> {
+  scene.project.revertLastEdit();
+  return deploy(scene);
+}
+
+/** docs/applications/stack-routine.md, "Go back to the last release". */
+export async function rollBack(scene: Scene): Promise<void> {
+  const result = await scene.operator.run('berth stack rollback orders --yes');
+  scene.project.revertLastEdit();
+  await compareSite(scene, result);
+}
+
+export async function inspectAndRollBack(scene: Scene, problem: string): Promise<void> {
+  await scene.operator.run(remedyIn(problem, /\n/));
+  await rollBack(scene);
+}
+
+export async function rollBackData(scene: Scene, output: string): Promise<void> {
+  const result = await scene.operator.confirm(remedyIn(output, /To return to the code and the data/));
+  scene.project.revertLastEdit();
+  await compareSite(scene, result);
+}
+
+/** The problem says to raise the limit or to use less memory, and the team does both. */
+export function fixLeak(scene: Scene): Promise<string> {
+  return release(scene, { workerMiB: scene.project.settings.workerMiB + 32 });
+}

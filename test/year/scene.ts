@@ -1,0 +1,69 @@
+import type { Load } from '../load/load.ts';
+import { hasFailed } from '../load/requests.ts';
+import type { BareMachines } from '../system/support/bare-machines.ts';
+import type { Facts } from './checks.ts';
+import type { Operator, Result } from './operator.ts';
+import type { ProjectFiles } from './project-files.ts';
+import { type Site, within } from './site.ts';
+
+export interface Installation {
+  readonly machines: BareMachines;
+  readonly operator: Operator;
+  readonly project: ProjectFiles;
+  readonly site: Site;
+  /** The hashes of the files that users have uploaded. */
+  readonly uploads: string[];
+  /** The directory of the backup target, which all machines reach. */
+  readonly backups: string;
+  readonly signal: AbortSignal;
+  /** A number that no earlier call has returned, for versions and names. */
+  nextNumber(): number;
+}
+
+export interface Scene extends Installation {
+  readonly load: Load;
+  /** The bodies of the notifications that have arrived during this event. */
+  notifications(): readonly string[];
+}
+
+export interface YearEvent {
+  /** How often a small team meets it, compared with the others. A year has it at most this many times. */
+  readonly weight: number;
+  readonly isOncePerYear?: true;
+  /**
+   * The problem that names the cause, for which the operator waits. Without one, the site must keep answering until the
+   * response, unless the team itself has taken it down.
+   */
+  readonly problem?: RegExp;
+  readonly takesSiteDown?: true;
+  /** Returns the message that the operator has seen, if the response needs one. */
+  cause(scene: Scene): Promise<string> | Promise<void>;
+  respond?(scene: Scene, message: string): Promise<unknown>;
+}
+
+/** How long the site may take to answer after a boot or a restore, for which no command waits. */
+export const recoveryMsMax = 90_000;
+
+export function expectedFacts({ project, uploads }: Installation): Facts {
+  return { ...project.facts, uploads: uploads.toSorted() };
+}
+
+/** For a command whose success means that the site runs the project's files, with all uploads. */
+export async function compareSite(scene: Installation, result: Result, limitMs?: number): Promise<string> {
+  if (result.code === 0) scene.operator.compare(result, expectedFacts(scene), await scene.site.facts(limitMs));
+  return result.output;
+}
+
+export async function deploy(scene: Installation, ...args: readonly string[]): Promise<string> {
+  return compareSite(scene, await scene.operator.run(['berth stack deploy orders', ...args].join(' ')));
+}
+
+/** Whether the users' latest requests have succeeded, with an order among them. Only new requests count. */
+export async function siteAnswers({ load, signal }: Scene, limitMs: number): Promise<boolean> {
+  const sinceMs = load.nowMs();
+  const answers = await within(limitMs, signal, () => {
+    const latest = load.requests.filter(({ startMs }) => startMs >= sinceMs).slice(-4);
+    return (latest.length === 4 && !latest.some(hasFailed) && latest.some(({ kind }) => kind === 'order')) || undefined;
+  });
+  return answers === true;
+}
