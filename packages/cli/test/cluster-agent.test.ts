@@ -19,7 +19,8 @@ async function connectionsFor(agent: ClusterAgent, responseMs: readonly number[]
 }
 
 test('reads share one connection until a slow response has delayed others', async () => {
-  const agent = new ClusterAgent({ server: 'https://127.0.0.1:1', namespace: 'default' });
+  const credentials = { ca: undefined, clientCertificate: undefined, clientKey: undefined, token: undefined };
+  const agent = new ClusterAgent({ server: 'https://127.0.0.1:1', namespace: 'default', ...credentials });
   expect(await connectionsFor(agent, [100])).toBe(1);
   expect(await connectionsFor(agent, [5, 5, 5, 5, 5, 5])).toBe(1);
   expect(await connectionsFor(agent, [100, 100, 100])).toBe(3);
