@@ -107,7 +107,8 @@ export async function countCases(names: readonly string[]): Promise<Growth> {
   const countAt = async (size: number): Promise<WorkCounts> => {
     for (const each of cases) {
       await using cluster = await MeteredCluster.open(state, 'virtual');
-      if (rejected.has(each) || (await cluster.create(each.seed.kind, each.objectAt(size)))) rejected.add(each);
+      // The work of a rejection must be counted at both sizes.
+      if ((await cluster.create(each.seed.kind, each.objectAt(size))) || rejected.has(each)) rejected.add(each);
       else await cluster.exercise(each.seed);
     }
     return await takeCounts();
