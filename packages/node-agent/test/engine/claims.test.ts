@@ -5,6 +5,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { join } from 'node:path';
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { cleanup } from '../../src/cleanup.ts';
 import { EngineNode, untilTerminated } from '../support/engine-node.ts';
 import { json } from '../support/scripted-server.ts';
 import { StorageDriver } from '../support/storage-driver.ts';
@@ -65,7 +66,7 @@ test('the directory of a claim outlives its pods, and is removed at the request 
   // Velero's pods mount the kubelet's path of the volume.
   const podDirectory = join(node.directory, `kubelet/pods/${second.metadata.uid}`);
   const mover = await run('mover', { hostPath: { path: `${podDirectory}/volumes/berth.dev~local/v/mount` } });
-  await node.exec('mover', ['cp', '/data/file', '/data/restored']);
+  await node.exec('mover', ['sh', '-c', 'cat /data/file > /data/restored']);
   await node.delete(mover);
   rmSync(podDirectory, { recursive: true });
   expect(await node.exec('second', ['cat', '/data/restored'])).toBe('kept\n');
@@ -135,4 +136,23 @@ test('a local block volume is a device in the container, and is released when th
   );
   expect(readFileSync('/proc/self/mountinfo', 'utf8')).not.toContain(pod.metadata.uid);
   await node.delete(pod);
+});
+
+test('a running pod gets its kubelet directory from the next agent, and a cleanup removes it', async () => {
+  const pod = await run('upgraded', { emptyDir: {} });
+  await node.exec('upgraded', ['touch', '/data/file', '/tmp/same-container']);
+  await node.stop();
+  const directory = join(node.directory, `kubelet/pods/${pod.metadata.uid}`);
+  rmSync(directory, { recursive: true });
+  node.server.opening = [
+    { $case: 'node', value: { node: json(node.nodeObject()) } },
+    { $case: 'pod', value: { pod: json({ ...pod, status: node.server.statusOf('upgraded') ?? {} }) } },
+    { $case: 'synced', value: { revision: 1 } },
+  ];
+  await node.boot();
+  await expect.poll(() => existsSync(`${directory}/volumes/kubernetes.io~empty-dir/data/file`)).toBe(true);
+  expect(await node.exec('upgraded', ['ls', '/tmp'])).toContain('same-container');
+  await node.stop();
+  await cleanup({ nodeName: node.name, dataDir: node.dataDir });
+  expect(existsSync(directory)).toBe(false);
 });

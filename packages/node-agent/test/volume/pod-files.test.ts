@@ -114,6 +114,8 @@ test("a pod's kubelet directory links its mounted data volumes where Velero look
   });
   await files.unmount('u1');
   expect(readdirSync(pods)).toEqual(['plain']);
+  await files.release('plain');
+  expect(readdirSync(pods)).toEqual([]);
 });
 
 test('the release of a pod deletes no file in its kubelet directory', async () => {
