@@ -31,7 +31,7 @@ test.each([
   ['a loss from before the backup', rows(3), [restore], /^1 .* lost.* 1$/],
   ['a loss after the restore', rows(1), [restore], /^1 .* lost.* 3$/],
   ['an order under another number', [...rows(1, 2), ['key-3', 4] as const], [], /^1 .* lost.* 3$/],
-  ['no table, as after a backup without ./data', undefined, [restore], /^2 .* cannot be read/],
+  ['no table, as after a backup without ./data', undefined, [{ startMs: 0, endMs: 99 }], /cannot be read/],
 ])('a database with %s', (_, stored, setAside, violation) => {
   expect(checkOrders({ acknowledged, stored, setAside })).toEqual(violation ? [expect.stringMatching(violation)] : []);
 });

@@ -39,9 +39,9 @@ export interface OrderObservation {
 /** Every acknowledged order exists, or a command said beforehand that it would be set aside. */
 export function checkOrders(observation: OrderObservation): readonly string[] {
   const { setAside, stored } = observation;
+  if (stored === undefined) return ['the orders cannot be read'];
   const lost = missingOrders(observation).filter((order) => !setAside.some((period) => overlaps(order, period)));
-  const state = stored === undefined ? 'cannot be read' : 'are lost';
-  return lost.length === 0 ? [] : [`${lost.length} acknowledged orders ${state}, beginning with number ${lost[0]?.id}`];
+  return lost.length === 0 ? [] : [`${lost.length} acknowledged orders are lost, beginning with number ${lost[0]?.id}`];
 }
 
 export function missingOrders({ acknowledged, stored }: OrderObservation): readonly Acknowledgement[] {

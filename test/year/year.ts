@@ -13,8 +13,8 @@ import { diskMiB } from './machine-events.ts';
 import { Operator } from './operator.ts';
 import { ProjectFiles } from './project-files.ts';
 import type { EventRecord, YearRecord } from './report.ts';
-import { deploy, type Installation, recoveryMsMax, siteAnswers, type YearEvent } from './scene.ts';
-import { Site, siteHost } from './site.ts';
+import { deploy, type Installation, recoveryMsMax, type YearEvent } from './scene.ts';
+import { Site, siteHost, within } from './site.ts';
 
 export interface YearOptions {
   readonly calendar: readonly string[];
@@ -53,7 +53,9 @@ export async function runYear({ calendar, directory, program, signal }: YearOpti
   const scene = { ...installation, load, notifications: () => receiver.requests.map(({ body }) => body) };
   const played: EventRecord[] = [];
   const play = async (): Promise<undefined> => {
-    if (!(await siteAnswers(scene, recoveryMsMax))) throw new Error('the site takes no orders after the first deploy');
+    // Restores announce whole seconds, so some orders must be clearly older than the first backup.
+    if (!(await within(recoveryMsMax, signal, () => load.acknowledged[15])))
+      throw new Error('the site takes no orders after the first deploy');
     for (const [index, kind] of calendar.entries()) {
       log(`${index + 1} of ${calendar.length}: ${kind}`);
       operator.note(`\n# ${index + 1}: ${kind}`);
