@@ -80,6 +80,8 @@ export interface KindRules<T extends ApiObject> extends GroupVersionKind {
   fill?(object: Draft<T>): void;
   /** Sets server-owned fields on creation, e.g. the initial status. The object is defaulted and has its name. */
   prepareForCreate?(object: Draft<T>): void;
+  /** An object starts an operation, and only its status records the end. */
+  readonly runsOnce?: boolean;
   /** Restores from `old` the fields, other than the status, that an update may not change. */
   prepareForUpdate?(object: Draft<T>, old: T): void;
   /** The status to store for a write to `/status`, if the server adds to it. `now` is a timestamp. */

@@ -21,6 +21,8 @@ export function prepareForCreate<T extends ApiObject>(kind: Kind<T>, object: Dra
   dropRepeatedOwners(metadata);
 
   if (kind.specChanged !== undefined) metadata.generation = 1;
+  // Velero restores objects without their status, which would repeat the operation.
+  if (kind.runsOnce) metadata.labels = { 'velero.io/exclude-from-backup': 'true', ...metadata.labels };
   kind.prepareForCreate?.(object);
 }
 

@@ -150,6 +150,7 @@ export const backup: Kind<Backup> = kind({
   subresources: [statusSubresource],
   jsonOnly: true,
   nameError: checkDnsSubdomain,
+  runsOnce: true,
   prepareForCreate: (object) => {
     object.status = {};
   },

@@ -135,6 +135,7 @@ export const drill: Kind<Drill> = kind({
   subresources: [statusSubresource],
   jsonOnly: true,
   nameError: checkDnsSubdomain,
+  runsOnce: true,
   prepareForCreate: (object) => {
     object.status = {};
   },

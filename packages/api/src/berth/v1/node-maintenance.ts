@@ -178,6 +178,7 @@ export const nodeMaintenance: Kind<NodeMaintenance> = kind({
   subresources: [statusSubresource],
   jsonOnly: true,
   nameError: checkDnsSubdomain,
+  runsOnce: true,
   prepareForCreate: (object) => {
     object.status = {};
   },

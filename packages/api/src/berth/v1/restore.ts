@@ -174,6 +174,7 @@ export const restore: Kind<Restore> = kind({
   subresources: [statusSubresource],
   jsonOnly: true,
   nameError: checkDnsSubdomain,
+  runsOnce: true,
   prepareForCreate: (object) => {
     object.status = {};
   },
