@@ -36,6 +36,9 @@ import {
 import { limited, stabilized } from './scaling-limits.ts';
 import { type AwakeReason, needOf, sleepCondition, sleepObstacle } from './sleep-rules.ts';
 
+/** For this long after the creation of an autoscaler, pods without measurements are no failure. */
+const firstMeasurementMs = 60_000;
+
 type Autoscaler = Stored<HorizontalPodAutoscaler>;
 
 const { horizontalPodAutoscalers } = resources;
@@ -213,6 +216,7 @@ function scaleByMetrics(
     replicas,
     tolerance: toleranceOf(autoscaler),
     now,
+    isNew: now.wallMs - (parseTime(autoscaler.metadata.creationTimestamp) ?? 0) < firstMeasurementMs,
     usageOf: view.podUsage.bind(view),
     metrics,
   };

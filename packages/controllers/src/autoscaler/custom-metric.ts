@@ -6,11 +6,11 @@ import {
   type PodsMetricSource,
   parseQuantity,
 } from '@berth/api';
-import type { MetricReadings, MetricSubject } from '../controller.ts';
+import type { MetricSubject } from '../controller.ts';
 import { isReady } from '../pod-state.ts';
 import { isWithin, neededReplicas } from './needed-replicas.ts';
 import { groupPods } from './pod-groups.ts';
-import { averageValueTarget, type MetricResult, type ScaledPods } from './resource-metric.ts';
+import { averageValueTarget, type MetricResult, type ScaledPods, unmeasured } from './resource-metric.ts';
 
 const nanosPerMilli = 1_000_000;
 
@@ -28,7 +28,7 @@ export function replicasForPodsMetric(
   const groups = groupPods(measured, metric.name, now);
   if (groups.measured.size === 0) {
     const unreported = `no pod of the workload in namespace ${namespace} reports this metric`;
-    return withoutValue(scaled.metrics, [namespace, { kind: 'pods', selector }, metric], unreported);
+    return withoutValue(scaled, [namespace, { kind: 'pods', selector }, metric], unreported);
   }
   const wanted = millis(target.averageValue);
   if (wanted <= 0) return notPositive(target);
@@ -50,7 +50,7 @@ export function replicasForObjectMetric(
   if (value !== undefined) return replicasForValue(value, target, scaled);
   const { kind, name } = describedObject;
   const unreported = `no pod reports this metric for ${kind} ${namespace}/${name}`;
-  return withoutValue(scaled.metrics, [namespace, { kind: 'object', object: describedObject }, metric], unreported);
+  return withoutValue(scaled, [namespace, { kind: 'object', object: describedObject }, metric], unreported);
 }
 
 export function replicasForExternalMetric(
@@ -61,7 +61,7 @@ export function replicasForExternalMetric(
   const values = scaled.metrics.external(namespace, metric);
   if (values.length === 0) {
     const unreported = `no pod in namespace ${namespace} reports this metric`;
-    return withoutValue(scaled.metrics, [namespace, { kind: 'external' }, metric], unreported);
+    return withoutValue(scaled, [namespace, { kind: 'external' }, metric], unreported);
   }
   return replicasForValue(
     values.reduce((sum, value) => sum + value, 0),
@@ -95,16 +95,15 @@ function replicasForValue(
 
 /** `unreported` is the reason if no adapter serves the metric. */
 function withoutValue(
-  metrics: MetricReadings,
+  scaled: ScaledPods,
   query: readonly [namespace: string, subject: MetricSubject, metric: MetricIdentifier],
   unreported: string,
 ): MetricResult {
-  if (metrics.isPending?.(...query)) return { kind: 'pending' };
-  const [, , { name }] = query;
-  const why =
-    metrics.adapterError?.(...query) ??
-    `${unreported}; only pods with the annotation prometheus.io/scrape: "true" are scraped`;
-  return { kind: 'unknown', why: `unable to get metric ${name}: ${why}` };
+  if (scaled.metrics.isPending?.(...query)) return { kind: 'pending' };
+  const [failure, error] = [`unable to get metric ${query[2].name}`, scaled.metrics.adapterError?.(...query)];
+  if (error !== undefined) return { kind: 'unknown', why: `${failure}: ${error}` };
+  const hint = 'only pods with the annotation prometheus.io/scrape: "true" are scraped';
+  return unmeasured(scaled, `${failure}: ${unreported}; ${hint}`);
 }
 
 function notPositive({ averageValue, value }: MetricTarget): MetricResult {

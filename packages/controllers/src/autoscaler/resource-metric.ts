@@ -24,6 +24,8 @@ export interface ScaledPods {
   readonly replicas: number;
   readonly tolerance: Tolerance;
   readonly now: Now;
+  /** The autoscaler is so new that its pods may not have been measured yet. */
+  readonly isNew?: boolean;
   usageOf(pod: Stored<Pod>): PodUsage | undefined;
   readonly metrics: MetricReadings;
 }
@@ -39,10 +41,11 @@ export function replicasForResource(query: ResourceMetricQuery, scaled: ScaledPo
   const { now, pods, replicas, tolerance } = scaled;
   if (resource !== 'cpu' && resource !== 'memory')
     return unknown(`resource ${resource} is not supported: only cpu and memory usage is measured`);
-  if (pods.length === 0) return unknown('no pods returned by selector while calculating replica count');
+  if (pods.length === 0) return unmeasured(scaled, 'no pods returned by selector while calculating replica count');
   const measured = pods.map((pod) => measure(pod, query, scaled));
   const groups = groupPods(measured, resource, now);
-  if (groups.measured.size === 0) return unknown('did not receive metrics for targeted pods (pods might be unready)');
+  if (groups.measured.size === 0)
+    return unmeasured(scaled, 'did not receive metrics for targeted pods (pods might be unready)');
   const average = Math.trunc(sum(groups.measured.values()) / groups.measured.size);
   const averageValue = resource === 'cpu' ? `${average}m` : String(average);
   if (target.averageUtilization === undefined) {
@@ -57,6 +60,10 @@ export function replicasForResource(query: ResourceMetricQuery, scaled: ScaledPo
   const averageUtilization = utilization(groups.measured, requests);
   const needed = neededReplicas(groups, usageTarget, replicas, tolerance);
   return { kind: 'known', replicas: needed, current: { averageUtilization, averageValue } };
+}
+
+export function unmeasured({ isNew }: ScaledPods, why: string): MetricResult {
+  return isNew ? { kind: 'pending' } : unknown(why);
 }
 
 function unknown(why: string): MetricResult {

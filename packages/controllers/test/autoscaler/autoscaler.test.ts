@@ -280,10 +280,20 @@ describe('a metric that the adapter has not returned yet', () => {
 
   test.each([external, object, { type: 'Pods', pods: source }])('is no failure: $type', (metric) => {
     scaled(1, { metrics: [metric] });
+    cluster.advance(60_000);
     cluster.metrics.isPending = () => true;
     evaluate();
     expect([condition(autoscaler(), 'ScalingActive'), cluster.events]).toEqual([undefined, []]);
     cluster.metrics.isPending = () => false;
+    evaluate();
+    expect(condition(autoscaler(), 'ScalingActive')?.reason).toBe(`FailedGet${metric.type}Metric`);
+  });
+
+  test.each([cpu80, external])('is no failure without an adapter either, in the first minute: $type', (metric) => {
+    scaled(1, { metrics: [metric] });
+    evaluate();
+    expect([condition(autoscaler(), 'ScalingActive'), cluster.events]).toEqual([undefined, []]);
+    cluster.advance(60_000);
     evaluate();
     expect(condition(autoscaler(), 'ScalingActive')?.reason).toBe(`FailedGet${metric.type}Metric`);
   });
@@ -312,6 +322,7 @@ describe('an autoscaler that cannot work says why', () => {
     cluster.edit('pods', 'default/web-1', ({ spec }) => ({
       spec: { ...spec, containers: [{ name: 'web', image: 'i' }] },
     }));
+    cluster.advance(60_000);
     expect(evaluate()).toBe(1);
     const active = condition(autoscaler(), 'ScalingActive');
     expect(active).toMatchObject({ status: 'False', reason: `FailedGet${metric.type}Metric` });
