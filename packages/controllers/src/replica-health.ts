@@ -100,7 +100,8 @@ export function replicaHealth(pod: Stored<Pod>, limits: ReplicaLimits, view: Vie
   const isDisrupted = findCondition(status?.conditions, 'DisruptionTarget')?.status === 'True';
   const startedMs = parseTime(status?.startTime ?? '');
   if (isDisrupted || disconnection(pod) !== undefined) return { kind: 'ignored' };
-  if (status?.phase === 'Failed')
+  // A deleted pod also fails if the signal has ended its program.
+  if (status?.phase === 'Failed' && (pod.metadata.deletionTimestamp === undefined || status.reason !== undefined))
     return failing('Crash', `${name}: ${status.reason ?? status.message ?? 'the pod failed'}`);
   if (!isActive(pod) || startedMs === undefined) return { kind: 'ignored' };
   if (hasExitedBehindService(pod, view))

@@ -98,11 +98,8 @@ export function revisionHistory(workload: Workload, view: View, live: ReadonlySe
   // The name of a DaemonSet may be too long for a label; that of a StatefulSet is one of its pods' host names.
   const updateLabel = same === undefined ? (workload.kind === 'DaemonSet' ? hash : name) : revisionLabelOf(same);
   const number = int64Of(BigInt(newest?.revision ?? 0) + 1n);
-  const adopted = adoptions(workload, view);
   const keeping: Write[] = [];
-  // Revisions are numbered only after all of them have been adopted.
-  if (adopted.length > 0) keeping.push(...adopted);
-  else if (same === undefined) keeping.push(creation(workload, { name, label: updateLabel }, data, number));
+  if (same === undefined) keeping.push(creation(workload, { name, label: updateLabel }, data, number));
   else if (equal.at(-1) !== newest) {
     const object: Stored<ControllerRevision> = { ...same, revision: number };
     keeping.push({ kind: 'update', resource: controllerRevisions.resource, object });
@@ -129,7 +126,7 @@ export function revisionHistory(workload: Workload, view: View, live: ReadonlySe
  * A workload that was deleted with `--cascade=orphan` and created again adopts its old revisions, whose names are
  * taken.
  */
-function adoptions(workload: Workload, view: View): readonly Write[] {
+export function revisionAdoptions(workload: Workload, view: View): readonly Write[] {
   const hasOwnName = ({ metadata: { name } }: AnyObject): boolean =>
     name.slice(0, name.lastIndexOf('-')) === workload.metadata.name;
   return claimDependents(

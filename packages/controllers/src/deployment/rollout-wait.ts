@@ -87,6 +87,7 @@ function waitOf(rollout: DeploymentRollout): Wait | undefined {
       : waitForEndpoint(missing);
   }
   if (specSize(current) < wanted || total(old, possibleSize) > 0) return waitForOldPods(rollout);
+  if (replicas > wanted) return { reason: 'CopiesStarting', what: 'for the surplus replicas to terminate' };
   return replicas === wanted
     ? undefined
     : { reason: 'CopiesStarting', what: `for ${replicaCount(wanted - replicas, 'new')} to be created` };
@@ -97,7 +98,8 @@ function waitForOldPods({ target: state, view }: DeploymentRollout): Wait {
   const terminating = pods.filter((pod) => isDeleting(pod) && disconnection(pod) === undefined).length;
   const count = Math.max(terminating, total(state.old, possibleSize));
   const lost = terminating === 0 ? waitForLostNode(pods) : undefined;
-  return lost ?? { reason: 'CopiesReplaced', what: `for ${replicaCount(count, 'old')} to terminate` };
+  const what = count === 0 ? 'for the new replicas to be created' : `for ${replicaCount(count, 'old')} to terminate`;
+  return lost ?? { reason: 'CopiesReplaced', what };
 }
 
 /** Whether the pod's status shows a problem that can block a rollout. A normally starting pod shows none. */

@@ -5,6 +5,7 @@ import type { AnyObject, Controller, NewObject, Now, Plan, View, Write } from '.
 import { exitedPodsOf } from '../endpoints/service-pods.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
+import { revisionAdoptions } from '../revision-history.ts';
 import { dryRunWrites, proofWrites, recordWrites, refusalWrites } from './revision-writes.ts';
 import { requeueAfter } from './rollout.ts';
 import { rolloutPhase } from './rollout-phase.ts';
@@ -69,6 +70,9 @@ function planOf<Set extends RevisionedSet>(
   rejection?: string,
 ): Plan {
   const claims = claimDependents(view, set, resources.pods, set.spec.selector, (pod) => own.mayOwn?.(set, pod) ?? true);
+  const adoptions = revisionAdoptions(set, view);
+  // Without its revisions, a restored set would replace its stable pods with those of a rejected template.
+  if (adoptions.length > 0) return { writes: [...claims.writes, ...adoptions] };
   const rollout = setRollout(own, set, claims.owned, view, now);
   const phase = rolloutPhase(rollout);
   const records = recordWrites(rollout, phase);

@@ -148,5 +148,7 @@ export function withRollback(
 }
 
 export function replicaCount(count: number, age: 'new' | 'old'): string {
+  // The status that causes a wait can be older than the pods that are counted.
+  if (count === 0) return `the ${age} replicas`;
   return `${count} ${age} ${count === 1 ? 'replica' : 'replicas'}`;
 }

@@ -67,6 +67,25 @@ describe.each([
     ]);
   });
 
+  test('that is restored after a rollback keeps its starting pods, whose volumes Velero fills', () => {
+    const running = new RunningWorkloads(kind);
+    const { cluster } = running;
+    running.create('web', { annotations: { 'berth.dev/auto-rollback': '10s' } });
+    running.release('web', 'crashing');
+    running.pass(120);
+    const pods = () =>
+      running.pods('web').map((pod) => [imageOf(pod), pod.metadata.uid, pod.metadata.deletionTimestamp]);
+    const before = pods();
+    expect(before.map(([image]) => image)).toEqual(['v1', 'v1', 'v1']);
+    for (const resource of ['controllerrevisions.apps', 'pods'] as const)
+      for (const { metadata } of cluster.all(resource))
+        cluster.edit(resource, `default/${metadata.name}`, () => ({ metadata: { ...metadata, ownerReferences: [] } }));
+    for (const { metadata } of cluster.all('pods'))
+      cluster.editStatus('pods', `default/${metadata.name}`, { phase: 'Pending', conditions: [] });
+    for (let round = 0; round < 3; round++) cluster.apply(controller.reconcile(cluster, 'default/web', cluster.now));
+    expect(pods()).toEqual(before);
+  });
+
   test('adopts the rest of its history after an adoption was interrupted', () => {
     const running = new RunningWorkloads(kind);
     const revisions = () => running.cluster.all('controllerrevisions.apps').map(({ metadata }) => metadata);
@@ -91,3 +110,20 @@ test('a partition counts from the first ordinal, and is named as what the rollou
   expect(running.pods('web').map(imageOf)).toEqual(['v1', 'v1', 'v2']);
   expect(waitOf(running)).toContain('for a lower partition: it keeps 2 old replicas');
 });
+
+test.each(['Deployment', 'StatefulSet', 'DaemonSet'] as const)(
+  'deleting a new pod of a %s causes no rollback',
+  (kind) => {
+    const running = new RunningWorkloads(kind);
+    const { cluster } = running;
+    running.create('web', { annotations: { 'berth.dev/auto-rollback': '10s' } });
+    running.release('web', 'v2');
+    running.pass(5);
+    const key = `default/${running.pods('web').find((pod) => imageOf(pod) === 'v2')?.metadata.name}`;
+    cluster.delete('pods', key);
+    cluster.editStatus('pods', key, { phase: 'Failed' });
+    running.wait(0);
+    running.pass(90);
+    expect(running.pods('web').map(imageOf)).toEqual(['v2', 'v2', 'v2']);
+  },
+);
