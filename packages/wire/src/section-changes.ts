@@ -65,17 +65,31 @@ export function decodeEntries(bytes: Buffer, known: ReadonlyMap<string, unknown>
 function editsBetween(before: string, after: string): readonly Edit[] {
   const pieceStart = /(?=\{|,"\d)/;
   const starts = new Map<string, number>();
-  let offset = 0;
-  for (const piece of before.split(pieceStart)) {
+  const [head, tail] = commonEnds(before, after);
+  const piecesOf = (text: string): readonly string[] => text.slice(head, text.length - tail).split(pieceStart);
+  let offset = head;
+  for (const piece of piecesOf(before)) {
     starts.set(piece, offset);
     offset += piece.length;
   }
-  const edits: Edit[] = [];
-  for (const piece of after.split(pieceStart)) {
+  const edits: Edit[] = [[0, head]];
+  for (const piece of piecesOf(after)) {
     const last = edits.at(-1);
     const start = starts.get(piece);
     if (Array.isArray(last) && before.startsWith(piece, last[1])) last[1] += piece.length;
     else edits.push(start === undefined ? piece : [start, start + piece.length]);
   }
-  return edits;
+  return [...edits, [before.length - tail, before.length]];
+}
+
+/** The lengths of the text that both begin and end with. They do not overlap, and are cut where an object starts. */
+function commonEnds(one: string, other: string): readonly [head: number, tail: number] {
+  const most = Math.min(one.length, other.length);
+  let [head, tail] = [0, 0];
+  while (head < most && one.charCodeAt(head) === other.charCodeAt(head)) head++;
+  head = Math.max(0, one.lastIndexOf('{', head - 1));
+  while (head + tail < most && one.charCodeAt(one.length - 1 - tail) === other.charCodeAt(other.length - 1 - tail))
+    tail++;
+  const start = one.indexOf('{', one.length - tail);
+  return [head, start < 0 ? 0 : one.length - start];
 }

@@ -74,6 +74,7 @@ export function changeObject<T extends ApiObject>(
     context: change.context,
     async decide(kv, additionalOps) {
       if (kv === undefined) throw notFound(groupResource(change.kind), name.name);
+      if (kind.conversion !== undefined) await dependencies.steps.next(kv.value.length);
       // A custom resource may have been stored in an earlier version; the draft is in the current storage version.
       const before = decodeStored<T>(kind.conversion === undefined ? kv : await convertOne(kind, kv));
       const converted = change.kind === kind ? before : decodeStored<T>(await convertOne(change.kind, kv));

@@ -16,14 +16,16 @@ export type Amounts = ReadonlyMap<string, Quantity>;
  */
 export function podAmounts(spec: Partial<PodSpec>, part: 'limits' | 'requests'): Amounts {
   const amountsOf = ({ resources }: Container): Amounts => parsed(resources?.[part]);
-  let running: Amounts = new Map();
-  let peak: Amounts = new Map();
+  const [running, peak] = [new Map<string, Quantity>(), new Map<string, Quantity>()];
   for (const container of spec.initContainers ?? []) {
-    const together = sumOf(running, amountsOf(container));
-    peak = largest(peak, together);
-    if (container.restartPolicy === 'Always') running = together;
+    for (const [name, amount] of amountsOf(container)) {
+      const [together, most] = [plus(running.get(name), amount), peak.get(name)];
+      if (most === undefined || compareQuantities(most, together) < 0) peak.set(name, together);
+      if (container.restartPolicy === 'Always') running.set(name, together);
+    }
   }
-  for (const container of spec.containers ?? []) running = sumOf(running, amountsOf(container));
+  for (const container of spec.containers ?? [])
+    for (const [name, amount] of amountsOf(container)) running.set(name, plus(running.get(name), amount));
   const ofContainers = largest(peak, running);
   if (spec.resources === undefined && spec.overhead === undefined) return ofContainers;
   const needed = new Map([...ofContainers, ...parsed(spec.resources?.[part])]);
@@ -42,11 +44,12 @@ export function printed(amounts: Amounts): Readonly<Record<string, string>> {
 export function sumOf(left: Amounts, right: Amounts): Amounts {
   if (left.size === 0) return right;
   const sum = new Map(left);
-  for (const [name, amount] of right) {
-    const before = sum.get(name);
-    sum.set(name, before === undefined ? amount : addQuantities(before, amount));
-  }
+  for (const [name, amount] of right) sum.set(name, plus(sum.get(name), amount));
   return sum;
+}
+
+function plus(before: Quantity | undefined, amount: Quantity): Quantity {
+  return before === undefined ? amount : addQuantities(before, amount);
 }
 
 /** Returns the larger amount of each resource. */
