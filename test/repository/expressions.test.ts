@@ -14,7 +14,7 @@ const builtExpressions: Readonly<Record<string, number>> = {
   'api/src/core/v1/namespace-images.ts': 1,
   'api/src/custom/named-format.ts': 1,
   'api/src/restore/namespace-copy.ts': 1,
-  'api/src/text/ip-address.ts': 2,
+  'api/src/text/ip-address.ts': 1,
   'api/src/text/ip-number.ts': 1,
   'api/src/yaml/yaml-writer.ts': 1,
   'cli/src/plan/plan-request.ts': 1,

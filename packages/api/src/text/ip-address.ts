@@ -2,7 +2,6 @@
 
 const octet = '(?:25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])';
 const ipv4Pattern = new RegExp(`^${octet}(?:\\.${octet}){3}$`);
-const ipv4CidrPattern = new RegExp(`^${octet}(?:\\.${octet}){3}/(?:3[0-2]|[12]?[0-9])$`);
 const leadingZero = /\b0\d/;
 
 export function isIpv4(text: string): boolean {
@@ -29,11 +28,10 @@ export function checkIpAddress(text: string): string | undefined {
 
 /** `10.244.1.0/24`, without a bit set after the prefix. */
 export function checkCidr(text: string): string | undefined {
-  if (ipv4CidrPattern.test(text)) return undefined;
   const parts = /^([^/]+)\/(0|[1-9][0-9]{0,2})$/.exec(text);
   const address = parts?.[1] ?? '';
   const prefix = Number(parts?.[2]);
-  const good = parts !== null && isIpv6(address) && prefix <= 128;
+  const good = parts !== null && ((isIpv4(address) && prefix <= 32) || (isIpv6(address) && prefix <= 128));
   return good ? undefined : 'must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)';
 }
 

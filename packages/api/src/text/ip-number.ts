@@ -1,5 +1,5 @@
 import { checkCidr, isIpv4, isIpv6 } from './ip-address.ts';
-import { cidrOf, parseIpv4 } from './ipv4.ts';
+import { parseIpv4 } from './ipv4.ts';
 
 /** An address as a number, to be masked and compared. */
 export interface IpNumber {
@@ -35,12 +35,10 @@ export function ipNumberText({ bits, value }: IpNumber): string {
 /** The first address and prefix length of a network such as `10.0.0.0/8`; undefined if it is invalid. */
 export function parseNetwork(text: string): (IpNumber & { readonly prefix: number }) | undefined {
   const slash = text.indexOf('/');
-  const [address, prefix] = [text.slice(0, slash), Number(text.slice(slash + 1))];
-  if (checkCidr(text) !== undefined) return undefined;
-  if (!address.includes(':')) return { bits: 32, value: BigInt(cidrOf(parseIpv4(address), prefix).base), prefix };
-  const number = parseIpNumber(address) as IpNumber;
-  const hostBits = BigInt(number.bits - prefix);
-  return { bits: number.bits, value: (number.value >> hostBits) << hostBits, prefix };
+  const [number, length] = [parseIpNumber(text.slice(0, slash)), text.slice(slash + 1)];
+  if (number === undefined || checkCidr(text) !== undefined) return undefined;
+  const hostBits = BigInt(number.bits - Number(length));
+  return { bits: number.bits, value: (number.value >> hostBits) << hostBits, prefix: Number(length) };
 }
 
 /** The warning for a valid CIDR whose address has host bits set. */

@@ -9,12 +9,7 @@ export interface Cidr {
 /** An address as a number in [0, 2^32). Throws a RangeError on anything but four decimal parts without leading zeros. */
 export function parseIpv4(text: string): number {
   if (!isIpv4(text)) throw new RangeError(`expected an IPv4 address such as 10.0.0.1, got ${JSON.stringify(text)}`);
-  let [value, part] = [0, 0];
-  for (const character of text) {
-    if (character === '.') value = (value + part) * 256;
-    part = character === '.' ? 0 : part * 10 + Number(character);
-  }
-  return value + part;
+  return text.split('.').reduce((value, part) => value * 256 + Number(part), 0);
 }
 
 export function formatIpv4(value: number): string {
