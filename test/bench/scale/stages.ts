@@ -147,7 +147,8 @@ export class Stages {
 
   async #measureRest(state: string): Promise<void> {
     const used = await this.#during(`at rest ${state}`, () => pause(this.#size.restMs));
-    this.#rest = used;
+    // The leader is still busy in the period that follows the creation of the pods.
+    this.#rest ??= used;
     this.#report(`at rest ${state}: leader, % of a core`, used.leaderMs / used.seconds / 10);
     this.#report(`at rest ${state}: follower, % of a core`, used.followerMs / used.seconds / 10);
     this.#report(`at rest ${state}: leader, MB`, this.#leader.memoryMb());
