@@ -11,12 +11,54 @@ export interface GuardGroup {
 
 /** The code that `npm run test:mutants` changes, by the decision that it makes. */
 export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
+  'keep the state and the containers': [
+    {
+      name: 'reads of Raft',
+      code: { 'raft/src/core/read-index.ts': {}, 'raft/src/core/leader-reads.ts': {} },
+      tests: ['raft/test/scenarios.test.ts', 'raft/test/core.test.ts'],
+    },
+    {
+      name: 'state machine of the store',
+      code: {
+        'store/src/state/state-machine.ts': {},
+        'store/src/state/session-table.ts': {},
+        'store/src/mvcc/comparison.ts': {},
+        'store/src/mvcc/transaction.ts': {},
+        'store/src/mvcc/key-space.ts': {},
+      },
+      tests: [
+        'store/test/state/state-machine.test.ts',
+        'store/test/state/session-table.test.ts',
+        'store/test/mvcc/key-space.test.ts',
+        'store/test/contract/memory.test.ts',
+      ],
+    },
+    {
+      name: 'restarts of containers',
+      code: {
+        'node-agent/src/pod-plan/restart-decision.ts': {},
+        'node-agent/src/pod-plan/restart-delay.ts': {},
+        'node-agent/src/pod-plan/in-place-restart.ts': {},
+        'node-agent/src/pod-plan/container-progress.ts': {},
+      },
+      tests: [
+        'node-agent/test/pod-plan/restart-delay.test.ts',
+        'node-agent/test/pod-plan/pod-plan.test.ts',
+        'node-agent/test/pod/restart-rules.test.ts',
+        'node-agent/test/pod/container-restarts.test.ts',
+        'node-agent/test/pod/in-place-restarts.test.ts',
+        'node-agent/test/pod/engine-restarts.test.ts',
+        'node-agent/test/pod/lost-containers.test.ts',
+        'node-agent/test/pod/pod-lifecycle.test.ts',
+      ],
+    },
+  ],
   'delete data': [
     {
-      name: 'placement of images',
+      name: 'records and placement of images',
       code: {
         'api/src/images/image-placement.ts': { except: ['architectureOf', 'unavailability', 'listed'] },
-        'api/src/images/image-records.ts': { only: ['withImage', 'replaces', 'silent', 'sharedImageAfter'] },
+        'api/src/images/image-records.ts': {},
       },
       tests: ['api/test/image-placement.test.ts', 'controllers/test/loaded-images.test.ts'],
     },
@@ -403,13 +445,16 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       name: 'rollout verdicts',
       code: {
         'controllers/src/rollout/rollout-verdict.ts': { only: ['evaluateRollout'] },
-        'controllers/src/rollout/revision-writes.ts': { only: ['proofWrites'] },
+        'controllers/src/rollout/revision-writes.ts': {
+          only: ['proofWrites', 'dueMarks', 'renumberingWrites', 'rollbackWrites'],
+        },
         'controllers/src/deployment/deployment-state.ts': { only: ['readDeploymentState'] },
         'controllers/src/config-rollout.ts': { only: ['followed', 'servedInstead'] },
       },
       tests: [
         'controllers/test/rollout/verdicts.test.ts',
         'controllers/test/rollout/returning-revisions.test.ts',
+        'controllers/test/rollout/rollback-revisions.test.ts',
         'controllers/test/rollout/unanswered-requests.test.ts',
         'controllers/test/rollout/release-deadline.test.ts',
         'controllers/test/rollout/cluster-start.test.ts',
@@ -510,6 +555,21 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'control-plane/test/guards/constrained-impersonation.test.ts',
         'api/test/rbac/rule-cover.test.ts',
         'control-plane/test/security/role-escalation.test.ts',
+      ],
+    },
+    {
+      name: 'rights beyond RBAC',
+      code: {
+        'control-plane/src/authz/annotation-rights.ts': {},
+        'control-plane/src/authz/maintenance-rights.ts': {},
+        'control-plane/src/authz/newest-state.ts': {},
+        'control-plane/src/authz/signer-rights.ts': {},
+      },
+      tests: [
+        'control-plane/test/security/annotation-rights.test.ts',
+        'control-plane/test/security/signers.test.ts',
+        'control-plane/test/security/roles.test.ts',
+        'control-plane/test/security/access.test.ts',
       ],
     },
     {

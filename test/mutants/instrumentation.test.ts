@@ -9,7 +9,7 @@ function results(expression: string, selection: Selection = {}): readonly string
   return [{ id: undefined, name: 'x' }, ...mutants].map(({ id, name }) => {
     const mutantSwitch = new MutantSwitch();
     mutantSwitch.activate(id);
-    return `${name} = ${runInNewContext(code, { mutantSwitch, no: () => false, yes: true })}`;
+    return `${name} = ${runInNewContext(code, { mutantSwitch, no: () => false, yes: true, list: [1, 2] })}`;
   });
 }
 
@@ -18,6 +18,12 @@ test.each([
   ['1 < 1', ['x = false', 'x: 1 < 1 -> <= = true', 'x: 1 < 1 -> true = true', 'x: 1 < 1 -> false = false']],
   ['[1, 2, 1]', ['x = 1,2,1', 'x: 1 -> removed = 2,1', 'x: 2 -> removed = 1,1', 'x: 1 -> removed (2) = 1,2']],
   ['([] ?? 1)?.some(no)', ['x = false', 'x: ([] ?? 1)?.some -> every = true']],
+  ['list.findLast(Boolean)', ['x = 2', 'x: list.findLast -> find = 1']],
+  ['Math.min(1, 2)', ['x = 1', 'x: Math.min -> max = 2']],
+  ['list?.[0]', ['x = 1', 'x: list?.[0] -> last = 2']],
+  ['list[0] = 3', ['x = 3']],
+  ['list.at(-1)', ['x = 2', 'x: list.at(-1) -> first = 1']],
+  ['list.toSorted((a, b) => a - b)', ['x = 1,2', 'x: list.toSorted((a, b) => a - b) -> reversed = 2,1']],
   ['yes ? "one pod" : "two pods"', ['x = one pod']],
 ])('the mutants of %s', (expression, expected) => {
   expect(results(expression)).toEqual(expected);

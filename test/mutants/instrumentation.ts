@@ -23,10 +23,22 @@ export interface Instrumented {
 }
 
 const boundaries: Readonly<Record<string, string>> = { '<': '<=', '<=': '<', '>': '>=', '>=': '>' };
-const opposites: ReadonlyMap<string, string> = new Map([
+const oppositePairs = [
   ['some', 'every'],
-  ['every', 'some'],
-]);
+  ['find', 'findLast'],
+  ['findIndex', 'findLastIndex'],
+  ['indexOf', 'lastIndexOf'],
+  ['startsWith', 'endsWith'],
+  ['shift', 'pop'],
+  ['min', 'max'],
+  ['floor', 'ceil'],
+] as const;
+const opposites: ReadonlyMap<string, string> = new Map(
+  oppositePairs.flatMap(([a, b]) => [
+    [a, b],
+    [b, a],
+  ]),
+);
 const searches: ReadonlySet<string> = new Set(['every', 'filter', 'find', 'findLast', 'some']);
 
 export function instrument(file: string, source: string, { except = [], only }: Selection): Instrumented {
@@ -50,7 +62,10 @@ export function instrument(file: string, source: string, { except = [], only }: 
     };
     const inner = (child: Node): string => print(child, path);
     if (!isSelected) return withChildren(source, node, inner);
-    let code = withOtherOperator(node, inner, add) ?? withChildren(source, node, inner);
+    let code =
+      withOtherOperator(node, inner, add) ??
+      withOtherEnd(node, ancestors.at(-1), inner, add) ??
+      withChildren(source, node, inner);
     for (const value of constantsFor(node, ancestors))
       code = `mutantSwitch.condition(${add(String(value))}, ${code}, ${value})`;
     if (!isEntry(node, ancestors)) return code;
@@ -91,6 +106,35 @@ function withOtherOperator(
   const member = `[mutantSwitch.isActive(${add(opposite)}) ? '${opposite}' : '${memberOf(node)}']`;
   const object = node.object.start === node.start ? print(node.object) : `(${print(node.object)})`;
   return `${object}${node.optional ? '?.' : ''}${member}`;
+}
+
+/** Exchanges the first and the last element in `at(0)`, `at(-1)` and `[0]`, and reverses the order of a sort. */
+function withOtherEnd(
+  node: Node,
+  parent: Node | undefined,
+  print: (child: Node) => string,
+  add: (replacement: string) => string,
+): string | undefined {
+  const objectOf = ({ object, optional, start }: ESTree.MemberExpression): string =>
+    `${object.start === start ? print(object) : `(${print(object)})`}${optional ? '?.' : '.'}`;
+  if (node.type === 'MemberExpression' && node.computed && numberOf(node.property) === 0) {
+    const isWritten =
+      parent?.type === 'UpdateExpression' || (parent?.type === 'AssignmentExpression' && parent.left === node);
+    return isWritten ? undefined : `${objectOf(node)}at(mutantSwitch.isActive(${add('last')}) ? -1 : 0)`;
+  }
+  if (node.type !== 'CallExpression' || node.callee.type !== 'MemberExpression') return undefined;
+  const [method, argument] = [memberOf(node.callee), node.arguments[0]];
+  if (argument === undefined) return undefined;
+  if (method === 'sort' || method === 'toSorted')
+    return `${objectOf(node.callee)}${method}(mutantSwitch.order(${add('reversed')}, ${print(argument)}))`;
+  const index = numberOf(argument);
+  if (method !== 'at' || (index !== 0 && index !== -1)) return undefined;
+  return `${objectOf(node.callee)}at(mutantSwitch.isActive(${add(index === 0 ? 'last' : 'first')}) ? ${-1 - index} : ${index})`;
+}
+
+function numberOf(node: Node): number {
+  if (node.type === 'UnaryExpression' && node.operator === '-') return -numberOf(node.argument);
+  return node.type === 'Literal' && typeof node.value === 'number' ? node.value : Number.NaN;
 }
 
 /** An operand gets the value that removes it from its condition. A whole condition gets the remaining values. */

@@ -26,6 +26,10 @@ export class MutantSwitch {
     return compare(left, right) !== (left === right && this.isActive(id));
   }
 
+  order<T>(id: string, compare: (a: T, b: T) => number): (a: T, b: T) => number {
+    return (a, b) => (this.isActive(id) ? compare(b, a) : compare(a, b));
+  }
+
   entry(id: string, entries: object): object {
     return Object.keys(entries).length > 0 && this.isActive(id) ? [] : entries;
   }
