@@ -133,7 +133,7 @@ function hasStarted({ spec }: SpecifiedContainer, run: RunState): boolean {
  */
 export function isReady(pod: Pod, container: SpecifiedContainer, progress: ContainerProgress): boolean {
   if (progress.kind === 'finished' && restartPolicyOf(pod, container.spec) === 'Always')
-    return container.role === 'container' && progress.succeeded;
+    return container.role === 'container';
   if (progress.kind !== 'running' || !progress.started || progress.isRequested) return false;
   return container.spec.readinessProbe === undefined || progress.run.readiness === true;
 }

@@ -1,6 +1,5 @@
 import type { ReadRequest, ReadResponse } from '../contract/message.ts';
 import { quorumValue } from '../membership/quorum.ts';
-import { isVoter } from '../types/configuration.ts';
 import { higherIndex, type LogIndex } from '../types/log-index.ts';
 import type { MemberId } from '../types/member-id.ts';
 import { broadcastHeartbeat } from './heartbeat-sending.ts';
@@ -75,7 +74,7 @@ export function onReadResponse(state: RaftState, message: ReadResponse): void {
   if (message.index === undefined) emit(state, { kind: 'read-failed', ids, reason: 'leader-changed' });
   else emit(state, { kind: 'read-ready', ids, index: message.index });
   const leader = knownLeader(state);
-  if (leader === undefined || leader === options.id) failForwardedReads(state, 'leader-changed');
+  if (leader === undefined) failForwardedReads(state, 'leader-changed');
   else requestReadIndex(state, leader);
 }
 
@@ -142,7 +141,7 @@ export function confirmReads(state: RaftState, leader: Leader): void {
 function confirmedRound(state: RaftState, leader: Leader): number {
   const self = state.options.id;
   return quorumValue(state.log.configuration, (id) => {
-    if (id === self) return isVoter(state.log.configuration, self) ? leader.round : 0;
+    if (id === self) return leader.round;
     const progress = leader.progress.get(id);
     return progress === undefined || progress.quarantined ? 0 : progress.ackedRound;
   });
