@@ -110,7 +110,6 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'evaluateRollout: problem !== undefined -> true': 'Narrows the type: a revision without problems is not worse.',
     'evaluateRollout: hasTraffic -> true': 'Changes only the polling interval.',
     'evaluateRollout: hasTraffic -> false': 'Changes only the polling interval.',
-    'evaluateRollout: suspicion -> true': 'Changes only the polling interval.',
     'evaluateRollout: suspicion -> false': 'Changes only the polling interval.',
   },
   'controllers/src/rollout/rollout-deadline.ts': {
@@ -201,5 +200,68 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
       'A deletion sets the phase, and validation keeps it.',
     "namespaceLifecycle: status?.phase === 'Terminating' -> false":
       'Validation allows this phase only after a deletion.',
+  },
+  'api/src/images/image-records.ts': {
+    'constructor: isSharedImage(image) -> true': 'Saves work: only shared images need the origins.',
+  },
+  'control-plane/src/authz/annotation-rights.ts': {
+    'annotationRights: namespace === undefined -> false': 'An undefined field is read like a missing one.',
+  },
+  'control-plane/src/authz/balancer-admission.ts': {
+    'balancerAdmission: kind.resource === gatewayResources.listenerSets -> false':
+      'Narrows the type: a ListenerSet has no class, and so gets no warning.',
+  },
+  'control-plane/src/authz/maintenance-rights.ts': {
+    'maintenanceRights: subresource -> true': 'An undefined field is read like a missing one.',
+  },
+  'control-plane/src/authz/service-address-owners.ts': {
+    'serviceAddressOwners: added.length === 0 -> false': 'Saves a read: there is nothing to check.',
+    "serviceAddressOwners: claim.kind === 'external-ip' -> true": 'Saves work: other claims have no address.',
+    "loadBalancerPorts: kind !== 'node-port' -> true": 'The allocator knows the node ports that are in use.',
+    'claimsOf: nodePort -> true': 'Narrows the type: a node port without a number has no conflict.',
+    'claimsOf: port -> true': 'Narrows the type: a node port without a number has no conflict.',
+    'isDecidedElsewhere: own === undefined -> false': 'Narrows the type: the creation time is set before admission.',
+  },
+  'control-plane/src/rest/read-scope.ts': {
+    'select: name === undefined -> false': 'An undefined field is read like a missing one.',
+    'select: namespace === undefined -> false': 'An undefined field is read like a missing one.',
+    'secretsLimitAfter: access.resource === undefined -> false':
+      'Narrows the type: a request for Secrets has a resource.',
+  },
+  'control-plane/src/rest/request-hooks.ts': {
+    'permit: equivalent === undefined -> false': 'Saves a second denial of the same request.',
+  },
+  'controllers/src/rollout/revision-writes.ts': {
+    'renumberingWrites: stable === undefined -> false': 'Narrows the type: a rollback needs a stable revision.',
+    'rollbackWrites: candidate === undefined -> false': 'Narrows the type: only a candidate fails.',
+    'rollbackWrites: stable === undefined -> false': 'Narrows the type: a rollback needs a stable revision.',
+  },
+  'node-agent/src/pod-plan/container-progress.ts': {
+    "isReady: progress.kind !== 'running' -> false": 'Narrows the type: no other state has started.',
+  },
+  'node-agent/src/pod-plan/restart-decision.ts': {
+    'podRestarts: spec.restartPolicyRules === undefined -> false':
+      'Saves work: without rules, no exit restarts the pod.',
+    'podRestarts: containers.every(({ spec }) => spec.restartPolicyRules === undefined) -> false':
+      'Saves work: without rules, no exit restarts the pod.',
+    'countOf: 0 -> false': 'In a comparison and in `Math.max`, false counts as 0.',
+  },
+  'raft/src/core/read-index.ts': {
+    'tickForwardedReads: leader === undefined -> false':
+      'Narrows the type: losing the leader fails the forwarded reads.',
+    'onReadResponse: leader === undefined -> false': 'Narrows the type: losing the leader fails the forwarded reads.',
+    'confirmedRound: progress === undefined -> false': 'Narrows the type: the leader tracks every other member.',
+  },
+  'store/src/embedded/read-barrier.ts': {
+    'pass: this.#port.appliedIndex() < outcome -> <=': 'Saves a call: the wait for an applied index ends at once.',
+    'pass: this.#port.appliedIndex() < outcome -> true': 'Saves a call: the wait for an applied index ends at once.',
+    'pass: waitedMs > this.#port.timeoutMs -> >=': 'Moves the limit by a millisecond.',
+  },
+  'store/src/state/session-table.ts': {
+    'open: session.lastIndex < (this.#sessions.get(oldest)?.lastIndex ?? 0) -> <=':
+      'No two sessions were last used by the same entry.',
+  },
+  'store/src/state/state-machine.ts': {
+    'noteHash: oldest !== undefined -> true': 'Narrows the type: a full map has a first key.',
   },
 };

@@ -14,8 +14,12 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
   'keep the state and the containers': [
     {
       name: 'reads of Raft',
-      code: { 'raft/src/core/read-index.ts': {}, 'raft/src/core/leader-reads.ts': {} },
-      tests: ['raft/test/scenarios.test.ts', 'raft/test/core.test.ts'],
+      code: {
+        'raft/src/core/read-index.ts': {},
+        'raft/src/core/role-transitions.ts': { only: ['failBatch', 'failForwardedReads'] },
+        'store/src/embedded/read-barrier.ts': {},
+      },
+      tests: ['raft/test/reads.test.ts', 'raft/test/scenarios.test.ts', 'store/test/read-barrier.test.ts'],
     },
     {
       name: 'state machine of the store',
@@ -30,7 +34,6 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'store/test/state/state-machine.test.ts',
         'store/test/state/session-table.test.ts',
         'store/test/mvcc/key-space.test.ts',
-        'store/test/contract/memory.test.ts',
       ],
     },
     {
@@ -43,13 +46,8 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       },
       tests: [
         'node-agent/test/pod-plan/restart-delay.test.ts',
+        'node-agent/test/pod-plan/restart-decision.test.ts',
         'node-agent/test/pod-plan/pod-plan.test.ts',
-        'node-agent/test/pod/restart-rules.test.ts',
-        'node-agent/test/pod/container-restarts.test.ts',
-        'node-agent/test/pod/in-place-restarts.test.ts',
-        'node-agent/test/pod/engine-restarts.test.ts',
-        'node-agent/test/pod/lost-containers.test.ts',
-        'node-agent/test/pod/pod-lifecycle.test.ts',
       ],
     },
   ],
@@ -60,7 +58,11 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'api/src/images/image-placement.ts': { except: ['architectureOf', 'unavailability', 'listed'] },
         'api/src/images/image-records.ts': {},
       },
-      tests: ['api/test/image-placement.test.ts', 'controllers/test/loaded-images.test.ts'],
+      tests: [
+        'api/test/image-records.test.ts',
+        'api/test/image-placement.test.ts',
+        'controllers/test/loaded-images.test.ts',
+      ],
     },
     {
       name: "the kubelet's pod directories",
@@ -452,6 +454,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'controllers/src/config-rollout.ts': { only: ['followed', 'servedInstead'] },
       },
       tests: [
+        'controllers/test/rollout/revision-writes.test.ts',
         'controllers/test/rollout/verdicts.test.ts',
         'controllers/test/rollout/returning-revisions.test.ts',
         'controllers/test/rollout/rollback-revisions.test.ts',
@@ -562,15 +565,26 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       code: {
         'control-plane/src/authz/annotation-rights.ts': {},
         'control-plane/src/authz/maintenance-rights.ts': {},
-        'control-plane/src/authz/newest-state.ts': {},
+        'control-plane/src/authz/balancer-admission.ts': {},
+        'control-plane/src/authz/service-address-owners.ts': {},
+        'control-plane/src/images/record-writes.ts': { only: ['imageRecordRights'] },
         'control-plane/src/authz/signer-rights.ts': {},
       },
       tests: [
+        'control-plane/test/guards/admission-rights.test.ts',
         'control-plane/test/security/annotation-rights.test.ts',
         'control-plane/test/security/signers.test.ts',
-        'control-plane/test/security/roles.test.ts',
-        'control-plane/test/security/access.test.ts',
+        'control-plane/test/security/service-address-owners.test.ts',
       ],
+    },
+    {
+      name: 'decisions about requests',
+      code: {
+        'control-plane/src/authz/newest-state.ts': {},
+        'control-plane/src/rest/request-hooks.ts': { only: ['permit'] },
+        'control-plane/src/rest/read-scope.ts': {},
+      },
+      tests: ['control-plane/test/guards/request-rights.test.ts'],
     },
     {
       name: 'node authorization',

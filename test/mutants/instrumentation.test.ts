@@ -19,6 +19,7 @@ test.each([
   ['[1, 2, 1]', ['x = 1,2,1', 'x: 1 -> removed = 2,1', 'x: 2 -> removed = 1,1', 'x: 1 -> removed (2) = 1,2']],
   ['([] ?? 1)?.some(no)', ['x = false', 'x: ([] ?? 1)?.some -> every = true']],
   ['list.findLast(Boolean)', ['x = 2', 'x: list.findLast -> find = 1']],
+  ['new (class { #find = 1; own = this.#find })().own', ['x = 1']],
   ['Math.min(1, 2)', ['x = 1', 'x: Math.min -> max = 2']],
   ['list?.[0]', ['x = 1', 'x: list?.[0] -> last = 2']],
   ['list[0] = 3', ['x = 3']],

@@ -171,7 +171,9 @@ function isMessage(node: Node): boolean {
 }
 
 function memberOf(node: Node): string {
-  return node.type === 'MemberExpression' && !node.computed ? node.property.name : '';
+  return node.type === 'MemberExpression' && !node.computed && node.property.type === 'Identifier'
+    ? node.property.name
+    : '';
 }
 
 function nameOf(node: Node): string {

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { equivalentMutants } from './equivalent-mutants.ts';
+import { equivalentOpposites } from './equivalent-opposites.ts';
 import { type GuardGroup, guards } from './guard-list.ts';
 import { instrument } from './instrumentation.ts';
 import { caughtMutants } from './mutation-run.ts';
@@ -36,7 +37,7 @@ async function check({ code, name, tests }: GuardGroup): Promise<void> {
   );
   let equivalent = 0;
   for (const { file, mutants } of files) {
-    const marks = new Set(Object.keys(equivalentMutants[file] ?? {}));
+    const marks = new Set(Object.keys({ ...equivalentMutants[file], ...equivalentOpposites[file] }));
     for (const mutant of mutants.filter(({ id }) => !caught.has(id))) {
       if (marks.delete(mutant.name)) equivalent++;
       else problems.push(`survived: packages/${file}:${mutant.line} ${mutant.name}`);

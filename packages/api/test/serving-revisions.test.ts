@@ -74,6 +74,17 @@ test.each<[string, string, Given, object, object?]>([
   ['a superseded one is a candidate', 'v1', { v2: proven, v1: superseded }, { stable: 'v2', candidate: 'v1' }],
   ['its number does not make it stable', 'v3', { v2: proven, v1: superseded }, { stable: 'v2' }],
   ['it is stable if nothing else is left', 'v3', { v1: superseded, v2: {} }, { stable: 'v1' }],
+  ['of several superseded ones, the newest is', 'v3', { v1: superseded, v2: superseded }, { stable: 'v2' }],
+  ['without a proof, a rollback returns to the newest', 'v3', { v1: {}, v2: {}, v3: failed }, { stable: 'v2' }],
+  ['the last of several aborts holds', 'v2+c', { v1: proven, 'v2+a': aborted, 'v2+b': aborted }, { rejected: 'v2+b' }],
+  ['the first of two equal revisions is current', 'v1', { v1: {}, 'v1+': {} }, { current: 'v1' }],
+  [
+    'the first of two equal restarts is the candidate',
+    'v2',
+    { v1: proven, v2: failed, 'v1+b': {}, 'v1+b+': {} },
+    { candidate: 'v1+b' },
+    restarting,
+  ],
   ['its abort holds', 'v1+b', { v2: proven, v1: { ...superseded, ...aborted } }, { rejected: 'v1' }],
   ['a revision with pods is retained', 'v2', { v1: { size: 1 }, v2: proven }, { retained: ['v1', 'v2'] }],
   [
@@ -256,6 +267,13 @@ test.each([
   expect(found.map((each) => String(each.map(({ metadata }) => metadata.name)))).toEqual(expected);
 });
 
+test('a revision whose replicas are all unavailable is not stable', () => {
+  const revisions = sets({ v1: { size: 1 }, v2: { size: 3 } }).map((set, at) =>
+    at === 0 ? set : { ...set, status: { replicas: 3 } },
+  );
+  expect(roles('v3', revisions).stable).toBe('v1');
+});
+
 test('each role retains its revision', () => {
   expect(roles('v2', sets({ v0: aborted, v1: proven, v2: failed, 'v1+b': {} }), restarting).retained).toHaveLength(4);
 });
@@ -287,6 +305,7 @@ test('revisions are proven only with automatic rollback or a dependency on a Job
 const deleting = { metadata: { deletionTimestamp: '2026-01-01T00:00:00Z' } };
 test.each<[string, typeof migrating, Given, string]>([
   ['the proven one outlasts a Job', migrating, { v1: proven, v2: {}, v3: {} }, 'v1'],
+  ['the newest of several proven ones does', migrating, { v1: proven, v2: proven, v3: {} }, 'v2'],
   ['it does so before the new one exists', migrating, { v1: proven }, 'v1'],
   ['an available pod makes the new one stable', migrating, { v1: proven, v3: { size: 1 } }, 'v3'],
   ['a deleted one is not stable', migrating, { v1: { ...proven, ...deleting }, v3: {} }, 'v3'],

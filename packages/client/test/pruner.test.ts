@@ -160,6 +160,15 @@ test('finished pods, autoscalers and the revisions of a pruned workload keep not
   expect(await reasons([secret, object('Deployment/web', workload)], others)).toEqual(['pruned', 'pruned']);
 });
 
+test('a kept binding keeps its ClusterRole', async () => {
+  const binding = object('RoleBinding/web', {
+    roleRef: { kind: 'ClusterRole', name: 'old' },
+    subjects: [{ name: 'old' }],
+  });
+  const [reason] = await reasons([object('ClusterRole/old'), binding, object('ServiceAccount/old')], [pod()]);
+  expect(reason).toBe('RoleBinding web uses it');
+});
+
 test('a kept account keeps its rights, and those of an account in the files can be revoked', async () => {
   const rights = [
     object('Role/old'),

@@ -81,6 +81,7 @@ test.each<[string, object, object, string, string]>([
   ['a host moves', hosts({ a: 80 }), hosts({ a: 90 }), 'a:80>80', 'a:80>90'],
   ['a router moves', routers(80), routers(90), 'a:80>80', 'a:80>90'],
   ['a host replaces a router', routers(80), hosts({ a: 90 }), 'a:80>80', 'a:80>90'],
+  ['a host replaces two routers', routers(80, 81), hosts({ a: 90 }), 'a:80>80', 'a:80>90'],
   ['two routers of one host move', routers(80, 81), routers(90, 91), 'a:80>80 a:81>81', 'a:80>90 a:81>91'],
   ['one of two routers moves', routers(80, 80), routers(80, 90), 'a:80>80 a:90>80', 'a:80>80 a:90>90'],
   ['a router is added', routers(80), routers(80, 90), 'a:80>80 a:90>90', 'a:80>80 a:90>90'],
@@ -93,6 +94,7 @@ test.each<[string, object, object, string, string]>([
   ['another host has another port', hosts({ a: 80 }), hosts({ b: 90 }), 'b:90>90', 'b:90>90'],
   ['a published port replaces a host', hosts({ a: 80 }), published('1:90'), '1>90', '1>90'],
   ['a published port moves', published('1:80', '1:80/udp'), published('1:90', '1:80/udp'), '1>80 1>80', '1>90 1>80'],
+  ['two ports change in order', published('1:80', '2:81'), published('3:90', '4:91'), '3>80 4>81', '3>90 4>91'],
   ['published ports swap', published('1:80', '2:90'), published('1:90', '2:80'), '1>80 2>90', '1>90 2>80'],
   [
     'both numbers change',
@@ -160,3 +162,10 @@ test.each(['{', 'null', '{"a":1}', '{"a":[0,90]}', '{"a":[1.5,90]}', '{"a":[6553
     expect(targetPort({ metadata: {} } as Stored<Pod>, { name: 'a', port: 90 }, service)).toBe(90);
   },
 );
+
+test('the removal of a port that once moved leaves the labels of the pods as they are', () => {
+  const moved = deploy(published('1:90', '2:60'), deploy(published('1:80', '2:60')));
+  const back = deploy(published('1:80', '2:60'), moved);
+  const [before, after] = [back, deploy(published('2:60'), back)].map(({ workload }) => templateOf(workload).metadata);
+  expect(after?.labels).toEqual(before?.labels);
+});

@@ -3,6 +3,7 @@ import type { Snapshot } from '@berth/restic';
 import { temporaryDirectory } from '@berth/testing';
 import { expect, test, vi } from 'vitest';
 import { entriesOf } from '../src/backup/backup-catalog.ts';
+import { entryEpoch } from '../src/backup/backup-epochs.ts';
 import { expireBackups, openWithRoom } from '../src/backup/backup-expiry.ts';
 import { type BackupWork, storeBackup } from '../src/backup/backup-storage.ts';
 
@@ -344,4 +345,11 @@ test('the same schedule in another epoch does not take the name of a backup', as
 
 test('a backup records no epoch before the first recovery', async () => {
   expect((await inEpoch({}, true, 0).store()).join()).not.toContain('epoch=');
+});
+
+test('a backup records the eight oldest nodes, which an earlier epoch is most likely to know', async () => {
+  const { context } = inEpoch({}, true).work;
+  const nodes = [...'987654321'].map((uid) => ({ metadata: { uid, creationTimestamp: `2026-01-0${uid}T00:00:00Z` } }));
+  Object.assign(context.dependencies, { cache: { of: () => ({ list: () => nodes }) } });
+  expect((await entryEpoch(context)).epoch?.nodeUids).toEqual([...'12345678']);
 });

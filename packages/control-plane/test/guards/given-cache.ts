@@ -1,4 +1,5 @@
 import { type Kind, keysOfSubjects, type ObjectMeta, type RoleBinding, resources, snapshotResources } from '@berth/api';
+import { gatewayResources } from '@berth/api/ingress';
 import type { ObjectCache } from '@berth/registry';
 
 interface Given extends Pick<RoleBinding, 'subjects'> {
@@ -7,12 +8,13 @@ interface Given extends Pick<RoleBinding, 'subjects'> {
 }
 
 export type GivenObjects = {
-  -readonly [Name in keyof typeof resources | 'contents' | 'snapshots']?: readonly object[];
+  -readonly [Name in keyof typeof resources | 'contents' | 'gatewayClasses' | 'snapshots']?: readonly object[];
 };
 
 const kinds = {
   ...resources,
   contents: { resource: snapshotResources.contents },
+  gatewayClasses: { resource: gatewayResources.gatewayClasses },
   snapshots: { resource: snapshotResources.snapshots },
 };
 

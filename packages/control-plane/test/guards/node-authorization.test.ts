@@ -49,6 +49,7 @@ test.each<[object, Identity | undefined]>([
   [{ CN: 'system:node:n1' }, { kind: 'user', name: 'system:node:n1' }],
   [{ CN: 'system:server:s1', O: 'system:nodes' }, undefined],
   [{ CN: 'system:node:', O: 'system:nodes' }, undefined],
+  [{ CN: ['ann', 'bob'] }, { kind: 'user', name: 'ann' }],
   [{ CN: '' }, undefined],
   [{}, undefined],
 ])('a certificate for %j identifies %j', (subject, identity) => {
@@ -80,6 +81,15 @@ test.each<[string, { identity?: Identity; hello?: object; $case?: string; synced
     expect(result.kind === 'admitted' ? result.kind : result.code).toBe(answer);
   },
 );
+
+test("the start of an agent's process is dated by the server's clock", async () => {
+  const stream = new PassThrough({ objectMode: true });
+  const value = { nodeName: 'n1', protocolVersion: 1, processId: 'p', processAgeMs: 2_000, node: Buffer.from('{}') };
+  stream.write({ message: { $case: 'hello', value } });
+  const world = { ...realWorld, clock: { ...realWorld.clock, wallMs: () => 5_000 } };
+  const result = await admitAgent(callBy(n1, stream), { cache: { synced: true }, world, helloMs: 180_000 });
+  expect(result).toMatchObject({ process: { startedAtMs: 3_000 } });
+});
 
 describe('tokens', () => {
   const sources = [

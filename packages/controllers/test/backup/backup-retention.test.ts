@@ -27,6 +27,10 @@ test.each<[BackupRetention, readonly number[]]>([
   expect(kept(times, keep)).toEqual(indexes.map((index) => times[index]));
 });
 
+test.each([{ daily: 2 }, { weekly: 2 }])('for %j, a backup at midnight belongs to the period that begins', (keep) => {
+  expect(kept(['2026-03-01T03', '2026-03-02T00', '2026-03-02T03'], keep)).toEqual(['2026-03-01T03', '2026-03-02T03']);
+});
+
 test('partial backups never displace a complete one', () => {
   const partial = ['2026-03-04T03!', '2026-03-05T03!', '2026-03-06T03!'];
   expect(kept([...times, ...partial], { daily: 1 })).toEqual(['2026-03-03T15', '2026-03-06T03!']);
@@ -45,6 +49,7 @@ test.each([
   [10, [], 40],
   [0, [4], 46],
   [10, [22], 20],
+  [9, [22], 20],
   [0, [49], 6],
 ])('of 50 backups, with %i fixed ones and other schedules of %j, a schedule keeps %i', (fixed, otherSeries, length) => {
   expect(seriesLengthMax({ backupsMax: 50, fixed, otherSeries })).toBe(length);

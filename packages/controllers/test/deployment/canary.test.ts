@@ -124,6 +124,13 @@ const preview = { steps: '0%:1m', canary: { percent: 0, pods: 1, weight: 0 } };
 
 test.each<[string, Given, Partial<CanaryState>]>([
   ['a step starts when its pods are available', waiting, { percent: 20, weight: 20, ...running(0) }],
+  ['the pods of a step are rounded up', { ...waiting, spec: { replicas: 11 }, stable: { size: 11 } }, { weight: 0 }],
+  ['a scale-up does not reduce the share', { spec: { replicas: 20 } }, { pods: 2, weight: 20 }],
+  [
+    'the share of the remaining pods is rounded down',
+    { spec: { replicas: 15 }, canary: { pods: 3 } },
+    { weight: 13.33 },
+  ],
   ['a step begins again after zero replicas', { ...over, spec: { replicas: 0 } }, { step: 1, ...waiting.canary }],
   [
     'a restored step waits for the stable pods',

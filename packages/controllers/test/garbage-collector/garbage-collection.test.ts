@@ -115,6 +115,13 @@ describe('the cache may be outdated, so', () => {
   });
 });
 
+test('an object whose name has a space is collected', () => {
+  const [cluster, roles] = [new FakeCluster(), 'roles.rbac.authorization.k8s.io'];
+  cluster.create(roles, { metadata: { namespace: 'default', name: 'a b', ownerReferences: [owner('gone')] } });
+  const { writes } = garbageCollector.reconcile(cluster, `${roles} default/a b`, cluster.now);
+  expect(writes).toMatchObject([{ kind: 'delete' }]);
+});
+
 describe('while web depends on db', () => {
   function withoutDb(): FakeCluster {
     const running = new RunningWorkloads('StatefulSet');
@@ -132,6 +139,17 @@ describe('while web depends on db', () => {
     const { metadata, spec } = cluster.at('pods', 'default/db-0');
     cluster.create('widgets.example.com', { metadata: { ...metadata, uid: 'widget' }, spec });
     expect(collected(cluster, 'widgets.example.com default/db-0').writes).toMatchObject([{ kind: 'delete' }]);
+  });
+
+  test('a pod of db also waits if it is part of an ownership cycle', () => {
+    const cluster = withoutDb();
+    const { ownerReferences = [], uid } = cluster.at('pods', 'default/db-0').metadata;
+    const top = { namespace: 'default', name: 'top', uid: 'top', ...foreground };
+    cluster.create('configmaps', { metadata: { ...top, ownerReferences: [owner('db-0', { kind: 'Pod', uid })] } });
+    cluster.edit('pods', 'default/db-0', ({ metadata }) => ({
+      metadata: { ...metadata, ownerReferences: [...ownerReferences, blocked('top')] },
+    }));
+    expect(collected(cluster).writes).toMatchObject([{ kind: 'updateStatus' }]);
   });
 
   test('a pod of db that is already terminating does not wait', () => {

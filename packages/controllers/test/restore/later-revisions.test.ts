@@ -204,3 +204,12 @@ test('a one-off pod is deleted once, and waited for', () => {
     writes: [],
   });
 });
+
+test('of the revisions that a backup lists, the first becomes stable', () => {
+  const { revision, roll, web } = backedUp('Deployment', monitored);
+  roll('bad');
+  web.release('web', 'saved');
+  const revisions = ['v1', 'saved'].map((image) => revision(image)?.metadata.name ?? '');
+  web.cluster.apply(leftoversOf('default', [{ kind: 'Deployment', name: 'web', revisions }], web.cluster));
+  expect(['v1', 'saved'].map((image) => marksOf(revision(image)).proof)).toEqual(['last', 'superseded']);
+});

@@ -80,6 +80,11 @@ test.each<[string, Given, readonly unknown[]]>([
   ['separate claims are spread', { data: lost, wal: lost }, ['c', 'a']],
   ['claims of one pod stay together', { first: {}, data: usedWith('wal'), wal: lost }, [undefined, 'c', 'c']],
   ['claims of one placement group stay together', { data: grouped, wal: grouped }, ['c', 'c']],
+  [
+    'a claim prefers its direct companion',
+    { data: usedWith('wal'), wal: { ...usedWith('log'), nodeName: 'b' }, log: {} },
+    ['b', undefined, undefined],
+  ],
   ['a claim joins its companion', { data: usedWith('wal'), wal: { nodeName: 'b' } }, ['b', undefined]],
   [
     'a staged claim does not wait',

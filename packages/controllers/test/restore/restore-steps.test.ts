@@ -236,6 +236,11 @@ describe('a committing restore', () => {
       { data: locked, wal: failed(9_000) },
       { steps: ['Staged', 'Failed'], requeueAfterMs: 1_000 },
     ],
+    [
+      'retries the earlier of two failures first',
+      { data: failed(2_000), wal: failed(9_000) },
+      { requeueAfterMs: 1_000 },
+    ],
     ['stages again after the pause', { data: locked, wal: failed(10_000) }, { steps: ['Staged', 'Staging'] }],
     ['switches the volume of a removed node', { data: placed, wal: locked }, { nodeName: 'b' }],
     ['switches no volume until all files are staged', { data: placed, wal: at('Staging') }, { nodeName: 'removed' }],

@@ -1,5 +1,6 @@
 import {
   configHashAnnotation,
+  formatTime,
   isLastProven,
   isProven,
   resources,
@@ -7,9 +8,12 @@ import {
   rolledBackAnnotation,
 } from '@berth/api';
 import { describe, expect, test } from 'vitest';
+import { FakeCluster } from '../../../../test/support/controllers/fake-cluster.ts';
+import { deployment, pod as podNamed, replicaSet } from '../../../../test/support/controllers/fixtures.ts';
 import { Loops } from '../../../../test/support/controllers/loops.ts';
 import { imageOf, type RolledKind, RunningWorkloads } from '../../../../test/support/controllers/running-workloads.ts';
 import { configRolloutController } from '../../src/config-rollout.ts';
+import { readDeploymentState } from '../../src/deployment/deployment-state.ts';
 import { replicaLimits } from '../../src/replica-health.ts';
 import { revisionsOf } from '../../src/revision-history.ts';
 import { evaluateRollout } from '../../src/rollout/rollout-verdict.ts';
@@ -57,6 +61,48 @@ function following(kind: RolledKind, autoRollback = '5s') {
   pass(60);
   return { cluster, configure, outcome, reject, release, roles };
 }
+
+test('of two ReplicaSets with the same template, the older one is current', () => {
+  const cluster = new FakeCluster();
+  cluster.create('deployments.apps', deployment(1));
+  const web = cluster.of(resources.deployments).get('default/web') ?? expect.unreachable();
+  const ownerReferences = [
+    { apiVersion: 'apps/v1', kind: 'Deployment', name: 'web', uid: web.metadata.uid, controller: true },
+  ];
+  for (const name of ['older', 'newer']) {
+    const metadata = { name, namespace: 'default', labels: { app: 'web' }, ownerReferences };
+    cluster.create('replicasets.apps', { ...replicaSet(name, 0), metadata });
+    cluster.advance(1_000);
+  }
+  expect(readDeploymentState(cluster, web).current?.metadata.name).toBe('older');
+});
+
+describe('a minute after a new pod was created', () => {
+  /** `statuses` returns the container status of the new pod, followed by those of the old ones. */
+  function evaluated(statuses: (createdMs: number) => readonly object[]) {
+    const cluster = new FakeCluster();
+    const { wallMs } = cluster.now;
+    for (const [at, container] of statuses(wallMs).entries()) {
+      const status = { startTime: formatTime(wallMs), containerStatuses: [{ name: 'c', ...container }] };
+      cluster.create('pods', { ...podNamed(`web-${at}`), status });
+    }
+    cluster.advance(60_000);
+    const pods = cluster.of(resources.pods).list();
+    const limits = { ...replicaLimits(deployment(1) as never), monitorMs: 60_100 };
+    const sample = { fresh: pods.slice(0, 1), old: pods.slice(1), limits, isOverdue: false, comparesZones: false };
+    return evaluateRollout(sample, cluster, cluster.now);
+  }
+  const crashed = (atMs: number) => ({ restartCount: 9, state: { running: { startedAt: formatTime(atMs) } } });
+
+  test('its crashes are no verdict if the old pod has also crashed since then', () => {
+    const found = [-1_000, 1_000].map((ms) => evaluated((at) => [crashed(at + 59_000), crashed(at + ms)]));
+    expect(found.map(({ failure }) => failure?.signal)).toEqual(['Crash', undefined]);
+  });
+
+  test('it is evaluated again as soon as its time to pull the image ends', () => {
+    expect(evaluated(() => [{ state: { waiting: { reason: 'ErrImagePull' } } }]).recheckInMs).toBe(100);
+  });
+});
 
 describe.each(['Deployment', 'StatefulSet', 'DaemonSet'] as const)('a %s', (kind) => {
   test.each([

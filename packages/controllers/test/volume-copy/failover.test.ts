@@ -122,6 +122,14 @@ describe('a failover that has begun', () => {
       { data: released(false), wal: released(false), isReady: true },
       ['a', 'a'],
     ],
+    [
+      'follows a volume that has switched, although only one copy records it and another is lost',
+      {
+        data: { ...locked, group: ['data', 'log', 'wal'] },
+        wal: { ...locked, complete: { ...complete, isLost: true } },
+      },
+      ['b', 'b'],
+    ],
     ['switches after the releases', { data: released(true), wal: released(true), isConnected: true }, ['b', 'b']],
   ])('%s', (_rule, given, nodes) => {
     expect(failing(given).step()).toEqual(nodes);

@@ -34,3 +34,13 @@ test.each([
 ])('a namespace gets no layer of an image of %s', async (_, names) => {
   await expect(openBaseImage(await engineWith(...names), team, [layer])).rejects.toThrow('none of your images');
 });
+
+test('of several images with the layers, the smallest counts against the limit', async () => {
+  const engine = await engineWith('web:1');
+  const [image = expect.unreachable()] = await engine.listImages();
+  const images = [2, 1, 3].map((sizeBytes) => ({ ...image, sizeBytes }));
+  Object.assign(engine, { listImages: async () => images });
+  const counted: number[] = [];
+  await buffer(await openBaseImage(engine, 'administrator', [layer], (bytes) => counted.push(bytes)));
+  expect(counted).toEqual([1]);
+});

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { afterCrash, retryDelayMs } from '../../src/pod-plan/restart-delay.ts';
+import { afterCrash, afterLostSandbox, retryDelayMs } from '../../src/pod-plan/restart-delay.ts';
 
 test('delays double from 10 s to 5 minutes and stay there', () => {
   const series = [0];
@@ -21,4 +21,8 @@ test('a container that never ran waits for its recorded backoff', () => {
 
 test('failures without a container are retried after 10 s at first', () => {
   expect([1, 2, 3, 6, 7].map(retryDelayMs)).toEqual([10_000, 20_000, 40_000, 300_000, 300_000]);
+});
+
+test('the loss of a sandbox neither increases nor resets the backoff', () => {
+  expect(afterLostSandbox({ finishedAtMs: 0, backoffSeconds: 40 })).toEqual({ delaySeconds: 10, backoffSeconds: 40 });
 });

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { type Operation, prefixRange, type TxnRequest } from '../../src/index.ts';
+import { type Operation, prefixRange, revision as revisionOf, type TxnRequest } from '../../src/index.ts';
+import { clockResetCause } from '../../src/mvcc/history-breaks.ts';
 import { KeySpace } from '../../src/mvcc/key-space.ts';
 import { PastView } from '../../src/mvcc/past-view.ts';
 import { checkTxn } from '../../src/request-validation.ts';
@@ -69,6 +70,50 @@ test("time never goes back along the history, whatever the proposers' clocks sho
   const put = { compare: [], success: [{ kind: 'put', key: 'a', value: new Uint8Array(0) } as const] };
   const walls = [1000, 5000, 2000, 6000].map((wallMs) => space.apply(put, wallMs).transaction?.wallMs);
   expect(walls).toEqual([1000, 5000, 5000, 6000]);
+});
+
+const write: TxnRequest = { compare: [], success: [{ kind: 'put', key: 'a', value: new Uint8Array(10) }] };
+
+test.each([
+  ['=', [2]],
+  ['!=', [1, 3]],
+  ['<', [3]],
+  ['>', [1]],
+] as const)('version 2 is %s %j, and all comparisons must hold for the first branch', (is, expected) => {
+  const space = new KeySpace();
+  for (const wallMs of [1, 2]) space.apply(write, wallMs);
+  const passing = [1, 2, 3].filter((version) => {
+    const compare = [
+      { key: 'a', target: 'version', is, version },
+      { key: 'missing', target: 'version', is: '=', version: 0 },
+    ] as const;
+    return space.apply({ compare, success: [{ kind: 'range', from: 'a' }] }, 3).response.responses.length === 1;
+  });
+  expect([passing, space.revision]).toEqual([expected, 3]);
+});
+
+test('the history records each gap, and each reset that moves its time back', () => {
+  const space = new KeySpace();
+  space.begin(5000);
+  for (const wallMs of [4000, 4000, 6000, 3000]) space.apply({ ...write, cause: clockResetCause }, wallMs);
+  for (const to of [10, 20]) {
+    space.skipThrough(revisionOf(to));
+    space.apply(write, 0);
+  }
+  expect(space.wallMs).toBe(3000);
+  expect(space.breaks).toEqual({
+    clockResets: [2, 5],
+    gaps: [
+      { from: 6, to: 10 },
+      { from: 12, to: 20 },
+    ],
+  });
+});
+
+test('the size of a transaction includes the new and the previous value', () => {
+  const space = new KeySpace();
+  const requests: TxnRequest[] = [write, write, { compare: [], success: [{ kind: 'delete', from: 'a' }] }];
+  expect(requests.map((each) => space.apply(each, 0).transaction?.bytes)).toEqual([139, 149, 139]);
 });
 
 function contentOf(space: KeySpace): ReturnType<typeof space.present.slice> {

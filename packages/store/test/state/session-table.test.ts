@@ -46,3 +46,20 @@ test('the table is restored from its records', () => {
   expect(copy.lookup(11, 1)).toEqual({ kind: 'new' });
   expect(table.takeChanges()).toEqual([]);
 });
+
+test('a late acknowledgement does not make an acknowledged command new again', () => {
+  const table = new SessionTable();
+  table.open(10);
+  table.acknowledge(10, 3);
+  table.takeChanges();
+  for (const below of [3, 2]) table.acknowledge(10, below);
+  expect([table.lookup(10, 2), table.takeChanges()]).toEqual([{ kind: 'acknowledged' }, []]);
+});
+
+test('the record of an evicted session is deleted, and nothing brings it back', () => {
+  const table = new SessionTable();
+  for (let index = 1; index <= 257; index++) table.open(index);
+  table.acknowledge(1, 2);
+  table.record(1, 2, 300, result);
+  expect(table.takeChanges().filter(([, record]) => record === undefined)).toEqual([[1, undefined]]);
+});

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib';
-import { type Entry, entryKinds, frameEntry, logIndex, type Origin, term } from '@berth/raft';
+import { type Entry, entryKinds, frameEntry, logIndex, noOrigin, type Origin, term } from '@berth/raft';
 import { expect, test } from 'vitest';
 import { revision } from '../../src/index.ts';
 import { type Command, encodeCommand } from '../../src/state/command.ts';
@@ -93,4 +93,39 @@ test('compaction to a future or compacted revision is rejected', () => {
   expect(log.apply({ kind: 'compact', to: revision(4) })).toEqual({ kind: 'compacted', to: 4 });
   expect(log.apply({ kind: 'compact', to: revision(4) })).toMatchObject({ kind: 'rejected', code: 'compacted' });
   expect(log.apply({ kind: 'compact', to: revision(99) })).toMatchObject({ kind: 'rejected', code: 'future-revision' });
+});
+
+test('the whole history can be compacted', () => {
+  expect(new TestLog().apply({ kind: 'compact', to: revision(1) })).toEqual({ kind: 'compacted', to: 1 });
+});
+
+test('an entry of Raft itself is no command', () => {
+  const place = { index: logIndex(1), term: term(1), kind: entryKinds.featureLevel };
+  expect(new StateMachine().apply(frameEntry(place, noOrigin, new Uint8Array(4), crc32))).toEqual({ kind: 'nothing' });
+});
+
+test('a late duplicate of an acknowledged write does not overwrite a newer one', () => {
+  const log = new TestLog();
+  const session = log.openSession();
+  for (const sequence of [1, 2, 1]) log.apply(put('a', String(sequence)), { session, sequence, ackedBelow: sequence });
+  expect(log.machine.space.present.get('a')?.version).toBe(2);
+});
+
+test.each<[string, Command]>([
+  [
+    'failed',
+    { ...put('a', ''), request: { compare: [{ key: 'a', target: 'version', is: '=', version: 1 }], success: [] } },
+  ],
+  ['succeeded', { kind: 'compact', to: revision(1) }],
+])('the duplicate of a command that has %s reports that', (outcome, command) => {
+  const log = new TestLog();
+  const origin = { session: log.openSession(), sequence: 1, ackedBelow: 1 };
+  log.apply(command, origin);
+  expect(log.apply(command, origin)).toEqual({ kind: 'repeated', result: { outcome, revision: 1 } });
+});
+
+test('a member keeps its last 64 hashes', () => {
+  const log = new TestLog();
+  const outcomes = Array.from({ length: 66 }, () => log.apply({ kind: 'check-hash', index: 1, hash: '' }));
+  expect(outcomes.slice(-2)).toMatchObject([{ found: log.machine.space.stateHash }, { found: undefined }]);
 });

@@ -1,0 +1,205 @@
+const uniqueKey = 'The key is unique in the list.';
+const oneElement = 'The list has at most one element.';
+const anyCause = 'Changes only which of several causes the message names.';
+
+/** Like `equivalentMutants`, for the mutants that exchange opposites. */
+export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'api/src/authentication/token-user.ts': {
+    'get: names.find -> findLast': uniqueKey,
+    'get: names.find -> findLast (2)': uniqueKey,
+  },
+  'api/src/core/v1/standby-state.ts': {
+    'withStandbyInventory: Math.floor -> ceil': 'Changes only the text of an ID.',
+  },
+  'api/src/features/feature-table.ts': {
+    'supports: /^\\d+\\.\\d+\\.\\d+/.exec(version)?.[0] -> last': oneElement,
+  },
+  'api/src/images/image-placement.ts': {
+    'imagePlacement: failures.find -> findLast': anyCause,
+    'chosenNodes: failed.indexOf -> lastIndexOf': uniqueKey,
+  },
+  'api/src/rollout/retained-config.ts': {
+    'isRetainedFor: metadata.ownerReferences?.find -> findLast': 'An object has at most one controller.',
+  },
+  'api/src/rollout/serving-revisions.ts': {
+    'lastGood: others.find -> findLast': uniqueKey,
+    'isUp: pod.status?.conditions?.find -> findLast': uniqueKey,
+    'withheldPods: set?.metadata.ownerReferences?.find -> findLast': 'An object has at most one controller.',
+  },
+  'client/src/apply-set.ts': {
+    'openApplySet: foreign.find -> findLast': anyCause,
+    'parentOf: known.find -> findLast': uniqueKey,
+    'listScope: known.find -> findLast': 'Each version of a kind shows the same objects.',
+  },
+  'client/src/prune-decision.ts': {
+    'decidePruning: data.find -> findLast': anyCause,
+    'decidePruning: namesOf(object).flatMap((name) => used.get(name) ?? [])[0] -> last': anyCause,
+    'ownRetention: Object.entries(doNotPrune).find -> findLast': anyCause,
+    'uncheckedRetention: unreadable.find -> findLast': anyCause,
+    'beneficiary: kept.find -> findLast': anyCause,
+    'protection: neighbors.find -> findLast': anyCause,
+  },
+  'compose/src/convert/port-uses.ts': {
+    'predecessors: candidates.find -> findLast':
+      'Several match only if they share an address, and then none is the better match.',
+  },
+  'control-plane/src/admission/pod-certificates.ts': {
+    'checkIssued: chain.indexOf -> lastIndexOf': anyCause,
+  },
+  'control-plane/src/authz/service-address-owners.ts': {
+    'conflictError: held.find -> findLast': anyCause,
+  },
+  'control-plane/src/authz/signer-rights.ts': {
+    "requireSignerPermission: signerName.split('/', 1)[0] -> last": oneElement,
+  },
+  'control-plane/src/backup/backup-epochs.ts': {
+    'requireLiveEpoch: nodesOf(context, { connected: false }).find -> findLast': anyCause,
+  },
+  'control-plane/src/backup/backup-expiry.ts': {
+    'expireBackups: own.find -> findLast': uniqueKey,
+    'lastGoodUids: entries.findIndex -> findLastIndex': uniqueKey,
+    'lastGoodUids: entries.findIndex -> findLastIndex (2)': uniqueKey,
+  },
+  'control-plane/src/backup/backup-removal.ts': {
+    'removeBackups: failures[0] -> last': anyCause,
+  },
+  'control-plane/src/backup/backup-task-check.ts': {
+    'checkBackupTask: backup.status?.volumes?.find -> findLast': uniqueKey,
+  },
+  'control-plane/src/backup/cluster-restore.ts': {
+    'resetBackups: state.list(resources.backups).find -> findLast': uniqueKey,
+    'unbindClaims: manifest.volumes.find -> findLast': uniqueKey,
+    'unbindClaims: state .list(resources.storageClasses) .find -> findLast': uniqueKey,
+  },
+  'control-plane/src/backup/host-directory-access.ts': {
+    'requireHostAccess: cache .of(resources.pods) .list(namespace) .find -> findLast':
+      'Any pod of the claim may be the model, and admission checks the same paths.',
+    'requireHostAccess: templatePods(namespace, [claim], cache)[0] -> last':
+      'Any pod of the claim may be the model, and admission checks the same paths.',
+  },
+  'control-plane/src/backup/host-directory-copies.ts': {
+    'withOwnHostDirectories: roots.find -> findLast': 'Outermost paths do not overlap.',
+    'unfinishedGroup: kept .map(({ metadata }) => restoreSourceOf(metadata.annotations?.[res -> findLast':
+      'Each repetition continues the same group.',
+  },
+  'control-plane/src/backup/local-tasks.ts': {
+    'localRestoreTask: restore.status?.claims?.find -> findLast': uniqueKey,
+    'localRestoreTask: restore.spec.claims.find -> findLast': uniqueKey,
+    'admittedSnapshot: records.find -> findLast': uniqueKey,
+  },
+  'control-plane/src/backup/restore-task-check.ts': {
+    'checkRestoreTask: restore.status?.claims?.find -> findLast': uniqueKey,
+    'checkRestoreTask: restore.spec.claims.find -> findLast': uniqueKey,
+  },
+  'control-plane/src/backup/task-credentials.ts': {
+    'taskWithCredentials: source.tasks(object).find -> findLast': uniqueKey,
+  },
+  'control-plane/src/earlier-releases/unsupported-pods.ts': {
+    'podForAgent: podFeatures(pod.spec).find -> findLast': anyCause,
+  },
+  'control-plane/src/gateway/local-volume-reports.ts': {
+    'mustRemove: finalizers[0] -> last': oneElement,
+  },
+  'control-plane/src/gateway/node-call.ts': {
+    "podOnNode: cache .of(resources.pods) .by('node', nodeName) .find -> findLast": uniqueKey,
+  },
+  'control-plane/src/gateway/pod-certificates.ts': {
+    'projectionOf: spec.volumes?.find -> findLast': uniqueKey,
+  },
+  'control-plane/src/gateway/pod-status-merge.ts': {
+    'withStoredCounts: current[list]?.find -> findLast': uniqueKey,
+  },
+  'control-plane/src/rest/connections/exec-settings.ts': {
+    'hasFixedUser: spec.containers.find -> findLast': uniqueKey,
+  },
+  'control-plane/src/rest/read-scope.ts': {
+    'beginningFor: found.kvs[0] -> last': oneElement,
+  },
+  'control-plane/src/sections/session-sections.ts': {
+    'applied: this.#states.find -> findLast': uniqueKey,
+  },
+  'control-plane/src/volume-copy/reattachment-rules.ts': {
+    'reattachment: volumes.find -> findLast': uniqueKey,
+    'reattachment: volumes.find -> findLast (2)': 'A claim is bound to one volume.',
+  },
+  'controllers/src/deployment/canary.ts': {
+    'stableOf: old.find -> findLast': uniqueKey,
+  },
+  'controllers/src/endpoints/service-pods.ts': {
+    'hasExited: containers?.[0] -> last': 'The next operand checks every container.',
+  },
+  'controllers/src/garbage-collector/owner-resolver.ts': {
+    'kindId: apiVersion.indexOf -> lastIndexOf': 'An API version has at most one slash.',
+  },
+  'controllers/src/maintenance/drain-evictions.ts': {
+    'evictions: known.find -> findLast': uniqueKey,
+    'budgetObstacle: view .of(resources.podDisruptionBudgets) .list(pod.metadata.namespace) -> findLast':
+      'The Eviction API rejects a pod with several budgets.',
+  },
+  'controllers/src/maintenance/drain-moves.ts': {
+    'moves: known.find -> findLast': uniqueKey,
+    'moves: remaining.find -> findLast': anyCause,
+    'moves: remaining.find -> findLast (2)': 'One claim is moving at a time.',
+    'moves: remaining[0] -> last': 'All remaining claims are blocked, and their order is arbitrary.',
+  },
+  'controllers/src/restore/later-revisions.ts': {
+    'laterRevisions: owned.find -> findLast': uniqueKey,
+    'ownerOf: ownerKinds.find -> findLast': uniqueKey,
+  },
+  'controllers/src/restore/restore-hold.ts': {
+    'restoreHold: view .of(resources.restores) .list(namespace) .find -> findLast': anyCause,
+  },
+  'controllers/src/restore/restore-member.ts': {
+    'replacementObstacle: podsOf([member], view).find -> findLast': anyCause,
+  },
+  'controllers/src/restore/restore-placement.ts': {
+    'placementsOf: restore.status?.claims?.find -> findLast': uniqueKey,
+    'needsSwitch: restore.status?.claims?.find -> findLast': uniqueKey,
+    'groupOf: members.find -> findLast': uniqueKey,
+  },
+  'controllers/src/restore/restore-steps.ts': {
+    'planRestore: claims?.find -> findLast': uniqueKey,
+  },
+  'controllers/src/rollout/revision-writes.ts': {
+    'proofWrites: [serving.stable].find -> findLast': oneElement,
+  },
+  'controllers/src/snapshot/snapshot-parts.ts': {
+    'snapshotFiles: [claim, ...paths].find -> findLast': anyCause,
+  },
+  'controllers/src/volume-copy/failover.ts': {
+    'targetOf: members[0] -> last': 'No failover starts unless all copies are on one node.',
+    'storedDecision: volumes.map(({ volume }) => volumeAccess(volume)).find -> findLast': anyCause,
+    'connectedDecision: volumes.find -> findLast': anyCause,
+    'failoverStart: volumes.find -> findLast': 'Later locks copy the node and the need for a release from the first.',
+    'failoverWrites: locked[0] -> last': 'Only copies on the node of the first lock are locked.',
+  },
+  'controllers/src/volume-copy/move-steps.ts': {
+    'unreachableNode: members.map((member) => sourceObstacle(member, view)).find -> findLast': anyCause,
+  },
+  'controllers/src/volume-copy/standby-group.ts': {
+    'missingCopy: volumes.find -> findLast': anyCause,
+    'missingCopy: volumes.find -> findLast (2)': anyCause,
+    'missingCopy: members.find -> findLast': anyCause,
+    'missingCopy: places[0] -> last': oneElement,
+  },
+  'controllers/src/volume-copy/standby-refresh.ts': {
+    'attemptsOf: attempts[0] -> last': 'All attempts must have the same ID.',
+    'resultWrites: members.find -> findLast': 'The copies of one generation have the same consistency.',
+    'resultWrites: attempts.find -> findLast': anyCause,
+    'consistencyOf: attempts.find -> findLast': anyCause,
+  },
+  'node-agent/src/backup/host-directories.ts': {
+    'requireReadable: (await this.#ports.mountsBelow(path)).find -> findLast': anyCause,
+    'commit: this.#ports.runningPods().find -> findLast': anyCause,
+  },
+  'node-agent/src/volume/local-volumes.ts': {
+    'removeDirectory: disk.volumes?.find -> findLast': anyCause,
+  },
+  'node-agent/src/volume/space/space-limits.ts': {
+    'reserveBytes: Math.ceil -> floor': 'Moves the limit by a byte.',
+    'withMargin: Math.ceil -> floor': 'Moves the limit by a byte.',
+  },
+  'proxy/src/counted-patterns.ts': {
+    'patternStart: /^[\\w/-]*(?![*?{]|\\(\\?[a-zA-Z-]*\\))/.exec(requiredStart(tokensOf(patte -> last': oneElement,
+  },
+};
