@@ -1,4 +1,5 @@
 import { globSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { defineConfig, type ViteUserConfig } from 'vitest/config';
 import { hasRandomCases, requirementsOf } from './scripts/test-requirements.mjs';
@@ -29,15 +30,18 @@ const slowTests = [
   'packages/cli/test/{several-issuers,stack,stack-restarts,stack-updates}.integration.test.ts',
   'packages/cli/test/{deploy-from-ci,examples,first-run,migrate-files,operations}.integration.test.ts',
   'packages/cli/test/{point-in-time-reads,recovery,restore-guards,rollout,service,status}.integration.test.ts',
+  'packages/cli/test/{deleted-volumes,node-drain,stack-preparation,volume-failover}.integration.test.ts',
+  'packages/control-plane/test/backup-batches.integration.test.ts',
   'packages/control-plane/test/gateway/node-conditions.integration.test.ts',
   'packages/control-plane/test/http/{incomplete-bodies,large-bodies}.integration.test.ts',
   'packages/control-plane/test/released/released-data.test.ts',
   'packages/control-plane/test/server/{ca-rotation,cluster,members,revocation,server,server-process,team-access}.test.ts',
-  'packages/control-plane/test/tenancy/{can-reach,marker-leaks,shared-limits}.test.ts',
+  'packages/control-plane/test/server/{snapshot-schedule,upgrades}.test.ts',
+  'packages/control-plane/test/tenancy/{can-reach,change-records,marker-leaks,network-budgets,shared-limits}.test.ts',
   'packages/control-plane/test/usage-history/usage-history.integration.test.ts',
-  'packages/simulation/test/cluster/{fixed-searches,regressions,search}.test.ts',
+  'packages/simulation/test/cluster/{fixed-searches,operation-search,regressions,search}.test.ts',
   'packages/store/test/embedded/{kill,membership,replication,scrubbing,stalls}.test.ts',
-  'test/releases/rollbacks.test.ts',
+  'test/releases/{failed-updates,regressions,rollbacks}.test.ts',
   'test/rest-api/openapi-document.test.ts',
   'test/scale/small-size.test.ts',
 ];
@@ -91,6 +95,9 @@ const sharedSettings = {
   expect: { poll: { timeout: 60_000 } },
 };
 
+/** These tests often wait for timers and other programs, so one worker for each core would leave CPU time unused. */
+const waitingSettings = { ...sharedSettings, maxWorkers: Math.ceil(availableParallelism() * 1.5) };
+
 /** The settings of the tests that start a real cluster. Only one can run on a machine. */
 const clusterSettings = {
   env,
@@ -100,10 +107,10 @@ const clusterSettings = {
   pool: 'forks',
 };
 
-/** Repeats the files of `npm test` that have random cases, with all of them. `npm run test:system` adds this project. */
+/** Repeats the files of `npm test` that have random cases, with all of them. `npm run test:long` adds this project. */
 const allCases = {
   ...sharedSettings,
-  ...project('cases', 1),
+  ...project('cases', 0),
   include: files.filter((file) => ['unit', 'integration'].includes(projectOf(file)) && hasRandomCases(file)),
 };
 
@@ -117,21 +124,21 @@ const config: ViteUserConfig = defineConfig({
       { ...sharedSettings, ...project('unit', 0), setupFiles: [...setupFiles, 'test/unit-guard.ts'] },
       { ...sharedSettings, ...project('integration', 0) },
       ...(process.env['BERTH_REPEAT_CASES'] === undefined ? [] : [allCases]),
-      { ...sharedSettings, ...project('slow', 1), env: { ...sharedSettings.env, PATH: basePath } },
-      { ...sharedSettings, ...project('programs', 2) },
+      { ...waitingSettings, ...project('slow', 1), env: { ...sharedSettings.env, PATH: basePath } },
+      { ...waitingSettings, ...project('programs', 1) },
       // Chromium aborts its requests when a link of the machine changes.
-      { ...sharedSettings, ...project('browser', 3) },
-      { ...sharedSettings, ...project('engine', 4) },
+      { ...sharedSettings, ...project('browser', 2) },
+      { ...sharedSettings, ...project('engine', 3) },
       {
         ...clusterSettings,
-        ...project('system', 5),
+        ...project('system', 4),
         testTimeout: 240_000,
         hookTimeout: 240_000,
         expect: { poll: { timeout: 60_000 } },
       },
       {
         ...clusterSettings,
-        ...project('long', 6),
+        ...project('long', 5),
         testTimeout: 1_200_000,
         hookTimeout: 1_800_000,
         expect: { poll: { timeout: 120_000 } },

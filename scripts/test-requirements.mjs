@@ -21,7 +21,7 @@ export function requirementsOf(file) {
   return words;
 }
 
-/** Whether the file's tests run fewer random cases in `npm test`, and all of them in `npm run test:system`. */
+/** Whether the file's tests run fewer random cases in `npm test`, and all of them in `npm run test:long`. */
 export function hasRandomCases(file) {
   return /^import .*\brandomCases\b.*'@berth\/testing'/m.test(readFileSync(join(root, file), 'utf8'));
 }

@@ -1,5 +1,6 @@
 // npm test: checks types, style and dead code, and runs the fast tests that need nothing but Node.js.
-// npm run test:system (--system): runs the tests that need root, Docker or other programs, the slow tests and all random cases.
+// npm run test:system (--system): runs the tests that need root, Docker or other programs, and the slow tests.
+// npm run test:long (--long): runs the long tests and all random cases.
 // Other arguments select tests as in Vitest, and only what those tests need is set up: `npm test -- packages/store`.
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -15,12 +16,15 @@ const projects = (...names) => names.flatMap((name) => ['--project', name]);
 const commands = {
   default: {
     args: projects('unit', 'integration'),
-    other:
-      '`npm run test:system` runs the tests that need root, Docker or other programs, the slow tests and all random cases.',
+    other: '`npm run test:system` runs the tests that need root, Docker or other programs, and the slow tests.',
   },
   system: {
-    args: projects('cases', 'slow', 'programs', 'browser', 'engine', 'system'),
+    args: projects('slow', 'programs', 'browser', 'engine', 'system'),
     other: '`npm test` runs the checks, and the fast tests that need only Node.js.',
+  },
+  long: {
+    args: projects('cases', 'long'),
+    other: '`npm test` and `npm run test:system` run the other tests.',
   },
 };
 
@@ -42,11 +46,11 @@ function selectsAllFiles(args, env, directory) {
 }
 
 async function runTests(words, directory) {
-  const isSystem = words[0] === '--system';
-  const selection = isSystem ? words.slice(1) : words;
-  const command = isSystem ? commands.system : commands.default;
+  const hasTier = ['--system', '--long'].includes(words[0]);
+  const selection = hasTier ? words.slice(1) : words;
+  const command = hasTier ? commands[words[0].slice(2)] : commands.default;
   const env = {
-    ...(isSystem && { BERTH_REPEAT_CASES: '1', BERTH_TEST_CASES: '1', BERTH_BASE_PATH: directory }),
+    ...(hasTier && { BERTH_REPEAT_CASES: '1', BERTH_TEST_CASES: '1', BERTH_BASE_PATH: directory }),
     ...(selection.length === 0 && { BERTH_OTHER_TESTS: command.other }),
     ...toolEnvironment,
   };
@@ -54,12 +58,12 @@ async function runTests(words, directory) {
     process.stdout.write(`${commands.system.other}\n${commands.default.other}\nBoth take Vitest's arguments:\n\n`);
     return await runHere('vitest', ['run', '--help'], { env });
   }
-  if (isSystem || words.length === 0) linkBasePrograms(env.PATH, directory);
+  if (hasTier || words.length === 0) linkBasePrograms(env.PATH, directory);
   if (words.length === 0) {
     await runChecks();
     return await runHere('vitest', ['run', ...command.args], { env: { ...env, PATH: directory } });
   }
-  const args = isSystem || selectsAllFiles(selection, env, directory) ? [...command.args, ...selection] : selection;
+  const args = hasTier || selectsAllFiles(selection, env, directory) ? [...command.args, ...selection] : selection;
   await ensureRequirements(selectedFiles(args, env, directory));
   return await runHere('vitest', ['run', ...args], { env });
 }

@@ -2,7 +2,7 @@ const setting = process.env['BERTH_TEST_CASES'] ?? '0.1';
 
 /**
  * The number of seeds or generated cases for a test that is slow with all of them. `npm test` runs a tenth, and
- * `npm run test:system` runs the file again with `full`. `BERTH_TEST_CASES` sets another multiple of `full`.
+ * the other test commands run `full`. `BERTH_TEST_CASES` sets another multiple of `full`.
  */
 export function randomCases(full: number): number {
   const multiple = Number(setting);

@@ -1,8 +1,9 @@
-// Requires: root, docker, busybox, kubectl, ip, nft, iptables, conntrack, chromium
+// Requires: chromium
 
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { afterFailure } from '../after-failure.ts';
+import { type HollowFleet, openHollowFleet } from '../system/support/hollow-fleet.ts';
 import {
   accessibilityViolations,
   closePages,
@@ -10,9 +11,8 @@ import {
   openBrowser,
   openPage,
   visit,
-} from '../dashboard/support/dashboard-page.ts';
-import { expectLayout } from '../dashboard/support/layout.ts';
-import { type HollowFleet, openHollowFleet } from './support/hollow-fleet.ts';
+} from './support/dashboard-page.ts';
+import { expectLayout } from './support/layout.ts';
 
 const strategic = { 'content-type': 'application/strategic-merge-patch+json' };
 const merge = { 'content-type': 'application/merge-patch+json' };
