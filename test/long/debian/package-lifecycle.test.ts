@@ -12,10 +12,10 @@ import { image, importArguments, writeTestImageFiles } from '../../system/suppor
 import { until } from '../../system/support/waiting.ts';
 import { createLan, type Lan, shellCommand } from './debian-root.ts';
 import { bootNamespaceMachine, type NamespaceMachine } from './namespace-machine.ts';
-import { currentPackage, releasedPackage } from './packages.ts';
+import { currentPackage, lastRelease, releasedPackage } from './packages.ts';
 
 // The tests are the steps in the life of one cluster. `first` has the server and an agent, and the others have an agent.
-const release = 'bcc77c2';
+const releasedVersion = `${lastRelease.version}+${lastRelease.commit}`;
 const withinMs = 300_000;
 const resources = new AsyncDisposableStack();
 const machines: NamespaceMachine[] = [];
@@ -30,11 +30,12 @@ beforeAll(async () => {
   const [shared, key] = [join(directory, 'shared'), join(directory, 'key')];
   mkdirSync(shared);
   chmodSync(shared, 0o755);
-  copyFileSync(await releasedPackage(release), join(shared, 'released.deb'));
+  copyFileSync(await releasedPackage(lastRelease.commit), join(shared, 'released.deb'));
   copyFileSync(await currentPackage(directory), join(shared, 'current.deb'));
   const build = `dpkg-deb --fsys-tarfile shared/current.deb | tar -xO ./usr/lib/berth/${buildFile}`;
   currentVersion = JSON.parse(await run('sh', ['-c', build], { cwd: directory })).version;
   await writeTestImageFiles(shared);
+  copyFileSync(join(import.meta.dirname, 'running-stack.yaml'), join(shared, 'compose.yaml'));
   await run('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key]);
   const boot = async (name: string, address: string, files = {}): Promise<NamespaceMachine> => {
     const machine = resources.use(await bootNamespaceMachine({ name, address }, { lan, shared, key, files }));
@@ -83,6 +84,12 @@ const curl = ['curl', '--silent', '--fail', '--noproxy', '*', '--max-time', '10'
 const request = (url: string) => attempt('ip', [...lan.launcher.slice(1), ...curl, url]);
 const urlsOf = ({ address }: NamespaceMachine) => [`http://${address}/`, `http://${address}:30080/`];
 
+/** This page needs no cluster DNS, which a node lacks while apt restarts its agent. */
+const stackUrlOf = ({ address }: NamespaceMachine) => `http://${address}:8081/row`;
+const untilStackResolves = () =>
+  expect.poll(() => request(`http://${second.address}:8080/cgi-bin/page`)).toMatchObject({ code: 0 });
+const deployStack = () => first.shell('berth stack deploy notes -c /srv/compose.yaml');
+
 /** Waits until the Ingress and the node port of each machine reach a pod on each of the machines. */
 async function untilAllAnswer(...nodes: readonly NamespaceMachine[]): Promise<void> {
   const { items } = await until({
@@ -119,8 +126,8 @@ async function untilVersions(expected: readonly string[]): Promise<void> {
 const containersOf = (machine: NamespaceMachine) =>
   machine.shell(`docker ps -q --filter ancestor=${image} | xargs docker inspect -f '{{.Id}} {{.State.StartedAt}}'`);
 
-/** Runs `work` while a client requests the Ingress and the node port of both nodes, on a new connection each time. */
-async function withoutDisruption(work: () => Promise<void>): Promise<void> {
+/** Runs `work` while a client requests the Ingress, the node port and the stack on both nodes, on a new connection each time. */
+async function withoutDisruption(work: () => Promise<void>, { hasStack = true } = {}): Promise<void> {
   const nodes = [first, second];
   const before = await Promise.all(nodes.map(containersOf));
   const stopFile = join(directory, 'stop');
@@ -134,8 +141,10 @@ async function withoutDisruption(work: () => Promise<void>): Promise<void> {
     loop,
     stopFile,
     ...nodes.flatMap(urlsOf),
+    ...(hasStack ? nodes.map(stackUrlOf) : []),
   ]);
   await work();
+  if (hasStack) await untilStackResolves();
   writeFileSync(stopFile, '');
   expect(await load.ended()).toBe(0);
   const results = load.stdout.trim().split('\n');
@@ -164,14 +173,16 @@ test('the released package forms a cluster of two machines whose Ingress answers
     berth agent install --server https://${first.address}:6443 --token-file agent.token
     berth node add debian@${second.address} --package /srv/released.deb`);
   await apply(deployment(2), service, ingress);
+  await deployStack();
+  await untilStackResolves();
   await untilAllAnswer(first, second);
-  expect(await versions()).toEqual(Array(3).fill(`0.2.0+${release}`));
+  expect(await versions()).toEqual(Array(3).fill(releasedVersion));
 });
 
 test('apt upgrades the first machine under traffic: no request fails and no container restarts', async () => {
   await withoutDisruption(async () => {
     await first.shell(`${aptGet} install --reinstall /srv/current.deb`);
-    await untilVersions([currentVersion, currentVersion, `0.2.0+${release}`]);
+    await untilVersions([currentVersion, currentVersion, releasedVersion]);
     await untilAllAnswer(first, second);
   });
 });
@@ -183,6 +194,25 @@ test('berth upgrade upgrades the second machine in the same way, and apt then re
     await second.shell(`${aptGet} install --reinstall /srv/current.deb`);
     await untilAllAnswer(first, second);
   });
+});
+
+test('apt returns both machines to the release in the same way', async () => {
+  await withoutDisruption(async () => {
+    await first.shell('berth upgrade plan /srv/released.deb');
+    for (const machine of [second, first])
+      await machine.shell(`${aptGet} install --allow-downgrades /srv/released.deb`);
+    await untilVersions(Array(3).fill(releasedVersion));
+    await untilAllAnswer(first, second);
+  });
+});
+
+test('after a second upgrade, a deploy of the unchanged stack restarts nothing', async () => {
+  await withoutDisruption(async () => {
+    for (const machine of [first, second]) await machine.shell(`${aptGet} install /srv/current.deb`);
+    await untilVersions(Array(3).fill(currentVersion));
+    await deployStack();
+  });
+  await first.shell('berth stack rm notes --volumes');
 });
 
 test('berth node add installs the current package over SSH and sudo, and the new node serves the Ingress', async () => {
@@ -217,14 +247,17 @@ test('after a reboot of all machines, the Ingress answers again and no unit has 
 });
 
 test('apt remove stops the agent and keeps the traffic, and the next installation starts the agent', async () => {
-  await withoutDisruption(async () => {
-    expect(await second.shell(`${aptGet} remove berth`)).toContain('keep running without an agent');
-    expect(await mainPid(second)).toBe('0\n');
-    await second.shell(`test -e /etc/berth/agent.env; ${aptGet} install /srv/current.deb`);
-    expect(await second.shell('systemctl is-enabled berth-agent; systemctl is-active berth-agent')).toBe(
-      'enabled\nactive\n',
-    );
-  });
+  await withoutDisruption(
+    async () => {
+      expect(await second.shell(`${aptGet} remove berth`)).toContain('keep running without an agent');
+      expect(await mainPid(second)).toBe('0\n');
+      await second.shell(`test -e /etc/berth/agent.env; ${aptGet} install /srv/current.deb`);
+      expect(await second.shell('systemctl is-enabled berth-agent; systemctl is-active berth-agent')).toBe(
+        'enabled\nactive\n',
+      );
+    },
+    { hasStack: false },
+  );
 });
 
 /** Prints one line for each thing of Berth on a machine, other than its data and the empty slice of the pods. */

@@ -5,6 +5,9 @@ import { copyCheckout } from '../../packaging/checkout-copy.ts';
 import { root, run } from '../../system/support/command.ts';
 import { cachePath } from './debian-root.ts';
 
+/** The release from which this version upgrades. */
+export const lastRelease = { version: '0.3.0', commit: '58e95ce' } as const;
+
 const timeoutMs = 900_000;
 /** Compressing and unpacking the Node binary would take much of the time. */
 const env = { DPKG_DEB_COMPRESSOR_LEVEL: '0' };

@@ -13,9 +13,9 @@ import { containerRuns } from '../../system/support/docker.ts';
 import { runOnHost } from '../../system/support/host-shell.ts';
 import { spreadOver } from '../../system/support/manifests.ts';
 import { copyTestImages, image } from '../../system/support/test-image.ts';
-import { untilUpgradeEnds, upgradeStatus } from '../../system/support/upgrade.ts';
+import { upgradeStatus } from '../../system/support/upgrade.ts';
 import { WritingDatabase } from '../volumes/writing-database.ts';
-import { currentPackage, releasedPackage } from './packages.ts';
+import { currentPackage, lastRelease, releasedPackage } from './packages.ts';
 
 // The package of the last release creates three servers and three nodes, and its command upgrades them.
 
@@ -30,7 +30,7 @@ afterAll(() => {
 });
 
 const cluster = suiteWithCluster(async (each) => {
-  packages.released = await releasedPackage('bcc77c2');
+  packages.released = await releasedPackage(lastRelease.commit);
   packages.current = await currentPackage(home);
   await run('dpkg-deb', ['--extract', packages.released, join(home, 'installed')]);
   await berth('dev', 'up', '--isolated', '--dcs', '3', '--nodes', '1', '--port', '0');
@@ -64,11 +64,18 @@ async function release(status: string): Promise<void> {
   });
 }
 
+const clients = {
+  user: "-H 'host: web.test' --user user:test",
+  stranger: "-H 'host: web.test'",
+  customer: "-H 'host: stack.test'",
+};
+type Client = keyof typeof clients;
+
 /** The status codes of 20 requests to the ingress of each node, each on a new connection. */
-async function statuses(client: 'user' | 'stranger'): Promise<readonly string[]> {
+async function statuses(client: Client): Promise<readonly string[]> {
   const addresses = cluster.plan.hosts.filter(({ name }) => nodes.includes(name)).map(({ address }) => address);
   const urls = Array(20).fill(`'http://{${addresses.join(',')}}/cgi-bin/page'`);
-  const options = `-H 'host: web.test' -H 'connection: close' ${client === 'user' ? '--user user:test' : ''}`;
+  const options = `-H 'connection: close' ${clients[client]}`;
   const commands = `curl -s --noproxy '*' --max-time 10 --rate 20/s -w '<%{http_code}>' ${options} ${urls.join(' ')} || true`;
   const output = await runOnHost(cluster.plan, 'node-2', { commands, env: { PATH: process.env['PATH'] } });
   return output.match(/(?<=<)\d{3}(?=>)/g) ?? ['no output'];
@@ -76,10 +83,10 @@ async function statuses(client: 'user' | 'stranger'): Promise<readonly string[]>
 
 const distinct = (codes: readonly string[]): readonly string[] => [...new Set(codes)].sort();
 
-/** Runs `work` while both clients send requests, and returns the status codes that each has received. */
-async function underTraffic(work: () => Promise<void>): Promise<Record<'user' | 'stranger', readonly string[]>> {
+/** Runs `work` while all clients send requests, and returns the status codes that each has received. */
+async function underTraffic(work: () => Promise<void>): Promise<Record<Client, readonly string[]>> {
   let isWorking = true;
-  const request = async (client: 'user' | 'stranger'): Promise<readonly string[]> => {
+  const request = async (client: Client): Promise<readonly string[]> => {
     const codes: string[] = [];
     while (isWorking) codes.push(...(await statuses(client)));
     const counts = distinct(codes).map((code) => `${codes.filter((each) => each === code).length} × ${code}`);
@@ -89,12 +96,19 @@ async function underTraffic(work: () => Promise<void>): Promise<Record<'user' | 
   const working = work().finally(() => {
     isWorking = false;
   });
-  const [user, stranger] = await Promise.all([request('user'), request('stranger'), working]);
-  return { user, stranger };
+  const [user, stranger, customer] = await Promise.all([
+    request('user'),
+    request('stranger'),
+    request('customer'),
+    working,
+  ]);
+  return { user, stranger, customer };
 }
 
 async function runningContainers(): Promise<readonly string[]> {
-  const lists = await Promise.all(nodes.map((name) => cluster.engineOf(name).runningOf({ namespace: 'default' })));
+  const lists = await Promise.all(
+    nodes.flatMap((name) => ['default', 'notes'].map((namespace) => cluster.engineOf(name).runningOf({ namespace }))),
+  );
   return containerRuns(lists.flat());
 }
 
@@ -105,18 +119,20 @@ async function rowsOnStandby(): Promise<number> {
   return readFileSync(file, 'utf8').split('\n').length - 1;
 }
 
-/** While it waits, the command of 0.2.0 gives up if it reaches a server of 0.2.0 that is shutting down. */
 async function upgrade(): Promise<void> {
-  await berth('upgrade', 'apply', packages.current, '--detach');
-  await untilUpgradeEnds(cluster);
+  await berth('upgrade', 'apply', packages.current);
 }
 
 async function downgrade(): Promise<void> {
   await run(join(root, 'berth'), ['upgrade', 'apply', packages.released], { env, timeoutMs: 900_000 });
 }
 
-test('the released cluster gets a waiting canary, a standby copy and a protected route', async () => {
-  await Promise.all([database.create(), release(stable)]);
+test('the released cluster gets a stack, a waiting canary, a standby copy and a protected route', async () => {
+  await Promise.all([
+    database.create(),
+    release(stable),
+    berth('stack', 'deploy', 'notes', '-c', join(import.meta.dirname, 'running-stack.yaml')),
+  ]);
   const copies = ['berth.dev/standby-interval=20s', 'berth.dev/failover-after=2m'];
   await kubectl.run('annotate', 'pvc', database.claim, ...copies);
   await kubectl.run('expose', 'deployment', 'web', '--port=80', '--target-port=8080');
@@ -130,11 +146,12 @@ test('the released cluster gets a waiting canary, a standby copy and a protected
   await release(canary);
   expect(await rolloutStatus()).toMatchObject({ code: 5 });
   await expect.poll(() => statuses('user').then(distinct)).toEqual([stable, canary]);
+  await expect.poll(() => statuses('customer').then(distinct)).toEqual(['200']);
   await expect.poll(standby, { interval: 1_000 }).toMatchObject({ fence: { isConfirmed: true } });
 });
 
 test.each(['current', 'released'] as const)(
-  'the change to the %s package keeps the canary, the standby copy, the protection and all containers',
+  'the change to the %s package keeps the stack, the canary, the standby copy, the protection and all containers',
   async (name) => {
     const [containers, before] = await Promise.all([runningContainers(), standby()]);
     const responses = await underTraffic(async () => {
@@ -145,7 +162,7 @@ test.each(['current', 'released'] as const)(
 
     const { version } = (await describePackage(packages[name])).build;
     expect((await upgradeStatus(cluster)).machines.map((machine) => machine.version)).toEqual(Array(6).fill(version));
-    expect.soft(responses).toEqual({ user: [stable, canary], stranger: [refused] });
+    expect.soft(responses).toEqual({ user: [stable, canary], stranger: [refused], customer: ['200'] });
     expect.soft(await runningContainers()).toEqual(containers);
     expect.soft(await standby()).toMatchObject({ nodeName: before?.nodeName, fence: { isConfirmed: true } });
     expect.soft(await rolloutStatus()).toMatchObject({ code: 5 });
