@@ -7,7 +7,7 @@ import { type Backup, type Deployment, type HealthResponse, isBackupFinished } f
 import { listLoadedImages } from '@berth/client';
 import { eventually, until } from '@berth/testing';
 import { realWorld } from '@berth/world';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { archiveOf, savedImage } from '../../../test/support/node-agent/image-store.ts';
 import { deployment } from '../../../test/support/rehearsal/forked-state.ts';
 import { OpenedTarget } from '../../control-plane/src/backup/opened-target.ts';
@@ -41,8 +41,8 @@ const post = (path: string, body: object) => admin.json({ method: 'POST', path, 
 const output = (): string => Object.values(terminal.take()).flat().join('\n');
 const snapshots = () => readdir(pathIn('target/volumes/shop/snapshots'));
 const verification = (name: string) => admin.text({ method: 'POST', path: `${storedPath('shop', name)}/verify` });
-const load = async (node: string, layer: string) =>
-  new NamespaceImages(admin, 'shop').load(node, image, Readable.from([await archiveOf(savedImage(layer))]), 'image');
+const load = async (node: string, layer: string, name = image) =>
+  new NamespaceImages(admin, 'shop').load(node, name, Readable.from([await archiveOf(savedImage(layer))]), 'image');
 const restore = (flags: object, backup = 'second') =>
   restoreNamespace(admin, terminal, realWorld, backup, {
     namespace: 'shop',
@@ -210,6 +210,42 @@ test('a shared image is copied, follows a change on a node, and returns from the
   await restore({ replace: true }, 'shared');
   expect(output()).toContain('image tool:1: another image has this name now, and all namespaces share it');
   await admin.json({ method: 'DELETE', path: storedPath('shop', 'shared') });
+});
+
+test('a build with several names is saved, stored, counted and verified once, and all names are restored', async () => {
+  const path = '/apis/apps/v1/namespaces/shop/deployments';
+  const names = ['api', 'worker'].map((service) => `berth.local/shop/${service}:1`);
+  await admin.json({ method: 'DELETE', path: `${path}/tool` });
+  for (const [at, name] of names.entries()) {
+    await post(path, deployment(`service-${at}`, 0, { image: name }));
+    await load('a', 'one build', name);
+  }
+  const id = a.engine.names.get('berth.local/shop/api:1') ?? '';
+  const untilCopies = (count: number) =>
+    eventually(async () => {
+      const records = (await listLoadedImages(admin, 'shop'))?.filter(({ spec }) => names.includes(spec.image));
+      expect(records?.map(({ copies }) => copies?.nodes?.length ?? 0)).toEqual([count, count]);
+    });
+  await untilCopies(2);
+  await eventually(async () =>
+    expect(await admin.text({ path: '/apis/apps/v1/namespaces/shop/replicasets' })).not.toContain('tool:1'),
+  );
+  const saves = [a, b].map(({ engine }) => vi.spyOn(engine, 'saveImage'));
+
+  const message = await backUp('names');
+  expect(saves.flatMap(({ mock }) => mock.calls.filter(([saved]) => saved === id))).toHaveLength(1);
+  // The other image is web:1.
+  expect(await snapshots()).toHaveLength(2);
+  expect(message).toMatch(/^Completed: .*, with 2 images$/);
+  expect((await verification('names')).match(/"passed","text":"image /g)).toHaveLength(2);
+
+  for (const { engine } of [a, b]) await engine.removeImage(id);
+  for (const { recorded } of [a, b]) await recorded.refresh();
+  await untilCopies(0);
+  expect(await restore({}, 'names')).toBe(0);
+  await untilCopies(2);
+  expect(names.map((name) => b.engine.names.get(name))).toEqual([id, id]);
+  await admin.json({ method: 'DELETE', path: storedPath('shop', 'names') });
 });
 
 test('a drain ends when the image has two other copies', async () => {

@@ -113,6 +113,11 @@ export function imageBackupReader(context: BackupContext): ReadImageBackup {
       .readStream(snapshot, archiveFile);
 }
 
+/** One entry for each stored archive. The names of one build, such as those of a stack's services, share theirs. */
+export function distinctImages({ images = [] }: ImageResults): readonly SavedImage[] {
+  return [...Map.groupBy(images, ({ snapshot }) => snapshot).values()].flatMap((names) => names.slice(0, 1));
+}
+
 /** Reads the whole archive, which makes restic compare it with its checksums. */
 export function verifyImage({ context, target }: ImageWork, { namespace, snapshot }: SavedImage): Promise<void> {
   const repository = target.volumes(namespace);
@@ -130,7 +135,9 @@ export function missingImageText({ image, reason }: MissingImage): string {
 }
 
 /** Continues the description of what a backup has stored. */
-export function imagesText({ images: { length } = [], missingImages: missing = [] }: ImageResults): string {
+export function imagesText(results: ImageResults): string {
+  const { length } = distinctImages(results);
+  const { missingImages: missing = [] } = results;
   const named = missing.toSorted((a, b) => Number(b.isRequired) - Number(a.isRequired)).slice(0, namedMax);
   return [
     length === 0 ? '' : `, with ${length} ${length === 1 ? 'image' : 'images'}`,

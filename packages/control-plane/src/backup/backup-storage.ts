@@ -18,7 +18,7 @@ import { messageOf } from '@berth/world';
 import { type CatalogEntry, contentFiles, isOfCluster, type Manifest, readManifest, tagsOf } from './backup-catalog.ts';
 import type { BackupContext, ObjectWriter } from './backup-context.ts';
 import { entryEpoch, isOfEpoch, ownEpoch, requireLiveEpoch } from './backup-epochs.ts';
-import { imagesText, lacksImages, missingImages, storeImages } from './backup-images.ts';
+import { distinctImages, imagesText, lacksImages, missingImages, storeImages } from './backup-images.ts';
 import { manifestOf, resultsIn, storedData } from './manifest-volumes.ts';
 import { findTarget, type OpenedTarget } from './opened-target.ts';
 import { type ObjectFiles, writeJson } from './saved-objects.ts';
@@ -244,7 +244,7 @@ async function writeEntry(
   // The time decides who may read the Secrets, so a status cannot move it into the future.
   const timeMs = Math.min(parseTime(backup.status?.startedAt ?? '') ?? 0, world.clock.wallMs());
   const isComplete = manifest.failed.length === 0 && !lacksImages(manifest);
-  const images = (manifest.images ?? []).map(({ snapshot }) => snapshot);
+  const images = distinctImages(manifest).map(({ snapshot }) => snapshot);
   const isFinal = backup.status?.step === 'Storing';
   const origin = { ...seriesOf(work), ...(await entryEpoch(context)) };
   const tags = tagsOf({ ...origin, name, uid, timeMs, isComplete, isFinal, volumes, ...counts, bytes, images });

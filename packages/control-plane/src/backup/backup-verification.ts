@@ -15,7 +15,7 @@ import {
   type SavedVolume,
 } from './backup-catalog.ts';
 import type { BackupContext } from './backup-context.ts';
-import { verifyImage } from './backup-images.ts';
+import { distinctImages, verifyImage } from './backup-images.ts';
 import { followReferences, savedClaims } from './backup-references.ts';
 import type { OpenedTarget } from './opened-target.ts';
 import { taskOwner } from './task-owner.ts';
@@ -82,7 +82,7 @@ export async function verifyBackup(verification: Verification): Promise<readonly
         onNode({ kind: 'verify', repository: task.repository, saved: savedHostDirectory, ...copy }),
       );
   }
-  for (const image of (manifest.images ?? []).filter(isCovered))
+  for (const image of distinctImages(manifest).filter(isCovered))
     await step(`image ${image.spec.image} (${image.spec.architecture})`, () => verifyImage(verification, image));
   for (const { image, isRequired, reason } of (manifest.missingImages ?? []).filter(isCovered))
     if (isRequired) await step(`image ${image}`, () => Promise.reject(new Error(`it is not in the backup: ${reason}`)));

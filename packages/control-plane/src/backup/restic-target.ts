@@ -5,7 +5,7 @@ import { messageOf } from '@berth/world';
 import { readManifest, type SavedImage } from './backup-catalog.ts';
 import type { BackupContext, ObjectWriter } from './backup-context.ts';
 import { expireBackups, openWithRoom } from './backup-expiry.ts';
-import { verifyImage } from './backup-images.ts';
+import { distinctImages, verifyImage } from './backup-images.ts';
 import { type BackupWork, recordedResults, storeBackup } from './backup-storage.ts';
 import { verifyObjects } from './backup-verification.ts';
 import { findWritableTarget } from './opened-target.ts';
@@ -81,5 +81,5 @@ async function verifyOwnObjects({ backup, context, target }: BackupWork): Promis
   const entry = (await target.entries()).find(({ uid }) => uid === backup.metadata.uid);
   if (entry === undefined) throw new Error('the backup is no longer in the target');
   await verifyObjects({ context, entry, target });
-  return entry.images?.length ? ((await readManifest(target.catalog, entry)).images ?? []) : [];
+  return entry.images?.length ? distinctImages(await readManifest(target.catalog, entry)) : [];
 }
