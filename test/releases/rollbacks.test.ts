@@ -71,6 +71,17 @@ test.each(['start-first', 'stop-first'])(
   },
 );
 
+test('a failed deploy names the rollback only if an earlier release has served, and that rollback works', async () => {
+  const user = await StackUser.open();
+  const deploy = (image: string) => user.deploy(site(image, { restart: 'always' }), { timeoutSeconds: 900 });
+  expect(await deploy('web:1-crash')).toBe(1);
+  expect(user.output).not.toContain('stack rollback');
+  expect(await deploy('web:2')).toBe(0);
+  expect(await deploy('web:3-crash')).toBe(1);
+  expect(user.output).toContain('To return to release 2 and keep the present data, run "berth stack rollback shop"\n');
+  expect([await user.rollBack(), user.running]).toEqual([0, ['web:2']]);
+});
+
 test('a deploy that changes nothing adds no release, and `stack rm` deletes the records', async () => {
   const user = await StackUser.open();
   const scaled = {

@@ -97,13 +97,21 @@ export async function deploy(given: StackContext, whole: ReadStack, options: Dep
     afterWrites,
     shared,
   });
-  if (snapshots && code !== exitCodes.ready && code !== exitCodes.manualStep) await suggestDataRollback(context);
+  if (code !== exitCodes.ready && code !== exitCodes.manualStep) await suggestRollbacks(context, code, options);
   return code;
 }
 
-async function suggestDataRollback(context: StackContext): Promise<void> {
+async function suggestRollbacks(context: StackContext, code: number, { snapshot }: DeployOptions): Promise<void> {
   const { namespace, stack, terminal } = context;
-  if (snapshotSets(await stackReleases(context, { dryRun: true })).length > 0)
+  // An unreachable cluster must not change the exit code of a timeout.
+  const releases = await stackReleases(context, { dryRun: true }).catch(() => []);
+  const served = releases.findLast(({ result }) => result === 'served');
+  // If the deployed release has served, it is not known to be the cause.
+  if (code !== exitCodes.rolledBack && served !== undefined && served !== releases.at(-1))
+    terminal.error(
+      `To return to release ${served.number} and keep the present data, run "berth stack rollback ${stack}${namespace === stack ? '' : ` -n ${namespace}`}"`,
+    );
+  if (snapshot && snapshotSets(releases).length > 0)
     terminal.error(
       `To return to the code and the data from before this update, run "${restoreCommandOf({ stack }, namespace)}"`,
     );
