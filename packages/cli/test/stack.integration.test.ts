@@ -1,5 +1,5 @@
 import { connect, createServer, type Socket } from 'node:net';
-import type { Pod } from '@berth/api';
+import { type Pod, withImage } from '@berth/api';
 import { checkStackName, serviceState } from '@berth/compose';
 import { freePort, untilResult } from '@berth/testing';
 import { realWorld } from '@berth/world';
@@ -287,6 +287,20 @@ test.each([
   expect(terminal.take().out.at(-1)).toBe(`namespace/${plural} was kept: it still contains ${name}`);
   const { metadata } = await cluster.client.json<{ metadata: object }>({ path: `/api/v1/namespaces/${plural}` });
   expect(metadata).not.toHaveProperty('deletionTimestamp');
+});
+
+test.each([
+  ['built', 'built-web:1eb38d975509', /^namespace\/built deleted$/],
+  ['copied', 'volumes/pages:1eb38d9755091eb3', /^namespace\/copied deleted$/],
+  ['loaded', 'tool:1', /^namespace\/loaded was kept: it still contains loadedimage.berth.dev\/tool-1-\S+$/],
+])('only an image that no deploy has made keeps the namespace of a stack: %s', async (stack, name, expected) => {
+  await deployed(stack, 'services: {web: {image: a}}', { wait: false });
+  const { metadata } = await cluster.client.json<Pod>({ path: `/api/v1/namespaces/${stack}` });
+  const image = { image: `berth.local/${stack}/${name}`, architecture: 'amd64', contentId: '1'.repeat(64) };
+  const body = withImage(undefined, { ...image, namespaceUid: metadata.uid ?? '' });
+  await cluster.client.json({ method: 'POST', path: `/apis/berth.dev/v1/namespaces/${stack}/loadedimages`, body });
+  expect(await removeStack(contextOf(stack), { volumes: true })).toBe(0);
+  expect(terminal.take().out.at(-1)).toMatch(expected);
 });
 
 test('an invalid file is reported with positions, and a file can be converted without a cluster', async () => {

@@ -1,4 +1,5 @@
 import { resources } from '@berth/api';
+import type { LoadedImage } from '@berth/api/images';
 import { discover, found, pathOf, qualifiedName } from '@berth/client';
 import {
   beginRemoval,
@@ -106,7 +107,9 @@ async function leftovers({ client, namespace }: StackContext): Promise<readonly 
     .map(async ([kind, resource]) => {
       try {
         const { items } = await client.json<{ items: readonly StackObject[] }>({ path: pathOf(resource, namespace) });
-        return items.filter((item) => !isTerminating(item)).map(({ metadata }) => `${kind}/${metadata.name}`);
+        return items
+          .filter((item) => !isTerminating(item) && !isDeployedImage(kind, item))
+          .map(({ metadata }) => `${kind}/${metadata.name}`);
       } catch (error) {
         if (!(error instanceof ApiFailure)) throw error;
         return error.code === 404 ? [] : [`perhaps ${resource.plural} (${error.reason})`];
@@ -116,6 +119,15 @@ async function leftovers({ client, namespace }: StackContext): Promise<readonly 
     .flat()
     .filter((name) => !defaultObjects.has(name))
     .sort();
+}
+
+/**
+ * Whether this is the record of a build, whose tag is its short ID, or of a copied directory. The next deploy sends
+ * these again. The name decides, because an earlier removal may have deleted the workloads and releases.
+ */
+function isDeployedImage(kind: string, object: StackObject): boolean {
+  if (kind !== 'loadedimage.berth.dev') return false;
+  return /^berth\.local\/[^/]+\/(?:volumes\/|.*:[\da-f]{12}$)/.test((object as StackObject & LoadedImage).spec.image);
 }
 
 function isTerminating({ metadata }: StackObject): boolean {
