@@ -1,4 +1,5 @@
 import { messageOf } from '@berth/world';
+import { hasFailed } from '../load/requests.ts';
 import type { Order } from '../long/shop/order-client.ts';
 import { checkCommands, checkOrders, checkSite, missingOrders, type OrderObservation, problemIn } from './checks.ts';
 import { expectedFacts, type Scene, siteAnswers, type YearEvent } from './scene.ts';
@@ -19,7 +20,8 @@ const answerMsMax = 20_000;
 
 /** Causes the event, lets the operator respond, and applies the checks. */
 export async function runEvent(scene: Scene, event: YearEvent): Promise<EventResult> {
-  const { operator, signal, site } = scene;
+  const { load, operator, signal, site } = scene;
+  const beganMs = load.nowMs();
   const [early, lasting]: [string[], string[]] = [[], []];
   try {
     let message = await event.cause(scene);
@@ -34,6 +36,8 @@ export async function runEvent(scene: Scene, event: YearEvent): Promise<EventRes
   }
   // The response has removed the cause, so a notification no longer excuses an outage.
   lasting.push(...(await siteViolations(scene, undefined)));
+  const failed = load.requests.filter((request) => request.startMs >= beganMs && hasFailed(request));
+  if (event.failsNoRequest && failed.length > 0) early.push(`${failed.length} requests failed`);
   const [orders, observed] = await Promise.all([observeOrders(scene), site.facts()]);
   const standing = { command: 'an earlier deploy', code: 0, promised: expectedFacts(scene), observed };
   lasting.push(...checkOrders(orders), ...checkCommands([standing]));

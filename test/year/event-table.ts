@@ -13,6 +13,7 @@ import { addNode, fillDisk, freeDisk, reboot } from './machine-events.ts';
 import {
   change,
   correctFile,
+  crashingDeploy,
   failingDeploy,
   fixLeak,
   inspectAndRollBack,
@@ -25,9 +26,13 @@ import { deploy, type YearEvent } from './scene.ts';
 
 /** Events with a problem happen once: Berth does not report a problem again if it returns within minutes. */
 export const events: Readonly<Record<string, YearEvent>> = {
-  deploy: { weight: 16, cause: release },
-  'unchanged-deploy': { weight: 4, cause: deploy },
-  'changed-secret': { weight: 4, cause: (scene) => change(scene, { paymentKey: `payment-${scene.nextNumber()}` }) },
+  deploy: { weight: 16, failsNoRequest: true, cause: release },
+  'unchanged-deploy': { weight: 4, failsNoRequest: true, cause: deploy },
+  'changed-secret': {
+    weight: 4,
+    failsNoRequest: true,
+    cause: (scene) => change(scene, { paymentKey: `payment-${scene.nextNumber()}` }),
+  },
   'changed-variable': {
     weight: 4,
     cause: (scene) => change(scene, { shippingKey: `shipping-${scene.nextNumber()}` }, 'worker'),
@@ -42,12 +47,12 @@ export const events: Readonly<Record<string, YearEvent>> = {
   restart: { weight: 3, cause: restartWeb },
   'stopped-worker': { weight: 1, cause: stopWorker, respond: startWorker },
   backup: { weight: 3, cause: backUp },
-  'unwanted-release': { weight: 2, cause: release, respond: rollBack },
+  'unwanted-release': { weight: 2, failsNoRequest: true, cause: release, respond: rollBack },
   'mistyped-tag': { weight: 3, cause: (scene) => failingDeploy(scene, { proxyTag: 'lastest' }), respond: correctFile },
   'crashing-release': {
     weight: 2,
     isOncePerYear: true,
-    cause: (scene) => failingDeploy(scene, { version: scene.nextNumber(), bug: 'crash' }),
+    cause: crashingDeploy,
     problem: /orders\/web: .*exited with code 1/,
     respond: inspectAndRollBack,
   },

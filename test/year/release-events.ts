@@ -2,6 +2,8 @@ import { remedyIn } from './messages.ts';
 import type { Settings } from './project-files.ts';
 import { compareSite, deploy, type Scene } from './scene.ts';
 
+const rollbackCommand = 'berth stack rollback orders';
+
 export async function change(scene: Scene, changes: Partial<Settings>, ...args: readonly string[]): Promise<string> {
   scene.project.edit(changes);
   return await deploy(scene, ...args);
@@ -24,9 +26,15 @@ export function correctFile(scene: Scene): Promise<string> {
 
 /** docs/applications/stack-routine.md, "Go back to the last release". */
 export async function rollBack(scene: Scene): Promise<void> {
-  const result = await scene.operator.run('berth stack rollback orders --yes');
+  const result = await scene.operator.run(`${rollbackCommand} --yes`);
   scene.project.revertLastEdit();
   await compareSite(scene, result);
+}
+
+export async function crashingDeploy(scene: Scene): Promise<void> {
+  const output = await failingDeploy(scene, { version: scene.nextNumber(), bug: 'crash' });
+  const remedy = remedyIn(output, /To return to release/);
+  if (remedy !== rollbackCommand) throw new Error(`the deploy names "${remedy}"; expected "${rollbackCommand}"`);
 }
 
 export async function inspectAndRollBack(scene: Scene, problem: string): Promise<void> {

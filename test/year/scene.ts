@@ -36,6 +36,8 @@ export interface YearEvent {
    */
   readonly problem?: RegExp;
   readonly takesSiteDown?: true;
+  /** Every request that starts during the event must succeed. */
+  readonly failsNoRequest?: true;
   /** Returns the message that the operator has seen, if the response needs one. */
   cause(scene: Scene): Promise<string> | Promise<void>;
   respond?(scene: Scene, message: string): Promise<unknown>;

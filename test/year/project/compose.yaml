@@ -1,7 +1,5 @@
 x-app: &app
   build: app
-  # Backups store each name of an image separately, so a name for each service would take four times as long.
-  image: orders-app
   init: true
   environment:
     DATABASE_URL: postgres://postgres:${DB_PASSWORD}@db/postgres?connect_timeout=3
@@ -42,6 +40,8 @@ services:
     command: orders serve
     secrets: [payment_key]
     volumes: ["uploads:/uploads"]
+    deploy:
+      update_config: { order: start-first, monitor: 3s }
 
   worker:
     <<: [*app, *server]

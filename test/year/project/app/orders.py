@@ -4,6 +4,7 @@
 import hashlib
 import json
 import os
+import signal
 import sys
 import threading
 import time
@@ -78,17 +79,25 @@ class Handler(BaseHTTPRequestHandler):
 
 
 def listen():
-    ThreadingHTTPServer(("", 8000), Handler).serve_forever()
+    server = ThreadingHTTPServer(("", 8000), Handler)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    return server
 
 
 def serve():
     if BUG == "crash":
         sys.exit("the setting PAYMENT_URL is missing")
-    listen()
+    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+    # This makes server_close wait for the open requests.
+    ThreadingHTTPServer.daemon_threads = False
+    server = listen()
+    signal.sigwait([signal.SIGTERM])
+    server.shutdown()
+    server.server_close()
 
 
 def ship():
-    threading.Thread(target=listen, daemon=True).start()
+    listen()
     leaked = []
     while True:
         try:
