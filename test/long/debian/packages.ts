@@ -12,8 +12,10 @@ const timeoutMs = 900_000;
 /** Compressing and unpacking the Node binary would take much of the time. */
 const env = { DPKG_DEB_COMPRESSOR_LEVEL: '0' };
 
-/** Builds the Debian package of this checkout in the directory, and returns its path. */
+/** Builds the Debian package of this checkout in the directory, and returns its path. `BERTH_TEST_PACKAGE` saves the build. */
 export async function currentPackage(directory: string): Promise<string> {
+  const built = process.env['BERTH_TEST_PACKAGE'];
+  if (built) return built;
   await run('npm', ['run', 'deb', '--', directory], { cwd: copyCheckout(directory), env, timeoutMs });
   return packageIn(directory);
 }

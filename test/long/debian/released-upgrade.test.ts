@@ -119,20 +119,24 @@ async function rowsOnStandby(): Promise<number> {
   return readFileSync(file, 'utf8').split('\n').length - 1;
 }
 
+const current = (...args: string[]): Promise<string> => run(join(root, 'berth'), args, { env, timeoutMs: 900_000 });
+const deployStack = ['stack', 'deploy', 'notes', '-c', join(import.meta.dirname, 'running-stack.yaml')];
+
+/** With the actions that the changelog requires afterwards. */
 async function upgrade(): Promise<void> {
   await berth('upgrade', 'apply', packages.current);
+  await current(...deployStack);
+  await current('network', 'set', 'podClients=none');
 }
 
 async function downgrade(): Promise<void> {
-  await run(join(root, 'berth'), ['upgrade', 'apply', packages.released], { env, timeoutMs: 900_000 });
+  await expect(current('upgrade', 'plan', packages.released)).rejects.toThrow('podClients');
+  await current('network', 'set', 'podClients=');
+  await current('upgrade', 'apply', packages.released);
 }
 
 test('the released cluster gets a stack, a waiting canary, a standby copy and a protected route', async () => {
-  await Promise.all([
-    database.create(),
-    release(stable),
-    berth('stack', 'deploy', 'notes', '-c', join(import.meta.dirname, 'running-stack.yaml')),
-  ]);
+  await Promise.all([database.create(), release(stable), berth(...deployStack)]);
   const copies = ['berth.dev/standby-interval=20s', 'berth.dev/failover-after=2m'];
   await kubectl.run('annotate', 'pvc', database.claim, ...copies);
   await kubectl.run('expose', 'deployment', 'web', '--port=80', '--target-port=8080');
