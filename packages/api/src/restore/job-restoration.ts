@@ -1,10 +1,18 @@
 import type { Job } from '../batch/v1/job.ts';
+import { checkJobUpdate } from '../batch/v1/job-rules.ts';
 import { checkJobStatus } from '../batch/v1/job-status-rules.ts';
 import { FieldErrorList } from '../errors/field-error-list.ts';
 import type { ChangeRecord } from '../history/change-record.ts';
 import { ApiFailure } from '../json-client.ts';
 import { deepEqual } from '../schema/deep-equal.ts';
-import { type ComparedObject, forCreation, isSameIncarnation, specOf, withSpec } from './restorable-object.ts';
+import {
+  type ComparedObject,
+  forCreation,
+  forUpdate,
+  isSameIncarnation,
+  specOf,
+  withSpec,
+} from './restorable-object.ts';
 import type { Restoration } from './restoration.ts';
 import { findObject, patchForRestore, type RestoreClient } from './restore-client.ts';
 
@@ -41,12 +49,14 @@ export async function jobRestoration(client: RestoreClient, plain: Restoration):
   };
 }
 
-/** An update can change neither the template nor the result of a Job. A suspended one is from an interrupted restore. */
+/** An update can change neither the result of a Job nor most of its spec. A suspended one is from an interrupted restore. */
 function isOtherRun(past: ComparedObject, present: ComparedObject): boolean {
   if (jobResultOf(past) === undefined || isSameIncarnation(past, present)) return false;
   const podOf = (job: ComparedObject) => (job as unknown as Job).spec.template.spec;
   const result = jobResultOf(present) ?? (specOf(present)['suspend'] === true ? jobResultOf(past) : undefined);
-  return result !== jobResultOf(past) || !deepEqual(podOf(past), podOf(present));
+  const refusals = new FieldErrorList();
+  checkJobUpdate(forUpdate(past, present) as unknown as Job, present as unknown as Job, refusals);
+  return refusals.errors.length > 0 || result !== jobResultOf(past) || !deepEqual(podOf(past), podOf(present));
 }
 
 /** Whether a restore may create this Job with its status. The creator of a Job decides its result anyway. */

@@ -39,6 +39,7 @@ import { objectPath, type TargetRestoration, titleOf } from '../restore/restorat
 import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { storedPath } from './backups.ts';
+import { checkOverwrites } from './immutable-objects.ts';
 import { laterWorkloadLine, laterWorkloads, stopDirectoryUsers } from './later-workloads.ts';
 import { movedTags, withImages } from './moved-tags.ts';
 import { checkSameTeam, isForeignLimit } from './namespace-owner.ts';
@@ -189,6 +190,7 @@ async function planWorkloads(
     );
     return undefined;
   }
+  await checkOverwrites(client, restorations);
   for (const { line } of changed) terminal.line(`${line}. This revision will be stopped and deleted`);
   const later = await laterWorkloads(client, into, saved, claims);
   for (const each of later) terminal.line(laterWorkloadLine(each, 'will be'));
@@ -201,12 +203,17 @@ async function planWorkloads(
   return { backup, target, namespace, workloads, images, ...given({ includeSourceReferences, skipMissing }) };
 }
 
-function checkData({ failed, sources }: BackupContents, { claim, skipMissing }: NamespaceRestoreFlags): void {
+function checkData(
+  { failed, namespace, sources }: BackupContents,
+  { claim, skipMissing }: NamespaceRestoreFlags,
+): void {
   const missing = Object.entries(failed)
     .map(([name, reason]) => `claim ${name} (${reason})`)
     .join(', ');
   if (claim !== undefined && !Object.hasOwn(sources, claim))
-    throw new Error(`the backup has no data of ${missing || `a claim named ${claim}`}`);
+    throw new Error(
+      `the backup has no data of ${missing || `a claim named ${claim}; "berth volume list -n ${namespace.metadata.name}" shows the present claims`}`,
+    );
   if (missing !== '' && skipMissing !== true)
     throw new Error(
       `nothing was changed, because the backup has no data of ${missing}. Use another backup, or pass --skip-missing to continue without that data`,

@@ -165,6 +165,23 @@ test.concurrent('the image of the backup runs although its tag has moved, also a
   await team.until('app:latest on precious');
 });
 
+test.concurrent('an object that cannot be overwritten is named before any pod stops, with a remedy', async () => {
+  const team = await Team.create(cluster);
+  const settings = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'settings' }, data: { size: '1' } };
+  await team.apply(claim(), workload('app:1'), settings);
+  await team.until('app:1 on nothing');
+  await team.write('precious');
+  await team.backUp();
+  await team.write('later');
+  await team.apply({ ...settings, immutable: true, data: { size: '2' } });
+  const output = await team.run(restoreOf(team));
+  expect(output).toContain('nothing was changed, because configmap/settings cannot be overwritten');
+  expect(team.state()).toBe('app:1 on later');
+  await team.succeed(commandIn(output, 'berth delete'));
+  await team.succeed(restoreOf(team));
+  await team.until('app:1 on precious');
+});
+
 test.concurrent('a failed staging changes no object', async () => {
   const team = await backedUp();
   await writeFile(join(team.directory(), 'large'), Buffer.alloc(4 * 2 ** 20, 1));

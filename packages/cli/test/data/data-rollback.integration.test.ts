@@ -7,6 +7,7 @@ import { afterAll, expect, test } from 'vitest';
 import { ClusterNames } from '../../src/help/cluster-names.ts';
 import { rollBackData } from '../../src/stack/data-rollback.ts';
 import { deploy } from '../../src/stack/deploy.ts';
+import { rollBackStack } from '../../src/stack/stack-rollback.ts';
 import { showStack } from '../../src/stack/stack-tables.ts';
 import { DataCluster, rowsIn } from './data-cluster.ts';
 import { projectOf, stackCommand, waiting } from './stack-team.ts';
@@ -129,6 +130,18 @@ test.concurrent('an interrupted rollback keeps the bad release from the data, an
   expect(await rollBack(team)).toMatch(/stays as it is now.*exit 0$/s);
   expect(team.state()).toBe('app:1 db:1 on newer');
   expect(await stackCommand(team, showStack)).not.toContain('restore/');
+});
+
+test.concurrent('a backup is restored after a rollback that skipped the migration', async () => {
+  const team = await serving();
+  await team.backUp();
+  await deployTag(team, '2', { snapshot: false });
+  expect(await stackCommand(team, (context) => rollBackStack(context, { ...waiting, yes: true }))).toMatch(
+    /skipped.*exit 0$/s,
+  );
+  await writeFile(join(filesOf(team), 'rows'), 'later');
+  await team.succeed(`berth backup restore good -n ${team.name} --replace --yes`);
+  await eventually(async () => expect(rowsOf(team)).toEqual(['precious', 'wal', 'files']));
 });
 
 test.concurrent('a failed snapshot changes nothing, and a rollback needs its snapshots', async () => {

@@ -193,7 +193,9 @@ export const problemCases: Readonly<Record<DataProblem, Cases>> = {
         const settings = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'settings' } };
         await team.apply(settings);
         await team.backUp();
-        await team.apply({ ...settings, immutable: true });
+        await team.succeed('berth delete configmap/settings');
+        const body = { metadata: { name: 'none' }, spec: { hard: { configmaps: '0' } } };
+        await team.cluster.fixture.client.json({ method: 'POST', path: `${team.core}/resourcequotas`, body });
         const output = await team.run(`${restoreOf(team)} --replace --yes`);
         expect(output).toMatch(/Not restored: configmap\/settings.*exit 1/s);
         await reported();
