@@ -180,3 +180,15 @@ test('the command names a web server on port 80, and an address at which kubectl
   for (const text of ['another program on server-1 uses port 80', 'does not respond directly'])
     expect(output).toContain(text);
 });
+
+test('the command warns if the machine lacks the directory of a backup target', async () => {
+  const { add, root, runServer, terminal, write } = setUp();
+  const flags = runServer();
+  const body = { metadata: { name: 'default' }, spec: { url: join(root, 'my backups'), secretName: 'target' } };
+  await cluster.client.json({ method: 'POST', path: '/apis/berth.dev/v1/backuptargets', body });
+  await add(flags);
+  expect(JSON.stringify(terminal.take())).toContain(`does not have the backups in ${body.spec.url}`);
+  write('my backups/config', '');
+  await add(flags);
+  expect(JSON.stringify(terminal.take())).not.toContain('backups');
+});

@@ -110,6 +110,7 @@ test.each(['"127.0.0.1::80"', '{target: 80, mode: host}'])('the port %s gets a s
 test.each([
   ['volumes: ["/a:/b:rwz"]', '"rwz" is not a mount mode'],
   ['ports: ["127.0.0.1:80:80", "[::1]:80:80"]', 'not at ::1'],
+  ['ports: ["80:80", "8080:80"], x-berth-host: shop.example.com', 'of the nodes; remove "80:80"'],
   ['dns: [192.0.2.1, 192.0.2.2, 192.0.2.3, 192.0.2.4]', 'ignored: 192.0.2.4'],
 ])('{%s} is accepted with a warning', (lines, warning) => {
   expect(webOf(lines).warnings).toEqual([expect.stringContaining(warning)]);

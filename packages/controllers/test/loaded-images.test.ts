@@ -25,6 +25,7 @@ import {
   words,
 } from '../../../test/support/controllers/image-fixtures.ts';
 import { Loops } from '../../../test/support/controllers/loops.ts';
+import { imageProblems } from '../../api/src/health/image-health.ts';
 import { loadedImageController } from '../src/loaded-images.ts';
 import { obstacleOf } from '../src/node-lifecycle/removal-obstacles.ts';
 
@@ -40,6 +41,14 @@ function clusterWith(nodes: readonly string[], held: string) {
   loops.settle();
   return { cluster, loops, record: () => cluster.of(loadedImages).get(key) ?? expect.unreachable() };
 }
+
+test('a copy to a new node is a problem only after ten minutes', () => {
+  const record = clusterWith(['a1', 'a2'], 'a1').record();
+  const list = ((kind: unknown) => (kind === loadedImages ? [record] : [])) as Parameters<typeof imageProblems>[0];
+  const codesAfter = (minutes: number) =>
+    imageProblems(list, Date.parse(record.placement?.since ?? '') + minutes * 60_000).map(({ code }) => code);
+  expect([codesAfter(9), codesAfter(10)]).toEqual([[], ['ImageDegraded']]);
+});
 
 describe('a shared image', () => {
   const shared = { ...spec, image: 'web:1' };

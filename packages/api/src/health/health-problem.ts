@@ -315,7 +315,7 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
     'Start a node that has it, load it again, or restore a backup. If it is not needed, an administrator runs "berth delete {object}".',
   ),
   ImageDegraded: warning(
-    'A loaded image does not have its second copy yet, or could not be copied to a node.',
+    'A loaded image has no second copy after ten minutes, or could not be copied to a node.',
     'Wait for the copy, or remove the cause in the message.',
   ),
   ImageMissing: warning(

@@ -9,12 +9,16 @@ import { type HealthProblem, healthProblem, type ListObjects } from './health-pr
 
 /** Nodes list the images that other tools have stored once a minute. */
 const listedWithinMs = 70_000;
+/** A copy that has not failed is normal progress for this long, as after a node has joined. */
+const copiedWithinMs = 600_000;
 
 export function imageProblems(list: ListObjects, nowMs: number): readonly HealthProblem[] {
   const recorded = list(resources.loadedImages).flatMap(
-    ({ metadata: { name, namespace = '' }, placement = {}, spec }) => {
+    ({ copies, metadata: { name, namespace = '' }, placement = {}, spec }) => {
       const { message, since, state } = placement;
       if (state !== 'Unavailable' && state !== 'Degraded') return [];
+      const isRecent = nowMs - (parseTime(since ?? '') ?? Number.NEGATIVE_INFINITY) < copiedWithinMs;
+      if (state === 'Degraded' && !copies?.failures?.length && isRecent) return [];
       return healthProblem(
         `Image${state}`,
         { kind: 'LoadedImage', namespace, name },

@@ -76,7 +76,9 @@ function printSummary(terminal: Terminal, health: HealthResponse, limit: number)
   ]);
   if (!hidden.includes('nodes'))
     terminal.line(`Nodes: ${nodes.filter(({ ready }) => ready).length} of ${nodes.length} ready`);
-  const healthy = workloads.filter(({ state }) => state === 'Healthy').length;
+  const healthy = workloads.filter(
+    ({ desired, ready, state }) => state === 'Healthy' && (ready > 0 || desired === 0),
+  ).length;
   terminal.line(`Workloads: ${healthy} of ${workloads.length} healthy`);
   for (const [title, field] of [
     ['Sleeping', 'sleeping'],

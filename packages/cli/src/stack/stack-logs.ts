@@ -3,6 +3,7 @@ import { pathOf } from '@berth/client';
 import {
   type LiveService,
   liveServices,
+  missingService,
   objectName,
   resourceOf,
   type ServiceState,
@@ -112,11 +113,8 @@ export async function stackLogs(
       const runs = isAsked ? await endedRuns(context, { labelSelector, sinceSeconds: options.since }) : [];
       const ended = runs.map((run) => ({ ...run, service: run.labels[serviceLabel] ?? '' }));
       const unknown = wanted.find((name) => !services.has(name) && !ended.some(({ service }) => service === name));
-      if (unknown !== undefined || services.size + ended.length === 0) {
-        throw new Error(
-          `the stack ${context.stack} has no service ${unknown ?? 'at all'}; it has ${[...services.keys()].join(', ')}`,
-        );
-      }
+      if (unknown !== undefined || services.size + ended.length === 0)
+        throw missingService(context, [...services.keys()], unknown);
       for (const run of ended)
         if (needsHistory(run.service)) await follower.take({ ...run, style: styleOf(run.service) });
     }

@@ -128,7 +128,7 @@ export const differences: Readonly<Record<DifferenceId, Difference>> = {
   'local-directory': {
     compose: 'Compose lets a service write to a directory beside the Compose file.',
     berth:
-      'With nodes on other machines, Berth keeps the data in a claim. Only `deploy` copies the files into it, and only once.',
+      'With nodes on other machines, Berth keeps the data in a claim. Only `deploy` copies the files into it, and only once: later changes to them are not deployed. If the services only read them, add `:ro`.',
     reason: cluster('the nodes cannot reach the files of your machine'),
     places: (service) => mountPlaces(service, ({ type, volume }) => type === 'bind' && isClaim(volume)),
   },

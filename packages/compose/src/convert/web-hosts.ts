@@ -10,7 +10,7 @@ import { tlsAcmeAnnotation } from '@berth/api/ingress';
 import { describeValue, type Origin } from '../document/compose-value.ts';
 import { Fields } from '../document/fields.ts';
 import { type ComposeService, type Conversion, metadataOf, serviceObjectName } from './object-parts.ts';
-import { knownPorts } from './ports.ts';
+import { knownPorts, publishedTargets } from './ports.ts';
 
 export const hostKey = 'x-berth-host';
 const longFormKeys = ['host', 'path', 'port', 'https', 'timeout', 'max_upload', 'redirect_from'];
@@ -40,6 +40,7 @@ export function webObjects(
   conversion: Conversion,
 ): readonly ApiObject[] {
   const declared = declaredRoutes(service.fields);
+  warnOfProxyPorts(service, conversion);
   if (declared.length === 0) return [];
   const known = knownPorts(service).flatMap(({ port, protocol }) => (protocol === 'TCP' ? port : []));
   const [defaultPort = 80] = known.includes(80) ? [] : known;
@@ -70,6 +71,15 @@ export function webObjects(
     ),
     ...ingresses,
   ];
+}
+
+function warnOfProxyPorts(service: ComposeService, { project }: Conversion): void {
+  const taken = publishedTargets(service).filter(
+    ({ protocol, published }) => protocol === 'TCP' && (published === 80 || published === 443),
+  );
+  if (taken.length === 0 || !project.services.values().some((fields) => fields.has(hostKey))) return;
+  const entries = taken.map(({ published, target }) => `"${published}:${target}"`).join(' and ');
+  service.fields.warn('ports', `the proxy for ${hostKey} needs the ports 80 and 443 of the nodes; remove ${entries}`);
 }
 
 function checkRedirects(own: readonly DeclaredRoute[], { problems, project }: Conversion): void {

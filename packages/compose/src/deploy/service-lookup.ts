@@ -29,11 +29,10 @@ export function servingTemplate({ serving, workload }: LiveService): PodTemplate
 
 /** Throws an error that lists the services if there is none with this name. */
 export function resolveService(
-  { namespace, stack }: Pick<DeployContext, 'namespace' | 'stack'>,
+  context: Pick<DeployContext, 'namespace' | 'stack'>,
   services: ReadonlyMap<string, LiveService>,
   name: string,
 ): ResolvedService {
-  if (services.size === 0) throw new Error(`there is no stack ${stack} in the namespace ${namespace}`);
   for (const live of services.values()) {
     const template = servingTemplate(live);
     const container = template.spec?.containers.find((each) => each.name === objectName(name));
@@ -42,7 +41,20 @@ export function resolveService(
     const serving = replicas.filter((pod) => live.serving?.pods.includes(pod));
     return { live, template, container, replicas, replica: serving.find(isPodReady) ?? serving[0] ?? replicas[0] };
   }
-  throw new Error(`the stack ${stack} has no service ${name}; it has ${serviceNames(services).join(', ')}`);
+  throw missingService(context, serviceNames(services), name);
+}
+
+/** The error for a name that is not among those of the deployed services. */
+export function missingService(
+  { namespace, stack }: Pick<DeployContext, 'namespace' | 'stack'>,
+  deployed: readonly string[],
+  name: string | undefined,
+): Error {
+  return new Error(
+    deployed.length === 0
+      ? `there is no stack ${stack} in the namespace ${namespace}; \`berth stack ls\` lists the stacks`
+      : `the stack ${stack} has no service ${name}; it has ${deployed.join(', ')}. A service with \`profiles\` exists only after a deploy with --profile`,
+  );
 }
 
 function runs({ metadata, status }: Pod, container: Container): boolean {

@@ -86,16 +86,17 @@ function dataTitle({ claim, hostPaths, namespace }: BackupVolume): string {
 }
 
 export function failureText(volumes: readonly BackupVolume[]): string {
-  return listed(
-    volumes.filter(inState('Failed')),
-    (volume) => `${dataTitle(volume)} was not backed up: ${volume.message}`,
-  );
+  const failed = volumes.filter(inState('Failed'));
+  return listed(failed, (volume) => {
+    const isRepeated = volume.message !== undefined && failed[failed.indexOf(volume) - 1]?.message === volume.message;
+    return `${dataTitle(volume)} was not backed up${isRepeated ? ' for the same reason' : `: ${volume.message}`}`;
+  });
 }
 
 const stepTexts: Readonly<Record<NonNullable<BackupStatus['step']>, string>> = {
   Opening: 'opening the target and saving the objects',
   Copying: 'waiting for other backups of the same volumes',
-  Storing: 'storing the objects',
+  Storing: 'storing the objects and the loaded images',
   VerifyingObjects: 'verifying the objects',
   VerifyingVolumes: 'verifying the volumes',
   Expiring: 'removing expired backups',
