@@ -4,7 +4,7 @@ services:
     image: berth.test/system:1
     restart: always
     init: true
-    command: [sh, -c, 'test -e /data/row || date >/data/row; exec httpd -f -p 8080 -h /data']
+    command: [sh, -c, "test -e /data/row || date >/data/row; exec httpd -f -p 8080 -h /data"]
     ports: ["8081:8080"]
     volumes: ["data:/data"]
   front:
