@@ -25,6 +25,9 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'covers: resourceNames.every -> some': 'A single permission has at most one name, and none is handled before.',
   },
   'compose/src/deploy/stack-completion.ts': {
+    'isUpdated: before -> true': 'Narrows the type: only workloads that existed before are compared.',
+    'finishDeploy: outcome !== undefined -> true':
+      'Saves requests: any reader of the releases records the same results.',
     'restoreDisplaced: before !== undefined -> true': 'Narrows the type: the plan has the state of each workload.',
     "awaitOutcome: workload.kind === 'Deployment' -> true": 'Narrows the type: no other kind has manual steps.',
   },
@@ -34,6 +37,9 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'configRetention: home === undefined -> false': 'Narrows the type: an object is deleted before its namespace.',
     'configRetention: mountable -> true': 'An undefined annotation is not encoded.',
     'protectedRevisions: isDeployment -> false (2)': 'Saves a read: ReplicaSets count their pods.',
+  },
+  'compose/src/deploy/stack-pruning.ts': {
+    'planRemoval: objects.some(isVersion) -> true': 'Saves a request: releases keep only versions.',
   },
   'compose/src/deploy/stack-transition.ts': {
     'displacedObjects: before -> true': 'Narrows the type: a missing workload has no needs.',
@@ -170,9 +176,11 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'hostRefusals: zone === undefined -> false (3)': 'Narrows the type: without a zone, no host is in it.',
   },
   'controllers/src/snapshot/content-controller.ts': {
+    'start: snapshot === undefined -> false': 'Narrows the type: without a snapshot there is no claim.',
     "follow: task.kind === 'clone' -> true": 'Narrows the type: only a clone has a source.',
   },
   'controllers/src/stateful-set/stateful-claims.ts': {
+    'newClaim: metadata.labels === undefined -> false': 'Saves a copy of the labels.',
     'newClaim: metadata.annotations === undefined -> false': 'An undefined field is not stored.',
     'newClaim: spec === undefined -> false': 'An undefined field is not stored.',
     'retentionWrites: prefixes.length === 0 -> false': 'Without a prefix, no claim has an ordinal.',

@@ -36,10 +36,12 @@ export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string
     'decidePruning: namesOf(object).flatMap((name) => used.get(name) ?? [])[0] -> last': anyCause,
     'ownRetention: Object.entries(doNotPrune).find -> findLast': anyCause,
     'uncheckedRetention: unreadable.find -> findLast': anyCause,
+    'servedBy: kind.endsWith -> startsWith': 'These names have a namespace, so none matches a ClusterRole.',
     'beneficiary: kept.find -> findLast': anyCause,
     'protection: neighbors.find -> findLast': anyCause,
   },
   'compose/src/convert/port-uses.ts': {
+    'predecessors: candidates[0] -> last': 'No earlier router of the address is a better match for a new one.',
     'predecessors: candidates.find -> findLast':
       'Several match only if they share an address, and then none is the better match.',
   },

@@ -277,7 +277,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
     {
       name: 'pod garbage collection',
       code: { 'controllers/src/pod-garbage-collector.ts': { except: ['watches', 'keysOfPod', 'podsOfGoneNode'] } },
-      tests: ['controllers/test/pod-garbage-collector.test.ts'],
+      tests: ['controllers/test/pod-garbage-collector.test.ts', 'controllers/test/one-off-pods.test.ts'],
     },
     {
       name: 'namespace deletion',

@@ -3,6 +3,7 @@ import { ApiFailure, type JsonRequest, type RolloutOutcome } from '@berth/client
 import { expect, test } from 'vitest';
 import { serviceLabel } from '../src/convert/object-parts.ts';
 import type { DeployContext } from '../src/deploy/deploy-context.ts';
+import { releaseSelector } from '../src/deploy/release-records.ts';
 import { finishDeploy } from '../src/deploy/stack-completion.ts';
 import type { StackPlan } from '../src/deploy/stack-plan.ts';
 import { earlierCopies } from '../src/deploy/stack-transition.ts';
@@ -47,14 +48,19 @@ interface Update {
   readonly file: readonly ApiObject[];
   /** What is stored besides the objects of the file, or instead of them. */
   readonly left?: readonly ApiObject[];
+  /** The objects of the file that are not stored yet. */
+  readonly unwritten?: readonly ApiObject[];
+  readonly releases?: readonly ApiObject[];
   readonly deferred?: readonly ApiObject[];
 }
 
-async function finished({ before, deferred = [], file, left = [] }: Update, outcome?: RolloutOutcome) {
+async function finished(update: Update, outcome?: RolloutOutcome) {
+  const { before, deferred = [], file, left = [], releases = [], unwritten = [] } = update;
   const result = { writes: [] as string[], warnings: '', waitedMs: 0 };
   let stored = before;
-  const json = async ({ body, method, path }: JsonRequest): Promise<unknown> => {
+  const json = async ({ body, method, path, query }: JsonRequest): Promise<unknown> => {
     if (path.endsWith('reviews')) return { status: { allowed: true } };
+    if (query?.['labelSelector'] === releaseSelector('shop')) return { items: releases };
     const [plural, name = (body as ApiObject | undefined)?.metadata.name] = path.replace(/.*\/shop\//, '').split('/');
     const items = stored.filter(({ kind }) => kindOfName(kind)?.plural === plural);
     const one = items.find(({ metadata }) => metadata.name === name);
@@ -65,15 +71,21 @@ async function finished({ before, deferred = [], file, left = [] }: Update, outc
   const context = {
     client: { json },
     terminal: { line() {}, error: (text: string) => (result.warnings += text) },
-    world: { timers: { sleep: async (ms: number) => (result.waitedMs += ms) } },
+    world: {
+      clock: { wallMs: () => result.waitedMs },
+      timers: { sleep: async (ms: number) => (result.waitedMs += ms) },
+    },
     namespace: 'shop',
     stack: 'shop',
   } as unknown as DeployContext;
   const plan = {
     members: before.filter(({ kind }) => kind !== 'Pod'),
     live: await liveServices(context),
-    services: file.filter(({ kind }) => kind === 'Deployment').map((workload) => ({ workload, waitsFor: [] })),
-    shared: file.filter(({ kind }) => kind !== 'Deployment'),
+    services: [...file, ...unwritten]
+      .filter(({ kind }) => /Deployment|Job/.test(kind))
+      .map((workload) => ({ workload, waitsFor: [] })),
+    shared: file.filter(({ kind }) => !/Deployment|Job/.test(kind)),
+    release: 1,
     external: [],
     inactive: new Set(),
   } as unknown as StackPlan;
@@ -322,4 +334,24 @@ test.each<[RolloutOutcome | undefined, keyof typeof statuses, { waitedMs: number
   const { waitedMs, warnings, writes } = await finished(update, outcome);
   expect({ waitedMs, isWarned: warnings.includes('web is not restarted') }).toEqual(wanted);
   expect(writes).toEqual(['+deployments/web']);
+});
+
+test('a failed deploy records the failure of its release', async () => {
+  const data = { release: btoa(JSON.stringify({ number: 1, result: 'pending' })) };
+  const update = { before: [web], file: [web2], releases: [object('Secret', 'shop.release.1', { data })] };
+  expect((await finished(update, 'failed')).writes).toEqual(['+secrets/shop.release.1']);
+});
+
+const nightly = (image: string) =>
+  object('CronJob', 'nightly', {
+    spec: { jobTemplate: { spec: { template: { spec: { containers: [{ image }] } } } } },
+  });
+
+test.each([
+  ['a new CronJob is written once', [], [], { writes: ['+cronjobs/nightly'], waitedMs: 500 }],
+  ['a changed one is too', [nightly('v1')], [nightly('v1')], { writes: ['+cronjobs/nightly'] }],
+  ['that of a later deploy stays', [nightly('v1')], [nightly('v3')], { writes: [] }],
+])('after a migration, %s', async (_rule, before, left, expected) => {
+  const update = { before, file: [service('migrate', 'complete')], left, unwritten: [nightly('v2')] };
+  expect(await finished(update)).toMatchObject(expected);
 });

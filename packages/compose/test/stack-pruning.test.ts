@@ -5,7 +5,7 @@ import { serviceLabel, stackLabel } from '../src/convert/object-parts.ts';
 import type { DeployContext } from '../src/deploy/deploy-context.ts';
 import { stackMembers } from '../src/deploy/stack-kinds.ts';
 import type { StackPlan } from '../src/deploy/stack-plan.ts';
-import { releaseExternal, stackSurplus } from '../src/deploy/stack-pruning.ts';
+import { planRemoval, releaseExternal, stackSurplus, surplusObjects } from '../src/deploy/stack-pruning.ts';
 import { displacedObjects } from '../src/deploy/stack-transition.ts';
 import { removals } from '../src/index.ts';
 
@@ -149,4 +149,18 @@ test.each([
   const kind = 'PersistentVolumeClaim';
   const { patches } = await deployed([object(kind, 'data')], { external: [{ kind, name: 'data', dockerName }] });
   expect(patches).toEqual([{ metadata: { labels: { [stackLabel]: null }, annotations } }]);
+});
+
+test('a deploy of one service removes its own objects, and the versions that no release mounts', async () => {
+  const release = btoa(JSON.stringify({ number: 1, versions: ['Secret/key-2'] }));
+  const records = [{ ...object('Secret', 'shop.release.1'), data: { release } }];
+  const json = async ({ path }: JsonRequest) => ({ items: path.endsWith('/secrets') ? records : [] });
+  const context = { client: { json }, namespace: 'default', stack: 'shop' } as unknown as DeployContext;
+  const stack = { shared: [], services: [], external: [], inactive: new Set(), selected: new Set(['web']) };
+  const members = [
+    ...['web', 'db'].map((name) => object('Service', name, { [serviceLabel]: name })),
+    ...['key-1', 'key-2'].map((name) => object('Secret', name, { 'berth.dev/version-of': 'key' })),
+  ];
+  const surplus = await planRemoval(context, surplusObjects(context, stack as never, members as never), 'succeeded');
+  expect(surplus.map(({ action, uid }) => `${action} ${uid}`)).toEqual(['prune Service/web', 'prune Secret/key-1']);
 });

@@ -1,4 +1,4 @@
-import { formatTime } from '@berth/api';
+import { clientSeenAnnotation, formatTime, oneOffLabel } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
 import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
 import { namesOf, node, pod, settings } from '../../../test/support/controllers/fixtures.ts';
@@ -181,4 +181,14 @@ test('finished pods are deleted by age, within a minute and across minutes', () 
   }
   loops.settle();
   expect(namesOf(cluster.all('pods'))).toEqual(['a', 'b']);
+});
+
+test('a one-off pod on a removed or lost node is treated like any other pod there', () => {
+  const lost = { type: 'berth.dev/Disconnected', status: 'True', lastTransitionTime: formatTime(cluster.now.wallMs) };
+  const metadata = { labels: { [oneOffLabel]: 'true' }, annotations: { [clientSeenAnnotation]: '900' } };
+  for (const nodeName of ['n1', 'removed'])
+    cluster.create('pods', pod(nodeName, { metadata, spec: { nodeName }, status: { conditions: [lost] } }));
+  loops.settle();
+  expect(namesOf(cluster.all('pods'))).toEqual(['n1']);
+  expect(runTwice(cluster, controller, 'default/n1').requeueAfterMs).toBe(600_000);
 });

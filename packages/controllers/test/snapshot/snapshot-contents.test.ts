@@ -14,6 +14,7 @@ import { deleted, GivenCluster, type GivenVolume, type Parts } from '../support/
 
 interface GivenContent extends Parts {
   readonly record?: object;
+  readonly snapshotSource?: object;
   readonly isReleased?: boolean;
 }
 
@@ -31,7 +32,10 @@ function planned(
   const cluster = new GivenCluster();
   cluster.addVolume('data', volume);
   cluster.editStatus('nodes', 'b', { conditions: [] });
-  for (const [name, { isReleased, metadata, record, spec }] of Object.entries({ own, ...(other && { other }) })) {
+  for (const [name, { isReleased, metadata, record, snapshotSource, spec }] of Object.entries({
+    own,
+    ...(other && { other }),
+  })) {
     const volumeSnapshotRef = { namespace: 'default', name, uid: name };
     const content = {
       apiVersion: 'snapshot.storage.k8s.io/v1',
@@ -46,7 +50,7 @@ function planned(
     if (!isReleased)
       cluster.create(snapshots, {
         metadata: volumeSnapshotRef,
-        spec: { source: { persistentVolumeClaimName: 'data' } },
+        spec: { source: snapshotSource ?? { persistentVolumeClaimName: 'data' } },
       });
   }
   cluster.advance(afterMs);
@@ -81,6 +85,7 @@ test.each<[string, ...Parameters<typeof planned>]>([
   ['found a/data', handle('a/data')],
   ['found a/.snapshot-1/..', handle('a/.snapshot-1/..')],
   ['no VolumeSnapshot names a claim', retained],
+  ['names a claim for this content', { snapshotSource: { volumeSnapshotContentName: 'snapcontent-own' } }],
   ['claim data does not exist', {}, { volume: { claim: null } }],
   ['the VolumeSnapshot was deleted', { ...retained, record: copyOf('data') }],
   ['a restore of the source claim began', { record: copyOf('data') }, restoring],

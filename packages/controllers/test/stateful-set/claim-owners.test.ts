@@ -5,7 +5,7 @@ import { deleted, GivenCluster } from '../support/given-cluster.ts';
 
 function setWith(policy: object) {
   const cluster = new GivenCluster();
-  const volumeClaimTemplates = [{ metadata: { name: 'data', annotations: { a: 'b' } } }];
+  const volumeClaimTemplates = [{ metadata: { name: 'data', annotations: { a: 'b' }, labels: { c: 'd' } } }];
   cluster.create(resources.statefulSets.resource, {
     apiVersion: 'apps/v1',
     kind: 'StatefulSet',
@@ -28,6 +28,7 @@ test.each([
   const { claim, cluster, owners, set } = setWith({ whenDeleted });
   cluster.apply({ writes: missingClaims(set, 'db-0', {}, cluster) });
   expect([owners(), claim()?.annotations]).toEqual([expected, { a: 'b' }]);
+  expect(claim()?.labels).toEqual({ c: 'd' });
 });
 
 const [withSet, withPod] = [{ whenDeleted: 'Delete' }, { whenScaled: 'Delete' }];
