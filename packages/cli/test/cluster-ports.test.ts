@@ -42,3 +42,9 @@ test('firewalld gets each rule now and permanently, and a machine without a fire
   expect(added.commands).toEqual([`firewall-cmd ${rule}`, `firewall-cmd --permanent ${rule}`]);
   expect(open.commands).toEqual([]);
 });
+
+test('a machine that connects from another address is admitted at both', async () => {
+  const added = machine('10.0.0.1', [6443]);
+  await openPorts(added, [{ name: 'node', address: '10.0.0.2', source: '192.0.2.2', ports: [] }], '');
+  expect(added.commands).toEqual([ufw('10.0.0.2', '6443'), ufw('192.0.2.2', '6443')]);
+});
