@@ -41,6 +41,9 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
   'compose/src/deploy/stack-pruning.ts': {
     'planRemoval: objects.some(isVersion) -> true': 'Saves a request: releases keep only versions.',
   },
+  'wire/src/balancer-addresses.ts': {
+    'withBalancerIps: known.has(key) -> false': 'Without the cache, an equal list is built.',
+  },
   'compose/src/deploy/stack-transition.ts': {
     'displacedObjects: before -> true': 'Narrows the type: a missing workload has no needs.',
   },

@@ -1,6 +1,9 @@
-import { formatTime } from '@berth/api';
+import { formatTime, resources } from '@berth/api';
 import { describe, expect, test } from 'vitest';
+import { FakeCluster } from '../../../../test/support/controllers/fake-cluster.ts';
+import { deployment, pod } from '../../../../test/support/controllers/fixtures.ts';
 import { monitored, recreate } from '../../../../test/support/controllers/monitored-workload.ts';
+import { recoveringHealth, replicaLimits } from '../../src/replica-health.ts';
 
 describe('after a start of the whole cluster', () => {
   const pulling = {
@@ -56,4 +59,15 @@ test('a new replica on a node whose clock is behind gets no time to recover', ()
   web.setStatus('v2', { startTime: formatTime(web.cluster.now.wallMs - 3_600_000), containerStatuses });
   web.pass(5);
   expect(web.rollback()).toMatch(/^Crash/);
+});
+
+test('a replica that was pending until its node connected gets no time to recover', () => {
+  const cluster = new FakeCluster();
+  const containerStatuses = [{ name: 'c', restartCount: 2, state: { waiting: { reason: 'CrashLoopBackOff' } } }];
+  const status = { startTime: formatTime(cluster.now.wallMs + 3_600_000), containerStatuses };
+  cluster.create('pods', pod('web', { spec: { nodeName: 'n1' }, status }));
+  cluster.advance(3_600_000);
+  cluster.connect('n1');
+  const web = cluster.of(resources.pods).get('default/web') ?? expect.unreachable();
+  expect(recoveringHealth(web, replicaLimits(deployment(1) as never), cluster, cluster.now).kind).toBe('failing');
 });
