@@ -1,5 +1,6 @@
 import {
   canaryStateAnnotation,
+  localRestoreSource,
   resources,
   snapshotResources,
   targetPortsAnnotation,
@@ -75,6 +76,12 @@ const clone = withCloneRecord({ apiVersion: 'v1', kind: 'PersistentVolume', meta
   task: {},
 } as never);
 const restored = { metadata: { name: 'a', annotations: { 'berth.dev/restore-owners': 'owner' } } };
+const upload = { claims: [{}, { source: localRestoreSource({ kind: 'upload' }, { id: 'a', replaces: '' }) }] };
+const stopped = { metadata: { name: 'a', annotations: { 'berth.dev/stopped': '1' } } };
+const asInDocker = {
+  metadata: { name: 'a', annotations: { 'docker.berth.dev/behavior': 'true' } },
+  spec: { containers: [] },
+};
 const waking = {
   minReplicas: 0,
   scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment' },
@@ -99,6 +106,13 @@ test.each<[string, readonly string[], object]>([
   [resources.restores.resource, ['heldRestores'], { spec: { objects: {} } }],
   [resources.restores.resource, [], { spec: { objects: {} }, status: { phase: 'Completed' } }],
   [resources.restores.resource, [], { spec: {} }],
+  [resources.restores.resource, ['localRestores'], { spec: upload }],
+  [resources.restores.resource, [], { spec: upload, status: { phase: 'Completed' } }],
+  [resources.restores.resource, [], { spec: { claims: [{}] } }],
+  [resources.daemonSets.resource, ['stoppedServices'], stopped],
+  [resources.deployments.resource, ['stoppedServices'], { ...stopped, spec: { replicas: 0 } }],
+  ['pods', ['dockerNames'], asInDocker],
+  ['pods', [], { ...asInDocker, status: { phase: 'Succeeded' } }],
   ['secrets', ['objectRestores'], restored],
   ['configmaps', ['objectRestores'], restored],
 ])('object %# of %s uses %j', (resource, expected, object) => {
