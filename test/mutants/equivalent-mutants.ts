@@ -127,9 +127,6 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'missedDeadline: Math.min(unavailableMs, connectedMs, ...watched) < deadlineMs -> <=':
       'Moves the deadline by a millisecond.',
   },
-  'controllers/src/replica-health.ts': {
-    'recoveringHealth: unseenMs <= limits.monitorMs -> <': 'Moves the limit by a millisecond.',
-  },
   'controllers/src/deployment/canary.ts': {
     'nextCanary: current === undefined -> false': 'Narrows the type: without a ReplicaSet there is no state.',
     'nextCanary: step.durationMs !== undefined -> true': 'A comparison with undefined is false.',
