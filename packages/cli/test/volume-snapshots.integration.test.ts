@@ -1,5 +1,5 @@
 // Requires: root, rsync
-import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import {
   type PersistentVolume,
@@ -130,7 +130,8 @@ test('an inconsistent capture is reported and not kept', async () => {
     body: { metadata: { annotations } },
   });
   node.pods.push({ pod: await read<Pod>(`${core}/pods/data`), containers: new Map() });
-  using _writer = setInterval(() => writeFileSync(join(data, 'rows'), 'newer'), 1);
+  // A file that shrinks during the copy would fail it for another reason.
+  using _writer = setInterval(() => appendFileSync(join(data, 'rows'), 'x'), 1);
   await snapshot('busy');
   const message = expect.stringContaining('there is no consistent copy, because files changed');
   await shown(`${snapshots}/busy`).toMatchObject({ status: { readyToUse: false, error: { message } } });
