@@ -1,5 +1,4 @@
 import { globSync } from 'node:fs';
-import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { defineConfig, type ViteUserConfig } from 'vitest/config';
 import { hasRandomCases, requirementsOf } from './scripts/test-requirements.mjs';
@@ -95,9 +94,6 @@ const sharedSettings = {
   expect: { poll: { timeout: 60_000 } },
 };
 
-/** These tests often wait for timers and other programs, so one worker for each core would leave CPU time unused. */
-const waitingSettings = { ...sharedSettings, maxWorkers: Math.ceil(availableParallelism() * 1.5) };
-
 /** The settings of the tests that start a real cluster. Only one can run on a machine. */
 const clusterSettings = {
   env,
@@ -124,8 +120,8 @@ const config: ViteUserConfig = defineConfig({
       { ...sharedSettings, ...project('unit', 0), setupFiles: [...setupFiles, 'test/unit-guard.ts'] },
       { ...sharedSettings, ...project('integration', 0) },
       ...(process.env['BERTH_REPEAT_CASES'] === undefined ? [] : [allCases]),
-      { ...waitingSettings, ...project('slow', 1), env: { ...sharedSettings.env, PATH: basePath } },
-      { ...waitingSettings, ...project('programs', 1) },
+      { ...sharedSettings, ...project('slow', 1), env: { ...sharedSettings.env, PATH: basePath } },
+      { ...sharedSettings, ...project('programs', 1) },
       // Chromium aborts its requests when a link of the machine changes.
       { ...sharedSettings, ...project('browser', 2) },
       { ...sharedSettings, ...project('engine', 3) },
