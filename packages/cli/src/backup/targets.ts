@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises';
+import { found, noneIfForbidden } from '@berth/api';
 import {
   type BackupTarget,
   clusterBackupNamespace,
@@ -28,6 +29,15 @@ export interface TargetFlags extends AccessFlags {
 }
 
 export const backupApi = '/apis/berth.dev/v1';
+
+/** The paths of the targets that are directories. Empty if the user may not list targets. */
+export async function targetDirectories(client: ApiClient): Promise<readonly string[]> {
+  const targets = await found<{ readonly items: readonly BackupTarget[] }>(client, `${backupApi}/backuptargets`).then(
+    (list) => list?.items ?? [],
+    noneIfForbidden,
+  );
+  return targets.map(({ spec }) => spec.url).filter((url) => targetLocation(url)?.kind === 'directory');
+}
 
 /** Reads the files that the flags name. */
 export async function accessFromFlags(url: string, flags: AccessFlags): Promise<RepositoryAccess> {

@@ -1,5 +1,6 @@
 import { imagesOnlyOn, podsToMove, snapshotsOnlyOn, volumesOnlyOn } from '@berth/client';
 import type { World } from '@berth/world';
+import { targetDirectories } from '../backup/targets.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { JoinToken } from '../client/token.ts';
 import { confirmed } from '../terminal/confirmation.ts';
@@ -24,6 +25,10 @@ export async function removeNode(
 ): Promise<number> {
   const node = encodeURIComponent(name);
   const warnings = await printLosses(client, terminal, name, { drain });
+  for (const path of await targetDirectories(client))
+    terminal.error(
+      `Warning: backups are in ${path}. If that is on a disk of ${name}, copy it before you delete the machine.`,
+    );
   if (warnings.length > 0 && !(await confirmed(terminal, warnings.join(' '), yes === true))) return 1;
   const credentials = await credentialsOnNode(client, name);
   if (drain) {

@@ -1,6 +1,6 @@
-import { candidateAddresses, type Node, noneIfForbidden, type ServerEntry, splitAddress } from '@berth/api';
-import { type BackupTarget, targetLocation } from '@berth/api/backup';
+import { candidateAddresses, type Node, type ServerEntry, splitAddress } from '@berth/api';
 import { certificatesIn, messageOf, type World } from '@berth/world';
+import { targetDirectories } from '../backup/targets.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { createToken } from '../client/token.ts';
 import { waitFor } from '../machine/waiting.ts';
@@ -289,11 +289,7 @@ export async function untilNodeReady(addition: Addition, client: ApiClient): Pro
 
 /** Every server and node writes to a directory target itself. */
 async function checkBackupDirectories({ host, name, terminal }: Addition, client: ApiClient): Promise<void> {
-  const targets = await client
-    .json<{ items: readonly BackupTarget[] }>({ path: '/apis/berth.dev/v1/backuptargets' })
-    .then(({ items }) => items, noneIfForbidden);
-  for (const { url } of targets.map(({ spec }) => spec)) {
-    if (targetLocation(url)?.kind !== 'directory') continue;
+  for (const url of await targetDirectories(client)) {
     if ((await host.values('[ ! -e "$1/config" ] || echo berth-found=yes', [url])).has('found')) continue;
     terminal.error(
       `Warning: ${name} does not have the backups in ${url}, so backups and restores that use it will fail. Mount the same file system there, or set a target with SFTP or S3. Keep the machine that has these backups until you have others.`,
