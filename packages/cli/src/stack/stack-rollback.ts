@@ -49,5 +49,6 @@ export async function showRollback(
   await printChanges(context, checked.plan, { label: source, source });
   for (const line of rollbackNotes(prepared)) terminal.line(line);
   const commit = target.commit === undefined ? '' : ` (commit ${releaseCells(target).commit})`;
-  return { checked, summary: `The stack ${stack} returns to ${source}${commit}.` };
+  const origin = target.rollbackOf === undefined ? '' : `, which was a rollback to release ${target.rollbackOf}`;
+  return { checked, summary: `The stack ${stack} returns to ${source}${commit}${origin}.` };
 }
