@@ -74,10 +74,11 @@ export function webObjects(
 }
 
 function warnOfProxyPorts(service: ComposeService, { project }: Conversion): void {
+  if (!project.services.values().some((fields) => fields.has(hostKey))) return;
   const taken = publishedTargets(service).filter(
     ({ protocol, published }) => protocol === 'TCP' && (published === 80 || published === 443),
   );
-  if (taken.length === 0 || !project.services.values().some((fields) => fields.has(hostKey))) return;
+  if (taken.length === 0) return;
   const entries = taken.map(({ published, target }) => `"${published}:${target}"`).join(' and ');
   service.fields.warn('ports', `the proxy for ${hostKey} needs the ports 80 and 443 of the nodes; remove ${entries}`);
 }
