@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { copy, idOf, key, nodeOf, recordOn, spec, words } from '../../../test/support/controllers/image-fixtures.ts';
-import { ImageReports, imageRecordKey, withCopy, withImage } from '../src/index.ts';
+import { ImageReports, imageRecordKey, type LoadedImage, withCopy, withImage, withStack } from '../src/index.ts';
 
 const reportsOf = (reports: Readonly<Record<string, unknown>>, nodes = words('a1 a2 a3:lost').map(nodeOf)) =>
   new ImageReports(
@@ -19,7 +19,13 @@ test('the name of a record shows its image, and differs for similar images', () 
   expect(keyOf(long)).not.toBe(keyOf(long, 'arm64'));
 });
 
-test('a new copy changes only the entries of its node', () => {
+test('a load replaces the stack of a record, and keeps its other labels', () => {
+  const image = { metadata: { labels: { team: 'a', 'berth.dev/stack': 'old' } } } as unknown as LoadedImage;
+  expect(withStack(image, 'shop').metadata.labels).toStrictEqual({ team: 'a', 'berth.dev/stack': 'shop' });
+  expect(withStack(image, undefined).metadata.labels).toStrictEqual({ team: 'a' });
+});
+
+test('adding a copy affects only the entries of its node', () => {
   expect(withCopy(recordOn('a1', 'a2 a3', { outdatedNodes: ['a2', 'a3'] }), 'a2').copies).toEqual(
     recordOn('a1 a2', 'a3', { outdatedNodes: ['a3'] }).copies,
   );

@@ -41,8 +41,13 @@ const post = (path: string, body: object) => admin.json({ method: 'POST', path, 
 const output = (): string => Object.values(terminal.take()).flat().join('\n');
 const snapshots = () => readdir(pathIn('target/volumes/shop/snapshots'));
 const verification = (name: string) => admin.text({ method: 'POST', path: `${storedPath('shop', name)}/verify` });
-const load = async (node: string, layer: string, name = image) =>
-  new NamespaceImages(admin, 'shop').load(node, name, Readable.from([await archiveOf(savedImage(layer))]), 'image');
+const load = async (node: string, layer: string, name = image, stack?: string) =>
+  new NamespaceImages(admin, 'shop', stack).load(
+    node,
+    name,
+    Readable.from([await archiveOf(savedImage(layer))]),
+    'image',
+  );
 const restore = (flags: object, backup = 'second') =>
   restoreNamespace(admin, terminal, realWorld, backup, {
     namespace: 'shop',
@@ -103,7 +108,17 @@ test('the removal of the node with the only copy needs a confirmation', async ()
   await load('a', 'first');
   await untilStoredOn(['a']);
   expect(await removeNode(admin, terminal, realWorld, 'a', { drain: true, timeout: 60 }).catch(() => 1)).toBe(1);
-  expect(output()).toContain(`a holds the only copy of these images:\n  ${image}`);
+  const printed = output();
+  expect(printed).toContain(`a holds the only copy of these images:\n  ${image}`);
+  expect(printed).toContain(`backups are in ${pathIn('target')}. If that is on a disk of a, copy it`);
+});
+
+test('an image belongs to the stack whose deploy has sent it, until someone loads it by hand', async () => {
+  const owner = async () => (await listLoadedImages(admin, 'shop'))?.[0]?.metadata.labels?.['berth.dev/stack'];
+  await load('a', 'first', image, 'site');
+  expect(await owner()).toBe('site');
+  await load('a', 'first');
+  expect(await owner()).toBeUndefined();
 });
 
 test('a new node refuses a copy that does not fit, or that has another ID', async () => {

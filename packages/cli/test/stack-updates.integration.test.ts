@@ -241,7 +241,7 @@ test('restart replaces pods and runs a named Job again; a deploy afterwards chan
   expect([await replaced([]), await replaced(['seed'])]).toEqual([['web'], ['seed']]);
   expect(await showChanges(contextOf('restart'), await read('restart', file))).toBe(0);
   await expect(replaced(['my_web', 'none'])).rejects.toThrow(
-    'the stack restart has no service none; it has my-web, seed',
+    'the stack restart has no service none; it has my-web, seed. A service with `profiles` exists only after a deploy with --profile',
   );
 });
 

@@ -1,5 +1,5 @@
 import { connect, createServer, type Socket } from 'node:net';
-import { type Pod, withImage } from '@berth/api';
+import { type Pod, withImage, withStack } from '@berth/api';
 import { checkStackName, serviceState } from '@berth/compose';
 import { freePort, untilResult } from '@berth/testing';
 import { realWorld } from '@berth/world';
@@ -272,7 +272,9 @@ test('an object with the same name that does not belong to the stack is not chan
 test('removing a stack deletes its namespace, and a second removal finds no stack', async () => {
   expect(await removeStack(contextOf('shop'), { volumes: false })).toBe(0);
   expect(terminal.take().out).toContain('namespace/shop deleted');
-  await expect(removeStack(contextOf('none'), { volumes: false })).rejects.toThrow('there is no stack none');
+  await expect(removeStack(contextOf('none'), { volumes: false })).rejects.toThrow(
+    /there is no stack none.*berth stack ls/,
+  );
 });
 
 test.each([
@@ -290,14 +292,13 @@ test.each([
 });
 
 test.each([
-  ['built', 'built-web:1eb38d975509', /^namespace\/built deleted$/],
-  ['copied', 'volumes/pages:1eb38d9755091eb3', /^namespace\/copied deleted$/],
-  ['loaded', 'tool:1', /^namespace\/loaded was kept: it still contains loadedimage.berth.dev\/tool-1-\S+$/],
-])('only an image that no deploy has made keeps the namespace of a stack: %s', async (stack, name, expected) => {
+  ['built', 'built', /^namespace\/built deleted$/],
+  ['loaded', undefined, /^namespace\/loaded was kept: it still contains loadedimage.berth.dev\/web-\S+$/],
+])('only an image that no deploy has made keeps the namespace of a stack: %s', async (stack, sender, expected) => {
   await deployed(stack, 'services: {web: {image: a}}', { wait: false });
   const { metadata } = await cluster.client.json<Pod>({ path: `/api/v1/namespaces/${stack}` });
-  const image = { image: `berth.local/${stack}/${name}`, architecture: 'amd64', contentId: '1'.repeat(64) };
-  const body = withImage(undefined, { ...image, namespaceUid: metadata.uid ?? '' });
+  const image = { image: `berth.local/${stack}/web:1eb38d975509`, architecture: 'amd64', contentId: '1'.repeat(64) };
+  const body = withStack(withImage(undefined, { ...image, namespaceUid: metadata.uid ?? '' }), sender);
   await cluster.client.json({ method: 'POST', path: `/apis/berth.dev/v1/namespaces/${stack}/loadedimages`, body });
   expect(await removeStack(contextOf(stack), { volumes: true })).toBe(0);
   expect(terminal.take().out.at(-1)).toMatch(expected);

@@ -49,7 +49,13 @@ export { type SnapshotSet, snapshotSets } from './deploy/release-snapshots.ts';
 export { rollbackNotes } from './deploy/rollback-notes.ts';
 export { prepareRollback } from './deploy/rollback-plan.ts';
 export { type ScheduleState, scheduleState } from './deploy/schedule-state.ts';
-export { missingService, type ResolvedService, resolveService, serviceNames } from './deploy/service-lookup.ts';
+export {
+  missingService,
+  missingStack,
+  type ResolvedService,
+  resolveService,
+  serviceNames,
+} from './deploy/service-lookup.ts';
 export { canRestartInPlace, type RestartFailure, replacePods, restartInPlace } from './deploy/service-restart.ts';
 export { selectServices } from './deploy/service-selection.ts';
 export {

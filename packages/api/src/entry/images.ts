@@ -24,6 +24,7 @@ export {
   type ReportedImage,
   withCopy,
   withImage,
+  withStack,
 } from '../images/image-records.ts';
 export { imageUserKinds, imageUses, loadedImagesOf, usesOfRecords } from '../images/image-uses.ts';
 export { releaseSecretType } from '../images/release-images.ts';

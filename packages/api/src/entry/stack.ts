@@ -59,6 +59,7 @@ export {
   replicaNumber,
   type StackServiceName,
   selectedStackService,
+  stackLabel,
   stackListLengthMax,
   stackServiceOf,
   staticAddressesAnnotation,

@@ -3,6 +3,7 @@ import type { ImagePlacement, LoadedImage, LoadedImageSpec } from '../berth/v1/l
 import { isFields } from '../core/v1/json-annotation.ts';
 import { imageNamespace, isNamespaceImage, isSharedImage, recordNamespace } from '../core/v1/namespace-images.ts';
 import { isNodeReady, type Node } from '../core/v1/node.ts';
+import { stackLabel } from '../core/v1/stack-names.ts';
 import { agentLacks } from '../features/feature-table.ts';
 import { given } from '../schema/field-builder.ts';
 import type { Section } from '../section/section.ts';
@@ -44,6 +45,13 @@ export function withImage(before: LoadedImage | undefined, spec: LoadedImageSpec
   if (before.spec.contentId === spec.contentId) return { ...before, spec };
   const { nodes = [], outdatedNodes = [] } = before.copies ?? {};
   return { ...before, spec, copies: { outdatedNodes: [...nodes, ...outdatedNodes].sort() } };
+}
+
+/** Records whose deploy has sent the image last, if any. `berth stack rm` may delete it, because a deploy sends it again. */
+export function withStack(image: LoadedImage, stack: string | undefined): LoadedImage {
+  const { [stackLabel]: _earlier, ...others } = image.metadata.labels ?? {};
+  const labels = stack === undefined ? others : { ...others, [stackLabel]: stack };
+  return { ...image, metadata: { ...image.metadata, labels } };
 }
 
 /** Adds a node that has just confirmed the recorded ID. */

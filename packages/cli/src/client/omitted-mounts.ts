@@ -11,6 +11,7 @@ import {
   valuesAtFields,
 } from '@berth/api';
 import { type MountCoverage, mountCoverage, omissionAdvice, serversLack } from '@berth/api/backup';
+import { stackLabel } from '@berth/api/stack';
 import { messageOf } from '@berth/world';
 
 export interface OmittedMount {
@@ -36,7 +37,6 @@ const workloadKinds = [
   ['/apis/batch/v1', 'job', 'spec.template.spec'],
   ['/api/v1', 'pod', 'spec'],
 ] as const;
-const stackLabel = 'berth.dev/stack';
 
 /** The writable mounts that backups leave out. If they cannot be read, it warns and resolves with undefined. */
 export function omittedMounts(

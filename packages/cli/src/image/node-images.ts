@@ -60,10 +60,13 @@ export function clusterImages(client: ApiClient): NodeImages {
 export class NamespaceImages implements NodeImages {
   readonly #client: ApiClient;
   readonly #path: string;
+  readonly #stack: string | undefined;
   readonly #cluster: NodeImages;
   readonly #outdated = new Set<string>();
 
-  constructor(client: ApiClient, namespace: string) {
+  /** `stack` is the stack whose deploy sends the images. */
+  constructor(client: ApiClient, namespace: string, stack?: string) {
+    this.#stack = stack;
     this.#client = client;
     this.#path = `/apis/${nodeImages.group}/v1/namespaces/${namespace}/${nodeImages.plural}`;
     this.#cluster = clusterImages(client);
@@ -90,7 +93,7 @@ export class NamespaceImages implements NodeImages {
   /** Call `list` first, because an archive cannot be sent twice. */
   async load(node: string, name: string, stream: Readable, content: ArchiveContent): Promise<void> {
     if (this.#outdated.has(node)) return await this.#cluster.load(node, name, stream, content);
-    const query = { name, content };
+    const query = { name, content, ...(this.#stack && { stack: this.#stack }) };
     await this.#client.text({ method: 'POST', path: `${this.#at(node)}/load`, query, contentType, stream });
   }
 

@@ -211,7 +211,7 @@ async function warnOfKeptData({ client, namespace, terminal }: StackContext, { r
 }
 
 async function send(context: StackContext, images: readonly (OutgoingImage & { readonly origin: string })[]) {
-  const target = new NamespaceImages(context.client, context.namespace);
+  const target = new NamespaceImages(context.client, context.namespace, context.stack);
   // Each warning about the nodes is printed once.
   const warnings = new Set<string>();
   const error = (text: string): void => {

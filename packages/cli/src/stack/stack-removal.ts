@@ -1,5 +1,4 @@
 import { resources } from '@berth/api';
-import type { LoadedImage } from '@berth/api/images';
 import { discover, found, pathOf, qualifiedName } from '@berth/client';
 import {
   beginRemoval,
@@ -8,6 +7,7 @@ import {
   isRouting,
   isVersion,
   managedKinds,
+  missingStack,
   nameOf,
   objectsOf,
   removeObject,
@@ -34,7 +34,7 @@ export async function removeStack(given: StackContext, { volumes }: { readonly v
   const objects = (await Promise.all(kinds.map((kind) => objectsOf(context, kind, selectorOf(stack))))).flat();
   const own = await found<StackObject>(client, `/api/v1/namespaces/${namespace}`);
   const isOurs = own?.metadata.labels?.[stackLabel] === stack;
-  if (objects.length === 0 && !isOurs) throw new Error(`there is no stack ${stack} in the namespace ${namespace}`);
+  if (objects.length === 0 && !isOurs) throw missingStack(context);
   const deleted = objects.flatMap(({ kind, metadata }) => (kind === 'PersistentVolumeClaim' ? metadata.name : []));
   const at = deleted.length === 0 ? undefined : await presentRevision(client, namespace);
   const remove = async (object: StackObject): Promise<void> => {
@@ -121,13 +121,9 @@ async function leftovers({ client, namespace }: StackContext): Promise<readonly 
     .sort();
 }
 
-/**
- * Whether this is the record of a build, whose tag is its short ID, or of a copied directory. The next deploy sends
- * these again. The name decides, because an earlier removal may have deleted the workloads and releases.
- */
-function isDeployedImage(kind: string, object: StackObject): boolean {
-  if (kind !== 'loadedimage.berth.dev') return false;
-  return /^berth\.local\/[^/]+\/(?:volumes\/|.*:[\da-f]{12}$)/.test((object as StackObject & LoadedImage).spec.image);
+/** Whether this is the record of a build or a copied directory, which the next deploy sends again. */
+function isDeployedImage(kind: string, { metadata }: StackObject): boolean {
+  return kind === 'loadedimage.berth.dev' && metadata.labels?.[stackLabel] !== undefined;
 }
 
 function isTerminating({ metadata }: StackObject): boolean {

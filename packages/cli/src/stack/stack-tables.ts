@@ -20,6 +20,7 @@ import { isForbidden } from '../image/node-images.ts';
 import { type ListFlags, type OutputFlags, printJson } from '../terminal/list-output.ts';
 import { cellText } from '../terminal/plain-text.ts';
 import { formatTable } from '../terminal/table.ts';
+import { deployedServices } from './deployed-services.ts';
 import { restoreNotes } from './restore-notes.ts';
 import { portRanges } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';
@@ -68,8 +69,7 @@ export async function listStacks({ client, terminal }: ListContext, flags: ListF
 /** `berth stack ps`: lists the services of a stack with their replicas and ports. Exit code 1 if one is not ready. */
 export async function showStack(context: StackContext, { output }: OutputFlags = {}): Promise<number> {
   const { stack, terminal, world } = context;
-  const services = await liveServices(context);
-  if (services.size === 0) throw new Error(`there is no stack ${stack} in the namespace ${context.namespace}`);
+  const services = await deployedServices(context);
   const published = await objectsOf<StackObject & Service>(context, resources.services, selectorOf(stack));
   const items = [...services].map(([name, live]) => serviceItem(name, live, published, world.clock.wallMs()));
   if (output === 'json') printJson(terminal, { items });

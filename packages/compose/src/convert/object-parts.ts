@@ -1,4 +1,5 @@
 import type { ObjectMeta } from '@berth/api';
+import { stackLabel } from '@berth/api/stack';
 import type { Origin } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
 import type { Problems } from '../document/problems.ts';
@@ -6,8 +7,8 @@ import type { Project } from '../project/load-project.ts';
 import type { ProjectFiles } from '../project/project-files.ts';
 import type { ClusterFacts } from './cluster-facts.ts';
 
-/** The label with the stack name, on every object of a stack. */
-export const stackLabel = 'berth.dev/stack';
+export { stackLabel };
+
 /** The label with the service name, on workloads and their pods. */
 export const serviceLabel = 'berth.dev/service';
 

@@ -44,16 +44,19 @@ export function resolveService(
   throw missingService(context, serviceNames(services), name);
 }
 
+export function missingStack({ namespace, stack }: Pick<DeployContext, 'namespace' | 'stack'>): Error {
+  return new Error(`there is no stack ${stack} in the namespace ${namespace}; \`berth stack ls\` lists the stacks`);
+}
+
 /** The error for a name that is not among those of the deployed services. */
 export function missingService(
   { namespace, stack }: Pick<DeployContext, 'namespace' | 'stack'>,
   deployed: readonly string[],
   name: string | undefined,
 ): Error {
+  if (deployed.length === 0) return missingStack({ namespace, stack });
   return new Error(
-    deployed.length === 0
-      ? `there is no stack ${stack} in the namespace ${namespace}; \`berth stack ls\` lists the stacks`
-      : `the stack ${stack} has no service ${name}; it has ${deployed.join(', ')}. A service with \`profiles\` exists only after a deploy with --profile`,
+    `the stack ${stack} has no service ${name}; it has ${deployed.join(', ')}. A service with \`profiles\` exists only after a deploy with --profile`,
   );
 }
 

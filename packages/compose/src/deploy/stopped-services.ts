@@ -14,7 +14,7 @@ import type { Workload } from '../convert/workloads.ts';
 import type { DeployContext } from './deploy-context.ts';
 import { podProblem } from './pod-problem.ts';
 import { runResult } from './schedule-state.ts';
-import { resolveService, servingTemplate } from './service-lookup.ts';
+import { missingStack, resolveService, servingTemplate } from './service-lookup.ts';
 import { serviceState } from './service-state.ts';
 import { beginRemoval, resourceOf } from './stack-objects.ts';
 import { type LiveService, liveServices } from './stack-view.ts';
@@ -110,7 +110,7 @@ export async function startServices(
 }
 
 function chosenNames(context: DeployContext, all: Services, names: readonly string[]): readonly string[] {
-  if (all.size === 0) throw new Error(`there is no stack ${context.stack} in the namespace ${context.namespace}`);
+  if (all.size === 0) throw missingStack(context);
   if (names.length === 0) return [...all.keys()];
   const services = names.map((name) => resolveService(context, all, name));
   const containers = services.map(({ container }) => container.name);

@@ -6,6 +6,9 @@ import { behavesAsDocker } from './docker-behavior.ts';
 import type { Pod } from './pod.ts';
 import type { Service } from './service.ts';
 
+/** The label with the stack name, on every object of a stack. */
+export const stackLabel = 'berth.dev/stack';
+
 /** A service of a Compose file, as the labels of its pods name it. */
 export interface StackServiceName {
   readonly stack: string;
@@ -13,7 +16,7 @@ export interface StackServiceName {
 }
 
 export function stackServiceOf(labels: ObjectMeta['labels']): StackServiceName | undefined {
-  const [stack, service] = [labels?.['berth.dev/stack'], labels?.['berth.dev/service']];
+  const [stack, service] = [labels?.[stackLabel], labels?.['berth.dev/service']];
   return stack === undefined || service === undefined ? undefined : { stack, service };
 }
 

@@ -10,7 +10,7 @@ import {
   resources,
   serviceUnavailable,
 } from '@berth/api';
-import { architectureOf, imageRecordKey, withCopy, withImage } from '@berth/api/images';
+import { architectureOf, imageRecordKey, withCopy, withImage, withStack } from '@berth/api/images';
 import { storageKey } from '@berth/registry';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { writeImageRecord } from '../../images/record-writes.ts';
@@ -41,6 +41,7 @@ export function nodeImageRoutes(app: FastifyInstance, server: HandlerDependencie
         server,
         request,
         query,
+        stack: given.get('stack') ?? undefined,
         architecture: architectureOf(node),
         signal: presence.signal,
       });
@@ -61,6 +62,8 @@ interface Call {
   readonly server: HandlerDependencies;
   readonly request: FastifyRequest<Route>;
   readonly query: Readonly<Record<'content' | 'name' | 'uid', string>>;
+  /** The stack whose deploy loads the image. */
+  readonly stack: string | undefined;
   readonly architecture: string;
   readonly signal: AbortSignal;
 }
@@ -93,7 +96,7 @@ async function load(call: Call): Promise<object> {
   const loadedAtMs = Math.floor(server.world.clock.wallMs());
   const spec = { image, architecture, contentId, namespaceUid: uid, sizeBytes, loadedAtMs };
   await writeImageRecord(server, imageRecordKey(spec), (before) =>
-    withCopy(withImage(before, spec), request.params.name),
+    withCopy(withStack(withImage(before, spec), call.stack), request.params.name),
   );
   return {};
 }
