@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { getPriority } from 'node:os';
 import { basename, join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -68,6 +68,8 @@ const errorsLengthMax = 1024 * 1024;
 /** Even a call that makes progress is stopped after this time. */
 const callMaxMs = 7 * 24 * 3_600_000;
 const backgroundNiceness = 10;
+/** ssh writes its errors to this file, because restic can exit before it has passed them on. */
+const sshLog = 'ssh.log';
 /** Distinguishes the caches of single calls from those that a killed process has left. */
 const ownCachePrefix = `once-${randomUUID()}-`;
 
@@ -98,8 +100,10 @@ export async function runRestic(host: ResticHost, access: RepositoryAccess, call
     const wrappers = [...lowPriority(call), ...(host.enter?.command ?? []), ...(call.wrapper ?? [])];
     const command = [...wrappers, 'restic', ...args, ...caching, ...call.args];
     const { exceeded, ...finished } = await supervise(command, env, host.world.timers, call);
-    if (exceeded !== undefined) throw timeoutError(access.url, finished.errors, exceeded);
-    return finished;
+    const sshErrors = finished.exitCode === 0 ? '' : await readFile(join(own, sshLog), 'utf8').catch(() => '');
+    const errors = sshErrors.replaceAll('\r', '') + finished.errors;
+    if (exceeded !== undefined) throw timeoutError(access.url, errors, exceeded);
+    return { ...finished, errors };
   } finally {
     for (const path of [own, prefix + emptyCache]) await rm(path, { recursive: true, force: true });
   }
@@ -141,7 +145,7 @@ function backendOf({ credentials, url }: RepositoryAccess, directory: string): B
       ...['ConnectTimeout 20', 'ServerAliveInterval 15', 'ServerAliveCountMax 8'],
     ];
     return {
-      args: ['-o', `sftp.command=ssh -F '${directory}/config' target -s sftp`],
+      args: ['-o', `sftp.command=ssh -F '${directory}/config' -E '${directory}/${sshLog}' target -s sftp`],
       environment: {},
       files: { config: settings.join('\n'), key: `${sshPrivateKey}\n`, 'known-hosts': `${sshKnownHosts}\n` },
     };

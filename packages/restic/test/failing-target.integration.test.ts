@@ -1,4 +1,4 @@
-// Requires: root, restic
+// Requires: root, restic, ssh
 
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -8,7 +8,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { temporaryDirectory } from '@berth/testing';
+import { freePort, temporaryDirectory } from '@berth/testing';
 import { realWorld, type Timers } from '@berth/world';
 import { expect, test } from 'vitest';
 import { Repository, SpaceReserve } from '../src/index.ts';
@@ -51,6 +51,15 @@ test('calls to a target that never answers end at their time limits', async () =
   const repository = new Repository(host, { ...access, url }, signal);
   await expect(repository.id()).rejects.toThrow(`the target ${url} did not answer within 45 s`);
   await expect(repository.backup(directory.path, { tags: [] })).rejects.toThrow('transferred no data for 5 minutes');
+});
+
+test('the failure of an SFTP target has the message of ssh', async () => {
+  await using directory = await temporaryDirectory('restic');
+  const url = `sftp://backup@127.0.0.1:${await freePort()}//backups`;
+  const credentials = { sshPrivateKey: 'unused', sshKnownHosts: 'unused' };
+  const host = { world: realWorld, temporaryDirectory: directory.path };
+  const repository = new Repository(host, { ...access, credentials, url }, signal);
+  await expect(repository.id()).rejects.toThrow(/failed \(ssh: connect to host .*: Connection refused\): check/);
 });
 
 test('a backup runs at low priority, and no cache of a single call is left', async () => {
