@@ -37,7 +37,9 @@ test.each([
   ['a1 a2 b1 b2', { held: 'a1 a2', failed: 'b1' }, 'Copying', 'a1 a2 b2', 'b2'],
   ['a1:lost a2', { held: 'a1' }, 'Unavailable', 'a1 a2', ''],
   ['a1', { held: '', backup }, 'Degraded', 'a1', 'a1'],
-  ['a1:arm', { held: '', backup }, 'Unavailable', '', ''],
+  ['a1:arm a2:lost', { held: '', backup }, 'Unavailable', '', ''],
+  ['a1:lost', { held: '', backup }, 'Copying', '', ''],
+  ['a1:lost', { held: '' }, 'Unavailable', '', ''],
 ] as [string, { held: string; failed?: string; pods?: string; backup?: typeof backup }, string, string, string][])(
   'on the nodes %s with %j, an image is %s, kept on "%s" and copied to "%s"',
   (nodes, { failed, held, pods, ...more }, ...expected) => {

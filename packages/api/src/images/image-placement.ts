@@ -47,6 +47,9 @@ export function imagePlacement(image: LoadedImage, nodes: readonly Node[], use: 
   const chosen = chosenNodes(image, able, podNodes);
   const isComplete = chosen.filter((name) => held.has(name)).length === Math.max(2, chosen.length);
   const kept = { usedBy, keptOn: [...new Set([...chosen, ...(isComplete ? [] : held)])].sort() };
+  // The first node of a restored cluster would ask a registry for an unavailable image.
+  if (backup !== undefined && !nodes.some(isNodeReady))
+    return { ...kept, state: 'Copying', message: 'it is restored from the backup as soon as a node is ready' };
   if (readyCount === 0 && (backup === undefined || able.length === 0))
     return { ...kept, state: 'Unavailable', message: unavailability(image, [...held]) };
   const wanted = new Set([...able.map(nameOf).filter((name) => podNodes?.has(name)), ...chosen]);
