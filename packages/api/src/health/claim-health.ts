@@ -1,3 +1,5 @@
+import { standbyTimeMs } from '../core/v1/claim-requests.ts';
+import { isNodeReady } from '../core/v1/node.ts';
 import type { Pod } from '../core/v1/pod.ts';
 import { podClaims } from '../core/v1/pod-claims.ts';
 import * as resources from '../resources.ts';
@@ -41,4 +43,27 @@ export function withMissingClaim(problem: HealthProblem, pods: readonly Pod[], l
     .filter(({ isEphemeral, name }) => !isEphemeral && checkDnsSubdomain(name) === undefined && !exists(name))
     .map(({ name }) => `If claim ${name} was deleted by mistake, run "berth restore pvc/${name} -n ${namespace}".`);
   return { ...problem, action: [...hints, problem.action].join(' ') };
+}
+
+/**
+ * Adds the commands that bring back the data of a workload that may be down because its volumes are on a lost node. A
+ * claim does not name its node, so the advice is conditional. A failover from another node is refused.
+ */
+export function withLostVolumes(problem: HealthProblem, pods: readonly Pod[], list: ListObjects): HealthProblem {
+  const names = new Set(pods.flatMap(podClaims).flatMap(({ isEphemeral, name }) => (isEphemeral ? [] : name)));
+  if (names.size === 0) return problem;
+  const lost = list(resources.nodes).flatMap((node) => (isNodeReady(node) ? [] : node.metadata.name));
+  if (lost.length === 0 || pods.some(({ spec }) => spec.nodeName !== undefined && !lost.includes(spec.nodeName)))
+    return problem;
+  const { namespace } = problem.subject;
+  const claims = list(resources.persistentVolumeClaims).filter(
+    ({ metadata, status }) => metadata.namespace === namespace && names.has(metadata.name) && status?.phase === 'Bound',
+  );
+  if (claims[0] === undefined) return problem;
+  const node = lost.length === 1 ? lost[0] : 'NODE';
+  const remedy = claims.every((claim) => standbyTimeMs(claim) !== undefined)
+    ? `switch it off and run "berth volume failover ${claims[0].metadata.name} --from ${node} -n ${namespace}"`
+    : `run "berth node remove ${node}" if it is lost permanently, and restore the backup that "berth status" then names`;
+  const action = `If "berth volume list -n ${namespace}" shows its data on a node that is not ready, start that node, or ${remedy}. ${problem.action}`;
+  return { ...problem, action };
 }

@@ -11,7 +11,7 @@ import type { ApiObject } from '../kind/api-object.ts';
 import * as resources from '../resources.ts';
 import { servingPods } from '../rollout/serving-revisions.ts';
 import { hasDeferred, workloadMarksOf } from '../rollout/workload-marks.ts';
-import { withMissingClaim } from './claim-health.ts';
+import { withLostVolumes, withMissingClaim } from './claim-health.ts';
 import {
   type HealthProblem,
   healthProblem,
@@ -92,7 +92,7 @@ export function inspectWorkloads(list: ListObjects, nowMs: number, outage?: Heal
         : undefined;
     if (cause !== undefined) {
       const message = `0 of ${desired} replicas are ready: ${cause.message}`;
-      problems.push(healthProblem('WorkloadUnavailable', subject, message, cause.since));
+      problems.push(withLostVolumes(healthProblem('WorkloadUnavailable', subject, message, cause.since), pods, list));
     } else if (sleep?.kind === 'failed')
       problems.push(healthProblem('WakeFailed', subject, sleep.message, sleep.since));
     else if (sleeping && outage !== undefined)

@@ -1,13 +1,13 @@
 // Requires: root, restic, rsync, kubectl
 
-import type { ProblemCode } from '@berth/api';
+import type { HealthResponse, ProblemCode } from '@berth/api';
 import { eventually } from '@berth/testing';
 import { afterAll, expect, test } from 'vitest';
 import { fullNodeCases } from './copy-cases.ts';
 import { DataCluster } from './data-cluster.ts';
 import { errorCases } from './error-cases.ts';
 import { problemCases } from './remedy-cases.ts';
-import { restoreOf, type Scene } from './remedy-steps.ts';
+import { restoreOf, type Scene, withStandby } from './remedy-steps.ts';
 import type { SmallDisk } from './small-disk.ts';
 import { claim, commandIn, Team, workload } from './team.ts';
 
@@ -92,6 +92,33 @@ test.concurrent('a restore that waits for a pod on a lost node continues after t
     await team.succeed(`${restoreOf(team)} --replace --yes --no-wait`);
     const removal = await eventually(async () => commandIn(await team.run('berth get restores'), 'berth node'), 200);
     await cluster.succeed(`${removal} --yes`);
+  }));
+
+/** The nodes of other tests are down too, so the action has a placeholder for the node. */
+async function remedyForLostNode({ cluster, node, team }: Scene, command: string): Promise<string> {
+  await cluster.stopNode(node);
+  return await eventually(async () => {
+    const output = await cluster.run(`berth status -n ${team.name} -o json`);
+    const { problems } = JSON.parse(output.replace(/exit \d+$/, '')) as HealthResponse;
+    const { action = '' } = problems.find(({ code }) => code === 'WorkloadUnavailable') ?? {};
+    return `${commandIn(action, command).replace('NODE', node)} --yes`;
+  }, 200);
+}
+
+test.concurrent('a workload on a lost node starts after the failover that its problem names', () =>
+  expectSurvival(async (scene) => {
+    await withStandby(scene);
+    await cluster.succeed(await remedyForLostNode(scene, 'berth volume failover'));
+  }));
+
+test.concurrent('a workload on a lost node starts after the removal and the restore that its problems name', () =>
+  expectSurvival(async (scene) => {
+    await scene.team.backUp();
+    await cluster.startNode(scene.spare);
+    await cluster.succeed(await remedyForLostNode(scene, 'berth node remove'));
+    await scene.team.succeed(
+      `${commandIn(await scene.team.problem('VolumeUnavailable'), 'berth backup restore')} --yes`,
+    );
   }));
 
 test.concurrent('a role that cannot end the wait of a Restore is warned, and restores stopped workloads', () =>
