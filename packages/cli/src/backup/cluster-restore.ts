@@ -147,7 +147,9 @@ export async function restoreCluster(
     terminal.line(`The cluster is restored in ${dataDir}. Next:`);
     terminal.line(`  1. Start this server: berth server install --name ${name} --data-dir ${dataDir}`);
     if (keepsNodes) return terminal.line('  2. Point the agents at it, and add the other servers.');
+    terminal.line(`     To run pods on this machine too, add: --with-agent --zone ${name}`);
     terminal.line('  2. Join nodes and further servers. Each volume is restored before its pods start.');
     terminal.line('  3. Unless this is a rehearsal, allow backups again: berth backup target enable');
+    terminal.line('  4. To use the cluster from your computer, run there: berth server add USER@THIS-MACHINE');
   });
 }

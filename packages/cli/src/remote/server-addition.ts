@@ -72,7 +72,7 @@ export async function addServer(
   // One of the cluster's own servers may be what has to be started, and can issue new credentials.
   if (answer instanceof Error && !isMember)
     throw new Error(
-      `the cluster ${chosen?.name} cannot be used, so nothing was changed: ${messageOf(answer)}\nRepeat the command when it responds, or pass --new-cluster to create a separate cluster`,
+      `the cluster ${chosen?.name} cannot be used, so nothing was changed: ${messageOf(answer)}\nRepeat the command when it responds, or pass --new-cluster to create a separate, empty cluster. If all servers are lost, first restore a backup on this machine: see "Restore the whole cluster" in the manual`,
       { cause: answer },
     );
   if (!chosen)
@@ -114,7 +114,9 @@ export async function addServer(
   await untilNodeReady(addition, client);
   terminal.line();
   terminal.line(await toleranceText(client.withRetries(world)));
-  for (const note of await closedPortNotes(client)) terminal.line(note);
+  // The context no longer has the servers that have left the cluster.
+  using updated = new ApiClient(loadKubeconfig(path, contextName));
+  for (const note of await closedPortNotes(updated)) terminal.line(note);
   for (const line of nextSteps(addition, { contextName, path, devKubeconfig: context.devKubeconfig }))
     terminal.line(line);
   return 0;
