@@ -10,7 +10,7 @@ import { templateOf } from './workload-template.ts';
 import type { Workload } from './workloads.ts';
 
 /** A volume of a container. */
-interface Mount {
+export interface Mount {
   readonly container: string;
   readonly path: string;
   readonly source: VolumeSource;
@@ -83,7 +83,7 @@ function warnOfKeptVolumes(
   );
 }
 
-function mountsIn(workload: Workload): readonly Mount[] {
+export function mountsIn(workload: Workload): readonly Mount[] {
   const { metadata = {}, spec } = templateOf(workload);
   const written = nodePaths(workload).flatMap(({ isWritten, path }) => (isWritten ? [path] : []));
   return (spec?.containers ?? []).flatMap(({ name: container, volumeMounts = [] }) =>

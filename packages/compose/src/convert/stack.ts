@@ -23,6 +23,7 @@ import { publishingServices } from './ports.ts';
 import { backendsOf, withHeldRequests } from './routed-workloads.ts';
 import { scheduled } from './schedules.ts';
 import { type DirectoryCopy, type Handover, StackStorage } from './stack-storage.ts';
+import { warnOfStandbyGaps } from './standby-gaps.ts';
 import {
   type Condition,
   checkOrder,
@@ -116,7 +117,10 @@ export function stackOf(given: Conversion): Stack {
   const shared = [...withTrafficDistribution(objects, services), ...autoscalers];
   const workloads = converted.map(({ workload }) => workload);
   if (problems.errors.length === 0) checkObjects(conversion, services, [...shared, ...workloads]);
-  if (problems.errors.length === 0) warnOfDifferences(services, workloads, storage);
+  if (problems.errors.length === 0) {
+    warnOfDifferences(services, workloads, storage);
+    warnOfStandbyGaps(services, workloads, storage);
+  }
   return {
     shared,
     services: converted,
