@@ -209,6 +209,9 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     "namespaceLifecycle: status?.phase === 'Terminating' -> false":
       'Validation allows this phase only after a deletion.',
   },
+  'control-plane/src/backup/backup-epochs.ts': {
+    'ownHistory: (each.epoch?.revision ?? 0) < revision -> <=': 'No backup of this epoch precedes its first one.',
+  },
   'api/src/images/image-records.ts': {
     'constructor: isSharedImage(image) -> true': 'Saves work: only shared images need the origins.',
   },

@@ -306,8 +306,13 @@ test('the backups that a recovery protects displace no later ones at the limit',
 });
 
 /** A server whose epoch starts at `revision`, and an earlier backup with these tags. */
-function inEpoch(tags: object, connected: boolean, revision = 5) {
-  const scene = prepared([{ tags }, { tags: { final: 'false' } }]);
+function inEpoch(
+  tags: object,
+  connected: boolean,
+  revision = 5,
+  later: readonly Saved[] = [{ tags: { final: 'false' } }],
+) {
+  const scene = prepared([{ tags }, ...later]);
   const nodes = { epoch: { read: async () => ({ revision }) }, directory: { get: () => ({ connected }) } };
   Object.assign(scene.work.context.dependencies, { nodes, world: { clock: { wallMs: () => 9 } } });
   const backup = vi.fn();
@@ -320,20 +325,36 @@ function inEpoch(tags: object, connected: boolean, revision = 5) {
   return { ...scene, store };
 }
 
+const twoOfEpoch = [{ tags: { epoch: '5' } }, { tags: { epoch: '5', final: 'false' } }];
+
+test('a server that returns after a restore removes no backup of the restored cluster', async () => {
+  const { expire, left } = inEpoch({}, true, 0, [{ tags: { epoch: '5' } }, {}]);
+  await expire();
+  expect(left()).toEqual([1, 2]);
+});
+
+test('the backups of a server that has returned displace none of the restored cluster', async () => {
+  const restored = { tags: { epoch: '5' } };
+  const { expire, left, schedule } = inEpoch({}, true, 5, [restored, { tags: { started: '1' } }, {}, restored]);
+  schedule.spec.keep.last = 2;
+  await expire();
+  expect(left()).toEqual([1, 2, 3, 4]);
+});
+
 test('a server whose node has left for a later epoch neither writes nor removes backups', async () => {
-  const { expire, left, store, work } = inEpoch({ epoch: '6.other.own' }, false);
+  const { expire, left, store, work } = inEpoch({ epoch: '6.other.own' }, false, 5, twoOfEpoch);
   for (const step of [() => openWithRoom(work), store, expire]) await expect(step()).rejects.toThrow('has node n1');
-  expect(left()).toEqual([0, 1]);
+  expect(left()).toEqual([0, 1, 2]);
 });
 
 test.each([
-  ['a rehearsal with other nodes', '6.other', false, 'epoch=5'],
-  ['a rehearsal with a copy of a connected node', '6.own', true, 'epoch=5.own'],
-  ['the same epoch', '5.own', false, 'epoch=5'],
-])('a backup of %s stops nothing', async (_what, epoch, connected, tag) => {
-  const { expire, left, store } = inEpoch({ epoch }, connected);
+  ['a rehearsal with other nodes', '6.other', false, 'epoch=5', [0, 2]],
+  ['a rehearsal with a copy of a connected node', '6.own', true, 'epoch=5.own', [0, 2]],
+  ['the same epoch', '5.own', false, 'epoch=5', [2]],
+])('a backup of %s stops nothing', async (_what, epoch, connected, tag, expected) => {
+  const { expire, left, store } = inEpoch({ epoch }, connected, 5, twoOfEpoch);
   await expire();
-  expect(left()).toEqual([1]);
+  expect(left()).toEqual(expected);
   expect(await store()).toContain(tag);
 });
 

@@ -42,3 +42,14 @@ function nodesOf({ dependencies: { cache, nodes } }: BackupContext, { connected 
 export function isOfEpoch({ epoch }: CatalogEntry, revision: number): boolean {
   return (epoch?.revision ?? 0) === revision;
 }
+
+/**
+ * Leaves out the backups of a cluster that runs beside this one, such as a lost server that has returned after a
+ * restore. They are those of later epochs, and those of earlier epochs that are newer than one of this epoch.
+ */
+export function ownHistory(entries: readonly CatalogEntry[], revision: number): readonly CatalogEntry[] {
+  const firstMs = Math.min(...entries.filter((each) => isOfEpoch(each, revision)).map(({ timeMs }) => timeMs));
+  return entries.filter((each) =>
+    each.timeMs < firstMs ? (each.epoch?.revision ?? 0) < revision : isOfEpoch(each, revision),
+  );
+}

@@ -10,6 +10,7 @@ import {
   seriesLengthMax,
 } from '@berth/controllers';
 import { type CatalogEntry, readManifest } from './backup-catalog.ts';
+import { ownEpoch, ownHistory } from './backup-epochs.ts';
 import { backupsInUse, removeBackups } from './backup-removal.ts';
 import {
   BackupLimitError,
@@ -50,8 +51,10 @@ export async function expireBackups(
   const objects = () => cache.of(resources.backups).list();
   const running = new Set(objects().flatMap((each) => (isBackupFinished(each) ? [] : each.metadata.uid)));
   const all = await context.exclusively(target.catalog.access.url, () => target.entries());
-  const own = all
-    .filter((entry) => Object.entries(series).every(([key, value]) => entry[key as keyof CatalogEntry] === value))
+  const scheduled = all.filter((entry) =>
+    Object.entries(series).every(([key, value]) => entry[key as keyof CatalogEntry] === value),
+  );
+  const own = ownHistory(scheduled, await ownEpoch(context))
     .filter(({ uid }) => uid === backup.metadata.uid || !running.has(uid))
     .map((entry) => ({ ...entry, isComplete: entry.isComplete && !hasFailedVerification(statusOf(work, entry)) }));
   const expired = await removable(work, own, expiredBackups(own, keep), own.length);
