@@ -63,7 +63,10 @@ export function claimKeyOf({ spec }: PersistentVolume): string {
 }
 
 /** The pods that use one of the claims and have not finished, whether they are scheduled or not. */
-export function usersOf(members: readonly ClaimedVolume[], view: Pick<View, 'of'>): readonly Stored<Pod>[] {
+export function usersOf(
+  members: readonly Pick<ClaimedVolume, 'claim'>[],
+  view: Pick<View, 'of'>,
+): readonly Stored<Pod>[] {
   const users = new Set(members.flatMap(({ claim }) => view.of(pods).by('claim', objectKey(claim))));
   // A pod that was deleted without a grace period remains only for its finalizers.
   return [...users].filter((pod) => !isFinished(pod) && pod.metadata.deletionGracePeriodSeconds !== 0);
@@ -92,13 +95,13 @@ export function writersOf(members: readonly ClaimedVolume[], view: View): readon
 }
 
 /** The pods that the workloads of the claims can create. The claims are in one namespace. */
-export function laterUsersOf(members: readonly ClaimedVolume[], view: View): readonly TemplatePod[] {
+export function laterUsersOf(members: readonly Pick<ClaimedVolume, 'claim'>[], view: View): readonly TemplatePod[] {
   const names = members.map(({ claim }) => claim.metadata.name);
   return templatePods(members[0]?.claim.metadata.namespace ?? '', names, view);
 }
 
 /** A workload without pods joins only claims that can all fail over, so that it never prevents the failover of one. */
-function laterStandbyUsers(members: readonly ClaimedVolume[], view: View): readonly TemplatePod[] {
+function laterStandbyUsers(members: readonly Pick<ClaimedVolume, 'claim'>[], view: View): readonly TemplatePod[] {
   const mayFailOver = (claim: Claim | undefined): boolean =>
     claim === undefined || standbyRequestOf(claim) !== undefined;
   if (usersOf(members, view).length > 0) return [];
@@ -116,6 +119,7 @@ export function companionsOf(
   start: ClaimedVolume,
   view: View,
   laterUsers: typeof laterUsersOf = laterStandbyUsers,
+  staysInGroup: (claim: Claim) => boolean = () => true,
 ): readonly ClaimedVolume[] {
   const { namespace } = start.claim.metadata;
   const claims = view.of(persistentVolumeClaims);
@@ -123,7 +127,9 @@ export function companionsOf(
   for (const member of found.values()) {
     const group = volumePlacementOf(member.claim)?.group;
     const grouped =
-      group === undefined ? [] : claims.list(namespace).filter((each) => volumePlacementOf(each)?.group === group);
+      group === undefined || !staysInGroup(member.claim)
+        ? []
+        : claims.list(namespace).filter((each) => volumePlacementOf(each)?.group === group && staysInGroup(each));
     const mounted = [...usersOf([member], view), ...laterUsers([member], view)].flatMap((pod) =>
       lastingClaims(pod, view),
     );
@@ -134,6 +140,19 @@ export function companionsOf(
     }
   }
   return [...found.values()].sort((a, b) => compareText(a.claim.metadata.name, b.claim.metadata.name));
+}
+
+/** The volumes that fail over together. A stack keeps a claim that its file has dropped, which must not prevent that. */
+export function failoverCompanions(start: ClaimedVolume, view: View): readonly ClaimedVolume[] {
+  return companionsOf(
+    start,
+    view,
+    laterStandbyUsers,
+    (claim) =>
+      standbyRequestOf(claim) !== undefined ||
+      usersOf([{ claim }], view).length > 0 ||
+      laterUsersOf([{ claim }], view).length > 0,
+  );
 }
 
 /**

@@ -19,8 +19,8 @@ import {
   type ClaimedVolume,
   claimedVolume,
   claimKeyOf,
-  companionsOf,
   conditionWrites,
+  failoverCompanions,
   isReady,
   requestRemoval,
   resultConditionWrites,
@@ -136,7 +136,7 @@ function plansFor(
   { requesters: [first = own] }: { readonly requesters: readonly ClaimedVolume[] },
   view: View,
 ): boolean {
-  return first.claim === own.claim || !companionsOf(first, view).some(({ claim }) => claim === own.claim);
+  return first.claim === own.claim || !failoverCompanions(first, view).some(({ claim }) => claim === own.claim);
 }
 
 /** Ends the activity if the nodes have reported its outcome. This comes first, because it can change the complete copy. */

@@ -1,7 +1,7 @@
 import { type StandbyRequest, standbyRequestOf } from '@berth/api';
 import { isSameStandby, type Standby } from '@berth/api/volume-copy';
 import type { View, Write } from '../controller.ts';
-import { type ClaimedVolume, companionsOf, copiesWrite } from './claimed-volume.ts';
+import { type ClaimedVolume, copiesWrite, failoverCompanions } from './claimed-volume.ts';
 
 export interface StandbyMember extends ClaimedVolume {
   readonly request: StandbyRequest;
@@ -21,7 +21,7 @@ export interface StandbyGroup {
 }
 
 export function standbyGroupOf(own: ClaimedVolume, view: View): StandbyGroup {
-  const volumes = companionsOf(own, view);
+  const volumes = failoverCompanions(own, view);
   const requesters = volumes.flatMap((each) => {
     const request = standbyRequestOf(each.claim);
     return request === undefined ? [] : [{ ...each, request }];

@@ -91,6 +91,27 @@ describe('the claims of a pod', () => {
     expect(problems(cluster)).toBe('');
   });
 
+  test('of a stack include another claim of their volume group only while something mounts it', () => {
+    const group = { 'volume-placement': '{"group":"shop.db"}' };
+    const cluster = database({ ...manual, ...group }, group);
+    const mounting = (claimName: string) => ({ volumes: [{ name: 'data', persistentVolumeClaim: { claimName } }] });
+    const template = { spec: { containers: [], ...mounting('wal') } };
+    cluster.create('deployments.apps', {
+      kind: 'Deployment',
+      metadata: { name: 'other', namespace: 'default' },
+      spec: { template },
+    });
+    cluster.edit('pods', 'default/db', ({ spec }) => ({ spec: { ...spec, ...mounting('data') } }));
+    cluster.podSpec = undefined;
+    cluster.run(3);
+    expect(problems(cluster)).toContain('claim wal lacks');
+    cluster.delete('deployments.apps', 'default/other');
+    cluster.run(3);
+    expect(problems(cluster)).toBe('');
+    failOver(cluster);
+    expect(places(cluster)).toBe('b1,a1');
+  });
+
   test.each([0, 1, 2, 3, 4, 5, 6])(
     'match if the leader changes after %i writes of a refresh and a failover',
     (writes) => {

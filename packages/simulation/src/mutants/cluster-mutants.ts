@@ -44,8 +44,8 @@ const operationBugs: readonly Mutant[] = [
   ),
   mutant('O5', 'a claim fails over without a claim of its pod that has no standby copy', [
     'controllers/src/volume-copy/standby-group.ts',
-    'const volumes = companionsOf(own, view);',
-    'const volumes = companionsOf(own, view).filter(({ claim }) => standbyRequestOf(claim) !== undefined);',
+    'const volumes = failoverCompanions(own, view);',
+    'const volumes = failoverCompanions(own, view).filter(({ claim }) => standbyRequestOf(claim) !== undefined);',
   ]),
   mutant(
     'O6',
