@@ -20,7 +20,7 @@ export function warnOfStandbyGaps(
   const remedyFor = ({ isWrittenPath, source, subPath }: Mount): string | undefined => {
     const claim = source.persistentVolumeClaim?.claimName;
     if (isWrittenPath)
-      return 'Use a named volume with the standby labels, and fill it with `berth volume import --from`';
+      return 'Use a named volume with the standby labels, and fill it with `berth volume import --from` on the node';
     if (claim === undefined || subPath !== undefined || hasStandby(claim)) return undefined;
     return `Mount a volume with the standby labels and \`name: ${claim}\` there, which keeps the data`;
   };
