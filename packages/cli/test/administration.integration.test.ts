@@ -11,6 +11,7 @@ import { dashboard } from '../src/commands/dashboard.ts';
 import { kubeconfigText, untilAdminKubeconfig } from '../src/commands/kubeconfig.ts';
 import { removeNode } from '../src/commands/node-removal.ts';
 import { status } from '../src/commands/status.ts';
+import { finalize } from '../src/upgrade/upgrade-actions.ts';
 import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
 
 // These tests use processes and sockets, and the machine may be busy.
@@ -36,6 +37,12 @@ test('a token is shown once, listed without its secret, and gone when revoked', 
   await listTokens(cluster.client, terminal);
   expect(terminal.take().out).toHaveLength(1);
   await expect(revokeToken(cluster.client, terminal, id)).rejects.toThrow(`there is no join token "${id}"`);
+});
+
+test('finalizing needs no confirmation if the cluster version cannot rise', async () => {
+  const terminal = recordingTerminal();
+  await expect.poll(() => finalize({ client: cluster.client, terminal, world: realWorld }, false)).toBe(0);
+  expect(terminal.take().out.at(-1)).toMatch(/^The cluster version is \d+\.$/);
 });
 
 test('a dashboard link signs in one browser and prints the certificate fingerprint', async () => {

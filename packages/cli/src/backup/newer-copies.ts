@@ -100,7 +100,10 @@ function directories(volume: PersistentVolume | undefined, data: RestoredData, m
     });
   return moment === 'after'
     ? former
-    : [`the present directory ${present.directory} on ${present.nodeName}, ${keeping}`, ...former];
+    : [
+        `the present directory ${present.directory} on ${present.nodeName}, ${keeping}, unless that node is lost`,
+        ...former,
+      ];
 }
 
 /** What restores have set aside. Whether a user has removed it since is not checked. */

@@ -110,7 +110,9 @@ export async function cancel({ client, terminal }: Context): Promise<number> {
 
 export async function finalize({ client, terminal }: Context, yes: boolean): Promise<number> {
   const warning = 'Afterwards, only the restore of an earlier snapshot can return the cluster to an earlier release.';
-  if (!(await confirmed(terminal, warning, yes))) return 1;
+  const { clusterVersion, machines } = await askUpgrade<UpgradeStatus>(client);
+  const isFinal = machines.some(({ report }) => report?.build.clusterVersionMax === clusterVersion);
+  if (!isFinal && !(await confirmed(terminal, warning, yes))) return 1;
   terminal.line(`The cluster version is ${(await askUpgrade<UpgradeState>(client, '/finalize', {})).clusterVersion}.`);
   return 0;
 }
