@@ -18,7 +18,9 @@ import type { ApiClient } from '../src/client/api-client.ts';
 import { createToken } from '../src/client/token.ts';
 import { removeNode } from '../src/commands/node-removal.ts';
 import { listImages } from '../src/image/image-commands.ts';
+import { shortId } from '../src/image/local-images.ts';
 import { clusterImages, NamespaceImages } from '../src/image/node-images.ts';
+import { removeStack } from '../src/stack/stack-removal.ts';
 import { useCheapKeys } from './cheap-restic-keys.ts';
 import { recordingTerminal } from './cluster-fixture.ts';
 import { EmbeddedServers } from './embedded-servers.ts';
@@ -119,6 +121,23 @@ test('an image belongs to the stack whose deploy has sent it, until someone load
   expect(await owner()).toBe('site');
   await load('a', 'first');
   expect(await owner()).toBeUndefined();
+});
+
+test('the removal of a stack deletes a build of the node, but not a loaded image with a similar tag', async () => {
+  const removal = async (stack: string, tag: string): Promise<string> => {
+    await post('/api/v1/namespaces', { metadata: { name: stack, labels: { 'berth.dev/stack': stack } } });
+    const archive = Readable.from([await archiveOf(savedImage('first'))]);
+    await new NamespaceImages(admin, stack).load('a', `berth.local/${stack}/web:${tag}`, archive, 'image');
+    await eventually(async () =>
+      expect(await listLoadedImages(admin, stack)).toMatchObject([{ copies: { nodes: ['a'] } }]),
+    );
+    await removeStack({ client: admin, terminal, world: realWorld, stack, namespace: stack }, { volumes: true });
+    return output();
+  };
+  expect(await removal('built', shortId(a.engine.names.get(image) ?? ''))).toBe('namespace/built deleted');
+  expect(await removal('loaded', '0123456789ab')).toContain('namespace/loaded was kept: it still contains loadedimage');
+  await admin.json({ method: 'DELETE', path: '/api/v1/namespaces/loaded' });
+  await eventually(async () => expect(await listLoadedImages(admin)).toHaveLength(1));
 });
 
 test('a new node refuses a copy that does not fit, or that has another ID', async () => {

@@ -1,4 +1,5 @@
 import { resources } from '@berth/api';
+import type { LoadedImage } from '@berth/api/images';
 import { discover, found, pathOf, qualifiedName } from '@berth/client';
 import {
   beginRemoval,
@@ -18,7 +19,8 @@ import {
   targetOfObject,
 } from '@berth/compose';
 import { ApiFailure } from '../client/api-client.ts';
-import { isForbidden } from '../image/node-images.ts';
+import { shortId } from '../image/local-images.ts';
+import { isForbidden, NamespaceImages } from '../image/node-images.ts';
 import { presentRevision, restoreCommand } from '../restore/claim-deletions.ts';
 import type { StackContext } from './stack-context.ts';
 
@@ -96,7 +98,8 @@ const derivedKinds: ReadonlySet<string> = new Set([
  * The objects of any kind that deleting the namespace would destroy. A kind that cannot be listed counts as possibly
  * present.
  */
-async function leftovers({ client, namespace }: StackContext): Promise<readonly string[]> {
+async function leftovers(context: StackContext): Promise<readonly string[]> {
+  const { client, namespace } = context;
   const served = (await discover(client)).filter(
     ({ namespaced, verbs }) => namespaced && verbs?.includes('list') && verbs.includes('delete'),
   );
@@ -107,8 +110,8 @@ async function leftovers({ client, namespace }: StackContext): Promise<readonly 
     .map(async ([kind, resource]) => {
       try {
         const { items } = await client.json<{ items: readonly StackObject[] }>({ path: pathOf(resource, namespace) });
-        return items
-          .filter((item) => !isTerminating(item) && !isDeployedImage(kind, item))
+        return (kind === 'loadedimage.berth.dev' ? await loadedByHand(context, items) : items)
+          .filter((item) => !isTerminating(item))
           .map(({ metadata }) => `${kind}/${metadata.name}`);
       } catch (error) {
         if (!(error instanceof ApiFailure)) throw error;
@@ -121,9 +124,22 @@ async function leftovers({ client, namespace }: StackContext): Promise<readonly 
     .sort();
 }
 
-/** Whether this is the record of a build or a copied directory, which the next deploy sends again. */
-function isDeployedImage(kind: string, { metadata }: StackObject): boolean {
-  return kind === 'loadedimage.berth.dev' && metadata.labels?.[stackLabel] !== undefined;
+/**
+ * The records of the images that no deploy would send again. A deploy labels what it sends. It does not send a build to
+ * the engine that has made it, but there the tag is the image's own ID.
+ */
+async function loadedByHand(
+  { client, namespace }: StackContext,
+  records: readonly StackObject[],
+): Promise<readonly StackObject[]> {
+  const unlabelled = (records as readonly (StackObject & LoadedImage)[]).filter(
+    ({ metadata }) => metadata.labels?.[stackLabel] === undefined,
+  );
+  const images = new NamespaceImages(client, namespace);
+  const nodes = [...new Set(unlabelled.flatMap(({ copies }) => copies?.nodes ?? []))];
+  const listed = await Promise.all(nodes.map((node) => images.list(node).catch(() => undefined)));
+  const builds = listed.flatMap((each) => each ?? []).filter(({ id, name }) => name.endsWith(`:${shortId(id)}`));
+  return unlabelled.filter(({ spec }) => !builds.some(({ name }) => name === spec.image));
 }
 
 function isTerminating({ metadata }: StackObject): boolean {
