@@ -43,6 +43,8 @@ export function siteConfig(directory: string): UserConfig<DefaultTheme.Config> {
         },
       },
     },
+    // The default IDs depend on where the libraries are installed, so a release would not be reproducible.
+    vue: { features: { componentIdGenerator: (_path, source, _isProduction, hash) => hash(source) } },
     vite: { logLevel: 'warn', build: { license: { fileName: 'licences.md' }, chunkSizeWarningLimit: 2_000 } },
   };
 }
