@@ -1,5 +1,6 @@
 import { standbyTimeMs } from '../core/v1/claim-requests.ts';
 import { isNodeReady } from '../core/v1/node.ts';
+import type { PersistentVolumeClaim } from '../core/v1/persistent-volume-claim.ts';
 import type { Pod } from '../core/v1/pod.ts';
 import { podClaims } from '../core/v1/pod-claims.ts';
 import * as resources from '../resources.ts';
@@ -28,16 +29,28 @@ export function claimsDeletedInUse(list: ListObjects): readonly HealthProblem[] 
   });
 }
 
+/** What the advice on volumes needs. It is built once, because an outage makes many workloads unavailable together. */
+export interface ClaimIndex {
+  /** By `NAMESPACE/NAME`. */
+  readonly claims: ReadonlyMap<string, PersistentVolumeClaim>;
+  readonly lostNodes: ReadonlySet<string>;
+}
+
+export function indexClaims(list: ListObjects): ClaimIndex {
+  const claims = list(resources.persistentVolumeClaims);
+  return {
+    claims: new Map(claims.map((claim) => [`${claim.metadata.namespace}/${claim.metadata.name}`, claim])),
+    lostNodes: new Set(list(resources.nodes).flatMap((node) => (isNodeReady(node) ? [] : node.metadata.name))),
+  };
+}
+
 /** Adds the command that undoes a deletion to the action, if one of these pods waits for a missing claim. */
-export function withMissingClaim(problem: HealthProblem, pods: readonly Pod[], list: ListObjects): HealthProblem {
+export function withMissingClaim(problem: HealthProblem, pods: readonly Pod[], index: ClaimIndex): HealthProblem {
   const pod = pods.find(({ spec }) => spec.nodeName === undefined);
   if (pod === undefined || (problem.code !== 'PodUnschedulable' && problem.code !== 'WorkloadUnavailable'))
     return problem;
   const { namespace } = pod.metadata;
-  const exists = (name: string): boolean =>
-    list(resources.persistentVolumeClaims).some(
-      ({ metadata }) => metadata.name === name && metadata.namespace === namespace,
-    );
+  const exists = (name: string): boolean => index.claims.has(`${namespace}/${name}`);
   // An administrator may paste the command, so a user's text gets into it only if it is a name.
   const hints = podClaims(pod)
     .filter(({ isEphemeral, name }) => !isEphemeral && checkDnsSubdomain(name) === undefined && !exists(name))
@@ -49,18 +62,17 @@ export function withMissingClaim(problem: HealthProblem, pods: readonly Pod[], l
  * Adds the commands that bring back the data of a workload that may be down because its volumes are on a lost node. A
  * claim does not name its node, so the advice is conditional. A failover from another node is refused.
  */
-export function withLostVolumes(problem: HealthProblem, pods: readonly Pod[], list: ListObjects): HealthProblem {
-  const names = new Set(pods.flatMap(podClaims).flatMap(({ isEphemeral, name }) => (isEphemeral ? [] : name)));
-  if (names.size === 0) return problem;
-  const lost = list(resources.nodes).flatMap((node) => (isNodeReady(node) ? [] : node.metadata.name));
-  if (lost.length === 0 || pods.some(({ spec }) => spec.nodeName !== undefined && !lost.includes(spec.nodeName)))
+export function withLostVolumes(problem: HealthProblem, pods: readonly Pod[], index: ClaimIndex): HealthProblem {
+  const lost = index.lostNodes;
+  if (lost.size === 0 || pods.some(({ spec }) => spec.nodeName !== undefined && !lost.has(spec.nodeName)))
     return problem;
   const { namespace } = problem.subject;
-  const claims = list(resources.persistentVolumeClaims).filter(
-    ({ metadata, status }) => metadata.namespace === namespace && names.has(metadata.name) && status?.phase === 'Bound',
-  );
+  const claims = pods
+    .flatMap(podClaims)
+    .flatMap(({ isEphemeral, name }) => (isEphemeral ? [] : (index.claims.get(`${namespace}/${name}`) ?? [])))
+    .filter(({ status }) => status?.phase === 'Bound');
   if (claims[0] === undefined) return problem;
-  const node = lost.length === 1 ? lost[0] : 'NODE';
+  const [node] = lost.size === 1 ? lost : ['NODE'];
   const remedy = claims.every((claim) => standbyTimeMs(claim) !== undefined)
     ? `switch it off and run "berth volume failover ${claims[0].metadata.name} --from ${node} -n ${namespace}"`
     : `run "berth node remove ${node}" if it is lost permanently, and restore the backup that "berth status" then names`;

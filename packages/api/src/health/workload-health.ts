@@ -11,7 +11,7 @@ import type { ApiObject } from '../kind/api-object.ts';
 import * as resources from '../resources.ts';
 import { servingPods } from '../rollout/serving-revisions.ts';
 import { hasDeferred, workloadMarksOf } from '../rollout/workload-marks.ts';
-import { withLostVolumes, withMissingClaim } from './claim-health.ts';
+import { indexClaims, withLostVolumes, withMissingClaim } from './claim-health.ts';
 import {
   type HealthProblem,
   healthProblem,
@@ -63,6 +63,7 @@ export function inspectWorkloads(list: ListObjects, nowMs: number, outage?: Heal
   // The pods of a canary at 0% serve nobody, so they must not hide an outage of the stable revision.
   const sets = new Map(list(resources.replicaSets).map((set) => [set.metadata.uid, set]));
   const setOf = (pod: ApiObject) => sets.get(controllerOf(pod)?.uid ?? '');
+  const claims = indexClaims(list);
   const workloads: WorkloadReplicas[] = [];
   const problems: HealthProblem[] = [];
   for (const [kind, workload] of workloadsOf(list)) {
@@ -92,7 +93,7 @@ export function inspectWorkloads(list: ListObjects, nowMs: number, outage?: Heal
         : undefined;
     if (cause !== undefined) {
       const message = `0 of ${desired} replicas are ready: ${cause.message}`;
-      problems.push(withLostVolumes(healthProblem('WorkloadUnavailable', subject, message, cause.since), pods, list));
+      problems.push(withLostVolumes(healthProblem('WorkloadUnavailable', subject, message, cause.since), pods, claims));
     } else if (sleep?.kind === 'failed')
       problems.push(healthProblem('WakeFailed', subject, sleep.message, sleep.since));
     else if (sleeping && outage !== undefined)
@@ -103,7 +104,7 @@ export function inspectWorkloads(list: ListObjects, nowMs: number, outage?: Heal
   const all = [...problems, ...failedJobs(list, ownerOf), ...[...podProblems.values()].flat()];
   return {
     workloads,
-    problems: all.map((each) => withMissingClaim(each, podsByOwner.get(keyOf(each.subject)) ?? [], list)),
+    problems: all.map((each) => withMissingClaim(each, podsByOwner.get(keyOf(each.subject)) ?? [], claims)),
   };
 }
 
