@@ -1,25 +1,11 @@
-import { engineSettingsOf, type VolumeSource } from '@berth/api';
 import { originText } from '../document/problems.ts';
-import { pathBelow, resolvePath } from '../syntax/file-path.ts';
+import { pathBelow } from '../syntax/file-path.ts';
 import { isBound } from './cluster-facts.ts';
-import { nodePaths } from './node-groups.ts';
 import { type ComposeService, type Conversion, objectName, stackLabel } from './object-parts.ts';
 import type { StackStorage } from './stack-storage.ts';
 import { dockerNameOf } from './volume-claims.ts';
-import { templateOf } from './workload-template.ts';
+import { type Mount, mountsIn } from './workload-mounts.ts';
 import type { Workload } from './workloads.ts';
-
-/** A volume of a container. */
-export interface Mount {
-  readonly container: string;
-  readonly path: string;
-  readonly source: VolumeSource;
-  readonly subPath: string | undefined;
-  /** The node fills it with data from elsewhere. */
-  readonly isSeeded: boolean;
-  /** It is a path of the node that the workload writes to. */
-  readonly isWrittenPath: boolean;
-}
 
 /**
  * Warns of each service that gets an empty volume at a path where it had data, and returns the warnings. A new service
@@ -79,24 +65,6 @@ function warnOfKeptVolumes(
       const message = `${name} gets an empty volume at ${target}, and the stack has data that no service mounts. To keep using it, mount a volume with ${choices}`;
       conversion.problems.warn(at, message);
       return [`${originText(at)}: ${message}`];
-    }),
-  );
-}
-
-export function mountsIn(workload: Workload): readonly Mount[] {
-  const { metadata = {}, spec } = templateOf(workload);
-  const written = nodePaths(workload).flatMap(({ isWritten, path }) => (isWritten ? [path] : []));
-  return (spec?.containers ?? []).flatMap(({ name: container, volumeMounts = [] }) =>
-    volumeMounts.map(({ mountPath, name, subPath }) => {
-      const source: VolumeSource = spec?.volumes?.find((volume) => volume.name === name) ?? {};
-      return {
-        container,
-        path: resolvePath('/', mountPath),
-        source,
-        subPath,
-        isSeeded: engineSettingsOf({ metadata }, container).seeds?.[name] !== undefined,
-        isWrittenPath: written.includes(source.hostPath?.path ?? ''),
-      };
     }),
   );
 }

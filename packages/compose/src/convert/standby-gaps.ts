@@ -1,7 +1,7 @@
 import { standbyRequestOf } from '@berth/api';
-import { type Mount, mountsIn } from './empty-volumes.ts';
 import { type ComposeService, objectName } from './object-parts.ts';
 import type { StackStorage } from './stack-storage.ts';
+import { type Mount, mountsIn } from './workload-mounts.ts';
 import type { Workload } from './workloads.ts';
 
 /**
