@@ -179,6 +179,9 @@ test('a restore needs pods without its claims stopped, and then keeps the previo
   const exitCode = await restore({ replace: true });
   const said = output();
   expect(exitCode, said).toBe(0);
+  expect(said.match(/(?<=the host path ).*(?= is not in the backup, so its data will not)/g)).toEqual([
+    pathIn('media'),
+  ]);
   expect(said).not.toMatch(/data of claim|data will be replaced|volume adopt/);
   const previous = said.match(/(?<=my data is restored, and its previous contents are in ).*/g) ?? [];
   expect([await orders(), ...(await Promise.all(previous.map((each) => orders(each))))]).toEqual(['saved', 'later']);
@@ -230,6 +233,7 @@ test('a restored cluster creates the lost directory and its parent on another no
     name: 's2',
     passwordFile: pathIn('password'),
   });
+  expect(output().match(/(?<=Warning: the host path )\S+/g)).toEqual([pathIn('media')]);
   await startServer('s2');
   await fill('new-node', 'shop', worker);
   expect(await orders()).toBe('saved');

@@ -89,7 +89,7 @@ export {
   usesHostDirectory,
 } from '../core/v1/host-directories.ts';
 export { earlierRestoreWarning, lacksObjectRestores, serversLack } from '../earlier-releases/object-restores.ts';
-export { type MountCoverage, mountCoverage, omissionAdvice } from '../restore/backup-coverage.ts';
+export { type MountCoverage, mountCoverage, omissionAdvice, omittedHostPaths } from '../restore/backup-coverage.ts';
 export { claimRestoration } from '../restore/claim-restoration.ts';
 export { type DeletedVolume, deletedVolume, deletionAdvice } from '../restore/deleted-volume.ts';
 export { hasRestorableResult, jobRestoration, jobResultOf } from '../restore/job-restoration.ts';

@@ -8,11 +8,13 @@ import {
 } from '../core/v1/host-directories.ts';
 import type { PersistentVolumeClaim } from '../core/v1/persistent-volume-claim.ts';
 import type { PodSpec } from '../core/v1/pod-spec.ts';
+import { valuesAtFields } from '../json-path/path-values.ts';
+import type { ApiObject } from '../kind/api-object.ts';
 
 /** Why backups leave a mount out, and what the user can do. */
 export const omissionAdvice: Readonly<Record<OmissionReason, string>> = {
   BindMount:
-    'To include a bind-mounted directory, add "x-berth-backup: {PATH_IN_CONTAINER: true}" to its service. A single file cannot be included: mount its directory, or add ":ro" if the service does not write to it.',
+    'By default, a deploy adds the directories below the project directory to backups. To include another one, add "x-berth-backup: {PATH_IN_CONTAINER: true}" to its service. A single file cannot be included: mount its directory, or add ":ro" if the service does not write to it.',
   Unpinned:
     'Bind mounts are backed up only for services that a claim pins to one node: use a named volume, or remove the setting that chooses the nodes, such as "x-berth-pin: false".',
   HostPath: `To include a hostPath directory, list it in the annotation ${hostDirectoriesAnnotation} of a local claim of the same pod. A single file cannot be included.`,
@@ -76,4 +78,19 @@ function pathReason(path: string, facts: CoverageFacts): OmissionReason | undefi
   if (reasons.includes(undefined)) return hasEarlierServers ? 'EarlierServers' : undefined;
   const stackReason = claims.some(isPinClaim) ? 'BindMount' : 'Unpinned';
   return reasons[0] ?? (isOfStack ? stackReason : 'HostPath');
+}
+
+/** The host paths that the workloads among a backup's objects write to, and that none of its claims includes. */
+export function omittedHostPaths(objects: readonly ApiObject[]): readonly string[] {
+  const own = objects.flatMap(hostDirectoriesOf);
+  const paths = objects
+    .flatMap((object) =>
+      ['spec', 'spec.template.spec', 'spec.jobTemplate.spec.template.spec'].flatMap((field) =>
+        valuesAtFields(object, field),
+      ),
+    )
+    .filter((spec): spec is PodSpec => Array.isArray((spec as Partial<PodSpec> | undefined)?.containers))
+    .flatMap(hostMountsOf)
+    .flatMap(({ isWritten, path }) => (isWritten && !own.some((each) => isWithin(each, path)) ? path : []));
+  return [...new Set(paths)];
 }

@@ -45,7 +45,7 @@ import { movedTags, withImages } from './moved-tags.ts';
 import { checkSameTeam, isForeignLimit } from './namespace-owner.ts';
 import { newerCopies } from './newer-copies.ts';
 import { claimsOf, execute, type Plan } from './restore-execution.ts';
-import { directoriesOf, plannedDirectories, sharedPathWarnings } from './restored-directories.ts';
+import { directoriesOf, omittedPathWarnings, plannedDirectories } from './restored-directories.ts';
 import { runningRevisions, savedWorkloads } from './running-revisions.ts';
 import { type ContentFlags, savedContent } from './saved-content.ts';
 
@@ -158,7 +158,7 @@ function dataWarnings(
     ...restoreWarnings(new Map(restored.map((name) => [name, contents.caveats?.[name]]))),
     ...replicaWarnings(claims, contents.caveats),
     ...plannedDirectories(contents, restored),
-    ...(into !== contents.namespace.metadata.name && claim === undefined ? sharedPathWarnings(contents) : []),
+    ...(claim === undefined ? omittedPathWarnings(contents, into) : []),
     ...[...new Set(contents.replacedImages)].map(
       (image) =>
         `running containers keep the present build of ${image} until they restart. After the restore, run "kubectl rollout restart KIND/NAME -n ${into}" for each workload that uses it`,

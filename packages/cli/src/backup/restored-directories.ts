@@ -1,9 +1,7 @@
-import { type PersistentVolumeClaim, type PodSpec, valuesAtFields } from '@berth/api';
+import type { PersistentVolumeClaim } from '@berth/api';
 import {
   type BackupContents,
-  hostDirectoriesOf,
-  hostMountsOf,
-  isWithin,
+  omittedHostPaths,
   type Restore,
   restoredDataLines,
   restoresPath,
@@ -23,21 +21,13 @@ export function plannedDirectories(contents: BackupContents, claims: readonly st
   );
 }
 
-/** A copy of a namespace has its own directories only for the host paths that backups include. */
-export function sharedPathWarnings({ objects }: BackupContents): readonly string[] {
-  const own = objects.flatMap(hostDirectoriesOf);
-  const paths = objects
-    .flatMap((object) =>
-      ['spec', 'spec.template.spec', 'spec.jobTemplate.spec.template.spec'].flatMap((field) =>
-        valuesAtFields(object, field),
-      ),
-    )
-    .filter((spec): spec is PodSpec => Array.isArray((spec as Partial<PodSpec> | undefined)?.containers))
-    .flatMap(hostMountsOf)
-    .flatMap(({ isWritten, path }) => (isWritten && !own.some((each) => isWithin(each, path)) ? path : []));
-  return [...new Set(paths)].map(
-    (path) => `the host path ${path} is not in the backup, so pods of the copy can write to the files of the source`,
-  );
+/** Names each host path that the saved workloads write to, and that a restore in the namespace `into` leaves as it is. */
+export function omittedPathWarnings({ namespace, objects }: BackupContents, into: string): readonly string[] {
+  const effect =
+    into === namespace.metadata.name
+      ? 'its data will not be restored'
+      : 'pods of the copy can write to the files of the source';
+  return omittedHostPaths(objects).map((path) => `the host path ${path} is not in the backup, so ${effect}`);
 }
 
 /** The results for claims that have got their data. A directory is named once, and only if its node has reported it. */

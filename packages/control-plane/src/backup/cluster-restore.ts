@@ -1,4 +1,5 @@
 import {
+  type ApiObject,
   directoryCreatedAnnotation,
   isFinalPhase,
   localVolumeLocation,
@@ -12,6 +13,7 @@ import {
   backupExcludeAnnotation,
   distinctCopies,
   isBackupFinished,
+  omittedHostPaths,
   restoreFromAnnotation,
   withoutVolumeState,
 } from '@berth/api/backup';
@@ -52,9 +54,17 @@ export function restoredClusterChanges(
   if (!restore.keepsNodes) {
     removeNodes(state, restore);
     unbindClaims(state, restore, targetName);
+    noteOmittedPaths(state, restore);
   }
   resetImages(state, restore, targetName);
   return state.operations;
+}
+
+function noteOmittedPaths(state: StateChanges, { note }: ClusterRestore): void {
+  const { cronJobs, daemonSets, deployments, jobs, persistentVolumeClaims, pods, statefulSets } = resources;
+  const kinds = [persistentVolumeClaims, deployments, statefulSets, daemonSets, jobs, cronJobs, pods];
+  for (const path of omittedHostPaths(kinds.flatMap((kind) => state.list<ApiObject>(kind))))
+    note(`the host path ${path} is not in the backup, so the new nodes will lack its data`);
 }
 
 function resetImages(state: StateChanges, { entry, keepsNodes, manifest, note }: ClusterRestore, target: string): void {

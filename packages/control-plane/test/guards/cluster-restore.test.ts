@@ -1,6 +1,7 @@
 import {
   backupExcludeAnnotation,
   directoryCreatedAnnotation,
+  hostDirectoriesAnnotation,
   localVolumeDriver,
   resources,
   restoreFromAnnotation,
@@ -171,4 +172,26 @@ test('a claim that was being deleted is restored if its data is in the backup, a
   expect(notes).toEqual([expect.stringContaining('is restored with its data')]);
   expect(restored(bound(deleted)).notes).toEqual([expect.stringContaining('not in this backup')]);
   expect(restored(bound({ ...deleted, ...ownedBy('Pod') })).notes).toEqual([]);
+});
+
+const writer = {
+  spec: {
+    containers: [{ volumeMounts: [{ name: 'data' }] }],
+    volumes: [{ name: 'data', hostPath: { path: '/srv/data' } }],
+  },
+};
+const withWriter = { spec: { template: writer } };
+
+test.each<[KindName, Parts]>([
+  ['pods', writer],
+  ['deployments', withWriter],
+  ['statefulSets', withWriter],
+  ['daemonSets', withWriter],
+  ['jobs', withWriter],
+  ['cronJobs', { spec: { jobTemplate: withWriter } }],
+])('a host path of %s is named if new nodes will lack its data', (kind, workload) => {
+  const state = { [kind]: [workload] };
+  const included = { ...state, persistentVolumeClaims: [annotated(hostDirectoriesAnnotation, '["/srv/data"]')] };
+  expect(restored(state).notes).toEqual([expect.stringContaining('/srv/data is not in the backup')]);
+  expect([restored(included).notes, restored(state, { keepsNodes: true }).notes]).toEqual([[], []]);
 });
