@@ -1,4 +1,5 @@
 import { resources } from '@berth/api';
+import { isRestoreFinished, type Restore } from '@berth/api/backup';
 import type { LoadedImage } from '@berth/api/images';
 import { discover, found, pathOf, qualifiedName } from '@berth/client';
 import {
@@ -110,7 +111,7 @@ async function leftovers(context: StackContext): Promise<readonly string[]> {
     .map(async ([kind, resource]) => {
       try {
         const { items } = await client.json<{ items: readonly StackObject[] }>({ path: pathOf(resource, namespace) });
-        return (kind === 'loadedimage.berth.dev' ? await loadedByHand(context, items) : items)
+        return (await worthKeeping(context, kind, items))
           .filter((item) => !isTerminating(item))
           .map(({ metadata }) => `${kind}/${metadata.name}`);
       } catch (error) {
@@ -122,6 +123,16 @@ async function leftovers(context: StackContext): Promise<readonly string[]> {
     .flat()
     .filter((name) => !defaultObjects.has(name))
     .sort();
+}
+
+/** Leaves out the records that Berth's own commands have left in the namespace. */
+async function worthKeeping(
+  context: StackContext,
+  kind: string,
+  items: readonly StackObject[],
+): Promise<readonly StackObject[]> {
+  if (kind === 'restore.berth.dev') return items.filter((each) => !isRestoreFinished(each as StackObject & Restore));
+  return kind === 'loadedimage.berth.dev' ? await loadedByHand(context, items) : items;
 }
 
 /**

@@ -82,6 +82,15 @@ test('deleted snapshots leave no files', async () => {
   await eventually(async () => expect(await directories()).toEqual([]));
 });
 
+test.concurrent('the record of a finished restore does not keep the namespace of a removed stack', async () => {
+  const team = await damaged();
+  expect(await rollBack(team)).toMatch(/exit 0$/);
+  await team.patch(team.core, { metadata: { labels: { 'berth.dev/stack': team.name } } });
+  expect(await team.succeed('berth get restores')).toContain('Completed');
+  await cluster.succeed(`berth delete rolebinding/edit -n ${team.name}`);
+  expect(await cluster.succeed(`berth stack rm ${team.name} --volumes`)).toContain(`namespace/${team.name} deleted`);
+});
+
 test.concurrent('after repeated attempts, code and data return to the state before the first', async () => {
   const team = await damaged();
   // The modelled containers cannot be paused, so they stop writing only without the migration.
