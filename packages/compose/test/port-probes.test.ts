@@ -53,3 +53,10 @@ test('a deploy names a port that is not open yet, and a kill for lack of memory'
   const killed = { name: 'web', restartCount: 1, lastState: { terminated: { exitCode: 137, reason: 'OOMKilled' } } };
   expect(podProblem(podWith({ containerStatuses: [killed] }))?.note).toContain('web was killed for lack of memory');
 });
+
+test('a deploy mentions scheduling gates only while the pod has one', () => {
+  const condition = { type: 'PodScheduled', status: 'False', reason: 'SchedulingGated', message: 'it has gates' };
+  const released = podWith({ conditions: [condition] });
+  const gated = { ...released, spec: { ...released.spec, schedulingGates: [{ name: 'example.com/quota' }] } };
+  expect([gated, released].map((pod) => podProblem(pod)?.note)).toEqual(['it has gates', undefined]);
+});

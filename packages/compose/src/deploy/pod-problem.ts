@@ -42,6 +42,8 @@ export function podProblem(pod: Pod): PodProblem | undefined {
   const held = status?.conditions?.find(({ type }) => type === 'berth.dev/DependenciesReady');
   if (unplaced?.reason === 'SchedulingGated' && (held?.message !== undefined || waitsForWorkloads(pod)))
     return { note: held?.message ?? 'waits for its dependencies', isPermanent: false };
+  // The condition outlasts the last gate until the scheduler has seen the pod.
+  if (unplaced?.reason === 'SchedulingGated' && !spec.schedulingGates?.length) return undefined;
   if (unplaced?.message !== undefined) return { note: unplaced.message, isPermanent: false };
   // The node rejected the pod.
   if (status?.phase === 'Failed' && status.message !== undefined)
