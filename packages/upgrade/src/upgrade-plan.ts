@@ -81,7 +81,7 @@ export function featureFindings(lost: PlanInput['lostFeatures']): readonly Findi
     const { earlier, since, title } = features[feature];
     const more = objects.length > namedObjectsMax ? ` and ${objects.length - namedObjectsMax} more` : '';
     const names = objects.slice(0, namedObjectsMax).join(', ') + more;
-    const message = `a release before ${since} lacks ${title}, and ${earlier}: first remove that feature from ${names}`;
+    const message = `a release before ${since} lacks ${title}, and ${earlier}: first remove that feature from ${names} (see "Downgrade" in the manual)`;
     return { level: earlier === 'removes a protection' ? 'error' : 'risk', message };
   });
 }

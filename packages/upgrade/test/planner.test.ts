@@ -100,7 +100,10 @@ describe('the plan', () => {
 
   test('names up to 50 objects that use a lost feature', () => {
     const { findings } = plan({ lostFeatures: [['canaries', Array(50).fill('x')]] });
-    expect(findings).toContainEqual({ level: 'error', message: expect.stringMatching(/from (x, ){49}x$/) });
+    expect(findings).toContainEqual({
+      level: 'error',
+      message: expect.stringMatching(/from (x, ){49}x \(see "Downgrade"/),
+    });
   });
 
   test('upgrades the previous release to this build, and back', () => {
