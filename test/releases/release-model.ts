@@ -89,8 +89,10 @@ async function runStep(run: Run, step: Step): Promise<void> {
 
 /** Whether automatic rollback has yet to reject a template whose pods do not crash, but never become available. */
 function awaitsDeadline({ cluster, setup }: Run): boolean {
-  const { image } = workloadOf(cluster, setup)?.spec.template.spec?.containers[0] ?? {};
-  return setup.strategy !== 'plain' && faultOf(image) !== undefined && rollbackOf(cluster, setup) === undefined;
+  const { image, resources } = workloadOf(cluster, setup)?.spec.template.spec?.containers[0] ?? {};
+  // As in Kubernetes, a request that `kubectl rollout undo` has brought back outlasts the next apply of a good image.
+  const isFaulty = faultOf(image) !== undefined || resources?.requests?.['memory'] === '900Gi';
+  return setup.strategy !== 'plain' && isFaulty && rollbackOf(cluster, setup) === undefined;
 }
 
 /** Such a release is rolled back at its deadline, unless it waits for a Job or the site is down without it too. */
