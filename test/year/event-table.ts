@@ -48,7 +48,12 @@ export const events: Readonly<Record<string, YearEvent>> = {
   'stopped-worker': { weight: 1, cause: stopWorker, respond: startWorker },
   backup: { weight: 3, cause: backUp },
   'unwanted-release': { weight: 2, failsNoRequest: true, cause: release, respond: rollBack },
-  'mistyped-tag': { weight: 3, cause: (scene) => failingDeploy(scene, { proxyTag: 'lastest' }), respond: correctFile },
+  'mistyped-tag': {
+    weight: 3,
+    failsNoRequest: true,
+    cause: (scene) => failingDeploy(scene, { proxyTag: 'lastest' }),
+    respond: correctFile,
+  },
   'crashing-release': {
     weight: 2,
     isOncePerYear: true,

@@ -1,6 +1,6 @@
 // Requires: root, docker, dockerd, ip, nft, iptables, conntrack, haproxy, rsync, restic, dpkg-deb, locust
 
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { messageOf } from '@berth/world';
@@ -33,13 +33,15 @@ async function main(args: readonly string[]): Promise<number> {
   }
   const seed = seedOf(values.seed) ?? 1;
   const calendar = kindsOf('--events', values.events, Object.keys(events)) ?? calendarOf(seed, events);
+  const program = resolve(values.berth ?? join(root, 'berth'));
+  if (statSync(program, { throwIfNoEntry: false })?.isFile() !== true)
+    throw new Error(`--berth: ${program} is not a file; expected a program, such as usr/bin/berth of a package`);
   await ensureRequirements(['test/year/main.ts']);
   const directory = join(root, 'out/year', values.events === undefined ? `seed-${seed}` : 'events');
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });
   log(`events: ${calendar.join(',')}`);
   log(`the transcript and the logs are in ${directory}`);
-  const program = resolve(values.berth ?? join(root, 'berth'));
   const record = await runYear({ calendar, directory, program, signal: interruptionSignal() });
   writeFileSync(join(directory, 'record.json'), JSON.stringify(record));
   return publish(reportOf(record), join(directory, 'year.svg'));
