@@ -13,6 +13,10 @@ const print = (line: string): boolean => process.stdout.write(`${line}\n`);
 const isBelow = (file: string, path: string): boolean => `${pathOf(file)}/`.startsWith(`${resolve(path)}/`);
 
 const paths = process.argv.slice(2);
+if (paths.includes('--help')) {
+  print('npm run test:mutants [PATH...]\n\nMutates the files of test/mutants/guard-list.ts, or those below each PATH.');
+  process.exit(0);
+}
 const groups = Object.values(guards).flat();
 const unknown = paths.find((path) => !groups.some(({ code }) => Object.keys(code).some((file) => isBelow(file, path))));
 if (unknown !== undefined) {
