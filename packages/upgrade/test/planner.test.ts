@@ -102,7 +102,7 @@ describe('the plan', () => {
     const { findings } = plan({ lostFeatures: [['canaries', Array(50).fill('x')]] });
     expect(findings).toContainEqual({
       level: 'error',
-      message: expect.stringMatching(/from (x, ){49}x \(see "Downgrade"/),
+      message: expect.stringMatching(/from (x, ){49}x \(see "Downgrade" in the manual\)$/),
     });
   });
 
