@@ -4,6 +4,7 @@ import { freePorts } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { parse } from 'yaml';
+import { ApiClient } from '../src/client/api-client.ts';
 import { findKubeconfig, selectLocalCluster } from '../src/client/kubeconfig.ts';
 import { addServer, type ServerAdditionFlags } from '../src/remote/server-addition.ts';
 import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
@@ -151,6 +152,15 @@ test('a repetition installs only the agent, and saves one context that comes bef
   expect([findKubeconfig(undefined, dev), findKubeconfig(undefined, dev, name)]).toEqual([dev, home]);
   write('.kube/config', read('.kube/config').replace(/current-context: .*/, 'current-context: work'));
   await expect(add(flags)).rejects.toThrow(`server add" with ${name}`);
+});
+
+test('a server that joins while its machine is inspected is not reported as removed', async () => {
+  const { add, runServer } = setUp();
+  const flags = runServer();
+  await add(flags);
+  using requests = vi.spyOn(ApiClient.prototype, 'json').mockResolvedValueOnce({ items: [] });
+  expect(await add(flags)).toBe(0);
+  expect(requests).toHaveBeenNthCalledWith(1, { path: '/berth/v1/servers' });
 });
 
 test('a repetition replaces credentials that the cluster no longer accepts', async () => {

@@ -65,8 +65,10 @@ export async function addServer(
   using former = chosen && new ApiClient(loadKubeconfig(path, chosen.name));
   if (chosen) terminal.line(`Joining ${destination} to the cluster ${chosen.name} (${chosen.access.server}).`);
   const answer = former && (await readMachines(former).catch((error: Error) => error));
-  const cluster = answer instanceof Error ? undefined : answer;
-  const addition = await observeMachine(context, { host, flags, role: 'server', given: flags.serverFlags }, cluster);
+  const before = answer instanceof Error ? undefined : answer;
+  const addition = await observeMachine(context, { host, flags, role: 'server', given: flags.serverFlags }, before);
+  // The server that an interrupted command has started can join during the inspection, and would appear as removed.
+  const cluster = former && before && (await readMachines(former));
   const { machine, name } = addition;
   const isMember = machine.server.memberName !== undefined;
   // One of the cluster's own servers may be what has to be started, and can issue new credentials.
