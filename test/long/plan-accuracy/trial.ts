@@ -78,7 +78,7 @@ export class Trial {
     if (stack !== undefined) await this.#deployStack(stack);
     const now = await this.observe('at once');
     if (now !== undefined) return now;
-    await this.#kubectl.run('delete', 'pods', '--all');
+    await this.#deletePods();
     return (await this.observe('with new pods')) ?? (stack === undefined ? this.#runReport() : undefined);
   }
 
@@ -90,6 +90,20 @@ export class Trial {
 
   async remove(): Promise<void> {
     await this.#kubectl.run('delete', 'namespace', this.#namespace, '--ignore-not-found');
+  }
+
+  /** kubectl's own wait can miss the deletion of a pod that a StatefulSet recreates at once, and then does not end. */
+  async #deletePods(): Promise<void> {
+    const uids = async () => (await this.#list<Pod>('/api/v1', 'pods')).map(({ metadata }) => metadata.uid);
+    const former = await uids();
+    await this.#kubectl.run('delete', 'pods', '--all', '--wait=false');
+    await poll({
+      what: `the former pods of ${this.#namespace} are deleted`,
+      withinMs: 120_000,
+      pause: pollMs,
+      attempt: uids,
+      condition: (present) => !present.some((uid) => former.includes(uid)),
+    });
   }
 
   /** A rollout that does not finish is no harm in itself: the requests decide. */
