@@ -4,6 +4,7 @@ import {
   hostDirectoriesAnnotation,
   isHostDirectory,
   mountCoverage,
+  omittedHostPaths,
   usesHostDirectory,
   type VolumeSource,
 } from '../src/index.ts';
@@ -43,6 +44,18 @@ test.each<[VolumeSource, string, readonly (string | undefined)[]]>([
   };
   expect(mountCoverage(specWith(source), facts).map(({ reason }) => reason)).toEqual(reasons);
   expect(mountCoverage(specWith(source, true), facts)).toEqual([]);
+});
+
+test.each([
+  ['false', []],
+  ['true', ['/srv/data']],
+])('with the exclusion %s on its claim, a restore names the omitted paths %j', (excluded, paths) => {
+  const annotations = { [hostDirectoriesAnnotation]: '["/srv/data"]', [backupExcludeAnnotation]: excluded };
+  const objects = [
+    { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'data', annotations } },
+    { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'db' }, spec: specWith({ hostPath: { path: '/srv/data' } }) },
+  ];
+  expect(omittedHostPaths(objects)).toEqual(paths);
 });
 
 test.each(['/', 'data', '/srv/../etc', '/srv/', '/proc/1', '/srv/a\nb', 7])('%j is no host directory', (path) => {

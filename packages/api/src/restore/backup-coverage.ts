@@ -66,7 +66,11 @@ export function mountCoverage(spec: PodSpec, facts: CoverageFacts): readonly Mou
 
 function claimReason(claim: PersistentVolumeClaim, { isLocal }: CoverageFacts): OmissionReason | undefined {
   if (!isLocal(claim)) return 'NotLocal';
-  return claim.metadata.annotations?.[backupExcludeAnnotation] === 'true' ? 'Excluded' : undefined;
+  return isExcluded(claim) ? 'Excluded' : undefined;
+}
+
+function isExcluded({ metadata }: ApiObject): boolean {
+  return metadata.annotations?.[backupExcludeAnnotation] === 'true';
 }
 
 /** Only a claim of the same pod is certain to be on the node that has the path. */
@@ -82,7 +86,7 @@ function pathReason(path: string, facts: CoverageFacts): OmissionReason | undefi
 
 /** The host paths that the workloads among a backup's objects write to, and that none of its claims includes. */
 export function omittedHostPaths(objects: readonly ApiObject[]): readonly string[] {
-  const own = objects.flatMap(hostDirectoriesOf);
+  const own = objects.filter((each) => !isExcluded(each)).flatMap(hostDirectoriesOf);
   const paths = objects
     .flatMap((object) =>
       ['spec', 'spec.template.spec', 'spec.jobTemplate.spec.template.spec'].flatMap((field) =>
