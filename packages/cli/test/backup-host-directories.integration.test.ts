@@ -7,6 +7,7 @@ import {
   awaitsRestore,
   type Deployment,
   hostDirectoriesAnnotation,
+  lastHostBackupOf,
   type PersistentVolumeClaim,
   type Pod,
   patchForRestore,
@@ -237,6 +238,7 @@ test('a restored cluster creates the lost directory and its parent on another no
   await startServer('s2');
   await fill('new-node', 'shop', worker);
   expect(await orders()).toBe('saved');
+  expect(lastHostBackupOf(await admin.json({ path: claimPath(worker) }), data)).toBeDefined();
   await writeFile(join(data, 'newer'), '');
   await fill('new-node', 'shop', web);
   expect([existsSync(join(data, 'newer')), await readdir(pathIn('project'))]).toEqual([true, ['my data']]);

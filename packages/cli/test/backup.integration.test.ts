@@ -311,6 +311,7 @@ test('a deleted claim that a pod still uses is backed up, and can be restored', 
   await nodes.bind(admin, 'old-node', namespace, 'copy');
   await until(async () => !('berth.dev/restore-from' in (await annotationsOf(claimPath('copy', namespace)))), 100);
   expect(await rowsIn(await nodes.directoryOf(admin, namespace, 'copy'))).toBe('only copy');
+  expect(lastBackupOf(await admin.json({ path: claimPath('copy', namespace) }))).toBeUndefined();
 });
 
 /** Binds the claim `p` on the node, and expects that `q` cannot go to another one. */
@@ -339,6 +340,7 @@ test('the claims of a workload without pods are restored on one node', async () 
   await create(admin, terminal, realWorld, 'idle', cluster);
   await restore(admin, 'idle', { namespace, into: 'idle-copy', wait: false });
   await expectOneNode('idle-copy', 'old-node');
+  expect(lastBackupOf(await admin.json({ path: claimPath('p', 'idle-copy') }))).toBeUndefined();
 });
 
 test('the whole cluster is restored under another name, and its claims are filled on a new node', async () => {
@@ -362,6 +364,7 @@ test('the whole cluster is restored under another name, and its claims are fille
   await until(async () => !('berth.dev/restore-from' in (await annotationsOf(claimPath('data', 'bank')))), 100);
   const directory = await nodes.directoryOf(admin, 'bank', 'data');
   expect([await rowsIn(directory), (await stat(directory)).mode & 0o777]).toEqual(['bank 1', 0o750]);
+  expect(lastBackupOf(await admin.json({ path: claimPath('data', 'bank') }))?.name).toBe('idle');
   await expectOneNode('idle', 'new-node');
   expect(await create(admin, terminal, realWorld, 'rehearsal', cluster)).toBe(1);
   expect(output()).toContain('the backup target default is read-only');

@@ -48,6 +48,7 @@ export {
   backupPauseSecondsOf,
   type CopyCaveats,
   lastBackupAnnotation,
+  lastBackupAnnotations,
   lastBackupBytesAnnotation,
   lastBackupErrorAnnotation,
   lastBackupInconsistencyAnnotation,

@@ -85,7 +85,7 @@ export async function backupContents(request: ContentsRequest): Promise<BackupCo
   const sources = volumes.map((volume) => {
     const name = claim?.to ?? volume.claim;
     const present = request.replaces ? cache.of(resources.persistentVolumeClaims).get(`${into}/${name}`) : undefined;
-    const destination = { id: world.random.uuid(), groupId, claim: name, replaces: present?.metadata.uid ?? '' };
+    const destination = { id: world.random.uuid(), groupId, into, claim: name, replaces: present?.metadata.uid ?? '' };
     const others = { usedWith: present && usedWith(volume), ...groupOf?.(volume) };
     return [
       volume.claim,
@@ -176,15 +176,16 @@ function caveatsOf({ inconsistency = '', isConsistent }: SavedVolume, usedWith?:
 /** The value of the annotation `berth.dev/restore-from`. */
 export function signedSource(
   target: OpenedTarget,
-  { name: backup, uid: backupUid }: CatalogEntry,
+  { name: backup, time, uid: backupUid }: CatalogEntry,
   volume: SavedVolume,
   {
     claim,
     groupId,
     id,
+    into,
     namespaceUid,
     replaces,
-  }: Readonly<Record<'claim' | 'groupId' | 'id' | 'namespaceUid' | 'replaces', string>>,
+  }: Readonly<Record<'claim' | 'groupId' | 'id' | 'into' | 'namespaceUid' | 'replaces', string>>,
   { usedWith, ...group }: SavedGroup & { readonly usedWith?: readonly string[] | undefined },
 ): string {
   const { bytes, directory, hostDirectories, namespace, snapshot } = volume;
@@ -205,6 +206,7 @@ export function signedSource(
     ...source,
     ...caveatsOf(volume, usedWith),
     ...group,
+    ...(into === namespace && claim === volume.claim && { backupTime: time }),
     signature: target.signature(source, namespaceUid, claim),
   } satisfies RestoreSource);
 }

@@ -4,12 +4,9 @@ import {
   type Backup,
   type BackupSchedule,
   type BackupVolume,
-  lastBackupAnnotation,
-  lastBackupBytesAnnotation,
+  lastBackupAnnotations,
   lastBackupErrorAnnotation,
-  lastBackupInconsistencyAnnotation,
   lastBackupTimeAnnotation,
-  lastHostBackupsAnnotation,
   recoveredAtAnnotation,
   recoveryRetentionDays,
 } from '@berth/api/backup';
@@ -289,20 +286,16 @@ async function annotateClaim({ backup, context, writer }: BackupWork, volume: Ba
   const isOvertaken =
     recordedAt > startedAt && (parseTime(recordedAt) ?? Number.NaN) <= context.dependencies.world.clock.wallMs();
   if (isOvertaken) return;
-  const { paths } = storedData([volume]);
   const values =
     volume.state === 'Failed'
       ? { [lastBackupErrorAnnotation]: volume.message }
-      : {
-          [lastBackupAnnotation]: backup.metadata.name,
-          [lastBackupTimeAnnotation]: startedAt,
-          // The size of the claim does not limit its host directories.
-          [lastBackupBytesAnnotation]: String(volume.bytes ?? 0),
-          [lastHostBackupsAnnotation]:
-            paths.length === 0 ? undefined : JSON.stringify(Object.fromEntries(paths.map((path) => [path, startedAt]))),
-          [lastBackupInconsistencyAnnotation]: volume.consistency === 'Inconsistent' ? volume.inconsistency : undefined,
-          [lastBackupErrorAnnotation]: undefined,
-        };
+      : lastBackupAnnotations({
+          name: backup.metadata.name,
+          time: startedAt,
+          bytes: volume.bytes ?? 0,
+          hostPaths: storedData([volume]).paths,
+          inconsistency: volume.consistency === 'Inconsistent' ? volume.inconsistency : undefined,
+        });
   await writer.annotate(persistentVolumeClaims, claim, values).catch(() => undefined);
 }
 

@@ -156,6 +156,7 @@ function unbindClaims(state: StateChanges, restore: ClusterRestore, targetName: 
       claim: name,
       id: world.random.uuid(),
       groupId,
+      into: namespace,
       namespaceUid: manifest.namespaces[namespace] ?? '',
       replaces: '',
     };

@@ -1,4 +1,4 @@
-import { type PersistentVolume, parseTime, resources, type Stored, volumeAccess } from '@berth/api';
+import { type Node, type PersistentVolume, parseTime, resources, type Stored, volumeAccess } from '@berth/api';
 import {
   awaitsRestore,
   isRestoreFinished,
@@ -9,7 +9,9 @@ import {
 import type { AnyObject, Controller, Now, Plan, View, Write } from '../controller.ts';
 import { compareText, keyOf, objectKey } from '../object-key.ts';
 import { isDeleting, withFinalizers } from '../ownership.ts';
+import { isUnreachable } from '../volume/claim-wait.ts';
 import { claimedVolume } from '../volume-copy/claimed-volume.ts';
+import { whenChanged } from '../watch-filters.ts';
 import { lockOf, membersOf } from './restore-member.ts';
 import { isFromAnnotations, requestWrites } from './restore-requests.ts';
 import { planRestore } from './restore-steps.ts';
@@ -28,13 +30,12 @@ export const restoreController: Controller = {
     { resource: restores.resource, keys: ({ metadata }) => [metadata.namespace ?? ''] },
     {
       resource: resources.nodes.resource,
-      keys: ({ metadata }, view) =>
-        view.of(resources.nodes).get(metadata.name) === undefined
-          ? view
-              .of(restores)
-              .list()
-              .flatMap((each) => (isRestoreFinished(each) ? [] : (each.metadata.namespace ?? '')))
-          : [],
+      keys: whenChanged<Node>(isUnreachable, (_node, view) =>
+        view
+          .of(restores)
+          .list()
+          .flatMap((each) => (isRestoreFinished(each) ? [] : (each.metadata.namespace ?? ''))),
+      ),
     },
     {
       resource: pods.resource,

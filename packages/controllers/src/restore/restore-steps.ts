@@ -50,7 +50,7 @@ import {
 } from './restore-member.ts';
 import { type Placement, placementsOf, relocation } from './restore-placement.ts';
 import { isFromAnnotations } from './restore-requests.ts';
-import { annotateClaim, annotateVolume, endRequest, restoreStatus } from './restore-writes.ts';
+import { annotateClaim, annotateVolume, endRequest, restoredBackup, restoreStatus } from './restore-writes.ts';
 
 /** The pause before a failed step of an irreversible restore is tried again. */
 const retryMs = 10_000;
@@ -212,7 +212,11 @@ function failureOf(run: Run): Pick<RestoreStatus, 'message' | 'reason'> | undefi
 function errorOf({ placement, state: { error, nodeName } }: TrackedMember, view: View): string | undefined {
   if (placement?.kind === 'impossible') return placement.why;
   if (error === undefined || !isUnreachable(view.of(resources.nodes).get(nodeName))) return error;
-  return `${error}. If the node is permanently lost, run "berth node remove ${nodeName}", and a restore will use another node`;
+  return `${error}. ${lostNodeAdvice(nodeName)}`;
+}
+
+function lostNodeAdvice(nodeName: string): string {
+  return `If the node is permanently lost, run "berth node remove ${nodeName}", and a restore will use another node`;
 }
 
 /** Switches the volumes to their new directories, and retries until all are in place. Only then does it unlock any volume. */
@@ -285,7 +289,10 @@ function release(run: Run): readonly Write[] {
     claims: members.map(({ state }) => state),
     podUids: [],
   };
-  return [...unlocks, ...endRequests(run, undefined), ...restoreStatus(restore, status, now)];
+  const ended = requestersOf(run).flatMap((member) =>
+    endRequest(member, undefined, isAdopted(member) ? {} : restoredBackup(member)),
+  );
+  return [...unlocks, ...ended, ...restoreStatus(restore, status, now)];
 }
 
 /** Unlocks the volumes at once. The restore ends when the staged files are removed, so that the next one keeps its own. */
@@ -305,18 +312,17 @@ function cleanUp(run: Run): readonly Write[] {
     })
     .flatMap((volume) => annotateVolume({ volume }, { [restoringAnnotation]: undefined }));
   const isClean = claims.every(({ step }) => step !== 'Discarding');
+  const error = reason === 'Cancelled' || isCancellationText(message) ? undefined : message;
   return [
     ...unlocks,
-    ...endRequests(run, reason === 'Cancelled' || isCancellationText(message) ? undefined : message),
+    ...requestersOf(run).flatMap((member) => endRequest(member, error)),
     ...(isClean ? restoreStatus(restore, { phase: 'Failed', podUids: [] }, now) : []),
   ];
 }
 
-/** A newer request on a claim stays. */
-function endRequests({ members }: Run, error: string | undefined): readonly Write[] {
-  return members
-    .filter((member) => hasOwnRequest(member) || requestOf(member) === undefined)
-    .flatMap((member) => endRequest(member, error));
+/** The members whose request ends with this restore. A newer request on a claim stays. */
+function requestersOf({ members }: Run): readonly TrackedMember[] {
+  return members.filter((member) => hasOwnRequest(member) || requestOf(member) === undefined);
 }
 
 function lock({ text, volume }: Member, view: View): readonly Write[] {
@@ -356,20 +362,22 @@ function report(
     volumeAccess(member.volume).state === 'outdated'
       ? undefined
       : member.state.error && `the restore failed and will be tried again: ${errorOf(member, view)}`;
-  const lines = members.map((member) => `${member.name}: ${retryOf(member) ?? progressOf(member)}`);
+  const lines = members.map((member) => `${member.name}: ${retryOf(member) ?? progressOf(member, view)}`);
   const status = { claims: members.map(({ state }) => state), message: activity ?? lines.join(' | '), ...changes };
   const shown = pending.flatMap((member) =>
     annotateClaim(member, {
-      [restoreProgressAnnotation]: member.state.step === 'Failed' ? undefined : (activity ?? progressOf(member)),
+      [restoreProgressAnnotation]: member.state.step === 'Failed' ? undefined : (activity ?? progressOf(member, view)),
       [restoreErrorAnnotation]: retryOf(member),
     }),
   );
   return [...restoreStatus(restore, status, now), ...shown];
 }
 
-function progressOf({ state: { nodeName, progress, step }, volume }: TrackedMember): string {
+function progressOf({ state: { nodeName, progress, step }, volume }: TrackedMember, view: View): string {
   const moving = switchReason(volumeAccess(volume));
   if (moving !== undefined) return `waiting, because its volume ${moving}`;
+  if (step !== 'Committed' && isUnreachable(view.of(resources.nodes).get(nodeName)))
+    return `waiting for node ${nodeName}, which is unreachable. ${lostNodeAdvice(nodeName)}`;
   if (step === 'Staging') return progress ?? `restoring on node ${nodeName}`;
   return step === 'Staged' ? `the files are on node ${nodeName}` : 'replacing the data';
 }

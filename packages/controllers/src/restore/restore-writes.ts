@@ -1,5 +1,7 @@
 import { formatTime, resources, type Stored } from '@berth/api';
 import {
+  lastBackupAnnotations,
+  lastBackupOf,
   type Restore,
   type RestoreStatus,
   restoreErrorAnnotation,
@@ -10,6 +12,7 @@ import { withCondition } from '../conditions.ts';
 import type { AnyObject, Now, Write } from '../controller.ts';
 import { statusWrites } from '../status-write.ts';
 import type { ClaimedVolume } from '../volume-copy/claimed-volume.ts';
+import type { Member } from './restore-member.ts';
 
 /** Undefined removes an annotation. */
 type Annotations = Readonly<Record<string, string | undefined>>;
@@ -34,8 +37,17 @@ export function annotateVolume({ volume }: Pick<ClaimedVolume, 'volume'>, values
   return annotate(resources.persistentVolumes.resource, volume, values);
 }
 
-export function endRequest(own: ClaimedVolume, error?: string): readonly Write[] {
+/** A claim that a restore has created again has no record of its backups, and gets that of the one that filled it. */
+export function restoredBackup({ claim, source }: Member): Annotations {
+  const { backup: name, backupTime: time, bytes, hostDirectories = [], inconsistency } = source;
+  if (time === undefined || lastBackupOf(claim) !== undefined) return {};
+  const hostPaths = hostDirectories.map(({ path }) => path);
+  return lastBackupAnnotations({ name, time, bytes, hostPaths, inconsistency });
+}
+
+export function endRequest(own: ClaimedVolume, error?: string, others: Annotations = {}): readonly Write[] {
   return annotateClaim(own, {
+    ...others,
     [restoreFromAnnotation]: undefined,
     [restoreProgressAnnotation]: undefined,
     [restoreErrorAnnotation]: error,

@@ -1,5 +1,6 @@
 import {
   formatTime,
+  lastBackupOf,
   resources,
   restoredAnnotation,
   restoreErrorAnnotation,
@@ -30,6 +31,7 @@ interface Given extends Parts {
 
 const names = ['data', 'wal'] as const;
 const texts = { target: '', backup: '', backupUid: '', namespace: '', snapshot: '', directory: '', signature: '' };
+const backupTime = '2023-11-01T00:00:00Z';
 
 /** The result of one plan for a Restore of two claims. Unless it is new, their files are staged. */
 function planned(phase: string | undefined, given: Given) {
@@ -41,7 +43,7 @@ function planned(phase: string | undefined, given: Given) {
   });
   const claims = names.map((name) => {
     const { isRestored, lock, replaces = name, request = 'own', source, ...volume } = given[name] ?? {};
-    const sourceOf = (id: string) => JSON.stringify({ ...texts, bytes: 1, id, replaces });
+    const sourceOf = (id: string) => JSON.stringify({ ...texts, backupTime, bytes: 1, id, replaces });
     cluster.addVolume(name, {
       annotations: {
         ...(lock && { [restoringAnnotation]: sourceOf(lock) }),
@@ -77,6 +79,7 @@ function planned(phase: string | undefined, given: Given) {
     locks: names.map((name) => idOf(cluster.volume(name)?.metadata.annotations?.[restoringAnnotation])),
     request: idOf(onClaim?.[restoreFromAnnotation]),
     error: onClaim?.[restoreErrorAnnotation],
+    lastBackupTime: lastBackupOf({ metadata: { annotations: onClaim ?? {} } })?.time,
     nodeName: cluster.volume()?.spec?.csi?.volumeAttributes?.['node'],
     stopsPod: plan.writes.some(({ kind }) => kind === 'delete'),
     requeueAfterMs: plan.requeueAfterMs,
@@ -186,8 +189,13 @@ describe('a staging restore', () => {
     ],
   ]);
 
-  test('waits for an unreachable node until its task fails', () => {
-    expect(planned('Staging', { data: { nodeName: 'unreachable' } }).phase).toBe('Staging');
+  test('waits for an unreachable node until its task fails, and names the node and the remedy meanwhile', () => {
+    expect(planned('Staging', { data: { nodeName: 'unreachable' } })).toMatchObject({
+      phase: 'Staging',
+      message: expect.stringMatching(
+        /^data: waiting for node unreachable, .* run "berth node remove unreachable".* \| wal: the files are on node a$/,
+      ),
+    });
   });
 });
 
@@ -262,6 +270,16 @@ describe('a committing restore', () => {
   ]);
 });
 
+describe('a completing restore', () => {
+  const done = at('Committed');
+  const later = '2023-11-02T00:00:00Z';
+  const claim = { metadata: { annotations: { 'berth.dev/last-backup-time': later } } };
+  rules('Committing', [
+    ['records its backup on a claim that has none', { data: done, wal: done }, { lastBackupTime: backupTime }],
+    ['keeps the record of a later backup', { data: { ...done, claim }, wal: done }, { lastBackupTime: later }],
+  ]);
+});
+
 describe('an aborting restore', () => {
   const foreign = { ...locked, spec: { claimRef: { namespace: 'other', name: 'data' } } };
   const status = { message: 'the disk is full' };
@@ -280,7 +298,7 @@ describe('an aborting restore', () => {
     [
       'reports its error on a claim without a request',
       { status, data: { request: null } },
-      { phase: 'Failed', error: status.message },
+      { phase: 'Failed', error: status.message, lastBackupTime: undefined },
     ],
     ['leaves a newer request', { status, data: { request: 'newer' } }, { request: 'newer', error: undefined }],
     [
@@ -303,7 +321,11 @@ describe('a restore of a volume with an adopted directory', () => {
     [
       'fails if the adoption has ended it for one claim',
       { data: { ...wal, annotations: { ...adopted, [restoredAnnotation]: 'own' } }, wal },
-      { phase: 'Failed', message: 'claim data keeps its adopted directory; the data of claim wal is restored' },
+      {
+        phase: 'Failed',
+        message: 'claim data keeps its adopted directory; the data of claim wal is restored',
+        lastBackupTime: undefined,
+      },
     ],
     ['completes if the adoption was earlier', { data: { ...wal, annotations: adopted }, wal }, { phase: 'Completed' }],
   ]);

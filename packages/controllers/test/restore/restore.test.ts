@@ -57,6 +57,21 @@ describe('a Restore', () => {
     });
   });
 
+  test('is reconciled when a node becomes unreachable or is removed, but not for its other changes', () => {
+    cluster.stalled.add('stage log');
+    cluster.start();
+    cluster.run();
+    const watch = restoreController.watches.find(({ resource }) => resource === 'nodes') ?? expect.unreachable();
+    const node = (status: string) => ({
+      ...cluster.at('nodes', 'a'),
+      status: { conditions: [{ type: 'Ready', status }] },
+    });
+    const keys = [node('Unknown'), undefined, node('False')].map((other) =>
+      watch.keys(node('True'), cluster, 'nodes', other),
+    );
+    expect(keys).toEqual([['default'], ['default'], []]);
+  });
+
   test('replaces all claims or none, whenever it is deleted', () => {
     const results = new Set<string>();
     for (let seconds = 0; seconds < 35; seconds += 1) {

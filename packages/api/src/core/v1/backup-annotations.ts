@@ -1,6 +1,6 @@
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 import { recordedState } from '../../text/recorded-state.ts';
-import { type HostDirectoryCopy, isHostDirectoryCopy } from './host-directories.ts';
+import { type HostDirectoryCopy, isHostDirectoryCopy, lastHostBackupsAnnotation } from './host-directories.ts';
 import { isFields, isListOf, isText } from './json-annotation.ts';
 import { isPlacement, type VolumePlacement, volumePlacementAnnotation, volumePlacementOf } from './volume-placement.ts';
 
@@ -45,6 +45,29 @@ interface Annotated {
 export function lastBackupOf({ metadata }: Annotated): { readonly name: string; readonly time: string } | undefined {
   const { [lastBackupAnnotation]: name = '', [lastBackupTimeAnnotation]: time } = metadata.annotations ?? {};
   return time === undefined ? undefined : { name, time };
+}
+
+interface ClaimBackup {
+  readonly name: string;
+  readonly time: string;
+  /** Without the host directories, which the size of the claim does not limit. */
+  readonly bytes: number;
+  readonly hostPaths: readonly string[];
+  readonly inconsistency: string | undefined;
+}
+
+/** The annotations that record a backup as the last one of a claim. Undefined removes an annotation. */
+export function lastBackupAnnotations(backup: ClaimBackup): Readonly<Record<string, string | undefined>> {
+  const { bytes, hostPaths, inconsistency, name, time } = backup;
+  return {
+    [lastBackupAnnotation]: name,
+    [lastBackupTimeAnnotation]: time,
+    [lastBackupBytesAnnotation]: String(bytes),
+    [lastHostBackupsAnnotation]:
+      hostPaths.length === 0 ? undefined : JSON.stringify(Object.fromEntries(hostPaths.map((path) => [path, time]))),
+    [lastBackupInconsistencyAnnotation]: inconsistency,
+    [lastBackupErrorAnnotation]: undefined,
+  };
 }
 
 /** The commands that run in one container before and after its pod's volumes are copied. */
@@ -134,6 +157,8 @@ export interface RestoreSource extends CopyCaveats {
   /** Present with `hostDirectories`. Sources that were issued together have the same, and restore a directory once. */
   readonly groupId?: string;
   readonly signature: string;
+  /** When the backup began. Absent for a copy in another namespace or under another name. It is not signed. */
+  readonly backupTime?: string;
   /** The claims on whose node a new volume is created. This field and the next are not signed. */
   readonly placedWith?: readonly string[];
   /** What the pods of all these claims need of that node. */
@@ -157,7 +182,7 @@ export function restoreSourceOf(text: string | undefined): RestoreSource | undef
       isFields(value) &&
       typeof value['bytes'] === 'number' &&
       texts.every((key) => typeof value[key] === 'string') &&
-      typeof (value['inconsistency'] ?? '') === 'string' &&
+      ['backupTime', 'inconsistency'].every((key) => typeof (value[key] ?? '') === 'string') &&
       isListOf(value['hostDirectories'] ?? [], isHostDirectoryCopy) &&
       (value['local'] === undefined || isLocalSource(value['local'])) &&
       isPlacement(value['needs'] ?? {}) &&
