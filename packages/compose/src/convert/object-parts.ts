@@ -24,6 +24,8 @@ export interface Conversion {
   readonly directory: string;
   /** Whether nodes see the files of this machine, or need copies. */
   readonly hasLocalNodes: boolean;
+  /** The cluster keeps the stack's settings, so the stack is deployed from several machines. */
+  readonly hasStoredSettings?: boolean;
   /** Converts Traefik's labels even if the stack runs Traefik, to show what would happen without it. */
   readonly replacesTraefik?: boolean;
   /** Warns of the common differences from Compose also for services that are deployed with them. */
