@@ -102,4 +102,9 @@ export const dockerRules: readonly AnnotationRule[] = [
     ['Deployment', 'StatefulSet', 'DaemonSet', 'Job'],
     'The `VOLUME`s, ports and `HEALTHCHECK` that `berth stack deploy` found in the images.',
   ),
+  state(
+    'berth.dev/project-paths',
+    ['PersistentVolumeClaim', 'Deployment', 'DaemonSet', 'Job', 'CronJob'],
+    "For each relative path of a stack's service, its path on the node.",
+  ),
 ];

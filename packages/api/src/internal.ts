@@ -1,0 +1,11 @@
+export {
+  type AttachedPath,
+  type CopiedFiles,
+  type CopyWriter,
+  copiedFilesAnnotation,
+  copiedFilesOf,
+  copyWritersAnnotation,
+  copyWritersOf,
+  projectPathsAnnotation,
+  projectPathsOf,
+} from './core/v1/stack-data-records.ts';
