@@ -16,7 +16,8 @@ import {
   stackOf,
 } from '@berth/compose';
 import type { Terminal } from '../terminal/terminal.ts';
-import { measure } from './directory-copies.ts';
+import { composeVolumeNames } from './compose-names.ts';
+import { measure, realPath } from './directory-copies.ts';
 
 /** The Compose files of a stack and the options for reading them. */
 export interface ProjectFlags {
@@ -58,11 +59,8 @@ export async function readStack(
   const directory = resolve('.');
   const convert = (cluster?: ClusterFacts): { readonly stack: Stack; readonly isLiteral: IsLiteral } | undefined => {
     const problems = new Problems();
-    const project = loadProject(
-      { files, environment, profiles, directory, ...(envFiles && { envFiles }) },
-      port,
-      problems,
-    );
+    const request = { files, environment, profiles, directory, ...(envFiles && { envFiles }) };
+    const project = loadProject(request, port, problems);
     const conversion = {
       stack: name,
       namespace,
@@ -74,7 +72,10 @@ export async function readStack(
       repeatsWarnings,
       ...(cluster && { cluster }),
     };
-    const stack = stackOf(conversion);
+    // Compose names the project after the user's own variable, which `environment` hides.
+    const own = { get: (key: string) => (key === 'COMPOSE_PROJECT_NAME' ? process.env[key] : environment.get(key)) };
+    const composeNames = () => composeVolumeNames(name, { ...request, environment: own }, port);
+    const stack = { ...stackOf(conversion), composeVolumeNames: composeNames };
     const { errors, warnings } = problems;
     if (isFinal || cluster !== undefined || errors.length > 0)
       for (const problem of warnings) terminal.error(`Warning: ${problemText(problem)}`);
@@ -105,6 +106,7 @@ export async function convertStack(name: string, flags: ProjectFlags, terminal: 
 export function projectFiles(typed: Uint8Array | undefined): ProjectFiles {
   const measured = new Map<string, ReturnType<typeof measure>>();
   return {
+    realPath,
     measure(path) {
       const size = measured.get(path) ?? measure(path);
       measured.set(path, size);

@@ -84,6 +84,8 @@ export interface Stack extends ExternalObjects {
   readonly selected?: ReadonlySet<string>;
   /** What Docker Compose names the project after: `name` in the file, or else the project directory. */
   readonly project?: { readonly name: string | undefined; readonly dir: string };
+  /** By the name of a volume in the stack, the names that it has under Docker Compose. It reads the files again. */
+  readonly composeVolumeNames?: () => ReadonlyMap<string, readonly string[]>;
 }
 
 /** Converts a project. Unsupported settings are added to `problems`; the stack is valid only if there are no errors. */

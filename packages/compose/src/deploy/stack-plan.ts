@@ -1,4 +1,11 @@
-import { type ApiObject, type ImageNode, namespaceImage, type PersistentVolumeClaim, resources } from '@berth/api';
+import {
+  type ApiObject,
+  type ConfigMap,
+  type ImageNode,
+  namespaceImage,
+  type PersistentVolumeClaim,
+  resources,
+} from '@berth/api';
 import type { ClusterFacts, ImageFacts } from '../convert/cluster-facts.ts';
 import type { Stack } from '../convert/stack.ts';
 import { templateOf } from '../convert/workload-template.ts';
@@ -87,6 +94,7 @@ export async function planStack(
     ...(await addressFacts(context, read)),
     workloads: deployedWorkloads(live),
     claims: new Map(claims.map((claim) => [claim.metadata.name, claim])),
+    configMaps: new Map((present[0] ?? []).map((each) => [each.metadata.name, each as ConfigMap])),
     images: imageFacts(inspections, options),
     references,
     outdatedNodes: inspections.unreachableNodes,

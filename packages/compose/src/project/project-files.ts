@@ -31,7 +31,27 @@ export interface ProjectFiles {
   /** The owner and mode of a file. Absent where files have none. */
   attributesOf?(path: string): FileAttributes | undefined;
   /** Total size of a file or directory, and a digest of its contents. Absent where large contents cannot be sent to nodes. */
-  measure?(path: string): { readonly bytes: number; readonly digest: string };
+  measure?(path: string): Measurement;
+  /** An absolute path without its symbolic links. Undefined only if the path is known not to exist. */
+  realPath?(path: string): string | undefined;
+}
+
+export interface Measurement {
+  readonly bytes: number;
+  /** It does not depend on owners, times or the umask. */
+  readonly digest: string;
+  /** Whether 0.4.0, whose digests included all mode bits, gave these contents this digest. */
+  hadDigest?(digest: string): boolean;
+  /** The files and symbolic links of a directory. */
+  readonly files?: readonly MeasuredFile[];
+}
+
+export interface MeasuredFile {
+  /** Relative to the directory. */
+  readonly name: string;
+  readonly bytes: number;
+  /** Reads at most `sampleBytes`, half from each end. */
+  digestOf(sampleBytes: number): string;
 }
 
 /** The dependencies for reading a file. */
