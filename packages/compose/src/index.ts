@@ -1,10 +1,10 @@
 export { anonymousVolumeAnnotation } from '@berth/api/stack';
-export { copyRoot } from './convert/bind-mounts.ts';
 export type { BuildPlan } from './convert/build-plan.ts';
 export { type ClusterFacts, type ImageFacts, imageFactsAnnotation } from './convert/cluster-facts.ts';
 export { type DifferenceId, differences } from './convert/difference-table.ts';
 export type { ExpectedObject } from './convert/expected-objects.ts';
 export { literalValues } from './convert/literal-values.ts';
+export { copyRoot } from './convert/local-files.ts';
 export { objectName, serviceLabel, stackLabel } from './convert/object-parts.ts';
 export { type ServiceImage, type Stack, type StackService, stackOf } from './convert/stack.ts';
 export type { DirectoryCopy, Handover } from './convert/stack-storage.ts';

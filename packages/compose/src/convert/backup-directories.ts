@@ -8,9 +8,9 @@ import {
   outermostPaths,
   usesHostDirectory,
 } from '@berth/api/backup';
-import { pathBelow, resolvePath } from '../syntax/file-path.ts';
-import { localPath } from './bind-mounts.ts';
+import { resolvePath } from '../syntax/file-path.ts';
 import { objectName } from './object-parts.ts';
+import { keyBelow, localPath, pathOfKey, projectPath } from './project-paths.ts';
 import type { StackStorage } from './stack-storage.ts';
 
 /** On a service: by path in the container, whether backups include the directory that is mounted there. */
@@ -55,20 +55,36 @@ export function listBackupDirectories(pods: readonly PinnedPod[], storage: Stack
 }
 
 /** A directory below the project directory. One that a claim lists stays listed in a deploy from another place. */
-function isProjectData(path: string, { allMounts, conversion }: StackStorage): boolean {
-  const { cluster, directory, files, hasLocalNodes, project } = conversion;
-  const kind = files.kindOf(localPath(path, conversion));
-  if ((kind ?? 'directory') !== 'directory' || files.hasLink?.(path)) return false;
-  const isListed = cluster?.claims.values().some((claim) => hostDirectoriesOf(claim).includes(path)) === true;
-  if (isListed) return true;
-  if (!pathBelow(resolvePath(directory, project.dir), path)) return false;
-  const isLocal =
-    hasLocalNodes || allMounts.some((mount) => mount.type === 'bind' && mount.isRelative && mount.path === path);
-  return kind !== undefined || isLocal;
+function isProjectData(path: string, storage: StackStorage): boolean {
+  const { cluster, hasLocalNodes } = storage.conversion;
+  const { hasLink, key, kind } = factsOf(path, storage);
+  if ((kind ?? 'directory') !== 'directory' || hasLink) return false;
+  const listed = [...(cluster?.claims.values() ?? [])].flatMap(hostDirectoriesOf);
+  if (listed.some((each) => isWithin(each, path))) return true;
+  if (!keyBelow('.', key)) return false;
+  return kind !== undefined || hasLocalNodes || listed.some((each) => isWithin(path, each));
 }
 
-function choicesOf({ claimName, spec }: PinnedPod, { conversion }: StackStorage): readonly Choice[] {
-  const { files, project } = conversion;
+interface PathFacts {
+  readonly key: string;
+  readonly kind: string | undefined;
+  readonly hasLink: boolean;
+}
+
+/** What is known of a path of the node. A checkout in another place has only the record, and its own files as a hint. */
+function factsOf(path: string, { conversion, places }: StackStorage): PathFacts {
+  const { files } = conversion;
+  const place = places.attached.find((each) => each.path === path);
+  const local = place === undefined ? path : pathOfKey(place.key, conversion);
+  return {
+    key: projectPath(local, conversion),
+    kind: place?.kind ?? files.kindOf(localPath(local, conversion)),
+    hasLink: (place === undefined ? files.hasLink?.(path) : place.hasLink) === true,
+  };
+}
+
+function choicesOf({ claimName, spec }: PinnedPod, storage: StackStorage): readonly Choice[] {
+  const { project } = storage.conversion;
   return [...project.services].flatMap(([service, fields]) => {
     const container = spec.containers.find(({ name }) => name === objectName(service));
     const given = container && fields.fields(backupKey);
@@ -82,9 +98,9 @@ function choicesOf({ claimName, spec }: PinnedPod, { conversion }: StackStorage)
       const [mount] = hostMountsOf({ ...spec, initContainers: [], containers: [{ ...container, volumeMounts }] });
       if (volumeMounts.length === 0)
         given.error(target, `expected the path of a mount in the container, got ${JSON.stringify(target)}`);
-      else if (mount?.isWritten !== true || files.kindOf(localPath(mount.path, conversion)) === 'file')
+      else if (mount?.isWritten !== true || factsOf(mount.path, storage).kind === 'file')
         warn('ignored: it is not a writable directory of the node');
-      else if (isIncluded && files.hasLink?.(mount.path))
+      else if (isIncluded && factsOf(mount.path, storage).hasLink)
         warn(`ignored: ${mount.path} leads through a symbolic link; mount the path of its target`);
       else if (isIncluded && claimName === undefined) warn('ignored: no claim pins the service to one node');
       else if (isIncluded !== undefined) return [{ path: mount.path, isIncluded, warn }];

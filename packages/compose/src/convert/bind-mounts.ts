@@ -1,135 +1,131 @@
-import { base64Encode, namespaceImage, podTemplateHash } from '@berth/api';
-import { hostDirectoriesOf } from '@berth/api/backup';
+import { base64Encode, type VolumeSource } from '@berth/api';
 import { originText } from '../document/problems.ts';
-import { baseName, pathBelow, relativePath, resolvePath } from '../syntax/file-path.ts';
-import { deployedSeed } from './anonymous-volumes.ts';
-import { deployedVolumes, isBound } from './cluster-facts.ts';
+import { baseName, resolvePath } from '../syntax/file-path.ts';
+import { deployedVolumes } from './cluster-facts.ts';
 import type { BindMount } from './declared-mounts.ts';
-import { type Conversion, metadataOf, objectName, present, stackLabel } from './object-parts.ts';
+import { directoryClaim } from './directory-claims.ts';
+import { type DeployedCopy, deployedCopy, localFiles, nameFor, namesText, seedOf } from './local-files.ts';
+import { type Conversion, metadataOf, present } from './object-parts.ts';
+import type { NodePlace } from './path-places.ts';
+import { localPath } from './project-paths.ts';
 import type { ResolvedMount, StackStorage } from './stack-storage.ts';
-import { claimOf } from './volume-sources.ts';
 
 /** The size limit of a ConfigMap. Larger contents are sent as an image. */
 const bytesMax = 1024 * 1024;
 const filesMax = 1_000;
 
-/** The directory in an image that holds the copied local files. */
-export const copyRoot = 'files';
-
-/**
- * An absolute path refers to the node, as does every path while all nodes are on this machine. Otherwise, a relative
- * directory that any service writes to becomes a claim that is seeded from it once, and other relative paths become
- * read-only copies. A directory that already has data on the node or in a claim stays there when nodes join or leave.
- */
+/** A bind mount becomes a path of the node, a claim that is seeded from it once, or a read-only copy. */
 export function bindMount(mount: BindMount, storage: StackStorage): ResolvedMount | undefined {
-  const { cluster, hasLocalNodes } = storage.conversion;
-  if (!mount.isRelative) return nodePath(mount, storage.conversion);
-  const root = writtenRoot(mount.path, storage);
-  if (root === undefined) return hasLocalNodes ? nodePath(mount, storage.conversion) : readOnlyCopy(mount, storage);
-  const claimName = nameFor('dir', root, storage.conversion);
-  const isOnNode =
-    deployedVolumes(cluster).some(({ hostPath }) => hostPath?.path === root) ||
-    ((hasLocalNodes || isListed(root, storage.conversion)) && cluster?.claims.has(claimName) !== true);
-  return isOnNode ? nodePath(mount, storage.conversion) : directoryClaim(mount, { claimName, root }, storage);
+  const place = storage.places.placeOf(mount);
+  switch (place.type) {
+    case 'node':
+      warnOfUnsentFiles(mount, place, storage.conversion);
+      return nodePath(mount, place, storage.conversion);
+    case 'claim':
+      return directoryClaim(mount, place.root, storage);
+    case 'copy':
+      return readOnlyCopy(mount, storage);
+  }
 }
 
-/** After `rm`, only the stack's claims still record that the directory is on a node. */
-function isListed(path: string, { cluster, stack }: Conversion): boolean {
-  return [...(cluster?.claims.values() ?? [])].some(
-    (claim) => claim.metadata.labels?.[stackLabel] === stack && hostDirectoriesOf(claim).includes(path),
-  );
-}
-
-function nodePath({ item, path }: BindMount, conversion: Conversion): ResolvedMount {
+function nodePath({ item, path: own }: BindMount, place: NodePlace, conversion: Conversion): ResolvedMount {
+  const { isLocal, kind, path } = place;
+  const existingType = (): string => {
+    const deployed = deployedVolumes(conversion.cluster).find(
+      ({ hostPath }) => hostPath?.path === path && hostPath.type,
+    );
+    const found = kind ?? conversion.files.kindOf(localPath(own, conversion));
+    const known = isLocal && conversion.hasLocalNodes ? undefined : deployed?.hostPath?.type;
+    return known ?? (found === 'file' ? 'File' : 'Directory');
+  };
   const mustExist = item.fields('bind')?.flag('create_host_path') === false;
-  const existing = conversion.files.kindOf(localPath(path, conversion)) === 'file' ? 'File' : 'Directory';
   // Without a type, a missing path is created as a directory, which is wrong for a socket.
-  const type = path.endsWith('.sock') ? 'Socket' : mustExist ? existing : undefined;
+  const type = path.endsWith('.sock') ? 'Socket' : mustExist ? existingType() : undefined;
   // The hint for a host directory is part of the volume's name, so changing it would restart deployed pods.
   return { hint: 'folder', source: { hostPath: present({ path, type }) } };
 }
 
-/** The outermost relative directory that contains the path and that any service writes. */
-function writtenRoot(path: string, { allMounts, conversion }: StackStorage): string | undefined {
-  return allMounts
-    .flatMap((mount) => (mount.type === 'bind' && mount.isRelative && !mount.readOnly ? [mount.path] : []))
-    .filter((each) => pathBelow(each, path) !== undefined)
-    .filter((each) => (conversion.files.kindOf(localPath(each, conversion)) ?? 'directory') === 'directory')
-    .toSorted((one, other) => one.length - other.length)[0];
-}
-
-function directoryClaim(
-  { at, path }: BindMount,
-  { claimName, root }: { readonly claimName: string; readonly root: string },
-  storage: StackStorage,
-): ResolvedMount {
-  const { conversion } = storage;
-  const { cluster, files, namespace } = conversion;
-  const local = localPath(root, conversion);
-  storage.claims.set(claimName, claimOf(claimName, conversion, {}));
-  const isNew = !isBound(cluster?.claims.get(claimName));
-  const hasFiles = isNew && (files.list(local) ?? []).length > 0;
-  let seed = deployedSeed(claimName, storage);
-  if (hasFiles && cluster !== undefined) {
-    const digest = files.measure?.(local).digest ?? 'latest';
-    seed = { image: namespaceImage(namespace, `volumes/${claimName}:${digest}`), path: `/${copyRoot}` };
-    storage.copies.set(seed.image, { path: root, image: seed.image, origin: originText(at) });
-  }
-  return {
-    hint: 'dir',
-    source: { persistentVolumeClaim: { claimName } },
-    subPath: pathBelow(root, path) || undefined,
-    seed,
-  };
+function warnOfUnsentFiles(mount: BindMount, { isLocal, path }: NodePlace, conversion: Conversion): void {
+  const { hasLocalNodes, namespace, problems, stack } = conversion;
+  const names = isLocal || mount.readOnly || !mount.isRelative ? [] : localFiles(mount.path, conversion);
+  if (names.length === 0) return;
+  const files = namesText(names.map((name) => localPath(resolvePath(mount.path, name), conversion)));
+  const stop = `berth stack stop ${stack}${namespace === stack ? '' : ` -n ${namespace}`}`;
+  const message = [
+    `the services keep using ${path} on their node, so these local files are not deployed: ${files}.`,
+    `If the services only read them, add \`:ro\` to each mount of them. Otherwise change them on the node.`,
+    ...(hasLocalNodes
+      ? [`If the data has moved to ${mount.path}, run "${stop}", rename ${path}, and deploy again.`]
+      : []),
+    `To end this warning, write ${path} as the source of the mount`,
+  ];
+  problems.warn(mount.at, message.join(' '));
 }
 
 function readOnlyCopy({ at, path }: BindMount, storage: StackStorage): ResolvedMount | undefined {
   const { conversion } = storage;
-  const { cluster, files, namespace, problems } = conversion;
+  const { cluster, files, problems } = conversion;
   const local = localPath(path, conversion);
+  const name = nameFor('files', path, conversion);
+  const deployed = deployedCopy(path, conversion);
+  const kept = deployed && files.kindOf(local) === undefined ? keptCopy(name, deployed, storage) : undefined;
+  if (kept !== undefined) {
+    const remedy = 'To deploy it without files, create it as an empty directory';
+    problems.warn(at, `${local} does not exist on this machine, so the services keep its deployed copy. ${remedy}`);
+    return kept;
+  }
   const kind = files.kindOf(local) ?? 'directory';
   if (kind !== 'file' && kind !== 'directory') {
     problems.error(at, `${local} is neither a file nor a directory, so it cannot be copied to other machines`);
     return undefined;
   }
-  const name = nameFor('files', path, conversion);
   const names = kind === 'file' ? [''] : (files.list(local) ?? []);
-  const part = { readOnly: true, subPath: kind === 'file' ? 'file' : undefined };
-  if (names.length === 0) return { hint: 'files', identity: name, source: { emptyDir: {} }, readOnly: true };
-  const size = files.measure?.(local) ?? { bytes: 0, digest: 'latest' };
-  if (names.length <= filesMax && size.bytes <= bytesMax) {
+  if (names.length === 0) return { ...copyOf('directory'), identity: name, source: { emptyDir: {} } };
+  if (names.length <= filesMax && (files.measure?.(local).bytes ?? 0) <= bytesMax) {
     const contents = names.flatMap((file, index) => {
       const bytes = files.read(resolvePath(local, file));
       return bytes === undefined ? [] : [{ file: file || 'file', key: keyOf(file, index), bytes }];
     });
     const binaryData = Object.fromEntries(contents.map(({ bytes, key }) => [key, base64Encode(bytes)]));
     const items = contents.map(({ bytes, file, key }) => ({ key, path: file, mode: modeOf(bytes) }));
-    storage.configMaps.set(name, {
-      apiVersion: 'v1',
-      kind: 'ConfigMap',
-      metadata: metadataOf(conversion, name),
-      binaryData,
-    });
-    return { ...part, hint: 'files', source: { configMap: { name, items } } };
+    return { ...copyOf(kind), source: configMapOf(name, { binaryData, items }, storage) };
   }
-  const digest = cluster === undefined ? 'latest' : size.digest;
-  const seed = { image: namespaceImage(namespace, `volumes/${name}:${digest}`), path: `/${copyRoot}` };
+  const seed = seedOf(name, path, deployed?.seed, conversion);
   if (cluster === undefined)
     problems.warn(at, `${local} is too large for a ConfigMap: only \`berth stack deploy\` sends it to the nodes`);
-  storage.copies.set(seed.image, { path, image: seed.image, origin: originText(at) });
-  return { ...part, hint: 'files', identity: name, source: { emptyDir: {} }, seed };
+  storage.copies.set(seed.image, { path, image: seed.image, origin: originText(at), isReadOnly: true });
+  return { ...copyOf(kind), identity: name, source: { emptyDir: {} }, seed };
 }
 
-/** The path in the form that `ProjectFiles` accepts and that the user knows. */
-export function localPath(path: string, { directory }: Conversion): string {
-  return pathBelow(directory, path) === undefined ? path : relativePath(directory, path);
+function copyOf(kind: DeployedCopy['kind']): Omit<ResolvedMount, 'source'> {
+  return { hint: 'files', readOnly: true, subPath: kind === 'file' ? 'file' : undefined };
 }
 
-/** Derived from the path within the project, so that it is the same from any working directory and in any checkout. */
-function nameFor(prefix: string, path: string, { directory, namespace, project, stack }: Conversion): string {
-  const own = relativePath(resolvePath(directory, project.dir), path);
-  const hash = podTemplateHash(stack === namespace ? own : [stack, own]);
-  return [prefix, objectName(baseName(own).slice(0, 40)), hash].filter((part) => part !== '').join('-');
+/** A file that Git ignores exists in only one checkout. Undefined if the deployed copy has no files. */
+function keptCopy(
+  name: string,
+  { kind, seed, volume }: DeployedCopy,
+  storage: StackStorage,
+): ResolvedMount | undefined {
+  if (seed !== undefined) return { ...copyOf(kind), identity: name, source: { emptyDir: {} }, seed };
+  const { items = [], name: version = '' } = volume.configMap ?? {};
+  const binaryData = storage.conversion.cluster?.configMaps?.get(version)?.binaryData;
+  const contents = binaryData && {
+    binaryData,
+    items: items.map(({ key, mode, path }) => present({ key, path, mode })),
+  };
+  return contents && { ...copyOf(kind), source: configMapOf(name, contents, storage) };
+}
+
+interface CopiedContents {
+  readonly binaryData: Readonly<Record<string, string>>;
+  readonly items: NonNullable<NonNullable<VolumeSource['configMap']>['items']>;
+}
+
+function configMapOf(name: string, { binaryData, items }: CopiedContents, storage: StackStorage): VolumeSource {
+  const metadata = metadataOf(storage.conversion, name);
+  storage.configMaps.set(name, { apiVersion: 'v1', kind: 'ConfigMap', metadata, binaryData });
+  return { configMap: { name, items } };
 }
 
 function keyOf(name: string, index: number): string {

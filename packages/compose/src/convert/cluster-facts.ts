@@ -1,5 +1,6 @@
 import {
   type ApiObject,
+  type ConfigMap,
   type ImageHealthcheck,
   lastApplied,
   type PersistentVolumeClaim,
@@ -32,6 +33,8 @@ export interface ClusterFacts {
   readonly workloads: ReadonlyMap<string, DeployedWorkload>;
   /** All claims of the namespace, by name. */
   readonly claims: ReadonlyMap<string, PersistentVolumeClaim>;
+  /** All ConfigMaps of the namespace, by name. */
+  readonly configMaps?: ReadonlyMap<string, ConfigMap>;
   /** By the name of the image in the file. An image that could not be inspected is absent. */
   readonly images: ReadonlyMap<string, ImageFacts>;
   /** For images that the stack builds: the name that pods use in place of the one in the file. */

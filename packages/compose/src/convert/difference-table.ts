@@ -128,13 +128,14 @@ export const differences: Readonly<Record<DifferenceId, Difference>> = {
   'local-directory': {
     compose: 'Compose lets a service write to a directory beside the Compose file.',
     berth:
-      'With nodes on other machines, Berth keeps the data in a claim. Only `deploy` copies the files into it, and only once: later changes to them are not deployed. If the services only read them, add `:ro`.',
+      'Unless it runs on the node, `deploy` copies the directory into a claim, and only once. Later deploys name changed files, but do not copy them. If the services only read them, add `:ro`.',
     reason: cluster('the nodes cannot reach the files of your machine'),
     places: (service) => mountPlaces(service, ({ type, volume }) => type === 'bind' && isClaim(volume)),
+    shows: (service) => volumesOf(service).some((volume) => volume.name.startsWith('dir-') && isClaim(volume)),
   },
   'copied-files': {
     compose: 'Compose mounts the files beside the Compose file themselves.',
-    berth: 'With nodes on other machines, Berth mounts read-only copies, which `deploy` updates.',
+    berth: 'With nodes on other machines or stored settings, Berth mounts read-only copies, which `deploy` updates.',
     reason: cluster('the nodes cannot reach the files of your machine'),
     places: (service) => mountPlaces(service, ({ type, volume }) => type === 'bind' && isCopy(volume)),
     shows: (service) => volumesOf(service).some((volume) => volume.name.startsWith('files-') && isCopy(volume)),

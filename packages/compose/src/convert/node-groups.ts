@@ -1,17 +1,19 @@
 import {
+  type ApiObject,
   cpuMillis,
   hostnameLabel,
-  podTemplateHash,
   type VolumePlacement,
   volumePlacementAnnotation,
   volumePlacementOf,
   wholeAmount,
 } from '@berth/api';
 import { isSystemPath } from '@berth/api/backup';
+import { projectPathsAnnotation, projectPathsOf } from '@berth/api/internal';
 import { pathBelow } from '../syntax/file-path.ts';
 import { listBackupDirectories } from './backup-directories.ts';
 import { isBound } from './cluster-facts.ts';
-import { type ComposeService, objectName, present } from './object-parts.ts';
+import { type ComposeService, present } from './object-parts.ts';
+import { pinName } from './path-places.ts';
 import { bytesText } from './resources.ts';
 import type { StackStorage } from './stack-storage.ts';
 import { claimOf } from './volume-sources.ts';
@@ -64,10 +66,33 @@ export function placeWithData(given: readonly PlacedService[], storage: StackSto
   }
   const pods = placed.map(({ each, workload }) => ({
     spec: templateOf(workload).spec ?? { containers: [] },
-    claimName: workload === each.workload ? undefined : pinName(workload, storage),
+    claimName: workload === each.workload ? undefined : pinName(workload.metadata.name ?? '', storage.conversion),
   }));
   listBackupDirectories(pods, storage);
-  return placed.map(({ workload }) => workload);
+  return placed.map(({ workload }, index) => withProjectPaths(workload, pods[index]?.claimName, storage));
+}
+
+/**
+ * Records the paths of the project that a workload has on its node. The record is on its claim, which outlives `rm`,
+ * and keeps the paths that the file no longer mounts. An empty one shows that no path has to be inferred.
+ */
+function withProjectPaths(workload: Workload, claimName: string | undefined, storage: StackStorage): Workload {
+  const { cluster } = storage.conversion;
+  const mounted = (templateOf(workload).spec?.volumes ?? []).flatMap(({ hostPath }) => hostPath?.path ?? []);
+  const own = storage.places.attached
+    .filter(({ path }) => mounted.includes(path))
+    .map(({ hasLink, key, kind, path }) => [key, { path, kind, hasLink }] as const);
+  const claim = storage.claims.get(claimName ?? '');
+  if (claim === undefined && own.length === 0) return workload;
+  const earlier = cluster?.claims.get(claimName ?? '');
+  const paths = { ...(earlier && projectPathsOf(earlier.metadata)), ...Object.fromEntries(own) };
+  const annotated = <T extends ApiObject>(object: T): T => {
+    const annotations = { ...object.metadata.annotations, [projectPathsAnnotation]: JSON.stringify(paths) };
+    return { ...object, metadata: { ...object.metadata, annotations } };
+  };
+  if (claim === undefined) return annotated(workload);
+  storage.claims.set(claimName ?? '', annotated(claim));
+  return workload;
 }
 
 /** False where the file itself says which nodes the replicas run on, or where they cannot share a node. */
@@ -100,7 +125,7 @@ function overlap(one: NodePath, other: NodePath): boolean {
 function pinned({ service, workload }: PlacedService, storage: StackStorage): Workload {
   const { cluster, problems } = storage.conversion;
   const { name = '' } = workload.metadata;
-  const claimName = pinName(workload, storage);
+  const claimName = pinName(name, storage.conversion);
   const nodes = [...new Set(cluster?.workloads.get(name)?.pods.map(({ node }) => node))];
   if (nodes.length > 1 && cluster?.claims.has(claimName) !== true) {
     const found = `the replicas run on ${nodes.join(', ')}, and each node has its own data in the bind mounts`;
@@ -116,11 +141,6 @@ function pinned({ service, workload }: PlacedService, storage: StackStorage): Wo
     const volumes = [...(spec?.volumes ?? []), { name: 'node', persistentVolumeClaim: { claimName } }];
     return { ...rest, spec: { containers: [], ...spec, volumes } };
   });
-}
-
-/** `isPinClaim` recognizes the claim by this name and by its size. */
-function pinName({ metadata: { name = '' } }: Workload, { conversion: { stack } }: StackStorage): string {
-  return `${objectName(name.slice(0, 40))}-node-${podTemplateHash([stack, name])}`;
 }
 
 function ownClaims({ spec }: Workload, { claims }: StackStorage): readonly string[] {

@@ -1,6 +1,7 @@
 import type { ConfigMap, PersistentVolumeClaim, VolumeSeed, VolumeSource } from '@berth/api';
 import { type DeclaredMount, declaredMounts } from './declared-mounts.ts';
 import { type ComposeService, type Conversion, isExternal } from './object-parts.ts';
+import { PathPlaces } from './path-places.ts';
 import type { PodGroup } from './pods.ts';
 import { type VolumeClaim, volumeClaims } from './volume-claims.ts';
 
@@ -26,6 +27,8 @@ export interface DirectoryCopy {
   readonly image: string;
   /** `compose.yaml:12:5: services.web.volumes[0]` */
   readonly origin: string;
+  /** The copy gets the same owners and modes from every checkout. */
+  readonly isReadOnly?: boolean;
 }
 
 /** Data in a running container that its node has to save as an image when the pod stops, so that the next pod gets it in a claim. */
@@ -52,6 +55,7 @@ export class StackStorage {
   readonly stoppedFirst: Set<string> = new Set();
   /** By key, for the named volumes that are mounted or external. */
   readonly volumeClaims: ReadonlyMap<string, VolumeClaim>;
+  readonly places: PathPlaces;
   readonly #mounts = new Map<string, readonly DeclaredMount[]>();
   readonly #mains = new Map<string, ComposeService>();
 
@@ -63,6 +67,10 @@ export class StackStorage {
         this.#mains.set(service.name, main);
       }
     }
+    const binds = [...this.#mounts].flatMap(([service, mounts]) =>
+      mounts.flatMap((mount) => (mount.type === 'bind' ? [{ ...mount, service }] : [])),
+    );
+    this.places = new PathPlaces(binds, conversion);
     const declared = conversion.project.top.fields('volumes');
     const keys = (declared?.names ?? []).filter((key) => {
       const volume = declared?.fields(key);

@@ -1,0 +1,111 @@
+import { type CopyWriter, copiedFilesAnnotation, copyWritersAnnotation } from '@berth/api/internal';
+import { originText } from '../document/problems.ts';
+import { pathBelow, resolvePath } from '../syntax/file-path.ts';
+import { deployedSeed } from './anonymous-volumes.ts';
+import { isBound } from './cluster-facts.ts';
+import { compareCopy, copyRecord, type FileChange } from './copied-files.ts';
+import type { BindMount } from './declared-mounts.ts';
+import { nameFor, namesText, seedOf } from './local-files.ts';
+import { type Conversion, imageName, present } from './object-parts.ts';
+import { localPath, type ServiceMount } from './project-paths.ts';
+import type { ResolvedMount, StackStorage } from './stack-storage.ts';
+import { claimOf } from './volume-sources.ts';
+
+interface DirectoryClaim {
+  readonly claimName: string;
+  readonly root: string;
+  /** The writable mounts of the claim. */
+  readonly writers: readonly ServiceMount[];
+}
+
+/** The claim for the local directory `root`, which is filled from it once. */
+export function directoryClaim(mount: BindMount, root: string, storage: StackStorage): ResolvedMount {
+  const { conversion, places } = storage;
+  const { cluster, files } = conversion;
+  const claimName = nameFor('dir', root, conversion);
+  const existing = cluster?.claims.get(claimName);
+  const isCopied =
+    cluster !== undefined && !isBound(existing) && (files.list(localPath(root, conversion)) ?? []).length > 0;
+  const deployed = deployedSeed(claimName, storage);
+  const seed = isCopied ? seedOf(claimName, root, deployed, conversion) : deployed;
+  if (isCopied && seed !== undefined)
+    storage.copies.set(seed.image, { path: root, image: seed.image, origin: originText(mount.at) });
+  if (!storage.claims.has(claimName)) {
+    const writers = places.mounts.filter((each) => {
+      const place = places.placeOf(each);
+      return !each.readOnly && place.type === 'claim' && place.root === root;
+    });
+    const own = { claimName, root, writers };
+    const { changes, record } =
+      existing === undefined || isCopied
+        ? { record: cluster && copyRecord(root, conversion), changes: undefined }
+        : compareCopy(root, existing, seed, conversion);
+    if (changes !== undefined) conversion.problems.warn((writers[0] ?? mount).at, changeText(own, changes, conversion));
+    if (existing === undefined) warnOfInnerClaims(mount, own, storage);
+    const annotations = present({
+      [copiedFilesAnnotation]: record,
+      [copyWritersAnnotation]: isCopied
+        ? JSON.stringify(writers.map((each) => writerOf(each, root, conversion)))
+        : existing?.metadata.annotations?.[copyWritersAnnotation],
+    });
+    storage.claims.set(claimName, claimOf(claimName, conversion, { annotations }));
+  }
+  const subPath = pathBelow(root, mount.path) || undefined;
+  return { hint: 'dir', source: { persistentVolumeClaim: { claimName } }, subPath, seed };
+}
+
+/** The first pod fills the claim, and it may belong to a service that only reads it or runs as root. */
+function writerOf({ path, service: name }: ServiceMount, root: string, conversion: Conversion): CopyWriter {
+  const fields = conversion.project.services.get(name);
+  const image = fields === undefined ? '' : imageName({ name, fields }, conversion);
+  const hasOverride = (key: string): boolean =>
+    fields?.texts(key).some(({ text }) => /^(?:CAP_)?(?:ALL|DAC_OVERRIDE)$/i.test(text)) === true;
+  const lacksOverride = hasOverride('cap_drop') && !hasOverride('cap_add') && fields?.flag('privileged') !== true;
+  return present({
+    lacksOverride: lacksOverride || undefined,
+    image: conversion.cluster?.references?.get(image) ?? image,
+    user: fields?.text('user') || undefined,
+    subPath: pathBelow(root, path) || undefined,
+  });
+}
+
+function changeText(claim: DirectoryClaim, changes: readonly FileChange[], conversion: Conversion): string {
+  const { claimName, root, writers } = claim;
+  const { namespace, stack } = conversion;
+  const shown = (name: string): string => localPath(resolvePath(root, name), conversion).replace(/^(?![/.])/, './');
+  const names = changes.map(({ change, name }) => `${shown(name)}${/(?:^|\/)$/.test(name) ? '/' : ''} (${change})`);
+  const [command] = changes.flatMap(({ change, name }) =>
+    writers.flatMap(({ path, service, target }) => {
+      const rest =
+        change === 'removed' || /(?:^|\/)$/.test(name) ? undefined : pathBelow(path, resolvePath(root, name));
+      if (rest === undefined) return [];
+      const ends = [shown(name), `${service}:${resolvePath(target, rest)}`].map(quoted).join(' ');
+      return `berth stack cp ${stack} ${ends}${namespace === stack ? '' : ` -n ${namespace}`}`;
+    }),
+  );
+  return [
+    `the files in ${shown('')} have changed since they were copied into the claim ${claimName}, and the changes are not deployed${names.length > 0 ? `: ${namesText(names)}` : ''}.`,
+    `If the services only read these files, add \`:ro\` to each mount of them.`,
+    ...(command === undefined ? [] : [`To copy one file, run "${command}".`]),
+    `To replace all data of the claim, run "berth volume import ${claimName} -n ${namespace} --from ${quoted(shown(''))}".`,
+    `To end this warning, move the files out of ${shown('')}, or run "kubectl annotate pvc ${claimName} -n ${namespace} --overwrite ${copiedFilesAnnotation}=off"`,
+  ].join(' ');
+}
+
+function quoted(word: string): string {
+  return /^[-\w./:@%+=,]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}
+
+/** A directory that is in a claim stays there when the file gets a mount of its parent. */
+function warnOfInnerClaims({ at }: BindMount, { root }: DirectoryClaim, { conversion, places }: StackStorage): void {
+  for (const mount of places.mounts) {
+    const place = places.placeOf(mount);
+    if (place.type !== 'claim' || !pathBelow(root, place.root)) continue;
+    const [inner, outer] = [place.root, root].map((each) => localPath(each, conversion));
+    const claim = nameFor('dir', place.root, conversion);
+    conversion.problems.warn(
+      at,
+      `the data of ${inner} stays in the claim ${claim}, so a mount of ${outer} does not show it. Give each service that needs it a mount of ${inner} too`,
+    );
+  }
+}
