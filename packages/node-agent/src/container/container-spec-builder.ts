@@ -138,7 +138,7 @@ export class ContainerSpecBuilder implements ContainerComposer {
     for (const { name, reference } of imageVolumesOf(pod, spec))
       await this.#options.imageVolumes.prepare(pod.metadata.uid ?? '', name, reference);
     const request = { engine, access, directories, image, labels: scopeLabels(scope) };
-    await seedVolumes({ ...request, owner: ownerOfPod(pod, config) }, pod, seeds);
+    await seedVolumes({ ...request, config, owner: ownerOfPod(pod, config) }, pod, seeds);
     const allMounts = [...(await containerMounts(this.#options, pod, spec, attempt, environment))];
     for (const mount of allMounts)
       if (fill.includes(mount.target) && !mount.readOnly) await fillFromImage(request, mount);

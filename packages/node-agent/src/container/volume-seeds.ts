@@ -1,14 +1,22 @@
 import { Readable } from 'node:stream';
 import { imageNamespace, isNamespaceImage, type Pod, type VolumeSeed, volumeHandoversOf } from '@berth/api';
+import { copyWritersOf } from '@berth/api/internal';
 import type { Engine } from '../engine/engine.ts';
 import { filesImage } from '../image/image-endpoints.ts';
 import { findImageFor, type ImageOwner, markOwner } from '../image/image-ownership.ts';
 import { parseIdentity } from '../pod-model/container-identity.ts';
 import { PodStepError } from '../pod-model/pod-ports.ts';
+import type { ConfigView } from '../pod-spec/config-store.ts';
 import { type FillRequest, fillFromImage } from '../volume/image-files.ts';
 import { volumePath } from '../volume/pod-files.ts';
+import { type Writer, withWritableEntries } from './copy-owners.ts';
+import { dockerIds } from './strict-user.ts';
 
-type SeedRequest = Omit<FillRequest, 'image' | 'engine'> & { readonly engine: Engine; readonly owner: ImageOwner };
+type SeedRequest = Omit<FillRequest, 'image' | 'engine'> & {
+  readonly engine: Engine;
+  readonly owner: ImageOwner;
+  readonly config: ConfigView;
+};
 
 /** Fills the empty volumes of a pod from images of its namespace. It has to run before sub-paths are created in them. */
 export async function seedVolumes(
@@ -26,11 +34,30 @@ export async function seedVolumes(
       );
     if (imageNamespace(seed.image) !== request.owner.namespace)
       throw new PodStepError('CreateContainerConfigError', `seeds: ${seed.image} must be an image of the namespace`);
-    await seedVolume(request, volumePath(request.directories, pod, volume), seed);
+    await seedVolume(request, volumePath(request.directories, pod, volume), seed, claim?.claimName);
   }
 }
 
-async function seedVolume(request: SeedRequest, source: string, { fromPod, image, path }: VolumeSeed): Promise<void> {
+/** The users of all services that write to a claim, because the pod that fills it may belong to any of them. */
+async function writersOf({ config, engine, labels, owner }: SeedRequest, claimName = ''): Promise<readonly Writer[]> {
+  const { metadata = {} } = config.get('PersistentVolumeClaim', owner.namespace, claimName) ?? {};
+  const writers: Writer[] = [];
+  for (const { image, lacksOverride, subPath = '', user = '' } of copyWritersOf(metadata)) {
+    const isPresent = (await findImageFor(engine, image, owner)) !== undefined;
+    const ids = isPresent
+      ? await dockerIds({ engine, image, labels }, { user, supplementalGroups: [] })
+      : /^\d+(?::\d+)?$/.exec(user)?.[0].split(':').map(Number);
+    if (ids !== undefined && (ids[0] !== 0 || lacksOverride === true)) writers.push({ ids, subPath });
+  }
+  return writers;
+}
+
+async function seedVolume(
+  request: SeedRequest,
+  source: string,
+  { fromPod, image, path }: VolumeSeed,
+  claimName: string | undefined,
+): Promise<void> {
   const { engine, labels, owner } = request;
   // A pod may count as finished before its containers are removed, which is when it hands its data over.
   if (
@@ -41,7 +68,11 @@ async function seedVolume(request: SeedRequest, source: string, { fromPod, image
   let usedId: string | undefined;
   const imageFiles: Engine['imageFiles'] = async (...args) => {
     usedId = (await findImageFor(engine, image, owner))?.id;
-    if (usedId !== undefined) return await engine.imageFiles(...args);
+    if (usedId !== undefined) {
+      const writers = await writersOf(request, claimName);
+      const files = await engine.imageFiles(...args);
+      return files && withWritableEntries(files, writers);
+    }
     // The pod had nothing to hand over.
     if (fromPod !== undefined) return undefined;
     throw new Error('this node does not have the image: deploy the stack again if no other node has a copy');

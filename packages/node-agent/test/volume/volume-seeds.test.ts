@@ -8,6 +8,7 @@ import type { Volume, VolumeSeed } from '@berth/api';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { archiveOf, ImageStore } from '../../../../test/support/node-agent/image-store.ts';
 import { handOver, seedVolumes } from '../../src/container/volume-seeds.ts';
+import { ConfigStore } from '../../src/pod-spec/config-store.ts';
 import { directAccess } from '../../src/volume/files/volume-operations.ts';
 import { PodDirectories } from '../../src/volume/pod-directories.ts';
 import { volumePath } from '../../src/volume/pod-files.ts';
@@ -22,9 +23,11 @@ const handingOver = {
 
 let root: string;
 let engine: ImageStore;
+let config: ConfigStore;
 beforeEach(async () => {
   root = await mkdtemp(join(tmpdir(), 'berth-seeds-'));
   engine = new ImageStore();
+  config = new ConfigStore();
 });
 afterEach(() => rm(root, { recursive: true }));
 
@@ -39,7 +42,7 @@ async function seed(
   await mkdir(path, { recursive: true });
   if (present !== '') await writeFile(join(path, present), '');
   engine.list = list;
-  await seedVolumes({ engine, access: directAccess(), directories, labels: {}, owner }, pod, { data: given });
+  await seedVolumes({ engine, access: directAccess(), directories, labels: {}, owner, config }, pod, { data: given });
   return readdir(path);
 }
 
