@@ -1,4 +1,3 @@
-import { basename, resolve } from 'node:path';
 import { noneIfForbidden, type PersistentVolumeClaim, type PodSpec } from '@berth/api';
 import { type Restore, restoreSourceOf, restoresPath } from '@berth/api/backup';
 import { volumeNameAnnotation } from '@berth/api/stack';
@@ -16,27 +15,13 @@ interface Offer {
   readonly volume: string;
 }
 
-/** The volume that Compose has made for a claim of the stack. `projects` are the other names that it may have used. */
+/** The volume that Compose has made for the project, or else for `docker compose -p STACK`. */
 function matchingVolume(
   dockerName: string,
-  stack: string,
-  projects: readonly string[],
+  composeNames: readonly string[],
   volumes: readonly DockerVolume[],
 ): string | undefined {
-  // A volume with its own `name` has that in every project.
-  const keys = dockerName.startsWith(`${stack}_`) ? [dockerName.slice(stack.length + 1)] : [];
-  const normalized = projects.map((name) =>
-    name
-      .toLowerCase()
-      .replaceAll(/[^-_a-z0-9]/g, '')
-      .replace(/^[-_]+/, ''),
-  );
-  const others = keys.flatMap((key) =>
-    [stack, ...normalized].flatMap((project) =>
-      volumes.filter((each) => each.name === `${project}_${key}` || (each.project === project && each.key === key)),
-    ),
-  );
-  return (volumes.find(({ name }) => name === dockerName) ?? others[0])?.name;
+  return [...composeNames, dockerName].find((name) => volumes.some((volume) => volume.name === name));
 }
 
 /**
@@ -48,14 +33,14 @@ export async function offerImports(
   plan: StackPlan,
   ask: ((question: string) => Promise<boolean>) | undefined,
 ): Promise<void> {
-  const { client, dockerVolumes, namespace, stack, terminal } = context;
+  const { client, dockerVolumes, namespace, terminal } = context;
   if (dockerVolumes === undefined) return;
-  const { dir = '.', name: given } = plan.project ?? {};
-  const projects = [given ?? [], basename(resolve(dir))].flat();
   const empty = await emptyClaims(context, plan);
   const volumes = (empty.length === 0 ? undefined : await dockerVolumes()) ?? [];
+  const composeNames = volumes.length === 0 ? undefined : plan.composeVolumeNames?.();
   const offers = empty.flatMap(({ metadata: { annotations, name = '' } }): readonly Offer[] => {
-    const volume = matchingVolume(annotations?.[volumeNameAnnotation] ?? '', stack, projects, volumes);
+    const dockerName = externalName(name, plan) ?? annotations?.[volumeNameAnnotation] ?? '';
+    const volume = matchingVolume(dockerName, composeNames?.get(dockerName) ?? [], volumes);
     return volume === undefined ? [] : [{ claim: name, volume }];
   });
   if (offers.length === 0) return;
@@ -68,13 +53,18 @@ export async function offerImports(
   const imports = [];
   for (const { claim, volume } of offers) imports.push({ name: claim, source: await dockerSource(volume) });
   // Another claim of the same pod may name the node.
-  for (const claim of empty) await applyObject(context, manifestOf(claim), { dryRun: false });
+  for (const claim of empty.filter((each) => plan.shared.includes(each)))
+    await applyObject(context, manifestOf(claim), { dryRun: false });
   const specs = podSpecsOf(plan.services.map(({ workload }) => workload));
   for (const { name, source } of imports) {
     const users = specs.filter((spec) => claimsIn(spec).includes(name));
     const placement = { placedWith: users.flatMap(claimsIn), needs: { requirements: users.flatMap(requirementsOf) } };
     await importInto(context, await client.json({ path: claimPath({ name, namespace }) }), source, placement);
   }
+}
+
+function externalName(claim: string, { expected }: StackPlan): string | undefined {
+  return expected.find(({ kind, name }) => kind === 'PersistentVolumeClaim' && name === claim)?.dockerName;
 }
 
 function requirementsOf({ affinity }: PodSpec) {
@@ -100,7 +90,8 @@ async function emptyClaims(
 ): Promise<readonly PersistentVolumeClaim[]> {
   const mounted = podSpecsOf(plan.members).flatMap(claimsIn);
   const found: PersistentVolumeClaim[] = [];
-  for (const claim of plan.shared) {
+  const external = plan.expected.map(({ kind, name }) => ({ apiVersion: 'v1', kind, metadata: { name } }));
+  for (const claim of [...plan.shared, ...external]) {
     const { name = '' } = claim.metadata;
     if (claim.kind !== 'PersistentVolumeClaim' || mounted.includes(name)) continue;
     const live = await client
