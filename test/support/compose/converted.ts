@@ -110,7 +110,7 @@ function idOf({ message }: Problem): string | undefined {
 
 /** The cluster after a conversion has been deployed: one pod of each workload runs on each of `nodes`, and the claims are bound. */
 export function deployed(
-  { stack }: Converted,
+  { stack }: Pick<Converted, 'stack'>,
   nodes: readonly string[] = ['n1'],
 ): Pick<ClusterFacts, 'workloads' | 'claims'> {
   const workloads = stack.services.map(({ workload }) => {

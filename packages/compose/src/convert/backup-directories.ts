@@ -56,13 +56,13 @@ export function listBackupDirectories(pods: readonly PinnedPod[], storage: Stack
 
 /** A directory below the project directory. One that a claim lists stays listed in a deploy from another place. */
 function isProjectData(path: string, storage: StackStorage): boolean {
-  const { cluster, hasLocalNodes } = storage.conversion;
+  const { cluster } = storage.conversion;
   const { hasLink, key, kind } = factsOf(path, storage);
   if ((kind ?? 'directory') !== 'directory' || hasLink) return false;
   const listed = [...(cluster?.claims.values() ?? [])].flatMap(hostDirectoriesOf);
   if (listed.some((each) => isWithin(each, path))) return true;
   if (!keyBelow('.', key)) return false;
-  return kind !== undefined || hasLocalNodes || listed.some((each) => isWithin(path, each));
+  return kind !== undefined || listed.some((each) => isWithin(path, each));
 }
 
 interface PathFacts {
@@ -71,15 +71,17 @@ interface PathFacts {
   readonly hasLink: boolean;
 }
 
-/** What is known of a path of the node. A checkout in another place has only the record, and its own files as a hint. */
+/** What is known of a path of the node. A checkout in another place can only add that the path is a file. */
 function factsOf(path: string, { conversion, places }: StackStorage): PathFacts {
-  const { files } = conversion;
+  const { files, hasLocalNodes } = conversion;
   const place = places.attached.find((each) => each.path === path);
   const local = place === undefined ? path : pathOfKey(place.key, conversion);
+  const isLocal = place?.isLocal ?? true;
+  const found = files.kindOf(localPath(local, conversion)) ?? (hasLocalNodes ? 'directory' : undefined);
   return {
     key: projectPath(local, conversion),
-    kind: place?.kind ?? files.kindOf(localPath(local, conversion)),
-    hasLink: (place === undefined ? files.hasLink?.(path) : place.hasLink) === true,
+    kind: place?.kind ?? (isLocal || found === 'file' ? found : undefined),
+    hasLink: (place?.hasLink ?? (isLocal && files.hasLink?.(path))) === true,
   };
 }
 

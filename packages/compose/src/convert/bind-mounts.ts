@@ -47,7 +47,9 @@ function nodePath({ item, path: own }: BindMount, place: NodePlace, conversion: 
 
 function warnOfUnsentFiles(mount: BindMount, { isLocal, path }: NodePlace, conversion: Conversion): void {
   const { hasLocalNodes, namespace, problems, stack } = conversion;
-  const names = isLocal || mount.readOnly || !mount.isRelative ? [] : localFiles(mount.path, conversion);
+  // Another machine never sends the files of a path such as `~/data`.
+  const isExpected = !isLocal && !mount.readOnly && (mount.isRelative || hasLocalNodes);
+  const names = isExpected ? localFiles(mount.path, conversion) : [];
   if (names.length === 0) return;
   const files = namesText(names.map((name) => localPath(resolvePath(mount.path, name), conversion)));
   const stop = `berth stack stop ${stack}${namespace === stack ? '' : ` -n ${namespace}`}`;

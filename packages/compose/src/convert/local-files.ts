@@ -80,7 +80,9 @@ export function deployedCopy(path: string, conversion: Conversion): DeployedCopy
   const ownName = `files-${podTemplateHash([name, 'files', { emptyDir: {} }])}`;
   for (const { workload } of conversion.cluster?.workloads.values() ?? []) {
     const { metadata = {}, spec } = templateOf(workload);
-    const volume = spec?.volumes?.find((each) => each.name === ownName || each.configMap?.name?.startsWith(name));
+    const volume = spec?.volumes?.find(
+      (each) => each.name === ownName || `${each.configMap?.name}-`.startsWith(`${name}-`),
+    );
     for (const container of spec?.containers ?? []) {
       const mount = container.volumeMounts?.find((each) => each.name === volume?.name);
       if (volume === undefined || mount === undefined) continue;

@@ -1,10 +1,11 @@
 // Requires: root
 
-import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { lstat, mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import type { Volume, VolumeSeed } from '@berth/api';
+import { pack } from 'tar-stream';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { archiveOf, ImageStore } from '../../../../test/support/node-agent/image-store.ts';
 import { handOver, seedVolumes } from '../../src/container/volume-seeds.ts';
@@ -22,6 +23,7 @@ const handingOver = {
 };
 
 let root: string;
+let path: string;
 let engine: ImageStore;
 let config: ConfigStore;
 beforeEach(async () => {
@@ -38,7 +40,7 @@ async function seed(
 ): Promise<readonly string[]> {
   const directories = new PodDirectories({ root, dataDir: '/disk', runtimeDir: '/memory' });
   const pod = aPod({ volumes: [volume] });
-  const path = directories.own(volumePath(directories, pod, claim));
+  path = directories.own(volumePath(directories, pod, claim));
   await mkdir(path, { recursive: true });
   if (present !== '') await writeFile(join(path, present), '');
   engine.list = list;
@@ -52,6 +54,42 @@ test('an empty volume is filled from the image; a used one needs no image', asyn
   expect(await seed({ image, path: '/files' })).toEqual(['rows']);
   engine.names.clear();
   expect(await seed({ image, path: '/files' }, { present: 'more' })).toEqual(['more', 'rows']);
+});
+
+test.each<[string, readonly object[], readonly string[]]>([
+  ['no record', [], ['501', '501', '501', '501']],
+  ['root', [{ image: 'app' }], ['501', '501', '501', '501']],
+  ['root without capabilities', [{ image: 'app', lacksOverride: true }], ['0', '0', '0', '501']],
+  ['root and a named user', [{ image: 'app' }, { image: 'app', user: 'www' }], ['33', '33', '33', '501']],
+  ['a member of the group', [{ image: 'absent', user: '3000000:20' }], ['3000000', '501', '3000000', '501']],
+  [
+    'the owner and another user',
+    [
+      { image: 'app', user: 'www' },
+      { image: 'app', user: '501' },
+    ],
+    ['501', '501', '501', '501'],
+  ],
+  ['a user of one part', [{ image: 'app', user: '7', subPath: 'sub' }], ['501', '7', '7', '501']],
+])('a copy whose writers are %s gets owners that let them write', async (_, writers, owners) => {
+  const entries = { '': 0o755, sub: 0o775, 'sub/file': 0o644, open: 0o666 };
+  const archive = pack();
+  for (const [name, mode] of Object.entries(entries))
+    archive.entry({ name: `files/${name}`, mode, uid: 501, gid: 20, type: mode & 1 ? 'directory' : 'file' }, '');
+  archive.entry({ name: 'files/link', type: 'symlink', linkname: 'sub/file' });
+  archive.finalize();
+  await engine.importImage(Readable.from(archive), image);
+  await engine.importImage(await archiveOf({ 'etc/passwd': 'www:x:33:33::/:' }), 'app');
+  const metadata = {
+    name: 'data',
+    namespace: 'default',
+    annotations: { 'berth.dev/copy-writers': JSON.stringify(writers) },
+  };
+  config.put('PersistentVolumeClaim', { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata });
+  expect(await seed({ image, path: '/files' })).toEqual(['link', 'open', 'sub']);
+  const found = await Promise.all(Object.keys(entries).map((name) => lstat(join(path, name))));
+  expect(found.map(({ uid }) => String(uid))).toEqual(owners);
+  expect(found.map(({ mode }) => mode & 0o777)).toEqual(Object.values(entries));
 });
 
 test.each<[string, Volume, string]>([

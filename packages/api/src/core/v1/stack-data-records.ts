@@ -51,6 +51,6 @@ export function copiedFilesOf({ annotations }: ObjectMeta): CopiedFiles | undefi
 
 export function copyWritersOf({ annotations }: ObjectMeta): readonly CopyWriter[] {
   const isWriter = (value: unknown): value is CopyWriter =>
-    isFields(value) && [value['image'], value['user'] ?? '', value['subPath'] ?? ''].every(isText);
+    isFields(value) && [value['image'], value['user'] ?? '-', value['subPath'] ?? '-'].every(isText);
   return recordedState<CopyWriter[]>(annotations?.[copyWritersAnnotation], (all) => isListOf(all, isWriter)) ?? [];
 }
