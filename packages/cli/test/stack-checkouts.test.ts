@@ -318,6 +318,13 @@ describe('a directory in a claim', () => {
     expect([first({}).said, first({}).said]).toEqual(['', '']);
   });
 
+  test('names a service that keeps running in the command that copies a file', () => {
+    first();
+    write('laptop', { 'data/c': '2' });
+    const withScript = text.replace('services:', 'services:\n  init: {image: a, volumes: ["./data:/i"]}');
+    expect(deploy('laptop', withScript).said).toContain('laptop/data/c app:/d/c"');
+  });
+
   test('has a record of limited size for many files', () => {
     const many = Array.from({ length: 1_500 }, (_, index) => [`data/${index % 3}/file-${index}`, '']);
     first({ ...Object.fromEntries(many), 'data/top': '' });

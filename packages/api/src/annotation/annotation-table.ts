@@ -256,16 +256,6 @@ const storageRules: readonly AnnotationRule[] = [
   ...volumeCopyRules,
   state('berth.dev/anonymous-volume', claim, "The service and path of a stack's anonymous volume."),
   state('berth.dev/volume-name', claim, "The name of a stack's volume in Docker, by which deploys find the claim."),
-  state(
-    'berth.dev/copied-files',
-    claim,
-    "The local files that were copied into a stack's claim. The value `off` ends the warning about later changes.",
-  ),
-  state(
-    'berth.dev/copy-writers',
-    claim,
-    "The images and users of the containers that write to a stack's copied directory.",
-  ),
   ...snapshotRules,
   kept('folder.berth.dev/made', volume, 'The directory was created, and is never replaced by an empty one.'),
   state('pv.kubernetes.io/provisioned-by', volume, 'The provisioner that created the volume.'),

@@ -107,4 +107,14 @@ export const dockerRules: readonly AnnotationRule[] = [
     ['PersistentVolumeClaim', 'Deployment', 'DaemonSet', 'Job', 'CronJob'],
     "For each relative path of a stack's service, its path on the node.",
   ),
+  state(
+    'berth.dev/copied-files',
+    ['PersistentVolumeClaim'],
+    "The local files that were copied into a stack's claim. The value `off` ends the warning about later changes.",
+  ),
+  state(
+    'berth.dev/copy-writers',
+    ['PersistentVolumeClaim'],
+    "The images and users of the containers that write to a stack's copied directory.",
+  ),
 ];

@@ -10,6 +10,7 @@ import { type Conversion, imageName, present } from './object-parts.ts';
 import { localPath, type ServiceMount } from './project-paths.ts';
 import type { ResolvedMount, StackStorage } from './stack-storage.ts';
 import { claimOf } from './volume-sources.ts';
+import { isServer, restartsAlways } from './workloads.ts';
 
 interface DirectoryClaim {
   readonly claimName: string;
@@ -74,8 +75,14 @@ function changeText(claim: DirectoryClaim, changes: readonly FileChange[], conve
   const { namespace, stack } = conversion;
   const shown = (name: string): string => localPath(resolvePath(root, name), conversion).replace(/^(?![/.])/, './');
   const names = changes.map(({ change, name }) => `${shown(name)}${/(?:^|\/)$/.test(name) ? '/' : ''} (${change})`);
+  // `cp` needs a running container.
+  const rank = ({ service }: ServiceMount): number => {
+    const fields = conversion.project.services.get(service);
+    return fields !== undefined && (restartsAlways(fields) || isServer(fields)) ? 0 : 1;
+  };
+  const targets = writers.toSorted((one, other) => rank(one) - rank(other));
   const [command] = changes.flatMap(({ change, name }) =>
-    writers.flatMap(({ path, service, target }) => {
+    targets.flatMap(({ path, service, target }) => {
       const rest =
         change === 'removed' || /(?:^|\/)$/.test(name) ? undefined : pathBelow(path, resolvePath(root, name));
       if (rest === undefined) return [];
