@@ -73,7 +73,7 @@ export class StackUser {
 
   /** `x-token` becomes the content of the file `token`. */
   async deploy(project: Readonly<Record<string, unknown>>, options: Partial<DeployOptions> = {}): Promise<number> {
-    this.#reset();
+    this.reset();
     const file = join(this.#directory.path, 'compose.json');
     writeFileSync(file, JSON.stringify(project));
     writeFileSync(join(this.#directory.path, 'token'), String(project['x-token']));
@@ -83,7 +83,7 @@ export class StackUser {
   }
 
   rollBack(options: Partial<RollbackOptions> = {}): Promise<number> {
-    this.#reset();
+    this.reset();
     return rollBackStack(this.context, { ...waiting, yes: false, ...options });
   }
 
@@ -91,7 +91,7 @@ export class StackUser {
     return (await stackReleases(this.context)).map(({ number, result }) => `${number} ${result}`).join(', ');
   }
 
-  #reset(): void {
+  reset(): void {
     this.output = '';
     this.#started.clear();
   }

@@ -1,4 +1,3 @@
-import type { ReadStack } from '@berth/compose';
 import { type Command, InvalidArgumentError } from 'commander';
 import type { StackContext } from '../stack/stack-context.ts';
 import type { StackLogsOptions } from '../stack/stack-logs.ts';
@@ -8,6 +7,7 @@ import { type DryRun, dryRunOf, withDryRunFlag } from './dry-run-flag.ts';
 import { collected, seconds, wholeNumber } from './flag-values.ts';
 import { withJsonFlag, withListFlags } from './list-flags.ts';
 import type { ObjectCommands } from './object-commands.ts';
+import { stackEnvCommand, withFileFlags } from './stack-env-command.ts';
 import { stackServiceCommands } from './stack-service-commands.ts';
 
 interface NamespaceFlags {
@@ -34,6 +34,7 @@ interface DeployFlags extends DiffFlags, WaitFlags {
   readonly dryRun: DryRun;
   readonly push: boolean;
   readonly forceRecreate: boolean;
+  readonly yes: boolean;
 }
 
 /** Connects, resolves the stack's namespace, runs `work` and uses its result as the exit code. */
@@ -75,37 +76,23 @@ export function stackCommand(stack: Command, commands: ObjectCommands): void {
   addReleases(stack, withStack);
   stackServiceCommands(stack, withStack);
   addChanges(stack, withStack);
+  stackEnvCommand(stack.command('env'), withStack);
 }
 
 function addFileCommands(stack: Command, { terminal }: ObjectCommands, withStack: WithStack): void {
-  const withFiles = (
-    name: string,
-    flags: ProjectFlags,
-    work: (context: StackContext, read: ReadStack) => Promise<number>,
-  ) =>
-    withStack(name, flags, async (context) => {
-      const { checkStackName } = await import('@berth/compose');
-      const { readStack } = await import('../stack/stack-project.ts');
-      const { areLocal, knownNodes } = await import('../stack/local-plan.ts');
-      checkStackName(name);
-      const { client, namespace, world } = context;
-      const hasLocalNodes = areLocal(await knownNodes({ client: client.withRetries(world), namespace }));
-      const read = await readStack(name, { ...flags, namespace }, terminal, { hasLocalNodes });
-      return read === undefined ? 1 : work(context, read);
-    });
   const noAuth = ['--no-registry-auth', 'do not store your docker login in the namespace'] as const;
   withDryRunFlag(withWaitFlags(withProjectFlags(stack.command('deploy <name> [services...]'))))
     .description('create or update a stack, or the given services, from Compose files and wait until it is ready')
     .option('--push', 'push locally built images to their registries', false)
     .option('--force-recreate', 'replace the pods of unchanged services too, and run their Jobs again', false)
     .option('--snapshot', 'take snapshots of the data before the first change, for "rollback --data"', false)
+    .option('--yes', 'do not ask, and deploy even if the files differ from those of the deployed release', false)
     .option(...noAuth)
     .action(async (name: string, services: readonly string[], flags: DeployFlags) =>
-      withFiles(name, { ...flags, repeatsWarnings: dryRunOf(flags.dryRun) !== false }, async (context, read) =>
-        (await import('../stack/deploy.ts')).deploy(context, read, {
+      withStack(name, flags, async (context) =>
+        (await import('../stack/checkout-deploy.ts')).deployCheckout(context, {
           ...flags,
           services,
-          details: { commit: await (await import('../stack/git-commit.ts')).gitCommit(flags.composeFile?.[0]) },
           dryRun: dryRunOf(flags.dryRun),
           timeoutSeconds: flags.timeout,
         }),
@@ -121,10 +108,9 @@ function addFileCommands(stack: Command, { terminal }: ObjectCommands, withStack
     .description('show what deploy would change; exit code 1 if there are changes')
     .option(...noAuth)
     .action(async (name: string, flags: DiffFlags) =>
-      withFiles(name, flags, async (context, read) => {
-        const { showChanges } = await import('../stack/stack-changes.ts');
-        return showChanges({ ...context, client: context.client.withRetries(context.world) }, read, flags);
-      }),
+      withStack(name, flags, async (context) =>
+        (await import('../stack/checkout-deploy.ts')).diffCheckout(context, flags),
+      ),
     );
 }
 
@@ -203,18 +189,11 @@ function withWaitFlags(command: Command): Command {
 
 function withProjectFlags(command: Command): Command {
   return withNamespaceFlag(
-    command
-      .option(
-        '-c, --compose-file <file>',
-        'Compose file; may be repeated, and later files override earlier ones; - is standard input (default compose.yaml)',
-        collected,
-      )
-      .option(
-        '--env-file <file>',
-        'file with variables for interpolation; default: .env next to the first Compose file',
-        collected,
-      )
-      .option('--profile <name>', 'also start the services of this profile; * enables all profiles', collected),
+    withFileFlags(command).option(
+      '--env-file <file>',
+      'file with variables for interpolation; default: the stored settings, or .env next to the first Compose file',
+      collected,
+    ),
   );
 }
 

@@ -138,8 +138,9 @@ async function stackSteps(
   stack: string,
   flags: PlanFlags,
 ): Promise<readonly object[]> {
-  const [{ readStack }, { areLocal, knownNodes, planLocally }, { namespaceOf }] = await Promise.all([
+  const [{ readStack }, { readCheckout }, { knownNodes, planLocally }, { namespaceOf }] = await Promise.all([
     import('../stack/stack-project.ts'),
+    import('../stack/checkout-deploy.ts'),
     import('../stack/local-plan.ts'),
     import('../stack/stack-context.ts'),
   ]);
@@ -147,7 +148,10 @@ async function stackSteps(
   const namespace =
     client === undefined ? (flags.namespace ?? stack) : await namespaceOf(client, stack, flags.namespace);
   const nodes = client === undefined ? undefined : await knownNodes({ client, namespace });
-  const read = await readStack(stack, { ...flags, namespace }, terminal, { hasLocalNodes: areLocal(nodes) });
+  const read =
+    client === undefined
+      ? await readStack(stack, { ...flags, namespace }, terminal, { hasLocalNodes: false })
+      : await readCheckout({ client, terminal, world, stack, namespace }, flags);
   if (read === undefined) throw new Error('the Compose files have errors');
   const apply = (objects: readonly ApiObject[]): object => ({
     apply: {

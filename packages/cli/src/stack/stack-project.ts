@@ -9,14 +9,17 @@ import {
   literalValues,
   loadProject,
   Problems,
+  type Project,
   type ProjectFiles,
   problemText,
   type ReadStack,
   type Stack,
   stackOf,
 } from '@berth/compose';
+import { inputsOf, type PresentInputs, type StackSettings } from '@berth/compose/internal';
 import type { Terminal } from '../terminal/terminal.ts';
 import { measure } from './directory-copies.ts';
+import { pathInCheckout } from './git-commit.ts';
 
 /** The Compose files of a stack and the options for reading them. */
 export interface ProjectFlags {
@@ -29,12 +32,28 @@ export interface ProjectFlags {
   readonly repeatsWarnings?: boolean;
 }
 
+interface Converted {
+  readonly stack: Stack;
+  readonly project: Project;
+  readonly isLiteral: IsLiteral;
+}
+
 const fileBytesMax = 16 * 1024 * 1024;
 
 interface ReadOptions {
   readonly hasLocalNodes: boolean;
   /** No conversion for a cluster follows, so the warnings of this one are final. */
   readonly isFinal?: boolean;
+  readonly settings?: StackSettings | undefined;
+  /** The root of the Git checkout, if the files are in one. */
+  readonly checkoutRoot?: string | undefined;
+}
+
+/** A stack that was read from this machine's files. */
+export interface LocalStack extends ReadStack {
+  readonly inputs: PresentInputs;
+  /** The directory in which the paths of `inputs` begin. */
+  readonly root: string;
 }
 
 /**
@@ -46,9 +65,9 @@ export async function readStack(
   name: string,
   flags: ProjectFlags,
   terminal: Terminal,
-  { hasLocalNodes, isFinal = false }: ReadOptions,
+  { checkoutRoot, hasLocalNodes, isFinal = false, settings }: ReadOptions,
   input: AsyncIterable<Uint8Array> = process.stdin,
-): Promise<ReadStack | undefined> {
+): Promise<LocalStack | undefined> {
   checkStackName(name);
   const { composeFile: files = [], envFile: envFiles, namespace = name, profile: profiles = [] } = flags;
   const { repeatsWarnings = false } = flags;
@@ -56,10 +75,10 @@ export async function readStack(
   const variables: NodeJS.ProcessEnv = { ...process.env, COMPOSE_PROJECT_NAME: name };
   const environment = { get: (key: string) => (Object.hasOwn(variables, key) ? variables[key] : undefined) };
   const directory = resolve('.');
-  const convert = (cluster?: ClusterFacts): { readonly stack: Stack; readonly isLiteral: IsLiteral } | undefined => {
+  const convert = (cluster?: ClusterFacts): Converted | undefined => {
     const problems = new Problems();
     const project = loadProject(
-      { files, environment, profiles, directory, ...(envFiles && { envFiles }) },
+      { files, environment, profiles, directory, settings, checkoutRoot, ...(envFiles && { envFiles }) },
       port,
       problems,
     );
@@ -67,10 +86,11 @@ export async function readStack(
       stack: name,
       namespace,
       project,
-      files: port,
+      files: project.files,
       problems,
       directory,
       hasLocalNodes,
+      hasStoredSettings: settings !== undefined,
       repeatsWarnings,
       ...(cluster && { cluster }),
     };
@@ -78,13 +98,31 @@ export async function readStack(
     const { errors, warnings } = problems;
     if (isFinal || cluster !== undefined || errors.length > 0)
       for (const problem of warnings) terminal.error(`Warning: ${problemText(problem)}`);
-    if (errors.length === 0) return { stack, isLiteral: literalValues(conversion) };
+    if (errors.length === 0) return { stack, project, isLiteral: literalValues(conversion) };
     for (const problem of errors) terminal.error(problemText(problem));
     terminal.error(`berth: nothing was changed: ${errors.length} of the problems above must be fixed first`);
     return undefined;
   };
   const read = convert();
-  return read && { ...read.stack, isLiteral: read.isLiteral, convertFor: (cluster) => convert(cluster)?.stack };
+  if (read === undefined) return undefined;
+  const { isLiteral, project, stack } = read;
+  if (settings !== undefined) warnOfIgnoredVariables(project, settings, terminal);
+  const root =
+    checkoutRoot ?? (pathInCheckout(project.dir, directory).startsWith('/') ? resolve(project.dir) : directory);
+  const nameOf = (path: string): string => (path === '-' ? path : pathInCheckout(path, root));
+  const inputs = inputsOf(project, { hasStoredSettings: settings !== undefined, nameOf });
+  return { ...stack, isLiteral, inputs, root, convertFor: (cluster) => convert(cluster)?.stack };
+}
+
+/** In Compose, the shell's value would count. */
+function warnOfIgnoredVariables({ sources, variables }: Project, settings: StackSettings, terminal: Terminal): void {
+  const names = [...sources.usedVariables].filter(
+    (name) => settings.variables.has(name) && ![undefined, variables.get(name)].includes(process.env[name]),
+  );
+  if (names.length > 0)
+    terminal.error(
+      `Warning: the stored value of ${names.join(', ')} is used, not that of your shell. Change it with \`berth stack env set\`, or let the shell decide with \`berth stack env unset\``,
+    );
 }
 
 /** `berth stack convert`: prints the objects in the order in which `deploy` creates them. */

@@ -19,11 +19,12 @@ import {
   stackLabel,
   targetOfObject,
 } from '@berth/compose';
+import { hasSettings } from '@berth/compose/internal';
 import { ApiFailure } from '../client/api-client.ts';
 import { shortId } from '../image/local-images.ts';
 import { isForbidden, NamespaceImages } from '../image/node-images.ts';
 import { presentRevision, restoreCommand } from '../restore/claim-deletions.ts';
-import type { StackContext } from './stack-context.ts';
+import { type StackContext, stackCommandLine } from './stack-context.ts';
 
 /**
  * `berth stack rm`: deletes everything except the volumes, unless `--volumes` is set. Also deletes the namespace if the
@@ -53,12 +54,16 @@ export async function removeStack(given: StackContext, { volumes }: { readonly v
   const claims = (await objectsOf(context, resources.persistentVolumeClaims, selectorOf(stack))).filter(
     (claim) => !isTerminating(claim),
   );
+  const isConfigured = await hasSettings(context);
+  // They may be the only copy of the stack's passwords.
+  if (isConfigured)
+    terminal.line(`the stored settings were kept; \`${stackCommandLine('env rm', context)}\` deletes them`);
   if (claims.length > 0 && !volumes) {
     const names = claims.map(({ metadata }) => metadata.name);
     terminal.line(
       `volumes and their data were kept: ${names.join(', ')}; \`berth stack rm --volumes ${stack}${namespace === stack ? '' : ` -n ${namespace}`}\` deletes them`,
     );
-  } else if (isOurs) await removeNamespace(context);
+  } else if (isOurs && !isConfigured) await removeNamespace(context);
   if (at !== undefined)
     terminal.line(
       `by default, nodes keep deleted local volumes for a day if space allows; \`${await restoreCommand(client, namespace, deleted, at)}\` brings them back`,
@@ -68,7 +73,7 @@ export async function removeStack(given: StackContext, { volumes }: { readonly v
 
 const namedMax = 5;
 
-async function removeNamespace(context: StackContext): Promise<void> {
+export async function removeNamespace(context: StackContext): Promise<void> {
   const { client, namespace, terminal } = context;
   const path = `/api/v1/namespaces/${namespace}`;
   if (await beginRemoval(client, path, { dryRun: ['All'] }).then(() => false, isForbidden)) {

@@ -4,6 +4,7 @@ import { templateOf } from '../convert/workload-template.ts';
 import { isVersion } from './content-versions.ts';
 import type { DeployContext } from './deploy-context.ts';
 import { asApplied, isSameContent, type ReleaseContent, releaseContent } from './release-content.ts';
+import { releaseWithInputs } from './release-inputs.ts';
 import {
   createRecord,
   type Release,
@@ -64,11 +65,17 @@ export async function recordRelease(
     const content = releaseContent([...objectsIn(plan), ...asApplied(remaining)]);
     const newest = releases.at(-1);
     const isRepeated = newest && !newest.isIncomplete && isSameContent(newest.content, content);
-    if (isRepeated && isDeployed(newest, plan.live) && !details.snapshots) return newest.number;
     const { returnsTo } = plan;
+    // Most of the stack is still from the earlier inputs after a deploy of some services.
+    const inputs = returnsTo ? returnsTo.inputs : plan.selected ? releaseWithInputs(releases)?.inputs : details.inputs;
+    if (isRepeated && isDeployed(newest, plan.live) && !details.snapshots) {
+      if (inputs !== undefined && !deepEqual(inputs, newest.inputs)) await updateRecord(context, { ...newest, inputs });
+      return newest.number;
+    }
     const summary: ReleaseSummary = {
       ...nextSummary(releases, content),
       ...details,
+      inputs,
       user: await userName(context),
       time: formatTime(context.world.clock.wallMs()),
       ...(returnsTo && {

@@ -4,6 +4,7 @@ import { pathOf } from '@berth/client';
 import { templateOf } from '../convert/workload-template.ts';
 import type { DeployContext } from './deploy-context.ts';
 import { isWorkload, type ReleaseContent } from './release-content.ts';
+import type { ReleaseInputs } from './release-inputs.ts';
 import { beginRemoval, created, objectsOf, resourceOf, type StackObject } from './stack-objects.ts';
 
 /** Records lack the stack's own label, because a deploy with 0.3.0 would prune them. */
@@ -17,6 +18,8 @@ export type StackAccess = Pick<DeployContext, 'client' | 'namespace' | 'stack'>;
 export interface ReleaseDetails {
   /** The Git commit of the Compose file, with the suffix `-dirty` if there were uncommitted changes. */
   readonly commit?: string | undefined;
+  /** Absent for releases of 0.4.0 and of the dashboard. */
+  readonly inputs?: ReleaseInputs | undefined;
   /** By claim, the VolumeSnapshots that were taken before the release. */
   readonly snapshots?: Readonly<Record<string, string>> | undefined;
 }
@@ -47,11 +50,11 @@ export interface Release extends ReleaseSummary {
   readonly content: ReleaseContent | undefined;
 }
 
-const encodeText = (text: string): string => base64Encode(new TextEncoder().encode(text));
-const decodeText = (data = ''): string => new TextDecoder().decode(base64Decode(data));
+export const encodeText = (text: string): string => base64Encode(new TextEncoder().encode(text));
+export const decodeText = (data = ''): string => new TextDecoder().decode(base64Decode(data));
 const recordName = (stack: string, number: number): string => `${stack}.release.${number}`;
 
-function secretPath({ namespace }: StackAccess, name?: string): string {
+export function secretPath({ namespace }: StackAccess, name?: string): string {
   return pathOf(resourceOf(resources.secrets), namespace, name);
 }
 

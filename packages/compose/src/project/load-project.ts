@@ -6,7 +6,8 @@ import { dirName, hostPath } from '../syntax/file-path.ts';
 import { withExtensions } from './extending.ts';
 import { mergedFiles } from './merging.ts';
 import { type ProjectFiles, type ReadingContext, readComposeFile } from './project-files.ts';
-import { type LocationRequest, listIn, locateProject, withEnvFiles } from './project-location.ts';
+import { type LocationRequest, listIn, locateProject, type ProjectLocation, withEnvFiles } from './project-location.ts';
+import { serviceEnvFiles, withSettingsFiles } from './stack-settings.ts';
 
 /** The inputs for loading a project. */
 export interface ProjectRequest extends LocationRequest {
@@ -14,6 +15,8 @@ export interface ProjectRequest extends LocationRequest {
   readonly environment: Variables;
   /** Without any, those of the variable COMPOSE_PROFILES apply; `*` is all. */
   readonly profiles?: readonly string[];
+  /** Where the paths of the settings' imported files begin. The default is the project directory. */
+  readonly checkoutRoot?: string | undefined;
 }
 
 const sections: ReadonlySet<string> = new Set(['services', 'networks', 'volumes', 'configs', 'secrets', 'models']);
@@ -30,19 +33,40 @@ export interface Project {
   readonly dir: string;
   /** False when a file is missing or has a syntax error: whatever else is wrong may only follow from that. */
   readonly isComplete: boolean;
+  readonly sources: ProjectSources;
+  /** The project's files, in which stored settings replace the environment files. */
+  readonly files: ProjectFiles;
+}
+
+/** What a project was read from. */
+export interface ProjectSources extends Pick<ProjectLocation, 'paths' | 'envFiles' | 'isChosen'> {
+  readonly profiles: readonly string[];
+  /** The names that have been looked up in `variables`. A conversion adds more. */
+  readonly usedVariables: ReadonlySet<string>;
 }
 
 /** The maximum depth of `include`. */
 const includesMax = 20;
 
 export function loadProject(request: ProjectRequest, files: ProjectFiles, problems: Problems): Project {
-  const context = { files, problems, variables: request.environment };
-  const { dir, paths, variables } = locateProject(request, context);
+  const location = locateProject(request, { files, problems, variables: request.environment });
+  const { dir, envFiles, isChosen, paths } = location;
+  const usedVariables = new Set<string>();
+  const variables: Variables = {
+    get(name) {
+      usedVariables.add(name);
+      return location.variables.get(name);
+    },
+  };
+  const { directory = '/', profiles: named = [], settings } = request;
+  const place = { directory, dir, root: request.checkoutRoot ?? dir, local: envFiles };
+  const filesFor = (used: readonly string[]): ProjectFiles =>
+    settings === undefined ? files : withSettingsFiles(files, settings, { ...place, named: used });
   const unread = new Set<string>();
-  const whole = loadWhole({ paths, dir, depth: 0, unread }, { ...context, variables });
+  const whole = loadWhole({ paths, dir, depth: 0, unread }, { files: filesFor([]), problems, variables });
   const top = new Fields(whole, problems);
-  const { profiles: named = [] } = request;
-  const chosen = named.length > 0 ? named : listIn(variables.get('COMPOSE_PROFILES'), ',');
+  const listed = listIn(variables.get('COMPOSE_PROFILES'), ',');
+  const chosen = [named, settings?.profiles ?? [], listed].find((each) => each.length > 0) ?? [];
   // As in Compose, the profile with the empty name is active unless another one is chosen.
   const profiles = new Set(chosen.length > 0 ? chosen : ['']);
   const services = new Map<string, Fields>();
@@ -57,7 +81,16 @@ export function loadProject(request: ProjectRequest, files: ProjectFiles, proble
     const isActive = own.length === 0 || profiles.has('*') || own.some((profile) => profiles.has(profile));
     (isActive ? services : inactive).set(name, service);
   }
-  return { top, services, inactive, variables, dir, isComplete: paths.length > 0 && unread.size === 0 };
+  return {
+    top,
+    services,
+    inactive,
+    variables,
+    dir,
+    isComplete: paths.length > 0 && unread.size === 0,
+    sources: { paths, envFiles, isChosen, profiles: chosen, usedVariables },
+    files: filesFor(settings === undefined ? [] : serviceEnvFiles(services.values(), variables)),
+  };
 }
 
 interface Part {

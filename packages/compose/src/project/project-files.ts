@@ -28,6 +28,8 @@ export interface ProjectFiles {
   list(path: string): readonly string[] | undefined;
   /** Whether an absolute path, or one of its parents, is a symbolic link. Absent where there are no links. */
   hasLink?(path: string): boolean;
+  /** Whether the stack's stored settings stand in for the file. */
+  isSettings?(path: string): boolean;
   /** The owner and mode of a file. Absent where files have none. */
   attributesOf?(path: string): FileAttributes | undefined;
   /** Total size of a file or directory, and a digest of its contents. Absent where large contents cannot be sent to nodes. */
@@ -118,7 +120,7 @@ export function readEnvFile(
   };
   try {
     const text = decodeYamlText(bytes);
-    if (isRaw) return parseRawEnvFile(text);
+    if (isRaw && !files.isSettings?.(path)) return parseRawEnvFile(text);
     return parseEnvFile(text, variables, (name) =>
       problems.warn(wholeFile(path), `the variable ${name} is not set: using an empty string`),
     );

@@ -3,6 +3,7 @@ import type { Variables } from '../document/interpolation.ts';
 import { parseFlag } from '../document/units.ts';
 import { dirName, resolvePath } from '../syntax/file-path.ts';
 import { type ReadingContext, readEnvFile } from './project-files.ts';
+import type { StackSettings } from './stack-settings.ts';
 
 /** The options that select the files of a project. */
 export interface LocationRequest {
@@ -12,6 +13,8 @@ export interface LocationRequest {
   readonly envFiles?: readonly string[];
   /** Absolute path of the working directory. It bounds the search in parent directories. */
   readonly directory?: string;
+  /** They apply wherever the other options name nothing. */
+  readonly settings?: StackSettings | undefined;
 }
 
 export interface ProjectLocation {
@@ -19,6 +22,10 @@ export interface ProjectLocation {
   /** The project directory: relative paths of all files start there. */
   readonly dir: string;
   readonly variables: Variables;
+  /** The environment files that gave the variables. */
+  readonly envFiles: readonly string[];
+  /** False if the Compose files are the default ones, or those that a default `.env` lists. */
+  readonly isChosen: boolean;
 }
 
 /** Both lists are in Docker Compose's order of preference. Any override file goes with any main file. */
@@ -35,18 +42,50 @@ const overrideNames = [
  * because it may set `COMPOSE_FILE`; the `.env` of the project directory then adds the variables that are still unset.
  */
 export function locateProject(request: LocationRequest, context: ReadingContext): ProjectLocation {
+  if (request.settings !== undefined) return locateWithSettings(request, request.settings, context);
   const listed = listIn(context.variables.get('COMPOSE_ENV_FILES'), ',');
   const isDisabled = parseFlag(context.variables.get('COMPOSE_DISABLE_ENV_FILE') ?? '') === true;
   const envFiles = request.envFiles ?? (listed.length > 0 || isDisabled ? listed : undefined);
   const { files: named = [] } = request;
   const firstDirectory = dirName(named[0] ?? '');
   const variables = withEnvFiles(envFiles, firstDirectory, context);
-  if (named.length > 0) return { paths: named, dir: firstDirectory, variables };
-  const chosen = listIn(variables.get('COMPOSE_FILE'), variables.get('COMPOSE_PATH_SEPARATOR') || ':');
-  const paths = chosen.length > 0 ? chosen : defaultFiles(request.directory ?? '/', context);
-  const dir = resolvePath('.', dirName(paths[0] ?? ''));
-  const isRead = envFiles !== undefined || dir === '.';
-  return { paths, dir, variables: isRead ? variables : withEnvFiles(undefined, dir, { ...context, variables }) };
+  const chosen = named.length > 0 ? named : listedFiles(variables);
+  const paths = chosen.length > 0 ? chosen : defaultFiles(request.directory ?? '/', context, overrideNames);
+  const dir = named.length > 0 ? firstDirectory : resolvePath('.', dirName(paths[0] ?? ''));
+  const isRead = envFiles !== undefined || dir === firstDirectory;
+  const found = [...new Set([firstDirectory, dir].map((each) => resolvePath(each, '.env')))];
+  return {
+    paths,
+    dir,
+    variables: isRead ? variables : withEnvFiles(undefined, dir, { ...context, variables }),
+    envFiles: envFiles ?? found.filter((path) => context.files.kindOf(path) === 'file'),
+    isChosen: named.length > 0 || listedFiles(envFiles === undefined ? context.variables : variables).length > 0,
+  };
+}
+
+/**
+ * Stored settings replace all that differs between machines: `.env`, the override file, and the shell's values of the
+ * stored variables. A named environment file counts as it does without settings.
+ */
+function locateWithSettings(
+  { directory = '/', envFiles = [], files: named = [] }: LocationRequest,
+  settings: StackSettings,
+  context: ReadingContext,
+): ProjectLocation {
+  const { variables: shell } = context;
+  const stored: Variables = {
+    get: (name) => (name === 'COMPOSE_PROJECT_NAME' ? undefined : settings.variables.get(name)) ?? shell.get(name),
+  };
+  const values = envFileValues(envFiles, context);
+  const variables: Variables = {
+    get: (name) => (values.has(name) ? (shell.get(name) ?? values.get(name)) : stored.get(name)),
+  };
+  const kept = named.length === 0 && !values.has('COMPOSE_FILE') ? settings.files : [];
+  const chosen = named.length > 0 ? named : kept.length > 0 ? inCheckout(kept, directory, context) : undefined;
+  const listed = chosen ?? listedFiles(variables);
+  const isChosen = chosen !== undefined || listed.length > 0;
+  const paths = isChosen ? listed : defaultFiles(directory, context, []);
+  return { paths, dir: resolvePath('.', dirName(paths[0] ?? '')), variables, envFiles, isChosen };
 }
 
 /** The given variables, then those of the env files, of which later ones win. Without `named`, the optional `.env` of `dir` is read. */
@@ -56,14 +95,26 @@ export function withEnvFiles(
   context: ReadingContext,
   asked?: Origin,
 ): Variables {
+  const request = { ...(asked && { at: asked }), isRequired: named !== undefined };
+  const values = envFileValues(named ?? [resolvePath(dir, '.env')], context, request);
+  return { get: (name) => context.variables.get(name) ?? values.get(name) };
+}
+
+function envFileValues(
+  paths: readonly string[],
+  context: ReadingContext,
+  request: { readonly at?: Origin; readonly isRequired?: boolean } = {},
+): ReadonlyMap<string, string> {
   const values = new Map<string, string>();
   const variables: Variables = { get: (name) => context.variables.get(name) ?? values.get(name) };
-  for (const path of named ?? [resolvePath(dir, '.env')]) {
-    const request = { path, at: asked ?? wholeFile(path), isRequired: named !== undefined };
-    for (const [name, value] of readEnvFile(request, { ...context, variables }))
+  for (const path of paths)
+    for (const [name, value] of readEnvFile({ path, at: wholeFile(path), ...request }, { ...context, variables }))
       if (value !== undefined) values.set(name, value);
-  }
-  return variables;
+  return values;
+}
+
+function listedFiles(variables: Variables): readonly string[] {
+  return listIn(variables.get('COMPOSE_FILE'), variables.get('COMPOSE_PATH_SEPARATOR') || ':');
 }
 
 /** The non-empty items of a variable such as `COMPOSE_PROFILES`. */
@@ -74,16 +125,34 @@ export function listIn(text: string | undefined, separator: string): readonly st
     .filter((item) => item !== '');
 }
 
-/** The main file of the working directory or its nearest parent, and the override file next to it. */
-function defaultFiles(directory: string, context: ReadingContext): readonly string[] {
+/** The working directory and its parents, as relative paths. */
+function upwards(directory: string): readonly string[] {
   const depth = directory.split('/').filter((step) => step !== '').length;
-  for (let up = 0; up <= depth; up++) {
-    const dir = resolvePath('.', '../'.repeat(up));
+  return Array.from({ length: depth + 1 }, (_, up) => resolvePath('.', '../'.repeat(up)));
+}
+
+/** The main file of the working directory or its nearest parent, and the override file next to it. */
+function defaultFiles(directory: string, context: ReadingContext, overrides: readonly string[]): readonly string[] {
+  for (const dir of upwards(directory)) {
     const main = preferred(mainNames, dir, context);
-    if (main.length > 0) return [...main, ...preferred(overrideNames, dir, context)];
+    if (main.length > 0) return [...main, ...preferred(overrides, dir, context)];
   }
   const message = 'not found in this directory or its parents; specify the file with -c';
   context.problems.error(wholeFile('compose.yaml'), message);
+  return [];
+}
+
+/** The root of the checkout is the nearest directory that has all the stored files, so finding it needs no Git. */
+function inCheckout(paths: readonly string[], directory: string, context: ReadingContext): readonly string[] {
+  const isIn = (dir: string, path: string): boolean => context.files.kindOf(resolvePath(dir, path)) === 'file';
+  const roots = upwards(directory);
+  const root = roots.find((dir) => paths.every((path) => isIn(dir, path)));
+  if (root !== undefined) return paths.map((path) => resolvePath(root, path));
+  const [first = ''] = paths;
+  context.problems.error(
+    wholeFile(paths.find((path) => !roots.some((dir) => isIn(dir, path))) ?? first),
+    "the stack's settings name this file, but it is not in this directory or its parents; run the command in a checkout that has it, or store other files with `berth stack env use`",
+  );
   return [];
 }
 

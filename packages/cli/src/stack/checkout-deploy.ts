@@ -1,0 +1,55 @@
+// The commands that read a stack from the user's checkout and the cluster's settings.
+import { checkStackName } from '@berth/compose';
+import { storedReleases, storedSettings } from '@berth/compose/internal';
+import type { DeployOptions } from './deploy.ts';
+import { checkoutRoot, gitCommit } from './git-commit.ts';
+import { acceptInputs, reviewInputs } from './input-review.ts';
+import { areLocal, knownNodes } from './local-plan.ts';
+import type { StackContext } from './stack-context.ts';
+import { type LocalStack, type ProjectFlags, readStack } from './stack-project.ts';
+
+const withRetries = (context: StackContext): StackContext => ({
+  ...context,
+  client: context.client.withRetries(context.world),
+});
+
+/** Prints the errors of the files, and returns undefined if there are any. */
+export async function readCheckout(given: StackContext, flags: ProjectFlags): Promise<LocalStack | undefined> {
+  const context = withRetries(given);
+  const { namespace, stack, terminal } = context;
+  checkStackName(stack);
+  const [nodes, settings] = await Promise.all([knownNodes(context), storedSettings(context)]);
+  const options = { hasLocalNodes: areLocal(nodes), settings, checkoutRoot: checkoutRoot(flags.composeFile?.[0]) };
+  return await readStack(stack, { ...flags, namespace }, terminal, options);
+}
+
+/** `berth stack deploy`. Its inputs are compared with those of the deployed release before anything is built. */
+export async function deployCheckout(
+  context: StackContext,
+  options: ProjectFlags & DeployOptions & { readonly yes: boolean },
+): Promise<number> {
+  checkStackName(context.stack);
+  const { composeFile, dryRun, services = [], yes } = options;
+  const [read, releases, commit, { deploy }] = await Promise.all([
+    readCheckout(context, { ...options, repeatsWarnings: dryRun !== false }),
+    storedReleases(withRetries(context)),
+    gitCommit(composeFile?.[0]),
+    import('./deploy.ts'),
+  ]);
+  if (read === undefined) return 1;
+  const verdict = await reviewInputs(withRetries(context), read, { releases, services });
+  if (dryRun === false && !yes && !(await acceptInputs(context, verdict))) return 1;
+  return await deploy(context, read, { ...options, details: { commit, inputs: read.inputs.recorded } });
+}
+
+/** `berth stack diff`. */
+export async function diffCheckout(
+  given: StackContext,
+  flags: ProjectFlags & { readonly registryAuth: boolean },
+): Promise<number> {
+  const context = withRetries(given);
+  const read = await readCheckout(given, flags);
+  if (read === undefined) return 1;
+  await reviewInputs(context, read, { releases: await storedReleases(context), services: [] });
+  return await (await import('./stack-changes.ts')).showChanges(context, read, flags);
+}

@@ -1,0 +1,109 @@
+// Keeps a deploy with forgotten flags, or from an outdated clone, from replacing production.
+import { basename, relative, resolve } from 'node:path';
+import { deepEqual } from '@berth/api';
+import { notPrepared, type Release, releaseCells } from '@berth/compose';
+import {
+  exposureChanges,
+  inputChanges,
+  type ReleaseInputs,
+  releaseWithInputs,
+  replacedRelease,
+} from '@berth/compose/internal';
+import { canAsk, confirmed } from '../terminal/confirmation.ts';
+import { shellWord } from '../terminal/shell-word.ts';
+import { lacksCommit } from './git-commit.ts';
+import { type StackContext, stackCommandLine } from './stack-context.ts';
+import type { LocalStack } from './stack-project.ts';
+
+/** `doubtful` needs a confirmation if someone can be asked. `accident` needs one in any case. */
+type Verdict = 'usual' | 'doubtful' | 'accident';
+
+interface Deployed {
+  readonly releases: readonly Release[];
+  /** Empty if the whole stack is deployed. */
+  readonly services: readonly string[];
+}
+
+/** Prints how the inputs and the commit differ from those of the deployed release. */
+export async function reviewInputs(context: StackContext, read: LocalStack, deployed: Deployed): Promise<Verdict> {
+  const [verdict, isBehind] = [await reviewFiles(context, read, deployed), await reviewCommit(context, read, deployed)];
+  return verdict === 'usual' && isBehind ? 'doubtful' : verdict;
+}
+
+/** Returns whether the deploy may begin. */
+export async function acceptInputs({ terminal }: StackContext, verdict: Verdict): Promise<boolean> {
+  if (verdict === 'usual') return true;
+  if (canAsk(terminal)) return await confirmed(terminal, 'This deploy would replace the running release.', false);
+  if (verdict === 'doubtful') return true;
+  throw notPrepared([
+    'no Compose file was chosen, and the default ones would remove a host name or open a port. Choose the files with -c, or pass --yes to deploy the default ones',
+  ]);
+}
+
+async function reviewFiles(
+  context: StackContext,
+  read: LocalStack,
+  { releases, services }: Deployed,
+): Promise<Verdict> {
+  const { terminal } = context;
+  const { inputs: earlier, number } = releaseWithInputs(releases) ?? {};
+  const { recorded: present } = read.inputs;
+  const { isSuspect, lines } = earlier
+    ? inputChanges(earlier, read.inputs)
+    : { isSuspect: !present.isChosen, lines: [] };
+  if (!isSuspect) {
+    for (const line of lines) terminal.error(`Since release ${number}, the stack has ${line}`);
+    return 'usual';
+  }
+  const { openedPorts, removedHosts } = await exposureChanges(context, read, services);
+  const effects = [
+    ...(removedHosts.length > 0 ? [`These host names would no longer be served: ${removedHosts.join(', ')}`] : []),
+    ...(openedPorts.length > 0 ? [`These ports would open: ${openedPorts.join(', ')}`] : []),
+  ];
+  if (earlier === undefined) {
+    // A new port in the main file alone is an ordinary change, also for a stack whose inputs are unknown.
+    const hasOverride = present.files.some((path) => basename(path).includes('.override.'));
+    const isLikely = removedHosts.length > 0 || (hasOverride && releases.length > 0 && openedPorts.length > 0);
+    if (!isLikely) return 'usual';
+    const used = [...present.files, ...present.envFiles].join(', ');
+    terminal.error(`Warning: this deploy uses ${used}, and the deployed release has no record of its files.`);
+    for (const line of effects) terminal.error(line);
+    return 'accident';
+  }
+  terminal.error(`Warning: the inputs of this deploy differ from those of release ${number}:`);
+  for (const line of lines) terminal.error(`  ${line}`);
+  for (const line of effects) terminal.error(line);
+  const [before, now] = [earlier, present].map((inputs) => commandOf(context, inputs, read.root));
+  if (before !== now) terminal.error(`Release ${number} was deployed with: ${before}`);
+  const namesEnvFiles = present.envFiles.some((path) => basename(path) !== '.env');
+  // An environment file does not make up for forgotten Compose files.
+  const hasChosen = present.isChosen || (namesEnvFiles && deepEqual(earlier.files, present.files));
+  return effects.length > 0 && !hasChosen ? 'accident' : 'doubtful';
+}
+
+/** Returns whether the deploy would undo commits of the deployed release. */
+async function reviewCommit(
+  { terminal }: StackContext,
+  { root }: LocalStack,
+  { releases }: Deployed,
+): Promise<boolean> {
+  const release = replacedRelease(releases);
+  if (release?.commit === undefined || !(await lacksCommit(root, release.commit))) return false;
+  const { commit, user } = releaseCells(release);
+  terminal.error(
+    `Warning: your checkout does not contain the commit ${commit}, which ${user} deployed as release ${release.number}, so this deploy would undo its changes. To keep them, pull or merge that commit first`,
+  );
+  return true;
+}
+
+/** The command that chooses these inputs in the working directory. */
+function commandOf(context: StackContext, { envFiles, files, profiles }: ReleaseInputs, root: string): string {
+  const local = (path: string): string =>
+    path === '-' || path.startsWith('/') ? path : relative('.', resolve(root, path));
+  const words = [
+    ...files.flatMap((path) => ['-c', local(path)]),
+    ...envFiles.flatMap((path) => ['--env-file', local(path)]),
+    ...profiles.flatMap((name) => ['--profile', name]),
+  ];
+  return [stackCommandLine('deploy', context), ...words.map(shellWord)].join(' ');
+}

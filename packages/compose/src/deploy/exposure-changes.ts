@@ -1,0 +1,54 @@
+import type { ApiObject, Ingress, Service } from '@berth/api';
+import { objectName } from '../convert/object-parts.ts';
+import type { Stack } from '../convert/stack.ts';
+import { templateOf } from '../convert/workload-template.ts';
+import type { DeployContext } from './deploy-context.ts';
+import { isWorkload } from './release-content.ts';
+import { stackMembers } from './stack-kinds.ts';
+import { objectsIn } from './stack-plan.ts';
+import { serviceOf } from './stack-transition.ts';
+
+/** How a deploy changes what visitors can reach. */
+export interface ExposureChanges {
+  readonly removedHosts: readonly string[];
+  /** Such as `port 3306 of db`. */
+  readonly openedPorts: readonly string[];
+}
+
+/** Compares the deployed objects with the files alone, so it needs no build. `services` limits the deploy. */
+export async function exposureChanges(
+  context: DeployContext,
+  stack: Stack,
+  services: readonly string[],
+): Promise<ExposureChanges> {
+  const members = await stackMembers(context);
+  const isWritten = (object: ApiObject): boolean => {
+    const service = serviceOf(object) ?? '';
+    return services.length > 0 ? services.map(objectName).includes(service) : !stack.inactive.has(service);
+  };
+  const after = [...objectsIn(stack).filter(isWritten), ...members.filter((each) => !isWritten(each))];
+  const hosts = new Set(after.flatMap(hostsOf));
+  const open = new Set(members.flatMap(portsOf));
+  return {
+    removedHosts: [...new Set(members.flatMap(hostsOf))].filter((host) => !hosts.has(host)),
+    openedPorts: [...new Set(after.flatMap(portsOf))].filter((port) => !open.has(port)),
+  };
+}
+
+function hostsOf(object: ApiObject): readonly string[] {
+  return object.kind === 'Ingress' ? ((object as Ingress).spec?.rules ?? []).flatMap(({ host }) => host ?? []) : [];
+}
+
+function portsOf(object: ApiObject): readonly string[] {
+  const entry = (port: string, protocol = 'TCP'): string =>
+    `${port}${protocol === 'TCP' ? '' : `/${protocol.toLowerCase()}`} of ${serviceOf(object)}`;
+  if (isWorkload(object))
+    return (templateOf(object).spec?.containers ?? [])
+      .flatMap(({ ports = [] }) => ports)
+      .flatMap(({ hostIP, hostPort, protocol }) =>
+        hostPort === undefined ? [] : [entry(`port ${hostIP ? `${hostIP}:` : ''}${hostPort}`, protocol)],
+      );
+  const { ports = [], type } = (object.kind === 'Service' && (object as Service).spec) || {};
+  if (type === 'NodePort') return ports.map(({ port, protocol }) => entry(`a random port for ${port}`, protocol));
+  return type === 'LoadBalancer' ? ports.map(({ port, protocol }) => entry(`port ${port}`, protocol)) : [];
+}

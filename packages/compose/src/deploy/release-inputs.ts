@@ -1,0 +1,96 @@
+// What a release was made from, and how another deploy differs from that.
+import { wholeFile } from '../document/compose-value.ts';
+import { Problems } from '../document/problems.ts';
+import type { Project } from '../project/load-project.ts';
+import { readEnvFile } from '../project/project-files.ts';
+import { serviceEnvFiles } from '../project/stack-settings.ts';
+
+/** Paths are relative to the root of the checkout, or absolute outside it. No value of a variable is recorded. */
+export interface ReleaseInputs {
+  readonly files: readonly string[];
+  readonly envFiles: readonly string[];
+  readonly profiles: readonly string[];
+  /** The variables that the files use and that had a value, and those from `env_file`. */
+  readonly variables: readonly string[];
+  readonly hasStoredSettings: boolean;
+  /** False if the Compose files were found by their default names. */
+  readonly isChosen: boolean;
+}
+
+/** The inputs of a deploy that has not begun. */
+export interface PresentInputs {
+  readonly recorded: ReleaseInputs;
+  /** Whether the files would use this variable if it had a value. */
+  wants(variable: string): boolean;
+}
+
+/** These select files, or come from the machine. */
+const isOwnVariable = (name: string): boolean => name.startsWith('COMPOSE_') || name === 'HOME';
+
+/** Call it after the conversion, which looks up more variables. */
+export function inputsOf(
+  { files, services, sources, variables }: Project,
+  { hasStoredSettings, nameOf }: { readonly hasStoredSettings: boolean; nameOf(path: string): string },
+): PresentInputs {
+  const used = [...sources.usedVariables];
+  const serviceFiles = serviceEnvFiles(services.values(), variables);
+  // The conversion has reported the problems of these files.
+  const context = { files, problems: new Problems(), variables };
+  const given = serviceFiles.flatMap((path) => [...readEnvFile({ path, at: wholeFile(path) }, context).keys()]);
+  const names = [...used.filter((name) => variables.get(name) !== undefined), ...given];
+  return {
+    recorded: {
+      files: sources.paths.map(nameOf),
+      envFiles: sources.envFiles.map(nameOf),
+      profiles: [...new Set(sources.profiles)].sort(),
+      variables: [...new Set(names)].filter((name) => !isOwnVariable(name)).sort(),
+      hasStoredSettings,
+      isChosen: sources.isChosen,
+    },
+    wants: (name) => serviceFiles.length > 0 || used.includes(name),
+  };
+}
+
+interface Recorded {
+  readonly result: string;
+  readonly inputs?: ReleaseInputs | undefined;
+}
+
+/** The release that a deploy replaces. One that has failed counts only if no other is left. */
+export function replacedRelease<T extends Recorded>(releases: readonly T[]): T | undefined {
+  const newest = releases.at(-1);
+  return newest?.result === 'pending' ? newest : (releases.findLast(({ result }) => result === 'served') ?? newest);
+}
+
+/** As `replacedRelease`, among those that record their inputs. */
+export function releaseWithInputs<T extends Recorded>(releases: readonly T[]): T | undefined {
+  return replacedRelease(releases.filter(({ inputs }) => inputs !== undefined));
+}
+
+export interface InputChanges {
+  /** One line for each difference. */
+  readonly lines: readonly string[];
+  /** False if the only difference is that variables were added, as ordinary development does. */
+  readonly isSuspect: boolean;
+}
+
+export function inputChanges(earlier: ReleaseInputs, { recorded: present, wants }: PresentInputs): InputChanges {
+  const change = (title: string, listOf: (inputs: ReleaseInputs) => readonly string[]): readonly string[] => {
+    const [before, now] = [earlier, present].map((inputs) => listOf(inputs).join(', ') || 'none');
+    return before === now ? [] : [`${title}: ${now} (before: ${before})`];
+  };
+  const list = (title: string, names: readonly string[]): readonly string[] =>
+    names.length === 0 ? [] : [`${title}: ${names.join(', ')}`];
+  const lost = earlier.variables.filter((name) => !present.variables.includes(name) && wants(name));
+  const added = present.variables.filter((name) => !earlier.variables.includes(name));
+  const suspect = [
+    ...change('Compose files', ({ files }) => files.map((path) => (path === '-' ? 'standard input' : path))),
+    ...change('environment files', (each) => [
+      ...(each.hasStoredSettings ? ['stored settings'] : []),
+      ...each.envFiles,
+    ]),
+    ...change('profiles', ({ profiles }) => profiles),
+    ...list('variables that are no longer set', lost),
+  ];
+  return { lines: [...suspect, ...list('new variables', added)], isSuspect: suspect.length > 0 };
+}

@@ -1,0 +1,14 @@
+export { exposureChanges } from './deploy/exposure-changes.ts';
+export {
+  inputChanges,
+  inputsOf,
+  type PresentInputs,
+  type ReleaseInputs,
+  releaseWithInputs,
+  replacedRelease,
+} from './deploy/release-inputs.ts';
+export { storedReleases } from './deploy/release-records.ts';
+export { changeSettings, hasSettings, removeSettings, storedSettings } from './deploy/settings-record.ts';
+export { EnvFileError, parseEnvFile } from './document/env-file.ts';
+export { InterpolationError } from './document/interpolation.ts';
+export type { StackSettings } from './project/stack-settings.ts';

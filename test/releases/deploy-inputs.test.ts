@@ -1,0 +1,128 @@
+import { stackReleases } from '@berth/compose';
+import { expect, test, vi } from 'vitest';
+import { diffCheckout } from '../../packages/cli/src/stack/checkout-deploy.ts';
+import { blogFiles, Checkouts, production } from './checkouts.ts';
+
+async function inProduction(): Promise<Checkouts> {
+  const team = await Checkouts.open();
+  team.enter('laptop', blogFiles);
+  expect(await team.deploy(production), team.user.output).toBe(0);
+  return team;
+}
+
+function expectProduction(team: Checkouts): void {
+  expect([team.hosts, team.variablesOf('db')]).toEqual([['blog.test'], { PASSWORD: 'hunter2' }]);
+}
+
+test('a deploy that forgets its files is refused without a terminal, and prints the earlier command', async () => {
+  const team = await inProduction();
+  const [release] = await stackReleases(team.user.context);
+  expect(release?.inputs).toMatchObject({
+    files: production.composeFile,
+    envFiles: ['prod.env'],
+    variables: ['PASSWORD'],
+  });
+  await expect(team.deploy()).rejects.toThrow(/nothing was changed.*--yes/);
+  expect(team.user.output).toBe(`Warning: the inputs of this deploy differ from those of release 1:
+  Compose files: compose.yaml, compose.override.yaml (before: compose.yaml, compose.prod.yaml)
+  environment files: .env (before: prod.env)
+These host names would no longer be served: blog.test
+These ports would open: port 3306 of db
+Release 1 was deployed with: berth stack deploy shop -c compose.yaml -c compose.prod.yaml --env-file prod.env
+`);
+  await expect(team.deploy({ envFile: ['prod.env'] })).rejects.toThrow('no Compose file was chosen');
+  team.enter('laptop', { '.env': 'COMPOSE_FILE=compose.yaml\n' });
+  await expect(team.deploy()).rejects.toThrow('no Compose file was chosen');
+  expect(await team.deploy({ dryRun: true })).toBe(0);
+  await diffCheckout(team.user.context, { registryAuth: false });
+  expect(team.user.output.match(/was deployed with/g)).toHaveLength(2);
+  expectProduction(team);
+  expect(await team.deploy({ yes: true })).toBe(0);
+  expect(team.hosts).toEqual([]);
+});
+
+test('a terminal asks about any other inputs, and a script that chooses its files continues', async () => {
+  const team = await inProduction();
+  expect(await team.deploy({ composeFile: production.composeFile }, 'no')).toBe(1);
+  expect(await team.deploy({ ...production, profile: ['debug'] }, 'no')).toBe(1);
+  expect(team.user.output).toContain('profiles: debug (before: none)');
+  expectProduction(team);
+  expect(await team.deploy({ composeFile: production.composeFile }, 'yes')).toBe(0);
+  vi.stubEnv('COMPOSE_FILE', 'compose.yaml');
+  expect(await team.deploy()).toBe(0);
+  expect(team.user.output).toContain('no longer be served: blog.test');
+});
+
+test('the same files may remove a host name and open a port, from any clone', async () => {
+  const team = await Checkouts.open();
+  const web = { image: 'web:1', restart: 'always' };
+  team.enter('one', {
+    'compose.yaml': { services: { web: { ...web, 'x-berth-host': { host: 'a.test', port: 80 } } } },
+  });
+  await team.deploy();
+  team.enter('two', { 'compose.yaml': { services: { web: { ...web, ports: ['80:80'], environment: ['LEVEL'] } } } });
+  team.enter('two/docs');
+  team.git('init', '..');
+  vi.stubEnv('LEVEL', '1');
+  expect(await team.deploy({}, 'no')).toBe(0);
+  expect(team.user.output).toContain('Since release 1, the stack has new variables: LEVEL');
+  vi.stubEnv('LEVEL', undefined);
+  expect(await team.deploy({}, 'no')).toBe(1);
+  expect(team.user.output).toContain('variables that are no longer set: LEVEL');
+});
+
+test('a deploy of one service, a failed deploy and a rollback leave production as the reference', async () => {
+  const team = await inProduction();
+  expect(await team.deploy({ services: ['db'], yes: true })).toBe(0);
+  await expect(team.deploy()).rejects.toThrow('no Compose file was chosen');
+  expect(await team.deploy({ yes: true })).toBe(0);
+  expect(await team.user.rollBack({ number: 1, yes: true })).toBe(0);
+  await expect(team.deploy()).rejects.toThrow('no Compose file was chosen');
+  team.enter('laptop', { 'compose.override.yaml': { services: { db: { image: 'db:crash', ports: ['3306:3306'] } } } });
+  await team.deploy({ yes: true, timeoutSeconds: 900 });
+  expect(await team.user.history()).toMatch(/failed$/);
+  await expect(team.deploy()).rejects.toThrow('no Compose file was chosen');
+});
+
+test('a release without recorded inputs is protected too, and an unchanged deploy records them', async () => {
+  const team = await Checkouts.open();
+  const { services } = blogFiles['compose.yaml'];
+  vi.stubEnv('PASSWORD', 'hunter2');
+  await team.user.deploy({
+    services: { ...services, web: { ...services.web, ...blogFiles['compose.prod.yaml'].services.web } },
+  });
+  team.enter('laptop', blogFiles);
+  await expect(team.deploy()).rejects.toThrow('no Compose file was chosen');
+  expect(team.user.output).toContain('no record of its files');
+  expect([await team.deploy(production, 'no'), team.user.started]).toEqual([0, []]);
+  await expect(team.deploy()).rejects.toThrow('no Compose file was chosen');
+  expect(team.user.output).toContain('Release 1 was deployed with: berth stack deploy shop -c compose.yaml');
+});
+
+test('a clone that lacks the deployed commit asks on a terminal, and warns without one', async () => {
+  const team = await Checkouts.open();
+  const commit = (image: string): void => {
+    team.enter('ann', { 'compose.yaml': { services: { web: { image, restart: 'always' } } } });
+    team.git('add', '.');
+    team.git('commit', '-m', image);
+  };
+  team.enter('ann');
+  team.git('init');
+  commit('web:1');
+  team.git('clone', '.', '../bob');
+  commit('web:2');
+  await team.deploy();
+  team.enter('bob');
+  expect([await team.deploy({}, 'no'), team.user.running]).toEqual([1, ['web:2']]);
+  expect(team.user.output).toMatch(/does not contain the commit \w{8}, which admin deployed as release 1/);
+  await team.deploy({ dryRun: true });
+  expect(team.user.output).toContain('does not contain the commit');
+  commit('web:3');
+  team.git('clone', '--depth=1', '--no-local', '.', '../pipeline');
+  team.enter('pipeline');
+  await team.deploy({ dryRun: true });
+  expect(team.user.output).not.toContain('does not contain the commit');
+  team.enter('bob');
+  team.git('pull');
+  expect([await team.deploy({}, 'no'), team.user.running]).toEqual([0, ['web:3']]);
+});

@@ -1,0 +1,135 @@
+import { Readable } from 'node:stream';
+import { resources } from '@berth/api';
+import { expect, test, vi } from 'vitest';
+import { planRequestOf } from '../../packages/cli/src/plan/plan-request.ts';
+import { diffCheckout } from '../../packages/cli/src/stack/checkout-deploy.ts';
+import {
+  deleteSettings,
+  importVariables,
+  listSettings,
+  setVariables,
+  unsetVariables,
+  useFiles,
+} from '../../packages/cli/src/stack/stack-env.ts';
+import { blogFiles, Checkouts, production } from './checkouts.ts';
+
+const piped = (text: string) => Readable.from([Buffer.from(text)]);
+const server = (more: object) => ({ image: 'web:1', restart: 'always', ...more });
+
+async function withSettings(): Promise<Checkouts> {
+  const team = await Checkouts.open();
+  team.enter('ann', blogFiles);
+  await importVariables(team.user.context, 'prod.env');
+  await useFiles(team.user.context, { files: production.composeFile, profiles: undefined });
+  expect(await team.deploy(), team.user.output).toBe(0);
+  return team;
+}
+
+test('with stored settings, deploy, diff and plan give the same result in every clone', async () => {
+  const team = await withSettings();
+  const { user } = team;
+  expect([team.hosts, team.variablesOf('db')]).toEqual([['blog.test'], { PASSWORD: 'hunter2' }]);
+  const { 'prod.env': _secret, ...shared } = blogFiles;
+  team.enter('bob', { ...shared, '.env': 'PASSWORD=bob\nCOMPOSE_FILE=compose.yaml\nCOMPOSE_PROFILES=debug\n' });
+  team.enter('bob/src');
+  vi.stubEnv('PASSWORD', 'exported');
+  vi.stubEnv('COMPOSE_FILE', 'compose.yaml');
+  for (const answer of [undefined, 'no']) expect([await team.deploy({}, answer), user.started]).toEqual([0, []]);
+  expect(user.output).toContain('the stored value of PASSWORD is used, not that of your shell');
+  expect([await diffCheckout(user.context, { registryAuth: false }), await user.history()]).toEqual([0, '1 served']);
+  expect(JSON.stringify(await planRequestOf(user.context, { stack: 'shop' }))).toMatch(/blog\.test.*hunter2/);
+  team.enter('elsewhere', { 'compose.yaml': blogFiles['compose.yaml'] });
+  expect(await team.deploy()).toBe(1);
+  expect(user.output).toContain("compose.prod.yaml: the stack's settings name this file");
+});
+
+test('named files still count, and the shell gives the variables that are not stored', async () => {
+  const team = await withSettings();
+  team.enter('ann', { 'tag.yaml': { services: { web: { image: 'web:$TAG' } } } });
+  vi.stubEnv('TAG', '2');
+  expect(await team.deploy({ composeFile: ['compose.yaml', 'tag.yaml'], envFile: ['.env'] })).toBe(0);
+  expect([team.user.running, team.variablesOf('db')]).toEqual([['db:1', 'web:2'], { PASSWORD: 'development' }]);
+});
+
+test('stored variables replace the files that services read or mount, and keep every character', async () => {
+  const team = await Checkouts.open();
+  const { cluster, context } = team.user;
+  const services = {
+    web: server({ env_file: '.env', volumes: ['./.env:/app/.env:ro'] }),
+    db: server({ env_file: [{ path: 'db.env', format: 'raw' }] }),
+    worker: server({ env_file: 'worker/.env' }),
+  };
+  const shared = { 'compose.yaml': { services }, 'worker/.env': 'OWN=1' };
+  team.enter('ann', { ...shared, 'prod.env': '\ufeffKEY=k\r\nURL=https://$KEY@a\r\n', 'db.env': "ROOT='r$ #'" });
+  for (const file of ['prod.env', 'db.env']) await importVariables(context, file);
+  const odd = 'a\'b"c\\n$d #f\r\n\\';
+  await setVariables(context, ['ODD'], piped(`${odd}\n`));
+  team.enter('bob', { ...shared, '.env': 'KEY=development\nDEBUG=1' });
+  expect(await team.deploy(), team.user.output).toBe(0);
+  expect(team.variablesOf('web')).toEqual({ KEY: 'k', URL: 'https://k@a', ODD: odd });
+  expect(team.variablesOf('db')).toMatchObject({ ROOT: 'r$ #', ODD: odd });
+  expect(team.variablesOf('worker')).toEqual({ OWN: '1' });
+  const mounted = cluster
+    .list(resources.configMaps)
+    .flatMap(({ binaryData = {} }) => Object.values(binaryData).map(atob));
+  expect(mounted.join()).toMatch(/^KEY=k\nURL=https:\/\/k@a\n/);
+  team.enter('pipeline', shared);
+  expect([await team.deploy(), team.user.started]).toEqual([0, []]);
+});
+
+test('no command prints a value, not even in an error', async () => {
+  const team = await withSettings();
+  const { user } = team;
+  const { context } = user;
+  await setVariables(context, ['PASSWORD=hunter3', 'EMPTY=']);
+  await importVariables(context, '-', piped('TOKEN=a$hunter4'));
+  for (const output of [undefined, 'json'] as const) await listSettings(context, { ...(output && { output }) });
+  expect(await diffCheckout(context, { registryAuth: false })).toBe(1);
+  const failures = await Promise.all(
+    [
+      importVariables(context, '-', piped('A=1\nB="hunter" hunter')),
+      importVariables(context, '-', piped('A=${hunter')),
+      importVariables(context, '-', piped('')),
+      setVariables(context, ['PASSWORD', 'hunter']),
+      setVariables(context, ['hunter!']),
+      setVariables(context, ['PASSWORD'], piped('')),
+      unsetVariables(context, ['TOKEN', 'PASSWORD=hunter']),
+    ].map((command) => command.then(() => 'accepted', String)),
+  );
+  expect(failures).not.toContain('accepted');
+  expect(failures[0]).toContain('standard input:2');
+  expect(user.output + failures.join()).not.toContain('hunter');
+  expect(user.output).toContain('put the value in single quotes');
+  expect(user.output).toMatch(/EMPTY +\(empty\) +-\nPASSWORD +\*\*\* +prod\.env\nTOKEN +\*\*\*/);
+});
+
+test('the first settings of a deployed stack keep its files, and cannot drop its variables unnoticed', async () => {
+  const team = await Checkouts.open();
+  const { context } = team.user;
+  team.enter('ann', blogFiles);
+  await team.deploy(production);
+  await expect(setVariables(context, ['LEVEL=1'])).rejects.toThrow('berth stack env import shop prod.env');
+  await importVariables(context, 'prod.env');
+  expect([await team.deploy(), team.user.started, team.hosts]).toEqual([0, [], ['blog.test']]);
+  await unsetVariables(context, ['PASSWORD']);
+  expect(await team.deploy({}, 'no')).toBe(1);
+  expect(team.user.output).toContain('variables that are no longer set: PASSWORD');
+  await expect(deleteSettings(context, { yes: false })).rejects.toThrow('--yes');
+  await deleteSettings(context, { yes: true });
+  await expect(team.deploy()).rejects.toThrow('no Compose file was chosen');
+});
+
+test('settings that cannot be read stop a deploy', async () => {
+  const team = await withSettings();
+  const write = (data: object) =>
+    team.user.context.client.json({
+      method: 'PATCH',
+      path: '/api/v1/namespaces/shop/secrets/shop.settings',
+      contentType: 'application/merge-patch+json',
+      body: { data },
+    });
+  await write({ settings: btoa('{"hunter') });
+  await expect(team.deploy()).rejects.toThrow(/are damaged; run "berth stack env rm shop"/);
+  await write({ format: btoa('2') });
+  await expect(team.deploy()).rejects.toThrow('have the format 2');
+});
