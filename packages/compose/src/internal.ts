@@ -12,3 +12,6 @@ export { changeSettings, hasSettings, removeSettings, storedSettings } from './d
 export { EnvFileError, parseEnvFile } from './document/env-file.ts';
 export { InterpolationError } from './document/interpolation.ts';
 export type { StackSettings } from './project/stack-settings.ts';
+export { isBuildOf, isRemoteContext } from './convert/build-plan.ts';
+export { deployedBuild } from './deploy/image-references.ts';
+export { plannedLogins } from './deploy/registry-auth.ts';

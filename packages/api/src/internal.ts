@@ -1,0 +1,1 @@
+export { deployedDigests, imageIdAnnotation, isSameImage } from './core/v1/stack-images.ts';
