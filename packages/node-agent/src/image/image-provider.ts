@@ -1,4 +1,6 @@
-import { type Container, type ImageInspection, imageNamespace, type Pod } from '@berth/api';
+import { type Container, type ImageInspection, imageNamespace, type Pod, shortImageName } from '@berth/api';
+import { deployedDigests } from '@berth/api/internal';
+import { behavesAsDocker } from '@berth/api/stack';
 import type { World } from '@berth/world';
 import type { Engine, ImageRecord, RegistryCredentials } from '../engine/engine.ts';
 import { EngineError } from '../engine/engine-error.ts';
@@ -36,6 +38,12 @@ interface WantedImage {
   readonly pullPolicy: string | undefined;
 }
 
+/** As in Compose, only the deploy of a stack pulls because of `pull_policy: always`. */
+function wantedImage({ metadata }: Pod, { image = '', imagePullPolicy }: Container): WantedImage {
+  const isPulledByDeploy = imagePullPolicy === 'Always' && behavesAsDocker(metadata);
+  return { reference: image, pullPolicy: isPulledByDeploy ? 'IfNotPresent' : imagePullPolicy };
+}
+
 /** Provides images according to the pull policy. Any image on the host counts as present, regardless of its origin. */
 export class EngineImageProvider implements ImageProvider {
   readonly #options: EngineImageProviderOptions;
@@ -64,9 +72,9 @@ export class EngineImageProvider implements ImageProvider {
         message,
       });
     }
-    const { image = '', imagePullPolicy } = container.spec;
     const isKept = (await this.keptImage(pod, container.spec)) !== undefined;
-    const own = isKept ? [] : [{ reference: image, pullPolicy: imagePullPolicy }];
+    const own =
+      isKept || (await this.#ensureDeployed(pod, container, signal)) ? [] : [wantedImage(pod, container.spec)];
     for (const wanted of [...own, ...imageVolumesOf(pod, container.spec)])
       await this.#ensureImage(pod, container, wanted, signal);
   }
@@ -78,12 +86,52 @@ export class EngineImageProvider implements ImageProvider {
     return id === undefined ? undefined : (await engine.inspectImage(id))?.id;
   }
 
-  /** Like `keptImage`, for the creation of a container. A restart skips `ensure`, but the record may have changed. */
+  /**
+   * The image to create a container from, if its name may mean another one. A restart skips `ensure`, but the record
+   * may have changed.
+   */
   async checkedImage(pod: Pod, container: Container): Promise<string | undefined> {
     const kept = await this.keptImage(pod, container);
-    const wanted = { reference: container.image ?? '', pullPolicy: container.imagePullPolicy };
-    if (kept === undefined) await this.#checkRecord(wanted, ownerOfPod(pod, this.#options.config));
-    return kept;
+    if (kept !== undefined) return kept;
+    const owner = ownerOfPod(pod, this.#options.config);
+    await this.#checkRecord(wantedImage(pod, container), owner);
+    const deployed = await this.#findDeployed(pod, container);
+    if (deployed === undefined) return undefined;
+    return deployed.id === (await this.#find(container.image ?? '', owner))?.id ? undefined : deployed.reference;
+  }
+
+  /** The references by digest of the image that a stack's deploy found. An image that was loaded follows its record. */
+  #deployedReferences({ metadata }: Pod, { image = '' }: Container): readonly string[] {
+    if (imageNamespace(image) !== undefined || this.#options.recorded?.entryOf(image) !== undefined) return [];
+    return deployedDigests(metadata, image).map((digest) => `${image.replace(/:[^:/]*$/, '')}@${digest}`);
+  }
+
+  async #findDeployed(pod: Pod, container: Container): Promise<{ id: string; reference: string } | undefined> {
+    const { config, defaultRegistry } = this.#options;
+    for (const reference of this.#deployedReferences(pod, container)) {
+      const found = await this.#find(reference, ownerOfPod(pod, config));
+      const credentials = registryCredentials(pod, reference, defaultRegistry, config);
+      if (found !== undefined && (await this.#hasCredentialsFor(found, credentials)))
+        return { id: found.id, reference };
+    }
+    return undefined;
+  }
+
+  /** False if the image that the deploy found is unknown or cannot be had. The container then gets that of its tag. */
+  async #ensureDeployed(pod: Pod, container: SpecifiedContainer, signal: AbortSignal): Promise<boolean> {
+    const { image = '', imagePullPolicy } = container.spec;
+    const present = await this.#findDeployed(pod, container.spec);
+    const missing = imagePullPolicy === 'Never' ? [] : this.#deployedReferences(pod, container.spec);
+    for (const reference of present === undefined ? missing : [present.reference])
+      try {
+        await this.#ensureImage(pod, container, { reference, pullPolicy: 'IfNotPresent' }, signal);
+        // The next deploy reads the tag, and must not take an older image for a new one.
+        if (present === undefined) await this.#options.engine.tagImage(reference, shortImageName(image));
+        return true;
+      } catch (error) {
+        if (!(error instanceof PodStepError)) throw error;
+      }
+    return false;
   }
 
   /** Rejects while the node lacks the image that the cluster has recorded under this name. */

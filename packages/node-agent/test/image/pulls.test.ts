@@ -35,10 +35,16 @@ class GuardedEngine extends FakeEngine {
   }
 }
 
+const digest = `sha256:${'1'.repeat(64)}`;
+
 /** The image `here` is on the machine and in the registry, `there` in the registry alone. A pull secret has the name of its user. */
 function openNode() {
   const world = new FakeWorld();
-  const engine = new GuardedEngine({ world, images: { here: {} }, registry: { here: {}, there: {} } });
+  const engine = new GuardedEngine({
+    world,
+    images: { here: {} },
+    registry: { here: {}, there: {}, [`here@${digest}`]: {} },
+  });
   const config = new ConfigStore();
   for (const name of ['ann', 'bob']) {
     const data = { '.dockercfg': btoa(JSON.stringify({ 'images.example': { username: name, password: 'p' } })) };
@@ -239,4 +245,30 @@ test('with a damaged record, every image from a registry counts as private', asy
     'ErrImageNeverPull',
     'ready',
   ]);
+});
+
+function stackContainer(annotations: Readonly<Record<string, string>> = {}) {
+  const spec = { name: 'web', image: 'here', imagePullPolicy: 'Always' };
+  const pod = aPod({}, { annotations: { 'docker.berth.dev/behavior': 'true', ...annotations } });
+  return [pod, { spec, role: 'container', sidecar: false }] as const;
+}
+
+test("a stack's pod with the policy Always starts without the registry", async () => {
+  const { engine, images } = openNode();
+  engine.users = ['ann'];
+  await images.ensure(...stackContainer());
+  expect(engine.pulledAs).toEqual([]);
+});
+
+test("a stack's pod gets the image that its deploy found, or else that of its tag", async () => {
+  const { engine, images } = openNode();
+  const [pod, container] = stackContainer({ 'berth.dev/image-id': `here@${digest}` });
+  const started = () => images.ensure(pod, container).then(() => images.checkedImage(pod, container.spec));
+  engine.users = ['ann'];
+  expect(await started()).toBeUndefined();
+  engine.users = [];
+  expect(await started()).toBe(`here@${digest}`);
+  engine.users = ['ann'];
+  expect(await started()).toBe(`here@${digest}`);
+  expect(engine.pulledAs).toHaveLength(2);
 });
