@@ -107,7 +107,7 @@ test.each([
     nodes.map((architecture) => nodeOf('node', architecture)),
     args,
   );
-  expect((await readFile(join(directory, 'arguments'), 'utf8')).trim()).toBe(wanted);
+  expect((await readFile(join(directory, 'arguments'), 'utf8')).replace(/ --load --tag=\S+/, '').trim()).toBe(wanted);
   expect(terminal.take().err).toEqual(warnings);
 });
 

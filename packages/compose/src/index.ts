@@ -25,6 +25,7 @@ export {
 export { restartsWith } from './deploy/dependent-restarts.ts';
 export type { DeployContext, DeployingProgram, Login, ReadStack } from './deploy/deploy-context.ts';
 export { type ImageInspections, type InspectionRequest, inspectImages } from './deploy/image-inspection.ts';
+export { repositoryOf } from './deploy/image-references.ts';
 export { createOneOff } from './deploy/one-off-pod.ts';
 export {
   type CheckedPlan,
@@ -89,7 +90,6 @@ export {
   objectsOfNewStack,
   type PlanOptions,
   planStack,
-  repositoryOf,
   type StackPlan,
 } from './deploy/stack-plan.ts';
 export { releaseExternal, stackSurplus } from './deploy/stack-pruning.ts';

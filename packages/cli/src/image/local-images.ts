@@ -13,6 +13,8 @@ export interface LocalImage extends InspectedImage {
   readonly contentId: string;
   /** As `ListedImage.layers`. */
   readonly layers: readonly string[];
+  /** All its names with a tag. */
+  readonly tags?: readonly string[];
 }
 
 interface Inspection {
@@ -21,6 +23,7 @@ interface Inspection {
   readonly Architecture?: string;
   readonly RootFS?: { readonly Layers?: readonly string[] | null };
   readonly RepoDigests?: readonly string[] | null;
+  readonly RepoTags?: readonly string[] | null;
   readonly Config?: ImageConfiguration;
 }
 
@@ -40,6 +43,7 @@ export async function localImage(name: string): Promise<LocalImage> {
     architecture: found.Architecture,
     sizeBytes: found.Size,
     digests,
+    tags: found.RepoTags ?? [],
     ...imageDeclarations(found.Config),
   };
 }

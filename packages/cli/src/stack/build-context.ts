@@ -1,6 +1,7 @@
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join, matchesGlob, normalize } from 'node:path';
-import type { BuildPlan } from '@berth/compose';
+import { type BuildPlan, repositoryOf } from '@berth/compose';
+import { isRemoteContext } from '@berth/compose/internal';
 
 /** Deeper directories are not searched, because each deploy would then read the whole context twice. */
 const replacedData = ['', '*/', '*/*/'].map((parents) => `${parents}*.before-restore-*`);
@@ -13,8 +14,7 @@ export function replacedDataObstacles({
 }: Pick<BuildPlan, 'args' | 'context' | 'origin'>): readonly string[] {
   const found = globSync(replacedData, { cwd: context, exclude: ['node_modules'] });
   if (found.length === 0) return [];
-  const dockerfile = args.find((arg) => arg.startsWith('--file='))?.slice('--file='.length);
-  const own = `${dockerfile ?? join(context, 'Dockerfile')}.dockerignore`;
+  const own = `${dockerfilePath({ args, context })}.dockerignore`;
   const file = existsSync(own) ? own : join(context, '.dockerignore');
   const rules = existsSync(file) ? readFileSync(file, 'utf8').split('\n') : [];
   return found
@@ -23,6 +23,31 @@ export function replacedDataObstacles({
       (path) =>
         `${origin}: the build would include ${join(context, path)}, which has the data from before a restore. Add the line "**/*.before-restore-*" to ${file} and to .gitignore, or move the directory away`,
     );
+}
+
+function dockerfilePath({ args, context }: Pick<BuildPlan, 'args' | 'context'>): string {
+  const named = args.find((arg) => arg.startsWith('--file='))?.slice('--file='.length);
+  const lowercase = join(context, 'dockerfile');
+  return named ?? (existsSync(lowercase) ? lowercase : join(context, 'Dockerfile'));
+}
+
+/** The local context or Dockerfile that the build needs, and that does not exist. */
+export function missingBuildFile(plan: BuildPlan): string | undefined {
+  if (isRemoteContext(plan.context)) return undefined;
+  return [plan.context, ...(plan.dockerfile === undefined ? [dockerfilePath(plan)] : [])].find(
+    (path) => !existsSync(path),
+  );
+}
+
+/** Whether the options or the Dockerfile of a build contain this name, so that the build may use that image. */
+export function mentionsImage(plan: BuildPlan, image: string): boolean {
+  const path = dockerfilePath(plan);
+  const dockerfile = plan.dockerfile ?? (existsSync(path) ? readFileSync(path, 'utf8') : '');
+  const name = repositoryOf(image).split('/').at(-1) ?? image;
+  const options = plan.args.filter((arg) => /^--build-(?:arg|context)=/.test(arg));
+  return [...options, ...dockerfile.split('\n').filter((line) => /^\s*ARG|from/i.test(line))].some((text) =>
+    text.includes(name),
+  );
 }
 
 /** As in Docker, the last rule that matches the path or one of its parents decides. */

@@ -31,11 +31,13 @@ import {
 } from '@berth/compose';
 import { omissionLines, omittedMounts } from '../client/omitted-mounts.ts';
 import { type OutgoingImage, outgoingImage, sendImages } from '../image/image-transfer.ts';
+import { docker } from '../image/local-images.ts';
 import { NamespaceImages } from '../image/node-images.ts';
 import { keptDeletion } from '../restore/claim-deletions.ts';
 import { canAsk, confirmed, questioner } from '../terminal/confirmation.ts';
 import { outgoingCopy } from './directory-copies.ts';
 import { buildImages } from './image-builds.ts';
+import { type BuildFlags, chooseImages } from './image-choice.ts';
 import { knownNodes, localProgram, planLocally } from './local-plan.ts';
 import { rollOut } from './rollout.ts';
 import { exitCodes, reportRollout, type WaitOptions } from './rollout-report.ts';
@@ -44,10 +46,8 @@ import { pruneSnapshots, takeSnapshots } from './stack-snapshots.ts';
 import { warnOfUnusedPins } from './unused-pins.ts';
 import { offerImports } from './volume-offers.ts';
 
-export interface DeployOptions extends WaitOptions {
+export interface DeployOptions extends WaitOptions, BuildFlags {
   readonly dryRun: boolean | 'client';
-  /** Push locally built images to their registries. */
-  readonly push: boolean;
   /** False: the user's `docker login` is not stored in the namespace. */
   readonly registryAuth?: boolean;
   /** Replace the pods of unchanged services too. */
@@ -145,7 +145,7 @@ async function dryRun(context: StackContext, read: ReadStack, options: DeployOpt
   }
   await rejectForeignObjects(context, read);
   const nodes = (await knownNodes(context)) ?? [];
-  const plan = await planLocally(context, read, { nodes, registryAuth, forceRecreate });
+  const plan = await planLocally(context, read, { ...options, nodes, registryAuth, forceRecreate });
   if (plan === undefined) return exitCodes.failed;
   if (plan.obstacles.length > 0) throw notPrepared(plan.obstacles);
   const results = options.dryRun === 'client' ? undefined : (await checkPlan(context, plan)).results;
@@ -165,9 +165,14 @@ async function prepare(
   read: ReadStack,
   options: DeployOptions,
 ): Promise<CheckedPlan | undefined> {
-  const { forceRecreate = false, push, registryAuth = true, timeoutSeconds } = options;
+  const { forceRecreate = false, push = false, registryAuth = true, timeoutSeconds } = options;
   const nodes = (await knownNodes(context)) ?? [];
-  const built = await buildImages(context, read.builds, { push, nodes });
+  const pullTimeoutMs = timeoutSeconds * 1_000;
+  const program = localProgram(context, nodes);
+  const choices = await chooseImages(shared, read, { ...options, program, nodes, registryAuth, pullTimeoutMs });
+  if (choices.obstacles.length > 0) throw notPrepared(choices.obstacles);
+  for (const { image, reference } of choices.local.values()) await docker('tag', '--', image.id, reference);
+  const built = new Map([...choices.local, ...(await buildImages(context, choices.builds, { push, nodes }))]);
   const sent = push ? [] : [...built.values()];
   await send(
     context,
@@ -179,9 +184,10 @@ async function prepare(
     program: localProgram(context, current),
     nodes: current,
     built,
+    existing: choices.existing,
     registryAuth,
     forceRecreate,
-    pullTimeoutMs: timeoutSeconds * 1_000,
+    pullTimeoutMs,
   });
   if (plan === undefined) return undefined;
   const checked = await checkPlan(shared, plan);

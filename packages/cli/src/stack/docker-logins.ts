@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { type Login, registryOfServer } from '@berth/compose';
+import type { Login } from '@berth/compose';
 import { type ProcessError, runProcess } from '@berth/world';
 import type { StackContext } from './stack-context.ts';
 
@@ -16,7 +16,11 @@ interface DockerConfig {
 /** A credential helper may ask the user to unlock a key chain. */
 const helperTimeoutMs = 60_000;
 
-/** The user's `docker login` for these registries. */
+/** The protocol of credential helpers has only this text for a server without a login. */
+const notFoundMessage = 'credentials not found in native keychain';
+const dockerHubKey = 'https://index.docker.io/v1/';
+
+/** The one credential that Docker would send to each of these registries. The empty name is Docker Hub. */
 export async function ownLogins(
   { terminal }: StackContext,
   wanted: ReadonlySet<string>,
@@ -28,17 +32,26 @@ export async function ownLogins(
     terminal.error(`Warning: ${path} is not valid JSON, so its registry credentials are not used`);
   const { auths = {}, credHelpers = {}, credsStore } = config ?? {};
   const logins: (readonly [string, Login])[] = [];
-  for (const server of Object.keys({ ...auths, ...credHelpers })) {
-    if (!wanted.has(registryOfServer(server))) continue;
-    const helper = credHelpers[server] ?? credsStore;
-    const auth = await (helper ? askHelper(helper, server) : Promise.resolve(authOf(auths[server]))).catch(
+  for (const registry of wanted) {
+    const key = registry === '' ? dockerHubKey : registry;
+    const helper = credHelpers[key] ?? credsStore;
+    // As in Docker, the key of another registry than Docker Hub may also be written as a URL.
+    const written = key in auths || helper ? key : Object.keys(auths).find((each) => hostOf(each) === key);
+    const auth = await (helper ? askHelper(helper, key) : Promise.resolve(authOf(auths[written ?? key]))).catch(
       (error: Error) => {
-        terminal.error(`Warning: docker-credential-${helper} has no credentials for ${server}: ${error.message}`);
+        if (!error.message.includes(notFoundMessage))
+          terminal.error(`Warning: docker-credential-${helper} has no credentials for ${key}: ${error.message}`);
       },
     );
-    if (auth) logins.push([server, { auth }]);
+    // A node would use a key with a path only for the images below that path.
+    if (auth)
+      logins.push([written !== undefined && /\/\/[^/]+(?:\/(?:v[12]\/?)?)?$/.test(written) ? written : key, { auth }]);
   }
   return logins;
+}
+
+function hostOf(key: string): string {
+  return key.replace(/^https?:\/\//, '').replace(/\/.*/, '');
 }
 
 /** Registries that issue identity tokens accept them as the password. */
@@ -59,6 +72,7 @@ async function askHelper(helper: string, server: string): Promise<string> {
   });
   const answer = parseConfig(output) as { readonly Username?: string; readonly Secret?: string } | undefined;
   if (answer?.Secret === undefined) throw new Error('its response contains no secret');
+  if (answer.Secret === '') return '';
   const username = answer.Username === '<token>' ? tokenUser : answer.Username;
   return Buffer.from(`${username}:${answer.Secret}`).toString('base64');
 }

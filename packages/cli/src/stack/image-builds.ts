@@ -1,16 +1,23 @@
 import { spawn } from 'node:child_process';
-import { type ImageNode, namespaceImage } from '@berth/api';
+import { randomUUID } from 'node:crypto';
+import type { ImageNode } from '@berth/api';
 import { type BuildPlan, notPrepared, repositoryOf } from '@berth/compose';
-import { docker, type LocalImage, localImage, shortId } from '../image/local-images.ts';
-import { replacedDataObstacles } from './build-context.ts';
+import { deployTag } from '../image/deploy-tags.ts';
+import { docker, type LocalImage, localImage } from '../image/local-images.ts';
+import { mentionsImage, replacedDataObstacles } from './build-context.ts';
 import type { StackContext } from './stack-context.ts';
 
-/** An image that a deploy has built. */
+/** An image that a deploy has built, or has found in this machine's engine. */
 export interface BuiltImage {
   /** Content-addressed, so that pods are replaced only when the image changes. */
   readonly reference: string;
   readonly image: LocalImage;
   readonly origin: BuildPlan['origin'];
+}
+
+export interface Build extends BuildPlan {
+  /** The user's own image, which keeps the name of the build. */
+  readonly replaces?: LocalImage;
 }
 
 /**
@@ -19,7 +26,7 @@ export interface BuiltImage {
  */
 export async function buildImages(
   { namespace, terminal }: StackContext,
-  plans: readonly BuildPlan[],
+  plans: readonly Build[],
   { nodes, push }: { readonly push: boolean; readonly nodes: readonly ImageNode[] },
 ): Promise<ReadonlyMap<string, BuiltImage>> {
   const obstacles = plans.flatMap(replacedDataObstacles);
@@ -27,29 +34,58 @@ export async function buildImages(
   const built = new Map<string, BuiltImage>();
   /** Services often differ only in their command. */
   const byInputs = new Map<string, LocalImage>();
-  for (const plan of plans) {
+  await using cleanups = new AsyncDisposableStack();
+  for (const [index, plan] of plans.entries()) {
     const failed = (action: string, remedy: string) => (cause: Error) => {
       const problem = `${plan.origin}: the image ${plan.image} cannot be ${action}: ${cause.message}. ${remedy}`;
       throw notPrepared([problem], { cause });
     };
     const notBuilt = failed('built', 'Correct the error that Docker reports, and deploy again');
+    const tag = (source: string, name: string) => docker('tag', '--', source, name).catch(notBuilt);
     const platform = await platformArguments(plan, nodes, terminal).catch(notBuilt);
     const args = plan.args.filter((option) => option !== `--tag=${plan.image}`);
     const inputs = JSON.stringify([args, plan.context, plan.dockerfile, plan.environment]);
     let image = byInputs.get(inputs);
     if (image === undefined) {
       terminal.line(`building ${plan.image}`);
-      await build({ ...plan, args: [...plan.args, ...platform] }).catch(notBuilt);
-      image = await localImage(plan.image);
+      // A new tag can name only the result of this build. The ID that a builder reports may be unknown to the engine.
+      const result = `berth-build:${randomUUID()}`;
+      await build({ ...plan, args: [...args, ...platform, ...(await loadArguments()), `--tag=${result}`] }).catch(
+        notBuilt,
+      );
+      cleanups.defer(() => docker('rmi', '--', result).then(ignore, ignore));
+      image = await localImage(result).catch(
+        failed('read after its build', 'Choose a builder that can load its result into Docker'),
+      );
       byInputs.set(inputs, image);
-    } else await docker('tag', '--', image.id, plan.image).catch(notBuilt);
+    }
+    const own = deployTag(namespace, plan, image, 'built');
+    await tag(image.id, own);
+    if (plan.replaces !== undefined) {
+      const kept = deployTag(namespace, plan, plan.replaces, 'replaced');
+      await tag(plan.replaces.id, kept);
+      // A later build finds its base by name, so the name is lent to the new image until the builds have ended.
+      if (plans.slice(index + 1).some((later) => mentionsImage(later, plan.image))) {
+        cleanups.defer(async () => void (await tag(kept, plan.image)));
+        await tag(own, plan.image);
+      }
+    } else for (const name of new Set([plan.image, plan.storedAs ?? plan.image])) await tag(own, name);
     const reference = push
       ? await pushed(plan.image).catch(failed('pushed', 'Check its name and your `docker login`'))
-      : namespaceImage(namespace, `${repositoryOf(plan.image)}:${shortId(image.id)}`);
-    if (!push) await docker('tag', '--', plan.image, reference);
+      : own;
     built.set(plan.image, { reference, image, origin: plan.origin });
   }
   return built;
+}
+
+function ignore(): void {}
+
+/** A builder in a container keeps its result to itself without `--load`, which the classic builder does not know. */
+function loadArguments(): Promise<readonly string[]> {
+  return docker('build', '--load', '--help').then(
+    () => ['--load'],
+    () => [],
+  );
 }
 
 /** Without a platform in the file or the environment, an image is built for the nodes instead of for this machine. */

@@ -5,6 +5,7 @@ import { localImage } from '../image/local-images.ts';
 import { isForbidden, NamespaceImages } from '../image/node-images.ts';
 import { terminalSteps } from '../terminal/steps.ts';
 import { ownLogins } from './docker-logins.ts';
+import { type BuildFlags, chooseImages } from './image-choice.ts';
 import type { StackContext } from './stack-context.ts';
 
 /** The nodes of the cluster; undefined if the user may not list them. */
@@ -26,13 +27,16 @@ export function areLocal(nodes: readonly ImageNode[] | undefined): boolean {
   return nodes?.every(({ address }) => address === '' || own.has(address)) === true;
 }
 
-/** Plans a deploy with the engine and the registry credentials of this machine. */
-export function planLocally(
+/** Plans a deploy with the engine and the registry credentials of this machine. It neither builds nor sends images. */
+export async function planLocally(
   context: StackContext,
   read: ReadStack,
-  options: Omit<PlanOptions, 'program'>,
+  options: Omit<PlanOptions, 'program'> & BuildFlags,
 ): Promise<StackPlan | undefined> {
-  return planStack(context, read, { ...options, program: localProgram(context, options.nodes) });
+  const request = { ...options, program: localProgram(context, options.nodes) };
+  const { existing, local, obstacles } = await chooseImages(context, read, request);
+  const plan = await planStack(context, read, { built: local, existing, ...request });
+  return plan && { ...plan, obstacles: [...obstacles, ...plan.obstacles] };
 }
 
 export function localProgram(context: StackContext, nodes: readonly ImageNode[]): DeployingProgram {

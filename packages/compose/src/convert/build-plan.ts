@@ -1,14 +1,19 @@
+import { isSameImage } from '@berth/api/internal';
 import type { ComposeValue, Origin } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
 import { originText } from '../document/problems.ts';
 import { hostPath, resolvePath } from '../syntax/file-path.ts';
 import { extraHosts } from './names.ts';
-import { type ComposeService, type Conversion, imageName } from './object-parts.ts';
+import { type ComposeService, type Conversion, imageName, storedImageName } from './object-parts.ts';
 
-/** An image that must be built before the stack is deployed. */
+/** An image that a deploy can build. */
 export interface BuildPlan {
   /** The name in the Compose file, or `STACK-SERVICE`. */
   readonly image: string;
+  /** The name from which its name on the nodes is derived, if that is not `image`. */
+  readonly storedAs?: string;
+  /** Present if the file names the image: its `pull_policy`, which decides whether an existing image is used. */
+  readonly policy?: 'unset' | 'build' | PullPolicy;
   /** `compose.yaml:12:5: services.web.build` */
   readonly origin: string;
   /** The options of `docker build`. */
@@ -18,6 +23,21 @@ export interface BuildPlan {
   readonly context: string;
   /** Variables that `docker build` reads build secrets from; they may come from an env file. */
   readonly environment: Readonly<Record<string, string>>;
+}
+
+/** When a deploy has a node pull an image. */
+export type PullPolicy = 'always' | 'missing' | 'never';
+
+/** The periodic policies ask the registry at every deploy. */
+export function pullOf(fields: Fields): PullPolicy {
+  const policy = fields.text('pull_policy') ?? '';
+  if (/^(?:always|refresh|daily|weekly|every_(?:\d+[wdhms])+)$/.test(policy)) return 'always';
+  return policy === 'never' ? 'never' : 'missing';
+}
+
+/** Whether a name in the file means the image of this build. */
+export function isBuildOf({ image, storedAs = image }: BuildPlan, name: string): boolean {
+  return isSameImage(image, name) || storedAs === name;
 }
 
 /** The builds of the services, each after those that it names with `service:NAME` in `additional_contexts`. */
@@ -53,7 +73,7 @@ function buildPlan(service: ComposeService, conversion: Conversion): BuildPlan |
   const inline = build.text('dockerfile_inline');
   const dockerfile = build.text('dockerfile');
   // In a remote context, `docker build` looks for the file itself.
-  const named = dockerfile === undefined || isRemote(context) ? dockerfile : resolvePath(context, dockerfile);
+  const named = dockerfile === undefined || isRemoteContext(context) ? dockerfile : resolvePath(context, dockerfile);
   const file = inline === undefined ? named : '-';
   const environment: Record<string, string> = {};
   const args = [
@@ -85,7 +105,23 @@ function buildPlan(service: ComposeService, conversion: Conversion): BuildPlan |
     ...(build.flag('no_cache') === true ? ['--no-cache'] : []),
     ...(build.flag('pull') === true ? ['--pull'] : []),
   ];
-  return { image, origin: originText(service.fields.at('build')), args, dockerfile: inline, context, environment };
+  const storedAs = storedImageName(service, conversion);
+  return {
+    image,
+    ...(storedAs !== image && { storedAs }),
+    ...(service.fields.text('image') !== undefined && { policy: policyOf(service.fields) }),
+    origin: originText(service.fields.at('build')),
+    args,
+    dockerfile: inline,
+    context,
+    environment,
+  };
+}
+
+function policyOf(fields: Fields): NonNullable<BuildPlan['policy']> {
+  const written = fields.text('pull_policy') ?? '';
+  if (written === '') return 'unset';
+  return written === 'build' ? 'build' : pullOf(fields);
 }
 
 function option(name: string, value: string | undefined): readonly string[] {
@@ -138,12 +174,12 @@ function secretOf(secret: Fields, environment: Record<string, string>, { project
 }
 
 /** A URL, a Git address, or a name such as `docker-image://alpine`. */
-function isRemote(context: string): boolean {
+export function isRemoteContext(context: string): boolean {
   return /^[a-z0-9+.-]+:|^git@|^github\.com\//i.test(context);
 }
 
 function contextPath(at: Origin, context: string, conversion: Conversion): string {
   const base = contextService(context, conversion);
   if (base !== undefined) return `docker-image://${imageName(base, conversion)}`;
-  return isRemote(context) ? context : hostPath(at, context, conversion.project.variables);
+  return isRemoteContext(context) ? context : hostPath(at, context, conversion.project.variables);
 }

@@ -80,7 +80,15 @@ export function serviceObjectName(name: string): string {
 }
 
 /** The image of a service as the file names it; `STACK-SERVICE` for one that is built without a name. */
-export function imageName({ fields, name }: ComposeService, { stack }: Pick<Conversion, 'stack'>): string {
+export function imageName(service: ComposeService, conversion: Pick<Conversion, 'stack'>): string {
+  const name = `${conversion.stack}-${service.name}`.toLowerCase();
+  const isValid = /^[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*$/.test(name);
+  const isDefault = service.fields.has('build') && service.fields.text('image') === undefined;
+  return isDefault && isValid ? name : storedImageName(service, conversion);
+}
+
+/** The name of a service's image in the cluster. A default name has the service's object name, as it had in 0.4.0. */
+export function storedImageName({ fields, name }: ComposeService, { stack }: Pick<Conversion, 'stack'>): string {
   return fields.text('image') ?? (fields.has('build') ? `${stack}-${objectName(name)}` : '');
 }
 

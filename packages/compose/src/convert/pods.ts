@@ -11,6 +11,7 @@ import { dockerBehaviorAnnotation, ownNamesAnnotation } from '@berth/api/stack';
 import type { Fields } from '../document/fields.ts';
 import { readEnvFile } from '../project/project-files.ts';
 import { hostPath } from '../syntax/file-path.ts';
+import { type BuildPlan, pullOf } from './build-plan.ts';
 import { imageFactsOf } from './cluster-facts.ts';
 import { checkContainerPath, entryOf, environmentOf, lifecycleOf } from './commands.ts';
 import { contentMounts } from './contents.ts';
@@ -47,8 +48,7 @@ export interface PodContext {
   readonly storage: StackStorage;
   /** Services that others wait for with `service_healthy`. */
   readonly awaitedHealthy: ReadonlySet<string>;
-  /** Images that the stack builds. */
-  readonly built: ReadonlySet<string>;
+  readonly builds: readonly BuildPlan[];
 }
 
 /** Docker's default. */
@@ -57,7 +57,7 @@ const nameserversMax = 3;
 
 /** The pod of a service and of those that share its network. */
 export function podTemplate({ main, members }: PodGroup, context: PodContext): PodTemplateSpec {
-  const { awaitedHealthy, built, storage } = context;
+  const { awaitedHealthy, builds, storage } = context;
   const { conversion } = storage;
   const { pullSecret, references } = conversion.cluster ?? {};
   const services = [main, ...members];
@@ -75,11 +75,12 @@ export function podTemplate({ main, members }: PodGroup, context: PodContext): P
     const settings = engineAnnotations(name, fields, ownMounts, accountNames(fields, { isMain: service === main }));
     Object.assign(annotations, ownAnnotations(service, conversion), ownMounts.annotations, settings);
     const policy = pullPolicyOf(fields);
+    const isBuilt = references?.has(image) === true || builds.some((build) => build.image === image);
     return present({
       name,
       image: references?.get(image) ?? image,
       // A built image is named by its content, and may be in no registry.
-      imagePullPolicy: policy === 'Always' && built.has(image) ? 'IfNotPresent' : policy,
+      imagePullPolicy: policy === 'Always' && isBuilt ? 'IfNotPresent' : policy,
       ...entryOf(fields),
       workingDir: checkContainerPath(fields, 'working_dir'),
       env: env.length === 0 ? undefined : env,
@@ -148,18 +149,13 @@ export function containerLabels({ fields }: ComposeService, conversion: Conversi
 function pullPolicyOf(fields: Fields): string {
   const policy = fields.text('pull_policy') ?? '';
   if (policy === 'always' || policy === 'never') return policy === 'always' ? 'Always' : 'Never';
-  if (!['', 'missing', 'if_not_present', 'build'].includes(policy) && !isRefreshed(fields)) {
+  if (!['', 'missing', 'if_not_present', 'build'].includes(policy) && pullOf(fields) !== 'always') {
     fields.error(
       'pull_policy',
       `expected always, missing, never, build, daily, weekly or every_DURATION, got ${JSON.stringify(policy)}`,
     );
   }
   return 'IfNotPresent';
-}
-
-/** Whether a deploy asks the registry for a newer image. The periodic policies do so at every deploy. */
-export function isRefreshed(fields: Fields): boolean {
-  return /^(?:always|refresh|daily|weekly|every_(?:\d+[wdhms])+)$/.test(fields.text('pull_policy') ?? '');
 }
 
 function hostnameOf(fields: Fields): Pick<PodSpec, 'hostname' | 'hostnameOverride'> {

@@ -6,7 +6,7 @@ import { checkKeys, type KeyTable } from '../keys/key-support.ts';
 import { configKeys, networkKeys, projectKeys, secretKeys, volumeKeys } from '../keys/project-keys.ts';
 import { serviceKeys } from '../keys/service-keys.ts';
 import { autoscaled } from './autoscaling.ts';
-import { type BuildPlan, buildPlans } from './build-plan.ts';
+import { type BuildPlan, buildPlans, type PullPolicy, pullOf } from './build-plan.ts';
 import { canaryKey } from './canary.ts';
 import { imageFactsAnnotation, imageFactsOf } from './cluster-facts.ts';
 import { contentObjects } from './contents.ts';
@@ -17,8 +17,15 @@ import { nameServices } from './names.ts';
 import { networkPolicies } from './networks.ts';
 import { placeWithData } from './node-groups.ts';
 import { objectErrors } from './object-check.ts';
-import { type ComposeService, type Conversion, imageName, labelsOf, objectName } from './object-parts.ts';
-import { isRefreshed, type PodGroup, podTemplate, sharedService } from './pods.ts';
+import {
+  type ComposeService,
+  type Conversion,
+  imageName,
+  labelsOf,
+  objectName,
+  storedImageName,
+} from './object-parts.ts';
+import { type PodGroup, podTemplate, sharedService } from './pods.ts';
 import { publishingServices } from './ports.ts';
 import { backendsOf, withHeldRequests } from './routed-workloads.ts';
 import { scheduled } from './schedules.ts';
@@ -44,8 +51,7 @@ export interface ServiceImage {
   readonly container: string;
   /** As the file names it. */
   readonly name: string;
-  /** When a deploy has a node pull it. */
-  readonly pull: 'always' | 'missing' | 'never';
+  readonly pull: PullPolicy;
   /** `compose.yaml:12:5: services.web.image` */
   readonly origin: string;
 }
@@ -100,7 +106,7 @@ export function stackOf(given: Conversion): Stack {
   const groups = groupsOf(services);
   const storage = new StackStorage(groups, conversion);
   const builds = buildPlans(services, conversion);
-  const unscaled = convertServices(groups, storage, new Set(builds.map(({ image }) => image)));
+  const unscaled = convertServices(groups, storage, builds);
   const selectorOf = ({ name }: ComposeService) => labelsOf(conversion, storage.mainOf(name)?.name ?? name);
   const traefik = traefikStack(services, selectorOf, conversion);
   const objects = [
@@ -138,7 +144,7 @@ export function stackOf(given: Conversion): Stack {
 function convertServices(
   groups: readonly PodGroup[],
   storage: StackStorage,
-  built: ReadonlySet<string>,
+  builds: readonly BuildPlan[],
 ): readonly StackService[] {
   const { conversion } = storage;
   const services = groups.flatMap(({ main, members }) => [main, ...members]);
@@ -147,7 +153,7 @@ function convertServices(
   const awaited = (wanted: Condition): ReadonlySet<string> =>
     new Set([...waitsFor.values()].flat().flatMap(({ condition, service }) => (condition === wanted ? [service] : [])));
   const completing = awaited('service_completed_successfully');
-  const context = { storage, built, awaitedHealthy: awaited('service_healthy') };
+  const context = { storage, builds, awaitedHealthy: awaited('service_healthy') };
   const routed = new Set([
     ...servicesWithRoutes(services, conversion),
     ...services.flatMap(({ fields, name }) => (fields.has(hostKey) || fields.has(canaryKey) ? [name] : [])),
@@ -214,7 +220,7 @@ function imagesOf({ main, members }: PodGroup, conversion: Conversion): readonly
   return [main, ...members].map((service) => ({
     container: objectName(service.name),
     name: imageName(service, conversion),
-    pull: isRefreshed(service.fields) ? 'always' : service.fields.text('pull_policy') === 'never' ? 'never' : 'missing',
+    pull: pullOf(service.fields),
     origin: originText(service.fields.at(service.fields.has('build') ? 'build' : 'image')),
   }));
 }
@@ -222,7 +228,7 @@ function imagesOf({ main, members }: PodGroup, conversion: Conversion): readonly
 /** Absent until something is known of all images of the workload. */
 function imageRecord({ main, members }: PodGroup, conversion: Conversion): Readonly<Record<string, string>> {
   const facts = [main, ...members].map(
-    (each) => [imageName(each, conversion), imageFactsOf(each, conversion)] as const,
+    (each) => [storedImageName(each, conversion), imageFactsOf(each, conversion)] as const,
   );
   if (facts.some(([, known]) => known === undefined)) return {};
   return { [imageFactsAnnotation]: JSON.stringify(Object.fromEntries(facts)) };

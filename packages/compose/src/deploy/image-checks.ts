@@ -7,6 +7,7 @@ import { templateOf } from '../convert/workload-template.ts';
 import type { Workload } from '../convert/workloads.ts';
 import type { DeployContext } from './deploy-context.ts';
 import { askedNodesMax, faultText, type ImageFault, type ImageInspections } from './image-inspection.ts';
+import { buildOf } from './image-references.ts';
 import { resourceOf } from './stack-objects.ts';
 import type { PlanOptions, StackPlan } from './stack-plan.ts';
 import { hasSameTemplate, restartReason } from './unchanged-services.ts';
@@ -35,7 +36,8 @@ export async function imageObstacles(check: ImageCheck): Promise<readonly string
   const unchecked = new Set<string>();
   for (const service of plan.services)
     for (const image of service.images) {
-      const isBuilt = plan.builds.some((build) => build.image === image.name);
+      const build = buildOf(plan.builds, image.name);
+      const isBuilt = build !== undefined && options.existing?.has(build.image) !== true;
       const fault = isBuilt && isDryRun ? undefined : await faultOf(image, service, check);
       if (fault === undefined || (isDryRun && fault.kind === 'absent' && isPullable(image))) continue;
       if (fault.kind !== 'unknown')
@@ -63,8 +65,6 @@ async function faultOf(image: ServiceImage, service: StackService, check: ImageC
   const isUpdated = plan.forceRecreate || !hasSameTemplate(service.workload, live?.workload);
   const startsPods = isUpdated || (!isDown && restartReason(plan, service) !== undefined);
   const first = inspections.faults.get(image.name);
-  // An unchanged service needs no image, unless the file asks for the newest one.
-  if (!startsPods) return first?.kind === 'pull' && image.pull === 'always' && !isDown ? first : undefined;
   const nodes = live === undefined ? [] : possibleNodes(service.workload, live.workload, own, options.nodes);
   const faultOnNodes = async (isPulled: boolean): Promise<ImageFault | undefined> => {
     const faults = new Map<string, ImageFault | undefined>();
@@ -76,6 +76,13 @@ async function faultOf(image: ServiceImage, service: StackService, check: ImageC
       .map((node) => (faults.get(node)?.kind === 'unreachable' && !own.includes(node) ? undefined : faults.get(node)))
       .find((each) => each !== undefined);
   };
+  if (!startsPods) {
+    // An unchanged service needs no image, unless the file asks for the newest one.
+    if (image.pull !== 'always' || isDown) return undefined;
+    // A template of 0.4.0 has no digest, so its next pod runs whatever the tag names on its node.
+    if (first === undefined) await faultOnNodes(true);
+    return first?.kind === 'pull' ? first : undefined;
+  }
   const reference = referenceOf(image, service);
   // In a large cluster, the nodes that keep a loaded image may not have been asked.
   if (first !== undefined)

@@ -1,7 +1,9 @@
 import { type ImageInspection, type ImageNode, type InspectedImage, imageNamespace, type Pod } from '@berth/api';
+import { deployedDigests } from '@berth/api/internal';
 import { ApiFailure, inParallel } from '@berth/client';
 import { type ImageFacts, recordedImageFacts } from '../convert/cluster-facts.ts';
 import type { ServiceImage, StackService } from '../convert/stack.ts';
+import { templateOf } from '../convert/workload-template.ts';
 import type { DeployingProgram } from './deploy-context.ts';
 import type { LiveService } from './stack-view.ts';
 
@@ -24,6 +26,8 @@ export interface ImageInspections {
   readonly failures: ReadonlyMap<string, string>;
   /** By workload name: the new ID of an image whose tag no longer points to what the pods run. */
   readonly newer: ReadonlyMap<string, string>;
+  /** By workload name and image name: the digests that the image has in registries. Built images are absent. */
+  readonly digests: ReadonlyMap<string, ReadonlyMap<string, readonly string[]>>;
   /** Nodes that could not be queried. */
   readonly unreachableNodes: ReadonlySet<string>;
   /** The images that no node has or could pull, also if their facts are recorded. Keyed like `images`. */
@@ -54,6 +58,7 @@ export async function inspectImages(program: DeployingProgram, request: Inspecti
   const images = new Map<string, ImageFacts>();
   const faults = new Map<string, ImageFault>();
   const newer = new Map<string, string>();
+  const digests = new Map<string, Map<string, readonly string[]>>();
   const uses = request.services.flatMap(({ images: own, workload }) =>
     own.map((image) => ({ image, workload: workload.metadata.name ?? '' })),
   );
@@ -66,7 +71,10 @@ export async function inspectImages(program: DeployingProgram, request: Inspecti
     for (const { image, workload } of same.toSorted((one, other) => (one.image.pull < other.image.pull ? -1 : 1))) {
       const live = request.live.get(workload);
       const pods = (live?.allPods ?? []).filter(({ metadata }) => metadata.deletionTimestamp === undefined);
-      const result = await inspector.find(referenced(image), pods);
+      const recorded = deployedDigests(live && templateOf(live.workload).metadata, name);
+      const result = await inspector.find(referenced(image), pods, recorded);
+      if (!('kind' in result) && referenced(image).name === name)
+        digests.set(workload, (digests.get(workload) ?? new Map()).set(name, result.digests));
       if ('kind' in result && !faults.has(name)) faults.set(name, result);
       const facts =
         'kind' in result ? (images.get(name) ?? (live && recordedImageFacts(live.workload).get(name))) : result;
@@ -74,7 +82,8 @@ export async function inspectImages(program: DeployingProgram, request: Inspecti
         const { healthcheck, ports, volumes } = facts;
         images.set(name, { volumes, ...(healthcheck && { healthcheck }), ...(ports && { ports }) });
       }
-      const id = inspector.newerId(referenced(image), pods);
+      // Pods run the recorded image, whatever the tag names on their node.
+      const id = recorded.length > 0 ? undefined : inspector.newerId(referenced(image), pods);
       if (id !== undefined) newer.set(workload, id);
     }
   });
@@ -82,6 +91,7 @@ export async function inspectImages(program: DeployingProgram, request: Inspecti
     images,
     failures: new Map([...faults].flatMap(([name, fault]) => (images.has(name) ? [] : [[name, faultText(fault)]]))),
     newer,
+    digests,
     unreachableNodes: inspector.unreachableNodes,
     faults,
     wasPulled: (name) => inspector.pulled.has(name),
@@ -119,15 +129,23 @@ class Inspector {
     this.#request = request;
   }
 
-  async find(image: ServiceImage, pods: readonly Pod[]): Promise<InspectedImage | ImageFault> {
+  /** If the nodes disagree about a tag, the image with one of the `recorded` digests counts. */
+  async find(
+    image: ServiceImage,
+    pods: readonly Pod[],
+    recorded: readonly string[],
+  ): Promise<InspectedImage | ImageFault> {
     const { nodes, pullTimeoutMs } = this.#request;
     const own = pods.flatMap(({ spec }) => spec.nodeName ?? []);
     const rank = ({ ready, schedulable }: ImageNode): number => (ready ? Number(!schedulable) : 2);
     const others = nodes.toSorted((one, other) => rank(one) - rank(other)).map(({ name }) => name);
     const candidates = [...new Set([...own, ...others])].slice(0, askedNodesMax);
     let found: InspectedImage | undefined;
-    for (const node of candidates)
-      if (found === undefined || own.includes(node)) found = (await this.#inspect(node, image.name)) ?? found;
+    for (const node of candidates) {
+      if (found !== undefined && !own.includes(node)) break;
+      const answer = await this.#inspect(node, image.name);
+      if (!found?.digests.some((digest) => recorded.includes(digest))) found = answer ?? found;
+    }
     const reachable = candidates.filter((node) => !this.unreachableNodes.has(node));
     if (reachable.length === 0) return found ?? this.#unreachable(candidates);
     if (pullTimeoutMs === undefined || !isPullDue(image, found)) return found ?? { kind: 'absent', nodes: reachable };

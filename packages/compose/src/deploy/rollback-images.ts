@@ -1,4 +1,5 @@
 import { type ImageInspection, imageNamespace, shortImageName } from '@berth/api';
+import { deployedDigests } from '@berth/api/internal';
 import { templateOf } from '../convert/workload-template.ts';
 import { type Workload, withContainers } from '../convert/workloads.ts';
 import type { DeployContext } from './deploy-context.ts';
@@ -30,7 +31,8 @@ export async function withRecordedImages(
     const isRunning = statuses.some((each) => each.name === name && each.imageID === id);
     if (image.includes('@') || (isRunning && hasSameTemplate(workload, live?.workload))) continue;
     if (id === '') {
-      if (imagePullPolicy === 'Always' || shortImageName(image).endsWith(':latest'))
+      const isRecorded = deployedDigests(templateOf(workload).metadata, image).length > 0;
+      if (!isRecorded && (imagePullPolicy === 'Always' || shortImageName(image).endsWith(':latest')))
         terminal.error(
           `Warning: ${name}: release ${target.number} has no digest of ${image}, so it gets the image that has this tag now`,
         );

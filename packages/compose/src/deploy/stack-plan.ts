@@ -1,8 +1,6 @@
-import { type ApiObject, type ImageNode, namespaceImage, type PersistentVolumeClaim, resources } from '@berth/api';
-import type { ClusterFacts, ImageFacts } from '../convert/cluster-facts.ts';
+import { type ApiObject, type ImageNode, type PersistentVolumeClaim, resources } from '@berth/api';
+import type { ClusterFacts } from '../convert/cluster-facts.ts';
 import type { Stack } from '../convert/stack.ts';
-import { templateOf } from '../convert/workload-template.ts';
-import { withPodAnnotations } from '../convert/workloads.ts';
 import { addressFacts } from './address-facts.ts';
 import { withStartingReplicas } from './autoscaled-replicas.ts';
 import { type Content, isContent, withContentVersions } from './content-versions.ts';
@@ -10,25 +8,23 @@ import { deletedClaimObstacles, restoreObstacles } from './data-obstacles.ts';
 import type { DeployContext, DeployingProgram, ReadStack } from './deploy-context.ts';
 import { withDeployedRevisions } from './deployed-revisions.ts';
 import { imageObstacles } from './image-checks.ts';
+import { withFoundImages } from './image-digests.ts';
 import { type ImageInspections, inspectImages } from './image-inspection.ts';
+import { type BuildResults, buildOf, builtReferences } from './image-references.ts';
 import { ingressFacts } from './ingress-facts.ts';
-import { accountPullSecrets, registryAuth } from './registry-auth.ts';
+import { accountPullSecrets, plannedLogins, withDeployedLogin } from './registry-auth.ts';
 import type { ReleaseSummary } from './release-records.ts';
 import { isPolicy, mayWritePolicies, stackMembers } from './stack-kinds.ts';
 import { missingObjects, objectsOf, type StackObject } from './stack-objects.ts';
 import { type LiveService, liveServices } from './stack-view.ts';
 
-export interface PlanOptions {
+export interface PlanOptions extends BuildResults {
   readonly program: DeployingProgram;
   readonly nodes: readonly ImageNode[];
-  /** Absent when nothing is built: services then keep the images that were built last. */
-  readonly built?: ReadonlyMap<string, { readonly reference: string; readonly image: ImageFacts }>;
   /** Whether the user's `docker login` is stored for the pods. */
   readonly registryAuth: boolean;
   /** If absent, no images are pulled. */
   readonly pullTimeoutMs?: number;
-  /** Replaces the pods of unchanged services too. */
-  readonly forceRecreate?: boolean;
 }
 
 /** A stack as it has to be written into this cluster. */
@@ -39,14 +35,13 @@ export interface StackPlan extends Stack {
   readonly forceRecreate: boolean;
   /** Why the stack cannot be deployed: missing images and external objects, and data that is being deleted or restored. */
   readonly obstacles: readonly string[];
+  /** The write of the registry login removes account tokens that an earlier version of Berth stored. */
+  readonly removesTokens?: boolean;
   /** The release that a rollback deploys. */
   readonly returnsTo?: ReleaseSummary;
   /** The number of its own release, once the deploy has begun. */
   readonly release?: number | undefined;
 }
-
-/** A pod annotation that changes when a tag points to a different image, so that the pods are replaced. */
-const imageIdAnnotation = 'berth.dev/image-id';
 
 /**
  * Converts the stack again using the cluster's state and the images' metadata. Prints any errors and returns undefined
@@ -59,14 +54,8 @@ export async function planStack(
 ): Promise<StackPlan | undefined> {
   const { forceRecreate = false, nodes, program, pullTimeoutMs } = options;
   const [live, accountSecrets] = await Promise.all([liveServices(context, read.services), accountPullSecrets(context)]);
-  const references = builtReferences(context, read, live, options.built);
-  const names = read.services.flatMap(({ images }) => images.map(({ name }) => name));
-  // A built image needs credentials only if it is in a registry, where its digest names it.
-  const pulled = names.filter((name) => references.get(name)?.includes('@') ?? true);
-  // The services that are not selected keep their credentials.
-  for (const { workload } of read.selected ? live.values() : [])
-    pulled.push(...(templateOf(workload).spec?.containers ?? []).flatMap(({ image }) => image ?? []));
-  const auth = options.registryAuth ? await registryAuth(context, program, pulled) : undefined;
+  const references = builtReferences({ ...read, namespace: context.namespace, live }, options);
+  const auth = await plannedLogins(context, { ...options, read, live, references });
   const secrets = [...(auth === undefined ? [] : [auth.secret]), ...accountSecrets];
   const inspections = await inspectImages(program, {
     services: read.services,
@@ -87,7 +76,7 @@ export async function planStack(
     ...(await addressFacts(context, read)),
     workloads: deployedWorkloads(live),
     claims: new Map(claims.map((claim) => [claim.metadata.name, claim])),
-    images: imageFacts(inspections, options),
+    images: imageFacts(read, inspections, options),
     references,
     outdatedNodes: inspections.unreachableNodes,
     ...(auth && { pullSecret: { name: auth.secret.metadata.name ?? '', images: auth.images } }),
@@ -100,14 +89,10 @@ export async function planStack(
   );
   const services = stack.services.map((service, index) => {
     const { name = '' } = service.workload.metadata;
-    const deployed = live.get(name)?.workload;
-    const id =
-      inspections.newer.get(name) ?? (deployed && templateOf(deployed).metadata?.annotations?.[imageIdAnnotation]);
-    const workload = withPodAnnotations(
-      withStartingReplicas(workloads[index] ?? service.workload, stack.shared, deployed),
-      id === undefined ? {} : { [imageIdAnnotation]: id },
-    );
-    return { ...service, workload };
+    const own = live.get(name);
+    const scaled = withStartingReplicas(workloads[index] ?? service.workload, stack.shared, own?.workload);
+    const workload = withFoundImages(scaled, own, inspections);
+    return { ...service, workload: forceRecreate ? workload : withDeployedLogin(workload, own, auth) };
   });
   const isIsolated = await mayWritePolicies(context);
   if (!isIsolated)
@@ -123,7 +108,7 @@ export async function planStack(
     ...(await missingObjects(context, plan.expected)),
     ...(await imageObstacles({ context, plan, inspections, options })),
   ];
-  return { ...plan, obstacles };
+  return { ...plan, obstacles, removesTokens: auth?.removesTokens === true };
 }
 
 function deployedWorkloads(live: ReadonlyMap<string, LiveService>): ClusterFacts['workloads'] {
@@ -139,39 +124,19 @@ function deployedWorkloads(live: ReadonlyMap<string, LiveService>): ClusterFacts
   return new Map(entries);
 }
 
-function imageFacts({ images }: ImageInspections, { built }: PlanOptions): ClusterFacts['images'] {
+function imageFacts(
+  { builds, services }: Stack,
+  { images }: ImageInspections,
+  { built }: PlanOptions,
+): ClusterFacts['images'] {
   const facts = new Map(images);
-  for (const [name, { image }] of built ?? []) {
-    const { healthcheck, ports, volumes } = image;
+  for (const { name } of services.flatMap((service) => service.images)) {
+    const result = built?.get(buildOf(builds, name)?.image ?? '');
+    if (result === undefined) continue;
+    const { healthcheck, ports, volumes } = result.image;
     facts.set(name, { volumes, ...(healthcheck && { healthcheck }), ...(ports && { ports }) });
   }
   return facts;
-}
-
-/** Without a build, uses the images that are running, because only a build can show whether they would change. */
-function builtReferences(
-  { namespace }: DeployContext,
-  { builds, services }: Stack,
-  live: ReadonlyMap<string, LiveService>,
-  built: PlanOptions['built'],
-): ReadonlyMap<string, string> {
-  if (built !== undefined) return new Map([...built].map(([name, { reference }]) => [name, reference]));
-  const references = new Map<string, string>();
-  for (const { images, workload } of services) {
-    const deployed = live.get(workload.metadata.name ?? '')?.workload;
-    const running = (deployed && templateOf(deployed).spec?.containers) ?? [];
-    for (const { container, name } of images.filter((each) => builds.some(({ image }) => image === each.name))) {
-      const present = running.find((each) => each.name === container)?.image ?? '';
-      const repositories = [name, namespaceImage(namespace, name)].map(repositoryOf);
-      if (repositories.includes(repositoryOf(present))) references.set(name, present);
-    }
-  }
-  return references;
-}
-
-/** The name without its tag and digest. The port of a registry is not a tag. */
-export function repositoryOf(image: string): string {
-  return image.replace(/@.*$/, '').replace(/:[^:/]*$/, '');
 }
 
 export function objectsIn({ services, shared }: Stack): readonly ApiObject[] {

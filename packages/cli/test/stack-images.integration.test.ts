@@ -1,0 +1,290 @@
+import { chmod } from 'node:fs/promises';
+import { delimiter, dirname } from 'node:path';
+import type { Secret } from '@berth/api';
+import { liveServices, templateOf } from '@berth/compose';
+import { realWorld as world } from '@berth/world';
+import { Command } from 'commander';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
+import type { ApiRequest } from '../src/client/api-client.ts';
+import { loadKubeconfig } from '../src/client/kubeconfig.ts';
+import { withBuildFlags } from '../src/commands/build-flags.ts';
+import { type DeployOptions, deploy } from '../src/stack/deploy.ts';
+import { showChanges } from '../src/stack/stack-changes.ts';
+import { readStack } from '../src/stack/stack-project.ts';
+import { ClientWithImages } from './client-with-images.ts';
+import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
+import { StandInDocker } from './stand-in-docker.ts';
+
+/** Its node also accepts images. Its pods are running. */
+class LoadingClient extends ClientWithImages {
+  override async text(wanted: ApiRequest): Promise<string> {
+    if (wanted.path.endsWith('/nodeimages/n1')) return '{"items": []}';
+    if (wanted.path.endsWith('/n1/load')) return String(this.nodes['n1']?.present?.add(String(wanted.query?.['name'])));
+    return (await super.text(wanted)).replaceAll('"phase":"Pending"', '"phase":"Running"');
+  }
+}
+
+let cluster: ClusterFixture;
+let client: LoadingClient;
+let docker: StandInDocker;
+let stack = '';
+let count = 0;
+const terminal = recordingTerminal();
+beforeAll(async () => {
+  cluster = await openCluster();
+  client = new LoadingClient(loadKubeconfig(cluster.kubeconfig));
+});
+beforeEach(() => {
+  stack = `stack${++count}`;
+  client.nodes = { n1: { state: 'ready', present: new Set() } };
+  client.unpublished.clear();
+  client.images.clear();
+  docker = new StandInDocker();
+  vi.stubEnv('DOCKER_CONFIG', '/nonexistent');
+});
+afterEach(() => void vi.unstubAllEnvs());
+afterAll(async () => {
+  client[Symbol.dispose]();
+  await cluster[Symbol.asyncDispose]();
+});
+
+const context = () => ({ client, terminal, world, stack, namespace: stack });
+const app = (keys = '', more = '') =>
+  `services:\n  web: {restart: always, image: "app:1", build: "${docker.context}", ${keys}}\n${more}`;
+
+async function read(text: string) {
+  const flags = { composeFile: [await cluster.file('compose.yaml', text)] };
+  return (await readStack(stack, flags, terminal, { hasLocalNodes: false })) ?? expect.unreachable();
+}
+
+/** Returns all output. */
+async function deployed(text: string, options: Partial<DeployOptions> = {}): Promise<string> {
+  terminal.take();
+  const flags = { dryRun: false, push: false, wait: false, timeoutSeconds: 60, ...options };
+  expect(await deploy(context(), await read(text), flags)).toBe(0);
+  const { err, out } = terminal.take();
+  return [...out, ...err].join('\n');
+}
+
+async function templates() {
+  return [...(await liveServices(context())).values()].map(({ workload }) => templateOf(workload));
+}
+
+/** The images of the services, with one digit for an image ID. */
+async function images(): Promise<string> {
+  const names = (await templates()).map(({ spec }) => spec?.containers[0]?.image);
+  return names
+    .join(' ')
+    .replaceAll(`berth.local/${stack}/`, '')
+    .replaceAll(/(.)\1{11}/g, '$1');
+}
+
+describe('a service with image and build', () => {
+  test.each([
+    ['missing', 'registry', 'app:1'],
+    ['if_not_present', 'node', 'app:1'],
+    ['missing', 'machine', 'app:sent-a'],
+    ['missing', 'nowhere', 'app:c'],
+    ['always', 'registry', 'app:1'],
+    ['always', 'node', 'app:1'],
+    ['daily', 'machine', 'app:sent-a'],
+    ['always', 'nowhere', 'app:c'],
+    ['never', 'registry', 'app:c'],
+    ['never', 'machine', 'app:sent-a'],
+    ['build', 'machine', 'app:c'],
+  ])('with the policy %s and the image in: %s runs %s, and diff agrees', async (policy, place, expected) => {
+    if (place !== 'registry') client.unpublished.add('app:1');
+    if (place === 'node') client.nodes['n1']?.present?.add('app:1');
+    if (place === 'machine') docker.tag('app:1', 'a');
+    await deployed(app(`pull_policy: ${policy}`));
+    expect([await images(), docker.builds.length]).toEqual([expected, Number(expected === 'app:c')]);
+    expect(await showChanges(context(), await read(app(`pull_policy: ${policy}`)))).toBe(0);
+  });
+
+  test('keeps its built image on any machine until --build, or until the user builds another', async () => {
+    await deployed(app());
+    docker = new StandInDocker();
+    docker.code('d');
+    const file = app('pull_policy: missing');
+    expect(await deployed(file)).toContain('pass --build');
+    expect(await images()).toBe('app:c');
+    await deployed(file, { build: true });
+    expect(await images()).toBe('app:d');
+    docker.tag('app:1', 'e');
+    expect(await showChanges(context(), await read(file))).toBe(1);
+    await deployed(file);
+    expect(await images()).toBe('app:sent-e');
+  });
+
+  test("is built without a policy, with a warning, and the user's tag stays", async () => {
+    docker.tag('app:1', 'a');
+    expect(await deployed(app())).toMatch(/a build replaces the image app:1.*pull_policy: missing/);
+    expect([await images(), docker.digitOf('app:1')]).toEqual(['app:c', 'a']);
+    await deployed(app(), { build: false });
+    expect(await images()).toBe('app:c');
+    await deployed(app('pull_policy: missing'));
+    expect(await images()).toBe('app:sent-a');
+  });
+
+  test('replaces its own earlier build silently', async () => {
+    await deployed(app());
+    docker.code('d');
+    expect(await deployed(app())).not.toContain('replaces');
+    expect([await images(), docker.digitOf('app:1')]).toEqual(['app:d', 'd']);
+  });
+
+  test('uses the image if the context is missing, and names that if there is no image either', async () => {
+    const file = app().replace(docker.context, '/nonexistent');
+    client.unpublished.add('app:1');
+    await expect(deployed(file)).rejects.toThrow('cannot be built because /nonexistent is missing');
+    client.unpublished.clear();
+    await deployed(file);
+    expect(await images()).toBe('app:1');
+  });
+});
+
+test('--no-build keeps a deployed image, and refuses a service without one', async () => {
+  const file = (...names: string[]) =>
+    `services: {${names.map((name) => `${name}: {restart: always, build: "${docker.context}"}`)}}`;
+  await deployed(file('web'));
+  docker.code('d');
+  await deployed(file('web'), { build: false });
+  for (const dryRun of [true, false])
+    await expect(deployed(file('web', 'new'), { build: false, dryRun })).rejects.toThrow(
+      /nothing was changed.*services\.new\.build.*--no-build/s,
+    );
+  expect(await images()).toBe(`${stack}-web:c`);
+});
+
+test('--no-cache and --build-arg reach the builder, and no value is printed', async () => {
+  vi.stubEnv('SET', 'x');
+  expect(await deployed(app(), { cache: false, buildArg: ['KEY=hidden', 'SET', 'UNSET_'] })).not.toContain('hidden');
+  expect(docker.builds).toEqual([expect.stringContaining('--build-arg=KEY=hidden --build-arg=SET --no-cache')]);
+  await expect(deployed(app(), { buildArg: ['=hidden'] })).rejects.toThrow(/^--build-arg: expected(?!.*hidden)/);
+});
+
+test.each(['--build', '--no-cache', '--build-arg=A', '--push'])('--no-build conflicts with %s', (flag) => {
+  const command = new Command()
+    .option('--push')
+    .exitOverride()
+    .configureOutput({ writeErr() {} });
+  withBuildFlags(command).action(() => undefined);
+  expect(() => command.parse([flag, '--no-build'], { from: 'user' })).toThrow("'--no-build' cannot be used with");
+});
+
+test.each([true, false])(
+  'the result of the build runs, and no earlier image (classic builder: %s)',
+  async (isClassic) => {
+    docker = new StandInDocker({ isClassic });
+    docker.tag('app:1', 'a');
+    await deployed(app('pull_policy: build'));
+    expect([await images(), docker.digitOf('app:1')]).toEqual(['app:c', 'c']);
+  },
+);
+
+test("a build gets the new image of its base, whose name then returns to the user's image", async () => {
+  docker.tag('base:1', 'a');
+  await deployed(
+    `services: {base: {image: "base:1", build: "${docker.context}"}, web: {build: {context: "${docker.context}", target: b}}}`,
+  );
+  expect([docker.builds[1]?.slice(-1), docker.digitOf('base:1')]).toEqual(['c', 'a']);
+});
+
+test('every spelling of a built image gets that image, also when only its service is deployed', async () => {
+  const file = app(
+    '',
+    '  worker: {restart: always, image: "docker.io/library/app:1"}\n  x: {restart: always, image: "library/app:1"}',
+  );
+  await deployed(file);
+  expect(await images()).toBe('app:c app:c app:c');
+  docker.code('d');
+  await deployed(file, { services: ['worker'] });
+  expect(await images()).toBe('app:c app:d app:c');
+});
+
+test("a default name is Compose's, and the name on the nodes is that of 0.4.0", async () => {
+  await deployed(`services: {my_web: {build: "${docker.context}"}, worker: {image: ${stack}-my_web}}`);
+  expect([await images(), docker.digitOf(`${stack}-my_web`)]).toEqual([`${stack}-my-web:c ${stack}-my-web:c`, 'c']);
+});
+
+test('a schedule records the digest that the deploy found, and the next deploy notices a moved tag', async () => {
+  const file = 'services: {job: {image: job, pull_policy: always, x-berth-schedule: "0 0 * * *"}}';
+  for (const digit of ['1', '1', '2']) {
+    const digest = `sha256:${digit.repeat(64)}`;
+    client.images.set('job', { id: digit, digests: [digest], volumes: [] });
+    await deployed(file);
+    expect((await templates())[0]?.metadata?.annotations?.['berth.dev/image-id']).toBe(`job@${digest}`);
+  }
+});
+
+test('a template without a digest stays as it is while its image is unchanged', async () => {
+  const file = 'services: {web: {image: web, pull_policy: always}}';
+  await deployed(file);
+  const before = await templates();
+  client.images.set('web', { id: 'web', digests: [`sha256:${'1'.repeat(64)}`], volumes: [] });
+  await deployed(file);
+  expect(await templates()).toEqual(before);
+});
+
+describe('the registry login', () => {
+  const hub = 'https://index.docker.io/v1/';
+  const file = 'services: {web: {image: team/web, restart: always}, db: {image: team/db, restart: always}}';
+  const path = () => `/api/v1/namespaces/${stack}/secrets/${stack}-registry-auth`;
+  const stored = async () =>
+    JSON.parse(atob((await client.json<Secret>({ path: path() })).data?.['.dockerconfigjson'] ?? ''));
+
+  async function logIn(config: object): Promise<void> {
+    const helper = await cluster.file(
+      'docker-credential-test',
+      `#!/bin/sh\nserver=$(cat)\ncase $server in ${hub}*) echo "{\\"Username\\": \\"ann\\", \\"Secret\\": \\"$server\\"}" ;; *) echo credentials not found in native keychain; exit 1 ;; esac\n`,
+    );
+    await chmod(helper, 0o755);
+    await cluster.file('config.json', JSON.stringify(config));
+    vi.stubEnv('DOCKER_CONFIG', dirname(helper));
+    vi.stubEnv('PATH', `${dirname(helper)}${delimiter}${process.env['PATH']}`);
+  }
+
+  const entry = { auth: btoa(`ann:${hub}`) };
+  test.each([
+    { credsStore: 'test' },
+    { credsStore: 'test', auths: { [hub]: {}, [`${hub}access-token`]: {}, [`${hub}refresh-token`]: {} } },
+    { credsStore: 'absent', credHelpers: { [hub]: 'test', 'other.example': 'test' } },
+    { auths: { [hub]: entry, [`${hub}refresh-token`]: { auth: btoa('ann:token') } } },
+  ])('is the one that Docker would send with %j', async (config) => {
+    await logIn(config);
+    expect(await deployed(file.replace('team/db', 'other.example/db'))).not.toContain('docker-credential');
+    expect(await stored()).toEqual({ auths: { [hub]: entry } });
+  });
+
+  test('replaces no running pod when it is found later', async () => {
+    await deployed(file);
+    await expect
+      .poll(async () => [...(await liveServices(context())).values()].every(({ pods }) => pods.length > 0), {
+        timeout: 20_000,
+      })
+      .toBe(true);
+    const before = await templates();
+    await logIn({ credsStore: 'test' });
+    await deployed(file);
+    expect(await templates()).toEqual(before);
+  });
+
+  test.each<Partial<DeployOptions>>([{}, { registryAuth: false }, { registryAuth: false, services: ['web'] }])(
+    'loses a stored account token without a restart, with %j',
+    async (options) => {
+      await logIn({ credsStore: 'test' });
+      await deployed(file);
+      const text = JSON.stringify({ auths: { [`${hub}refresh-token`]: { auth: btoa('ann:token') } } });
+      const data = { '.dockerconfigjson': btoa(text) };
+      const annotations = { 'kubectl.kubernetes.io/last-applied-configuration': JSON.stringify({ data }) };
+      const body = { metadata: { annotations }, data };
+      await client.json({ method: 'PATCH', path: path(), contentType: 'application/merge-patch+json', body });
+      const before = await templates();
+      await logIn({});
+      expect(await deployed(file, options)).toContain('`docker logout`');
+      expect(await client.text({ path: `/api/v1/namespaces/${stack}/secrets` })).not.toContain(btoa(text));
+      expect([await stored(), await templates()]).toEqual([{ auths: {} }, before]);
+      expect(await deployed(file, options)).not.toContain('docker logout');
+    },
+  );
+});
