@@ -2,6 +2,7 @@
 import { type ApiObject, type NetworkPolicy, type NetworkPolicyPeer, restartAnnotationKey } from '@berth/api';
 import { loadedImagesOf } from '@berth/api/images';
 import { referencesOf } from '@berth/client';
+import { isBuildOf } from '../convert/build-plan.ts';
 import { objectName } from '../convert/object-parts.ts';
 import type { Stack, StackService } from '../convert/stack.ts';
 import { templateOf } from '../convert/workload-template.ts';
@@ -101,6 +102,7 @@ function narrowed(stack: Stack, { deployed, live, namespace, selected }: Selecti
       ...loadedImagesOf(namespace, templateOf(each.workload)),
     ]),
   );
+  for (const build of stack.builds) if ([...images].some((name) => isBuildOf(build, name))) images.add(build.image);
   // A build comes after those that it uses as a context.
   for (const { args, image } of stack.builds.toReversed())
     for (const option of images.has(image) ? args : [])
