@@ -11,7 +11,7 @@ import type { DeployContext } from './deploy-context.ts';
 import { deferredChanges, type HeldRoute, heldRoutes, interimObjects } from './held-routes.ts';
 import { isHeldSchedule } from './held-schedules.ts';
 import { type CheckedPlan, checkPlan } from './plan-checks.ts';
-import { isLogin } from './release-content.ts';
+import { hasLogins } from './registry-auth.ts';
 import { recordRelease } from './release-history.ts';
 import { type ReleaseDetails, recordRefusal } from './release-records.ts';
 import { readAhead } from './shared-reads.ts';
@@ -86,6 +86,10 @@ async function writeObjects(
   const routes = heldRoutes(context, plan);
   for (const copy of earlierCopies(plan, interimObjects(plan, routes))) await write(context, copy);
   const deferred = await applyShared(context, plan, routes, options);
+  if (plan.removesTokens)
+    context.terminal.error(
+      `Warning: an earlier version of Berth stored a Docker account's token in secret/${context.stack}-registry-auth. This deploy removed it, but backups may still have it. To revoke it, run \`docker logout\` on each machine that has deployed this stack, and log in again`,
+    );
   await recordDeferred(context, plan.members, (name) => deferredChanges(name, [...routes.values()]));
   await pruneStack(
     context,
@@ -113,7 +117,9 @@ export async function recordDeferred(
 export async function write(context: DeployContext, object: ApiObject): Promise<void> {
   const { outcome } = await applyObject(context, manifestOf(object), { dryRun: false });
   if (outcome === 'unchanged' || isVersion(object)) return;
-  const note = isLogin(object) ? ' from your `docker login`; `--no-registry-auth` keeps that out of the namespace' : '';
+  const note = hasLogins(object)
+    ? ' from your `docker login`; `--no-registry-auth` keeps that out of the namespace'
+    : '';
   context.terminal.line(`${nameOf(object, context)} ${outcome}${note}`);
 }
 
