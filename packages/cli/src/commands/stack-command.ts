@@ -3,6 +3,7 @@ import type { StackContext } from '../stack/stack-context.ts';
 import type { StackLogsOptions } from '../stack/stack-logs.ts';
 import type { ProjectFlags } from '../stack/stack-project.ts';
 import type { ListFlags } from '../terminal/list-output.ts';
+import { withBuildFlags } from './build-flags.ts';
 import { type DryRun, dryRunOf, withDryRunFlag } from './dry-run-flag.ts';
 import { collected, seconds, wholeNumber } from './flag-values.ts';
 import { withJsonFlag, withListFlags } from './list-flags.ts';
@@ -81,9 +82,9 @@ export function stackCommand(stack: Command, commands: ObjectCommands): void {
 
 function addFileCommands(stack: Command, { terminal }: ObjectCommands, withStack: WithStack): void {
   const noAuth = ['--no-registry-auth', 'do not store your docker login in the namespace'] as const;
-  withDryRunFlag(withWaitFlags(withProjectFlags(stack.command('deploy <name> [services...]'))))
+  withDryRunFlag(withWaitFlags(withBuildFlags(withProjectFlags(stack.command('deploy <name> [services...]')))))
     .description('create or update a stack, or the given services, from Compose files and wait until it is ready')
-    .option('--push', 'push locally built images to their registries', false)
+    .option('--push', 'build the images, whatever their pull_policy, and push them to their registries', false)
     .option('--force-recreate', 'replace the pods of unchanged services too, and run their Jobs again', false)
     .option('--snapshot', 'take snapshots of the data before the first change, for "rollback --data"', false)
     .option('--yes', 'do not ask, and deploy even if the files differ from those of the deployed release', false)
