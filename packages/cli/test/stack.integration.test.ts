@@ -129,9 +129,10 @@ test('the diff is shown, and objects that are no longer in the file are deleted'
 
 test('a built image counts as unchanged until it is rebuilt', async () => {
   using _nodes = nodes('built', () => 'healthy');
-  const file = (more: string): string => `services: {web: {build: ., image: "example/web:dev", ${check}${more}}}`;
+  const build = 'build: {dockerfile_inline: FROM scratch}, ';
+  const file = (more: string): string => `services: {web: {${build}image: "example/web:dev", ${check}${more}}}`;
   // The content-addressed name that deploy uses.
-  expect((await deployed('built', file('').replace('build: ., ', '').replace(':dev', ':0123456789ab'))).code).toBe(0);
+  expect((await deployed('built', file('').replace(build, '').replace(':dev', ':0123456789ab'))).code).toBe(0);
   const changesOf = async (more: string): Promise<readonly string[]> => {
     const project = await read('built', file(more));
     if (project === undefined) throw new Error('rejected');

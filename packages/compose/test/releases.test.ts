@@ -19,7 +19,12 @@ test.each([
 });
 
 /** `tags` has the image that `web:latest` names on each node. */
-async function rolledBack(id: string, tags: readonly string[], imagePullPolicy = 'IfNotPresent'): Promise<string> {
+async function rolledBack(
+  id: string,
+  tags: readonly string[],
+  imagePullPolicy = 'IfNotPresent',
+  others = {},
+): Promise<string> {
   const warnings: string[] = [];
   const template = { spec: { containers: [{ name: 'web', image: 'web:latest', imagePullPolicy }] } };
   const stored: Workload = {
@@ -30,7 +35,7 @@ async function rolledBack(id: string, tags: readonly string[], imagePullPolicy =
   };
   const terminal = { line: () => undefined, error: (text: string) => void warnings.push(text) };
   const workload = await withRecordedImages({ terminal }, stored, {
-    target: { number: 1, images: { 'web:latest': id } },
+    target: { number: 1, images: { 'web:latest': id, ...others } },
     live: undefined,
     pullSecrets: [],
     nodes: tags.map((name) => ({ name, address: '', ready: true, schedulable: true })),
@@ -50,4 +55,9 @@ test('a rollback says so if it cannot return to the image that ran', async () =>
   expect(await rolledBack('sha256:id-old', ['old'])).toBe('web:latest');
   await expect(rolledBack('sha256:id-old', ['new'])).rejects.toThrow('this tag now names another image');
   expect(await rolledBack('', ['new'])).toContain('release 1 has no digest of web:latest');
+});
+
+test('a rollback uses the built image that a service ran by its tag', async () => {
+  const built = { 'berth.local/shop/other:1': 'sha256:other', 'berth.local/shop/web:1': 'sha256:id-old' };
+  expect(await rolledBack('sha256:id-old', ['new'], 'IfNotPresent', built)).toBe('berth.local/shop/web:1');
 });

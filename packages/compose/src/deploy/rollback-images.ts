@@ -49,10 +49,15 @@ export async function withRecordedImages(
     const mayHaveMoved = imagePullPolicy === 'Always' || matches.length === 0 || matches.includes(false);
     if (digest !== undefined && mayHaveMoved) pinned.set(name, `${image}@${digest}`);
     // The ID of one image differs between Docker's image stores, so one node with the recorded ID is enough.
-    else if (matches.length > 0 && !matches.includes(true))
-      throw notPrepared([
-        `${name}: release ${target.number} ran ${image} with the ID ${id}, but this tag now names another image, and no registry has the earlier one. Give the earlier image this tag, and send it with \`berth image load\``,
-      ]);
+    else if (matches.length > 0 && !matches.includes(true)) {
+      // Up to 0.4.0, a service that named a built image in another spelling ran it by its tag.
+      const built = Object.keys(target.images).find((each) => imageNamespace(each) && target.images[each] === id);
+      if (built !== undefined && built !== image) pinned.set(name, built);
+      else
+        throw notPrepared([
+          `${name}: release ${target.number} ran ${image} with the ID ${id}, but this tag now names another image, and no registry has the earlier one. Give the earlier image this tag, and send it with \`berth image load\``,
+        ]);
+    }
   }
   return withContainers(workload, (each) => ({ ...each, image: pinned.get(each.name) ?? each.image ?? '' }));
 }
