@@ -148,11 +148,7 @@ const podRules: readonly AnnotationRule[] = [
   state('batch.kubernetes.io/job-index-failure-count', pod, 'How often that index has failed.'),
   kept('berth.dev/config-hash', pod, 'Changes the pod template when a watched ConfigMap or Secret changes.'),
   state('berth.dev/contents', pod, "Changes the template when a stack's configs or secrets change."),
-  state(
-    'berth.dev/image-id',
-    pod,
-    "The digests that a stack's deploy found for the pod's images. Nodes run these images.",
-  ),
+  state('berth.dev/image-id', pod, "The digests of the images that a stack's deploy found. Nodes run these."),
   state('berth.dev/replaces', pod, 'The pod on a lost node that this pod replaces.'),
   state('kubernetes.io/limit-ranger', pod, 'The defaults that a LimitRange has set.'),
 ];

@@ -17,7 +17,7 @@ interface DockerConfig {
 const helperTimeoutMs = 60_000;
 
 /** The protocol of credential helpers has only this text for a server without a login. */
-const notFoundMessage = 'credentials not found in native keychain';
+const notFoundOutput = 'credentials not found in native keychain';
 const dockerHubKey = 'https://index.docker.io/v1/';
 
 /** The one credential that Docker would send to each of these registries. The empty name is Docker Hub. */
@@ -39,8 +39,7 @@ export async function ownLogins(
     const written = key in auths || helper ? key : Object.keys(auths).find((each) => hostOf(each) === key);
     const auth = await (helper ? askHelper(helper, key) : Promise.resolve(authOf(auths[written ?? key]))).catch(
       (error: Error) => {
-        if (!error.message.includes(notFoundMessage))
-          terminal.error(`Warning: docker-credential-${helper} has no credentials for ${key}: ${error.message}`);
+        terminal.error(`Warning: docker-credential-${helper} has no credentials for ${key}: ${error.message}`);
       },
     );
     // A node would use a key with a path only for the images below that path.
@@ -68,6 +67,7 @@ async function askHelper(helper: string, server: string): Promise<string> {
     input: server,
     timeoutMs: helperTimeoutMs,
   }).catch((error: ProcessError) => {
+    if (error.stdout.trim() === notFoundOutput) return JSON.stringify({ Secret: '' });
     throw new Error(error.stdout.trim() || error.detail, { cause: error });
   });
   const answer = parseConfig(output) as { readonly Username?: string; readonly Secret?: string } | undefined;
