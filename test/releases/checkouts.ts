@@ -75,12 +75,12 @@ export class Checkouts {
 const server = { restart: 'always', environment: { PASSWORD: '$PASSWORD' } };
 
 /** The usual files of a repository: production has a host name, and development opens the database's port. */
-export const blogFiles = {
+export const blogFiles: Files = {
   'compose.yaml': { services: { web: { ...server, image: 'web:1' }, db: { ...server, image: 'db:1' } } },
   'compose.override.yaml': { services: { db: { ports: ['3306:3306'] } } },
   'compose.prod.yaml': { services: { web: { 'x-berth-host': { host: 'blog.test', port: 80 } } } },
   '.env': 'PASSWORD=development\n',
   'prod.env': 'PASSWORD=hunter2\n',
-} as const;
+};
 
 export const production = { composeFile: ['compose.yaml', 'compose.prod.yaml'], envFile: ['prod.env'] } as const;

@@ -86,11 +86,9 @@ test('a deploy of one service, a failed deploy and a rollback leave production a
 
 test('a release without recorded inputs is protected too, and an unchanged deploy records them', async () => {
   const team = await Checkouts.open();
-  const { services } = blogFiles['compose.yaml'];
-  vi.stubEnv('PASSWORD', 'hunter2');
-  await team.user.deploy({
-    services: { ...services, web: { ...services.web, ...blogFiles['compose.prod.yaml'].services.web } },
-  });
+  const server = { restart: 'always', environment: { PASSWORD: 'hunter2' } };
+  const web = { ...server, image: 'web:1', 'x-berth-host': { host: 'blog.test', port: 80 } };
+  await team.user.deploy({ services: { web, db: { ...server, image: 'db:1' } } });
   team.enter('laptop', blogFiles);
   await expect(team.deploy()).rejects.toThrow('no Compose file was chosen');
   expect(team.user.output).toContain('no record of its files');

@@ -38,7 +38,7 @@ test('with stored settings, deploy, diff and plan give the same result in every 
   expect(user.output).toContain('the stored value of PASSWORD is used, not that of your shell');
   expect([await diffCheckout(user.context, { registryAuth: false }), await user.history()]).toEqual([0, '1 served']);
   expect(JSON.stringify(await planRequestOf(user.context, { stack: 'shop' }))).toMatch(/blog\.test.*hunter2/);
-  team.enter('elsewhere', { 'compose.yaml': blogFiles['compose.yaml'] });
+  team.enter('elsewhere', { 'compose.yaml': { services: {} } });
   expect(await team.deploy()).toBe(1);
   expect(user.output).toContain("compose.prod.yaml: the stack's settings name this file");
 });

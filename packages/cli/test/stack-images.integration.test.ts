@@ -79,6 +79,17 @@ async function images(): Promise<string> {
     .replaceAll(/(.)\1{11}/g, '$1');
 }
 
+test('a deploy builds the services of other profiles, and continues without one that cannot be built', async () => {
+  const task = (name: string, context: string) => `  ${name}: {image: ${name}, build: "${context}", profiles: [tools]}\n`;
+  client.unpublished.add('broken');
+  const output = await deployed(app('', task('manage', docker.context) + task('broken', '/nonexistent')));
+  expect(output).toMatch(/leaves out broken, .*\/nonexistent is missing/);
+  const all = await liveServices(context(), [], { includesIdle: true });
+  expect([...all.values()].map(({ workload }) => templateOf(workload).spec?.containers[0]?.image).sort()).toEqual(
+    ['app', 'manage'].map((name) => `berth.local/${stack}/${name}:cccccccccccc`),
+  );
+});
+
 describe('a service with image and build', () => {
   test.each([
     ['missing', 'registry', 'app:1'],

@@ -82,7 +82,7 @@ secrets: {word: ${content}, unused: ${content}}`;
   ]);
 });
 
-test('a deploy leaves the services of other profiles alone, with their names, ports and configs', async () => {
+test('a deploy keeps the running services of other profiles, with their names, ports and configs', async () => {
   const file = `
 services: {web: {image: a}, backup: {image: a, profiles: [nightly], ports: ["8080:80"], container_name: saver, configs: [plan]}}
 configs: {plan: {content: daily}}`;
@@ -241,7 +241,7 @@ test('restart replaces pods and runs a named Job again; a deploy afterwards chan
   expect([await replaced([]), await replaced(['seed'])]).toEqual([['web'], ['seed']]);
   expect(await showChanges(contextOf('restart'), await read('restart', file))).toBe(0);
   await expect(replaced(['my_web', 'none'])).rejects.toThrow(
-    'the stack restart has no service none; it has my-web, seed. A service with `profiles` exists only after a deploy with --profile',
+    'the stack restart has no service none; it has my-web, seed. A service with `profiles` starts only after a deploy with --profile, or with `berth stack run`',
   );
 });
 

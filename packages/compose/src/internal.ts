@@ -1,4 +1,10 @@
+export { isBuildOf, isRemoteContext } from './convert/build-plan.ts';
+export { isIdle } from './convert/idle-workloads.ts';
+export { type OtherProfiles, otherProfilesOf } from './convert/profile-groups.ts';
 export { exposureChanges } from './deploy/exposure-changes.ts';
+export { deployedBuild } from './deploy/image-references.ts';
+export { warnOfOmission, withOtherProfiles } from './deploy/other-profiles.ts';
+export { plannedLogins } from './deploy/registry-auth.ts';
 export {
   inputChanges,
   inputsOf,
@@ -12,6 +18,3 @@ export { changeSettings, hasSettings, removeSettings, storedSettings } from './d
 export { EnvFileError, parseEnvFile } from './document/env-file.ts';
 export { InterpolationError } from './document/interpolation.ts';
 export type { StackSettings } from './project/stack-settings.ts';
-export { isBuildOf, isRemoteContext } from './convert/build-plan.ts';
-export { deployedBuild } from './deploy/image-references.ts';
-export { plannedLogins } from './deploy/registry-auth.ts';

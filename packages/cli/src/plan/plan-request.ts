@@ -145,6 +145,7 @@ async function stackSteps(
     import('../stack/stack-context.ts'),
   ]);
   const { hasNamespace, objectsOfNewStack, objectsWithRetries, stackSurplus } = await import('@berth/compose');
+  const { withOtherProfiles } = await import('@berth/compose/internal');
   const namespace =
     client === undefined ? (flags.namespace ?? stack) : await namespaceOf(client, stack, flags.namespace);
   const nodes = client === undefined ? undefined : await knownNodes({ client, namespace });
@@ -164,7 +165,10 @@ async function stackSteps(
     return [{ apply: { objects: [created] } }, apply(objectsOfNewStack(read))];
   }
   const context = { client, terminal, world, stack, namespace };
-  const plan = await planLocally(context, read, { nodes: nodes ?? [], registryAuth: true });
+  const plan = await planLocally(context, await withOtherProfiles(context, read), {
+    nodes: nodes ?? [],
+    registryAuth: true,
+  });
   if (plan === undefined) throw new Error('the Compose files have errors');
   for (const obstacle of plan.obstacles) terminal.error(`Warning: deploy would fail: ${obstacle}`);
   return [apply(objectsWithRetries(context, plan)), ...deletionSteps(terminal, await stackSurplus(context, plan))];

@@ -29,15 +29,15 @@ import {
   stackSurplus,
   withSharedReads,
 } from '@berth/compose';
+import { isIdle, withOtherProfiles } from '@berth/compose/internal';
 import { omissionLines, omittedMounts } from '../client/omitted-mounts.ts';
 import { type OutgoingImage, outgoingImage, sendImages } from '../image/image-transfer.ts';
-import { docker } from '../image/local-images.ts';
 import { NamespaceImages } from '../image/node-images.ts';
 import { keptDeletion } from '../restore/claim-deletions.ts';
 import { canAsk, confirmed, questioner } from '../terminal/confirmation.ts';
 import { outgoingCopy } from './directory-copies.ts';
-import { buildImages } from './image-builds.ts';
-import { type BuildFlags, chooseImages } from './image-choice.ts';
+import type { BuildFlags } from './image-choice.ts';
+import { provideImages } from './image-supply.ts';
 import { knownNodes, localProgram, planLocally } from './local-plan.ts';
 import { rollOut } from './rollout.ts';
 import { exitCodes, reportRollout, type WaitOptions } from './rollout-report.ts';
@@ -54,6 +54,8 @@ export interface DeployOptions extends WaitOptions, BuildFlags {
   readonly forceRecreate?: boolean;
   /** Deploy only these services. */
   readonly services?: readonly string[];
+  /** Ask no question. */
+  readonly yes?: boolean;
   readonly details?: ReleaseDetails;
   /** Take snapshots of the stack's data before the first change. */
   readonly snapshot?: boolean;
@@ -82,7 +84,7 @@ const rolloutOutcomes = {
 export async function deploy(given: StackContext, whole: ReadStack, options: DeployOptions): Promise<number> {
   const context = { ...given, client: given.client.withRetries(given.world) };
   const shared = withSharedReads(context);
-  const read = await selectServices(shared, whole, options.services ?? []);
+  const read = await selectServices(shared, await withOtherProfiles(shared, whole), options.services ?? []);
   if (options.dryRun) return await dryRun(context, read, options);
   const checked = await prepareInNamespace(shared, read, () => prepare(context, shared, read, options));
   if (checked === undefined) return exitCodes.failed;
@@ -124,7 +126,11 @@ export async function release(given: StackContext, checked: CheckedPlan, options
   const { deferred, plan } = await beginDeploy(shared, checked, options);
   await options.afterWrites?.(plan);
   const result = options.wait
-    ? await rollOut(given, plan.services, { isRelease: true, timeoutMs: options.timeoutSeconds * 1_000 })
+    ? await rollOut(
+        given,
+        plan.services.filter(({ workload }) => !isIdle(workload)),
+        { isRelease: true, timeoutMs: options.timeoutSeconds * 1_000 },
+      )
     : undefined;
   forgetReads(shared);
   await finishDeploy(shared, plan, deferred, result && rolloutOutcomes[result.outcome]);
@@ -162,17 +168,20 @@ async function dryRun(context: StackContext, read: ReadStack, options: DeployOpt
 async function prepare(
   context: StackContext,
   shared: DeployContext,
-  read: ReadStack,
+  whole: ReadStack,
   options: DeployOptions,
 ): Promise<CheckedPlan | undefined> {
   const { forceRecreate = false, push = false, registryAuth = true, timeoutSeconds } = options;
   const nodes = (await knownNodes(context)) ?? [];
   const pullTimeoutMs = timeoutSeconds * 1_000;
   const program = localProgram(context, nodes);
-  const choices = await chooseImages(shared, read, { ...options, program, nodes, registryAuth, pullTimeoutMs });
-  if (choices.obstacles.length > 0) throw notPrepared(choices.obstacles);
-  for (const { image, reference } of choices.local.values()) await docker('tag', '--', image.id, reference);
-  const built = new Map([...choices.local, ...(await buildImages(context, choices.builds, { push, nodes }))]);
+  const { built, existing, read } = await provideImages(context, shared, whole, {
+    ...options,
+    program,
+    nodes,
+    registryAuth,
+    pullTimeoutMs,
+  });
   const sent = push ? [] : [...built.values()];
   await send(
     context,
@@ -184,7 +193,7 @@ async function prepare(
     program: localProgram(context, current),
     nodes: current,
     built,
-    existing: choices.existing,
+    existing,
     registryAuth,
     forceRecreate,
     pullTimeoutMs,
@@ -193,7 +202,7 @@ async function prepare(
   const checked = await checkPlan(shared, plan);
   await warnOfKeptData(context, checked);
   const { terminal } = context;
-  const asks = plan.emptyVolumes.length > 0 && canAsk(terminal);
+  const asks = plan.emptyVolumes.length > 0 && !options.yes && canAsk(terminal);
   if (asks && !(await confirmed(terminal, 'The services in the warnings above will start without their data.', false)))
     return undefined;
   await send(

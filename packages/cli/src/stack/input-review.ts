@@ -18,15 +18,17 @@ import type { LocalStack } from './stack-project.ts';
 /** `doubtful` needs a confirmation if someone can be asked. `accident` needs one in any case. */
 type Verdict = 'usual' | 'doubtful' | 'accident';
 
-interface Deployed {
+interface Request {
   readonly releases: readonly Release[];
   /** Empty if the whole stack is deployed. */
   readonly services: readonly string[];
+  /** The command has `--profile`. */
+  readonly namesProfiles?: boolean;
 }
 
 /** Prints how the inputs and the commit differ from those of the deployed release. */
-export async function reviewInputs(context: StackContext, read: LocalStack, deployed: Deployed): Promise<Verdict> {
-  const [verdict, isBehind] = [await reviewFiles(context, read, deployed), await reviewCommit(context, read, deployed)];
+export async function reviewInputs(context: StackContext, read: LocalStack, request: Request): Promise<Verdict> {
+  const [verdict, isBehind] = [await reviewFiles(context, read, request), await reviewCommit(context, read, request)];
   return verdict === 'usual' && isBehind ? 'doubtful' : verdict;
 }
 
@@ -43,8 +45,9 @@ export async function acceptInputs({ terminal }: StackContext, verdict: Verdict)
 async function reviewFiles(
   context: StackContext,
   read: LocalStack,
-  { releases, services }: Deployed,
+  request: Request,
 ): Promise<Verdict> {
+  const { releases, services } = request;
   const { terminal } = context;
   const { inputs: earlier, number } = releaseWithInputs(releases) ?? {};
   const { recorded: present } = read.inputs;
@@ -75,17 +78,22 @@ async function reviewFiles(
   for (const line of effects) terminal.error(line);
   const [before, now] = [earlier, present].map((inputs) => commandOf(context, inputs, read.root));
   if (before !== now) terminal.error(`Release ${number} was deployed with: ${before}`);
-  const namesEnvFiles = present.envFiles.some((path) => basename(path) !== '.env');
-  // An environment file does not make up for forgotten Compose files.
-  const hasChosen = present.isChosen || (namesEnvFiles && deepEqual(earlier.files, present.files));
-  return effects.length > 0 && !hasChosen ? 'accident' : 'doubtful';
+  return effects.length > 0 && !isDeliberate(earlier, present, request) ? 'accident' : 'doubtful';
+}
+
+/** Whether the user has chosen what differs. Other flags do not make up for forgotten Compose files. */
+function isDeliberate(earlier: ReleaseInputs, present: ReleaseInputs, { namesProfiles }: Request): boolean {
+  if (present.isChosen) return true;
+  const choosesVariables = present.hasStoredSettings || present.envFiles.some((path) => basename(path) !== '.env');
+  const choosesProfiles = namesProfiles === true && deepEqual(earlier.envFiles, present.envFiles);
+  return deepEqual(earlier.files, present.files) && (choosesVariables || choosesProfiles);
 }
 
 /** Returns whether the deploy would undo commits of the deployed release. */
 async function reviewCommit(
   { terminal }: StackContext,
   { root }: LocalStack,
-  { releases }: Deployed,
+  { releases }: Request,
 ): Promise<boolean> {
   const release = replacedRelease(releases);
   if (release?.commit === undefined || !(await lacksCommit(root, release.commit))) return false;

@@ -34,7 +34,8 @@ export async function planLocally(
   options: Omit<PlanOptions, 'program'> & BuildFlags,
 ): Promise<StackPlan | undefined> {
   const request = { ...options, program: localProgram(context, options.nodes) };
-  const { existing, local, obstacles } = await chooseImages(context, read, request);
+  const needed = read.builds.filter(({ isOptional }) => !isOptional);
+  const { existing, local, obstacles } = await chooseImages(context, { ...read, builds: needed }, request);
   const plan = await planStack(context, read, { built: local, existing, ...request });
   return plan && { ...plan, obstacles: [...obstacles, ...plan.obstacles] };
 }

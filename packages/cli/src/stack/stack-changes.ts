@@ -14,6 +14,7 @@ import {
   type StackPlan,
   stackSurplus,
 } from '@berth/compose';
+import { withOtherProfiles } from '@berth/compose/internal';
 import { objectDiff, printDiff } from '../apply/object-difference.ts';
 import { knownNodes, planLocally } from './local-plan.ts';
 import type { StackContext } from './stack-context.ts';
@@ -23,10 +24,11 @@ import type { StackContext } from './stack-context.ts';
  */
 export async function showChanges(
   context: StackContext,
-  read: ReadStack,
+  enabled: ReadStack,
   { registryAuth = true }: { readonly registryAuth?: boolean } = {},
 ): Promise<number> {
   const { terminal } = context;
+  const read = await withOtherProfiles(context, enabled);
   if (!(await hasNamespace(context))) {
     for (const object of objectsOfNewStack(read)) terminal.line(`${nameOf(object, context)} is new`);
     return 1;

@@ -16,7 +16,13 @@ import {
   type Stack,
   stackOf,
 } from '@berth/compose';
-import { inputsOf, type PresentInputs, type StackSettings } from '@berth/compose/internal';
+import {
+  inputsOf,
+  type OtherProfiles,
+  otherProfilesOf,
+  type PresentInputs,
+  type StackSettings,
+} from '@berth/compose/internal';
 import type { Terminal } from '../terminal/terminal.ts';
 import { measure } from './directory-copies.ts';
 import { pathInCheckout } from './git-commit.ts';
@@ -35,6 +41,7 @@ export interface ProjectFlags {
 interface Converted {
   readonly stack: Stack;
   readonly project: Project;
+  readonly otherProfiles: OtherProfiles;
   readonly isLiteral: IsLiteral;
 }
 
@@ -98,20 +105,21 @@ export async function readStack(
     const { errors, warnings } = problems;
     if (isFinal || cluster !== undefined || errors.length > 0)
       for (const problem of warnings) terminal.error(`Warning: ${problemText(problem)}`);
-    if (errors.length === 0) return { stack, project, isLiteral: literalValues(conversion) };
+    if (errors.length === 0)
+      return { stack, project, otherProfiles: otherProfilesOf(conversion), isLiteral: literalValues(conversion) };
     for (const problem of errors) terminal.error(problemText(problem));
     terminal.error(`berth: nothing was changed: ${errors.length} of the problems above must be fixed first`);
     return undefined;
   };
   const read = convert();
   if (read === undefined) return undefined;
-  const { isLiteral, project, stack } = read;
+  const { isLiteral, otherProfiles, project, stack } = read;
   if (settings !== undefined) warnOfIgnoredVariables(project, settings, terminal);
   const root =
     checkoutRoot ?? (pathInCheckout(project.dir, directory).startsWith('/') ? resolve(project.dir) : directory);
   const nameOf = (path: string): string => (path === '-' ? path : pathInCheckout(path, root));
   const inputs = inputsOf(project, { hasStoredSettings: settings !== undefined, nameOf });
-  return { ...stack, isLiteral, inputs, root, convertFor: (cluster) => convert(cluster)?.stack };
+  return { ...stack, isLiteral, otherProfiles, inputs, root, convertFor: (cluster) => convert(cluster)?.stack };
 }
 
 /** In Compose, the shell's value would count. */

@@ -1,13 +1,13 @@
 import { constants } from 'node:os';
 import { awaitsAttachAnnotation, clientSeenAnnotation, isFinalPhase, type Pod, startDependencies } from '@berth/api';
 import { found } from '@berth/client';
-import { beginRemoval, createOneOff, podProblem, resolveService, startServices } from '@berth/compose';
+import { beginRemoval, createOneOff, liveServices, podProblem, resolveService, startServices } from '@berth/compose';
+import { isIdle } from '@berth/compose/internal';
 import { ApiFailure } from '../client/api-client.ts';
 import { podPath } from '../client/pod-choice.ts';
 import { type PodCommand, startPodCommand } from '../client/pod-command.ts';
 import { connectStreams } from '../client/pod-streams.ts';
 import { requireFeature } from '../client/server-features.ts';
-import { deployedServices } from './deployed-services.ts';
 import type { StackContext } from './stack-context.ts';
 import { type ProcessFlags, processSettings } from './stack-exec.ts';
 
@@ -33,12 +33,17 @@ export async function runInService(
   const { terminal, world } = given;
   const context = { ...given, client: given.client.withRetries(world) };
   const { tty, variables } = processSettings(flags);
-  const all = await deployedServices(context);
+  const all = await liveServices(context, [], { includesIdle: true });
   const service = resolveService(context, all, name);
   await requireFeature(context.client, 'stackCommands');
   const needed = startDependencies(service.template).flatMap((each) =>
     all.has(each.name) && !each.isOptional ? each.name : [],
   );
+  const idle = needed.filter((each) => isIdle(all.get(each)?.workload ?? { metadata: {} }));
+  if (flags.deps && idle.length > 0)
+    throw new Error(
+      `${name} depends on ${idle.join(', ')}, whose profile is not enabled. Deploy with --profile to start the profile's services, or pass --no-deps`,
+    );
   if (flags.deps && needed.length > 0) {
     const progress = { line: terminal.error, error: terminal.error };
     await startServices({ ...context, terminal: progress }, needed, { timeoutMs: startLimitMs, wait: true });

@@ -12,7 +12,7 @@ export async function warnOfUnusedPins(context: DeployContext): Promise<void> {
   );
   const pins = claims.filter((claim) => isPinClaim(claim) && hostDirectoriesOf(claim).length > 0);
   if (pins.length === 0) return;
-  const mounted = [...(await liveServices(context)).values()]
+  const mounted = [...(await liveServices(context, [], { includesIdle: true })).values()]
     .flatMap(({ workload }) => templateOf(workload).spec?.volumes ?? [])
     .map(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName);
   for (const pin of pins.filter(({ metadata }) => !mounted.includes(metadata.name)))

@@ -14,6 +14,8 @@ export interface BuildPlan {
   readonly storedAs?: string;
   /** Present if the file names the image: its `pull_policy`, which decides whether an existing image is used. */
   readonly policy?: 'unset' | 'build' | PullPolicy;
+  /** No service that the deploy starts needs it, so its failure does not stop the deploy. */
+  readonly isOptional?: boolean;
   /** `compose.yaml:12:5: services.web.build` */
   readonly origin: string;
   /** The options of `docker build`. */

@@ -130,7 +130,7 @@ function ownClaims({ spec }: Workload, { claims }: StackStorage): readonly strin
   return names.filter((name) => claims.has(name));
 }
 
-function connected<T>(items: readonly T[], areLinked: (one: T, other: T) => boolean): readonly (readonly T[])[] {
+export function connected<T>(items: readonly T[], areLinked: (one: T, other: T) => boolean): readonly (readonly T[])[] {
   const left = new Set(items);
   const groups: T[][] = [];
   for (const first of left) {

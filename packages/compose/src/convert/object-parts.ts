@@ -92,7 +92,7 @@ export function storedImageName({ fields, name }: ComposeService, { stack }: Pic
   return fields.text('image') ?? (fields.has('build') ? `${stack}-${objectName(name)}` : '');
 }
 
-export function labelsOf({ stack }: Conversion, service?: string): Readonly<Record<string, string>> {
+export function labelsOf({ stack }: Pick<Conversion, 'stack'>, service?: string): Readonly<Record<string, string>> {
   const own = service === undefined ? {} : { [serviceLabel]: objectName(service) };
   return { [stackLabel]: stack, ...own };
 }

@@ -1,6 +1,7 @@
 import type { ImageInspection, InspectedImage, IsLiteral } from '@berth/api';
 import type { JsonClient } from '@berth/client';
 import type { ClusterFacts } from '../convert/cluster-facts.ts';
+import type { OtherProfiles } from '../convert/profile-groups.ts';
 import type { Stack } from '../convert/stack.ts';
 
 /** A stack's name and namespace, and the ports through which it is deployed. */
@@ -23,6 +24,10 @@ export interface ReadStack extends Stack {
   convertFor(cluster: ClusterFacts): Stack | undefined;
   /** Without it, a diff masks all variables and commands. */
   readonly isLiteral?: IsLiteral;
+  /** `withOtherProfiles` adds these services. */
+  readonly otherProfiles?: OtherProfiles;
+  /** The stack without these services of other profiles, and without those that depend on them. */
+  readonly without?: ((services: readonly string[]) => ReadStack) | undefined;
 }
 
 /** An entry of Docker's `config.json`. */

@@ -1,6 +1,8 @@
 // A CronJob has no earlier revision that could keep running, so it gets new code only after the release's migrations.
+
 import { type ApiObject, startDependencies } from '@berth/api';
 import { pruneWaitSeconds, type RolloutOutcome } from '@berth/client';
+import { isIdle } from '../convert/idle-workloads.ts';
 import { templateOf } from '../convert/workload-template.ts';
 import type { Workload } from '../convert/workloads.ts';
 import type { DeployContext } from './deploy-context.ts';
@@ -13,7 +15,7 @@ const pollIntervalMs = 500;
 
 /** Whether the object is a CronJob that this deploy writes only after its Jobs have succeeded. */
 export function isHeldSchedule(object: ApiObject, plan: StackPlan): boolean {
-  if (object.kind !== 'CronJob' || jobsOf(plan).size === 0) return false;
+  if (object.kind !== 'CronJob' || isIdle(object) || jobsOf(plan).size === 0) return false;
   return !hasSameTemplate(object as Workload, plan.live.get(object.metadata.name ?? '')?.workload);
 }
 
@@ -46,7 +48,7 @@ export async function releasedSchedules(
 
 /** By name, whether a service waits for the Job to complete. Any other Job may be a server. */
 function jobsOf({ services }: StackPlan): ReadonlyMap<string, boolean> {
-  const workloads = services.map(({ workload }) => workload);
+  const workloads = services.map(({ workload }) => workload).filter((each) => !isIdle(each));
   const awaited = workloads
     .flatMap((each) => startDependencies(templateOf(each)))
     .filter(({ isOptional, kind, until }) => kind === 'Job' && until === undefined && !isOptional);

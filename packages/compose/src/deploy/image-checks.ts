@@ -2,6 +2,7 @@ import { deepEqual, type ImageNode, imageNamespace, resources, shortImageName } 
 import { imageRecordKey } from '@berth/api/images';
 import { ApiFailure, found, inParallel, pathOf } from '@berth/client';
 import { appliedTemplate } from '../convert/cluster-facts.ts';
+import { isIdle } from '../convert/idle-workloads.ts';
 import type { ServiceImage, StackService } from '../convert/stack.ts';
 import { templateOf } from '../convert/workload-template.ts';
 import type { Workload } from '../convert/workloads.ts';
@@ -34,7 +35,7 @@ export async function imageObstacles(check: ImageCheck): Promise<readonly string
   const isDryRun = options.pullTimeoutMs === undefined;
   const obstacles: string[] = [];
   const unchecked = new Set<string>();
-  for (const service of plan.services)
+  for (const service of plan.services.filter(({ workload }) => !isIdle(workload)))
     for (const image of service.images) {
       const build = buildOf(plan.builds, image.name);
       const isBuilt = build !== undefined && options.existing?.has(build.image) !== true;

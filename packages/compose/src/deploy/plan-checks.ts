@@ -2,6 +2,7 @@
 
 import { type ApiObject, deepEqual, resources } from '@berth/api';
 import { ApiFailure, type Applied, podOf, type Surplus, surplusText, valuesAt } from '@berth/client';
+import { isIdle } from '../convert/idle-workloads.ts';
 import { stackLabel } from '../convert/object-parts.ts';
 import type { Stack } from '../convert/stack.ts';
 import { templateOf } from '../convert/workload-template.ts';
@@ -106,7 +107,7 @@ export async function checkPlan(context: DeployContext, plan: StackPlan): Promis
     );
     if (podOf(object) === undefined || !plan.live.has(result.after.metadata.name)) continue;
     if (deepEqual(before, after)) unchanged.add(result.after.metadata.name);
-    else await checkPod(quiet, object as Workload).catch(rejected(`the pods of ${name}`));
+    else if (!isIdle(object)) await checkPod(quiet, object as Workload).catch(rejected(`the pods of ${name}`));
   }
   const obstacles = displacedObjects(surplusObjects(context, plan, plan.members), plan);
   const displaced = await planRemoval(context, obstacles, 'succeeded', objectsIn(plan));

@@ -1,5 +1,6 @@
 import { type ApiObject, deepEqual, lastApplied, startDependencies } from '@berth/api';
 import { podOf } from '@berth/client';
+import { isIdle } from '../convert/idle-workloads.ts';
 import { templateOf } from '../convert/workload-template.ts';
 import type { Workload } from '../convert/workloads.ts';
 import { autoscalerOf } from './autoscaled-replicas.ts';
@@ -23,6 +24,7 @@ export function isLogin(object: ApiObject): boolean {
 /** Whether one of the workloads waits for the completion of this Job. */
 export function isAwaited({ metadata }: Workload, workloads: readonly Workload[]): boolean {
   return workloads
+    .filter((each) => !isIdle(each))
     .flatMap((each) => startDependencies(templateOf(each)))
     .some(({ kind, name, until }) => kind === 'Job' && name === metadata.name && until === undefined);
 }

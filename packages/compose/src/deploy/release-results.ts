@@ -1,6 +1,8 @@
 // What the cluster's state shows of a release.
+
 import { canonicalQuantity, deepEqual } from '@berth/api';
 import { waitsForPromotion } from '@berth/api/rollout';
+import { isIdle } from '../convert/idle-workloads.ts';
 import { templateOf } from '../convert/workload-template.ts';
 import type { Workload } from '../convert/workloads.ts';
 import { isAwaited, isWorkload } from './release-content.ts';
@@ -20,7 +22,8 @@ export function isDeployed(release: Pick<Release, 'content'>, live: LiveServices
   return (
     release.content !== undefined &&
     workloadsOf(release).every(
-      (each) => each.kind === 'CronJob' || hasSameTemplate(each, live.get(each.metadata.name ?? '')?.workload),
+      (each) =>
+        each.kind === 'CronJob' || isIdle(each) || hasSameTemplate(each, live.get(each.metadata.name ?? '')?.workload),
     )
   );
 }
@@ -35,7 +38,7 @@ export function observed<T extends Omit<Release, 'uid'>>(release: T, live: LiveS
   const results = workloads.map((wanted): Release['result'] => {
     const { name = '' } = wanted.metadata;
     // The runs of a schedule have results of their own.
-    if (wanted.kind === 'CronJob') return 'served';
+    if (wanted.kind === 'CronJob' || isIdle(wanted)) return 'served';
     const { autoscaler, pods, workload } = live.get(name) as LiveService;
     // `kubectl rollout undo` changes the template, but not the record of the last apply.
     if (!contains(templateOf(workload), templateOf(wanted))) return 'pending';

@@ -1,4 +1,5 @@
 import { type ApiObject, resources, startDependencies } from '@berth/api';
+import { isIdle } from '../convert/idle-workloads.ts';
 import { stackLabel } from '../convert/object-parts.ts';
 import { withoutRevisionPorts } from '../convert/revision-ports.ts';
 import type { StackService } from '../convert/stack.ts';
@@ -100,7 +101,8 @@ async function planRollback(context: DeployContext, target: Release, request: Ro
     const { name = '' } = stored.metadata;
     const own = live.get(name);
     const workload = withStartingReplicas(withExternalVersions(stored, contents), shared, own?.workload);
-    if (!target.oneOff.includes(name)) {
+    if (isIdle(workload)) services.push({ ...serviceFor(workload, target), images: [] });
+    else if (!target.oneOff.includes(name)) {
       const pinned = await withRecordedImages(context, workload, { ...request, target, pullSecrets, live: own });
       services.push(serviceFor(pinned, target));
     } else if (hasCompleted(workload, own) || workload.kind === 'DaemonSet') inactive.add(name);
@@ -113,7 +115,9 @@ async function planRollback(context: DeployContext, target: Release, request: Ro
   const obstacles = [
     ...deletedClaimObstacles([...services, ...live.values()], claims),
     ...(await restoreObstacles(context, request)),
-    ...services.flatMap((service) => missingMounts(service, [...shared, ...contents, ...claims])),
+    ...services.flatMap((service) =>
+      isIdle(service.workload) ? [] : missingMounts(service, [...shared, ...contents, ...claims]),
+    ),
     ...(await imageObstacles({ context, plan, inspections, options: { ...request, registryAuth: false } })),
   ];
   return { ...plan, obstacles };

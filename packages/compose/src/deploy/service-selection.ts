@@ -1,8 +1,10 @@
 // `berth stack deploy NAME SERVICE...`
+
 import { type ApiObject, type NetworkPolicy, type NetworkPolicyPeer, restartAnnotationKey } from '@berth/api';
 import { loadedImagesOf } from '@berth/api/images';
 import { referencesOf } from '@berth/client';
 import { isBuildOf } from '../convert/build-plan.ts';
+import { isIdle } from '../convert/idle-workloads.ts';
 import { objectName } from '../convert/object-parts.ts';
 import type { Stack, StackService } from '../convert/stack.ts';
 import { templateOf } from '../convert/workload-template.ts';
@@ -26,6 +28,8 @@ export async function selectServices(
 ): Promise<ReadStack> {
   if (names.length === 0) return read;
   const named = names.map((name) => serviceNamed(name, read));
+  const idle = named.find(({ workload }) => isIdle(workload));
+  if (idle !== undefined) throw notPrepared([profileProblem(idle.name)]);
   const live = await liveServices(context, read.services);
   const needed = new Set(named);
   for (const { waitsFor } of needed) for (const { service } of waitsFor) needed.add(serviceNamed(service, read));
@@ -38,6 +42,7 @@ export async function selectServices(
   const partOf = (stack: Stack): Stack => narrowed(stack, { ...context, selected, deployed, live });
   return {
     ...partOf(read),
+    without: undefined,
     convertFor(cluster) {
       const stack = read.convertFor(cluster);
       return stack && partOf(stack);
@@ -51,9 +56,13 @@ function serviceNamed(name: string, { inactive, services }: Stack): StackService
   if (found !== undefined) return found;
   throw notPrepared([
     inactive.has(objectName(name))
-      ? `the service ${name} belongs to a profile that is not enabled; select it with --profile`
+      ? profileProblem(name)
       : `the Compose file has no service ${name}; it has ${services.map((each) => each.name).join(', ')}`,
   ]);
+}
+
+function profileProblem(name: string): string {
+  return `the service ${name} belongs to a profile that is not enabled; select it with --profile`;
 }
 
 function isDeployedAlong(

@@ -1,6 +1,7 @@
 import { type ClusterFacts, deployedVolumes } from '../convert/cluster-facts.ts';
 import { declaredMounts } from '../convert/declared-mounts.ts';
 import type { Conversion } from '../convert/object-parts.ts';
+import { type OtherProfiles, otherProfilesOf } from '../convert/profile-groups.ts';
 import { type Stack, stackOf } from '../convert/stack.ts';
 import { type Problem, Problems } from '../document/problems.ts';
 import { loadProject } from '../project/load-project.ts';
@@ -18,6 +19,7 @@ export interface SingleFile {
 interface ConvertedFile {
   /** Undefined if there are errors. */
   readonly stack: Stack | undefined;
+  readonly otherProfiles: OtherProfiles;
   readonly errors: readonly Problem[];
   readonly warnings: readonly Problem[];
   /** The variables that the file uses. */
@@ -65,6 +67,7 @@ export function convertSingleFile(
   const hasProfiles = project.inactive.size > 0 || variables.has('COMPOSE_PROFILES');
   return {
     stack: errors.length === 0 ? stack : undefined,
+    otherProfiles: otherProfilesOf(conversion, checkLocalNeeds),
     errors,
     // `checkLocalNeeds` says what happens to local directories here.
     warnings: problems.warnings.filter(({ message }) => !message.endsWith('[local-directory]')),

@@ -13,6 +13,7 @@ import {
 import { isPodReady } from '@berth/api/health';
 import { isProven, revisionTemplate, servingRevisions, type WorkloadRevision } from '@berth/api/rollout';
 import { noneIfForbidden } from '@berth/client';
+import { isIdle } from '../convert/idle-workloads.ts';
 import { serviceLabel } from '../convert/object-parts.ts';
 import type { Workload } from '../convert/workloads.ts';
 import type { DeployContext } from './deploy-context.ts';
@@ -39,10 +40,14 @@ const podOwners = { Deployment: 'ReplicaSet', DaemonSet: 'DaemonSet', Job: 'Job'
 const hashLabel = 'pod-template-hash';
 const revisionLabel = 'controller-revision-hash';
 
-/** While its mode changes, a service has two workloads. It is then that of the kind in `wanted`. */
+/**
+ * While its mode changes, a service has two workloads. It is then that of the kind in `wanted`. An idle service is left
+ * out unless it is wanted, so that commands treat it as not deployed.
+ */
 export async function liveServices(
   context: Pick<DeployContext, 'client' | 'namespace' | 'stack'>,
   wanted: readonly { readonly workload: RolledOutWorkload }[] = [],
+  { includesIdle = false }: { readonly includesIdle?: boolean } = {},
 ): Promise<ReadonlyMap<string, LiveService>> {
   const [deployments, daemonSets, jobs, cronJobs, replicaSets, revisions, pods, autoscalers] = await Promise.all([
     listOf<Deployment>(context, '/apis/apps/v1', 'deployments'),
@@ -68,7 +73,8 @@ export async function liveServices(
     const isWanted = wanted.some(
       ({ workload: { kind, metadata } }) => kind === workload.kind && metadata.name === name,
     );
-    if (services.has(name) && !isWanted) continue;
+    const isShown = includesIdle || !isIdle(workload) || wanted.some((each) => each.workload.metadata.name === name);
+    if (!isShown || (services.has(name) && !isWanted)) continue;
     const owner = podOwners[workload.kind];
     const own = pods.filter(
       ({ metadata }) =>
@@ -76,7 +82,7 @@ export async function liveServices(
     );
     const autoscaler = autoscalers.find(({ spec }) => spec.scaleTargetRef.name === name);
     const { candidate, stable } =
-      workload.kind === 'Job' || workload.kind === 'CronJob' || history.length === 0
+      workload.kind === 'Job' || workload.kind === 'CronJob' || isIdle(workload) || history.length === 0
         ? { candidate: undefined, stable: undefined }
         : servingRevisions(workload, history, own);
     const active = candidate && stable && hasReplaced(candidate, stable, own) ? candidate : stable;

@@ -1,6 +1,7 @@
 import { type ApiObject, deepEqual, formatMicroTime } from '@berth/api';
 import { behavesAsDocker } from '@berth/api/stack';
 import { appliedTemplate } from '../convert/cluster-facts.ts';
+import { isIdle } from '../convert/idle-workloads.ts';
 import { nodePaths } from '../convert/node-groups.ts';
 import type { StackService } from '../convert/stack.ts';
 import { templateOf } from '../convert/workload-template.ts';
@@ -21,6 +22,7 @@ export function restartReason(
   { isServer, mayBeServer, workload }: StackService,
 ): string | undefined {
   const live = plan.live.get(workload.metadata.name ?? '');
+  if (isIdle(workload)) return undefined;
   if (live === undefined || live.workload.kind === 'CronJob' || workload.kind === 'CronJob') return undefined;
   if (plan.forceRecreate) return 'is unchanged: it is recreated because of --force-recreate';
   const { isCompleted, isRolledBack, isStarting, phase } = serviceState(live.workload, live.pods);

@@ -26,6 +26,7 @@ import {
   type SingleFile,
   stackSurplus,
 } from '@berth/compose';
+import { withOtherProfiles } from '@berth/compose/internal';
 import { messageOf } from '../cluster/api-request.ts';
 import { jsonClient } from '../cluster/json-client.ts';
 import { pause } from '../cluster/use-task.ts';
@@ -121,12 +122,16 @@ class StackRun {
       this.problems = problemsOf(converted);
       return converted.stack;
     };
-    return { ...(convertFor() ?? this.#fail()), convertFor };
+    return {
+      ...(convertFor() ?? this.#fail()),
+      convertFor,
+      otherProfiles: convertSingleFile(this.#file).otherProfiles,
+    };
   }
 
   /** The checks and the plan of `berth stack deploy`. Images are pulled only if it is not a dry run. */
   async prepare({ dryRun }: { readonly dryRun: boolean }): Promise<CheckedPlan> {
-    const read = this.read();
+    const read = await withOtherProfiles(this.context, this.read());
     return (await prepareInNamespace(this.context, read, () => this.#plan(read, dryRun))) ?? this.#fail();
   }
 
