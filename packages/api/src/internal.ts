@@ -9,3 +9,4 @@ export {
   projectPathsAnnotation,
   projectPathsOf,
 } from './core/v1/stack-data-records.ts';
+export { deployedDigests, imageIdAnnotation, isSameImage } from './core/v1/stack-images.ts';

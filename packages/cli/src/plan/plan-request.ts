@@ -138,16 +138,21 @@ async function stackSteps(
   stack: string,
   flags: PlanFlags,
 ): Promise<readonly object[]> {
-  const [{ readStack }, { areLocal, knownNodes, planLocally }, { namespaceOf }] = await Promise.all([
+  const [{ readStack }, { readCheckout }, { knownNodes, planLocally }, { namespaceOf }] = await Promise.all([
     import('../stack/stack-project.ts'),
+    import('../stack/checkout-deploy.ts'),
     import('../stack/local-plan.ts'),
     import('../stack/stack-context.ts'),
   ]);
   const { hasNamespace, objectsOfNewStack, objectsWithRetries, stackSurplus } = await import('@berth/compose');
+  const { withOtherProfiles } = await import('@berth/compose/internal');
   const namespace =
     client === undefined ? (flags.namespace ?? stack) : await namespaceOf(client, stack, flags.namespace);
   const nodes = client === undefined ? undefined : await knownNodes({ client, namespace });
-  const read = await readStack(stack, { ...flags, namespace }, terminal, { hasLocalNodes: areLocal(nodes) });
+  const read =
+    client === undefined
+      ? await readStack(stack, { ...flags, namespace }, terminal, { hasLocalNodes: false })
+      : await readCheckout({ client, terminal, world, stack, namespace }, flags);
   if (read === undefined) throw new Error('the Compose files have errors');
   const apply = (objects: readonly ApiObject[]): object => ({
     apply: {
@@ -160,7 +165,10 @@ async function stackSteps(
     return [{ apply: { objects: [created] } }, apply(objectsOfNewStack(read))];
   }
   const context = { client, terminal, world, stack, namespace };
-  const plan = await planLocally(context, read, { nodes: nodes ?? [], registryAuth: true });
+  const plan = await planLocally(context, await withOtherProfiles(context, read), {
+    nodes: nodes ?? [],
+    registryAuth: true,
+  });
   if (plan === undefined) throw new Error('the Compose files have errors');
   for (const obstacle of plan.obstacles) terminal.error(`Warning: deploy would fail: ${obstacle}`);
   return [apply(objectsWithRetries(context, plan)), ...deletionSteps(terminal, await stackSurplus(context, plan))];

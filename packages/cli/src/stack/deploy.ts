@@ -29,13 +29,15 @@ import {
   stackSurplus,
   withSharedReads,
 } from '@berth/compose';
+import { isIdle, withOtherProfiles } from '@berth/compose/internal';
 import { omissionLines, omittedMounts } from '../client/omitted-mounts.ts';
 import { type OutgoingImage, outgoingImage, sendImages } from '../image/image-transfer.ts';
 import { NamespaceImages } from '../image/node-images.ts';
 import { keptDeletion } from '../restore/claim-deletions.ts';
 import { canAsk, confirmed, questioner } from '../terminal/confirmation.ts';
 import { outgoingCopy } from './directory-copies.ts';
-import { buildImages } from './image-builds.ts';
+import type { BuildFlags } from './image-choice.ts';
+import { provideImages } from './image-supply.ts';
 import { knownNodes, localProgram, planLocally } from './local-plan.ts';
 import { rollOut } from './rollout.ts';
 import { exitCodes, reportRollout, type WaitOptions } from './rollout-report.ts';
@@ -44,16 +46,16 @@ import { pruneSnapshots, takeSnapshots } from './stack-snapshots.ts';
 import { warnOfUnusedPins } from './unused-pins.ts';
 import { offerImports } from './volume-offers.ts';
 
-export interface DeployOptions extends WaitOptions {
+export interface DeployOptions extends WaitOptions, BuildFlags {
   readonly dryRun: boolean | 'client';
-  /** Push locally built images to their registries. */
-  readonly push: boolean;
   /** False: the user's `docker login` is not stored in the namespace. */
   readonly registryAuth?: boolean;
   /** Replace the pods of unchanged services too. */
   readonly forceRecreate?: boolean;
   /** Deploy only these services. */
   readonly services?: readonly string[];
+  /** Ask no question. */
+  readonly yes?: boolean;
   readonly details?: ReleaseDetails;
   /** Take snapshots of the stack's data before the first change. */
   readonly snapshot?: boolean;
@@ -82,7 +84,7 @@ const rolloutOutcomes = {
 export async function deploy(given: StackContext, whole: ReadStack, options: DeployOptions): Promise<number> {
   const context = { ...given, client: given.client.withRetries(given.world) };
   const shared = withSharedReads(context);
-  const read = await selectServices(shared, whole, options.services ?? []);
+  const read = await selectServices(shared, await withOtherProfiles(shared, whole), options.services ?? []);
   if (options.dryRun) return await dryRun(context, read, options);
   const checked = await prepareInNamespace(shared, read, () => prepare(context, shared, read, options));
   if (checked === undefined) return exitCodes.failed;
@@ -124,7 +126,11 @@ export async function release(given: StackContext, checked: CheckedPlan, options
   const { deferred, plan } = await beginDeploy(shared, checked, options);
   await options.afterWrites?.(plan);
   const result = options.wait
-    ? await rollOut(given, plan.services, { isRelease: true, timeoutMs: options.timeoutSeconds * 1_000 })
+    ? await rollOut(
+        given,
+        plan.services.filter(({ workload }) => !isIdle(workload)),
+        { isRelease: true, timeoutMs: options.timeoutSeconds * 1_000 },
+      )
     : undefined;
   forgetReads(shared);
   await finishDeploy(shared, plan, deferred, result && rolloutOutcomes[result.outcome]);
@@ -145,7 +151,7 @@ async function dryRun(context: StackContext, read: ReadStack, options: DeployOpt
   }
   await rejectForeignObjects(context, read);
   const nodes = (await knownNodes(context)) ?? [];
-  const plan = await planLocally(context, read, { nodes, registryAuth, forceRecreate });
+  const plan = await planLocally(context, read, { ...options, nodes, registryAuth, forceRecreate });
   if (plan === undefined) return exitCodes.failed;
   if (plan.obstacles.length > 0) throw notPrepared(plan.obstacles);
   const results = options.dryRun === 'client' ? undefined : (await checkPlan(context, plan)).results;
@@ -162,12 +168,20 @@ async function dryRun(context: StackContext, read: ReadStack, options: DeployOpt
 async function prepare(
   context: StackContext,
   shared: DeployContext,
-  read: ReadStack,
+  whole: ReadStack,
   options: DeployOptions,
 ): Promise<CheckedPlan | undefined> {
-  const { forceRecreate = false, push, registryAuth = true, timeoutSeconds } = options;
+  const { forceRecreate = false, push = false, registryAuth = true, timeoutSeconds } = options;
   const nodes = (await knownNodes(context)) ?? [];
-  const built = await buildImages(context, read.builds, { push, nodes });
+  const pullTimeoutMs = timeoutSeconds * 1_000;
+  const program = localProgram(context, nodes);
+  const { built, existing, read } = await provideImages(context, shared, whole, {
+    ...options,
+    program,
+    nodes,
+    registryAuth,
+    pullTimeoutMs,
+  });
   const sent = push ? [] : [...built.values()];
   await send(
     context,
@@ -179,15 +193,16 @@ async function prepare(
     program: localProgram(context, current),
     nodes: current,
     built,
+    existing,
     registryAuth,
     forceRecreate,
-    pullTimeoutMs: timeoutSeconds * 1_000,
+    pullTimeoutMs,
   });
   if (plan === undefined) return undefined;
   const checked = await checkPlan(shared, plan);
   await warnOfKeptData(context, checked);
   const { terminal } = context;
-  const asks = plan.emptyVolumes.length > 0 && canAsk(terminal);
+  const asks = plan.emptyVolumes.length > 0 && !options.yes && canAsk(terminal);
   if (asks && !(await confirmed(terminal, 'The services in the warnings above will start without their data.', false)))
     return undefined;
   await send(

@@ -1,4 +1,5 @@
 import { type ImageInspection, imageNamespace, shortImageName } from '@berth/api';
+import { deployedDigests } from '@berth/api/internal';
 import { templateOf } from '../convert/workload-template.ts';
 import { type Workload, withContainers } from '../convert/workloads.ts';
 import type { DeployContext } from './deploy-context.ts';
@@ -30,7 +31,8 @@ export async function withRecordedImages(
     const isRunning = statuses.some((each) => each.name === name && each.imageID === id);
     if (image.includes('@') || (isRunning && hasSameTemplate(workload, live?.workload))) continue;
     if (id === '') {
-      if (imagePullPolicy === 'Always' || shortImageName(image).endsWith(':latest'))
+      const isRecorded = deployedDigests(templateOf(workload).metadata, image).length > 0;
+      if (!isRecorded && (imagePullPolicy === 'Always' || shortImageName(image).endsWith(':latest')))
         terminal.error(
           `Warning: ${name}: release ${target.number} has no digest of ${image}, so it gets the image that has this tag now`,
         );
@@ -47,10 +49,15 @@ export async function withRecordedImages(
     const mayHaveMoved = imagePullPolicy === 'Always' || matches.length === 0 || matches.includes(false);
     if (digest !== undefined && mayHaveMoved) pinned.set(name, `${image}@${digest}`);
     // The ID of one image differs between Docker's image stores, so one node with the recorded ID is enough.
-    else if (matches.length > 0 && !matches.includes(true))
-      throw notPrepared([
-        `${name}: release ${target.number} ran ${image} with the ID ${id}, but this tag now names another image, and no registry has the earlier one. Give the earlier image this tag, and send it with \`berth image load\``,
-      ]);
+    else if (matches.length > 0 && !matches.includes(true)) {
+      // Up to 0.4.0, a service that named a built image in another spelling ran it by its tag.
+      const built = Object.keys(target.images).find((each) => imageNamespace(each) && target.images[each] === id);
+      if (built !== undefined && built !== image) pinned.set(name, built);
+      else
+        throw notPrepared([
+          `${name}: release ${target.number} ran ${image} with the ID ${id}, but this tag now names another image, and no registry has the earlier one. Give the earlier image this tag, and send it with \`berth image load\``,
+        ]);
+    }
   }
   return withContainers(workload, (each) => ({ ...each, image: pinned.get(each.name) ?? each.image ?? '' }));
 }
