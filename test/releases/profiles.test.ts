@@ -105,6 +105,18 @@ test('a service with an error is left out with a warning, and never runs its ear
   expect(await task(team, 'migrate')).toBe('migrate:2 key-2');
 });
 
+test('a deploy copies no checkout for a service that it does not start', async () => {
+  const tool = (volume: string) => ({ image: 'tool:1', profiles: ['dev'], volumes: [volume] });
+  const db = { image: 'db:1', restart: 'always', volumes: ['./data/db:/db'] };
+  const team = await Checkouts.open();
+  team.enter(
+    'laptop',
+    release(1, { db, shell: tool('.:/app'), dump: tool('./data:/data'), fix: tool('./data/db:/db') }),
+  );
+  await team.deploy({ dryRun: true });
+  expect(team.user.output.match(/(?<=leaves out )\w+/g)).toEqual(['shell', 'dump']);
+});
+
 test('a service of another profile changes no service that is enabled', async () => {
   const script = { image: 'migrate:script', networks: { default: { aliases: ['db'] } } };
   const web = {

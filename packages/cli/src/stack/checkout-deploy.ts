@@ -37,7 +37,11 @@ export async function deployCheckout(
     import('./deploy.ts'),
   ]);
   if (read === undefined) return 1;
-  const verdict = await reviewInputs(withRetries(context), read, { releases, services, namesProfiles: options.profile !== undefined });
+  const verdict = await reviewInputs(withRetries(context), read, {
+    releases,
+    services,
+    namesProfiles: options.profile !== undefined,
+  });
   if (dryRun === false && !yes && !(await acceptInputs(context, verdict))) return 1;
   return await deploy(context, read, { ...options, details: { commit, inputs: read.inputs.recorded } });
 }

@@ -42,11 +42,7 @@ export async function acceptInputs({ terminal }: StackContext, verdict: Verdict)
   ]);
 }
 
-async function reviewFiles(
-  context: StackContext,
-  read: LocalStack,
-  request: Request,
-): Promise<Verdict> {
+async function reviewFiles(context: StackContext, read: LocalStack, request: Request): Promise<Verdict> {
   const { releases, services } = request;
   const { terminal } = context;
   const { inputs: earlier, number } = releaseWithInputs(releases) ?? {};
@@ -90,11 +86,7 @@ function isDeliberate(earlier: ReleaseInputs, present: ReleaseInputs, { namesPro
 }
 
 /** Returns whether the deploy would undo commits of the deployed release. */
-async function reviewCommit(
-  { terminal }: StackContext,
-  { root }: LocalStack,
-  { releases }: Request,
-): Promise<boolean> {
+async function reviewCommit({ terminal }: StackContext, { root }: LocalStack, { releases }: Request): Promise<boolean> {
   const release = replacedRelease(releases);
   if (release?.commit === undefined || !(await lacksCommit(root, release.commit))) return false;
   const { commit, user } = releaseCells(release);

@@ -75,6 +75,7 @@ export class PathPlaces {
 
   #choose(mount: BindMount): Place {
     const conversion = this.#conversion;
+    if (conversion.files.isSettings?.(mount.path)) return { type: 'copy' };
     const key = keyOf(mount, conversion);
     if (key === undefined) return { type: 'node', path: mount.path, isLocal: conversion.hasLocalNodes };
     const [attached] = this.#attachedAbove(key);

@@ -1,6 +1,8 @@
 import { Fields } from '../document/fields.ts';
 import { Problems, problemText } from '../document/problems.ts';
+import { pathBelow, resolvePath } from '../syntax/file-path.ts';
 import type { ClusterFacts } from './cluster-facts.ts';
+import { declaredMounts } from './declared-mounts.ts';
 import { connected } from './node-groups.ts';
 import type { Conversion } from './object-parts.ts';
 import { type Stack, stackOf } from './stack.ts';
@@ -47,8 +49,35 @@ export function otherProfilesOf(conversion: Conversion, check?: (conversion: Con
     convert(services, cluster) {
       const own = { ...enabling(services), ...(cluster && { cluster }) };
       const stack = stackOf(own);
+      checkMounts(own, services);
       check?.(own);
       return { stack, errors: own.problems.errors.map(problemText) };
     },
   };
+}
+
+/**
+ * A service for development often mounts the whole checkout, which a deploy must not copy for it. And a directory does
+ * not show the data that an enabled service keeps below it in a claim.
+ */
+function checkMounts(conversion: Conversion, others: readonly string[]): void {
+  const { directory, problems, project } = conversion;
+  const { enabled = [], added = [] } = Object.groupBy(
+    [...project.services].flatMap(([name, fields]) =>
+      declaredMounts({ name, fields }, conversion).flatMap((mount) =>
+        mount.type === 'bind' && mount.isRelative ? { ...mount, name } : [],
+      ),
+    ),
+    ({ name }) => (others.includes(name) ? 'added' : 'enabled'),
+  );
+  for (const { at, path, readOnly } of added) {
+    const inner = enabled.find((each) => !(readOnly && each.readOnly) && pathBelow(path, each.path));
+    if (pathBelow(path, resolvePath(directory, project.dir)) !== undefined)
+      problems.error(at, 'only an enabled service can mount the whole project directory');
+    else if (inner !== undefined)
+      problems.error(
+        at,
+        `only an enabled service can mount a parent of the data of ${inner.name}; mount the same paths`,
+      );
+  }
 }
