@@ -75,6 +75,14 @@ test('stored variables replace the files that services read or mount, and keep e
   expect(mounted.join()).toMatch(/^KEY=k\nURL=https:\/\/k@a\n/);
   team.enter('pipeline', shared);
   expect([await team.deploy(), team.user.started]).toEqual([0, []]);
+  expect(team.user.output).not.toContain('neither in Git');
+  team.enter('pipeline', { '.gitignore': '*.env' });
+  team.git('init');
+  await team.deploy();
+  expect(team.user.output.match(/env import shop \S+"/g)).toEqual(['env import shop worker/.env"']);
+  team.enter('empty', { 'compose.yaml': { services } });
+  expect(await team.deploy()).toBe(1);
+  expect(team.user.output).toContain('worker/.env does not exist; store it with `berth stack env import`');
 });
 
 test('no command prints a value, not even in an error', async () => {
@@ -110,7 +118,7 @@ test('the first settings of a deployed stack keep its files, and cannot drop its
   await team.deploy(production);
   await expect(setVariables(context, ['LEVEL=1'])).rejects.toThrow('berth stack env import shop prod.env');
   await importVariables(context, 'prod.env');
-  expect([await team.deploy(), team.user.started, team.hosts]).toEqual([0, [], ['blog.test']]);
+  expect([await team.deploy({}, 'no'), team.user.started, team.hosts]).toEqual([0, [], ['blog.test']]);
   await unsetVariables(context, ['PASSWORD']);
   expect(await team.deploy({}, 'no')).toBe(1);
   expect(team.user.output).toContain('variables that are no longer set: PASSWORD');

@@ -19,6 +19,7 @@ import { rollouts } from './local-cluster/rollouts.ts';
 import { scheduling } from './local-cluster/scheduling.ts';
 import { selfHealing } from './local-cluster/self-healing.ts';
 import { services } from './local-cluster/services.ts';
+import { stackCheckouts } from './local-cluster/stack-checkouts.ts';
 import { stacks } from './local-cluster/stacks.ts';
 import { npmRunUp, start } from './local-cluster/start.ts';
 import { streams } from './local-cluster/streams.ts';
@@ -58,6 +59,7 @@ concurrently('containers', {
   logs: () => logs(cluster),
   'add-ons': () => addOns(cluster),
   stacks: () => stacks(cluster),
+  'a stack from several machines': () => stackCheckouts(cluster),
   'stacks of a team': () => teamStacks(cluster),
   streams: () => streams(cluster),
 });

@@ -56,3 +56,16 @@ test('production and staging have their own settings, which outlive the stack an
   expect(await stack('env ls blog')).toContain('KEY');
   expect(await stack('env rm blog --yes')).toContain('namespace/blog deleted');
 });
+
+test('a second stack from the same directory on the server does not get the data of the first', async () => {
+  const file = await cluster.file(
+    'data.yaml',
+    'services: {db: {image: db, restart: always, volumes: ["./data:/data"]}}',
+  );
+  const deploy = (name: string) => stack(`deploy ${name} -c ${file} --no-wait`);
+  expect(await deploy('shop')).not.toContain('has the data of');
+  await stack('env set shop-staging KEY=1');
+  await expect(deploy('shop-staging')).rejects.toThrow(/nothing was changed: .*data has the data of the stack shop,/);
+  expect(await deploy('reader')).toMatch(/Warning: .*data has the data of the stack shop,/);
+  for (const name of ['shop', 'reader']) expect(await deploy(name)).not.toContain('has the data of');
+});

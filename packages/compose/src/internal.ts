@@ -18,3 +18,4 @@ export { changeSettings, hasSettings, removeSettings, storedSettings } from './d
 export { EnvFileError, parseEnvFile } from './document/env-file.ts';
 export { InterpolationError } from './document/interpolation.ts';
 export type { StackSettings } from './project/stack-settings.ts';
+export { shellWord } from './syntax/shell-words.ts';

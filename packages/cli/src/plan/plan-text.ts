@@ -9,7 +9,6 @@ import {
   type UpgradeResult,
   type WorkloadResult,
 } from '@berth/scenario';
-import { shellWord } from '../terminal/shell-word.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
@@ -92,6 +91,10 @@ function listedFindings(styles: Styles, findings: readonly Finding[], prefix = '
     });
     return own.length > most ? [...lines, `      and ${own.length - most} more; see -o json`] : lines;
   });
+}
+
+function shellWord(text: string): string {
+  return /^[\w@:./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
 function zoneSections(styles: Styles, byZone: readonly (readonly PlanRun[])[]): readonly (readonly string[])[] {

@@ -1,11 +1,11 @@
 // The commands that read a stack from the user's checkout and the cluster's settings.
 import { checkStackName } from '@berth/compose';
-import { storedReleases, storedSettings } from '@berth/compose/internal';
+import { shellWord, storedReleases, storedSettings } from '@berth/compose/internal';
 import type { DeployOptions } from './deploy.ts';
-import { checkoutRoot, gitCommit } from './git-commit.ts';
+import { checkoutRoot, gitCommit, ignoredFiles } from './git-commit.ts';
 import { acceptInputs, reviewInputs } from './input-review.ts';
 import { areLocal, knownNodes } from './local-plan.ts';
-import type { StackContext } from './stack-context.ts';
+import { type StackContext, stackCommandLine } from './stack-context.ts';
 import { type LocalStack, type ProjectFlags, readStack } from './stack-project.ts';
 
 const withRetries = (context: StackContext): StackContext => ({
@@ -20,7 +20,12 @@ export async function readCheckout(given: StackContext, flags: ProjectFlags): Pr
   checkStackName(stack);
   const [nodes, settings] = await Promise.all([knownNodes(context), storedSettings(context)]);
   const options = { hasLocalNodes: areLocal(nodes), settings, checkoutRoot: checkoutRoot(flags.composeFile?.[0]) };
-  return await readStack(stack, { ...flags, namespace }, terminal, options);
+  const read = await readStack(stack, { ...flags, namespace }, terminal, options);
+  for (const path of await ignoredFiles(read?.inputs.unstored ?? []))
+    terminal.error(
+      `Warning: ${path} is neither in Git nor in the stored settings, so the services get this machine's values. To store production's, run "${stackCommandLine('env import', context)} ${shellWord(path)}" on a machine that has them`,
+    );
+  return read;
 }
 
 /** `berth stack deploy`. Its inputs are compared with those of the deployed release before anything is built. */

@@ -43,3 +43,11 @@ export async function lacksCommit(root: string, recorded: string): Promise<boole
   if ((await git('merge-base', '--is-ancestor', commit, 'HEAD')) !== undefined) return false;
   return (await git('rev-parse', '--is-shallow-repository'))?.trim() === 'false';
 }
+
+/** The files that no other clone has, because Git ignores them. */
+export async function ignoredFiles(paths: readonly string[]): Promise<readonly string[]> {
+  if (paths.length === 0) return [];
+  // Git exits with 1 if it ignores none.
+  const found = await runProcess('git', ['check-ignore', '--', ...paths], { timeoutMs }).catch(() => '');
+  return paths.filter((path) => found.split('\n').includes(path));
+}

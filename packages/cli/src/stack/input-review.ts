@@ -8,9 +8,9 @@ import {
   type ReleaseInputs,
   releaseWithInputs,
   replacedRelease,
+  shellWord,
 } from '@berth/compose/internal';
 import { canAsk, confirmed } from '../terminal/confirmation.ts';
-import { shellWord } from '../terminal/shell-word.ts';
 import { lacksCommit } from './git-commit.ts';
 import { type StackContext, stackCommandLine } from './stack-context.ts';
 import type { LocalStack } from './stack-project.ts';

@@ -9,12 +9,12 @@ import {
   releaseWithInputs,
   removeSettings,
   type StackSettings,
+  shellWord,
   storedReleases,
   storedSettings,
 } from '@berth/compose/internal';
 import { confirmed } from '../terminal/confirmation.ts';
 import { type OutputFlags, printJson } from '../terminal/list-output.ts';
-import { shellWord } from '../terminal/shell-word.ts';
 import { formatTable } from '../terminal/table.ts';
 import { checkoutRoot, pathInCheckout } from './git-commit.ts';
 import { type StackContext, stackCommandLine } from './stack-context.ts';

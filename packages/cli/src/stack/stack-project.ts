@@ -119,8 +119,16 @@ export async function readStack(
   const root =
     checkoutRoot ?? (pathInCheckout(project.dir, directory).startsWith('/') ? resolve(project.dir) : directory);
   const nameOf = (path: string): string => (path === '-' ? path : pathInCheckout(path, root));
-  const inputs = inputsOf(project, { hasStoredSettings: settings !== undefined, nameOf });
-  return { ...stack, isLiteral, otherProfiles, inputs, root, convertFor: (cluster) => convert(cluster)?.stack };
+  const inputs = inputsOf(project, { settings, nameOf });
+  return {
+    ...stack,
+    isLiteral,
+    otherProfiles,
+    inputs,
+    root,
+    hasStoredSettings: settings !== undefined,
+    convertFor: (cluster) => convert(cluster)?.stack,
+  };
 }
 
 /** In Compose, the shell's value would count. */

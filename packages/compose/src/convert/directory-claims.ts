@@ -1,6 +1,7 @@
 import { type CopyWriter, copiedFilesAnnotation, copyWritersAnnotation } from '@berth/api/internal';
 import { originText } from '../document/problems.ts';
 import { pathBelow, resolvePath } from '../syntax/file-path.ts';
+import { shellWord } from '../syntax/shell-words.ts';
 import { deployedSeed } from './anonymous-volumes.ts';
 import { isBound } from './cluster-facts.ts';
 import { compareCopy, copyRecord, type FileChange } from './copied-files.ts';
@@ -86,7 +87,7 @@ function changeText(claim: DirectoryClaim, changes: readonly FileChange[], conve
       const rest =
         change === 'removed' || /(?:^|\/)$/.test(name) ? undefined : pathBelow(path, resolvePath(root, name));
       if (rest === undefined) return [];
-      const ends = [shown(name), `${service}:${resolvePath(target, rest)}`].map(quoted).join(' ');
+      const ends = [shown(name), `${service}:${resolvePath(target, rest)}`].map(shellWord).join(' ');
       return `berth stack cp ${stack} ${ends}${namespace === stack ? '' : ` -n ${namespace}`}`;
     }),
   );
@@ -94,13 +95,9 @@ function changeText(claim: DirectoryClaim, changes: readonly FileChange[], conve
     `the files in ${shown('')} have changed since they were copied into the claim ${claimName}, and the changes are not deployed${names.length > 0 ? `: ${namesText(names)}` : ''}.`,
     `If the services only read these files, add \`:ro\` to each mount of them.`,
     ...(command === undefined ? [] : [`To copy one file, run "${command}".`]),
-    `To replace all data of the claim, run "berth volume import ${claimName} -n ${namespace} --from ${quoted(shown(''))}".`,
+    `To replace all data of the claim, run "berth volume import ${claimName} -n ${namespace} --from ${shellWord(shown(''))}".`,
     `To end this warning, move the files out of ${shown('')}, or run "kubectl annotate pvc ${claimName} -n ${namespace} --overwrite ${copiedFilesAnnotation}=off"`,
   ].join(' ');
-}
-
-function quoted(word: string): string {
-  return /^[-\w./:@%+=,]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
 
 /** A directory that is in a claim stays there when the file gets a mount of its parent. */

@@ -24,6 +24,7 @@ export interface ReadStack extends Stack {
   convertFor(cluster: ClusterFacts): Stack | undefined;
   /** Without it, a diff masks all variables and commands. */
   readonly isLiteral?: IsLiteral;
+  readonly hasStoredSettings?: boolean;
   /** `withOtherProfiles` adds these services. */
   readonly otherProfiles?: OtherProfiles;
   /** The stack without these services of other profiles, and without those that depend on them. */

@@ -3,7 +3,7 @@ import { wholeFile } from '../document/compose-value.ts';
 import { Problems } from '../document/problems.ts';
 import type { Project } from '../project/load-project.ts';
 import { readEnvFile } from '../project/project-files.ts';
-import { serviceEnvFiles } from '../project/stack-settings.ts';
+import { type StackSettings, serviceEnvFiles } from '../project/stack-settings.ts';
 
 /** Paths are relative to the root of the checkout, or absolute outside it. No value of a variable is recorded. */
 export interface ReleaseInputs {
@@ -20,6 +20,10 @@ export interface ReleaseInputs {
 /** The inputs of a deploy that has not begun. */
 export interface PresentInputs {
   readonly recorded: ReleaseInputs;
+  /** The environment files that have been imported into the stored settings. */
+  readonly imported: readonly string[];
+  /** The services' environment files that this machine gives although the stack has stored settings. */
+  readonly unstored: readonly string[];
   /** Whether the files would use this variable if it had a value. */
   wants(variable: string): boolean;
 }
@@ -30,7 +34,7 @@ const isOwnVariable = (name: string): boolean => name.startsWith('COMPOSE_') || 
 /** Call it after the conversion, which looks up more variables. */
 export function inputsOf(
   { files, services, sources, variables }: Project,
-  { hasStoredSettings, nameOf }: { readonly hasStoredSettings: boolean; nameOf(path: string): string },
+  { nameOf, settings }: { readonly settings: StackSettings | undefined; nameOf(path: string): string },
 ): PresentInputs {
   const used = [...sources.usedVariables];
   const serviceFiles = serviceEnvFiles(services.values(), variables);
@@ -44,9 +48,13 @@ export function inputsOf(
       envFiles: sources.envFiles.map(nameOf),
       profiles: [...new Set(sources.profiles)].sort(),
       variables: [...new Set(names)].filter((name) => !isOwnVariable(name)).sort(),
-      hasStoredSettings,
+      hasStoredSettings: settings !== undefined,
       isChosen: sources.isChosen,
     },
+    imported: [...(settings?.imports.keys() ?? [])],
+    unstored: serviceFiles.filter(
+      (path) => files.isSettings?.(path) === false && files.kindOf(path) === 'file' && !sources.envFiles.includes(path),
+    ),
     wants: (name) => serviceFiles.length > 0 || used.includes(name),
   };
 }
@@ -74,7 +82,10 @@ export interface InputChanges {
   readonly isSuspect: boolean;
 }
 
-export function inputChanges(earlier: ReleaseInputs, { recorded: present, wants }: PresentInputs): InputChanges {
+export function inputChanges(
+  earlier: ReleaseInputs,
+  { imported, recorded: present, wants }: PresentInputs,
+): InputChanges {
   const change = (title: string, listOf: (inputs: ReleaseInputs) => readonly string[]): readonly string[] => {
     const [before, now] = [earlier, present].map((inputs) => listOf(inputs).join(', ') || 'none');
     return before === now ? [] : [`${title}: ${now} (before: ${before})`];
@@ -83,12 +94,16 @@ export function inputChanges(earlier: ReleaseInputs, { recorded: present, wants 
     names.length === 0 ? [] : [`${title}: ${names.join(', ')}`];
   const lost = earlier.variables.filter((name) => !present.variables.includes(name) && wants(name));
   const added = present.variables.filter((name) => !earlier.variables.includes(name));
+  const environmentOf = ({ envFiles, hasStoredSettings }: ReleaseInputs): readonly string[] =>
+    hasStoredSettings ? ['stored settings', ...envFiles] : envFiles;
+  const isImported =
+    present.hasStoredSettings &&
+    present.envFiles.length === 0 &&
+    !earlier.hasStoredSettings &&
+    earlier.envFiles.every((path) => imported.includes(path));
   const suspect = [
     ...change('Compose files', ({ files }) => files.map((path) => (path === '-' ? 'standard input' : path))),
-    ...change('environment files', (each) => [
-      ...(each.hasStoredSettings ? ['stored settings'] : []),
-      ...each.envFiles,
-    ]),
+    ...(isImported ? [] : change('environment files', environmentOf)),
     ...change('profiles', ({ profiles }) => profiles),
     ...list('variables that are no longer set', lost),
   ];

@@ -42,6 +42,7 @@ export async function selectServices(
   const partOf = (stack: Stack): Stack => narrowed(stack, { ...context, selected, deployed, live });
   return {
     ...partOf(read),
+    hasStoredSettings: read.hasStoredSettings === true,
     without: undefined,
     convertFor(cluster) {
       const stack = read.convertFor(cluster);

@@ -14,6 +14,7 @@ import { type BuildResults, buildOf, builtReferences } from './image-references.
 import { ingressFacts } from './ingress-facts.ts';
 import { accountPullSecrets, plannedLogins, withDeployedLogin } from './registry-auth.ts';
 import type { ReleaseSummary } from './release-records.ts';
+import { sharedPathProblems } from './shared-paths.ts';
 import { isPolicy, mayWritePolicies, stackMembers } from './stack-kinds.ts';
 import { missingObjects, objectsOf, type StackObject } from './stack-objects.ts';
 import { type LiveService, liveServices } from './stack-view.ts';
@@ -103,7 +104,11 @@ export async function planStack(
   const own = stack.shared.filter((object) => isIsolated || !isPolicy(object));
   const shared: readonly ApiObject[] = [...(auth === undefined ? [] : [auth.secret]), ...own, ...versions];
   const plan = await withDeployedRevisions(context, { ...stack, shared, services, live, members, forceRecreate });
+  const sharing = await sharedPathProblems(context, plan, claims);
+  // Scripts of 0.4.0 may share a directory on purpose.
+  if (!read.hasStoredSettings) for (const problem of sharing) context.terminal.error(`Warning: ${problem}`);
   const obstacles = [
+    ...(read.hasStoredSettings ? sharing : []),
     ...deletedClaimObstacles([...services, ...live.values()], claims),
     ...restoring,
     ...(await missingObjects(context, plan.expected)),

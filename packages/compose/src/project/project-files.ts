@@ -131,8 +131,12 @@ export function readEnvFile(
 ): ReadonlyMap<string, string | undefined> {
   const bytes = files.read(path);
   if (bytes === undefined) {
+    const remedy = files.isSettings ? '; store it with `berth stack env import` on a machine that has it' : '';
     if (isRequired)
-      problems.error(at, at.source.name === path ? 'the file does not exist' : `the file ${path} does not exist`);
+      problems.error(
+        at,
+        at.source.name === path ? 'the file does not exist' : `the file ${path} does not exist${remedy}`,
+      );
     return new Map();
   }
   const placed = (line: number): Origin => {
