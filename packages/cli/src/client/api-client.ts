@@ -151,7 +151,7 @@ export class ApiClient implements Disposable {
         });
       });
     };
-    const isRead = method === 'GET' || path.endsWith('/selfsubjectaccessreviews');
+    const isRead = method === 'GET' || path === '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews';
     return this.#retrying(apiRequest, isRead ? () => this.#agent.inTurn(ask) : ask);
   }
 

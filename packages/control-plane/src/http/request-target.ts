@@ -31,7 +31,7 @@ export function requestTarget(
   { isAggregated, isServed }: ServedPaths,
 ): RequestTarget {
   const path = url.split('?', 1)[0] as string;
-  const resource = parseResourcePath(path) ?? parseLongPath(path, isAggregated);
+  const resource = parseResourcePath(path, isAggregated);
   if (resource === undefined) return nonResourceTarget(method, path);
   const verb = verbOf(method, resource, query);
   const labelled = verb === 'get' || verb === 'list' || verb === 'watch' ? verb.toUpperCase() : method;
@@ -41,14 +41,6 @@ export function requestTarget(
     labels: isServed(resource) ? { verb: labelled, ...resourceLabels(resource) } : { verb: method, ...noResource },
     kind: kindOf(method, verb, resource),
   };
-}
-
-/** Parses an aggregated API path up to the subresource. The rest does not affect authorization. */
-function parseLongPath(path: string, isAggregated: ServedPaths['isAggregated']): ResourcePath | undefined {
-  const segments = path.split('/');
-  const [, root, group = '', version = '', first] = segments;
-  if (root !== 'apis' || !isAggregated(group, version)) return undefined;
-  return parseResourcePath(segments.slice(0, first === 'namespaces' ? 9 : 7).join('/'));
 }
 
 /**

@@ -15,67 +15,49 @@ export interface ResourcePath {
 /** Subresources of a Namespace. Any other segment after `/namespaces/NAME` is a resource in the namespace. */
 const namespaceSubresources = new Set(['status', 'finalize']);
 
-/** The segments after this subresource are a path on the proxy target. */
-const proxy = 'proxy';
-
 /**
  * Parses a path such as `/api/v1/namespaces/default/pods/web-1/log`. Returns undefined for other paths. It does not
- * check that the kind exists.
+ * check that the kind exists. A word is a keyword only at its position, so any valid name works.
+ *
+ * Segments may follow the subresource `proxy`, and any subresource of an aggregated API. They belong to the target of
+ * the request, and are not read.
  */
-export function parseResourcePath(path: string): ResourcePath | undefined {
-  const segments = decodeSegments(beforeProxied(path));
-  if (segments === undefined) return undefined;
-  const [root, ...rest] = segments;
-  if (root === 'api') return inGroup('', rest);
-  if (root === 'apis') return inGroup(rest[0], rest.slice(1));
-  return undefined;
-}
-
-/** Removes the part after `proxy`, which belongs to the proxy target. */
-function beforeProxied(path: string): string {
-  if (!path.includes('/proxy')) return path;
-  const segments = path.split('/');
-  const place = segments[3] === 'namespaces' ? 7 : 5;
-  return segments[place] === 'proxy' ? segments.slice(0, place + 1).join('/') : path;
-}
-
-function inGroup(group: string | undefined, segments: readonly string[]): ResourcePath | undefined {
-  const [version, first, second, third, ...rest] = segments;
-  if (version !== undefined && first === 'watch' && second !== undefined)
-    return asWatch(inGroup(group, [version, ...segments.slice(2)]));
-  if (group === undefined || version === undefined || first === undefined) return undefined;
-  if (first !== 'namespaces' || third === undefined || (namespaceSubresources.has(third) && rest.length === 0))
-    return object({ group, version, plural: first }, [second, third, ...rest]);
-  if (second === undefined) return undefined;
-  return object({ group, version, plural: third, namespace: second }, rest);
-}
-
-function asWatch(path: ResourcePath | undefined): ResourcePath | undefined {
-  if (path === undefined || path.subresource !== undefined || path.watched !== undefined) return undefined;
-  const { name, ...collection } = path;
-  return { ...collection, watched: name === undefined ? {} : { name } };
-}
-
-function object(
-  kind: Pick<ResourcePath, 'group' | 'version' | 'plural' | 'namespace'>,
-  [name, subresource, ...rest]: readonly (string | undefined)[],
+export function parseResourcePath(
+  path: string,
+  isAggregated: (group: string, version: string) => boolean = () => false,
 ): ResourcePath | undefined {
-  if (subresource !== proxy && rest.some((segment) => segment !== undefined)) return undefined;
-  return {
-    ...kind,
-    ...(name === undefined ? {} : { name }),
-    ...(subresource === undefined ? {} : { subresource }),
-  };
-}
-
-/** Undefined for empty segments inside the path and for broken percent-encoding. */
-function decodeSegments(path: string): readonly string[] | undefined {
   const raw = path.split('/').slice(1);
   if (raw.at(-1) === '') raw.pop();
-  if (raw.includes('')) return undefined;
-  if (!path.includes('%')) return raw;
+  const segments = raw.map(decoded);
+  const root = segments.shift();
+  if (root !== 'api' && root !== 'apis') return undefined;
+  const group = root === 'api' ? '' : segments.shift();
+  const version = segments.shift();
+  const isWatched = segments[0] === 'watch' && segments.length > 1;
+  if (isWatched) segments.shift();
+  const namespace = isInNamespace(segments) ? segments.splice(0, 2)[1] : undefined;
+  const own = segments.splice(0, 3);
+  const [plural, name, subresource] = own;
+  if (group === undefined || version === undefined || plural === undefined || own.includes(undefined)) return undefined;
+  if (segments.length > 0 && subresource !== 'proxy' && !(root === 'apis' && isAggregated(group, version)))
+    return undefined;
+  const collection = { group, version, plural, ...(namespace === undefined ? {} : { namespace }) };
+  const named = name === undefined ? {} : { name };
+  if (isWatched) return subresource === undefined ? { ...collection, watched: named } : undefined;
+  return { ...collection, ...named, ...(subresource === undefined ? {} : { subresource }) };
+}
+
+function isInNamespace(segments: readonly (string | undefined)[]): boolean {
+  const [first, namespace, third] = segments;
+  if (first !== 'namespaces' || namespace === undefined || third === undefined) return false;
+  return segments.length > 3 || !namespaceSubresources.has(third);
+}
+
+/** Undefined for an empty segment and for broken percent-encoding. */
+function decoded(segment: string): string | undefined {
+  if (!segment.includes('%')) return segment || undefined;
   try {
-    return raw.map(decodeURIComponent);
+    return decodeURIComponent(segment);
   } catch {
     return undefined;
   }

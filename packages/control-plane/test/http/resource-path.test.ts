@@ -44,6 +44,36 @@ test.each([
   expect(parseResourcePath(path)).toBeUndefined();
 });
 
+const keywords = ['proxy', 'watch', 'namespaces', 'status', 'finalize', 'exec', 'log', 'scale', 'api', 'apis', 'v1'];
+
+test.each(keywords)('%s is a valid name of a namespace and of an object', (name) => {
+  for (const [root, group] of [
+    ['/api/v1', ''],
+    ['/apis/apps/v1', 'apps'],
+  ]) {
+    const kind = { group, version: 'v1', plural: 'things' };
+    for (const [scope, collection] of [
+      ['things', kind],
+      [`namespaces/${name}/things`, { ...kind, namespace: name }],
+    ] as const) {
+      const parsed = (rest: string) => parseResourcePath(`${root}/${rest}`);
+      expect(parsed(scope)).toEqual(collection);
+      expect(parsed(`${scope}/${name}`)).toEqual({ ...collection, name });
+      expect(parsed(`${scope}/${name}/status`)).toEqual({ ...collection, name, subresource: 'status' });
+      expect(parsed(`${scope}/${name}/proxy/a//%zz`)).toEqual({ ...collection, name, subresource: 'proxy' });
+      expect(parsed(`${scope}/${name}/status/a`)).toBeUndefined();
+      expect(parsed(`watch/${scope}`)).toEqual({ ...collection, watched: {} });
+      expect(parsed(`watch/${scope}/${name}`)).toEqual({ ...collection, watched: { name } });
+    }
+  }
+});
+
+test('only an aggregated API has segments after any subresource', () => {
+  const path = '/apis/a.test/v1/namespaces/proxy/things/one/files/a//b';
+  expect(parseResourcePath(path)).toBeUndefined();
+  expect(parseResourcePath(path, () => true)).toMatchObject({ namespace: 'proxy', name: 'one', subresource: 'files' });
+});
+
 test.each([
   ['GET', '/api/v1/pods', {}, 'list', 'readOnly'],
   ['GET', '/api/v1/pods', { watch: 'true' }, 'watch', 'longRunning'],

@@ -26,7 +26,12 @@ export function proxyRoutes(app: FastifyInstance, server: HandlerDependencies): 
   app.removeAllContentTypeParsers();
   app.addContentTypeParser('*', (_request, body, done) => done(null, body));
   const serve = (request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> => proxy(server, request, reply);
-  for (const object of ['/api/v1/namespaces/:namespace/:plural/:name', '/api/v1/:plural/:name'])
+  // A parameter for the kind would also match the watch of an object named proxy.
+  const objects = Object.keys(proxyOptions).flatMap((plural) => [
+    `/api/v1/namespaces/:namespace/${plural}/:name`,
+    `/api/v1/${plural}/:name`,
+  ]);
+  for (const object of objects)
     for (const url of [`${object}/proxy`, `${object}/proxy/*`]) app.route({ method, url, handler: serve });
   nodeImageRoutes(app, server);
   endedRunRoutes(app, server);
