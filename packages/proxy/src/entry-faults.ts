@@ -93,6 +93,13 @@ function checkEntry(entry: ProxySectionEntry): void {
     case 'challenge':
       expect(/^[\w-]{1,256}$/.test(entry.token), 'the token', entry.token, 'base64url');
       expect(/^[\w.-]{1,512}$/.test(entry.keyAuthorization), 'the response', '…', 'base64url with a dot');
+      if (entry.temporary)
+        expect(
+          /^[a-z0-9][a-z0-9.-]{0,252}$/.test(entry.temporary.host),
+          'the host',
+          entry.temporary.host,
+          'a DNS name',
+        );
       return;
     case 'endpoints':
       expect(Array.isArray(entry.endpoints) && entry.service.name !== '', 'the endpoints', undefined, 'a list');

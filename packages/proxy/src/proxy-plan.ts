@@ -212,7 +212,28 @@ function certifiedHosts(out: ConfigWriter, of: Entries): CertifiedHost[] {
     if (protocol === 'tls' && file !== undefined && !covered.has(frontend))
       hosts.push({ kind: 'tlsHost', frontend, host: '*', certificateFiles: [file] });
   }
-  return hosts;
+  return withTemporaryCertificates(hosts, of, files);
+}
+
+/** An authority that is redirected to HTTPS needs a handshake before the host has its first certificate. */
+function withTemporaryCertificates(
+  hosts: readonly CertifiedHost[],
+  of: Entries,
+  files: ReadonlyMap<string, string>,
+): CertifiedHost[] {
+  let all = [...hosts];
+  const frontends = of('frontend');
+  for (const { frontend = '', temporary } of of('challenge').values()) {
+    const file = files.get(temporary?.certificate ?? '');
+    if (!temporary || file === undefined || frontends.get(frontend)?.protocol !== 'tls') continue;
+    const { host } = temporary;
+    const patterns = [host, ...host.split('.').map((_, at, labels) => ['*', ...labels.slice(at + 1)].join('.'))];
+    const [used] = patterns.flatMap((name) => all.filter((each) => each.frontend === frontend && each.host === name));
+    if ((used?.certificateFiles ?? used?.route) !== undefined) continue;
+    all = all.filter((each) => each.frontend !== frontend || each.host !== host);
+    all.push({ kind: 'tlsHost', frontend, host, certificateFiles: [file] });
+  }
+  return all;
 }
 
 function writeDefaults(out: ConfigWriter, settings: ProxySettings): void {

@@ -31,6 +31,8 @@ export interface PendingChallenge {
   readonly keyAuthorization: string;
   /** `namespace/name` of the Gateway that serves the token. Absent for Ingresses. */
   readonly gateway?: string;
+  /** Completes handshakes for a host without a certificate. No client trusts it, so its key protects nothing. */
+  readonly temporary?: { readonly host: string; readonly chainPem: string; readonly keyPem: string };
 }
 
 /** Undefined until an administrator has named a directory and accepted its terms. */

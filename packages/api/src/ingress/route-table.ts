@@ -178,4 +178,6 @@ export interface ProxyChallenge {
   readonly frontend?: string;
   readonly token: string;
   readonly keyAuthorization: string;
+  /** On a `tls` frontend: the key of a `ProxyCertificate` that serves the host if no other certificate or route does. */
+  readonly temporary?: { readonly host: string; readonly certificate: string };
 }

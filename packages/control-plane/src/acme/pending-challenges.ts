@@ -7,6 +7,7 @@ import { type NameServerSources, readyNameServers } from '../public-dns/name-ser
 import { reportRefreshMs } from '../sections/node-reports.ts';
 import type { ChallengeResponse } from './acme-client.ts';
 import type { AcmeObjects } from './acme-objects.ts';
+import { temporaryCertificate } from './temporary-certificate.ts';
 
 const pollMs = 100;
 /** The order fails if the proxies and name servers have not confirmed its challenges by then. */
@@ -44,7 +45,7 @@ export class PendingChallenges {
   plan({ about, gateway, hosts, lacksHttp }: CertificateRequest, attempt: number): ChallengePlan {
     const zone = dnsZone(this.#options.cache);
     const httpAdvice =
-      'Check that the host names resolve to the nodes, and that the certificate authority can reach port 80.';
+      'Check that the host names resolve to the nodes, and that the certificate authority can reach port 80. A CDN in front of the nodes must pass /.well-known/acme-challenge/ on to them, and must not require a valid certificate for that path.';
     if (zone === undefined) return { gateway, dnsNames: new Map(), advice: httpAdvice };
     const required = hosts.filter((host) => lacksHttp === true || host.startsWith('*'));
     const preferred = hosts.filter((host) => required.includes(host) || isInZone(zone, host));
@@ -81,9 +82,16 @@ export class PendingChallenges {
     };
     for (const { host, keyAuthorization, token } of responses) {
       const name = dnsNames.get(host);
-      const challenge: PendingChallenge = { keyAuthorization, ...(gateway !== undefined && { gateway }) };
-      if (name === undefined) tokens.push(add(this.#http, token, JSON.stringify(challenge)));
-      else values.push(add(this.#dns, hash('sha256', keyAuthorization, 'base64url'), name));
+      if (name !== undefined) {
+        values.push(add(this.#dns, hash('sha256', keyAuthorization, 'base64url'), name));
+        continue;
+      }
+      // A Gateway's listener without a certificate is not served at all.
+      const challenge: PendingChallenge =
+        gateway === undefined
+          ? { keyAuthorization, temporary: await temporaryCertificate(this.#options.world, host) }
+          : { keyAuthorization, gateway };
+      tokens.push(add(this.#http, token, JSON.stringify(challenge)));
     }
     await this.store();
     for (const startMs = clock.monotonicMs(); ; await timers.sleep(pollMs, signal)) {

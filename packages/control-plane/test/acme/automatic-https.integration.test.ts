@@ -1,6 +1,7 @@
 // Requires: pebble, haproxy
 
 import { once } from 'node:events';
+import { createConnection, createServer, type Server } from 'node:net';
 import { connect } from 'node:tls';
 import {
   clusterHealth,
@@ -36,12 +37,13 @@ let lab: ProxyLab;
 let pebble: Pebble;
 let manager: AsyncDisposable;
 let clockOffsetMs = 0;
+let redirects = 0;
 /** The node is not stored, because the controllers would mark a node without a session as not ready. */
 let nodes: readonly object[] = [];
 
 beforeAll(async () => {
   lab = stack.use(await ProxyLab.open());
-  pebble = stack.use(await startPebble(lab.httpPort));
+  pebble = stack.use(await startPebble(await lab.listen(cdn())));
   server = stack.use(await openDefinitionServer());
   await until(() => server.cache.of(resources.ingressClasses).get('berth') !== undefined);
   await until(() => server.cache.of(resources.configMaps).get(networkSettingsKey) !== undefined);
@@ -55,6 +57,28 @@ beforeAll(async () => {
   stack.defer(() => manager[Symbol.asyncDispose]());
 });
 afterAll(() => stack.disposeAsync());
+
+/**
+ * Redirects the plain requests for `shop.example.test` to HTTPS, and passes all others on to HAProxy. One port takes both
+ * protocols, because Pebble connects to no other.
+ */
+function cdn(): Server {
+  return createServer((client) => {
+    client.on('error', () => undefined);
+    client.once('data', (first: Buffer) => {
+      const [, path, host] = /^GET (\S+).*?\r\nhost: (shop\.example\.test\S*)/is.exec(String(first)) ?? [];
+      if (host !== undefined) {
+        redirects += 1;
+        return void client.end(`HTTP/1.1 301 Moved\r\nLocation: https://${host}${path}\r\nContent-Length: 0\r\n\r\n`);
+      }
+      const isTls = first[0] === 0x16;
+      const origin = createConnection(isTls ? lab.tlsPort : lab.httpPort, '127.0.0.1');
+      origin.on('error', () => client.destroy()).write(first);
+      client.on('close', () => origin.destroy());
+      client.pipe(origin).pipe(client);
+    });
+  });
+}
 
 /** Does the work of an agent: gives the route table to HAProxy, and reports the tokens that it then serves. */
 async function runAgent(signal: AbortSignal): Promise<void> {
@@ -157,7 +181,7 @@ function problems(): readonly HealthProblem[] {
   return health.problems.filter(({ code, subject }) => code === 'Reported' && subject.kind === 'Ingress');
 }
 
-test('a certificate from Pebble is served by HAProxy, and renewed before it expires', async () => {
+test('a certificate from Pebble is served by HAProxy and renewed before it expires, behind a CDN that redirects to HTTPS', async () => {
   await addIngress('shop');
   const data = { directory: pebble.directory, ca: pebble.ca, acceptTerms: 'true', email: 'admin@example.test' };
   await server.call('POST', '/api/v1/namespaces/kube-system/configmaps', { metadata: { name: 'berth-acme' }, data });
@@ -176,8 +200,11 @@ test('a certificate from Pebble is served by HAProxy, and renewed before it expi
   expect(await nthEvent('witness', 1)).toContain('CertificateIssued');
   expect([eventsOf('shop').length, await servedSerial()]).toEqual([1, first]);
 
+  expect(redirects).toBeGreaterThan(0);
+  redirects = 0;
   await restartManager(0.7 * lifetimeMs);
   await until(async () => ![first, undefined].includes(await servedSerial()));
+  expect(redirects).toBeGreaterThan(0);
   // Pebble does not share this clock. The delay keeps a wrong clock from exhausting the rate limits.
   expect(await nthEvent('shop', 2)).toContain("already due for renewal; check the leader's clock");
   await restartManager(0);
@@ -192,6 +219,7 @@ test('a failure is a health problem, and its delay outlasts a change of leader',
   expect(await nthEvent('blocked', 1)).toMatch(/^CertificateFailed: .*has the type Opaque.*The next attempt is at/);
   await until(() => problems().length > 0);
   expect(problems()).toMatchObject([{ subject: { name: 'blocked' }, message: expect.stringContaining('Opaque') }]);
+  expect(JSON.stringify(problems())).toContain('A CDN in front of the nodes');
   expect((await server.call('DELETE', `${secrets}/blocked`)).code).toBe(200);
 
   await restartManager(0);

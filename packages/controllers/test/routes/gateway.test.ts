@@ -236,6 +236,15 @@ test('listeners request certificates for Secrets of their own namespace, and onl
   expect(challenges.map(({ frontend = '' }) => table[frontend])).toMatchObject([{ gateway, port: 80 }]);
 });
 
+test('every served listener of a Gateway answers its token', () => {
+  const cluster = clusterWith([http, { ...http, name: 'other', port: 8080 }]);
+  const data = { token: JSON.stringify({ keyAuthorization: 'token.key', gateway }) };
+  cluster.add('ConfigMap', 'kube-system/berth-acme-challenges', { data });
+  const table = routeTable(cluster);
+  const frontends = Object.values(table).flatMap((entry) => (entry.kind === 'challenge' ? (entry.frontend ?? '') : []));
+  expect(frontends.map((key) => table[key])).toMatchObject([{ port: 80 }, { port: 8080 }]);
+});
+
 test("a listener on a node port is unavailable, unless the Gateway's Service already has the port", () => {
   const cluster = clusterWith([http, { ...http, name: 'high', port: 30_080 }]);
   const accepted = () => statusOf(cluster)?.listeners?.map(({ conditions }) => reasons(conditions)[0]);

@@ -1,5 +1,5 @@
 import { completed, PersistentMap, type RouteTable, type RouteTableEntry } from '@berth/api';
-import { acmeObjectNames, gatewayResources, type PendingChallenge, type PublicHost } from '@berth/api/ingress';
+import { gatewayResources, type PublicHost } from '@berth/api/ingress';
 import type { AnyObject } from '../../controller.ts';
 import type { RouteCompiler, ServiceAddress } from '../../proxy/proxy-service-controller.ts';
 import { type CertificateRequest, mergedRequests } from '../certificates/certificate-requests.ts';
@@ -11,15 +11,14 @@ import type { CompiledRoute } from '../gateway/gateway-routes.ts';
 import {
   certificatePrefix,
   comparePrecedence,
-  frontendKey,
   namespaceOf,
   type RouteView,
   routeInputs,
-  systemConfigMap,
   type TableDraft,
 } from '../inputs/route-inputs.ts';
 import { readsPods } from '../inputs/service-reach.ts';
 import { resumable, type Step, StepPass, type StepView } from '../inputs/step-cache.ts';
+import { challengeEntries } from './challenge-entries.ts';
 import { allRoutes } from './cluster-fragments.ts';
 import { allGateways } from './gateway-hosts.ts';
 import { type MergedGateways, mergedGateways } from './gateway-merge.ts';
@@ -170,24 +169,11 @@ function usedEntrances(view: StepView): PersistentMap<true> {
   return view.result(mergedIngresses).entrances.values;
 }
 
-/**
- * The frontends of the Ingresses, and the ACME tokens. Only the requesting Gateway serves a token, so that it cannot
- * validate a name that points to another one. All Entrances serve that of an Ingress, whose host has one owner in all.
- */
+/** The frontends of the Ingresses, and the ACME tokens. */
 function commonEntries(view: StepView): Entries {
   const table: TableDraft = {};
   for (const name of view.result(usedEntrances).keys()) Object.assign(table, view.result(entranceEntries, name));
-  const plain = Object.entries(table).flatMap(([key, entry]) =>
-    entry.kind === 'frontend' && entry.protocol === 'http' ? key : [],
-  );
-  for (const [token, text] of Object.entries(systemConfigMap(view, acmeObjectNames.challenges)?.data ?? {})) {
-    const { gateway, keyAuthorization } = parsedChallenge(text);
-    if (typeof keyAuthorization !== 'string') continue;
-    const ofGateway = [frontendKey(gateway, 80)].filter((key) => view.result(mergedGateways).entries.has(key));
-    for (const [at, frontend] of (gateway === undefined ? plain : ofGateway).entries())
-      table[`challenge ${token}${at === 0 ? '' : ` ${at}`}`] = { kind: 'challenge', token, keyAuthorization, frontend };
-  }
-  return PersistentMap.from(table);
+  return PersistentMap.from({ ...table, ...challengeEntries(view, table) });
 }
 
 export function routeTable(view: RouteView): RouteTable {
@@ -217,12 +203,4 @@ export function servedCertificates(view: RouteView): readonly string[] {
     .entries.keys()
     .filter((key) => key.startsWith(certificatePrefix));
   return [...keys].map((key) => key.slice(certificatePrefix.length)).sort();
-}
-
-function parsedChallenge(text: string): Partial<PendingChallenge> {
-  try {
-    return { ...(JSON.parse(text) as object) };
-  } catch {
-    return {};
-  }
 }
