@@ -19,6 +19,7 @@ export interface ProcessOptions {
 interface ProcessFailure {
   readonly detail: string;
   readonly stdout: string;
+  readonly stderr?: string;
   readonly exitCode?: number | undefined;
   readonly interruption?: ProcessError['interruption'];
   readonly cause?: unknown;
@@ -29,16 +30,18 @@ export class ProcessError extends Error {
   /** The message without the command. */
   readonly detail: string;
   readonly stdout: string;
+  readonly stderr: string;
   /** Undefined if the program did not exit by itself. */
   readonly exitCode: number | undefined;
   /** The signal that has ended the program, or `timeout` if it was killed at its time limit. */
   readonly interruption: NodeJS.Signals | 'timeout' | undefined;
 
-  constructor(command: string, { cause, detail, exitCode, interruption, stdout }: ProcessFailure) {
+  constructor(command: string, { cause, detail, exitCode, interruption, stderr = '', stdout }: ProcessFailure) {
     super(`${command}: ${detail}`, { cause });
     this.name = 'ProcessError';
     this.detail = detail;
     this.stdout = stdout;
+    this.stderr = stderr;
     this.exitCode = exitCode;
     this.interruption = interruption;
   }
@@ -58,7 +61,9 @@ export async function runProcess(program: string, args: readonly string[], optio
   const chunks = { stdout: [] as Buffer[], stderr: [] as Buffer[] };
   const text = (name: keyof typeof chunks): string => Buffer.concat(chunks[name]).toString();
   const fail = (failure: Omit<ProcessFailure, 'stdout'>): void =>
-    reject(new ProcessError([program, ...args].join(' '), { ...failure, stdout: text('stdout') }));
+    reject(
+      new ProcessError([program, ...args].join(' '), { ...failure, stdout: text('stdout'), stderr: text('stderr') }),
+    );
   const interrupted = (interruption: ProcessError['interruption'], how: string): void =>
     fail({ detail: [how, text('stderr').trim()].filter(Boolean).join(': '), interruption });
   child.on('error', (cause) => fail({ detail: cause.message, cause }));

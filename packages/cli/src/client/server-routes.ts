@@ -6,7 +6,7 @@ import type { TLSSocket } from 'node:tls';
 import { type CertificateTrust, messageOf, realWorld, writeFileAtomicallySync } from '@berth/world';
 import { userCache } from '../machine/user-cache.ts';
 import type { SavedServer, SshTarget } from './saved-servers.ts';
-import { openTunnel } from './ssh-tunnel.ts';
+import { canAsk, openTunnel } from './ssh-tunnel.ts';
 
 /** One way to a server: through SSH if `ssh` is set, and otherwise directly. */
 export interface Route {
@@ -63,10 +63,11 @@ export async function connectToAny(
       found.abort();
     } catch (error) {
       failures.set(route, messageOf(error));
-      if (!(error instanceof NotReady) || unready !== undefined) return;
-      unready = route;
-      timers.use(setTimeout(() => found.abort(), unreadyWaitMs));
-      if (route.ssh && !mayAsk && realWorld.clock.monotonicMs() - startMs < timeoutMs.direct) refused.push(route);
+      if (error instanceof NotReady) {
+        if (unready === undefined) timers.use(setTimeout(() => found.abort(), unreadyWaitMs));
+        unready ??= route;
+      } else if (route.ssh && !mayAsk && realWorld.clock.monotonicMs() - startMs < timeoutMs.direct)
+        refused.push(route);
     }
   };
   const attempts: Promise<void>[] = [];
@@ -79,7 +80,7 @@ export async function connectToAny(
   if (connection === undefined && unready !== undefined)
     return { route: unready, socket: await handshake(unready, trust, { mayAsk: false, signal, needsReady: false }) };
   // Questions for passwords must come one at a time.
-  if (process.stderr.isTTY) for (const route of refused) await attempt(route, true);
+  if (connection === undefined && canAsk()) for (const route of refused) await attempt(route, true);
   if (connection === undefined)
     throw new Error(
       ['no route works', ...routes.map((each) => `${labelOf(each)}: ${failures.get(each)}`)].join('\n  '),

@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process';
+import { closeSync, fstatSync, openSync, statSync } from 'node:fs';
 import { Duplex } from 'node:stream';
 import { userCache } from '../machine/user-cache.ts';
 import type { SshTarget } from './saved-servers.ts';
@@ -22,6 +23,19 @@ function sharingOptions(): readonly string[] {
   } catch {
     // Without a writable home directory, each call opens its own connection.
     return [];
+  }
+}
+
+/**
+ * Whether ssh has a terminal for its questions, which does not depend on redirections. Only a command whose errors are
+ * discarded asks nothing, because that is how a shell runs its completions.
+ */
+export function canAsk(): boolean {
+  try {
+    closeSync(openSync('/dev/tty', 'r+'));
+    return fstatSync(2).rdev !== statSync('/dev/null').rdev;
+  } catch {
+    return false;
   }
 }
 

@@ -54,10 +54,15 @@ export async function openPorts(added: Peer, others: readonly Peer[], podCidr: s
   }
 }
 
-/** A refusal comes at once, while a firewall that drops packets lets the time run out (status 124). */
+/** Prints `open`, or the reason of the failure. A firewall that drops packets lets the time run out (status 124). */
 const probe = `address=$1; shift
 for port; do
-  { status=0; timeout 5 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$address" "$port" 2>/dev/null || status=$?; echo "berth-$port=$status"; } &
+  {
+    result=open
+    errors=$(LC_ALL=C timeout 5 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$address" "$port" 2>&1) ||
+      case $? in 124) result='no response' ;; *) result=\${errors##*: } ;; esac
+    echo "berth-$port=$result"
+  } &
 done; wait`;
 
 /** Tries the ports in both directions, and describes each closed path with its remedy. */
@@ -65,13 +70,14 @@ export async function closedPaths(added: Peer, others: readonly Peer[]): Promise
   const check = async (from: Peer, to: Peer): Promise<readonly string[]> => {
     const ports = neededPorts(from, to);
     if (from.login === undefined || ports.length === 0) return [];
-    const statuses = await from.login.host.values(probe, [to.address, ...ports.map(String)]);
+    const results = await from.login.host.values(probe, [to.address, ...ports.map(String)]);
+    const resultOf = (port: number): string => results.get(String(port)) || 'no result';
     // Nothing listens on the new machine yet.
-    const failures = to === added ? ['124'] : ['124', '1'];
-    const closed = ports.filter((port) => failures.includes(statuses.get(String(port)) ?? ''));
+    const reachable = to === added ? ['open', 'Connection refused'] : ['open'];
+    const closed = ports.filter((port) => !reachable.includes(resultOf(port)));
     if (closed.length === 0) return [];
     return [
-      `${from.name} (${from.address}) cannot connect to TCP port ${closed.join(', ')} of ${to.name} (${to.address}). ${portRemedy(from, to)}`,
+      `${from.name} (${from.address}) cannot connect to TCP port ${closed.join(', ')} of ${to.name} (${to.address}): ${[...new Set(closed.map(resultOf))].join(', ')}. ${portRemedy(from, to)}`,
     ];
   };
   return (await Promise.all(others.flatMap((other) => [check(added, other), check(other, added)]))).flat();

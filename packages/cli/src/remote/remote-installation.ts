@@ -24,18 +24,38 @@ program=$(command -v berth) || exit 0
 echo "berth-program=$program"
 echo "berth-version=$("$program" version --client 2>/dev/null || "$program" --version)"`;
 
+/** All steps together wait this long for other package managers. Then the installation fails. */
+const aptLockSecondsMax = 600;
+
 /**
- * Unlike apt, apt-get waits for dpkg's lock only with an option. A new machine often holds it for its automatic updates.
+ * A new machine often holds apt's locks for its automatic updates, and apt's own option waits only for that of dpkg.
  * The output goes to a file, so that a lost connection does not stop dpkg. Some providers turn recommended packages off.
+ * One broken source fails the update of the lists, so that failure counts only if the packages cannot be installed.
  */
 const withApt = `work=$(mktemp -d); trap 'rm -rf "$work"' EXIT
 export DEBIAN_FRONTEND=noninteractive
 command -v docker >/dev/null || command -v dockerd >/dev/null || engine=docker.io
+deadline=$(($(date +%s) + ${aptLockSecondsMax}))
+apt_step() {
+  echo berth-apt=running
+  until LC_ALL=C "$@" >"$work/log" 2>&1; do
+    grep -Eq '^(E: Could not get lock|dpkg: error: .*locked by another process)' "$work/log" || return 1
+    if [ "$(date +%s)" -ge "$deadline" ]; then
+      tail -n 25 "$work/log" >&2
+      echo "another process still holds a lock of apt after ${aptLockSecondsMax / 60} minutes: repeat the command when it has finished" >&2
+      exit 1
+    fi
+    echo berth-apt=waiting; sleep 2
+  done
+}
 apt_get() {
-  echo berth-apt
-  { dpkg --configure --pending || true; apt-get update -q || true; apt-get --fix-broken --no-remove -qy install || true; } >"$work/log" 2>&1
-  apt-get "$@" $engine --no-remove --install-recommends -o DPkg::Lock::Timeout=300 >>"$work/log" 2>&1 ||
-    { tail -n 25 "$work/log" >&2; exit 1; }
+  apt_step dpkg --configure --pending || true
+  apt_step apt-get update -q -o APT::Update::Error-Mode=any || mv "$work/log" "$work/update"
+  apt_step apt-get --fix-broken --no-remove -qy install || true
+  apt_step apt-get "$@" $engine --no-remove --install-recommends && return
+  tail -n 25 "$work/log" >&2
+  [ ! -e "$work/update" ] || { echo 'Before that, "apt-get update" had failed:'; tail -n 10 "$work/update"; } >&2
+  exit 1
 }`;
 const debianInstallation = `${withApt}
 chmod 755 "$work"; cat > "$work/berth.deb"
@@ -73,7 +93,10 @@ export async function ensureInstalled(
     throw new Error(`--package must be an existing .deb or .tgz file, got ${JSON.stringify(given)}`);
   const source = given ?? (await ownPackage(host, machine, local, progress));
   const isDebian = source.endsWith('.deb');
-  const onLine = (): void => progress('apt installs the packages');
+  const onLine = (line: string): void =>
+    progress(
+      `apt installs the packages${line === 'berth-apt=waiting' ? ', after another process that holds its lock' : ''}`,
+    );
   if (!isDebian && machine.hasApt) await host.run(dependencyInstallation, [debianDependencies.depends], { onLine });
   progress('uploading');
   if (source === local.directory)

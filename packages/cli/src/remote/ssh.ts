@@ -11,10 +11,11 @@ export interface SshOptions {
 
 interface ScriptOptions {
   readonly input?: string | AsyncIterable<Buffer>;
+  /** Receives the standard output, which an error then does not repeat. */
   readonly onLine?: (line: string) => void;
 }
 
-/** Only the end of a longer error output is reported. */
+/** Only the end of a longer stream is reported. */
 const errorCharactersMax = 4_000;
 /** A script may upload a package or install Docker over a slow link. */
 const timeoutMs = 3_600_000;
@@ -24,6 +25,13 @@ const sshFailureCode = 255;
 /** Quotes a word for a POSIX shell. */
 function quoted(word: string): string {
   return `'${word.replaceAll("'", `'\\''`)}'`;
+}
+
+/** Both streams, because a machine that refuses a login may give its reason on either. Lines for this program are left out. */
+function reportOf({ detail, exitCode, stderr }: ProcessError, stdout: string): string {
+  const streams = [stdout.replaceAll(/^berth-[\w-]+=.*\n?/gm, ''), exitCode === undefined ? detail : stderr];
+  const texts = streams.map((text) => text.trim().slice(-errorCharactersMax)).filter(Boolean);
+  return texts.join('\n') || `exit code ${exitCode}`;
 }
 
 /** A machine that is reached with the system's `ssh`, so the user's configuration, keys and known hosts apply. */
@@ -70,7 +78,7 @@ export class SshHost {
       if (!(error instanceof ProcessError)) throw error;
       if (error.isMissing) throw new Error(`cannot run ${sshProgram}: ${error.detail}`, { cause: error });
       const what = error.exitCode === sshFailureCode ? 'cannot connect to' : 'a command failed on';
-      throw new Error(`${what} ${this.destination}: ${error.detail.slice(-errorCharactersMax)}`, { cause: error });
+      throw new Error(`${what} ${this.destination}: ${reportOf(error, onLine ? '' : error.stdout)}`, { cause: error });
     }
   }
 }
