@@ -6,8 +6,7 @@ import { pipeline } from 'node:stream/promises';
 export type Bytes = AsyncIterable<Uint8Array>;
 
 function start(program: string, args: readonly string[]) {
-  // Otherwise the tar of macOS adds a file for the attributes of each one.
-  const child = spawn(program, args, { env: { ...process.env, COPYFILE_DISABLE: '1' } });
+  const child = spawn(program, args);
   const failure = Promise.all([once(child, 'close'), text(child.stderr)]).then(
     ([[code], errors]) =>
       code === 0 ? undefined : new Error(errors.trim().slice(0, 2_000) || `${program} was stopped`),

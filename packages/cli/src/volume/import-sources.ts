@@ -2,8 +2,8 @@ import { createReadStream } from 'node:fs';
 import { realpath, stat } from 'node:fs/promises';
 import { addAbortSignal, pipeline, Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
-import { run } from '../machine/machine-command.ts';
-import { type Bytes, outputOf } from './archive-programs.ts';
+import type { Bytes } from './archive-programs.ts';
+import { packDirectory, packedBytes } from './directory-packing.ts';
 import {
   dockerVolumeBytes,
   hasDockerVolume,
@@ -52,9 +52,9 @@ export async function pathSource(given: string): Promise<ImportSource> {
   await requireUnusedDirectory(path);
   return {
     title: `the directory ${path}`,
-    bytes: 1_024 * Number.parseInt(await run('du', '-sk', path).catch(() => '0'), 10),
+    bytes: await packedBytes(path).catch(() => 0),
     async *read() {
-      yield* outputOf('tar', '--numeric-owner', '-C', path, '-cf', '-', '.');
+      yield* packDirectory(path);
       await requireUnusedDirectory(path);
     },
   };

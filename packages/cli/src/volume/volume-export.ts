@@ -7,8 +7,9 @@ import { createGzip } from 'node:zlib';
 import type { PersistentVolumeClaim } from '@berth/api';
 import { messageOf } from '@berth/world';
 import { docker } from '../image/local-images.ts';
-import { type Bytes, writeTo } from './archive-programs.ts';
+import type { Bytes } from './archive-programs.ts';
 import { archivePath, interruption, refusePinClaim, requireLocalRestores, withProgress } from './archive-transfer.ts';
+import { unpackDirectory } from './directory-unpacking.ts';
 import { hasDockerVolume, writeDockerVolume } from './docker-volumes.ts';
 import { claimPath, ifStatus, type VolumeContext } from './volume-access.ts';
 
@@ -65,7 +66,7 @@ async function toPath(path: string, archive: Bytes): Promise<string> {
       await (path.endsWith('gz') ? pipeline(archive, createGzip(), file) : pipeline(archive, file));
     } else {
       await mkdir(partial, 0o700);
-      await writeTo(archive, 'tar', '--numeric-owner', '-C', partial, '-xpf', '-');
+      await unpackDirectory(archive, partial);
     }
     await requireAbsent();
     await rename(partial, path);
