@@ -1,22 +1,17 @@
 // `npm run deb [DIRECTORY [x64|arm64]]` builds a Debian and Ubuntu package. It contains everything that `npm
 // pack` packs, including Node, the systemd units and the completion scripts. `berth server install` or `berth agent
 // install` sets up the service.
-import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { cpSync, mkdirSync, readdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { pipeline } from 'node:stream/promises';
+import { createGzip } from 'node:zlib';
 import { shells } from '../packages/cli/src/help/shells.ts';
 import { debianDependencies } from '../packages/cli/src/service/debian-dependencies.ts';
 import { machineDirectories, serviceRoles, unitName, unitText } from '../packages/cli/src/service/service-files.ts';
+import { packDirectory } from '../packages/cli/src/volume/directory-packing.ts';
 import { architectures } from './architectures.mjs';
-import {
-  buildInto,
-  normalizeModes,
-  readJson,
-  removePrebuilds,
-  run,
-  scratchDirectory,
-  setArchitecture,
-} from './package-files.mjs';
+import { buildInto, readJson, removePrebuilds, scratchDirectory, setArchitecture } from './package-files.mjs';
 import { root } from './setup.mjs';
 
 const { description, version } = readJson(root, 'package.json');
@@ -109,17 +104,30 @@ ${whereSystemdRuns}
 systemctl daemon-reload`,
 };
 
-/** For computers without dpkg. A Debian package is an `ar` archive of its format's version and two tar archives. */
-function packWithTar(tree, file) {
-  const archive = (directory, ...flags) => {
-    const owner = ['--owner=0', '--group=0', '--numeric-owner'];
-    run('tar', ['-czf', file, '--format=ustar', ...owner, ...flags, '-C', directory, '.'], { COPYFILE_DISABLE: '1' });
-    return readFileSync(file);
-  };
+/**
+ * Entries belong to root, and their modes do not depend on the builder's umask. It takes the variables of `dpkg-deb`:
+ * `SOURCE_DATE_EPOCH` is the latest time of an entry, and `DPKG_DEB_COMPRESSOR_LEVEL` the level of gzip.
+ */
+function compressedArchive(directory, { DPKG_DEB_COMPRESSOR_LEVEL: level = 9, SOURCE_DATE_EPOCH: epoch = Infinity }) {
+  const entries = packDirectory(directory, (entry) => {
+    const { mode, mtime, name, type } = entry;
+    // Any other name needs an extended header, which dpkg rejects.
+    if (!/^[ -~]{1,155}$/.test(name) || basename(name).length > 99)
+      throw new Error(`the package cannot contain ${name}: expected a shorter path in ASCII`);
+    const plainMode = type === 'directory' || mode & 0o111 ? 0o755 : 0o644;
+    const time = new Date(Math.min(mtime, epoch * 1000));
+    return { ...entry, uid: 0, gid: 0, mode: type === 'symlink' ? 0o777 : plainMode, mtime: time };
+  });
+  // Every dpkg version supports gzip.
+  return pipeline(entries, createGzip({ level: Number(level) }), buffer);
+}
+
+/** A Debian package is an `ar` archive of its format's version and two tar archives. */
+async function packDeb(directory, file, env) {
   const members = Object.entries({
     'debian-binary': Buffer.from('2.0\n'),
-    'control.tar.gz': archive(join(tree, 'DEBIAN')),
-    'data.tar.gz': archive(tree, '--exclude=./DEBIAN'),
+    'control.tar.gz': await compressedArchive(join(directory, 'control'), env),
+    'data.tar.gz': await compressedArchive(join(directory, 'data'), env),
   }).flatMap(([name, content]) => {
     const header = [name, 0, 0, 0, 100644, content.length].map((value, at) =>
       `${value}`.padEnd([16, 12, 6, 6, 8, 10][at]),
@@ -130,10 +138,10 @@ function packWithTar(tree, file) {
 }
 
 /** Packs an installation that `setArchitecture` has prepared into the directory `target`. Returns the package's path. */
-export function writeDeb(installation, architecture, target, env = {}) {
+export async function writeDeb(installation, architecture, target, env = {}) {
   const { debian } = architectures[architecture];
   using scratch = scratchDirectory();
-  const tree = scratch.path;
+  const tree = join(scratch.path, 'data');
   const write = (path, text, mode = 0o644) => {
     mkdirSync(dirname(join(tree, path)), { recursive: true });
     writeFileSync(join(tree, path), text, { mode });
@@ -142,19 +150,17 @@ export function writeDeb(installation, architecture, target, env = {}) {
   removePrebuilds(join(tree, home), (name) => !name.startsWith('linux-'));
   write('usr/share/doc/berth/copyright', copyright);
   symlinkSync('../../../lib/berth/docs', join(tree, 'usr/share/doc/berth/manual'));
-  for (const [name, text] of Object.entries(scripts)) write(`DEBIAN/${name}`, `#!/bin/sh\nset -e\n${text}\n`, 0o755);
+  for (const [name, text] of Object.entries(scripts))
+    write(`../control/${name}`, `#!/bin/sh\nset -e\n${text}\n`, 0o755);
   for (const role of serviceRoles)
     write(join(machineDirectories.packagedUnits, unitName(role)), unitText(role, program));
   for (const { packagedPath, script } of Object.values(shells)) write(packagedPath, `${script}\n`);
   mkdirSync(join(tree, dirname(program)), { recursive: true });
   symlinkSync('../lib/berth/berth', join(tree, program));
-  write('DEBIAN/control', control(debian, installedKibibytes(tree)));
-  normalizeModes(tree);
+  write('../control/control', control(debian, installedKibibytes(tree)));
   const file = join(target, `berth_${version}_${debian}.deb`);
   mkdirSync(target, { recursive: true });
-  // Every dpkg version supports gzip.
-  if (spawnSync('dpkg-deb', ['--version']).status !== 0) packWithTar(tree, file);
-  else run('dpkg-deb', ['--root-owner-group', '-Zgzip', '--build', tree, file], env);
+  await packDeb(scratch.path, file, { ...process.env, ...env });
   return file;
 }
 
@@ -163,7 +169,7 @@ if (import.meta.main) {
   if (!Object.hasOwn(architectures, architecture))
     throw new Error(`the architecture must be x64 or arm64, got ${architecture}`);
   using installation = scratchDirectory();
-  buildInto(installation.path);
-  setArchitecture(installation.path, architecture);
-  process.stdout.write(`${writeDeb(installation.path, architecture, resolve(target))}\n`);
+  await buildInto(installation.path);
+  await setArchitecture(installation.path, architecture);
+  process.stdout.write(`${await writeDeb(installation.path, architecture, resolve(target))}\n`);
 }

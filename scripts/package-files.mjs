@@ -2,9 +2,9 @@
 import { spawnSync } from 'node:child_process';
 import {
   cpSync,
+  createReadStream,
   existsSync,
   globSync,
-  mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -13,6 +13,9 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { createGunzip } from 'node:zlib';
+import { unpackFiles } from '../packages/cli/src/machine/file-archive.ts';
 import { buildFile } from '../packages/upgrade/src/build.ts';
 import { expectArchitecture, expectIntegrity, nodeDirectory, prebuildsDirectory } from './architectures.mjs';
 import { root } from './setup.mjs';
@@ -39,10 +42,10 @@ export function copyBuild(home) {
 }
 
 /** Builds for this machine into `home`. Like `postpack`, it leaves no build output in the checkout. */
-export function buildInto(home) {
+export async function buildInto(home) {
   // `npm ci` installs it only on Linux.
   const pinned = join(root, `node_modules/node-linux-${process.arch}`);
-  if (!existsSync(pinned)) downloadNode(process.arch, pinned, ['package/package.json']);
+  if (!existsSync(pinned)) await downloadNode(process.arch, pinned, ['package.json']);
   try {
     run(process.execPath, ['scripts/build.mjs']);
     copyBuild(home);
@@ -53,10 +56,10 @@ export function buildInto(home) {
 }
 
 /** Turns the result of `buildInto` into the installation for an architecture, and checks its binaries. */
-export function setArchitecture(home, architecture) {
+export async function setArchitecture(home, architecture) {
   if (architecture !== process.arch) {
     rmSync(join(home, nodeDirectory(process.arch)), { recursive: true });
-    downloadNode(architecture, join(home, nodeDirectory(architecture)));
+    await downloadNode(architecture, join(home, nodeDirectory(architecture)));
     writeFileSync(join(home, buildFile), `${JSON.stringify({ ...readJson(home, buildFile), architecture })}\n`);
   }
   removePrebuilds(home, (name) => name.startsWith('linux-') && name !== `linux-${architecture}`);
@@ -70,7 +73,7 @@ export function removePrebuilds(home, isUnwanted) {
 }
 
 /** `npm ci` installs only the Node.js of this machine. */
-function downloadNode(architecture, directory, more = []) {
+async function downloadNode(architecture, directory, more = []) {
   const name = `node-linux-${architecture}`;
   const { integrity, version } = readJson(root, 'package-lock.json').packages[`node_modules/${name}`];
   using scratch = scratchDirectory();
@@ -84,9 +87,9 @@ function downloadNode(architecture, directory, more = []) {
   ]);
   const archive = join(scratch.path, `${name}-${version}.tgz`);
   expectIntegrity(archive, integrity);
-  mkdirSync(directory);
-  const files = ['package/bin/node', 'package/LICENSE', ...more];
-  run('tar', ['-xzf', archive, '--no-same-owner', '-m', '--strip-components=1', '-C', directory, ...files]);
+  const unpacked = join(scratch.path, 'package');
+  await pipeline(createReadStream(archive), createGunzip(), (bytes) => unpackFiles(bytes, 'package', unpacked));
+  for (const file of ['bin/node', 'LICENSE', ...more]) cpSync(join(unpacked, file), join(directory, file));
 }
 
 /** Makes the modes in a package independent of the builder's umask. */

@@ -35,8 +35,8 @@ export async function writeRelease(directory) {
   const built = join(scratch.path, 'built');
   const homeOf = (architecture) => join(scratch.path, architecture, 'package');
 
-  await step('bundle and dashboard', () => {
-    buildInto(built);
+  await step('bundle and dashboard', async () => {
+    await buildInto(built);
     const found = readJson(built, buildFile).version;
     const expected = `${version}+${run('git', ['rev-parse', 'HEAD']).slice(0, 7)}`;
     if (found !== expected) throw new Error(`the build has the version ${found}, expected ${expected}`);
@@ -44,12 +44,12 @@ export async function writeRelease(directory) {
   });
   for (const [architecture, { debian }] of Object.entries(architectures)) {
     const home = homeOf(architecture);
-    await step(`Node.js and native module for ${debian}`, () => {
+    await step(`Node.js and native module for ${debian}`, async () => {
       cpSync(built, home, { recursive: true });
-      setArchitecture(home, architecture);
+      await setArchitecture(home, architecture);
     });
-    await step(`Debian package for ${debian}`, () => {
-      output(basename(writeDeb(home, architecture, directory, { SOURCE_DATE_EPOCH: epoch })));
+    await step(`Debian package for ${debian}`, async () => {
+      output(basename(await writeDeb(home, architecture, directory, { SOURCE_DATE_EPOCH: epoch })));
     });
     const npmName = `berth-${version}${architecture === 'x64' ? '' : `-${architecture}`}.tgz`;
     await step(`npm package for ${debian}`, () => writeNpmPackage(home, output(npmName), epoch));

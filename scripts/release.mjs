@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { ensurePackages, ensurePrograms, node, root, runHere } from './setup.mjs';
+import { ensurePackages, node, root, runHere } from './setup.mjs';
 import { fail } from './terminal.mjs';
 
 const usage = 'npm run release [DIRECTORY]';
@@ -46,7 +46,6 @@ async function release(args) {
   await ensurePackages();
   const directory = args[0] === undefined ? join(root, defaultDirectory) : resolve(args[0]);
   if (Number.parseInt(process.versions.node, 10) < 24) return await runHere(node, [process.argv[1], directory]);
-  await ensurePrograms(['dpkg-deb']);
   const { writeRelease } = await import('./release-steps.mjs');
   await writeRelease(directory);
   return 0;
