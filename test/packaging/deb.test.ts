@@ -14,8 +14,10 @@ let file = '';
 
 beforeAll(async () => {
   // Compressing and unpacking the Node binary would take a third of the time.
-  const env = { DPKG_DEB_COMPRESSOR_LEVEL: '0' };
-  await run('npm', ['run', 'deb', '--', directory], { cwd: copyCheckout(directory), env });
+  // `berth server add` runs this build on the user's computer, so it must need no other program.
+  const env = { DPKG_DEB_COMPRESSOR_LEVEL: '0', PATH: join(directory, 'no-programs') };
+  const cwd = copyCheckout(join(directory, 'with spaces'));
+  await run(process.execPath, ['scripts/deb.mjs', directory], { cwd, env });
   file = join(directory, readdirSync(directory).find((name) => name.endsWith('.deb')) ?? '');
   await run('dpkg-deb', ['--extract', file, root]);
 });
@@ -40,6 +42,12 @@ test('the package declares its name and dependencies', async () => {
   expect(recommends).toContain('docker.io | docker-ce');
   // Without this alternative, apt replaces a time server that is installed already.
   expect(recommends).toContain('| time-daemon');
+});
+
+test('every entry belongs to root, and only root can change it', async () => {
+  const entries = (await run('dpkg-deb', ['--contents', file])).trim().split('\n');
+  const kinds = new Set(entries.map((line) => line.split(' ', 2).join(' ')));
+  expect([...kinds].sort()).toEqual(['-rw-r--r-- 0/0', '-rwxr-xr-x 0/0', 'drwxr-xr-x 0/0', 'lrwxrwxrwx 0/0']);
 });
 
 test('the package states its size, and its copyright file names the licences that it installs', async () => {
