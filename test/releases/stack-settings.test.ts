@@ -141,3 +141,38 @@ test('settings that cannot be read stop a deploy', async () => {
   await write({ format: btoa('2') });
   await expect(team.deploy()).rejects.toThrow('have the format 2');
 });
+
+test('first settings that lack a part of a stack of 0.4.0 are not deployed unnoticed', async () => {
+  const team = await Checkouts.open();
+  const { context } = team.user;
+  const [web, volumes] = [server({ environment: { PASSWORD: '$PASSWORD' } }), { data: {} }];
+  const more = { web: { volumes: ['data:/data'] }, worker: server({}) };
+  const deployed = server({ environment: { PASSWORD: 'hunter2' }, ...more.web });
+  await team.user.deploy({ services: { ...more, web: deployed }, volumes });
+  const files = { 'compose.yaml': { services: { web }, volumes }, 'compose.override.yaml': { services: more } };
+  team.enter('server', { ...files, 'prod.env': 'PASSWORD=hunter2' });
+  await useFiles(context, { files: ['compose.yaml'], profiles: undefined });
+  await expect(team.deploy()).rejects.toThrow('the stored settings may be incomplete');
+  expect(team.user.output).toContain('the mount /data of web, the value of PASSWORD in web, the service worker');
+  await useFiles(context, { files: Object.keys(files), profiles: ['tols'] });
+  await importVariables(context, 'prod.env');
+  expect([await team.deploy({}, 'no'), team.user.started]).toEqual([0, []]);
+  expect(team.user.output).toContain('no service has the profile tols');
+});
+
+test("an import uses stored values in references, and gives no service another one's password", async () => {
+  const team = await Checkouts.open();
+  const { context } = team.user;
+  const services = { app: server({ env_file: 'app.env' }), db: server({ env_file: 'db.env' }) };
+  const files = { 'app.env': 'PASSWORD=app', 'db.env': 'PASSWORD=root', 'new.env': 'PASSWORD=new' };
+  team.enter('ann', { 'compose.yaml': { services }, ...files });
+  await importVariables(context, 'app.env');
+  await expect(importVariables(context, 'db.env')).rejects.toThrow('app.env has another value of PASSWORD');
+  await importVariables(context, 'new.env');
+  await importVariables(context, '-', piped('URL=pg://u:$PASSWORD@db'));
+  await team.deploy();
+  expect([team.variablesOf('app'), team.variablesOf('db')]).toEqual([
+    { PASSWORD: 'new', URL: 'pg://u:new@db' },
+    { PASSWORD: 'root' },
+  ]);
+});

@@ -241,7 +241,7 @@ test('restart replaces pods and runs a named Job again; a deploy afterwards chan
   expect([await replaced([]), await replaced(['seed'])]).toEqual([['web'], ['seed']]);
   expect(await showChanges(contextOf('restart'), await read('restart', file))).toBe(0);
   await expect(replaced(['my_web', 'none'])).rejects.toThrow(
-    'the stack restart has no service none; it has my-web, seed. A service with `profiles` starts only after a deploy with --profile, or with `berth stack run`',
+    'the stack restart has no service none; it has my-web, seed. A deploy starts a service with `profiles` only with --profile, and otherwise stores it for `berth stack run`',
   );
 });
 

@@ -17,5 +17,5 @@ export { storedReleases } from './deploy/release-records.ts';
 export { changeSettings, hasSettings, removeSettings, storedSettings } from './deploy/settings-record.ts';
 export { EnvFileError, parseEnvFile } from './document/env-file.ts';
 export { InterpolationError } from './document/interpolation.ts';
-export type { StackSettings } from './project/stack-settings.ts';
+export { type StackSettings, serviceEnvFiles } from './project/stack-settings.ts';
 export { shellWord } from './syntax/shell-words.ts';

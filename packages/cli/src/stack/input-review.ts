@@ -15,8 +15,15 @@ import { lacksCommit } from './git-commit.ts';
 import { type StackContext, stackCommandLine } from './stack-context.ts';
 import type { LocalStack } from './stack-project.ts';
 
-/** `doubtful` needs a confirmation if someone can be asked. `accident` needs one in any case. */
-type Verdict = 'usual' | 'doubtful' | 'accident';
+const refusals = {
+  accident:
+    'no Compose file was chosen, and the default ones would remove a host name or open a port. Choose the files with -c, or pass --yes to deploy the default ones',
+  incomplete:
+    'the stored settings may be incomplete. Store the other files with `berth stack env use` and `berth stack env import`, or pass --yes if these changes are intended',
+} as const;
+
+/** `doubtful` needs a confirmation if someone can be asked. The verdicts with a refusal need one in any case. */
+type Verdict = 'usual' | 'doubtful' | keyof typeof refusals;
 
 interface Request {
   readonly releases: readonly Release[];
@@ -37,9 +44,7 @@ export async function acceptInputs({ terminal }: StackContext, verdict: Verdict)
   if (verdict === 'usual') return true;
   if (canAsk(terminal)) return await confirmed(terminal, 'This deploy would replace the running release.', false);
   if (verdict === 'doubtful') return true;
-  throw notPrepared([
-    'no Compose file was chosen, and the default ones would remove a host name or open a port. Choose the files with -c, or pass --yes to deploy the default ones',
-  ]);
+  throw notPrepared([refusals[verdict]]);
 }
 
 async function reviewFiles(context: StackContext, read: LocalStack, request: Request): Promise<Verdict> {
@@ -49,16 +54,26 @@ async function reviewFiles(context: StackContext, read: LocalStack, request: Req
   const { recorded: present } = read.inputs;
   const { isSuspect, lines } = earlier
     ? inputChanges(earlier, read.inputs)
-    : { isSuspect: !present.isChosen, lines: [] };
+    : { isSuspect: !present.isChosen || present.hasStoredSettings, lines: [] };
   if (!isSuspect) {
     for (const line of lines) terminal.error(`Since release ${number}, the stack has ${line}`);
     return 'usual';
   }
-  const { openedPorts, removedHosts } = await exposureChanges(context, read, services);
+  const { losses, openedPorts, removedHosts } = await exposureChanges(context, read, services);
   const effects = [
     ...(removedHosts.length > 0 ? [`These host names would no longer be served: ${removedHosts.join(', ')}`] : []),
     ...(openedPorts.length > 0 ? [`These ports would open: ${openedPorts.join(', ')}`] : []),
   ];
+  if (earlier === undefined && present.hasStoredSettings) {
+    // Only the running services can show whether the first settings are complete.
+    if (effects.length + losses.length === 0) return 'usual';
+    terminal.error(
+      'Warning: the stored settings do not give the deployed services, which have no record of their files.',
+    );
+    if (losses.length > 0) terminal.error(`This would be lost: ${losses.join(', ')}`);
+    for (const line of effects) terminal.error(line);
+    return 'incomplete';
+  }
   if (earlier === undefined) {
     // A new port in the main file alone is an ordinary change, also for a stack whose inputs are unknown.
     const hasOverride = present.files.some((path) => basename(path).includes('.override.'));

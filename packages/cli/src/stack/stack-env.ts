@@ -1,14 +1,22 @@
 // `berth stack env`. No message of these commands may contain a value.
 import { resolve } from 'node:path';
 import { found } from '@berth/client';
-import { checkStackName, createNamespace, hasNamespace, type StackObject, stackLabel } from '@berth/compose';
+import {
+  checkStackName,
+  createNamespace,
+  hasNamespace,
+  loadProject,
+  Problems,
+  type StackObject,
+  stackLabel,
+} from '@berth/compose';
 import {
   changeSettings,
   hasSettings,
-  type ReleaseInputs,
   releaseWithInputs,
   removeSettings,
   type StackSettings,
+  serviceEnvFiles,
   shellWord,
   storedReleases,
   storedSettings,
@@ -29,9 +37,25 @@ const nameInCheckout = (path: string): string => pathInCheckout(path, checkoutRo
 /** Adds the variables of a file to the stored ones. */
 export async function importVariables(context: StackContext, file: string, input?: ValueInput): Promise<number> {
   const { terminal } = context;
-  const values = await importedVariables(file, terminal, input);
+  checkStackName(context.stack);
+  const values = await importedVariables(
+    file,
+    terminal,
+    (await storedSettings(context))?.variables ?? new Map(),
+    input,
+  );
   const path = file === '-' ? undefined : nameInCheckout(file);
+  const conflictsIn = ({ imports, variables }: StackSettings) =>
+    [...imports].flatMap(([other, own]) => {
+      const names = own.filter((name) => values.has(name) && values.get(name) !== variables.get(name));
+      return other === path || names.length === 0 ? [] : { other, names };
+    });
   const { before } = await store(context, (settings) => {
+    const [conflict] = conflictsIn(settings);
+    if (conflict !== undefined && isServiceFile(file, settings))
+      throw new Error(
+        `nothing was changed: ${conflict.other} has another value of ${conflict.names.join(', ')}, and a stack has one value for each name. To keep both, rename one, and pass it to its service with \`environment\`. To replace the other, first run "${stackCommandLine('env unset', context)} ${conflict.names.join(' ')}"`,
+      );
     const names = [...new Set([...(settings.imports.get(path ?? '') ?? []), ...values.keys()])];
     return {
       ...settings,
@@ -39,13 +63,7 @@ export async function importVariables(context: StackContext, file: string, input
       imports: path === undefined ? settings.imports : new Map([...settings.imports, [path, names]]),
     };
   });
-  for (const [other, names] of before.imports) {
-    const replaced = names.filter((name) => values.has(name) && values.get(name) !== before.variables.get(name));
-    if (other !== path && replaced.length > 0)
-      terminal.error(
-        `Warning: a stack has one value for each name, so this replaces ${replaced.join(', ')} of ${other}`,
-      );
-  }
+  for (const { names, other } of conflictsIn(before)) terminal.line(`This replaces ${names.join(', ')} of ${other}.`);
   const left = (before.imports.get(path ?? '') ?? []).filter((name) => !values.has(name));
   if (left.length > 0)
     terminal.line(
@@ -54,23 +72,26 @@ export async function importVariables(context: StackContext, file: string, input
   return 0;
 }
 
+/** Whether a service of the project in the working directory names the file in `env_file`. */
+function isServiceFile(file: string, settings: StackSettings): boolean {
+  const request = { environment: new Map(), directory: resolve('.'), profiles: ['*'], settings };
+  const { services, variables } = loadProject(request, projectFiles(undefined), new Problems());
+  return serviceEnvFiles(services.values(), variables).some((path) => resolve(path) === resolve(file));
+}
+
 export async function setVariables(
   context: StackContext,
   words: readonly string[],
   input?: ValueInput,
 ): Promise<number> {
+  const { deployed, isFirst } = await situationOf(context);
+  const [file] = (isFirst && deployed?.envFiles) || [];
+  if (file !== undefined)
+    throw new Error(
+      `nothing was changed: the deployed release has its variables from ${deployed?.envFiles.join(', ')}, which stored settings would replace. Import them first: ${stackCommandLine('env import', context)} ${shellWord(file)}`,
+    );
   const values = await assignedVariables(words, context.terminal, input);
-  await store(
-    context,
-    (settings) => ({ ...settings, variables: new Map([...settings.variables, ...values]) }),
-    ({ envFiles }) => {
-      const [file] = envFiles;
-      if (file === undefined) return;
-      throw new Error(
-        `nothing was changed: the deployed release has its variables from ${envFiles.join(', ')}, which stored settings would replace. Import them first: ${stackCommandLine('env import', context)} ${shellWord(file)}`,
-      );
-    },
-  );
+  await store(context, (settings) => ({ ...settings, variables: new Map([...settings.variables, ...values]) }));
   return 0;
 }
 
@@ -165,22 +186,21 @@ const filesLine = (files: readonly string[]): string =>
   `Compose files: ${files.join(', ') || 'the default one, without its override file'}`;
 const profilesLine = (profiles: readonly string[]): string => `Profiles: ${profiles.join(', ') || 'none'}`;
 
-/**
- * Changes the settings and reports the change. The first settings of a deployed stack begin with the files and profiles
- * that were chosen for it, and `checkFirst` may refuse them.
- */
+async function situationOf(context: StackContext) {
+  checkStackName(context.stack);
+  const [isStored, releases] = await Promise.all([hasSettings(context), storedReleases(context)]);
+  return { isFirst: !isStored, releases, deployed: releaseWithInputs(releases)?.inputs };
+}
+
+/** Changes the settings and reports the change. The first ones begin with the deployed files and profiles. */
 async function store(
   context: StackContext,
   change: (settings: StackSettings) => StackSettings,
-  checkFirst?: (deployed: ReleaseInputs) => void,
 ): ReturnType<typeof changeSettings> {
   const { stack, terminal } = context;
-  checkStackName(stack);
-  const [isFirst, releases] = await Promise.all([hasSettings(context).then((has) => !has), storedReleases(context)]);
-  const deployed = releaseWithInputs(releases)?.inputs;
-  if (isFirst && deployed !== undefined) checkFirst?.(deployed);
+  const { deployed, isFirst, releases } = await situationOf(context);
   if (isFirst && !(await hasNamespace(context))) await createNamespace(context);
-  const isPortable = deployed?.isChosen && deployed.files.every((path) => path !== '-' && !path.startsWith('/'));
+  const isPortable = deployed?.files.every((path) => path !== '-' && !path.startsWith('/'));
   const inherited = isFirst && deployed && { files: isPortable ? deployed.files : [], profiles: deployed.profiles };
   const { after, before } = await changeSettings(context, (settings) => change({ ...settings, ...inherited }));
   const lines = changeLines(before, after);
@@ -193,6 +213,10 @@ async function store(
     );
   if (isFirst) terminal.line(`From now on, deploys of ${stack} ignore a local .env and override file.`);
   const deploy = stackCommandLine('deploy', context);
+  if (deployed === undefined && releases.length > 0)
+    terminal.line(
+      `The deployed release has no record of its files. Store all that it uses, until "${stackCommandLine('diff', context)}" shows no unintended change.`,
+    );
   if (lines.length === 0) terminal.line('nothing was changed');
   else if (releases.length === 0) terminal.line(`The stack ${stack} has no release yet. To deploy it, run "${deploy}"`);
   else terminal.line(`To apply the settings, run "${deploy}"`);

@@ -13,12 +13,13 @@ export type ValueInput = NodeJS.ReadableStream & { readonly isTTY?: boolean };
 const nameForm = /^[\p{L}_][\p{L}\p{N}_.[\]-]*$/u;
 
 /**
- * The variables of an environment file, as Compose reads them. The file's own values come before those of the shell,
- * which fills only the names and references that the file leaves open.
+ * The variables of an environment file, as Compose reads them. The file's own values come before the stored ones and
+ * the shell's, which fill only the names and references that the file leaves open.
  */
 export async function importedVariables(
   file: string,
   terminal: Terminal,
+  stored: ReadonlyMap<string, string>,
   input: ValueInput = process.stdin,
 ): Promise<ReadonlyMap<string, string>> {
   const title = file === '-' ? 'standard input' : file;
@@ -27,7 +28,9 @@ export async function importedVariables(
   });
   const text = decodeYamlText(bytes);
   const own = parsed(title, () => parseEnvFile(text, { get: () => 'any' }, () => undefined));
-  const shell = { get: (name: string) => (own.get(name) === undefined ? process.env[name] : undefined) };
+  const shell = {
+    get: (name: string) => (own.get(name) === undefined ? (stored.get(name) ?? process.env[name]) : undefined),
+  };
   let unsetCount = 0;
   const values = parsed(title, () => parseEnvFile(text, shell, () => unsetCount++));
   // The name of such a reference is often a part of a password.

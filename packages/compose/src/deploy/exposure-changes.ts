@@ -1,18 +1,22 @@
 import type { ApiObject, Ingress, Service } from '@berth/api';
+import { recordedImageFacts } from '../convert/cluster-facts.ts';
 import { objectName } from '../convert/object-parts.ts';
 import type { Stack } from '../convert/stack.ts';
 import { templateOf } from '../convert/workload-template.ts';
+import type { Workload } from '../convert/workloads.ts';
 import type { DeployContext } from './deploy-context.ts';
 import { isWorkload } from './release-content.ts';
 import { stackMembers } from './stack-kinds.ts';
 import { objectsIn } from './stack-plan.ts';
 import { serviceOf } from './stack-transition.ts';
 
-/** How a deploy changes what visitors can reach. */
+/** How a deploy changes what visitors can reach, and what it takes from the services. */
 export interface ExposureChanges {
   readonly removedHosts: readonly string[];
   /** Such as `port 3306 of db`. */
   readonly openedPorts: readonly string[];
+  /** The services, mounts and values of variables that would go, such as `the mount /data of db`. */
+  readonly losses: readonly string[];
 }
 
 /** Compares the deployed objects with the files alone, so it needs no build. `services` limits the deploy. */
@@ -32,7 +36,28 @@ export async function exposureChanges(
   return {
     removedHosts: [...new Set(members.flatMap(hostsOf))].filter((host) => !hosts.has(host)),
     openedPorts: [...new Set(after.flatMap(portsOf))].filter((port) => !open.has(port)),
+    losses: members.flatMap((each: ApiObject) => (isWorkload(each) ? lossesOf(each, after.filter(isWorkload)) : [])),
   };
+}
+
+function lossesOf(deployed: Workload, wanted: readonly Workload[]): readonly string[] {
+  const containers = wanted.flatMap((each) => templateOf(each).spec?.containers ?? []);
+  // The files alone do not show these mounts.
+  const ofImages = [...recordedImageFacts(deployed).values()].flatMap(({ volumes }) => volumes);
+  return (templateOf(deployed).spec?.containers ?? []).flatMap(({ env = [], name, volumeMounts = [] }) => {
+    const next = containers.find((each) => each.name === name);
+    if (next === undefined) return `the service ${name}`;
+    const mounts = volumeMounts
+      .map(({ mountPath }) => mountPath)
+      .filter((path) => !ofImages.includes(path) && !next.volumeMounts?.some(({ mountPath }) => mountPath === path));
+    const variables = env.filter(
+      (own) => !next.env?.some((each) => each.name === own.name && (each.value ?? '') === (own.value ?? '')),
+    );
+    return [
+      ...mounts.map((path) => `the mount ${path} of ${name}`),
+      ...variables.map((each) => `the value of ${each.name} in ${name}`),
+    ];
+  });
 }
 
 function hostsOf(object: ApiObject): readonly string[] {

@@ -56,7 +56,7 @@ export function missingService(
 ): Error {
   if (deployed.length === 0) return missingStack({ namespace, stack });
   return new Error(
-    `the stack ${stack} has no service ${name}; it has ${deployed.join(', ')}. A service with \`profiles\` starts only after a deploy with --profile, or with \`berth stack run\``,
+    `the stack ${stack} has no service ${name}; it has ${deployed.join(', ')}. A deploy starts a service with \`profiles\` only with --profile, and otherwise stores it for \`berth stack run\``,
   );
 }
 

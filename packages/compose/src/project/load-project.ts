@@ -81,6 +81,12 @@ export function loadProject(request: ProjectRequest, files: ProjectFiles, proble
     const isActive = own.length === 0 || profiles.has('*') || own.some((profile) => profiles.has(profile));
     (isActive ? services : inactive).set(name, service);
   }
+  const known = [...services.values(), ...inactive.values()]
+    .flatMap((each) => each.texts('profiles'))
+    .map(({ text }) => text);
+  for (const name of chosen === settings?.profiles ? chosen : [])
+    if (name !== '*' && !known.includes(name))
+      problems.warn(wholeFile(paths[0] ?? ''), `no service has the profile ${name}, which the stored settings enable`);
   return {
     top,
     services,
