@@ -1,7 +1,6 @@
 // Installs what a fresh machine lacks: the locked npm packages, a Docker Engine, the tools of the node agent and of the tests.
 // Plain JavaScript for Node >= 20, since it runs before anything is installed.
 import { spawn, spawnSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
 import {
   cpSync,
   existsSync,
@@ -12,7 +11,6 @@ import {
   readFileSync,
   rmSync,
   symlinkSync,
-  writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -49,20 +47,30 @@ function expectNode() {
     );
 }
 
-const stamp = join(root, 'node_modules/.berth-lock');
-const lockHash = () =>
-  createHash('sha256')
-    .update(readFileSync(join(root, 'package-lock.json')))
-    .digest('hex');
+/** npm writes this list of the installed packages at the end of each installation. */
+const installedList = join(root, 'node_modules/.package-lock.json');
 /**
  * A registry that does not respond within this time is considered unreachable. npm itself would wait for minutes for
  * each package.
  */
 const registryLimitMs = 20_000;
 
-/** Whether the installed packages are those of package-lock.json. */
+function packagesIn(lockFile) {
+  try {
+    return JSON.parse(readFileSync(lockFile, 'utf8')).packages;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Whether the installed packages are those of package-lock.json, whichever command has installed them. */
 export function arePackagesCurrent() {
-  return existsSync(node) && existsSync(stamp) && readFileSync(stamp, 'utf8') === lockHash();
+  const [locked, installed] = [join(root, 'package-lock.json'), installedList].map(packagesIn);
+  if (locked === undefined || installed === undefined || (hasPinnedNode && !existsSync(node))) return false;
+  // The empty path is the checkout itself. Most optional packages are for other platforms.
+  const required = Object.keys(locked).filter((path) => path !== '' && !locked[path].optional);
+  const idOf = (entry) => entry && `${entry.version} ${entry.integrity}`;
+  return [...required, ...Object.keys(installed)].every((path) => idOf(locked[path]) === idOf(installed[path]));
 }
 
 /**
@@ -71,7 +79,7 @@ export function arePackagesCurrent() {
  */
 export async function ensurePackages() {
   expectNode();
-  if (arePackagesCurrent()) return;
+  if (arePackagesCurrent()) return ensureNode(root);
   await step('npm packages of package-lock.json', async () => {
     const failure = registryFailure();
     const source = failure === undefined ? [] : ['--offline'];
@@ -89,9 +97,10 @@ export async function ensurePackages() {
         { cause: error },
       );
     }
-    // npm silently omits optional packages that its cache lacks. Without the stamp, the next run tries again.
-    if (failure !== undefined) return "from npm's cache";
-    writeFileSync(stamp, lockHash());
+    // npm silently omits optional packages that its cache lacks. Without the list, the next run tries again.
+    if (failure === undefined) return undefined;
+    rmSync(installedList, { force: true });
+    return "from npm's cache";
   });
 }
 
@@ -113,6 +122,10 @@ function registryFailure() {
 
 async function installPackages(directory, flags) {
   await run('npm', ['ci', '--no-audit', '--no-fund', '--loglevel=error', ...flags], { cwd: directory });
+  ensureNode(directory);
+}
+
+function ensureNode(directory) {
   const installed = join(directory, nodePath);
   if (existsSync(installed)) return;
   if (hasPinnedNode) throw new Error(`npm ci did not install the optional package node-linux-${process.arch}`);

@@ -14,6 +14,7 @@ rm -rf node_modules
 case "$*" in *--offline*) has=$CACHE_HAS ;; *) has=$REGISTRY_HAS ;; esac
 [ -n "$has" ] || { echo 'npm error no such version' >&2; exit 1; }
 mkdir -p node_modules/.bin
+cp package-lock.json node_modules/.package-lock.json
 [ "$has" = all ] || exit 0
 printf '#!/bin/sh\\necho "new packages: $3"' > node_modules/.bin/node
 chmod +x node_modules/.bin/node
@@ -26,11 +27,17 @@ interface Network {
 }
 
 const offline: Network = { PING_FAULT: 'EAI_AGAIN' };
+const required = { 'node_modules/yaml': { version: '2.0.0', integrity: 'b' } };
+const optional = { 'node_modules/fsevents': { version: '1.0.0', integrity: 'c', optional: true } };
 let checkout = '';
 
 function write(file: string, text: string): void {
   mkdirSync(dirname(join(checkout, file)), { recursive: true });
   writeFileSync(join(checkout, file), text, { mode: 0o755 });
+}
+
+function installed(packages: object): void {
+  write('node_modules/.package-lock.json', JSON.stringify({ packages }));
 }
 
 function npmRun(script: 'up' | 'down', network: Network) {
@@ -41,9 +48,10 @@ function npmRun(script: 'up' | 'down', network: Network) {
 beforeEach(() => {
   checkout = mkdtempSync(join(tmpdir(), 'berth-checkout-'));
   cpSync(join(import.meta.dirname, '../../../scripts'), join(checkout, 'scripts'), { recursive: true });
-  for (const file of ['package.json', 'package-lock.json', 'packages/cli/package.json']) write(file, '{}');
+  for (const file of ['package.json', 'packages/cli/package.json']) write(file, '{}');
+  write('package-lock.json', JSON.stringify({ packages: { '': {}, ...required, ...optional } }));
   write('bin/npm', fakeNpm);
-  write('node_modules/.berth-lock', 'of an earlier lock file');
+  installed({ 'node_modules/yaml': { version: '1.0.0', integrity: 'a' } });
   write('node_modules/.bin/node', '#!/bin/sh\necho "old packages: $3"');
 });
 
@@ -63,8 +71,23 @@ test('up installs once per lock file, also from a mirror that does not support p
   expect(npmRun('up', offline).stdout).toBe('new packages: up\n');
 });
 
-test("up needs no network where npm's cache has everything", () => {
+test("up installs nothing after the user's own npm ci", () => {
+  installed(required);
+  expect(npmRun('up', { REGISTRY_HAS: 'all' }).stdout).toBe('old packages: up\n');
+});
+
+test.each([
+  ['is missing', {}],
+  ['has other contents', { 'node_modules/yaml': { version: '2.0.0', integrity: 'other' } }],
+  ['is no longer locked', { ...required, 'node_modules/ws': { version: '1.0.0', integrity: 'd' } }],
+])('up installs again when a package %s', (_, packages) => {
+  installed(packages);
+  expect(npmRun('up', { REGISTRY_HAS: 'all' }).stdout).toContain('new packages: up');
+});
+
+test("up needs no network where npm's cache has everything, and completes that installation later", () => {
   expect(npmRun('up', { ...offline, CACHE_HAS: 'all' }).stdout).toContain('new packages: up');
+  expect(npmRun('up', { REGISTRY_HAS: 'all' }).stdout).toContain('npm packages of package-lock.json');
 });
 
 test('down installs the new packages when it fails with the old ones', () => {

@@ -20,8 +20,8 @@ function linkedCheckout(path: string): string {
   symlinkSync(join(installationDirectory, 'packages'), join(path, 'packages'));
   mkdirSync(join(path, 'node_modules/.bin'), { recursive: true });
   symlinkSync(process.execPath, join(path, 'node_modules/.bin/node'));
-  writeFileSync(join(path, 'package-lock.json'), '');
-  writeFileSync(join(path, 'node_modules/.berth-lock'), createHash('sha256').digest('hex'));
+  for (const file of ['package-lock.json', 'node_modules/.package-lock.json'])
+    writeFileSync(join(path, file), '{"packages":{}}');
   return path;
 }
 

@@ -1,10 +1,8 @@
 import { execFileSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { arePackagesCurrent } from '../../../scripts/setup.mjs';
 import type { Cluster } from '../support/cluster.ts';
-import { attempt, root, run } from '../support/command.ts';
+import { attempt, run } from '../support/command.ts';
 import { guarantees, testTimeoutMs } from '../support/guarantees.ts';
 import { httpGet } from '../support/http-get.ts';
 import { record } from '../support/measured-times.ts';
@@ -15,11 +13,7 @@ import { until } from '../support/waiting.ts';
  * tests are using.
  */
 function expectInstalledPackages(): void {
-  const stamp = join(root, 'node_modules/.berth-lock');
-  const wanted = createHash('sha256')
-    .update(readFileSync(join(root, 'package-lock.json')))
-    .digest('hex');
-  if (!existsSync(stamp) || readFileSync(stamp, 'utf8') !== wanted)
+  if (!arePackagesCurrent())
     throw new Error('the installed packages are not those of package-lock.json; `npm test` installs them');
 }
 
