@@ -79,6 +79,13 @@ export class Kubectl {
 
   #environment(): Readonly<Record<string, string>> {
     const { kubeconfig, cacheDir, editor } = this.#settings;
-    return { KUBECONFIG: kubeconfig, KUBECACHEDIR: cacheDir, ...(editor === undefined ? {} : { KUBE_EDITOR: editor }) };
+    return {
+      KUBECONFIG: kubeconfig,
+      KUBECACHEDIR: cacheDir,
+      ...(editor === undefined ? {} : { KUBE_EDITOR: editor }),
+      // The process is short-lived, so Go collects garbage only near the memory limit.
+      GOGC: 'off',
+      GOMEMLIMIT: '256MiB',
+    };
   }
 }
