@@ -6,6 +6,7 @@ import { Writable } from 'node:stream';
 import { parseServerOptions, type Server, type ServerEnvironment, startServer } from '@berth/control-plane';
 import { type MemoryStore, memoryStore } from '@berth/store';
 import { eventually, freePorts, recentLog, untilResult } from '@berth/testing';
+import { startingServer } from '@berth/testing/internal';
 import { realWorld } from '@berth/world';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
@@ -66,11 +67,11 @@ interface ClusterSetup extends Pick<ServerEnvironment, 'resources' | 'world'> {
   readonly storeFaults?: () => { readonly quarantinedUpTo: number | undefined; readonly damagedFiles: number };
 }
 
-export async function openCluster({
-  moreFlags = [],
-  storeFaults,
-  ...environment
-}: ClusterSetup = {}): Promise<ClusterFixture> {
+export function openCluster(setup: ClusterSetup = {}): Promise<ClusterFixture> {
+  return startingServer(() => startCluster(setup));
+}
+
+async function startCluster({ moreFlags = [], storeFaults, ...environment }: ClusterSetup): Promise<ClusterFixture> {
   const directory = await mkdtemp(join(tmpdir(), 'berth-cli-'));
   const dataDir = join(directory, 'data');
   const [api, gateway, peer] = await freePorts(3);

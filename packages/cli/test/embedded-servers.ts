@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseServerOptions, type Server, type ServerEnvironment, startServer } from '@berth/control-plane';
 import { freePorts, recentLog } from '@berth/testing';
+import { startingServer } from '@berth/testing/internal';
 import { electionTimeout } from '../../../test/support/control-plane/test-cluster.ts';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
@@ -42,10 +43,12 @@ export class EmbeddedServers implements AsyncDisposable {
       '--election-timeout': electionTimeout,
     };
     const argv = [...Object.entries(own).flat(), ...flags];
-    const server = await startServer(parseServerOptions(argv, { readFile: () => '' }), {
-      logDestination: recentLog,
-      ...environment,
-    });
+    const server = await startingServer(() =>
+      startServer(parseServerOptions(argv, { readFile: () => '' }), {
+        logDestination: recentLog,
+        ...environment,
+      }),
+    );
     this.#running.set(name, server);
     return server;
   }

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { temporaryDirectory } from '@berth/testing';
+import { startingServer } from '@berth/testing/internal';
 import { berthProgram } from '../src/installation.ts';
 
 export interface Outcome {
@@ -35,7 +36,9 @@ export async function startSimulatedCluster({ hasDemo = true }: { hasDemo?: bool
     });
   const berth = run.bind(undefined, berthProgram);
   const demo = hasDemo ? ['--demo'] : [];
-  const up = await berth('dev', 'up', '--simulated', ...demo, '--dcs', '3', '--nodes', '2', '--port', '0');
+  const up = await startingServer(() =>
+    berth('dev', 'up', '--simulated', ...demo, '--dcs', '3', '--nodes', '2', '--port', '0'),
+  );
   if (up.code !== 0) throw new Error(up.stderr);
   parts.defer(async () => void (await berth('dev', 'down')));
   const fork: SimulatedCluster['fork'] = async () => {

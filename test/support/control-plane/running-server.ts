@@ -6,6 +6,7 @@ import type { Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { type MemoryStore, memoryStore } from '@berth/store';
 import { temporaryDirectory as emptyDirectory, recentLog, type TemporaryDirectory, untilResult } from '@berth/testing';
+import { startingServer } from '@berth/testing/internal';
 import { realWorld, type World } from '@berth/world';
 import { parse } from 'yaml';
 import { markerFileOf } from '../../../packages/control-plane/src/composition/server-marker.ts';
@@ -39,11 +40,13 @@ export async function startTestServer({ flags = [], openStore, world, ...server 
     `127.0.0.1:${peer}`,
   );
   const options = parseServerOptions([...argv, ...flags], { readFile: (path) => readFileSync(path, 'utf8') });
-  return await startServer(options, {
-    logDestination: recentLog,
-    ...(openStore === undefined ? {} : { openStore }),
-    ...(world === undefined ? {} : { world }),
-  });
+  return await startingServer(() =>
+    startServer(options, {
+      logDestination: recentLog,
+      ...(openStore === undefined ? {} : { openStore }),
+      ...(world === undefined ? {} : { world }),
+    }),
+  );
 }
 
 /** An in-memory store. `store` gives access to its leadership. */

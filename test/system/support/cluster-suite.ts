@@ -1,3 +1,4 @@
+import { startingServer } from '@berth/testing/internal';
 import { afterAll, beforeAll, inject } from 'vitest';
 import { afterFailure } from '../../after-failure.ts';
 import { Cluster } from './cluster.ts';
@@ -23,7 +24,7 @@ export function suiteWithCluster(start: (cluster: Cluster) => Promise<unknown>):
     if (before.some((trace) => /^(?:link berth0|namespace berth-)/.test(trace)))
       throw new Error('another local cluster is running on this machine; take it down first: npm run down');
     await ensureTestImages();
-    await start(cluster);
+    await startingServer(() => start(cluster));
   });
 
   afterAll(async () => {

@@ -1,0 +1,1 @@
+export { resourceUsage, serverStarts, startingServer, type Usage } from './resource-usage.ts';
