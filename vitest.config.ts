@@ -1,7 +1,10 @@
 import { globSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { defineConfig, type ViteUserConfig } from 'vitest/config';
 import { hasRandomCases, requirementsOf } from './scripts/test-requirements.mjs';
+import { fastFiles, readDurations, recordedFile } from './test/durations.ts';
+import { LongestFirst } from './test/longest-first.ts';
 import { SummaryReporter } from './test/summary-reporter.ts';
 
 /** An unreachable proxy, which shows that connections inside a cluster bypass proxies. Only gRPC reads this variable. */
@@ -22,58 +25,57 @@ const integrationTests = [
   'test/repository/**/*.test.ts',
 ];
 
-/** The slowest files that run whole servers, real or simulated. Only `npm run test:system` runs them. */
-const slowTests = [
-  'packages/cli/test/{apply-prune,apply-wait,command-line,completion,completion-bash}.integration.test.ts',
-  'packages/cli/test/{history-commands,list-flags,machine-commands,public-address}.integration.test.ts',
-  'packages/cli/test/{several-issuers,stack,stack-restarts,stack-updates}.integration.test.ts',
-  'packages/cli/test/{deploy-from-ci,examples,first-run,migrate-files,operations}.integration.test.ts',
-  'packages/cli/test/{point-in-time-reads,recovery,restore-guards,rollout,service,status}.integration.test.ts',
-  'packages/cli/test/{deleted-volumes,node-drain,stack-preparation,volume-failover}.integration.test.ts',
-  'packages/control-plane/test/backup-batches.integration.test.ts',
-  'packages/control-plane/test/gateway/node-conditions.integration.test.ts',
-  'packages/control-plane/test/http/{incomplete-bodies,large-bodies}.integration.test.ts',
-  'packages/control-plane/test/released/released-data.test.ts',
-  'packages/control-plane/test/server/{ca-rotation,cluster,members,revocation,server,server-process,team-access}.test.ts',
-  'packages/control-plane/test/server/{snapshot-schedule,upgrades}.test.ts',
-  'packages/control-plane/test/tenancy/{can-reach,change-records,marker-leaks,network-budgets,shared-limits}.test.ts',
-  'packages/control-plane/test/usage-history/usage-history.integration.test.ts',
-  'packages/simulation/test/cluster/{fixed-searches,operation-search,regressions,search}.test.ts',
-  'packages/store/test/embedded/{kill,membership,replication,scrubbing,stalls}.test.ts',
-  'test/releases/{failed-updates,regressions,rollbacks}.test.ts',
-  'test/rest-api/openapi-document.test.ts',
-  'test/scale/small-size.test.ts',
-];
+/** `npm test` runs these files whatever their durations: the repository checks, and a stack on a real server. */
+const requiredTests = ['test/repository/**/*.test.ts', 'packages/cli/test/release-cycle.integration.test.ts'];
+
+/** The sum of the recorded durations that `npm test` may have. With the static checks, about 3 minutes on 2 cores. */
+const budgetSeconds = 180;
 
 const filesOf = (patterns: readonly string[]): string[] =>
   globSync(patterns, { cwd: import.meta.dirname, exclude: ['**/node_modules'] });
 
 const files = filesOf(['packages/*/test/**/*.test.ts', 'test/**/*.{test,system}.ts']);
 const integrationFiles = new Set(filesOf(integrationTests));
-const slowFiles = new Set(filesOf(slowTests));
+const requiredFiles = new Set(filesOf(requiredTests));
 
-/** The project of a file follows from what the file requires. */
-function projectOf(file: string): string {
+/** The kind of a file follows from its path and from what it requires. */
+function kindOf(file: string): string {
   const requirements = requirementsOf(file);
   if (file.startsWith('test/long/')) return 'long';
   if (file.startsWith('test/system/')) return 'system';
   if (requirements.includes('docker')) return file.startsWith('packages/') ? 'engine' : 'system';
   if (requirements.includes('chromium')) return 'browser';
   if (requirements.length > 0) return 'programs';
-  if (slowFiles.has(file)) return 'slow';
   return integrationFiles.has(file) || file.startsWith('test/') ? 'integration' : 'unit';
 }
 
-const filesByProject = Map.groupBy(files, projectOf);
+const { unit = [], integration = [], ...otherKinds } = Object.groupBy(files, kindOf);
+const plainFiles = [...unit, ...integration];
+
+const fast = fastFiles(plainFiles, {
+  durations: readDurations(recordedFile),
+  budgetSeconds,
+  isRequired: (file) => requiredFiles.has(file),
+  isPresumedFast: (file) => unit.includes(file),
+});
+
+const filesByProject: Readonly<Record<string, string[] | undefined>> = {
+  ...otherKinds,
+  unit: unit.filter((file) => fast.has(file)),
+  integration: integration.filter((file) => fast.has(file)),
+  'slow-unit': unit.filter((file) => !fast.has(file)),
+  slow: integration.filter((file) => !fast.has(file)),
+};
 
 /** Projects with different `groupOrder` never run at the same time, so nothing takes CPU time from a real cluster. */
 const project = (name: string, groupOrder: number) => ({
   name,
-  include: filesByProject.get(name) ?? [],
+  include: filesByProject[name] ?? [],
   sequence: { groupOrder },
 });
 
-const setupFiles = ['test/fast-imports.ts', 'test/property-seed.ts', 'test/server-logs.ts'];
+const setupFiles = ['test/fast-imports.ts', 'test/file-times.ts', 'test/property-seed.ts', 'test/server-logs.ts'];
+const unitSetupFiles = [...setupFiles, 'test/unit-guard.ts'];
 
 /** The settings of the tests that start no real cluster. */
 const sharedSettings = {
@@ -94,40 +96,59 @@ const sharedSettings = {
   expect: { poll: { timeout: 60_000 } },
 };
 
+/** The settings of the tests that may start servers in their own process. */
+const serverSettings = {
+  ...sharedSettings,
+  globalSetup: ['test/thread-bundles.ts'],
+  execArgv: [...sharedSettings.execArgv, `--import=${new URL('test/thread-hook.ts', import.meta.url)}`],
+};
+
 /** The settings of the tests that start a real cluster. Only one can run on a machine. */
 const clusterSettings = {
   env,
   globalSetup: ['test/system/support/run-setup.ts'],
-  setupFiles: ['test/server-logs.ts'],
+  setupFiles: ['test/file-times.ts', 'test/server-logs.ts'],
   fileParallelism: false,
   pool: 'forks',
 };
 
-/** Repeats the files of `npm test` that have random cases, with all of them. `npm run test:long` adds this project. */
+/** `npm run test:long` adds this project, which repeats the unit and integration tests with all their random cases. */
 const allCases = {
-  ...sharedSettings,
+  ...serverSettings,
   ...project('cases', 0),
-  include: files.filter((file) => ['unit', 'integration'].includes(projectOf(file)) && hasRandomCases(file)),
+  include: plainFiles.filter(hasRandomCases),
 };
 
-/** `npm run test:system` hides the installed programs from the slow tests, as `npm test` does from its own. */
-const basePath = process.env['BERTH_BASE_PATH'] ?? process.env['PATH'];
+/** A slow file runs as it would in `npm test`: without the installed programs, and with the same random cases. */
+const slowEnv = {
+  ...sharedSettings.env,
+  PATH: process.env['BERTH_BASE_PATH'] ?? process.env['PATH'],
+  BERTH_TEST_CASES: process.env['BERTH_BASE_CASES'] ?? process.env['BERTH_TEST_CASES'] ?? '0.1',
+};
+
+/** The files of this group often wait for timers and other programs, so one more worker than cores keeps those busy. */
+const waitingGroup = (name: string) => ({ ...project(name, 1), maxWorkers: availableParallelism() + 1 });
 
 const config: ViteUserConfig = defineConfig({
   test: {
     reporters: ['default', new SummaryReporter()],
+    sequence: { sequencer: LongestFirst },
     projects: [
-      { ...sharedSettings, ...project('unit', 0), setupFiles: [...setupFiles, 'test/unit-guard.ts'] },
-      { ...sharedSettings, ...project('integration', 0) },
+      { ...sharedSettings, ...project('unit', 0), setupFiles: unitSetupFiles },
+      { ...serverSettings, ...project('integration', 0) },
       ...(process.env['BERTH_REPEAT_CASES'] === undefined ? [] : [allCases]),
-      { ...sharedSettings, ...project('slow', 1), env: { ...sharedSettings.env, PATH: basePath } },
-      { ...sharedSettings, ...project('programs', 1) },
+      { ...serverSettings, ...waitingGroup('slow'), env: slowEnv },
+      { ...sharedSettings, ...waitingGroup('slow-unit'), env: slowEnv, setupFiles: unitSetupFiles },
+      { ...serverSettings, ...waitingGroup('programs') },
       // Chromium aborts its requests when a link of the machine changes.
-      { ...sharedSettings, ...project('browser', 2) },
-      { ...sharedSettings, ...project('engine', 3) },
+      { ...serverSettings, ...project('browser', 2) },
+      { ...serverSettings, ...project('engine', 3) },
       {
         ...clusterSettings,
         ...project('system', 4),
+        // Vite would transform all sources while the other cores are idle.
+        experimental: sharedSettings.experimental,
+        env: sharedSettings.env,
         testTimeout: 240_000,
         hookTimeout: 240_000,
         expect: { poll: { timeout: 60_000 } },

@@ -17,24 +17,30 @@ export const toolEnvironment = {
   npm_config_loglevel: 'error',
 };
 
-/** Runs all checks, and throws an error with the output of those that fail. */
-export async function runChecks() {
+/** Starts all checks, and returns the output of those that fail. */
+export async function checkFindings() {
+  const outcomes = await Promise.all(Object.entries(checks).map(([title, command]) => outcomeOf(title, command)));
+  return outcomes.filter(({ code }) => code !== 0).map(({ title, output }) => `${title}:\n${output}`);
+}
+
+/** Waits for the result of `checkFindings`, and throws an error if there are findings. */
+export async function reportChecks(pending, note) {
   await step(Object.keys(checks).join(', '), async () => {
-    const outcomes = await Promise.all(Object.entries(checks).map(([title, command]) => outcomeOf(title, command)));
-    const findings = outcomes.filter(({ code }) => code !== 0);
-    if (findings.length > 0) throw new Error(findings.map(({ title, output }) => `${title}:\n${output}`).join('\n'));
+    const findings = await pending;
+    if (findings.length > 0) throw new Error(findings.join('\n'));
+    return note;
   });
 }
 
 function outcomeOf(title, [command, ...args]) {
-  return new Promise((resolve, reject) => {
+  return new Promise((resolve) => {
     const child = spawn(command, args, { cwd: root, env: toolEnvironment, stdio: ['ignore', 'pipe', 'pipe'] });
     let output = '';
     for (const stream of [child.stdout, child.stderr])
       stream.on('data', (chunk) => {
         output += chunk;
       });
-    child.on('error', reject);
+    child.on('error', (error) => resolve({ title, code: 1, output: error.message }));
     child.on('close', (code) => resolve({ title, code, output }));
   });
 }

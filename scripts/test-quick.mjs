@@ -2,11 +2,11 @@
 // packages that the change reaches.
 // Compared is with where this branch left the one it follows; `npm run test:quick -- COMMIT` compares with that commit.
 import { spawnSync } from 'node:child_process';
-import { runChecks, toolEnvironment } from './checks.mjs';
+import { checkFindings, reportChecks, toolEnvironment } from './checks.mjs';
 import { ensurePackages, root, runHere } from './setup.mjs';
 import { fail } from './terminal.mjs';
 
-const projects = ['--project', 'unit', '--project', 'integration', '--project', 'slow'];
+const projects = ['unit', 'integration', 'slow', 'slow-unit'].flatMap((name) => ['--project', name]);
 
 /** The output of a command; undefined when it fails. */
 function outputOf(command, ...args) {
@@ -36,7 +36,7 @@ function testsReachedSince(commit) {
 
 try {
   await ensurePackages();
-  await runChecks();
+  await reportChecks(checkFindings());
   const tests = testsReachedSince(process.argv[2] ?? branchPoint());
   process.exitCode = await runHere('vitest', ['run', ...projects, 'test/repository', ...tests], {
     env: toolEnvironment,

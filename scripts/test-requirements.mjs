@@ -32,7 +32,7 @@ export async function ensureRequirements(files) {
   if (needingRoot.length > 0 && process.getuid() !== 0) {
     const others = needingRoot.length === 1 ? 'needs' : `and ${needingRoot.length - 1} more test files need`;
     throw new Error(
-      `${needingRoot[0]} ${others} root. Run the command as root, or select only the tests that need nothing but Node.js: npm test -- --project unit --project integration PATH`,
+      `${needingRoot[0]} ${others} root. Run the command as root, or select only the tests that need nothing but Node.js: npm test -- --project unit --project integration --project 'slow*' PATH`,
     );
   }
   const wanted = new Set(files.flatMap(requirementsOf));

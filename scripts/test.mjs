@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
-import { runChecks, toolEnvironment } from './checks.mjs';
+import { checkFindings, reportChecks, toolEnvironment } from './checks.mjs';
 import { ensurePackages, root, runHere } from './setup.mjs';
 import { fail } from './terminal.mjs';
 import { ensureRequirements, linkBasePrograms } from './test-requirements.mjs';
@@ -19,7 +19,7 @@ const commands = {
     other: '`npm run test:system` runs the tests that need root, Docker or other programs, and the slow tests.',
   },
   system: {
-    args: projects('slow', 'programs', 'browser', 'engine', 'system'),
+    args: projects('slow', 'slow-unit', 'programs', 'browser', 'engine', 'system'),
     other: '`npm test` runs the checks, and the fast tests that need only Node.js.',
   },
   long: {
@@ -51,6 +51,7 @@ async function runTests(words, directory) {
   const command = hasTier ? commands[words[0].slice(2)] : commands.default;
   const env = {
     ...(hasTier && { BERTH_REPEAT_CASES: '1', BERTH_TEST_CASES: '1', BERTH_BASE_PATH: directory }),
+    ...(hasTier && { BERTH_BASE_CASES: process.env.BERTH_TEST_CASES ?? '0.1' }),
     ...(selection.length === 0 && { BERTH_OTHER_TESTS: command.other }),
     ...toolEnvironment,
   };
@@ -60,8 +61,10 @@ async function runTests(words, directory) {
   }
   if (hasTier || words.length === 0) linkBasePrograms(env.PATH, directory);
   if (words.length === 0) {
-    await runChecks();
-    return await runHere('vitest', ['run', ...command.args], { env: { ...env, PATH: directory } });
+    const checks = checkFindings();
+    const code = await runHere('vitest', ['run', ...command.args], { env: { ...env, PATH: directory } });
+    await reportChecks(checks, 'ran beside the tests, and added');
+    return code;
   }
   const args = hasTier || selectsAllFiles(selection, env, directory) ? [...command.args, ...selection] : selection;
   await ensureRequirements(selectedFiles(args, env, directory));

@@ -1,11 +1,10 @@
 import { mkdtempDisposable, readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { randomCases } from '@berth/testing';
 import { expect, test } from 'vitest';
 import { simulate, timeout } from './simulation-process.ts';
 
-const seeds = Math.max(2, randomCases(10));
+const seeds = 10;
 
 test('ten seeds keep all invariants, and another process repeats their hashes', { timeout }, async () => {
   await using directory = await mkdtempDisposable(join(tmpdir(), 'berth-hashes-'));
