@@ -1,5 +1,4 @@
 import { globSync } from 'node:fs';
-import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { defineConfig, type ViteUserConfig } from 'vitest/config';
 import { hasRandomCases, requirementsOf } from './scripts/test-requirements.mjs';
@@ -126,9 +125,6 @@ const slowEnv = {
   BERTH_TEST_CASES: process.env['BERTH_BASE_CASES'] ?? process.env['BERTH_TEST_CASES'] ?? '0.1',
 };
 
-/** The files of this group often wait for timers and other programs, so one more worker than cores keeps those busy. */
-const waitingGroup = (name: string) => ({ ...project(name, 1), maxWorkers: availableParallelism() + 1 });
-
 const config: ViteUserConfig = defineConfig({
   test: {
     reporters: ['default', new SummaryReporter()],
@@ -137,9 +133,9 @@ const config: ViteUserConfig = defineConfig({
       { ...sharedSettings, ...project('unit', 0), setupFiles: unitSetupFiles },
       { ...serverSettings, ...project('integration', 0) },
       ...(process.env['BERTH_REPEAT_CASES'] === undefined ? [] : [allCases]),
-      { ...serverSettings, ...waitingGroup('slow'), env: slowEnv },
-      { ...sharedSettings, ...waitingGroup('slow-unit'), env: slowEnv, setupFiles: unitSetupFiles },
-      { ...serverSettings, ...waitingGroup('programs') },
+      { ...serverSettings, ...project('slow', 1), env: slowEnv },
+      { ...sharedSettings, ...project('slow-unit', 1), env: slowEnv, setupFiles: unitSetupFiles },
+      { ...serverSettings, ...project('programs', 1) },
       // Chromium aborts its requests when a link of the machine changes.
       { ...serverSettings, ...project('browser', 2) },
       { ...serverSettings, ...project('engine', 3) },

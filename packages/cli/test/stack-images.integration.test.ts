@@ -80,7 +80,8 @@ async function images(): Promise<string> {
 }
 
 test('a deploy builds the services of other profiles, and continues without one that cannot be built', async () => {
-  const task = (name: string, context: string) => `  ${name}: {image: ${name}, build: "${context}", profiles: [tools]}\n`;
+  const task = (name: string, context: string) =>
+    `  ${name}: {image: ${name}, build: "${context}", profiles: [tools]}\n`;
   client.unpublished.add('broken');
   const output = await deployed(app('', task('manage', docker.context) + task('broken', '/nonexistent')));
   expect(output).toMatch(/leaves out broken, .*\/nonexistent is missing/);
