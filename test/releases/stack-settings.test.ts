@@ -176,3 +176,11 @@ test("an import uses stored values in references, and gives no service another o
     { PASSWORD: 'root' },
   ]);
 });
+
+test('the first deploy of a stack with stored settings may open its ports', async () => {
+  const team = await Checkouts.open();
+  team.enter('ann', { 'compose.yaml': { services: { web: server({ ports: ['8080:80'] }) } } });
+  await setVariables(team.user.context, ['KEY=1']);
+  expect([await team.deploy(), team.user.running]).toEqual([0, ['web:1']]);
+  expect(team.user.output).not.toContain('would open');
+});

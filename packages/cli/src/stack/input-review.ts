@@ -77,7 +77,7 @@ async function reviewFiles(context: StackContext, read: LocalStack, request: Req
   if (earlier === undefined) {
     // A new port in the main file alone is an ordinary change, also for a stack whose inputs are unknown.
     const hasOverride = present.files.some((path) => basename(path).includes('.override.'));
-    const isLikely = removedHosts.length > 0 || (hasOverride && releases.length > 0 && openedPorts.length > 0);
+    const isLikely = removedHosts.length > 0 || (hasOverride && openedPorts.length > 0);
     if (!isLikely) return 'usual';
     const used = [...present.files, ...present.envFiles].join(', ');
     terminal.error(`Warning: this deploy uses ${used}, and the deployed release has no record of its files.`);

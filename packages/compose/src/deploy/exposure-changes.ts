@@ -19,13 +19,17 @@ export interface ExposureChanges {
   readonly losses: readonly string[];
 }
 
-/** Compares the deployed objects with the files alone, so it needs no build. `services` limits the deploy. */
+/**
+ * Compares the deployed objects with the files alone, so it needs no build. `services` limits the deploy. A first deploy
+ * has nothing to change.
+ */
 export async function exposureChanges(
   context: DeployContext,
   stack: Stack,
   services: readonly string[],
 ): Promise<ExposureChanges> {
   const members = await stackMembers(context);
+  if (members.length === 0) return { removedHosts: [], openedPorts: [], losses: [] };
   const isWritten = (object: ApiObject): boolean => {
     const service = serviceOf(object) ?? '';
     return services.length > 0 ? services.map(objectName).includes(service) : !stack.inactive.has(service);
