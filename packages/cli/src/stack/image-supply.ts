@@ -1,5 +1,4 @@
-import type { DeployContext } from '@berth/compose';
-import { notPrepared, type ReadStack } from '@berth/compose';
+import { type DeployContext, notPrepared, type ReadStack } from '@berth/compose';
 import { isBuildOf, warnOfOmission } from '@berth/compose/internal';
 import { messageOf } from '@berth/world';
 import { docker } from '../image/local-images.ts';

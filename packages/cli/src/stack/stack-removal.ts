@@ -61,7 +61,7 @@ export async function removeStack(given: StackContext, { volumes }: { readonly v
   if (claims.length > 0 && !volumes) {
     const names = claims.map(({ metadata }) => metadata.name);
     terminal.line(
-      `volumes and their data were kept: ${names.join(', ')}; \`berth stack rm --volumes ${stack}${namespace === stack ? '' : ` -n ${namespace}`}\` deletes them`,
+      `volumes and their data were kept: ${names.join(', ')}; \`${stackCommandLine('rm --volumes', context)}\` deletes them`,
     );
   } else if (isOurs && !isConfigured) await removeNamespace(context);
   if (at !== undefined)

@@ -117,16 +117,13 @@ class StackRun {
   }
 
   read(): ReadStack {
-    const convertFor = (...cluster: Partial<Parameters<ReadStack['convertFor']>>) => {
+    const convert = (...cluster: Partial<Parameters<ReadStack['convertFor']>>) => {
       const converted = convertSingleFile(this.#file, ...cluster);
       this.problems = problemsOf(converted);
-      return converted.stack;
+      return converted;
     };
-    return {
-      ...(convertFor() ?? this.#fail()),
-      convertFor,
-      otherProfiles: convertSingleFile(this.#file).otherProfiles,
-    };
+    const { otherProfiles, stack } = convert();
+    return { ...(stack ?? this.#fail()), otherProfiles, convertFor: (cluster) => convert(cluster).stack };
   }
 
   /** The checks and the plan of `berth stack deploy`. Images are pulled only if it is not a dry run. */
