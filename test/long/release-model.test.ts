@@ -1,4 +1,5 @@
 import { test } from 'vitest';
+import { checkInterruption } from '../releases/interruption-model.ts';
 import { checkSeed } from '../releases/release-model.ts';
 
 const range = process.env['RELEASE_SEEDS'] ?? '1-5000';
@@ -9,3 +10,5 @@ if (!/^\d+(-\d+)?$/.test(range) || last < first)
 const seeds = Array.from({ length: last - first + 1 }, (_, index) => first + index);
 
 test.each(seeds)('the sequence of seed %i does not harm the revision that serves', (seed) => checkSeed(seed));
+
+test.each(seeds)('the releases of seed %i end as they would have without a kill', (seed) => checkInterruption(seed));

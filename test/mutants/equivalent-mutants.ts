@@ -26,10 +26,7 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
   },
   'compose/src/deploy/stack-completion.ts': {
     'isUpdated: before -> true': 'Narrows the type: only workloads that existed before are compared.',
-    'finishDeploy: outcome !== undefined -> true':
-      'Saves requests: any reader of the releases records the same results.',
     'restoreDisplaced: before !== undefined -> true': 'Narrows the type: the plan has the state of each workload.',
-    "awaitOutcome: workload.kind === 'Deployment' -> true": 'Narrows the type: no other kind has manual steps.',
   },
   'registry/src/admission/config-retention.ts': {
     "configRetention: operation === 'delete' -> true": 'Only a deletion calls `release`.',

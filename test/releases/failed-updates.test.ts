@@ -7,6 +7,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { inspectWorkloads } from '../../packages/api/src/health/workload-health.ts';
 import { restore } from '../../packages/cli/src/restore/restore.ts';
 import { deploy } from '../../packages/cli/src/stack/deploy.ts';
+import { watchStack } from '../../packages/cli/src/stack/release-watch.ts';
 import { readStack } from '../../packages/cli/src/stack/stack-project.ts';
 import { commandWorld, DeployingTool } from './deploying-tool.ts';
 import { namespace } from './registry-client.ts';
@@ -81,13 +82,15 @@ test.each<[string, string, (image: string) => object, string, string]>([
 ])(
   '%s changes only the protection of served requests until the update succeeds',
   async (_case, first, file, held, last) => {
-    const { deployed, log, routes } = await open();
+    const { cluster, deployed, log, routes, tool } = await open();
     await deployed(web('v1', first));
     for (const image of ['a-crash', 'b-crash']) {
       expect(await deployed(file(image), () => expect(routes()).toBe(held))).not.toBe(0);
       expect(routes()).toBe(held);
     }
-    expect(log.join()).toContain('keep their earlier backend');
+    await cluster.world.runFor(610_000);
+    await watchStack(tool.stackContext, { timeoutSeconds: 0 });
+    expect([routes(), log.join()]).toEqual([held, expect.stringContaining('keep their earlier backend')]);
     expect([await deployed(file('v2')), routes()]).toEqual([0, last]);
   },
 );
@@ -98,6 +101,7 @@ test('a changed middleware applies once its service is updated, even if another 
   await deployed(web('v1', 'add'));
   expect([await deployed(web('crash', 'add', '/b')), prefix()]).toEqual([3, '/a']);
   expect(await deployed({ ...web('v2', 'add', '/b'), worker: { image: 'crash' } })).not.toBe(0);
+  await cluster.world.runFor(610_000);
   expect(prefix()).toBe('/b');
 });
 
@@ -108,16 +112,21 @@ test('a failed deploy names the protection that it has added', async () => {
   expect(log.join()).toContain('Warning: ingress.networking.k8s.io/web-ingress: changed by this deploy');
 });
 
-test('a deploy fails if another one replaces its release', async () => {
-  const { deployed } = await open();
+test('a deploy fails if a write outside a release replaces its template', async () => {
+  const { cluster, deployed } = await open();
   await deployed(web('v1'));
-  await expect(deployed(web('crash'), () => deployed(web('v3')))).rejects.toThrow('web: a later change has replaced');
+  const path = '/apis/apps/v1/namespaces/shop/deployments/web';
+  const body = [{ op: 'replace', path: '/spec/template/spec/containers/0/image', value: 'v3' }];
+  const replace = () =>
+    cluster.client.json({ method: 'PATCH', path, contentType: 'application/json-patch+json', body });
+  await expect(deployed(web('crash'), replace)).rejects.toThrow('web: a later change has replaced');
 });
 
 test('a deploy does not remove the protection that a later one has added', async () => {
   const { deployed, routes } = await open();
   await deployed(web('v1'));
-  await deployed(web('v2', 'add'), () => deployed(web('v2', 'add,lan')));
+  let later: Promise<number> | undefined;
+  await deployed(web('v2', 'add'), () => (later ??= deployed(web('v2', 'add,lan'))));
   expect(routes()).toBe('/ web add,lan');
 });
 
@@ -153,18 +162,17 @@ test('a failed apply prints the command that restores its Services and routes', 
   expect(specs()).toEqual(before);
 });
 
-test('a route that is still held after a promotion is a problem until the next deploy', async () => {
-  const { cluster, deployed } = await open();
+test('a held route applies after a promotion, without another deploy', async () => {
+  const { cluster, deployed, routes } = await open();
   const problems = () => inspectWorkloads((kind) => cluster.list(kind), 0).problems.map(({ message }) => message);
   const site = { 'x-berth-host': 'shop.test', expose: [80], 'x-berth-canary': '0%:manual', deploy: { update_config } };
   const file = { web: { ...site, image: 'v2' }, ...service('api', 'v1', '/api') };
   await deployed({ web: { ...site, image: 'v1' } });
-  expect([await deployed(file), problems()]).toEqual([5, []]);
+  expect([await deployed(file), problems(), routes()]).toEqual([5, [], '/ web']);
   const target = { namespace, name: 'web' };
   await actOnRollout(cluster.client, target, 'promote', await readRollout(cluster.client, target));
   await cluster.world.runFor(60_000);
-  expect(problems()).toEqual([expect.stringContaining('run "berth stack deploy" again')]);
-  expect([await deployed(file), problems()]).toEqual([0, []]);
+  expect([problems(), routes()]).toEqual([[], '/ web; /api api']);
 });
 
 test('an update that removes a routed port must answer requests, and succeeds once it does', async () => {

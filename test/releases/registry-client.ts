@@ -1,6 +1,6 @@
 import { ApiError, ApiFailure, features, type Kind, nodeImages } from '@berth/api';
 import type { Core } from '@berth/control-plane';
-import { decodeStored, parseListOptions, selectionOf, type WriteContext } from '@berth/registry';
+import { decodeStored, parseListOptions, type Requester, selectionOf, type WriteContext } from '@berth/registry';
 import { revision } from '@berth/store';
 import type { VirtualWorld } from '@berth/world';
 import { ApiClient, type ApiRequest } from '../../packages/cli/src/client/api-client.ts';
@@ -15,7 +15,7 @@ export const namespace = 'shop';
 type Query = Readonly<Record<string, string>>;
 type Cluster = { readonly core: Core; readonly world: VirtualWorld };
 
-const requester = { user: 'admin', groups: ['system:masters'] };
+const admin: Requester = { user: 'admin', groups: ['system:masters'] };
 const discovered = new Map<string, unknown>();
 
 /**
@@ -25,11 +25,14 @@ const discovered = new Map<string, unknown>();
 export class RegistryClient extends ApiClient {
   readonly #cluster: Cluster;
   readonly #at: string | undefined;
+  readonly #requester: Requester;
 
-  constructor(cluster: Cluster, at?: string) {
+  /** The requests of the leader have a fence, and do not advance the time. */
+  constructor(cluster: Cluster, at?: string, requester: Requester = admin) {
     super({ server: 'https://model.invalid', namespace } as ClusterAccess);
     this.#cluster = cluster;
     this.#at = at;
+    this.#requester = requester;
   }
 
   override withRetries(): ApiClient {
@@ -69,14 +72,15 @@ export class RegistryClient extends ApiClient {
     if (root === 'apis/berth.dev') return { features: Object.keys(features) };
     const path = parseResourcePath(request.path);
     if (path?.plural === 'selfsubjectaccessreviews') return { status: { allowed: true } };
-    if (path?.plural === 'selfsubjectreviews') return { status: { userInfo: { username: requester.user } } };
+    if (path?.plural === 'selfsubjectreviews') return { status: { userInfo: { username: this.#requester.user } } };
     if (path?.plural === nodeImages.plural) return { items: [] };
     const kind = path && kinds.at(path.group, path.version, path.plural);
     if (path === undefined || kind === undefined) throw new ApiFailure(404, 'NotFound', `${root} is not served`);
     const given = Object.entries(request.query ?? {}).filter(([, value]) => value !== undefined);
     const query = Object.fromEntries(given.map(([key, value]) => [key, String(value)]));
     if ((request.method ?? 'GET') === 'GET') return await this.#read(kind, path, query);
-    return await world.run(this.#write(kind, path, query, request));
+    const write = this.#write(kind, path, query, request);
+    return await (this.#requester.fence ? write : world.run(write));
   }
 
   async #read(kind: Kind, { name, ...path }: ResourcePath, query: Query): Promise<unknown> {
@@ -100,7 +104,13 @@ export class RegistryClient extends ApiClient {
     const name = { name: path.name ?? '', ...(path.namespace !== undefined && { namespace: path.namespace }) };
     const { dryRun = body.dryRun, fieldManager: manager = 'kubectl', force } = query;
     const fieldManager = { name: manager, subresource: path.subresource ?? '' };
-    const unmanaged = { requester, cause: 'user:admin', dryRun: dryRun !== undefined };
+    const { fence, user } = this.#requester;
+    const unmanaged = {
+      requester: this.#requester,
+      cause: `user:${user}`,
+      dryRun: dryRun !== undefined,
+      ...(fence && { fence }),
+    };
     const context: WriteContext = { ...unmanaged, fieldManager };
     if (path.subresource === 'eviction') return await registry.evict(name, body, context);
     if (path.subresource === 'scale')

@@ -1,6 +1,7 @@
 import {
   type ApiObject,
   isDoneOnSuccess,
+  type JsonRequest,
   type Kind,
   noRequests,
   type Pod,
@@ -12,6 +13,10 @@ import { type Core, openCore, placeholderSigner, startCoreLoops, UsageDirectory 
 import { allControllers, defaultTimings } from '@berth/controllers';
 import { memoryStore, prefixRange, revision } from '@berth/store';
 import { VirtualWorld } from '@berth/world';
+import { whileLeader } from '../../packages/control-plane/src/loops/while-leader.ts';
+import type { AuthorAccess, AuthorScope } from '../../packages/control-plane/src/releases/author-access.ts';
+import * as code from '../../packages/control-plane/src/releases/release-attempt.ts';
+import { ReleaseLoop } from '../../packages/control-plane/src/releases/release-loop.ts';
 import type { DemandReports } from '../../packages/control-plane/src/usage/demand-directory.ts';
 import { type ForkState, forkStateOf, openSimulatedCluster } from '../../packages/rehearsal/src/forks.ts';
 import { NodeModel } from '../../packages/rehearsal/src/model/node-model.ts';
@@ -60,10 +65,15 @@ export class ReleaseCluster implements AsyncDisposable {
   readonly client: RegistryClient = new RegistryClient(this);
   /** An image whose new pods crash, although it has worked before. */
   outdatedImage: string | undefined;
+  /** By image, how long a Job runs. */
+  readonly runTimesMs: Map<string | undefined, number> = new Map();
   readonly hangingImages: Set<string | undefined> = new Set();
   /** The pods of this image were sent ten requests recently, and have answered this many. */
   recentTraffic: { readonly image: string; readonly requests: number } | undefined;
+  /** Called after each request that the leader makes for a release. */
+  afterReleaseRequest: ((request: JsonRequest) => void) | undefined;
   readonly #state: ForkState;
+  #releases: AsyncDisposable | undefined;
   readonly #parts = new AsyncDisposableStack();
   #machines: { readonly servers: ServerModel; readonly nodes: NodeModel } | undefined;
   /** During a start of the cluster, the pods whose image is not back on their node yet. */
@@ -143,6 +153,14 @@ export class ReleaseCluster implements AsyncDisposable {
     }
   }
 
+  /** The work on releases ends where it is, and a new leader begins with what is stored. */
+  async replaceLeader(electionMs: number): Promise<void> {
+    const earlier = this.#releases;
+    this.#releases = undefined;
+    await earlier?.[Symbol.asyncDispose]();
+    if (earlier !== undefined) this.world.timers.after(electionMs, () => this.#startReleases());
+  }
+
   /** What a plan would have started from. */
   async stateAt(moment: Moment): Promise<ForkState> {
     const range = { ...prefixRange('/registry/'), revision: revision(moment.revision) };
@@ -178,6 +196,27 @@ export class ReleaseCluster implements AsyncDisposable {
     const controllers = allControllers(settings).filter(({ name }) => !unrelatedControllers.test(name));
     const ports = { sessions: nodes.sessions, usage, controllers, apiServers: () => [], earlierServers: () => [] };
     this.#parts.use(startCoreLoops(core, ports));
+    this.#startReleases();
+    this.#parts.defer(async () => await this.#releases?.[Symbol.asyncDispose]());
+  }
+
+  #startReleases(): void {
+    const options = { ...this.core, code, accessFor: (scope: AuthorScope) => this.#accessFor(scope) };
+    this.#releases = whileLeader(this.core.store, (fence) => new ReleaseLoop(options, fence));
+  }
+
+  /** A program whose image ends in `-500` answers with that status. */
+  #accessFor({ author, signal }: AuthorScope): AuthorAccess {
+    const client = new RegistryClient(this, undefined, author);
+    return {
+      json: async <T>(request: JsonRequest): Promise<T> => {
+        signal.throwIfAborted();
+        return await client.json<T>(request).finally(() => this.afterReleaseRequest?.(request));
+      },
+      requestPod: async ({ pod }) =>
+        this.get(resources.pods, pod)?.spec.containers[0]?.image?.endsWith('-500') ? 500 : 200,
+      [Symbol.dispose]() {},
+    };
   }
 
   hasBadConfig(spec: Pod['spec']): boolean {
@@ -194,7 +233,7 @@ export class ReleaseCluster implements AsyncDisposable {
       (fault === 'exits' && !isDoneOnSuccess(pod, 'web')) ||
       pod.spec.containers.some(({ image }) => image?.endsWith('crash') || image === this.outdatedImage) ||
       this.hasBadConfig(pod.spec);
-    if (!crashes()) return podTimes;
+    if (!crashes()) return { ...podTimes, runMs: this.runTimesMs.get(pod.spec.containers[0]?.image) ?? 0 };
     const timer = this.world.timers.every(2_000, () => {
       const running = nodes.get(pod.spec.nodeName ?? '')?.pods.get(pod.metadata.uid);
       if ((running?.pod.status?.containerStatuses?.[0]?.restartCount ?? 0) >= 2 && crashes()) return;

@@ -4,6 +4,7 @@ import { removeReleases } from '@berth/compose';
 import { expect, test, vi } from 'vitest';
 import { showHistory } from '../../packages/cli/src/stack/stack-history.ts';
 import { removeStack } from '../../packages/cli/src/stack/stack-removal.ts';
+import { RegistryClient } from './registry-client.ts';
 import { StackUser } from './stack-user.ts';
 
 const afterMigration = { depends_on: { migrate: { condition: 'service_completed_successfully' } } };
@@ -108,7 +109,7 @@ test('a release that nobody has followed gets its result from the cluster', asyn
   const path = '/apis/apps/v1/namespaces/shop/deployments/web/scale';
   await user.cluster.client.json({ method: 'PUT', path, body: { spec: { replicas: 0 } } });
   await user.cluster.world.runFor(30_000);
-  expect(await user.history()).toBe('1 superseded, 2 served, 3 failed, 4 pending');
+  expect(await user.history()).toBe('1 served, 2 served, 3 failed, 4 pending');
 });
 
 test.each([
@@ -242,13 +243,15 @@ test('a service that is deployed alone is admitted by the services of its networ
 test('a release with a refused object has failed, although its unchanged workloads serve', async () => {
   const user = await StackUser.open();
   await user.deploy(site('web:1', { ports: ['8080:80'] }));
-  const { client } = user.cluster;
-  const send = client.json.bind(client);
-  const refusing = vi.spyOn(client, 'json').mockImplementation((request) => {
+  const send = RegistryClient.prototype.json;
+  const refusing = vi.spyOn(RegistryClient.prototype, 'json').mockImplementation(function (
+    this: RegistryClient,
+    request,
+  ) {
     const isWrite = (request.method ?? 'GET') !== 'GET' && request.query?.['dryRun'] === undefined;
     return isWrite && request.path.includes('/services')
       ? Promise.reject(new ApiFailure(403, 'Forbidden', 'denied'))
-      : send(request);
+      : send.call(this, request);
   });
   const next = site('web:1', { ports: ['8081:80'] });
   await expect(user.deploy(next)).rejects.toThrow('denied');

@@ -1,8 +1,8 @@
 import { clientSeenAnnotation, isOneOff, resources } from '@berth/api';
 import { createOneOff, liveServices, resolveService, templateOf } from '@berth/compose';
+import { laterWorkloads, stopWorkloads } from '@berth/compose/internal';
 import { expect, test } from 'vitest';
 import { inspectWorkloads } from '../../packages/api/src/health/workload-health.ts';
-import { laterWorkloads, stopWorkloads } from '../../packages/cli/src/backup/later-workloads.ts';
 import { execInService } from '../../packages/cli/src/stack/stack-exec.ts';
 import { startStack, stopStack } from '../../packages/cli/src/stack/stack-stop.ts';
 import { showStack } from '../../packages/cli/src/stack/stack-tables.ts';

@@ -85,7 +85,7 @@ export function composeFile(setup: Setup, commit: Commit): object {
   const { kind, sleeps, strategy } = setup;
   const update = {
     order: strategy === 'recreate' || kind === 'DaemonSet' ? 'stop-first' : 'start-first',
-    ...(strategy !== 'plain' && { failure_action: 'rollback' }),
+    failure_action: strategy === 'plain' ? 'pause' : 'rollback',
   };
   const size = kind === 'DaemonSet' ? { mode: 'global' } : sleeps ? {} : { replicas: commit.replicas };
   const migrate = commit.migration && { image: `migrate:${commit.migration}`, restart: 'no' };

@@ -12,27 +12,31 @@ import { type RollbackOptions, rollBackStack } from '../../packages/cli/src/stac
 import type { Terminal } from '../../packages/cli/src/terminal/terminal.ts';
 import { commandWorld } from './deploying-tool.ts';
 import { isReady } from './observations.ts';
-import { namespace } from './registry-client.ts';
+import { namespace, RegistryClient } from './registry-client.ts';
 import { ReleaseCluster } from './release-cluster.ts';
 
 const waiting = { dryRun: false, wait: true, timeoutSeconds: 90 };
 
 /** Runs the stack commands on a modelled cluster of its own, until the test ends. */
-export class StackUser {
+export class StackUser implements Disposable {
   readonly cluster: ReleaseCluster;
   readonly context: StackContext;
   /** Of the last command. */
   output = '';
+  /** Replaces the waits of the commands. */
+  sleep: ((ms: number) => Promise<void>) | undefined;
   /** The images of the pods that got a node since the last command began, by UID. */
   readonly #started = new Map<string, string | undefined>();
   readonly #directory = mkdtempDisposableSync(join(tmpdir(), 'berth-stack-'));
 
   static async open(): Promise<StackUser> {
-    return new StackUser(await ReleaseCluster.open());
+    const user = new StackUser(await ReleaseCluster.open());
+    onTestFinished(() => user.cluster[Symbol.asyncDispose]().finally(user.#directory.remove));
+    return user;
   }
 
-  private constructor(cluster: ReleaseCluster) {
-    onTestFinished(() => cluster[Symbol.asyncDispose]().finally(this.#directory.remove));
+  /** A further user of a cluster, whom the caller disposes of. */
+  constructor(cluster: ReleaseCluster, name = 'admin') {
     const line = (text = ''): void => {
       this.output += `${text}\n`;
     };
@@ -45,11 +49,12 @@ export class StackUser {
       style: (_, text) => text,
       output,
     };
+    const world = commandWorld(cluster.world);
     this.cluster = cluster;
     this.context = {
-      client: cluster.client,
+      client: new RegistryClient(cluster, undefined, { user: name, groups: ['system:masters'] }),
       terminal,
-      world: commandWorld(cluster.world),
+      world: { ...world, timers: { ...world.timers, sleep: (ms) => (this.sleep ?? world.timers.sleep)(ms) } },
       stack: namespace,
       namespace,
     };
@@ -60,6 +65,10 @@ export class StackUser {
         seen.add(metadata.uid);
       }
     });
+  }
+
+  [Symbol.dispose](): void {
+    this.#directory.remove();
   }
 
   get started(): readonly (string | undefined)[] {

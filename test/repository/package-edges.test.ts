@@ -24,6 +24,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   dashboard: ['api', 'client', 'compose', 'scenario'],
   'control-plane': [
     'api',
+    'compose',
     'controllers',
     'dashboard',
     'flags',

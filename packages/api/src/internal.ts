@@ -1,4 +1,22 @@
 export {
+  currentRelease,
+  isReleaseFinished,
+  planSecretsMax,
+  releasePlanType,
+  type StackRelease,
+} from './berth/v1/stack-release.ts';
+export {
+  type ActiveReleasePhase,
+  type LogSource,
+  type ReleaseEnd,
+  type ReleaseLine,
+  type ReleasePhase,
+  releaseActivities,
+  type ServiceReport,
+  type ServiceStep,
+  type StackReleaseStatus,
+} from './berth/v1/stack-release-status.ts';
+export {
   type AttachedPath,
   type CopiedFiles,
   type CopyWriter,
@@ -10,3 +28,6 @@ export {
   projectPathsOf,
 } from './core/v1/stack-data-records.ts';
 export { deployedDigests, imageIdAnnotation, isSameImage } from './core/v1/stack-images.ts';
+export { releaseProblem, releaseTitle } from './health/release-health.ts';
+export { localityTest } from './restore/claim-locality.ts';
+export { rolloutStateOf } from './rollout/rollout-state.ts';

@@ -49,7 +49,9 @@ async function deployed(text: string, options: Partial<DeployOptions> = {}) {
   terminal.take();
   const flags = { dryRun: false, push: false, wait: false, timeoutSeconds: 60, ...options };
   expect(await deploy(context(), await read(text), flags)).toBe(0);
-  return terminal.take();
+  const { err, out } = terminal.take();
+  // Without nodes, the previous release never ends.
+  return { out, err: err.filter((line) => !/^(?:waiting: )?release \d/.test(line)) };
 }
 
 /** Deploys a file, and waits until its pods exist. */

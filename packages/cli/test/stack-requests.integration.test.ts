@@ -45,12 +45,13 @@ async function requestsOfDeploy(stack: string, services: readonly string[]): Pro
   return client.paths;
 }
 
-test('a deploy without changes reads a kind once before and once after its rollout, and no single object', async () => {
+test('a deploy without changes reads a kind once, and no single object', async () => {
   const services = ['a', 'b', 'c'];
   await requestsOfDeploy('same', services);
   const paths = await requestsOfDeploy('same', services);
-  for (const plural of ['deployments', 'services', 'networkpolicies'])
-    expect(paths.filter((path) => path.includes(`/${plural}`))).toHaveLength(2);
+  // The second list of the workloads finds the mounts that backups leave out.
+  for (const [plural, count] of Object.entries({ deployments: 2, services: 1, networkpolicies: 1 }))
+    expect(paths.filter((path) => path.includes(`/${plural}`))).toHaveLength(count);
   expect(paths.filter((path) => path.endsWith('accessreviews'))).toHaveLength(5);
 });
 

@@ -204,7 +204,7 @@ test("private images get the user's docker login for their registries only, and 
     'services: {a: {image: plain.example/a}, b: {image: "helped.example:5000/b"}, c: {image: public.example/c}}';
   const stored = async () =>
     (await listed<Secret>('private', 'secrets'))
-      .filter(({ type }) => type !== 'berth.dev/release')
+      .filter(({ type }) => !type?.startsWith('berth.dev/release'))
       .map(({ data }) => JSON.parse(atob(data?.['.dockerconfigjson'] ?? '')));
   const wanted = [
     {
@@ -309,11 +309,11 @@ test('a renamed service with a volume replaces the old one before it starts', as
 });
 
 test('a deploy does not prune the services of a later one', async () => {
-  const first = deployed('race', `services: {web: {image: a, ${check}}}`);
+  const first = deployed('race', `services: {web: {image: a, ${check}}}`).catch(String);
   await expect.poll(() => names('race', 'deployments'), { timeout: 30_000 }).toEqual(['web']);
   await deployed('race', `services: {web: {image: a, ${check}}, later: {image: a}}`, atOnce);
   using _nodes = nodes('race');
-  await first;
+  expect(await first).toContain('a later release has replaced it');
   expect(await names('race', 'deployments')).toEqual(['later', 'web']);
 });
 
@@ -343,7 +343,7 @@ services:
     ),
   );
   for (const _attempt of [1, 2]) {
-    expect((await deployed('open', file('bad', 7004))).code).toBe(1);
+    expect((await deployed('open', file('bad', 7004))).code).toBe(3);
     const published = (await listed<Service>('open', 'services')).find(({ spec }) => spec.type === 'LoadBalancer');
     expect(published?.metadata.annotations?.[targetPortsAnnotation]).toContain('"tcp-7003":[7003,7004]');
     expect(await open()).toEqual([

@@ -68,7 +68,7 @@ export {
 } from './deploy/service-state.ts';
 export { forgetReads, withSharedReads } from './deploy/shared-reads.ts';
 export { convertSingleFile, type SingleFile } from './deploy/single-file.ts';
-export { finishDeploy, hasAppliedTemplate } from './deploy/stack-completion.ts';
+export { hasAppliedTemplate } from './deploy/stack-completion.ts';
 export { isPolicy, isRouting, managedKinds, mayWritePolicies, stackMembers } from './deploy/stack-kinds.ts';
 export { checkStackName } from './deploy/stack-name.ts';
 export {
@@ -111,3 +111,4 @@ export { type DynamicFile, traefikDynamicFile } from './migration/dynamic-file.t
 export { type StackSurvey, surveyStack, type TraefikContainer } from './migration/stack-survey.ts';
 export { loadProject, type Project, type ProjectRequest } from './project/load-project.ts';
 export type { FileKind, ProjectFiles } from './project/project-files.ts';
+export { finishDeploy } from './release/client-completion.ts';

@@ -1,6 +1,7 @@
 export { isBuildOf, isRemoteContext } from './convert/build-plan.ts';
 export { isIdle } from './convert/idle-workloads.ts';
 export { type OtherProfiles, otherProfilesOf } from './convert/profile-groups.ts';
+export type { Codec } from './deploy/deploy-context.ts';
 export { exposureChanges } from './deploy/exposure-changes.ts';
 export { deployedBuild } from './deploy/image-references.ts';
 export { warnOfOmission, withOtherProfiles } from './deploy/other-profiles.ts';
@@ -13,9 +14,43 @@ export {
   releaseWithInputs,
   replacedRelease,
 } from './deploy/release-inputs.ts';
-export { storedReleases } from './deploy/release-records.ts';
+export { recordName, storedReleases } from './deploy/release-records.ts';
 export { changeSettings, hasSettings, removeSettings, storedSettings } from './deploy/settings-record.ts';
+export { deferredObjects } from './deploy/stack-writes.ts';
 export { EnvFileError, parseEnvFile } from './document/env-file.ts';
 export { InterpolationError } from './document/interpolation.ts';
 export { type StackSettings, serviceEnvFiles } from './project/stack-settings.ts';
+export { finishingLabel, keptDataLines } from './release/data-phases.ts';
+export {
+  laterWorkloadLine,
+  laterWorkloads,
+  listKind,
+  stackNameOf,
+  stopDirectoryUsers,
+  stopWorkloads,
+} from './release/later-workloads.ts';
+export { claimsIn, podSpecsOf } from './release/pod-claims.ts';
+export { releaseOrder } from './release/release-order.ts';
+export { carryOut } from './release/release-phases.ts';
+export { type DataReturn, parseRequest, type ReleaseRequest, requestBytesMax } from './release/release-request.ts';
+export type { PodRequest } from './release/release-run.ts';
+export {
+  activityOf,
+  awaitTurn,
+  releaseObjects,
+  removeReleaseObjects,
+  StackBusy,
+  stackReleasePath,
+  submitRelease,
+  type Turn,
+} from './release/release-submission.ts';
+export {
+  type FollowedService,
+  type LiveLookup,
+  RolloutProgress,
+  type RolloutVerdict,
+  rejectReplaced,
+  verdictOf,
+} from './release/rollout-progress.ts';
+export { claimsOf, dataNames, snapshotsPath, uncoveredMounts, writableMounts } from './release/stack-snapshots.ts';
 export { shellWord } from './syntax/shell-words.ts';

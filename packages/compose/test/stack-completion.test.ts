@@ -4,10 +4,10 @@ import { expect, test } from 'vitest';
 import { serviceLabel } from '../src/convert/object-parts.ts';
 import type { DeployContext } from '../src/deploy/deploy-context.ts';
 import { releaseSelector } from '../src/deploy/release-records.ts';
-import { finishDeploy } from '../src/deploy/stack-completion.ts';
 import type { StackPlan } from '../src/deploy/stack-plan.ts';
 import { earlierCopies } from '../src/deploy/stack-transition.ts';
 import { liveServices } from '../src/deploy/stack-view.ts';
+import { finishDeploy } from '../src/release/client-completion.ts';
 
 function object(kind: string, name: string, fields: object = {}): ApiObject {
   const metadata = { name, uid: `${kind}/${name}`, labels: { [serviceLabel]: name } };
@@ -83,7 +83,7 @@ async function finished(update: Update, outcome?: RolloutOutcome) {
     live: await liveServices(context),
     services: [...file, ...unwritten]
       .filter(({ kind }) => /Deployment|Job/.test(kind))
-      .map((workload) => ({ workload, waitsFor: [] })),
+      .map((workload) => ({ name: workload.metadata.name, workload, waitsFor: [] })),
     shared: file.filter(({ kind }) => !/Deployment|Job/.test(kind)),
     release: 1,
     external: [],

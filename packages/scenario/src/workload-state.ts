@@ -1,6 +1,5 @@
 import {
   type ApiObject,
-  type DaemonSet,
   type Deployment,
   isFinalPhase,
   type Pod,
@@ -8,6 +7,7 @@ import {
   type StatefulSet,
   type Stored,
 } from '@berth/api';
+import { rolloutStateOf } from '@berth/api/internal';
 import { canarySteps, waitsInCanaryStep } from '@berth/api/rollout';
 import { Outage } from './outage.ts';
 import type { WorkloadResult } from './report.ts';
@@ -142,28 +142,23 @@ export class WorkloadState {
   #isRolledOut(): boolean {
     const { desired, object } = this;
     if (object === undefined || desired === 0) return true;
-    const { generation = 0 } = object.metadata;
-    if (((object as Stored<Deployment>).status?.observedGeneration ?? 0) < generation) return false;
+    if (!['Deployment', 'StatefulSet', 'DaemonSet'].includes(object.kind)) return true;
+    // Readiness is measured from the pods, so only the templates count here.
+    const { all, phase, updated } = rolloutStateOf(object.kind, object as Stored<Deployment>);
+    if (phase === 'pending') return false;
     if (object.kind === 'Deployment') {
-      const { spec, status: { replicas = 0, updatedReplicas = 0 } = {} } = object as Stored<Deployment>;
-      if (waitsInCanaryStep(object as Stored<Deployment>)) return true;
-      return spec.paused === true || (updatedReplicas >= desired && replicas - this.counts.lost <= updatedReplicas);
+      const deployment = object as Stored<Deployment>;
+      if (waitsInCanaryStep(deployment) || deployment.spec.paused === true) return true;
+      return updated >= desired && all - this.counts.lost <= updated;
     }
-    if (object.kind === 'StatefulSet') {
-      const { spec, status } = object as Stored<StatefulSet>;
-      const held = spec.updateStrategy?.type === 'OnDelete' ? desired : spec.updateStrategy?.rollingUpdate?.partition;
-      return (status?.updatedReplicas ?? 0) >= desired - (held ?? 0);
-    }
-    if (object.kind !== 'DaemonSet') return true;
-    const { spec, status } = object as Stored<DaemonSet>;
-    return spec.updateStrategy?.type === 'OnDelete' || (status?.updatedNumberScheduled ?? 0) >= desired;
+    const { updateStrategy } = (object as Stored<StatefulSet>).spec;
+    return updateStrategy?.type === 'OnDelete' || updated >= desired - (updateStrategy?.rollingUpdate?.partition ?? 0);
   }
 }
 
-function rollbackCause(workload: object | undefined): string | undefined {
-  const { conditions = [] } = (workload as Deployment | undefined)?.status ?? {};
-  const rollback = conditions.find(({ status, type }) => type === 'RolledBack' && status === 'True');
-  return rollback && `it is rolled back: ${rollback.message}`;
+function rollbackCause(workload: ApiObject | undefined): string | undefined {
+  const state = workload && rolloutStateOf(workload.kind ?? '', workload as Deployment);
+  return state?.phase === 'rolledBack' ? `it is rolled back: ${state.cause?.message}` : undefined;
 }
 
 function waitingCause(pod: Stored<Pod>): string {

@@ -4,7 +4,7 @@ import type { PodSpec } from '../core/v1/pod-spec.ts';
 import { agentLabelsAnnotation, buildVersionAnnotation } from '../core/v1/topology-labels.ts';
 
 /** Oldest first. The three commits have the version number 0.1.0, and only the last of them reports a version. */
-type Releases = ['eb41f69', '0647f38', 'e44af5d', '0.2.0', '0.3.0', '0.4.0'];
+type Releases = ['eb41f69', '0647f38', 'e44af5d', '0.2.0', '0.3.0', '0.4.0', '0.5.0'];
 
 interface FeatureRow {
   readonly title: string;
@@ -170,6 +170,12 @@ const rows = {
   },
   dockerBehavior: { title: "Docker's behavior in stacks", since: '0.4.0', needs: 'both', earlier: 'harmless' },
   dockerNames: { title: "Docker's names and addresses", since: '0.4.0', needs: 'both', earlier: 'stops serving' },
+  stackReleases: {
+    title: 'releases that the cluster carries out',
+    since: '0.5.0',
+    needs: 'servers',
+    earlier: 'stops serving',
+  },
 } as const;
 
 export type Feature = keyof typeof rows;

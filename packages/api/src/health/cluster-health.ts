@@ -21,6 +21,7 @@ import {
 import { imageProblems } from './image-health.ts';
 import { networkHealthKinds, networkProblems, trafficProblems } from './network-health.ts';
 import { nodeProblems } from './node-health.ts';
+import { releaseProblems } from './release-health.ts';
 import { refusedCopies } from './space-health.ts';
 import { inspectStandbys, type StandbyHealth } from './standby-health.ts';
 import { inspectWorkloads, type WorkloadReplicas } from './workload-health.ts';
@@ -86,6 +87,7 @@ export const healthKinds: readonly Kind[] = [
   resources.pods,
   resources.replicaSets,
   resources.restores,
+  resources.stackReleases,
   resources.statefulSets,
   ...networkHealthKinds,
 ];
@@ -119,6 +121,7 @@ export function clusterHealth(
     ...unavailableApis(list),
     ...nodeProblems(list(resources.nodes)),
     ...inspected.problems,
+    ...releaseProblems(list),
     ...networkProblems(list),
     ...trafficProblems(list, traffic),
     ...claimsDeletedInUse(list),

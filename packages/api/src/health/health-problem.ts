@@ -66,6 +66,8 @@ export type ProblemCode =
   | 'ReplicasNotCreated'
   | 'RolloutStalled'
   | 'RolledBack'
+  | 'ReleaseFailed'
+  | 'ReleaseStalled'
   | 'JobFailed'
   | 'PodUnschedulable'
   | 'ContainerFailing'
@@ -208,6 +210,14 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   RolledBack: warning(
     'A rollout failed or was aborted, and was rolled back.',
     'Apply a corrected pod template, or run "kubectl rollout undo {object}".',
+  ),
+  ReleaseFailed: warning(
+    'The last deploy or rollback of a stack has failed.',
+    'Deploy a correction, or run "berth stack rollback STACK -n {namespace}". To dismiss the problem, run "berth delete {object}".',
+  ),
+  ReleaseStalled: warning(
+    'The migration of a deploy runs for longer than the timeout of its command, and other deploys wait for it.',
+    'Run "berth stack logs STACK -n {namespace}". To stop the migration, run "berth stack cancel STACK -n {namespace}".',
   ),
   JobFailed: warning(
     'A Job failed. For a CronJob, only the most recent Job counts.',

@@ -4,11 +4,13 @@ import type { Deployment } from '../apps/v1/deployment.ts';
 import type { StatefulSet } from '../apps/v1/stateful-set.ts';
 import { sleepStateOf, type WakeableWorkload, wakingAutoscaler } from '../autoscaling/scale-to-zero.ts';
 import type { Job } from '../batch/v1/job.ts';
+import { isReleaseFinished } from '../berth/v1/stack-release.ts';
 import { logsCommand } from '../core/ended-runs.ts';
 import { isOneOff } from '../core/v1/one-off-pods.ts';
 import { stackServiceOf } from '../core/v1/stack-names.ts';
 import type { ApiObject } from '../kind/api-object.ts';
 import * as resources from '../resources.ts';
+import { rolloutStateOf } from '../rollout/rollout-state.ts';
 import { servingPods } from '../rollout/serving-revisions.ts';
 import { hasDeferred, workloadMarksOf } from '../rollout/workload-marks.ts';
 import { indexClaims, withLostVolumes, withMissingClaim } from './claim-health.ts';
@@ -71,7 +73,7 @@ export function inspectWorkloads(list: ListObjects, nowMs: number, outage?: Heal
     const subject = subjectOf(kind, workload);
     const pods = podsByOwner.get(keyOf(subject)) ?? [];
     const ready = servingPods(pods, setOf).filter(isPodHealthy).length;
-    const desired = desiredReplicas(kind, workload);
+    const desired = rolloutStateOf(kind, workload).wanted;
     const rollout = conditionOf(workload, 'Waiting', 'True')?.message;
     const autoscaler = wakingAutoscaler(kind, workload, autoscalers.get(keyOf(subject)) ?? []);
     const sleep = autoscaler && sleepStateOf({ autoscaler, workload: workload as WakeableWorkload });
@@ -114,6 +116,8 @@ function deferredRoutes(list: ListObjects): readonly HealthProblem[] {
   const busy = new Set(
     all.filter(([, each]) => conditionOf(each, 'Waiting', 'True')).map(([, each]) => each.metadata.namespace),
   );
+  for (const release of list(resources.stackReleases))
+    if (!isReleaseFinished(release)) busy.add(release.metadata.namespace);
   const message = 'the route changes of its last deploy are not applied; run "berth stack deploy" again';
   return all
     .filter(([, each]) => hasDeferred(each, 'routes') && !busy.has(each.metadata.namespace))
@@ -129,31 +133,21 @@ function workloadsOf(list: ListObjects): readonly (readonly [string, Workload])[
   ];
 }
 
-function desiredReplicas(kind: string, workload: Workload): number {
-  if (kind === 'DaemonSet') return (workload as DaemonSet).status?.desiredNumberScheduled ?? 0;
-  return (workload as Deployment | StatefulSet).spec?.replicas ?? 1;
-}
-
-const problemConditions: readonly (readonly [ProblemCode, type: string, status: string])[] = [
-  ['ReplicasNotCreated', 'ReplicaFailure', 'True'],
-  ['RolledBack', 'RolledBack', 'True'],
-  ['RolloutStalled', 'Progressing', 'False'],
-];
-
 function conditionProblems(subject: ProblemSubject, workload: Workload): readonly HealthProblem[] {
-  const problems = problemConditions.flatMap(([code, type, status]) => {
-    const found = conditionOf(workload, type, status);
-    return found === undefined ? [] : [healthProblem(code, subject, found.message ?? type, found.lastTransitionTime)];
-  });
+  const problems: HealthProblem[] = [];
+  const report = (code: ProblemCode, found: Condition | undefined): void => {
+    if (found) problems.push(healthProblem(code, subject, found.message ?? found.type, found.lastTransitionTime));
+  };
+  report('ReplicasNotCreated', conditionOf(workload, 'ReplicaFailure', 'True'));
+  const { cause, phase } = rolloutStateOf(subject.kind, workload);
+  report(phase === 'rolledBack' ? 'RolledBack' : 'RolloutStalled', cause);
   // After a refused dry run, and for the other kinds, no ReplicaSet reports the refusal.
   const wait = conditionOf(workload, 'Waiting', 'True');
   if (wait?.reason === 'PodsRefused' && !problems.some(({ code }) => code === 'ReplicasNotCreated'))
     problems.push(healthProblem('ReplicasNotCreated', subject, `it waits ${wait.message}`, wait.lastTransitionTime));
   if (workloadMarksOf(workload).isRestoring)
     return [healthProblem('RolloutStalled', subject, 'it waits for its revisions: repeat an interrupted restore')];
-  // The rollback has already dealt with the stalled rollout.
-  const isRolledBack = problems.some(({ code }) => code === 'RolledBack');
-  return problems.filter(({ code }) => !isRolledBack || code !== 'RolloutStalled');
+  return problems;
 }
 
 function failedJobs(list: ListObjects, ownerOf: TopOwner): readonly HealthProblem[] {

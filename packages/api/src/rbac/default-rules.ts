@@ -36,7 +36,7 @@ export const viewRules: readonly PolicyRule[] = [
   on('batch', withSubresources(['cronjobs', 'jobs'], ['status']), read),
   on(
     'berth.dev',
-    ['backups', 'backupschedules', 'healthreports', 'loadedimages', 'restores', 'routemiddlewares'],
+    ['backups', 'backupschedules', 'healthreports', 'loadedimages', 'restores', 'routemiddlewares', 'stackreleases'],
     read,
   ),
   on('berth.dev', ['storedbackups'], ['list']),
@@ -68,7 +68,11 @@ export const editRules: readonly PolicyRule[] = [
   on('apps', ['daemonsets', 'deployments/rollback', ...withSubresources(scaled, ['scale'])], write),
   on('autoscaling', ['horizontalpodautoscalers'], write),
   on('batch', ['cronjobs', 'jobs'], write),
-  on('berth.dev', ['backups', 'backupschedules', 'healthreports', 'restores', 'routemiddlewares'], write),
+  on(
+    'berth.dev',
+    ['backups', 'backupschedules', 'healthreports', 'restores', 'routemiddlewares', 'stackreleases'],
+    write,
+  ),
   on('berth.dev', ['storedbackups/restore', 'storedbackups/verify'], ['create']),
   on('coordination.k8s.io', ['leases'], [...read, ...write]),
   on('events.k8s.io', ['events'], write),

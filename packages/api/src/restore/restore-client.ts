@@ -17,6 +17,6 @@ export async function findObject(client: RestoreClient, path: string): Promise<C
   }
 }
 
-export function patchForRestore(client: RestoreClient, path: string, body: object): Promise<ComparedObject> {
+export function patchForRestore(client: JsonClient, path: string, body: object): Promise<ComparedObject> {
   return client.json({ method: 'PATCH', path, query: restoreQuery, contentType: 'application/merge-patch+json', body });
 }

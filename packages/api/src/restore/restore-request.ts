@@ -2,8 +2,8 @@ import { isRestoreFinished, isRestoreRetrying, type Restore, type RestoreClaim }
 import { type RestoreObjects, restoreCommandOf } from '../berth/v1/restore-objects.ts';
 import { restoreErrorAnnotation, restoreFromAnnotation, restoreSourceOf } from '../core/v1/backup-annotations.ts';
 import { serversLack } from '../earlier-releases/object-restores.ts';
-import { ApiFailure } from '../json-client.ts';
-import { patchForRestore, type RestoreClient, restoreQuery } from './restore-client.ts';
+import { ApiFailure, type JsonClient } from '../json-client.ts';
+import { patchForRestore, restoreQuery } from './restore-client.ts';
 
 export function restoresPath(namespace: string): string {
   return `/apis/berth.dev/v1/namespaces/${encodeURIComponent(namespace)}/restores`;
@@ -14,7 +14,7 @@ export function restoresPath(namespace: string): string {
  * claims one by one instead, because the server or the user's role is older than the kind Restore.
  */
 export async function requestRestore(
-  client: RestoreClient,
+  client: JsonClient,
   namespace: string,
   claims: readonly RestoreClaim[],
   objects?: RestoreObjects,
@@ -43,7 +43,7 @@ export async function requestRestore(
 }
 
 /** Whether the servers know `spec.objects` of a Restore, and the user may both begin and end its wait. */
-export async function canHoldVolumes(client: RestoreClient, namespace: string): Promise<boolean> {
+export async function canHoldVolumes(client: JsonClient, namespace: string): Promise<boolean> {
   if (await serversLack(client, 'heldRestores')) return false;
   const attributes = { group: 'berth.dev', resource: 'restores', namespace };
   const answers = ['create', 'list', 'patch'].map((verb) => isAllowed(client, { verb, ...attributes }));
@@ -52,13 +52,13 @@ export async function canHoldVolumes(client: RestoreClient, namespace: string): 
 
 /** Asked separately, so that the denial of an admission policy or a quota stays an error. */
 export function mayCreate(
-  client: RestoreClient,
+  client: JsonClient,
   attributes: Readonly<Record<'group' | 'resource' | 'namespace', unknown>>,
 ): Promise<boolean> {
   return isAllowed(client, { verb: 'create', ...attributes });
 }
 
-async function isAllowed(client: RestoreClient, resourceAttributes: object): Promise<boolean> {
+async function isAllowed(client: JsonClient, resourceAttributes: object): Promise<boolean> {
   const { status } = await client.json<{ readonly status?: { readonly allowed?: boolean } }>({
     method: 'POST',
     path: '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews',

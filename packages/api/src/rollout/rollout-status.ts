@@ -7,6 +7,7 @@ import type { ApiObject } from '../kind/api-object.ts';
 import { formatDuration } from '../text/age.ts';
 import type { CanaryState } from './canary-state.ts';
 import { canaryStateOf, canaryWeight, domainStepOf, isLastProven, isPromoted } from './revision-marks.ts';
+import { rolloutStateOf } from './rollout-state.ts';
 import { type ServingRevisions, servingRevisions } from './serving-revisions.ts';
 import { type RequestCounts, sumOfPaths, trafficShortage } from './step-traffic.ts';
 
@@ -73,12 +74,9 @@ export function rolloutStatusOf(deployment: Deployment, replicaSets: readonly Re
 }
 
 function phaseOf(deployment: Deployment, replicaSet: ReplicaSet): RolloutStatus['phase'] {
-  const { availableReplicas = 0, replicas = 0, updatedReplicas = 0 } = deployment.status ?? {};
-  const wanted = deployment.spec.replicas ?? 1;
+  const { phase } = rolloutStateOf('Deployment', deployment);
   const state = canaryStateOf(replicaSet);
-  if (state?.phase !== 'steps' && [availableReplicas, replicas, updatedReplicas].every((count) => count === wanted))
-    return 'complete';
-  if (conditionOf(deployment, 'Progressing')?.reason === 'ProgressDeadlineExceeded') return 'stalled';
+  if (phase === 'stalled' || phase === 'rolledBack' || (phase === 'complete' && state?.phase !== 'steps')) return phase;
   // The condition follows the ReplicaSet, so it may still describe a step that is promoted.
   if (state?.phase !== 'steps' || state.timer === undefined || isPromoted(replicaSet, state.step)) return 'progressing';
   const isManual = canarySteps(deployment.metadata)[state.step - 1]?.durationMs === undefined;

@@ -12,9 +12,9 @@ import {
   withSpec,
 } from '@berth/api/backup';
 import { revisionTemplate, type WorkloadRevision } from '@berth/api/rollout';
+import { listKind } from '@berth/compose/internal';
 import type { ApiClient } from '../client/api-client.ts';
 import { ifStatus, itemsOf } from '../volume/volume-access.ts';
-import { listKind } from './later-workloads.ts';
 
 /** The images of the backup's pods as `TAG@DIGEST`, where the tag is known to name another image by now. */
 export async function movedTags(

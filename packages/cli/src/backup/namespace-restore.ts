@@ -32,6 +32,7 @@ import {
   writeRestoration,
 } from '@berth/api/backup';
 import { discover, type ResourceInfo } from '@berth/client';
+import { laterWorkloadLine, laterWorkloads, stopDirectoryUsers } from '@berth/compose/internal';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
 import { isIncomplete, resumptionNote, withOrphans } from '../restore/object-writes.ts';
@@ -40,7 +41,6 @@ import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { storedPath } from './backups.ts';
 import { checkOverwrites } from './immutable-objects.ts';
-import { laterWorkloadLine, laterWorkloads, stopDirectoryUsers } from './later-workloads.ts';
 import { movedTags, withImages } from './moved-tags.ts';
 import { checkSameTeam, isForeignLimit } from './namespace-owner.ts';
 import { newerCopies } from './newer-copies.ts';

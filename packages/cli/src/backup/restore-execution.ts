@@ -11,13 +11,13 @@ import {
   restoreCommandOf,
   restoresPath,
 } from '@berth/api/backup';
+import { laterWorkloadLine, laterWorkloads, stopWorkloads } from '@berth/compose/internal';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
 import { writeAll } from '../restore/object-writes.ts';
 import type { TargetRestoration } from '../restore/restoration.ts';
 import { stopCompletedJobs } from '../restore/stack-jobs.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { laterWorkloadLine, laterWorkloads, stopWorkloads } from './later-workloads.ts';
 import { awaitData, awaitRestore, awaitSwitch } from './restore-progress.ts';
 
 export interface Plan {

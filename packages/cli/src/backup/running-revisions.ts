@@ -10,8 +10,8 @@ import {
   servingRevisions,
   type WorkloadRevision,
 } from '@berth/api/rollout';
+import { listKind } from '@berth/compose/internal';
 import type { ApiClient } from '../client/api-client.ts';
-import { listKind } from './later-workloads.ts';
 
 const workloadKinds = ['Deployment', 'StatefulSet', 'DaemonSet'] as const;
 

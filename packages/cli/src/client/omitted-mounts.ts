@@ -1,16 +1,6 @@
-import {
-  type ApiObject,
-  type JsonClient,
-  localVolumeDriver,
-  localVolumeLocation,
-  noneIfForbidden,
-  type PersistentVolume,
-  type PersistentVolumeClaim,
-  type PodSpec,
-  type StorageClass,
-  valuesAtFields,
-} from '@berth/api';
+import { type ApiObject, type JsonClient, type PersistentVolumeClaim, type PodSpec, valuesAtFields } from '@berth/api';
 import { type MountCoverage, mountCoverage, omissionAdvice, serversLack } from '@berth/api/backup';
+import { localityTest } from '@berth/api/internal';
 import { stackLabel } from '@berth/api/stack';
 import { messageOf } from '@berth/world';
 
@@ -95,23 +85,6 @@ async function readOmitted(client: JsonClient, { namespace: only, stack }: Scope
       return [{ namespace, workload: `${kind}/${name}`, source, reason }];
     });
   });
-}
-
-/** Decides by the volume, or by the class if the claim has none yet or the user may not list volumes. */
-export async function localityTest(client: JsonClient): Promise<(claim: PersistentVolumeClaim) => boolean> {
-  const [volumes, classes] = await Promise.all([
-    list<PersistentVolume>(client, '/api/v1/persistentvolumes').catch(noneIfForbidden),
-    list<StorageClass>(client, '/apis/storage.k8s.io/v1/storageclasses').catch(noneIfForbidden),
-  ]);
-  const byName = new Map(volumes.map((volume) => [volume.metadata.name, volume]));
-  return ({ metadata, spec: { storageClassName, volumeName } = {} }) => {
-    const volume = byName.get(volumeName);
-    if (volume !== undefined) return localVolumeLocation(volume) !== undefined;
-    const provisioner =
-      metadata.annotations?.['volume.kubernetes.io/storage-provisioner'] ??
-      classes.find((each) => each.metadata.name === storageClassName)?.provisioner;
-    return provisioner === undefined ? storageClassName === 'standard' : provisioner === localVolumeDriver;
-  };
 }
 
 async function list<T>(client: JsonClient, path: string, labelSelector?: string): Promise<readonly T[]> {

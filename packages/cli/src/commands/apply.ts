@@ -19,7 +19,7 @@ import { applySetOf, checkPruneFlags, loadInput, type PruneFlags } from '../appl
 import { runApplier, runLoadedManifests } from '../apply/manifest-run.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { AppliedObject } from '../stack/applied-workloads.ts';
-import type { RolloutContext } from '../stack/rollout.ts';
+import type { RolloutContext } from '../stack/rollout-display.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
 export interface ApplyOptions extends PruneFlags, Pick<ApplyCommand['options'], 'dryRun'> {

@@ -23,6 +23,7 @@ interface WaitFlags extends NamespaceFlags {
 interface RollbackFlags extends WaitFlags {
   readonly data: boolean;
   readonly before?: number;
+  readonly volume?: readonly string[];
   readonly dryRun: boolean;
   readonly yes: boolean;
 }
@@ -132,6 +133,11 @@ function addReleases(stack: Command, withStack: WithStack): void {
       'with --data, use the snapshots from before this release; default: the first attempt at the last update',
       wholeNumber,
     )
+    .option(
+      '--volume <name>',
+      'with --data, return only this volume or directory of the file; may be repeated',
+      collected,
+    )
     .option('--dry-run', 'only show what would change', false)
     .option('--yes', 'do not ask for confirmation', false)
     .action(async (name: string, number: number | undefined, flags: RollbackFlags) =>
@@ -139,9 +145,22 @@ function addReleases(stack: Command, withStack: WithStack): void {
         const options = { ...flags, number, timeoutSeconds: flags.timeout };
         if (flags.data) return (await import('../stack/data-rollback.ts')).rollBackData(context, options);
         if (flags.before !== undefined) throw new Error('--before chooses snapshots, so it needs --data');
+        if (flags.volume !== undefined) throw new Error('--volume chooses the data that returns, so it needs --data');
         return (await import('../stack/stack-rollback.ts')).rollBackStack(context, options);
       }),
     );
+  const commands = [
+    ['watch', 'watchStack', 'follow the active deploy or rollback, or report the last one, with its exit code'],
+    ['cancel', 'cancelRelease', 'end the active deploy or rollback, and stop its migration'],
+  ] as const;
+  for (const [word, action, description] of commands)
+    withTimeoutFlag(withNamespaceFlag(stack.command(`${word} <name>`)))
+      .description(description)
+      .action(async (name: string, flags: WaitFlags) =>
+        withStack(name, flags, async (context) =>
+          (await import('../stack/release-watch.ts'))[action](context, { timeoutSeconds: flags.timeout }),
+        ),
+      );
 }
 
 function addChanges(stack: Command, withStack: WithStack): void {
@@ -182,10 +201,20 @@ function withNamespaceFlag(command: Command): Command {
 }
 
 function withWaitFlags(command: Command): Command {
-  return command
-    .option('--wait', 'wait until everything is ready (the default)', true)
-    .option('--no-wait', 'return once the changes are stored; a deploy that removes something waits up to 60 s')
-    .option('--timeout <time>', 'how long to wait, e.g. 90s, 10m (default 10m)', seconds, defaultTimeoutSeconds);
+  return withTimeoutFlag(
+    command
+      .option('--wait', 'wait until everything is ready (the default)', true)
+      .option('--no-wait', 'return once the changes are stored; a deploy that removes something waits up to 60 s'),
+  );
+}
+
+function withTimeoutFlag(command: Command): Command {
+  return command.option(
+    '--timeout <time>',
+    'how long to wait, e.g. 90s, 10m (default 10m)',
+    seconds,
+    defaultTimeoutSeconds,
+  );
 }
 
 function withProjectFlags(command: Command): Command {

@@ -95,6 +95,8 @@ export const argumentSources: Readonly<Record<string, readonly Source[]>> = {
   'stack deploy': [stacks, services],
   'stack history': [stacks],
   'stack rollback': [stacks],
+  'stack watch': [stacks],
+  'stack cancel': [stacks],
   'stack diff': [stacks],
   'stack ps': [stacks],
   'stack exec': [stacks, services, words()],

@@ -50,7 +50,10 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     'berth stack rollback shop',
     'berth stack rollback shop 7 --dry-run # Show the difference to release 7',
     'berth stack rollback shop --data # Also return to the data of `deploy --snapshot`',
+    'berth stack rollback shop --data --volume db # The other volumes keep their data',
   ],
+  'stack watch': ['berth stack watch shop'],
+  'stack cancel': ['berth stack cancel shop'],
   'stack deploy': [
     'berth stack deploy shop -c compose.yaml',
     'berth stack deploy shop web # Build and update only this service',

@@ -1,6 +1,7 @@
 import type { Job } from '@berth/api';
 import { type ComparedObject, patchForRestore } from '@berth/api/backup';
 import { stackLabel } from '@berth/compose';
+import { stackNameOf } from '@berth/compose/internal';
 import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { objectPath, type TargetRestoration } from './restoration.ts';
@@ -16,7 +17,7 @@ export async function stopCompletedJobs(
   restored: readonly TargetRestoration[],
 ): Promise<void> {
   for (const [namespace, own] of Map.groupBy(claims, ({ target }) => target.namespace))
-    for (const stack of new Set(own.flatMap(({ past }) => stackOf(past) ?? [])))
+    for (const stack of new Set(own.flatMap(({ past }) => stackNameOf(past) ?? [])))
       try {
         const jobs = `/apis/batch/v1/namespaces/${namespace}/jobs`;
         const query = { labelSelector: `${stackLabel}=${stack}` };
@@ -36,8 +37,4 @@ export async function stopCompletedJobs(
           `Warning: the Jobs of stack ${stack} run on the restored data only with "berth stack deploy --force-recreate": ${failureLine(error)}`,
         );
       }
-}
-
-export function stackOf({ metadata }: ComparedObject): string | undefined {
-  return (metadata['labels'] as Record<string, string> | undefined)?.[stackLabel];
 }

@@ -11,9 +11,11 @@ import {
 import { wakingAutoscaler } from '@berth/api/autoscaling';
 import { type LiveObject, noneIfForbidden, pathOf, type Target, targetName } from '@berth/client';
 import { dependencyOf, type LiveService, liveServiceOf, type RolledOutWorkload, templateOf } from '@berth/compose';
+import { type FollowedService, rejectReplaced } from '@berth/compose/internal';
 import type { ApiClient } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';
-import { type FollowedService, followRollouts, type RolloutContext, rejectReplaced } from './rollout.ts';
+import { followRollouts } from './rollout.ts';
+import type { RolloutContext } from './rollout-display.ts';
 import { exitCodes, reportOutcome } from './rollout-report.ts';
 
 /** An object as the server returned it from the apply. */

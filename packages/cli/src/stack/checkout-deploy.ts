@@ -1,5 +1,5 @@
 // The commands that read a stack from the user's checkout and the cluster's settings.
-import { checkStackName } from '@berth/compose';
+import { checkStackName, type Release } from '@berth/compose';
 import { shellWord, storedReleases, storedSettings } from '@berth/compose/internal';
 import type { DeployOptions } from './deploy.ts';
 import { checkoutRoot, gitCommit, ignoredFiles } from './git-commit.ts';
@@ -42,13 +42,17 @@ export async function deployCheckout(
     import('./deploy.ts'),
   ]);
   if (read === undefined) return 1;
-  const verdict = await reviewInputs(withRetries(context), read, {
-    releases,
-    services,
-    namesProfiles: options.profile !== undefined,
-  });
-  if (dryRun === false && !yes && !(await acceptInputs(context, verdict))) return 1;
-  return await deploy(context, read, { ...options, details: { commit, inputs: read.inputs.recorded } });
+  const review = async (releases: readonly Release[]): Promise<boolean> => {
+    const request = { releases, services, namesProfiles: options.profile !== undefined };
+    const verdict = await reviewInputs(withRetries(context), read, request);
+    return dryRun !== false || yes || (await acceptInputs(context, verdict));
+  };
+  if (!(await review(releases))) return 1;
+  const reviewAgain = async (): Promise<boolean> => {
+    const present = await storedReleases(withRetries(context));
+    return present.at(-1)?.number === releases.at(-1)?.number || (await review(present));
+  };
+  return await deploy(context, read, { ...options, reviewAgain, details: { commit, inputs: read.inputs.recorded } });
 }
 
 /** `berth stack diff`. */

@@ -2,12 +2,10 @@ import { restoreCommandOf } from '@berth/api/backup';
 import { surplusText } from '@berth/client';
 import {
   applyObject,
-  beginDeploy,
   type CheckedPlan,
   checkPlan,
   contentKey,
   type DeployContext,
-  finishDeploy,
   forgetReads,
   hasNamespace,
   isVersion,
@@ -22,28 +20,25 @@ import {
   type ReadStack,
   type ReleaseDetails,
   rejectForeignObjects,
-  type StackPlan,
   selectServices,
   snapshotSets,
   stackReleases,
   stackSurplus,
   withSharedReads,
 } from '@berth/compose';
-import { isIdle, withOtherProfiles } from '@berth/compose/internal';
-import { omissionLines, omittedMounts } from '../client/omitted-mounts.ts';
+import { withOtherProfiles } from '@berth/compose/internal';
 import { type OutgoingImage, outgoingImage, sendImages } from '../image/image-transfer.ts';
 import { NamespaceImages } from '../image/node-images.ts';
 import { keptDeletion } from '../restore/claim-deletions.ts';
 import { canAsk, confirmed, questioner } from '../terminal/confirmation.ts';
+import { requireLocalRestores } from '../volume/archive-transfer.ts';
 import { outgoingCopy } from './directory-copies.ts';
 import type { BuildFlags } from './image-choice.ts';
 import { provideImages } from './image-supply.ts';
 import { knownNodes, localProgram, planLocally } from './local-plan.ts';
-import { rollOut } from './rollout.ts';
-import { exitCodes, reportRollout, type WaitOptions } from './rollout-report.ts';
+import { release } from './release.ts';
+import { exitCodes, type WaitOptions } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';
-import { pruneSnapshots, takeSnapshots } from './stack-snapshots.ts';
-import { warnOfUnusedPins } from './unused-pins.ts';
 import { offerImports } from './volume-offers.ts';
 
 export interface DeployOptions extends WaitOptions, BuildFlags {
@@ -59,47 +54,36 @@ export interface DeployOptions extends WaitOptions, BuildFlags {
   readonly details?: ReleaseDetails;
   /** Take snapshots of the stack's data before the first change. */
   readonly snapshot?: boolean;
+  /** Called if another release has changed the stack since the command began. Returns whether to continue. */
+  reviewAgain?(): Promise<boolean>;
 }
-
-interface ReleaseOptions extends WaitOptions, Pick<DeployOptions, 'details'> {
-  /** What the preparation has read. */
-  readonly shared?: DeployContext;
-  /** Runs between the writes and the wait for the rollout. */
-  readonly afterWrites?: (plan: StackPlan) => Promise<void>;
-}
-
-const rolloutOutcomes = {
-  ready: 'succeeded',
-  failed: 'failed',
-  rolledBack: 'failed',
-  timedOut: 'unknown',
-  manualStep: 'unknown',
-} as const;
 
 /**
  * Deploys the stack and returns the exit code. Nothing is changed until the images are on the nodes and the server has
- * validated everything. Then all objects are written at once, and the controllers start the services in order and roll
- * back failed updates, whether or not this command waits.
+ * validated everything. The cluster then carries the release out, whether or not this command waits.
  */
 export async function deploy(given: StackContext, whole: ReadStack, options: DeployOptions): Promise<number> {
   const context = { ...given, client: given.client.withRetries(given.world) };
+  const { details, services = [], snapshot } = options;
   const shared = withSharedReads(context);
-  const read = await selectServices(shared, await withOtherProfiles(shared, whole), options.services ?? []);
-  if (options.dryRun) return await dryRun(context, read, options);
-  const checked = await prepareInNamespace(shared, read, () => prepare(context, shared, read, options));
-  if (checked === undefined) return exitCodes.failed;
-  // An import can take hours, and touches only claims that no service uses yet.
-  await offerImports(context, checked.plan, questioner(context.terminal));
-  const snapshots = options.snapshot ? await takeSnapshots(context, checked.plan) : undefined;
-  if (options.snapshot) forgetReads(shared);
-  const afterWrites = async () => snapshots && (await pruneSnapshots(context, snapshots));
-  const code = await release(given, checked, {
-    ...options,
-    details: { ...options.details, snapshots },
-    afterWrites,
-    shared,
+  const select = async () => await selectServices(shared, await withOtherProfiles(shared, whole), services);
+  if (options.dryRun) return await dryRun(context, await select(), options);
+  if (snapshot) await requireLocalRestores(context.client, '--snapshot');
+  let isPlanned = false;
+  const code = await release(given, options, async (isRepeated) => {
+    isPlanned = false;
+    forgetReads(shared);
+    if (isRepeated && (await options.reviewAgain?.()) === false) return exitCodes.failed;
+    const read = await select();
+    const checked = await prepareInNamespace(shared, read, () => prepare(context, shared, read, options));
+    if (checked === undefined) return exitCodes.failed;
+    // An import can take hours, and touches only claims that no service uses yet.
+    await offerImports(context, checked.plan, questioner(context.terminal));
+    isPlanned = true;
+    return { ...checked, details, snapshot };
   });
-  if (code !== exitCodes.ready && code !== exitCodes.manualStep) await suggestRollbacks(context, code, options);
+  if (isPlanned && code !== exitCodes.ready && code !== exitCodes.manualStep)
+    await suggestRollbacks(context, code, options);
   return code;
 }
 
@@ -117,27 +101,6 @@ async function suggestRollbacks(context: StackContext, code: number, { snapshot 
     terminal.error(
       `To return to the code and the data from before this update, run "${restoreCommandOf({ stack }, namespace)}"`,
     );
-}
-
-/** Writes the plan of a deploy or a rollback, follows its rollout, and returns the exit code. */
-export async function release(given: StackContext, checked: CheckedPlan, options: ReleaseOptions): Promise<number> {
-  const context = { ...given, client: given.client.withRetries(given.world) };
-  const { shared = withSharedReads(context) } = options;
-  const { deferred, plan } = await beginDeploy(shared, checked, options);
-  await options.afterWrites?.(plan);
-  const result = options.wait
-    ? await rollOut(
-        given,
-        plan.services.filter(({ workload }) => !isIdle(workload)),
-        { isRelease: true, timeoutMs: options.timeoutSeconds * 1_000 },
-      )
-    : undefined;
-  forgetReads(shared);
-  await finishDeploy(shared, plan, deferred, result && rolloutOutcomes[result.outcome]);
-  if (result?.outcome === 'ready') await warnOfUnusedPins(shared);
-  const { client, terminal } = shared;
-  for (const line of omissionLines(await omittedMounts(client, context, terminal.error))) terminal.line(line);
-  return result === undefined ? exitCodes.ready : await reportRollout(context, result, options);
 }
 
 async function dryRun(context: StackContext, read: ReadStack, options: DeployOptions): Promise<number> {

@@ -1,6 +1,7 @@
 import { startDependencies } from '@berth/api';
 import { dependencyOf, type LiveService, templateOf } from '@berth/compose';
-import { type FollowedService, rollOut } from './rollout.ts';
+import type { FollowedService } from '@berth/compose/internal';
+import { rollOut } from './rollout.ts';
 import { exitCodes, reportRollout, type WaitOptions } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';
 

@@ -6,14 +6,15 @@ import {
   restoresPath,
 } from '@berth/api/backup';
 import type { LiveService } from '@berth/compose';
+import { claimsIn, podSpecsOf } from '@berth/compose/internal';
 import { ifStatus, itemsOf } from '../volume/volume-access.ts';
-import { claimsIn, podSpecsOf } from './pod-claims.ts';
 import type { StackContext } from './stack-context.ts';
 
 /** Describes the unfinished rollbacks, restores and imports of the services' volumes, if the user may list them. */
 export async function restoreNotes(
   { client, namespace, stack }: StackContext,
   services: readonly LiveService[],
+  release: { readonly isActive: boolean },
 ): Promise<readonly string[]> {
   const claims = podSpecsOf(services.map(({ workload }) => workload)).flatMap(claimsIn);
   const restores = await itemsOf<Restore>(client, restoresPath(namespace)).catch(ifStatus(403)).catch(ifStatus(404));
@@ -23,7 +24,7 @@ export async function restoreNotes(
     .map((restore) => {
       const { metadata, spec, status } = restore;
       const subject = `restore/${metadata.name} is replacing the data of this stack`;
-      return spec.objects && hasUnwrittenObjects(restore)
+      return spec.objects && hasUnwrittenObjects(restore) && !release.isActive
         ? `${subject}, and its services wait for that. If the command was interrupted, run "${restoreCommandOf(spec.objects, namespace)}"`
         : `${subject}: ${status?.message ?? 'waiting'}`;
     });

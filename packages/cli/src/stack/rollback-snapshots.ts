@@ -7,9 +7,9 @@ import {
   type VolumeSnapshot,
 } from '@berth/api/volume-copy';
 import { notPrepared, type Release, type SnapshotSet, snapshotSets } from '@berth/compose';
+import { claimsOf, snapshotsPath } from '@berth/compose/internal';
 import { ifStatus } from '../volume/volume-access.ts';
 import type { StackContext } from './stack-context.ts';
-import { claimsOf, snapshotsPath } from './stack-snapshots.ts';
 
 export interface SetChoice {
   /** The release to return to. */

@@ -17,12 +17,12 @@ export const exitCodes = { ready: 0, failed: 1, rolledBack: 3, timedOut: 4, manu
 export async function reportRollout(
   context: StackContext,
   result: RolloutResult,
-  { timeoutSeconds }: WaitOptions,
+  { failure = 'the stack is not ready', timeoutSeconds }: WaitOptions & { readonly failure?: string | undefined },
 ): Promise<number> {
   const { namespace, stack, terminal } = context;
   const status = `berth stack ps ${stack}${namespace === stack ? '' : ` -n ${namespace}`}`;
   const promotion = `SERVICE -n ${namespace}`;
-  reportOutcome(terminal, result, { timeoutSeconds, status, promotion, failure: 'the stack is not ready' });
+  reportOutcome(terminal, result, { timeoutSeconds, status, promotion, failure });
   return result.outcome === 'ready' && !(await showAddresses(context)) ? exitCodes.failed : exitCodes[result.outcome];
 }
 

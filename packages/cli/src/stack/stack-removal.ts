@@ -1,6 +1,7 @@
 import { resources } from '@berth/api';
 import { isRestoreFinished, type Restore } from '@berth/api/backup';
 import type { LoadedImage } from '@berth/api/images';
+import { releasePlanType } from '@berth/api/internal';
 import { discover, found, pathOf, qualifiedName } from '@berth/client';
 import {
   beginRemoval,
@@ -19,7 +20,7 @@ import {
   stackLabel,
   targetOfObject,
 } from '@berth/compose';
-import { hasSettings } from '@berth/compose/internal';
+import { hasSettings, removeReleaseObjects } from '@berth/compose/internal';
 import { ApiFailure } from '../client/api-client.ts';
 import { shortId } from '../image/local-images.ts';
 import { isForbidden, NamespaceImages } from '../image/node-images.ts';
@@ -34,6 +35,8 @@ export async function removeStack(given: StackContext, { volumes }: { readonly v
   const { namespace, stack, terminal, world } = given;
   const client = given.client.withRetries(world);
   const context = { ...given, client };
+  // An active release would create its objects again.
+  await removeReleaseObjects(context);
   const kinds = [...(await managedKinds(context)), ...(volumes ? [resources.persistentVolumeClaims] : [])];
   const objects = (await Promise.all(kinds.map((kind) => objectsOf(context, kind, selectorOf(stack))))).flat();
   const own = await found<StackObject>(client, `/api/v1/namespaces/${namespace}`);
@@ -136,6 +139,7 @@ async function worthKeeping(
   kind: string,
   items: readonly StackObject[],
 ): Promise<readonly StackObject[]> {
+  if (kind === 'secret') return items.filter(({ metadata }) => metadata.labels?.[releasePlanType] !== context.stack);
   if (kind === 'restore.berth.dev') return items.filter((each) => !isRestoreFinished(each as StackObject & Restore));
   return kind === 'loadedimage.berth.dev' ? await loadedByHand(context, items) : items;
 }

@@ -1,7 +1,7 @@
 import { type CheckedPlan, prepareRollback, releaseCells, rollbackNotes } from '@berth/compose';
 import { canAsk, confirmed } from '../terminal/confirmation.ts';
-import { release } from './deploy.ts';
 import { knownNodes, localProgram } from './local-plan.ts';
+import { release } from './release.ts';
 import { exitCodes, type WaitOptions } from './rollout-report.ts';
 import { printChanges } from './stack-changes.ts';
 import type { StackContext } from './stack-context.ts';
@@ -17,16 +17,16 @@ export async function rollBackStack(given: StackContext, options: RollbackOption
   const context = { ...given, client: given.client.withRetries(given.world) };
   const { terminal } = context;
   const { dryRun, yes } = options;
-  const { checked, summary: target } = await showRollback(context, options);
-  const summary = `${target} The data in its volumes stays as it is.`;
-  if (dryRun) {
-    terminal.line(`${summary} (dry run)`);
-    return exitCodes.ready;
-  }
-  // A rollback of code destroys nothing, so a pipeline needs no --yes.
-  const asks = !yes && canAsk(terminal);
-  if (!(await confirmed(terminal, summary, !asks))) return exitCodes.failed;
-  return await release(given, checked, options);
+  const planner = async (): Promise<CheckedPlan | number> => {
+    const { checked, summary: target } = await showRollback(context, options);
+    const summary = `${target} The data in its volumes stays as it is.`;
+    if (dryRun) terminal.line(`${summary} (dry run)`);
+    if (dryRun) return exitCodes.ready;
+    // A rollback of code destroys nothing, so a pipeline needs no --yes.
+    const asks = !yes && canAsk(terminal);
+    return (await confirmed(terminal, summary, !asks)) ? checked : exitCodes.failed;
+  };
+  return dryRun ? Number(await planner()) : await release(given, options, planner);
 }
 
 /** Plans a rollback and prints its difference. It changes nothing. */

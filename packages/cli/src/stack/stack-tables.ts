@@ -1,4 +1,5 @@
 import { formatAge, podSummary, resources, type Service } from '@berth/api';
+import { currentRelease, isReleaseFinished, releaseProblem } from '@berth/api/internal';
 import { pathOf } from '@berth/client';
 import {
   isStoppedService,
@@ -16,6 +17,7 @@ import {
   templateOf,
   type Workload,
 } from '@berth/compose';
+import { activityOf, releaseObjects } from '@berth/compose/internal';
 import { isForbidden } from '../image/node-images.ts';
 import { type ListFlags, type OutputFlags, printJson } from '../terminal/list-output.ts';
 import { cellText } from '../terminal/plain-text.ts';
@@ -23,7 +25,7 @@ import { formatTable } from '../terminal/table.ts';
 import { deployedServices } from './deployed-services.ts';
 import { restoreNotes } from './restore-notes.ts';
 import { portRanges } from './rollout-report.ts';
-import type { StackContext } from './stack-context.ts';
+import { type StackContext, stackCommandLine } from './stack-context.ts';
 
 type ListContext = Pick<StackContext, 'client' | 'terminal' | 'world'>;
 
@@ -69,13 +71,21 @@ export async function listStacks({ client, terminal }: ListContext, flags: ListF
 /** `berth stack ps`: lists the services of a stack with their replicas and ports. Exit code 1 if one is not ready. */
 export async function showStack(context: StackContext, { output }: OutputFlags = {}): Promise<number> {
   const { stack, terminal, world } = context;
-  const services = await deployedServices(context);
+  const [services, releases = []] = await Promise.all([deployedServices(context), releaseObjects(context)]);
   const published = await objectsOf<StackObject & Service>(context, resources.services, selectorOf(stack));
   const items = [...services].map(([name, live]) => serviceItem(name, live, published, world.clock.wallMs()));
   if (output === 'json') printJson(terminal, { items });
   else for (const line of serviceTables(items, world.clock.wallMs())) terminal.line(line);
-  for (const note of await restoreNotes(context, [...services.values()])) terminal.error(`Warning: ${note}`);
-  return items.every(({ state }) => state === 'ready') ? 0 : 1;
+  const release = currentRelease(releases);
+  const problem = releaseProblem(release);
+  const isActive = release !== undefined && !isReleaseFinished(release);
+  if (isActive) terminal.error(`${activityOf(release)}; "${stackCommandLine('watch', context)}" follows it`);
+  if (problem !== undefined) terminal.error(`Warning: ${problem.message}. ${problem.action}`);
+  for (const note of await restoreNotes(context, [...services.values()], { isActive }))
+    terminal.error(`Warning: ${note}`);
+  // The replicas behind a host that gives only errors are ready.
+  const hasFailedHost = (release?.status?.failedHosts ?? []).length > 0;
+  return !hasFailedHost && items.every(({ state }) => state === 'ready') ? 0 : 1;
 }
 
 function serviceItem(name: string, live: LiveService, published: readonly (StackObject & Service)[], nowMs: number) {

@@ -2,12 +2,12 @@ import { noneIfForbidden, type PersistentVolumeClaim, type PodSpec } from '@bert
 import { type Restore, restoreSourceOf, restoresPath } from '@berth/api/backup';
 import { volumeNameAnnotation } from '@berth/api/stack';
 import { applyObject, manifestOf, type StackPlan } from '@berth/compose';
+import { claimsIn, podSpecsOf } from '@berth/compose/internal';
 import { requireLocalRestores } from '../volume/archive-transfer.ts';
 import type { DockerVolume } from '../volume/docker-volumes.ts';
 import { dockerSource } from '../volume/import-sources.ts';
 import { claimPath, ifStatus, itemsOf } from '../volume/volume-access.ts';
 import { importInto } from '../volume/volume-import.ts';
-import { claimsIn, podSpecsOf } from './pod-claims.ts';
 import type { StackContext } from './stack-context.ts';
 
 interface Offer {

@@ -3,7 +3,7 @@ import type { VolumeContext } from './volume-access.ts';
 
 const pollMs = 100;
 
-export function restorePath({ metadata: { name, namespace = '' } }: Restore): string {
+function restorePath({ metadata: { name, namespace = '' } }: Restore): string {
   return `${restoresPath(namespace)}/${name}`;
 }
 
@@ -22,21 +22,4 @@ export async function untilRestore(
     if (isRestoreFinished(restore) || isRestoreRetrying(restore))
       throw new Error(`restore/${restore.metadata.name}: ${message}`);
   }
-}
-
-/** Where the data is that a Restore has replaced, and how to get it back. `emptyClaims` had no data of their own. */
-export function keptDataLines({ metadata, status }: Restore, emptyClaims: readonly string[] = []): readonly string[] {
-  const lines = (status?.claims ?? []).flatMap(({ hostDirectories = [], name, nodeName, replaced }) => [
-    ...(replaced === undefined || emptyClaims.includes(name)
-      ? []
-      : [
-          `The previous data of claim ${name} stays on node ${nodeName}, by default for a day and while its disk has space. To get it back, an administrator runs "berth volume adopt ${replaced} --node ${nodeName} --claim ${name} -n ${metadata.namespace} --replace".`,
-        ]),
-    ...hostDirectories.flatMap(({ path, previous }) =>
-      previous === undefined
-        ? []
-        : `The previous contents of ${path} are in ${previous} on node ${nodeName}. To get them back, stop the services and exchange the two directories. Until you delete them, keep them out of commits and images: add "**/*.before-restore-*" to .gitignore and .dockerignore.`,
-    ),
-  ]);
-  return [...new Set(lines)];
 }

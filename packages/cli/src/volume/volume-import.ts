@@ -9,13 +9,14 @@ import {
   restoreFromAnnotation,
   restoresPath,
 } from '@berth/api/backup';
+import { keptDataLines } from '@berth/compose/internal';
 import { messageOf } from '@berth/world';
 import { ApiFailure } from '../client/api-client.ts';
 import { stopCompletedJobs } from '../restore/stack-jobs.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import { archivePath, interruption, refusePinClaim, requireLocalRestores, withProgress } from './archive-transfer.ts';
 import { decompressed, dockerSource, type ImportSource, pathSource } from './import-sources.ts';
-import { keptDataLines, untilRestore } from './local-restores.ts';
+import { untilRestore } from './local-restores.ts';
 import { type ClaimName, claimPath, ifStatus, type VolumeContext } from './volume-access.ts';
 
 export interface ImportFlags {

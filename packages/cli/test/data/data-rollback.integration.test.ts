@@ -50,8 +50,11 @@ services:
   );
 }
 
-const rollBack = (team: Team, options: object = {}, stopAt?: RegExp) =>
-  stackCommand(team, (context) => rollBackData(context, { ...waiting, yes: true, ...options }), stopAt);
+/** As a user does who has seen the damage: only a cancel ends a running migration. */
+async function rollBack(team: Team, options: object = {}, stopAt?: RegExp): Promise<string> {
+  await team.succeed(`berth stack cancel ${team.name}`);
+  return await stackCommand(team, (context) => rollBackData(context, { ...waiting, yes: true, ...options }), stopAt);
+}
 
 async function serving(): Promise<Team> {
   const team = await Team.create(cluster);
@@ -95,6 +98,7 @@ test.concurrent('after repeated attempts, code and data return to the state befo
   const team = await damaged();
   // The modelled containers cannot be paused, so they stop writing only without the migration.
   for (const attempt of [2, 3]) {
+    await team.succeed(`berth stack cancel ${team.name}`);
     await team.succeed('berth delete job/migrate deployment/worker');
     await team.until('app:1 db:1 on damaged');
     expect(await deployTag(team, 'bad'), `attempt ${attempt}`).toMatch(/exit 0$/);
@@ -112,7 +116,7 @@ test.concurrent('after repeated attempts, code and data return to the state befo
   await team.until('app:1 db:1 on damaged');
 });
 
-test.concurrent('an interrupted rollback keeps the bad release from the data, and a repetition finishes it', async () => {
+test.concurrent('the cluster finishes a rollback whose command was interrupted', async () => {
   const team = await damaged();
   const metadata = { name: 'run', labels: { 'berth.dev/stack': team.name } };
   await team.apply({
@@ -124,21 +128,22 @@ test.concurrent('an interrupted rollback keeps the bad release from the data, an
   await team.succeed(commandIn(await rollBack(team), 'berth delete pod'));
   await team.untilGone(`${team.core}/pods/run`);
   expect(await rollBack(team, {}, /replaces the data/)).toContain('interrupted');
-  const command = `berth stack rollback ${team.name} -n ${team.name} --data`;
-  expect(await team.problem('RestoreUnfinished')).toContain(command);
-  expect(team.state()).toContain('on nothing');
-  expect(await stackCommand(team, showStack)).toContain(`If the command was interrupted, run "${command}"`);
-  expect(await deployTag(team, 'bad')).toContain(command);
-  const schedule = `/apis/batch/v1/namespaces/${team.name}/cronjobs/report`;
-  const template = { spec: { containers: [{ name: 'report', image: 'once:bad' }] } };
-  await team.patch(schedule, { spec: { jobTemplate: { spec: { template } } } });
-  expect(await rollBack(team, {}, /the data is restored/)).toContain(`To finish the rollback, run "${command}"`);
-  await team.until('app:1 db:1 on precious');
-  expect(await team.read(schedule)).toHaveProperty('spec.jobTemplate.spec.template.spec.containers.0.image', 'once:1');
-  await team.write('newer');
-  expect(await rollBack(team)).toMatch(/stays as it is now.*exit 0$/s);
-  expect(team.state()).toBe('app:1 db:1 on newer');
+  expect(await team.succeed(`berth stack watch ${team.name}`)).toContain('the data is restored');
+  expect(team.state()).toBe('app:1 db:1 on precious');
   expect(await stackCommand(team, showStack)).not.toContain('restore/');
+});
+
+test.concurrent('a rollback of chosen volumes keeps the others', async () => {
+  const team = await damaged();
+  expect(await rollBack(team, { volume: ['dta'] })).toMatch(/no volume "dta"; expected one of data, wal, \.\/files\n/);
+  await team.succeed('berth delete job/migrate deployment/worker');
+  await team.until('app:1 db:1 on damaged');
+  await writeFile(join(filesOf(team), 'rows'), 'later');
+  expect(await rollBack(team, { volume: ['data', 'wal'] })).toMatch(/keep their present data: \.\/files\n.*exit 0$/s);
+  expect(rowsOf(team)).toEqual(['precious', 'wal', 'later']);
+  await team.write('newer');
+  expect(await rollBack(team, { volume: ['files/'] })).toMatch(/exit 0$/);
+  expect([team.state(), rowsIn(filesOf(team))]).toEqual(['app:1 db:1 on newer', 'files']);
 });
 
 test.concurrent('a backup is restored after a rollback that skipped the migration', async () => {

@@ -68,6 +68,8 @@ export interface StackService {
   readonly isServer: boolean;
   /** Its image exposes a port, and nothing in the file says that it is a script. */
   readonly mayBeServer: boolean;
+  /** The file turns the return to the last version off. With `continue`, its hosts may also give errors. */
+  readonly failureAction?: 'continue' | 'pause';
   /** The workload for a pod template if host names and routes were not taken into account. Absent if it has none. */
   readonly withoutRoutes?: (template: PodTemplateSpec) => Workload;
 }
@@ -181,7 +183,9 @@ function convertServices(
     const workload = workloads.get(objectName(name));
     const order = orderAnnotations(own, (service) => workloads.get(objectName(service)));
     if (workload === undefined) return [];
+    const failureAction = fields.fields('deploy')?.fields('update_config')?.text('failure_action');
     return {
+      ...((failureAction === 'continue' || failureAction === 'pause') && { failureAction }),
       name,
       origin: originText(fields.value.at),
       workload: withPodAnnotations(withRestartOrder(workload, own), order),

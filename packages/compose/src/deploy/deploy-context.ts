@@ -16,6 +16,14 @@ export interface DeployContext {
   };
   readonly stack: string;
   readonly namespace: string;
+  /** Default: the streams of the platform. */
+  readonly codec?: Codec | undefined;
+}
+
+/** Compresses with gzip. A server limits the size of what a user has compressed. */
+export interface Codec {
+  compress(text: string): Promise<Uint8Array>;
+  decompress(bytes: Uint8Array): Promise<string>;
 }
 
 /** A stack as its files alone describe it. */

@@ -1,5 +1,5 @@
 import { deepEqual, formatTime, noneIfForbidden } from '@berth/api';
-import { ApiFailure, type RolloutOutcome } from '@berth/client';
+import { ApiFailure } from '@berth/client';
 import { templateOf } from '../convert/workload-template.ts';
 import { isVersion } from './content-versions.ts';
 import type { DeployContext } from './deploy-context.ts';
@@ -13,6 +13,7 @@ import {
   removeRecord,
   type StackAccess,
   storedReleases,
+  summaryOf,
   updateRecord,
 } from './release-records.ts';
 import { isDeployed, observed, workloadsOf } from './release-results.ts';
@@ -42,11 +43,31 @@ function superseded(release: Release): Release {
   return release.result === 'pending' ? { ...release, result: 'superseded' } : release;
 }
 
-/** Stores the result of a deploy's rollout. A success counts only if the whole stack shows it. */
-export async function settleRelease(context: StackAccess, plan: StackPlan, outcome: RolloutOutcome): Promise<void> {
-  if (outcome !== 'failed') return void (await stackReleases(context));
-  const own = (await storedReleases(context)).find(({ number }) => number === plan.release);
-  if (own?.result === 'pending') await updateRecord(context, { ...own, result: 'failed' });
+interface Conclusion extends Pick<ReleaseSummary, 'hosts'> {
+  readonly result: 'succeeded' | 'failed' | 'superseded';
+  readonly isIncomplete?: boolean;
+}
+
+/** Stores how a release has ended. A success counts only if the whole stack shows it. One that has served stays so. */
+export async function concludeRecord(
+  context: StackAccess,
+  number: number | undefined,
+  { hosts, isIncomplete, result }: Conclusion,
+): Promise<void> {
+  const stored = await storedReleases(context);
+  const own = stored.find((each) => each.number === number);
+  if (own === undefined) return;
+  const live = await liveServices(
+    context,
+    workloadsOf(own).map((workload) => ({ workload })),
+  );
+  const seen = observed({ ...own, operation: undefined }, live, stored);
+  const { images, oneOff } = seen;
+  const concluded: Release =
+    result === 'succeeded' || own.result === 'served'
+      ? { ...seen, hosts: undefined }
+      : { ...own, images, oneOff, hosts, result, ...(isIncomplete && { isIncomplete }) };
+  if (JSON.stringify(summaryOf(concluded)) !== JSON.stringify(summaryOf(own))) await updateRecord(context, concluded);
 }
 
 /**
@@ -57,9 +78,11 @@ export async function recordRelease(
   context: DeployContext,
   plan: StackPlan,
   details: ReleaseDetails = {},
+  operation?: string,
 ): Promise<number | undefined> {
   try {
     const releases = await withRunningRelease(context, plan, await stackReleases(context));
+    if (operation !== undefined && releases.at(-1)?.operation === operation) return releases.at(-1)?.number;
     const surplus = surplusObjects(context, plan, plan.members);
     const remaining = plan.members.filter((each) => isVersion(each) || !surplus.includes(each));
     const content = releaseContent([...objectsIn(plan), ...asApplied(remaining)]);
@@ -69,13 +92,16 @@ export async function recordRelease(
     // Most of the stack is still from the earlier inputs after a deploy of some services.
     const inputs = returnsTo ? returnsTo.inputs : plan.selected ? releaseWithInputs(releases)?.inputs : details.inputs;
     if (isRepeated && isDeployed(newest, plan.live) && !details.snapshots) {
-      if (inputs !== undefined && !deepEqual(inputs, newest.inputs)) await updateRecord(context, { ...newest, inputs });
+      const retry = newest.result === 'served' ? {} : { result: 'pending' as const, ...(operation && { operation }) };
+      const continued = { ...newest, ...(inputs && { inputs }), ...retry };
+      if (!deepEqual(continued, newest)) await updateRecord(context, continued);
       return newest.number;
     }
     const summary: ReleaseSummary = {
       ...nextSummary(releases, content),
       ...details,
       inputs,
+      operation,
       user: await userName(context),
       time: formatTime(context.world.clock.wallMs()),
       ...(returnsTo && {

@@ -2,7 +2,7 @@ import { base64Decode, base64Encode, resources, type Secret } from '@berth/api';
 import { loadedImagesOf, releaseSecretType } from '@berth/api/images';
 import { pathOf } from '@berth/client';
 import { templateOf } from '../convert/workload-template.ts';
-import type { DeployContext } from './deploy-context.ts';
+import type { Codec, DeployContext } from './deploy-context.ts';
 import { isWorkload, type ReleaseContent } from './release-content.ts';
 import type { ReleaseInputs } from './release-inputs.ts';
 import { beginRemoval, created, objectsOf, resourceOf, type StackObject } from './stack-objects.ts';
@@ -12,7 +12,7 @@ const releaseLabel = 'berth.dev/release-of';
 /** The format of the key `plan`. The key `release` only ever gains fields. */
 const planFormat = '1';
 
-export type StackAccess = Pick<DeployContext, 'client' | 'namespace' | 'stack'>;
+export type StackAccess = Pick<DeployContext, 'client' | 'codec' | 'namespace' | 'stack'>;
 
 /** What the deploying program knows of a release. */
 export interface ReleaseDetails {
@@ -28,8 +28,12 @@ export interface ReleaseSummary extends ReleaseDetails {
   readonly number: number;
   /** `superseded`: the next release began before this one was seen to serve or fail. */
   readonly result: 'pending' | 'served' | 'failed' | 'superseded';
-  /** The server refused one of its objects, so it has failed even if its workloads serve. */
+  /** The server refused one of its objects, or a host gave only errors, so it has failed even if its workloads serve. */
   readonly isIncomplete?: true;
+  /** The UID of the StackRelease that alone decides its result. A success removes it. */
+  readonly operation?: string | undefined;
+  /** If it has not succeeded: the hosts and paths that had to answer, which the next release must bring back. */
+  readonly hosts?: readonly string[] | undefined;
   /** The user and time are unknown for a release that was found running. */
   readonly user?: string | undefined;
   readonly time?: string;
@@ -52,7 +56,7 @@ export interface Release extends ReleaseSummary {
 
 export const encodeText = (text: string): string => base64Encode(new TextEncoder().encode(text));
 export const decodeText = (data = ''): string => new TextDecoder().decode(base64Decode(data));
-const recordName = (stack: string, number: number): string => `${stack}.release.${number}`;
+export const recordName = (stack: string, number: number): string => `${stack}.release.${number}`;
 
 export function secretPath({ namespace }: StackAccess, name?: string): string {
   return pathOf(resourceOf(resources.secrets), namespace, name);
@@ -73,7 +77,7 @@ export async function storedReleases(context: StackAccess): Promise<readonly Rel
     const summary = summaryIn(data['release']);
     if (summary === undefined || metadata.name !== recordName(context.stack, summary.number)) continue;
     const isKnown = decodeText(data['format']) === planFormat;
-    const content = isKnown ? await decompressed(data['plan']).catch(() => undefined) : undefined;
+    const content = isKnown ? await decompressed(context, data['plan']).catch(() => undefined) : undefined;
     releases.push({ ...summary, uid: metadata.uid, content });
   }
   return releases.sort((one, other) => one.number - other.number);
@@ -87,15 +91,19 @@ function summaryIn(data: string | undefined): ReleaseSummary | undefined {
   }
 }
 
-async function decompressed(data = ''): Promise<ReleaseContent> {
-  const stream = new Blob([base64Decode(data).slice()]).stream().pipeThrough(new DecompressionStream('gzip'));
-  return JSON.parse(await (await blobOf(stream)).text()) as ReleaseContent;
+async function decompressed({ codec = streamCodec }: StackAccess, data = ''): Promise<ReleaseContent> {
+  return JSON.parse(await codec.decompress(base64Decode(data))) as ReleaseContent;
 }
 
-async function compressed(content: ReleaseContent): Promise<string> {
-  const stream = new Blob([JSON.stringify(content)]).stream().pipeThrough(new CompressionStream('gzip'));
-  return base64Encode(new Uint8Array(await (await blobOf(stream)).arrayBuffer()));
-}
+export const streamCodec: Codec = {
+  async compress(text) {
+    const stream = new Blob([text]).stream().pipeThrough(new CompressionStream('gzip'));
+    return new Uint8Array(await (await blobOf(stream)).arrayBuffer());
+  },
+  async decompress(bytes) {
+    return await (await blobOf(new Blob([bytes.slice()]).stream().pipeThrough(new DecompressionStream('gzip')))).text();
+  },
+};
 
 /** A `Response` could do this, but makes Node.js load its whole client for `fetch`. */
 async function blobOf(stream: ReadableStream): Promise<Blob> {
@@ -110,7 +118,7 @@ export async function createRecord(
   summary: ReleaseSummary,
   content: ReleaseContent,
 ): Promise<Release> {
-  const { client, namespace, stack } = context;
+  const { client, codec = streamCodec, namespace, stack } = context;
   const images = content.objects.filter(isWorkload).flatMap((each) => loadedImagesOf(namespace, templateOf(each)));
   const body: Secret = {
     apiVersion: 'v1',
@@ -121,7 +129,7 @@ export async function createRecord(
       format: encodeText(planFormat),
       release: encodeText(JSON.stringify(summary)),
       images: encodeText([...new Set(images)].join('\n')),
-      plan: await compressed(content),
+      plan: base64Encode(await codec.compress(JSON.stringify(content))),
     },
   };
   const stored = await created<StackObject>(client, { path: secretPath(context), body });
@@ -140,12 +148,6 @@ export async function updateRecord(context: StackAccess, release: Release): Prom
     contentType: 'application/merge-patch+json',
     body: { data: { release: encodeText(JSON.stringify(summaryOf(release))) } },
   });
-}
-
-/** A release that has served before keeps its result. */
-export async function recordRefusal(context: StackAccess, number: number | undefined): Promise<void> {
-  const release = (await storedReleases(context)).find((each) => each.number === number && each.result !== 'served');
-  if (release !== undefined) await updateRecord(context, { ...release, result: 'failed', isIncomplete: true });
 }
 
 export async function removeRecord(context: StackAccess, { number, uid }: Release): Promise<void> {

@@ -30,7 +30,7 @@ export function isDeployed(release: Pick<Release, 'content'>, live: LiveServices
 
 /** The release with the result, image IDs and one-off services that the cluster shows. One that has served stays so. */
 export function observed<T extends Omit<Release, 'uid'>>(release: T, live: LiveServices, all: readonly Release[]): T {
-  if (release.isIncomplete || !isDeployed(release, live)) return release;
+  if (release.isIncomplete || release.operation !== undefined || !isDeployed(release, live)) return release;
   const workloads = workloadsOf(release);
   const proven = all.filter(({ result }) => result === 'served').flatMap(workloadsOf);
   const images = { ...release.images };

@@ -1,6 +1,7 @@
 import { type HorizontalPodAutoscaler, isStopped, type Job, type Pod, type StatefulSet } from '@berth/api';
 import { sleepStateOf, wakesOnRequest } from '@berth/api/autoscaling';
 import { isPodReady } from '@berth/api/health';
+import { rolloutStateOf } from '@berth/api/internal';
 import type { Workload } from '../convert/workloads.ts';
 import { type FailingContainer, isDoneContainer, type PodProblem, podProblem } from './pod-problem.ts';
 import { runResult } from './schedule-state.ts';
@@ -121,21 +122,15 @@ interface Count {
 }
 
 /** Why the controller has rolled the present template back; undefined when it has not. */
-export function rollbackOf({ kind, metadata, status }: RolledOutWorkload): string | undefined {
-  if (kind === 'Job' || kind === 'CronJob' || (status?.observedGeneration ?? 0) < (metadata.generation ?? 0))
-    return undefined;
-  const condition = status?.conditions?.find((each) => each.type === 'RolledBack' && each.status === 'True');
-  return condition === undefined ? undefined : (condition.message ?? condition.reason ?? '');
+export function rollbackOf(workload: RolledOutWorkload): string | undefined {
+  if (workload.kind === 'Job' || workload.kind === 'CronJob') return undefined;
+  const { cause, phase } = rolloutStateOf(workload.kind, workload);
+  return phase === 'rolledBack' ? (cause?.message ?? cause?.reason ?? '') : undefined;
 }
 
 /** `pods` are those of the earlier revision. */
-function countAfterRollback(workload: RolledOutWorkload, pods: readonly Pod[]): Count {
-  const wanted =
-    workload.kind === 'Deployment' || workload.kind === 'StatefulSet'
-      ? (workload.spec.replicas ?? 1)
-      : workload.kind === 'DaemonSet'
-        ? (workload.status?.desiredNumberScheduled ?? 0)
-        : 0;
+function countAfterRollback(workload: Exclude<RolledOutWorkload, { kind: 'CronJob' }>, pods: readonly Pod[]): Count {
+  const wanted = workload.kind === 'Job' ? 0 : rolloutStateOf(workload.kind, workload).wanted;
   const ready = readyCount(pods);
   return { isReady: ready >= wanted, isCompleted: false, note: `${ready}/${wanted} ready, rolled back` };
 }
@@ -146,49 +141,26 @@ function readyCount(pods: readonly Pod[]): number {
 
 /** `pods` are those of the newest revision. The available replicas in a status include old ones. */
 function countOf(workload: Exclude<RolledOutWorkload, { kind: 'CronJob' }>, pods: readonly Pod[]): Count {
-  const generation = workload.metadata.generation ?? 0;
   if (workload.kind === 'Job') return countOfJob(workload);
-  const waiting = workload.status?.conditions?.find(({ type }) => type === 'Waiting');
+  const { available, phase, updated, wanted } = rolloutStateOf(workload.kind, workload);
+  const conditions = phase === 'pending' ? [] : (workload.status?.conditions ?? []);
+  const { message, reason = '' } = conditions.find(({ type }) => type === 'Waiting') ?? {};
+  const wait = `waits ${message}`;
   // The update strategy leaves the remaining replicas to the user.
-  if (
-    ['OnDelete', 'Partition'].includes(waiting?.reason ?? '') &&
-    (workload.status?.observedGeneration ?? 0) >= generation
-  )
-    return { isReady: true, isCompleted: false, note: `waits ${waiting?.message}` };
+  if (['OnDelete', 'Partition'].includes(reason)) return { isReady: true, isCompleted: false, note: wait };
   // All new pods may be ready, so a count would not explain these waits.
-  const isHeld = ['NoEndpoint', 'UnansweredRequests', 'PodsRefused'].includes(waiting?.reason ?? '');
-  if (workload.kind === 'DaemonSet') {
-    const { status } = workload;
-    const { desiredNumberScheduled: wanted = 0, numberAvailable = 0, updatedNumberScheduled = 0 } = status ?? {};
-    const isSeen = (status?.observedGeneration ?? 0) >= generation;
-    const fitsNoNode = wanted === 0 && waiting?.reason === 'NoNode';
-    if (isSeen && (isHeld || fitsNoNode))
-      return { isReady: false, isCompleted: false, note: `waits ${waiting?.message}` };
-    const isReady = isSeen && updatedNumberScheduled >= wanted && numberAvailable >= wanted;
-    return {
-      isReady,
-      isCompleted: false,
-      note: `${Math.min(numberAvailable, updatedNumberScheduled, isReady ? wanted : readyCount(pods))}/${wanted} ready`,
-    };
-  }
-  const { spec, status } = workload;
-  const wanted = spec.replicas ?? 1;
-  const { availableReplicas = 0, replicas = 0, updatedReplicas = 0 } = status ?? {};
-  const isSeen = (status?.observedGeneration ?? 0) >= generation;
-  // A StatefulSet counts a replica as available before its monitoring period is over.
-  const isOver = isSeen && (workload.kind === 'Deployment' || waiting === undefined);
-  const isReady = isOver && updatedReplicas === wanted && replicas === wanted && availableReplicas === wanted;
-  const late = status?.conditions?.find(
-    ({ reason, type }) => type === 'Progressing' && reason === 'ProgressDeadlineExceeded',
-  );
-  const ready = isSeen ? Math.min(availableReplicas, updatedReplicas, isReady ? wanted : readyCount(pods)) : 0;
-  const cause = isHeld ? `: waits ${waiting?.message}` : '';
-  const isInStep = isSeen && status?.conditions?.some(({ reason }) => reason === 'CanaryWaiting') === true;
+  const isHeld = ['NoEndpoint', 'UnansweredRequests', 'PodsRefused'].includes(reason);
+  if (workload.kind === 'DaemonSet' && (isHeld || (wanted === 0 && reason === 'NoNode')))
+    return { isReady: false, isCompleted: false, note: wait };
+  const isReady = phase === 'complete';
+  const ready = phase === 'pending' ? 0 : Math.min(available, updated, isReady ? wanted : readyCount(pods));
+  const isInStep = conditions.some((each) => each.reason === 'CanaryWaiting');
+  const failure = `${ready}/${wanted} ready, progress deadline exceeded${isHeld ? `: ${wait}` : ''}`;
   return {
     isReady,
     isCompleted: false,
-    note: isInStep || (isSeen && isHeld) ? `waits ${waiting?.message}` : `${ready}/${wanted} ready`,
-    ...(isSeen && late !== undefined && { failure: `${ready}/${wanted} ready, progress deadline exceeded${cause}` }),
+    note: isInStep || isHeld ? wait : `${ready}/${wanted} ready`,
+    ...(phase === 'stalled' && { failure }),
   };
 }
 

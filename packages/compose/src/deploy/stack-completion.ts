@@ -1,6 +1,6 @@
 import { type ApiObject, deepEqual, lastApplied, withLastApplied } from '@berth/api';
-import { hasDeferred, waitsForPromotion } from '@berth/api/rollout';
-import { podOf, pruneWaitSeconds, type RolloutOutcome, valuesAt } from '@berth/client';
+import { hasDeferred } from '@berth/api/rollout';
+import { podOf, type RolloutOutcome, valuesAt } from '@berth/client';
 import { appliedTemplate } from '../convert/cluster-facts.ts';
 import { serviceLabel } from '../convert/object-parts.ts';
 import { templateOf } from '../convert/workload-template.ts';
@@ -9,7 +9,6 @@ import { hasDueRestarts, restartDependents } from './dependent-restarts.ts';
 import type { DeployContext } from './deploy-context.ts';
 import { deferredChanges, type HeldRoute, heldRoutes, interimObjects, referencesOf } from './held-routes.ts';
 import { isHeldSchedule, releasedSchedules } from './held-schedules.ts';
-import { settleRelease } from './release-history.ts';
 import { isRolledOut, serviceState } from './service-state.ts';
 import { isPolicy, isRouting, stackMembers } from './stack-kinds.ts';
 import { manifestOf, nameOf, removeObject, type StackObject, targetOfObject } from './stack-objects.ts';
@@ -27,26 +26,25 @@ import {
 import { type LiveService, liveServices } from './stack-view.ts';
 import { applyStarted, recordDeferred, write } from './stack-writes.ts';
 
-const pollIntervalMs = 500;
-
 /**
  * After a successful rollout, writes the deferred objects, prunes the stack and restarts the dependents of updated
- * services. If the caller has not waited for the `outcome`, and something depends on it, this waits for a short time.
+ * services. Without an `outcome`, it changes nothing and returns `open` if something depends on the outcome.
  */
-export async function finishDeploy(
+export async function completeDeploy(
   context: DeployContext,
   plan: StackPlan,
   deferred: readonly ApiObject[],
-  outcome?: RolloutOutcome,
-): Promise<void> {
+  outcome: RolloutOutcome | undefined,
+): Promise<'done' | 'open'> {
   const members = await stackMembers(context);
   const surplus = surplusObjects(context, plan, members);
   const held = heldRoutes(context, plan);
-  if (isOvertaken(plan, interimObjects(plan, held), members))
-    return context.terminal.error('Warning: another deploy has changed the stack meanwhile; nothing was pruned');
+  if (isOvertaken(plan, interimObjects(plan, held), members)) {
+    context.terminal.error('Warning: another deploy has changed the stack meanwhile; nothing was pruned');
+    return 'done';
+  }
   for (const workload of outcome === undefined ? [] : await releasedSchedules(context, plan, outcome))
     context.terminal.line(`${nameOf(workload, context)} ${await applyStarted(context, workload)}`);
-  if (outcome !== undefined) await settleRelease(context, plan, outcome);
   const decided = await planRemoval(context, surplus, outcome ?? 'unknown', outcome === 'succeeded' ? deferred : []);
   const displaced = displacedObjects(surplusObjects(context, plan, plan.members), plan);
   const stopped = displaced.filter(podOf);
@@ -61,14 +59,14 @@ export async function finishDeploy(
     plan.services.some(({ workload }) => isHeldSchedule(workload, plan)) ||
     decided.some(({ action }) => action === 'postpone') ||
     (hasStarted && ![...deferred, ...moved, ...stopped].every(isContent));
-  if (outcome === undefined && (isOpen || (await hasDueRestarts(context, plan))))
-    return await finishDeploy(context, plan, deferred, await awaitOutcome(context, plan));
+  if (outcome === undefined && (isOpen || (await hasDueRestarts(context, plan)))) return 'open';
   for (const object of { succeeded: deferred, failed: moved, unknown: [] }[outcome ?? 'unknown'])
     await write(context, object);
   await pruneStack(context, decided);
   if (outcome === 'succeeded') {
     await recordDeferred(context, await stackMembers(context), () => '');
-    return await restartDependents(context, plan);
+    await restartDependents(context, plan);
+    return 'done';
   }
   const warn = (objects: readonly ApiObject[], text: string): void => {
     const names = objects.map((each) => nameOf(each, context)).join(', ');
@@ -108,6 +106,7 @@ export async function finishDeploy(
       'deleted before the rollout, which has not succeeded; to go back, deploy the earlier file',
     );
   await restartDependents(context, plan);
+  return 'done';
 }
 
 /** Writes the held routes whose earlier revisions are gone although another service is not ready. Returns the others. */
@@ -204,19 +203,4 @@ function isOvertaken(plan: StackPlan, written: readonly ApiObject[], members: re
 /** Whether the last apply of a stored object had the pod template of `own`. */
 export function hasAppliedTemplate(stored: ApiObject, own: ApiObject): boolean {
   return deepEqual(appliedTemplate(stored), appliedTemplate(withLastApplied(own, undefined)));
-}
-
-async function awaitOutcome(context: DeployContext, plan: StackPlan): Promise<RolloutOutcome> {
-  const services = plan.services.filter(({ workload }) => workload.kind !== 'CronJob');
-  context.terminal.line(`waiting up to ${pruneWaitSeconds} s for the rollout, to complete the deploy`);
-  for (let waitedMs = 0; waitedMs < pruneWaitSeconds * 1_000; waitedMs += pollIntervalMs) {
-    await context.world.timers.sleep(pollIntervalMs);
-    const all = await liveServices(context, services);
-    const live = services.flatMap(({ workload }) => all.get(workload.metadata.name ?? '') ?? []);
-    const states = live.map(({ autoscaler, pods, workload }) => serviceState(workload, pods, autoscaler));
-    if (states.some(({ isRolledBack, phase }) => isRolledBack || phase === 'failed')) return 'failed';
-    if (live.some(({ workload }) => workload.kind === 'Deployment' && waitsForPromotion(workload))) break;
-    if (states.filter(({ phase }) => phase === 'ready').length === services.length) return 'succeeded';
-  }
-  return 'unknown';
 }

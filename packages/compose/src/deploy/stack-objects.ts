@@ -175,14 +175,15 @@ export async function created<T>(client: JsonClient, request: JsonRequest): Prom
 
 const pollIntervalMs = 100;
 
-/** Deletes an object and its dependents, and waits until it is gone. */
+/** Deletes an object and its dependents, and waits until it is gone. With `onlyUid`, a successor stays. */
 export async function removeObject(
   { client, world }: Pick<DeployContext, 'client' | 'world'>,
   target: Target,
+  onlyUid?: string,
 ): Promise<void> {
   const path = pathOf(target.resource, target.namespace, target.name);
   const before = await found<StackObject>(client, path);
-  if (before === undefined) return;
+  if (before === undefined || (onlyUid ?? before.metadata.uid) !== before.metadata.uid) return;
   const { uid } = before.metadata;
   await beginRemoval(client, path, { propagationPolicy: 'Foreground', preconditions: { uid } });
   while ((await found<StackObject>(client, path))?.metadata.uid === uid) await world.timers.sleep(pollIntervalMs);

@@ -40,6 +40,8 @@ export interface StackPlan extends Stack {
   readonly removesTokens?: boolean;
   /** The release that a rollback deploys. */
   readonly returnsTo?: ReleaseSummary;
+  /** The time that its restarts record, so that a repeated write restarts nothing again. */
+  readonly plannedMs?: number;
   /** The number of its own release, once the deploy has begun. */
   readonly release?: number | undefined;
 }

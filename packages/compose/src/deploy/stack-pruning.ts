@@ -61,7 +61,10 @@ export function pruneStack({ client, terminal, world }: DeployContext, surplus: 
  * Removes the stack label from objects that the stack created and the file now marks as external, so that `rm` keeps
  * them. Returns these objects as they are now.
  */
-export async function releaseExternal(context: DeployContext, { external }: Stack): Promise<readonly StackObject[]> {
+export async function releaseExternal(
+  context: DeployContext,
+  { external, members = [] }: Stack & Partial<Pick<StackPlan, 'members'>>,
+): Promise<readonly StackObject[]> {
   const { client, namespace, stack, terminal } = context;
   const released: StackObject[] = [];
   for (const { dockerName, kind, name } of external) {
@@ -69,7 +72,11 @@ export async function releaseExternal(context: DeployContext, { external }: Stac
     if (known === undefined) continue;
     const path = pathOf(resourceOf(known), namespace, name);
     const object = await found<StackObject>(client, path);
-    if (object?.metadata.labels?.[stackLabel] !== stack) continue;
+    if (object?.metadata.labels?.[stackLabel] !== stack) {
+      // An interrupted attempt has released it.
+      if (object && members.some(({ metadata }) => metadata.uid === object.metadata.uid)) released.push(object);
+      continue;
+    }
     // Without the label, nothing else would show to which stack's volume a claim of 0.3.0 belongs.
     const needsName = dockerName !== undefined && objectName(dockerName) !== name;
     const annotations = needsName ? { [volumeNameAnnotation]: dockerName } : {};

@@ -174,16 +174,22 @@ export function serviceOf({ metadata }: ApiObject): string | undefined {
 const sharedHostPath = /\.sock(?:et)?$|^\/(?:proc|sys|(?:var\/)?run(?!\/media)|etc\/(?:localtime|timezone))(?:\/|$)/;
 
 function exclusiveNeeds(workload: ApiObject): readonly string[] {
-  const { containers = [], hostNetwork, volumes = [] } = podOf(workload)?.spec ?? {};
-  const mounts = containers.flatMap(({ volumeMounts = [] }) => volumeMounts).filter(({ readOnly }) => !readOnly);
+  const { containers = [], hostNetwork } = podOf(workload)?.spec ?? {};
   return [
     ...(hostNetwork ? ['host network'] : []),
     ...containers
       .flatMap(({ ports = [] }) => ports)
       .flatMap(({ hostPort, protocol }) => (hostPort ? `${hostPort}/${protocol}` : [])),
-    ...volumes
-      .filter(({ name }) => mounts.some((mount) => mount.name === name))
-      .filter(({ hostPath }) => !sharedHostPath.test(hostPath?.path ?? ''))
-      .flatMap(({ hostPath, persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? hostPath?.path ?? []),
+    ...writtenData(workload),
   ];
+}
+
+/** The claims and the paths of its node that a workload can write to. */
+export function writtenData(workload: ApiObject): readonly string[] {
+  const { containers = [], volumes = [] } = podOf(workload)?.spec ?? {};
+  const mounts = containers.flatMap(({ volumeMounts = [] }) => volumeMounts).filter(({ readOnly }) => !readOnly);
+  return volumes
+    .filter(({ name }) => mounts.some((mount) => mount.name === name))
+    .filter(({ hostPath }) => !sharedHostPath.test(hostPath?.path ?? ''))
+    .flatMap(({ hostPath, persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? hostPath?.path ?? []);
 }

@@ -1,6 +1,6 @@
 import { type ApiObject, stoppedAnnotation, volumeHandoverAnnotation, waitsForWorkloads } from '@berth/api';
 import { autoRollbackAnnotation, hasAutoRollback, workloadMarksOf, workloadMarksPatch } from '@berth/api/rollout';
-import { ApiFailure, pathOf, podOf } from '@berth/client';
+import { ApiFailure, pathOf, podOf, unlessGone } from '@berth/client';
 import type { StackService } from '../convert/stack.ts';
 import { inStartOrder } from '../convert/start-order.ts';
 import { templateOf } from '../convert/workload-template.ts';
@@ -12,8 +12,8 @@ import { deferredChanges, type HeldRoute, heldRoutes, interimObjects } from './h
 import { isHeldSchedule } from './held-schedules.ts';
 import { type CheckedPlan, checkPlan } from './plan-checks.ts';
 import { hasLogins } from './registry-auth.ts';
-import { recordRelease } from './release-history.ts';
-import { type ReleaseDetails, recordRefusal } from './release-records.ts';
+import { concludeRecord, recordRelease } from './release-history.ts';
+import type { ReleaseDetails } from './release-records.ts';
 import { readAhead } from './shared-reads.ts';
 import { applyObject, manifestOf, nameOf, removeObject, targetOfObject } from './stack-objects.ts';
 import { objectsIn, type StackPlan } from './stack-plan.ts';
@@ -53,29 +53,34 @@ export async function beginDeploy(
   checked: CheckedPlan,
   options: WaitOptions & { readonly details?: ReleaseDetails },
 ): Promise<WrittenStack> {
-  const released = await releaseExternal(context, checked.plan);
-  const services = checked.plan.services.map((each) => ({
-    ...each,
-    workload: withExternalVersions(each.workload, released),
-  }));
-  const release = await recordRelease(context, { ...checked.plan, services }, options.details);
-  const plan = { ...checked.plan, services, release };
-  await readAhead(context, objectsIn(plan));
+  const adopted = await withReleasedExternals(context, checked.plan);
+  const release = await recordRelease(context, adopted, options.details);
+  const plan = { ...adopted, release };
   try {
     return { plan, deferred: await writeObjects(context, { ...checked, plan }, options) };
   } catch (error) {
     const isRefused = [error, (error as Error).cause].some((each) => each instanceof ApiFailure && each.code < 500);
     // The first error is the one to report.
-    if (isRefused) await recordRefusal(context, release).catch(() => undefined);
+    if (isRefused)
+      await concludeRecord(context, release, { result: 'failed', isIncomplete: true }).catch(() => undefined);
     throw error;
   }
 }
 
-async function writeObjects(
+/** Releases the objects that have become external, and returns the plan with their new versions. It can be repeated. */
+export async function withReleasedExternals(context: DeployContext, plan: StackPlan): Promise<StackPlan> {
+  const released = await releaseExternal(context, plan);
+  const services = plan.services.map((each) => ({ ...each, workload: withExternalVersions(each.workload, released) }));
+  return { ...plan, services };
+}
+
+/** Makes the changes that precede the rollout. A repetition after an interruption starts nothing a second time. */
+export async function writeObjects(
   context: DeployContext,
-  { displaced, plan, unchanged }: CheckedPlan,
+  { displaced, plan, unchanged }: Omit<CheckedPlan, 'results'>,
   options: WaitOptions,
 ): Promise<readonly ApiObject[]> {
+  await readAhead(context, objectsIn(plan));
   for (const { name, workload } of plan.services)
     if (
       workload.kind !== 'CronJob' &&
@@ -85,7 +90,8 @@ async function writeObjects(
       context.terminal.error(`Warning: ${name}: deploy.mode changes, so failed requests cause no rollback`);
   const routes = heldRoutes(context, plan);
   for (const copy of earlierCopies(plan, interimObjects(plan, routes))) await write(context, copy);
-  const deferred = await applyShared(context, plan, routes, options);
+  const { first, later: deferred } = sharedWrites(plan, routes, options);
+  for (const object of first) await write(context, object);
   if (plan.removesTokens)
     context.terminal.error(
       `Warning: an earlier version of Berth stored a Docker account's token in secret/${context.stack}-registry-auth. This deploy removed it, but backups may still have it. To revoke it, run \`docker logout\` on each machine that has deployed this stack, and log in again`,
@@ -95,7 +101,7 @@ async function writeObjects(
     context,
     displaced.filter(({ action }) => action === 'prune'),
   );
-  await applyWorkloads(context, plan, { ...options, unchanged });
+  await applyWorkloads(context, plan, { wait: options.wait, unchanged });
   for (const autoscaler of plan.shared.filter(isAutoscaler)) await write(context, autoscaler);
   return deferred;
 }
@@ -123,17 +129,21 @@ export async function write(context: DeployContext, object: ApiObject): Promise<
   context.terminal.line(`${nameOf(object, context)} ${outcome}${note}`);
 }
 
+/** The objects that may be written only after a successful rollout. */
+export function deferredObjects(context: DeployContext, plan: StackPlan, options: WaitOptions): readonly ApiObject[] {
+  return sharedWrites(plan, heldRoutes(context, plan), options).later;
+}
+
 /**
- * Writes the shared objects and returns those that must wait until after the rollout. Pods mount immutable versions,
- * and the object with the plain name shows the content in use, so it is deferred if the update may be rolled back. Pods
- * from the first Berth release mount it directly, and a rollback to them needs it unchanged even with `--no-wait`.
+ * The shared objects as they are written before the rollout, and those that must wait until after it. Pods mount immutable
+ * versions, and the object with the plain name shows the content in use, so it is deferred if the update may be rolled back.
+ * Pods from the first Berth release mount it directly, and a rollback to them needs it unchanged even with `--no-wait`.
  */
-async function applyShared(
-  context: DeployContext,
+function sharedWrites(
   plan: StackPlan,
   routes: ReadonlyMap<ApiObject, HeldRoute>,
   { wait }: WaitOptions,
-): Promise<readonly ApiObject[]> {
+): Readonly<Record<'first' | 'later', readonly ApiObject[]>> {
   const versions = plan.shared.filter(isVersion);
   const held = plan.services.flatMap(({ workload }) => {
     const { annotations, name = '' } = workload.metadata;
@@ -146,13 +156,14 @@ async function applyShared(
   const { later = [], now = [] } = Object.groupBy(plan.shared, (object) =>
     held.includes(contentKey(object)) && !isVersion(object) ? 'later' : 'now',
   );
+  const first: ApiObject[] = [];
   for (const object of now.filter((each) => !isAutoscaler(each))) {
     const form = routes.has(object) ? routes.get(object)?.interim : object;
     const interim = form && widened(form, plan);
-    if (interim !== undefined) await write(context, interim);
+    if (interim !== undefined) first.push(interim);
     if (interim !== object) later.push(object);
   }
-  return later;
+  return { first, later };
 }
 
 /** A dependency is written before the services that wait for it, so that they do not take its old state for the new one. */
@@ -166,7 +177,7 @@ async function applyWorkloads(
     const value = JSON.stringify(own.map(({ container, image, path }) => ({ container, path, image })));
     const body = { metadata: { annotations: { [volumeHandoverAnnotation]: value } } };
     const path = `/api/v1/namespaces/${namespace}/pods/${pod}`;
-    await client.json({ method: 'PATCH', path, contentType: 'application/merge-patch+json', body });
+    await client.json({ method: 'PATCH', path, contentType: 'application/merge-patch+json', body }).catch(unlessGone);
     terminal.line(`pod/${pod} hands ${own.map((each) => each.path).join(', ')} over to a claim when it stops`);
   }
   const isRetried = (service: StackService): boolean =>
@@ -177,7 +188,10 @@ async function applyWorkloads(
       service.workload.kind === 'Job' && (isRetried(service) || !unchanged.has(service.workload.metadata.name ?? '')),
   );
   await Promise.all(
-    replaced.map(({ workload }) => removeObject(context, targetOfObject(manifestOf(workload), namespace))),
+    replaced.map(({ workload }) => {
+      const { uid } = plan.members.find((each) => contentKey(each) === contentKey(workload))?.metadata ?? {};
+      return uid && removeObject(context, targetOfObject(manifestOf(workload), namespace), uid);
+    }),
   );
   // A Job that a rollback skips is complete at once, which would start the pods of a release whose migration has failed.
   const { others = [], skipped = [] } = Object.groupBy(inStartOrder(plan.services), ({ name, workload }) =>
@@ -190,7 +204,7 @@ async function applyWorkloads(
     const outcome = await applyStarted(context, workload);
     const release = autoscalerOf(workload, plan.shared) && replicasRelease(workload, namespace);
     if (release !== undefined) await patchWorkload(context, workload, '', release);
-    if (isRetried(service) && workload.kind !== 'Job') await restartPods(context, workload);
+    if (isRetried(service) && workload.kind !== 'Job') await restartPods(context, workload, plan.plannedMs);
     if (isRetried(service)) terminal.line(`${nameOf(workload, context)} ${restartReason(plan, service)}`);
     else if (!wait || (workload.kind === 'CronJob' && outcome !== 'unchanged'))
       terminal.line(`${nameOf(workload, context)} ${outcome}`);
@@ -220,8 +234,8 @@ export async function applyStarted(context: DeployContext, workload: Workload): 
 }
 
 /** As `kubectl rollout restart` does it. A later deploy keeps the annotation. */
-export async function restartPods(context: DeployContext, workload: Workload): Promise<void> {
-  const annotations = restartAnnotations(context);
+export async function restartPods(context: DeployContext, workload: Workload, atMs?: number): Promise<void> {
+  const annotations = restartAnnotations(context, atMs);
   await patchWorkload(context, workload, '', { spec: { template: { metadata: { annotations } } } });
 }
 

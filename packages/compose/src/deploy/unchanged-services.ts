@@ -64,6 +64,9 @@ export function objectsWithRetries(context: DeployContext, plan: StackPlan): rea
   return [...plan.shared, ...workloads];
 }
 
-export function restartAnnotations({ world }: DeployContext): Readonly<Record<string, string>> {
-  return { 'kubectl.kubernetes.io/restartedAt': formatMicroTime(world.clock.wallMs()) };
+export function restartAnnotations(
+  { world }: DeployContext,
+  atMs: number = world.clock.wallMs(),
+): Readonly<Record<string, string>> {
+  return { 'kubectl.kubernetes.io/restartedAt': formatMicroTime(atMs) };
 }

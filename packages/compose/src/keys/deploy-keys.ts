@@ -2,7 +2,9 @@ import { asSpecified, ignored, type KeyTable, supported, unsupported } from './k
 
 const updateKeys: KeyTable = {
   delay: supported('how long a new replica must be ready'),
-  failure_action: supported('[`rollback`](#rollback); otherwise a failed update pauses'),
+  failure_action: supported(
+    '[`rollback`](#rollback), or `pause` and `continue`, which [keep a failed update](stack-releases.md#when-a-release-fails)',
+  ),
   max_failure_ratio: ignored('a single replica that does not become ready stops an update'),
   monitor: supported('how long a new replica must be ready'),
   order: asSpecified,

@@ -1,8 +1,10 @@
 import { resources } from '@berth/api';
 import { PageFiles } from '@berth/dashboard';
+import type { Requester } from '@berth/registry';
 import type { FastifyInstance } from 'fastify';
 import { certificateRoute } from '../acme/certificate-route.ts';
 import type { ApiAuthenticator } from '../authn/authentication.ts';
+import { Delegations } from '../authn/delegations.ts';
 import { FailureLimiter } from '../authn/failure-limiter.ts';
 import { issuerRoutes } from '../authn/issuer-routes.ts';
 import type { Authenticate } from '../authz/access.ts';
@@ -14,9 +16,12 @@ import { browserSessionStore } from '../browser/session-store.ts';
 import { serverRoutes } from '../cluster/server-routes.ts';
 import { clusterHealthRoutes } from '../health/cluster-health-routes.ts';
 import type { ControlPlaneMonitor } from '../health/control-plane-monitor.ts';
+import { whileLeader } from '../loops/while-leader.ts';
 import { type ModelledNetwork, networkStatusRoute } from '../overlay/network-status-route.ts';
 import { siteNetworkRoute } from '../overlay/site-network-route.ts';
 import { policyRoutes } from '../policy/policy-routes.ts';
+import { type AuthorScope, authorAccess } from '../releases/author-access.ts';
+import { ReleaseLoop } from '../releases/release-loop.ts';
 import { type ApiServer, createApiServer } from '../rest/api-server.ts';
 import type { ExportedTimings } from '../rest/export/export-format.ts';
 import { exportRoutes, type Planner } from '../rest/export/export-routes.ts';
@@ -60,6 +65,8 @@ export interface CoreApiPorts
   readonly planner: Planner | undefined;
   /** Only a fork has it. */
   readonly network?: ModelledNetwork;
+  /** Whether the user's certificates have been revoked. */
+  isRevoked?(requester: Requester): boolean;
   /** The routes that only this kind of server has. */
   extend(authenticate: Authenticate): RouteExtension;
 }
@@ -73,11 +80,12 @@ export async function openCoreApi(core: Core, ports: CoreApiPorts): Promise<ApiS
     createBrowserAuthenticator({ ...ports, sessionStore, limiter: new FailureLimiter(world.clock), world }),
   );
   const extension = ports.extend(authenticator.authenticate);
+  const delegations = new Delegations(ports.isRevoked);
   const api = parts.use(
     await createApiServer({
       ...core,
       ...ports,
-      authenticate: authenticator.authenticate,
+      authenticate: delegations.before(authenticator.authenticate),
       clusterInfo: { serverName: self.name, advertisedAddress: self.apiAddress },
       extend: {
         async open(app) {
@@ -99,6 +107,9 @@ export async function openCoreApi(core: Core, ports: CoreApiPorts): Promise<ApiS
       },
     }),
   );
+  // Releases send requests to this API, so they run wherever it is served.
+  const accessFor = (scope: AuthorScope) => authorAccess({ ...core, app: api.app, delegations }, scope);
+  parts.use(whileLeader(store, (fence) => new ReleaseLoop({ ...core, accessFor }, fence)));
   const open = parts.move();
   return { ...api, [Symbol.asyncDispose]: () => open.disposeAsync() };
 }

@@ -38,6 +38,7 @@ import { createEventRecorder, type EventRecorder } from '../loops/event-recorder
 import { loopMetrics as createLoopMetrics, type LoopMetrics } from '../loops/loop-metrics.ts';
 import { policyAdmission } from '../policy/policy-admission.ts';
 import { PolicyWarnings } from '../policy/policy-warnings.ts';
+import { releaseAdmission } from '../releases/release-admission.ts';
 import { reviewKinds } from '../rest/objects/review-handlers.ts';
 import { nodeCapacity } from '../scheduling/binding-reservations.ts';
 import { deviceTaints } from '../scheduling/device-taints.ts';
@@ -129,6 +130,7 @@ export function openCore(store: Store, world: World, ports: CorePorts): Core & A
       trustBundles(authorize),
       maintenanceRights(authorize),
       imageRecordRights,
+      releaseAdmission,
       drillAdmission({ cache, authorize, newest }),
       serviceAddressOwners({ cache, newest, authorize, servers: () => serverList(store, self), podCidr, serviceCidr }),
       balancerAdmission(cache, authorize),

@@ -21,6 +21,7 @@ import { tokenRoutes } from '../join/token-routes.ts';
 import { userRoutes } from '../join/user-routes.ts';
 import { notificationRoutes } from '../notifications/notification-routes.ts';
 import type { CaRotation } from '../pki/ca-rotation.ts';
+import { identityOf } from '../pki/identity.ts';
 import type { ApiServer } from '../rest/api-server.ts';
 import { caRoutes } from '../rest/ca-routes.ts';
 import type { ApiServerOptions, RouteExtension, TlsOptions } from '../rest/server-options.ts';
@@ -67,6 +68,10 @@ export async function openApi(
       authenticator: starting.use(
         createApiAuthenticator({ ...identities, trust, reviewToken, onCertificate, clock: world.clock }),
       ),
+      isRevoked(requester) {
+        const identity = identityOf(requester);
+        return identity !== undefined && identities.identityCache.entry(identity).revocation !== undefined;
+      },
       reviewToken,
       issuers: state.issuers,
       tokens,

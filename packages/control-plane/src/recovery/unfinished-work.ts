@@ -6,6 +6,7 @@ import {
   recoveryRetentionDays,
   restoreSourceOf,
 } from '@berth/api/backup';
+import { isReleaseFinished, releaseTitle } from '@berth/api/internal';
 import {
   awaitsClone,
   cloneRecordOf,
@@ -32,6 +33,7 @@ export function stopUnfinishedWork(state: StateChanges, nowMs: number): readonly
     ...keepSnapshots(state, deletions),
     ...keepBackups(state, nowMs),
     ...abortRestores(state),
+    ...endReleases(state, nowMs),
   ];
 }
 
@@ -123,5 +125,15 @@ function* abortRestores(state: StateChanges): Generator<string> {
     const claims = states.map((each) => ({ ...each, step: 'Discarding' as const }));
     state.put(resources.restores, { ...restore, status: { ...restore.status, phase: 'Aborting', message, claims } });
     yield `restore ${objectKey(restore.metadata)} was not finished, and ${message}`;
+  }
+}
+
+/** Its migration may have run since, and a later release may have followed it. */
+function* endReleases(state: StateChanges, nowMs: number): Generator<string> {
+  for (const release of state.list(resources.stackReleases).filter((each) => !isReleaseFinished(each))) {
+    const message = 'a recovery of the cluster has ended it';
+    const end = { phase: 'Failed', error: message, message, finishedAt: formatTime(nowMs) } as const;
+    state.put(resources.stackReleases, { ...release, status: { ...release.status, ...end } });
+    yield `${releaseTitle(release)} of the stack ${release.spec.stack} was not finished, and does not continue: deploy the stack again, or roll it back`;
   }
 }

@@ -252,3 +252,12 @@ test.each([
   const { written } = begin({ [claim]: {}, ...volume({}, withVolumeCopies({ metadata: {} }, { move } as never)) });
   expect(written.map((each) => volumeCopiesOf(each).move?.keepsSource)).toEqual(marks);
 });
+
+test.each([
+  [undefined, ['Failed']],
+  ['RollingOut', ['Failed']],
+  ['Succeeded', []],
+])('a release in the phase %s does not run again', (phase, expected) => {
+  const { written } = begin({ 'stackreleases.berth.dev shop.1': { spec: { stack: 'shop' }, status: { phase } } });
+  expect(written.map(({ status }) => status.phase)).toEqual(expected);
+});

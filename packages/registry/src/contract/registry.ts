@@ -15,6 +15,8 @@ export interface Requester {
   readonly extra?: Readonly<Record<string, readonly string[]>>;
   /** In constrained impersonation, each access also needs the impersonator's verb `impersonate-on:MODE:VERB`. */
   readonly constraint?: { readonly impersonator: Requester; readonly mode: 'serviceaccount' | 'user-info' };
+  /** The leader acts for this user, and its writes must end with its term. */
+  readonly fence?: Fence;
 }
 
 /** Duplicate keys in a request body, reported in Kubernetes' wording. */

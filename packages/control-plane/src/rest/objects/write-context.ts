@@ -22,6 +22,7 @@ export function writeContext(call: ApiCall, bodyDryRun: readonly string[] = []):
   return {
     requester,
     cause: userCause(requester),
+    ...(requester.fence && { fence: requester.fence }),
     fieldManager: fieldManagerOf(call),
     dryRun: asked.length > 0,
     fieldValidation,

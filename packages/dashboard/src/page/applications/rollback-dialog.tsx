@@ -1,9 +1,10 @@
 import { maskedPair } from '@berth/api';
-import { beginDeploy, finishDeploy, prepareRollback, rollbackNotes } from '@berth/compose';
+import { prepareRollback, rollbackNotes } from '@berth/compose';
 import { type ReactElement, useState } from 'react';
 import { Confirmation } from '../actions/confirmation.tsx';
 import { useTask } from '../cluster/use-task.ts';
 import { Change, Warnings } from '../editor/change-review.tsx';
+import { startRelease } from '../editor/release-start.ts';
 import { type AppliedStep, titleOf } from '../editor/review.ts';
 import { changesOfPlan, deployContext, imageAccess } from '../editor/stack-review.ts';
 import { Dialog } from '../shell/dialog.tsx';
@@ -31,25 +32,27 @@ async function reviewRollback(rollback: Rollback, signal: AbortSignal) {
 }
 
 /** What `berth stack rollback --no-wait` does. Returns its warnings. */
-async function rollBack(rollback: Rollback): Promise<readonly string[]> {
+async function rollBack(rollback: Rollback, onProgress: (text: string) => void): Promise<readonly string[]> {
   const steps: AppliedStep[] = [];
-  const context = deployContext(rollback, (step) => steps.push(step));
-  const { checked } = await prepareRollback(context, {
-    ...rollback,
-    ...(await imageAccess(context, { dryRun: false })),
+  const context = deployContext(rollback, (step) => {
+    steps.push(step);
+    onProgress(step.text);
   });
-  const { deferred, plan } = await beginDeploy(context, checked, { wait: false });
-  await finishDeploy(context, plan, deferred);
+  await startRelease(context, async () => {
+    const access = await imageAccess(context, { dryRun: false });
+    return (await prepareRollback(context, { ...rollback, ...access })).checked;
+  });
   return [...new Set(steps.flatMap(({ outcome, text }) => (outcome === 'warning' ? text : [])))];
 }
 
 export function RollbackDialog({ onClose, ...rollback }: Rollback & { onClose(): void }): ReactElement {
   const review = useTask('review', (signal) => reviewRollback(rollback, signal));
   const [isWriting, setWriting] = useState(false);
+  const [progress, setProgress] = useState('Starting the rollback…');
   const [warnings, setWarnings] = useState<readonly string[]>();
   const act = async (): Promise<void> => {
     setWriting(true);
-    setWarnings(await rollBack(rollback).finally(() => setWriting(false)));
+    setWarnings(await rollBack(rollback, setProgress).finally(() => setWriting(false)));
   };
   // The writes cannot be cancelled, so the dialog stays until their result is known.
   const close = (): void => (isWriting ? undefined : onClose());
@@ -79,7 +82,7 @@ export function RollbackDialog({ onClose, ...rollback }: Rollback & { onClose():
               showSecrets={false}
             />
           ))}
-          {isWriting && <p role="status">Keep this page open until the last object is written.</p>}
+          {isWriting && <p role="status">{progress}</p>}
         </Confirmation>
       )}
       {warnings !== undefined && (

@@ -1,7 +1,6 @@
 import { type ApiObject, type ImageNode, type InspectedImage, nodeImages } from '@berth/api';
 import { ApiFailure, surplusText } from '@berth/client';
 import {
-  beginDeploy,
   type CheckedPlan,
   checkPlan,
   checkStackName,
@@ -9,7 +8,6 @@ import {
   convertSingleFile,
   type DeployContext,
   type DeployingProgram,
-  finishDeploy,
   hasNamespace,
   isVersion,
   manifestOf,
@@ -31,6 +29,7 @@ import { messageOf } from '../cluster/api-request.ts';
 import { jsonClient } from '../cluster/json-client.ts';
 import { pause } from '../cluster/use-task.ts';
 import { problemOf, type TextProblem } from '../model/text-problem.ts';
+import { startRelease } from './release-start.ts';
 import type { AppliedStep, ObjectChange, ReadyReview, Review } from './review.ts';
 
 /** A node pulls each new image before the deploy, to find its `VOLUME`s. After this time the deploy fails. */
@@ -211,12 +210,13 @@ export async function changesOfPlan(
 async function deployStack(file: SingleFile, report: (step: AppliedStep) => void): Promise<'finished'> {
   const run = new StackRun(file, report);
   const { context } = run;
-  const isNew = !(await hasNamespace(context));
-  const checked = await run.prepare({ dryRun: false });
-  if (isNew) context.terminal.line(`namespace/${context.namespace} created`);
-  // The review pulls no image, so it may not have known of a new VOLUME.
-  for (const warning of checked.plan.emptyVolumes) context.terminal.error(warning);
-  const { deferred, plan } = await beginDeploy(context, checked, { wait: false });
-  await finishDeploy(context, plan, deferred);
+  await startRelease(context, async () => {
+    const isNew = !(await hasNamespace(context));
+    const checked = await run.prepare({ dryRun: false });
+    if (isNew) context.terminal.line(`namespace/${context.namespace} created`);
+    // The review pulls no image, so it may not have known of a new VOLUME.
+    for (const warning of checked.plan.emptyVolumes) context.terminal.error(warning);
+    return checked;
+  });
   return 'finished';
 }

@@ -10,6 +10,7 @@ import {
   type StatefulSet,
   type Stored,
 } from '@berth/api';
+import { rolloutStateOf } from '@berth/api/internal';
 import { type RolloutStatus, rolloutStatusOf } from '@berth/api/rollout';
 import { type Replica, replicaOf } from './applications.ts';
 import { byName } from './fleet.ts';
@@ -80,40 +81,17 @@ export function rolloutsOf(parts: RolloutParts): readonly Rollout[] {
   const podsOf = Map.groupBy(parts.pods, ({ metadata }) => controllerOf(metadata) ?? '');
   const setsOf = Map.groupBy(parts.replicasets, ({ metadata }) => controllerOf(metadata) ?? '');
   const revisionsOf = Map.groupBy(parts.controllerrevisions, ({ metadata }) => controllerOf(metadata) ?? '');
+  const revisionsIn = ({ metadata: { uid } }: Rolled) => revisionsWithPods(revisionsOf.get(uid), podsOf.get(uid));
   const rollouts = [
     ...parts.deployments.map((deployment) => {
       const revisions = (setsOf.get(deployment.metadata.uid) ?? []).map((set) =>
         revisionOfSet(set, podsOf.get(set.metadata.uid) ?? []),
       );
-      const rollout = rolloutOf('deployments', 'Deployment', deployment, inOrder(revisions), {
-        wanted: deployment.spec.replicas ?? 1,
-        updated: deployment.status?.updatedReplicas ?? 0,
-        available: deployment.status?.availableReplicas ?? 0,
-        all: deployment.status?.replicas ?? 0,
-      });
+      const rollout = rolloutOf('deployments', 'Deployment', deployment, inOrder(revisions));
       return withStatus(rollout, rolloutStatusOf(deployment, setsOf.get(deployment.metadata.uid) ?? []));
     }),
-    ...parts.statefulsets.map((set) => {
-      const { replicas = 0, readyReplicas = 0, updatedReplicas = 0 } = set.status ?? {};
-      const revisions = revisionsWithPods(revisionsOf.get(set.metadata.uid), podsOf.get(set.metadata.uid));
-      const counts = {
-        wanted: set.spec.replicas ?? 1,
-        updated: updatedReplicas,
-        available: readyReplicas,
-        all: replicas,
-      };
-      return rolloutOf('statefulsets', 'StatefulSet', set, revisions, counts);
-    }),
-    ...parts.daemonsets.map((set) => {
-      const { currentNumberScheduled = 0, desiredNumberScheduled = 0, numberReady = 0 } = set.status ?? {};
-      const revisions = revisionsWithPods(revisionsOf.get(set.metadata.uid), podsOf.get(set.metadata.uid));
-      return rolloutOf('daemonsets', 'DaemonSet', set, revisions, {
-        wanted: desiredNumberScheduled,
-        updated: set.status?.updatedNumberScheduled ?? 0,
-        available: numberReady,
-        all: currentNumberScheduled,
-      });
-    }),
+    ...parts.statefulsets.map((set) => rolloutOf('statefulsets', 'StatefulSet', set, revisionsIn(set))),
+    ...parts.daemonsets.map((set) => rolloutOf('daemonsets', 'DaemonSet', set, revisionsIn(set))),
   ];
   return rollouts.toSorted(
     (left, right) =>
@@ -141,14 +119,6 @@ function withStatus(rollout: Rollout, status: RolloutStatus): Rollout {
   };
 }
 
-interface Counts {
-  readonly wanted: number;
-  /** Replicas of the newest revision. */
-  readonly updated: number;
-  readonly available: number;
-  readonly all: number;
-}
-
 type Rolled = Stored<Deployment> | Stored<StatefulSet> | Stored<DaemonSet>;
 
 function rolloutOf(
@@ -156,17 +126,14 @@ function rolloutOf(
   label: string,
   object: Rolled,
   [current, ...earlier]: readonly Revision[],
-  counts: Counts,
 ): Rollout {
-  const { generation = 0, name, namespace = '' } = object.metadata;
-  const isSeen = (object.status?.observedGeneration ?? 0) >= generation;
-  const { all, available, updated, wanted } = counts;
-  const isDone = isSeen && updated === wanted && all === wanted && available >= wanted;
+  const { name, namespace = '' } = object.metadata;
+  const { cause, phase, wanted } = rolloutStateOf(label, object);
+  const [isSeen, isDone] = [phase !== 'pending', phase === 'complete'];
   const isPaused = 'paused' in object.spec && object.spec.paused === true;
   const conditions = object.status?.conditions ?? [];
   const waitingMessage = conditions.find(({ status, type }) => type === 'Waiting' && status === 'True')?.message;
-  const isStuck = conditions.some(({ reason, type }) => reason === 'ProgressDeadlineExceeded' || type === 'RolledBack');
-  const state = isDone ? 'done' : isPaused ? 'paused' : isStuck ? 'stuck' : 'moving';
+  const state = isDone ? 'done' : isPaused ? 'paused' : cause ? 'stuck' : 'moving';
   const waitsFor = isDone ? [] : reasonsToWait({ current, earlier, isPaused, isSeen, waitingMessage, wanted });
   return { kind, label, namespace, name, wanted, state, current, earlier, waitsFor };
 }

@@ -18,12 +18,9 @@ import {
   usesHostDirectory,
 } from '@berth/api/backup';
 import { workloadMarksPatch } from '@berth/api/rollout';
-import { serviceLabel } from '@berth/compose';
-import type { World } from '@berth/world';
-import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
-import { stackOf } from '../restore/stack-jobs.ts';
-import type { Terminal } from '../terminal/terminal.ts';
-import { itemsOf } from '../volume/volume-access.ts';
+import { ApiFailure, type JsonClient } from '@berth/client';
+import { serviceLabel, stackLabel } from '../convert/object-parts.ts';
+import type { DeployContext } from '../deploy/deploy-context.ts';
 
 /** How each kind is stopped. A deploy sets the numbers again, whereas it would leave a Job suspended. */
 const stops = {
@@ -57,21 +54,22 @@ function collectionOf(kind: string, namespace: string): string {
 
 /** Workloads, revisions or pods. Empty if the user may not list them. */
 export function listKind<T = ComparedObject>(
-  client: ApiClient,
+  client: JsonClient,
   kind: string,
   namespace: string,
 ): Promise<readonly T[]> {
-  return itemsOf<T>(client, collectionOf(kind, namespace)).catch(noneIfForbidden);
+  const list = client.json<{ readonly items: readonly T[] }>({ path: collectionOf(kind, namespace) });
+  return list.then(({ items }) => items, noneIfForbidden);
 }
 
 /** A migration reaches a database over the network, so Jobs and the services of a restored stack stop without a mount. */
 export async function laterWorkloads(
-  client: ApiClient,
+  client: JsonClient,
   namespace: string,
   saved: readonly ComparedObject[],
   claims: readonly string[],
 ): Promise<readonly LaterWorkload[]> {
-  const stacks = new Set<string | undefined>(saved.flatMap((each) => stackOf(each) ?? []));
+  const stacks = new Set<string | undefined>(saved.flatMap((each) => stackNameOf(each) ?? []));
   const found: LaterWorkload[] = [];
   for (const kind of Object.keys(stops) as WorkloadKind[])
     for (const object of await listKind(client, kind, namespace)) {
@@ -82,7 +80,7 @@ export async function laterWorkloads(
       // A restore replaces a Job only with a finished one, and does not change the runs of a CronJob.
       if (past && (kind !== 'Job' || jobResultOf(past) || deepEqual(podSpecOf(past), podSpecOf(object)))) continue;
       // The next deploy runs a finished Job of a stack again only if it was changed or stopped.
-      const isInStack = owner === undefined && stacks.has(stackOf(object));
+      const isInStack = owner === undefined && stacks.has(stackNameOf(object));
       if (kind === 'Job' && jobResultOf(object) !== undefined && !isInStack) continue;
       const isRunOfKept = found.some((each) => each.action === 'keep' && each.object.metadata['uid'] === owner?.uid);
       if (isRunOfKept) continue;
@@ -115,7 +113,7 @@ export function laterWorkloadLine({ action, kind, object }: LaterWorkload, verb:
 
 /** Returns what could not be stopped. */
 export async function stopWorkloads(
-  client: ApiClient,
+  client: JsonClient,
   namespace: string,
   workloads: readonly LaterWorkload[],
 ): Promise<readonly string[]> {
@@ -136,7 +134,8 @@ export async function stopWorkloads(
         });
     } catch (error) {
       if (!(error instanceof ApiFailure)) throw error;
-      if (error.code !== 404) failures.push(`${kind.toLowerCase()}/${name}: ${failureLine(error)}`);
+      if (error.code !== 404)
+        failures.push(`${kind.toLowerCase()}/${name}: Error from server (${error.reason}): ${error.message}`);
     }
   }
   return failures;
@@ -151,14 +150,16 @@ const pollMs = 250;
  * restored claim would keep them stopped, so they cannot run until the data is staged, as other workloads do.
  */
 export async function stopDirectoryUsers(
-  { client, terminal, world }: { readonly client: ApiClient; readonly terminal: Terminal; readonly world: World },
+  { client, terminal, world }: Pick<DeployContext, 'client' | 'terminal' | 'world'>,
   namespace: string,
   later: readonly LaterWorkload[],
   directories: readonly string[],
 ): Promise<void> {
   const users = later.filter(({ action, object }) => {
     const pod = { metadata: { namespace }, spec: podSpecOf(object) ?? { containers: [] } };
-    return action !== 'keep' && stackOf(object) && directories.some((path) => usesHostDirectory(pod, namespace, path));
+    return (
+      action !== 'keep' && stackNameOf(object) && directories.some((path) => usesHostDirectory(pod, namespace, path))
+    );
   });
   if (users.length === 0) return;
   const [failure] = await stopWorkloads(client, namespace, users);
@@ -171,4 +172,8 @@ export async function stopDirectoryUsers(
     if (!(await listKind<Pod>(client, 'Pod', namespace)).some(isRunning)) return;
     await world.timers.sleep(pollMs);
   }
+}
+
+export function stackNameOf({ metadata }: ComparedObject): string | undefined {
+  return (metadata['labels'] as Record<string, string> | undefined)?.[stackLabel];
 }

@@ -1,18 +1,18 @@
-import { type PersistentVolumeClaim, type PodSpec, volumePlacementOf } from '@berth/api';
+import { type PersistentVolumeClaim, type PodSpec, resources, volumePlacementOf } from '@berth/api';
 import { hostDirectoriesOf, isPinClaim, isWithin, mountCoverage, outermostPaths } from '@berth/api/backup';
+import { localityTest } from '@berth/api/internal';
 import {
   type SnapshotGroup,
   snapshotGroup,
   snapshotGroupAnnotation,
   type VolumeSnapshot,
 } from '@berth/api/volume-copy';
-import { type StackPlan, snapshotSets, stackReleases } from '@berth/compose';
-import { messageOf } from '@berth/world';
-import { localityTest } from '../client/omitted-mounts.ts';
-import { requireLocalRestores } from '../volume/archive-transfer.ts';
-import { ifStatus, itemsOf } from '../volume/volume-access.ts';
+import type { DeployContext } from '../deploy/deploy-context.ts';
+import { storedReleases } from '../deploy/release-records.ts';
+import { snapshotSets } from '../deploy/release-snapshots.ts';
+import { beginRemoval, created, objectsOf, type StackObject } from '../deploy/stack-objects.ts';
 import { claimsIn, podSpecsOf } from './pod-claims.ts';
-import type { StackContext } from './stack-context.ts';
+import type { ReleaseRun } from './release-run.ts';
 
 type Claim = PersistentVolumeClaim;
 
@@ -21,12 +21,12 @@ const pollMs = 100;
 
 const nameOf = ({ metadata }: Claim | VolumeSnapshot): string => metadata.name ?? '';
 
-export function snapshotsPath({ namespace }: StackContext): string {
+export function snapshotsPath({ namespace }: DeployContext): string {
   return `/apis/${snapshotGroup}/v1/namespaces/${namespace}/volumesnapshots`;
 }
 
-export function claimsOf({ client, namespace }: StackContext): Promise<readonly Claim[]> {
-  return itemsOf(client, `/api/v1/namespaces/${namespace}/persistentvolumeclaims`);
+export function claimsOf(context: DeployContext): Promise<readonly Claim[]> {
+  return objectsOf<StackObject & Claim>(context, resources.persistentVolumeClaims);
 }
 
 /** The writable mounts of the pods: `claim NAME`, a host path, or another volume. */
@@ -45,12 +45,12 @@ export function uncoveredMounts(mounts: readonly string[], group: SnapshotGroup)
  * Takes snapshots of all local data that the deployed or the planned services can write, and returns their names by
  * claim. Undefined if there is no such data. After a failure, it deletes the snapshots that it has begun.
  */
-export async function takeSnapshots(
-  context: StackContext,
-  plan: StackPlan,
-): Promise<Readonly<Record<string, string>> | undefined> {
+export async function takeSnapshots(run: ReleaseRun): Promise<Readonly<Record<string, string>> | undefined> {
+  const {
+    context,
+    request: { plan },
+  } = run;
   const { client, namespace, terminal } = context;
-  await requireLocalRestores(client, '--snapshot');
   const specs = podSpecsOf([...plan.members, ...plan.services.map(({ workload }) => workload)]);
   const [all, isLocal] = await Promise.all([claimsOf(context), localityTest(client)]);
   const mounts = writableMounts(specs, [...all, ...plan.shared.filter(({ kind }) => kind === 'PersistentVolumeClaim')]);
@@ -69,15 +69,17 @@ export async function takeSnapshots(
   const names: Record<string, string> = {};
   try {
     for (const group of groupsOf(claims, specs)) {
-      const name = await createSnapshot(context, group);
+      const name = await createSnapshot(run, group);
       for (const claim of group) names[nameOf(claim)] = name;
-      await untilReady(context, name);
+      await untilReady(run, name);
+      if (run.isCancelled) break;
       terminal.line(`volumesnapshot/${name} has ${dataNames(group, groupOf(group))}`);
     }
   } catch (cause) {
+    if (run.isDetached) throw cause;
     await deleteSnapshots(context, Object.values(names));
     throw new Error(
-      `nothing was changed, because a snapshot has failed: ${messageOf(cause)}. "berth get volumesnapshots -n ${namespace}" lists the earlier snapshots`,
+      `nothing was changed, because a snapshot has failed: ${(cause as Error).message}. "berth get volumesnapshots -n ${namespace}" lists the earlier snapshots`,
       { cause },
     );
   }
@@ -109,10 +111,11 @@ function groupsOf(claims: readonly Claim[], specs: readonly PodSpec[]): readonly
   return groups;
 }
 
-async function createSnapshot(context: StackContext, claims: readonly Claim[]): Promise<string> {
+async function createSnapshot({ context, ports }: ReleaseRun, claims: readonly Claim[]): Promise<string> {
   const [first = ''] = claims.toSorted((a, b) => Number(isPinClaim(a)) - Number(isPinClaim(b))).map(nameOf);
+  const name = `${first.slice(0, 200)}-${ports.id.slice(0, 8)}`;
   const metadata = {
-    generateName: `${first}-`,
+    name,
     labels: { [snapshotLabel]: context.stack },
     annotations: { [snapshotGroupAnnotation]: JSON.stringify(groupOf(claims)) },
     // The snapshot is deleted with the last of its claims.
@@ -125,14 +128,16 @@ async function createSnapshot(context: StackContext, claims: readonly Claim[]): 
   };
   const spec = { source: { persistentVolumeClaimName: first } };
   const body = { apiVersion: `${snapshotGroup}/v1`, kind: 'VolumeSnapshot', metadata, spec };
-  return nameOf(await context.client.json({ method: 'POST', path: snapshotsPath(context), body }));
+  await created(context.client, { path: snapshotsPath(context), body });
+  return name;
 }
 
 /** A copy takes as long as its data needs. The snapshot gets an error if its node stops responding. */
-async function untilReady(context: StackContext, name: string): Promise<void> {
-  const { client, terminal, world } = context;
-  terminal.status(`taking volumesnapshot/${name}`);
-  for (; ; await world.timers.sleep(pollMs)) {
+async function untilReady(run: ReleaseRun, name: string): Promise<void> {
+  const { context } = run;
+  const { client, world } = context;
+  run.change({ message: `taking volumesnapshot/${name}` });
+  for (; !run.isCancelled; await world.timers.sleep(pollMs)) {
     const { status } = await client.json<VolumeSnapshot>({ path: `${snapshotsPath(context)}/${name}` });
     if (status?.readyToUse === true) return;
     if (status?.error !== undefined) throw new Error(status.error.message);
@@ -140,13 +145,13 @@ async function untilReady(context: StackContext, name: string): Promise<void> {
 }
 
 /** Deletes the snapshots of the stack's deploys, except the kept sets and `own`. */
-export async function pruneSnapshots(context: StackContext, own: Readonly<Record<string, string>>): Promise<void> {
+export async function pruneSnapshots(context: DeployContext, own: Readonly<Record<string, string>>): Promise<void> {
   const query = { labelSelector: `${snapshotLabel}=${context.stack}` };
   const { items } = await context.client.json<{ readonly items: readonly VolumeSnapshot[] }>({
     path: snapshotsPath(context),
     query,
   });
-  const sets = snapshotSets(await stackReleases(context, { dryRun: true }));
+  const sets = snapshotSets(await storedReleases(context));
   const kept = [own, ...sets.map(({ release }) => release.snapshots ?? {})].flatMap((each) => Object.values(each));
   // Without a release that has served, the snapshots may be the only copy of intact data.
   if (sets.length > 0)
@@ -156,10 +161,9 @@ export async function pruneSnapshots(context: StackContext, own: Readonly<Record
     );
 }
 
-async function deleteSnapshots(context: StackContext, names: readonly string[]): Promise<void> {
+export async function deleteSnapshots(context: DeployContext, names: readonly string[]): Promise<void> {
   for (const name of new Set(names))
-    await context.client
-      .json({ method: 'DELETE', path: `${snapshotsPath(context)}/${name}` })
-      .catch(ifStatus(404))
-      .catch((error: unknown) => context.terminal.error(`Warning: volumesnapshot/${name} stays: ${messageOf(error)}`));
+    await beginRemoval(context.client, `${snapshotsPath(context)}/${name}`).catch((error: Error) =>
+      context.terminal.error(`Warning: volumesnapshot/${name} stays: ${error.message}`),
+    );
 }

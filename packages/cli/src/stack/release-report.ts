@@ -1,0 +1,42 @@
+import type { ReleaseEnd } from '@berth/api/internal';
+import { withSharedReads } from '@berth/compose';
+import { omissionLines, omittedMounts } from '../client/omitted-mounts.ts';
+import type { WatchResult } from './release-display.ts';
+import type { RolloutResult } from './rollout.ts';
+import { exitCodes, reportRollout, type WaitOptions } from './rollout-report.ts';
+import { type StackContext, stackCommandLine } from './stack-context.ts';
+import { warnOfUnusedPins } from './unused-pins.ts';
+
+const outcomes: Partial<Record<ReleaseEnd, RolloutResult['outcome']>> = {
+  Succeeded: 'ready',
+  Failed: 'failed',
+  RolledBack: 'rolledBack',
+};
+
+/** Prints how a release has ended, or why the command has stopped to watch it. Returns the exit code. */
+export async function reportRelease(
+  given: StackContext,
+  { end, failures, status }: WatchResult,
+  options: WaitOptions,
+): Promise<number> {
+  const context = { ...given, client: given.client.withRetries(given.world) };
+  const { terminal } = context;
+  const { error, failedHosts = [], message, phase } = status;
+  const outcome = end === 'finished' ? outcomes[phase as ReleaseEnd] : end;
+  if (end === 'finished' && error !== undefined) throw new Error(error);
+  if (outcome === undefined) throw new Error(`the release has not succeeded: ${message ?? phase}`);
+  const shared = withSharedReads(context);
+  const [omitted] = await Promise.all([
+    outcome === 'timedOut' ? [] : omittedMounts(shared.client, context, terminal.error),
+    outcome === 'ready' && warnOfUnusedPins(shared),
+  ]);
+  for (const line of omissionLines(omitted)) terminal.line(line);
+  if (outcome === 'written') return exitCodes.ready;
+  const failure = failedHosts.length > 0 ? `the release has failed: ${message}` : undefined;
+  const code = await reportRollout(context, { outcome, failures }, { ...options, failure });
+  if (outcome === 'timedOut' && status.migration !== undefined)
+    terminal.error(
+      `The migration ${status.migration} is still running, and other deploys wait for it. To stop it, run "${stackCommandLine('cancel', context)}"`,
+    );
+  return code;
+}

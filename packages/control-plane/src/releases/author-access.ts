@@ -1,0 +1,120 @@
+// The requests that the leader makes for the author of a release.
+import { ApiFailure, type JsonClient, type JsonRequest, parseExactJson, resources, statusReasons } from '@berth/api';
+import type { PodRequest } from '@berth/compose/internal';
+import type { ObjectCache, Requester } from '@berth/registry';
+import type { World } from '@berth/world';
+import type { FastifyInstance } from 'fastify';
+import type { Delegations } from '../authn/delegations.ts';
+import type { Authorize } from '../authz/access.ts';
+import type { Outbound } from '../http/outbound-port.ts';
+import { exchange } from '../streams/proxy/proxy-exchange.ts';
+
+export interface AuthorAccess extends JsonClient, Disposable {
+  requestPod(request: PodRequest): Promise<number | undefined>;
+}
+
+export interface AuthorScope {
+  /** It has the fence of the leader's term. */
+  readonly author: Requester;
+  readonly namespace: string;
+  /** After an abort, every request rejects. */
+  readonly signal: AbortSignal;
+  /** Receives each warning of the server. */
+  warn(text: string): void;
+}
+
+export interface AuthorAccessPorts {
+  readonly app: Pick<FastifyInstance, 'inject'>;
+  readonly delegations: Delegations;
+  readonly cache: ObjectCache;
+  readonly authorize: Authorize;
+  readonly outbound: Outbound;
+  readonly world: World;
+}
+
+const retryMs = 250;
+/** A pod that has not answered after this time counts as the proxy's 504. */
+const responseMs = 10_000;
+
+export function authorAccess(ports: AuthorAccessPorts, scope: AuthorScope): AuthorAccess {
+  const delegation = ports.delegations.open(scope.author);
+  return {
+    async json<T>(request: JsonRequest): Promise<T> {
+      // Nobody could repeat the release, so an overloaded or unavailable server delays it and does not fail it.
+      for (; ; await ports.world.timers.sleep(retryMs, scope.signal)) {
+        scope.signal.throwIfAborted();
+        try {
+          return (await inject(ports, scope, delegation.authorization, request)) as T;
+        } catch (error) {
+          if (!isTransient(error)) throw error;
+        }
+      }
+    },
+    requestPod: (request) => requestPod(ports, scope, request),
+    [Symbol.dispose]: () => delegation[Symbol.dispose](),
+  };
+}
+
+function isTransient(error: unknown): boolean {
+  if (!(error instanceof ApiFailure) || error.reason === 'InternalError') return false;
+  return Object.entries(statusReasons).some(([reason, { retry }]) => reason === error.reason && retry);
+}
+
+async function inject(
+  { app }: AuthorAccessPorts,
+  { warn }: AuthorScope,
+  authorization: string,
+  { accept = 'application/json', body, contentType = 'application/json', method = 'GET', ...request }: JsonRequest,
+): Promise<unknown> {
+  const given = Object.entries(request.query ?? {}).filter(([, value]) => value !== undefined);
+  const response = await app.inject({
+    method,
+    url: request.path,
+    query: Object.fromEntries(given.map(([key, value]) => [key, String(value)])),
+    headers: {
+      accept,
+      authorization,
+      'user-agent': 'berth',
+      ...(body !== undefined && { 'content-type': contentType }),
+    },
+    ...(body !== undefined && { payload: JSON.stringify(body) }),
+  });
+  const header = Buffer.from([response.headers['warning'] ?? []].flat().join(), 'latin1').toString();
+  for (const [, text = ''] of request.ignoresWarnings ? [] : header.matchAll(/\b299 \S+ "((?:[^"\\]|\\.)*)"/g))
+    warn(text.replaceAll(/\\(.)/g, '$1'));
+  if (response.statusCode < 300) return parseExactJson(response.body);
+  const { details, message, reason = 'Unknown' } = response.json();
+  throw new ApiFailure(response.statusCode, reason, message, details?.causes, details?.kind);
+}
+
+/** The node's agent connects inside the pod, as it does for `pods/proxy`. Only the status is read. */
+async function requestPod(
+  { authorize, cache, outbound, world }: AuthorAccessPorts,
+  { author, namespace, signal }: AuthorScope,
+  { host, isHttps, path, pod: name, port }: PodRequest,
+): Promise<number | undefined> {
+  const pod = cache.of(resources.pods).get(`${namespace}/${name}`);
+  const resource = { group: '', version: 'v1', plural: 'pods', subresource: 'proxy', namespace, name };
+  if (pod?.spec.nodeName === undefined || !(await authorize(author, { verb: 'get', path: '', resource })).allowed)
+    return undefined;
+  const done = new AbortController();
+  using _timeout = world.timers.after(responseMs, () => done.abort());
+  const route = { kind: 'node', nodeName: pod.spec.nodeName, podUid: pod.metadata.uid } as const;
+  try {
+    const connection = await outbound.connectToTarget({ port, route }, AbortSignal.any([signal, done.signal]));
+    done.signal.addEventListener('abort', () => connection.destroy(new Error('the request has ended')));
+    const headers = {
+      'user-agent': 'berth',
+      'x-forwarded-host': host,
+      'x-forwarded-proto': isHttps ? 'https' : 'http',
+    };
+    const { message } = await exchange(connection, host, { method: 'GET', path, headers, body: undefined });
+    message.on('error', () => undefined);
+    return message.statusCode;
+  } catch {
+    signal.throwIfAborted();
+    return done.signal.aborted ? 504 : 502;
+  } finally {
+    done.abort();
+  }
+}

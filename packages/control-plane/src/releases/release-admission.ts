@@ -1,0 +1,29 @@
+import { forbidden, resources } from '@berth/api';
+import type { AdmissionStep, WriteContext } from '@berth/registry';
+
+const { stackReleases } = resources;
+
+export const releaseWriteContext: WriteContext = {
+  requester: { user: 'system:berth:stack-releases', groups: ['system:masters'] },
+  cause: 'controller:stack-releases',
+};
+
+/** The leader acts with the permissions of the author, so nobody may choose the author or change the progress. */
+export const releaseAdmission: AdmissionStep = {
+  name: 'stack-releases',
+  appliesTo: ({ resource }, operation) =>
+    resource === stackReleases.resource && (operation === 'create' || operation === 'status'),
+  permit({ context: { cause, requester }, name, operation }) {
+    const refusal = (why: string) =>
+      forbidden({ group: stackReleases.group, resource: stackReleases.plural }, name.name, why);
+    if (operation === 'status' && cause !== releaseWriteContext.cause)
+      throw refusal('only servers write the status of a release');
+    if (requester.constraint !== undefined) throw refusal('a release cannot keep the constraint of an impersonation');
+  },
+  complete(draft, { context: { requester }, operation }) {
+    if (operation !== 'create') return;
+    const { extra, groups, uid, user } = requester;
+    const author = { user, groups, ...(uid !== undefined && { uid }), ...(extra && { extra }) };
+    draft['spec'] = { ...(draft['spec'] as object | undefined), author };
+  },
+};
