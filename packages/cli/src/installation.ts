@@ -1,8 +1,9 @@
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
 
 /** The directory of the `berth` launcher: a checkout or the installed npm package. Ends with a slash. */
-export const installationDirectory: string = new URL('../../../', import.meta.url).pathname;
+export const installationDirectory: string = fileURLToPath(new URL('../../../', import.meta.url));
 /** An installed package runs compiled code; a checkout runs its sources. */
 export const isInstalled: boolean = new URL('.', import.meta.url).pathname.endsWith('/lib/');
 

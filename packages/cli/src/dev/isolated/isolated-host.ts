@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import type { World } from '@berth/world';
 import Docker from 'dockerode';
 import { waitFor } from '../../machine/waiting.ts';
@@ -8,7 +9,7 @@ import type { ClusterPlan, HostPlan } from '../cluster-plan.ts';
 import type { CgroupTree } from './cgroup-tree.ts';
 import { connectHost, deleteVeth, namespaceOf } from './fabric.ts';
 
-const initScript = new URL('host-init.sh', import.meta.url).pathname;
+const initScript = fileURLToPath(new URL('host-init.sh', import.meta.url));
 const bootTimeoutMs = 60_000;
 
 /** The directories of one host. `run` is emptied on every boot; `disk` persists. */
