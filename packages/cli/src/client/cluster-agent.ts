@@ -9,6 +9,9 @@ import type { Route } from './server-routes.ts';
 /** About the CPU time of a TLS handshake at both ends. */
 const handshakeMs = 15;
 
+/** After this time without a TCP connection, a server counts as not responding. */
+const connectTimeoutMs = 10_000;
+
 const routes = new WeakMap<Duplex, Route>();
 
 /** How a connection reaches its server. Undefined if the kubeconfig lists no servers. */
@@ -68,7 +71,7 @@ export class ClusterAgent extends Agent {
   ): Duplex | undefined {
     const { ca, clientCertificate: cert, clientKey: key, servers } = this.#access;
     this.#trust ??= new CertificateTrust({ ca, cert, key });
-    if (servers === undefined) return tuned(this.#trust.connect(options as ConnectionOptions));
+    if (servers === undefined) return tuned(limited(this.#trust.connect(options as ConnectionOptions)));
     const connecting = this.#connect(servers, this.#trust);
     this.#first ??= connecting;
     connecting.then(
@@ -94,6 +97,13 @@ export class ClusterAgent extends Agent {
     routes.set(socket, route);
     return tuned(socket);
   }
+}
+
+/** Where a firewall drops the packets, the kernel would keep trying for two minutes. */
+function limited(socket: TLSSocket): TLSSocket {
+  const fail = () => socket.connecting && socket.destroy(new Error(`no response within ${connectTimeoutMs / 1_000} s`));
+  const timer = setTimeout(fail, connectTimeoutMs).unref();
+  return socket.once('close', () => clearTimeout(timer));
 }
 
 function tuned(socket: TLSSocket): TLSSocket {
