@@ -189,6 +189,8 @@ export class ReleaseCluster implements AsyncDisposable {
   /** A crashing container restarts twice, which fails a rollout, and then only when it can succeed. */
   #run(pod: Stored<Pod>, { nodes }: NodeModel): PodTimes {
     const fault = faultOf(pod.spec.containers[0]?.image);
+    if (pod.spec.restartPolicy !== 'Always' && this.hangingImages.has(pod.spec.containers[0]?.image))
+      return { ...podTimes, runMs: 86_400_000 };
     if (fault === 'unready') return { ...podTimes, readyMs: Number.POSITIVE_INFINITY };
     const crashes = (): boolean =>
       (fault === 'exits' && !isDoneOnSuccess(pod, 'web')) ||
