@@ -301,6 +301,15 @@ const provocations = {
       await fixture.setStatus(await firstPod(fixture), { phase: 'Failed' });
     },
   ],
+  ScheduleOverdue: [
+    /^! Warning cronjob default\/dump: no run has succeeded yet/,
+    async (fixture) => {
+      const jobTemplate = { spec: { template: { spec: { restartPolicy: 'Never', containers } } } };
+      const spec = { schedule: '@daily', jobTemplate };
+      await fixture.create('/apis/batch/v1/namespaces/default/cronjobs', { metadata: { name: 'dump' }, spec });
+      fixture.machine.aheadMs = 3 * dayMs;
+    },
+  ],
   PodUnschedulable: [
     /^! Warning deployment default\/web: pod web-\S+ cannot be scheduled: .* \(and 2 more with this problem\)/,
     (fixture) => fixture.create(deployments, deployment({ replicas: 3 })),

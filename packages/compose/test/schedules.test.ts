@@ -31,6 +31,8 @@ test.each([
   ['{timezone: UTC}', '', /:4:.*expected a cron schedule/],
   ['{cron: 0 3 * * *, timezone: Mars}', '', /:4:.*timezone.*got "Mars"/],
   ['{cron: 0 3 * * *, zone: UTC}', '', /:4:.*unknown key/],
+  ['{cron: 0 3 * * *, timeout: soon}', '', /:4:.*timeout.*expected a duration/],
+  ['{cron: 0 3 * * *, timeout: 0s}', '', /:4:.*timeout.*at least 1s/],
   ['0 3 * * *', 'ports: ["80:80"]', /:5:.*ports.*remove one/],
   ['0 3 * * *', 'x-berth-host: {host: a.test, port: 80}', /:5:.*x-berth-host.*remove one/],
   ['0 3 * * *', 'restart: always', /:5:.*use restart: "no"/],

@@ -74,6 +74,7 @@ export const healthKinds: readonly Kind[] = [
   resources.apiServices,
   resources.backups,
   resources.backupSchedules,
+  resources.cronJobs,
   resources.daemonSets,
   resources.deployments,
   resources.events,

@@ -67,6 +67,7 @@ export type ProblemCode =
   | 'RolloutStalled'
   | 'RolledBack'
   | 'JobFailed'
+  | 'ScheduleOverdue'
   | 'PodUnschedulable'
   | 'ContainerFailing'
   | 'ContainerOutOfMemory'
@@ -212,6 +213,10 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   JobFailed: warning(
     'A Job failed. For a CronJob, only the most recent Job counts.',
     'Run "berth logs job/NAME". Delete the Job to clear this problem.',
+  ),
+  ScheduleOverdue: warning(
+    'A CronJob has had no successful run at its last two times.',
+    'Run "berth describe {object}" to see why its Jobs fail, do not finish or do not start.',
   ),
   PodUnschedulable: warning(
     'A pod fits on no node.',

@@ -21,6 +21,7 @@ import {
 } from './health-problem.ts';
 import { unreadyPods } from './outages.ts';
 import { isPodHealthy, lastPodWarnings, memoryKillProblems, memoryKillReason, siblingProblems } from './pod-health.ts';
+import { overdueSchedule } from './schedule-health.ts';
 
 export interface WorkloadReplicas extends ProblemSubject {
   readonly ready: number;
@@ -101,6 +102,7 @@ export function inspectWorkloads(list: ListObjects, nowMs: number, outage?: Heal
     problems.push(...own);
   }
   problems.push(...deferredRoutes(list), ...killed);
+  problems.push(...list(resources.cronJobs).flatMap((cronJob) => overdueSchedule(cronJob, nowMs) ?? []));
   const all = [...problems, ...failedJobs(list, ownerOf), ...[...podProblems.values()].flat()];
   return {
     workloads,

@@ -37,7 +37,7 @@ type DataProblem = Exclude<
   | `${OtherSubject}${string}`
   | ('NoLeader' | 'WritesFailing' | 'AdmissionBlocked' | 'QuorumAtRisk' | 'StoreDamaged' | 'SnapshotOverdue')
   | ('ClockSkew' | 'AbandonedServer' | 'HistoryShortened' | 'APIServiceUnavailable' | 'ZoneDown')
-  | ('WorkloadUnavailable' | 'WakeFailed' | 'ReplicasNotCreated' | 'JobFailed')
+  | ('WorkloadUnavailable' | 'WakeFailed' | 'ReplicasNotCreated' | 'JobFailed' | 'ScheduleOverdue')
   | ('LoadBalancerCondition' | 'PublicDnsDegraded' | 'PolicyOverLimit')
 >;
 

@@ -6,7 +6,7 @@ import type { Dependency } from './start-order.ts';
 import { hostKey } from './web-hosts.ts';
 import { autoscaleKey, restartsAlways, scheduleKey, type Workload } from './workloads.ts';
 
-const keys = ['cron', 'timezone'];
+const keys = ['cron', 'timezone', 'timeout'];
 
 /** What the rest of the stack says about its services. */
 interface ScheduleContext {
@@ -31,7 +31,7 @@ export function scheduled(group: PodGroup, job: Workload, context: ScheduleConte
       concurrencyPolicy: 'Forbid',
       // An apply resets only the fields that it names.
       suspend: false,
-      jobTemplate: { metadata: { labels: metadata.labels ?? {} }, spec },
+      jobTemplate: { metadata: { labels: metadata.labels ?? {} }, spec: { ...spec, ...deadlineOf(fields) } },
     },
   };
 }
@@ -50,6 +50,15 @@ function scheduleOf(service: Fields): { readonly schedule: string; readonly time
   if (!isTimeZone(timeZone))
     fields.error('timezone', `expected a time zone such as Europe/Berlin, got ${JSON.stringify(timeZone)}`);
   return { schedule, timeZone };
+}
+
+/** The time includes the retries of a run. */
+function deadlineOf(service: Fields): { readonly activeDeadlineSeconds?: number } {
+  const mapping = service.find(scheduleKey)?.kind === 'map' ? service.fields(scheduleKey) : undefined;
+  const seconds = mapping?.seconds('timeout');
+  if (seconds === undefined) return {};
+  if (seconds < 1) mapping?.error('timeout', `expected a duration of at least 1s, such as 30m, got ${seconds}s`);
+  return { activeDeadlineSeconds: Math.ceil(seconds) };
 }
 
 function checkContradictions(
