@@ -96,6 +96,16 @@ test.each<[string, object, string | undefined, unknown]>([
   expect(spec.template.spec?.containers[0]?.startupProbe).toEqual(probe);
 });
 
+test.each([
+  [{ stop_grace_period: '90s' }, true],
+  [{ stop_grace_period: '30s' }, false],
+  [{ stop_grace_period: '90s', scale: 2 }, false],
+  [{ stop_grace_period: '90s', deploy: { update_config: { order: 'start-first' } } }, false],
+])('with %j, a warning that the stop can outlast the held requests: %s', (service, warns) => {
+  const { warnings } = withService({ restart: 'always', ...hosted, ...service });
+  expect(/stop_grace_period.*requests wait at most 60 s/.test(warnings.join())).toBe(warns);
+});
+
 test('in a shared network, the container with the host name waits for its port', () => {
   const services = { vpn: { image: 'vpn' }, my_web: { image: 'web', network_mode: 'service:vpn', ...hosted } };
   const { spec } = convert(JSON.stringify({ services })).find<Deployment>('Deployment', 'vpn');

@@ -49,6 +49,8 @@ export class ProxyLab implements AsyncDisposable {
   readonly tlsPort: number;
   /** The fields of the warnings in the agent's log. */
   readonly warnings: object[] = [];
+  /** How far the agent's monotonic clock is ahead. */
+  aheadMs = 0;
   report: ProxyReport | undefined;
   proxy: IngressProxy;
   readonly #stack = new AsyncDisposableStack();
@@ -81,7 +83,10 @@ export class ProxyLab implements AsyncDisposable {
       clusterDomain: 'cluster.local',
       reach: this.reach,
       metrics: this.metrics,
-      world: realWorld,
+      world: {
+        ...realWorld,
+        clock: { ...realWorld.clock, monotonicMs: () => realWorld.clock.monotonicMs() + this.aheadMs },
+      },
       log: { ...silentLog, warn, error: warn },
       onReport: (report) => {
         this.report = report;

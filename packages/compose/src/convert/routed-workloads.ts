@@ -1,6 +1,6 @@
 // What a workload needs so that its updates fail no request through the ingress.
 import type { ApiObject, Container, Ingress, Service } from '@berth/api';
-import { holdRequestsAnnotation } from '@berth/api/autoscaling';
+import { holdRequestsAnnotation, holdSecondsMax } from '@berth/api/autoscaling';
 import { objectName, serviceLabel } from './object-parts.ts';
 import type { PodGroup } from './pods.ts';
 import { type Workload, withContainers } from './workloads.ts';
@@ -51,6 +51,13 @@ export function withHeldRequests(
     return { ...container, startupProbe: { tcpSocket: { port }, periodSeconds: 1, failureThreshold } };
   };
   const annotations = { [holdRequestsAnnotation]: 'true', ...workload.metadata.annotations };
+  const stopsFirst = workload.kind === 'Deployment' && workload.spec.strategy?.type === 'Recreate';
+  for (const { fields } of stopsFirst && annotations[holdRequestsAnnotation] === 'true' ? [main, ...members] : [])
+    if ((fields.seconds('stop_grace_period') ?? 0) >= holdSecondsMax)
+      fields.warn(
+        'stop_grace_period',
+        `requests wait at most ${holdSecondsMax} s for the next replica, and get 503 if the old one uses this much time to stop; make the program exit sooner, or shorten this time`,
+      );
   return withContainers({ ...workload, metadata: { ...workload.metadata, annotations } }, probed);
 }
 

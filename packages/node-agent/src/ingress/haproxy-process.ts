@@ -14,7 +14,7 @@ import { messageOf, raiseDaemonPriority, runInTurns, type World } from '@berth/w
 import { CommandError, type HostCommands } from '../host/host-commands.ts';
 import { readKernelFile } from '../host/kernel-files.ts';
 import type { Log } from '../logging/log.ts';
-import { stopSurplusWorkers } from './old-workers.ts';
+import { oldWorkerPids, stopSurplusWorkers } from './old-workers.ts';
 import { rendered } from './plan-job.ts';
 
 export interface HaproxyOptions {
@@ -93,6 +93,18 @@ export class HaproxyProcess {
   /** Of all backends by default. */
   async stats(backend = '-1'): Promise<StatRow[]> {
     return runInTurns(this.#options.world, parseStats(await this.#send(statCommand.replace('-1', backend))));
+  }
+
+  /** Closes the open requests of the chosen servers, also in the workers of earlier configurations. */
+  async closeRequests(isChosen: (server: string) => boolean): Promise<void> {
+    const rows = (await this.stats()).filter(({ openRequests, server = '' }) => openRequests > 0 && isChosen(server));
+    await this.execute(rows.map(({ backend, server }) => `shutdown sessions server ${backend}/${server}`));
+    const send = (command: string) => this.#send(command, this.#masterSocket);
+    // An old worker refuses commands for its servers.
+    for (const pid of await oldWorkerPids(send)) {
+      const sessions = (await send(`@!${pid} show sess`)).matchAll(/^(0x[\da-f]+): .*? srv=(\S+)/gm);
+      for (const [, id, server = ''] of sessions) if (isChosen(server)) await send(`@!${pid} shutdown session ${id}`);
+    }
   }
 
   /** Resolves with HAProxy's messages. A command that fails does not reject. */

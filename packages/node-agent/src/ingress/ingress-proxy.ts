@@ -24,6 +24,7 @@ import { PasswordChecks } from './password-checks.ts';
 import type { MachineSettings, RenderedPlan } from './plan-job.ts';
 import { changesProxyChoice, proxyChoice } from './proxy-endpoints.ts';
 import type { ProxyNetwork } from './proxy-network.ts';
+import { ReplacedPods } from './replaced-pods.ts';
 import { replacedFiles } from './replaced-programs.ts';
 import { type TrafficInstruments, TrafficMeter } from './traffic-meter.ts';
 import { WorkerSocket } from './worker-socket.ts';
@@ -72,6 +73,7 @@ export class IngressProxy implements AsyncDisposable {
   readonly #passwords: PasswordChecks;
   readonly #notices: WorkerSocket;
   readonly #connections = new ConnectionFailures();
+  readonly #replaced = new ReplacedPods();
   readonly #stop = new AbortController();
   readonly #timer: Disposable;
   readonly #subscription: Disposable;
@@ -136,6 +138,7 @@ export class IngressProxy implements AsyncDisposable {
       else if (this.#loop.status.error !== undefined) this.#loop.request();
     });
     this.#stop.signal.throwIfAborted();
+    this.#replaced.observe(this.#running?.plan, this.#options.world.clock.monotonicMs());
   }
 
   /** Resolves when the removed pods of workloads with held requests have finished their requests. Never rejects. */
@@ -189,6 +192,7 @@ export class IngressProxy implements AsyncDisposable {
     if (this.#running === undefined || this.#isChecking) return;
     this.#isChecking = true;
     this.#checks += 1;
+    await this.#replaced.closeOverdue(this.#haproxy, this.#options);
     if (this.#checks % measureEvery === 0) await this.measure();
     else if (this.#demand.isHolding) this.#report();
     if (this.#checks % fullCheckEvery === 0 || !(await this.#haproxy.isRunning())) {

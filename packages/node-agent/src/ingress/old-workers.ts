@@ -22,6 +22,11 @@ export async function stopSurplusWorkers(masterPid: number, send: Send, timers: 
   await Promise.allSettled(pids.map(async (pid) => process.kill(pid, 'SIGTERM')));
 }
 
+export async function oldWorkerPids(send: Send): Promise<number[]> {
+  const [, list = ''] = (await send('show proc')).split('# old workers');
+  return [...list.matchAll(/^(\d+)\s+worker/gm)].map(([, pid]) => Number(pid));
+}
+
 /** The oldest comes first. */
 async function childrenOf(parentPid: number): Promise<readonly number[]> {
   const children: { readonly pid: number; readonly startTicks: number }[] = [];
@@ -38,8 +43,7 @@ async function childrenOf(parentPid: number): Promise<readonly number[]> {
  * the workers in which it has open requests. A namespace that keeps many workers therefore loses its own first.
  */
 async function surplusWorkers(send: Send): Promise<readonly number[]> {
-  const [, list = ''] = (await send('show proc')).split('# old workers');
-  const pids = [...list.matchAll(/^(\d+)\s+worker/gm)].map(([, pid]) => Number(pid));
+  const pids = await oldWorkerPids(send);
   if (pids.length < oldWorkersMax) return [];
   const users = new Map<number, readonly string[]>();
   for (const pid of pids) users.set(pid, namespacesIn(await send(`@!${pid} show table shares`).catch(() => '')));
