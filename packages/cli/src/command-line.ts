@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { messageOf, realWorld } from '@berth/world';
 import { Command, type Option } from 'commander';
 import { ApiClient, ApiFailure, failureLine } from './client/api-client.ts';
-import { findKubeconfig, hasKubeconfig, loadKubeconfig } from './client/kubeconfig.ts';
+import { accessVariable, findKubeconfig, hasKubeconfig, loadKubeconfig } from './client/kubeconfig.ts';
 import { accountCommands } from './commands/account-commands.ts';
 import { backupCommand } from './commands/backup-command.ts';
 import { caCommand } from './commands/ca-command.ts';
@@ -85,14 +85,21 @@ export async function berthCommand(terminal: Terminal): Promise<Command> {
     .showHelpAfterError('(run with `--help` for usage)');
   const kubeconfig = (): string => {
     const flags = berth.opts<ClusterFlags>();
+    if (accessVariable(flags) !== undefined)
+      throw new Error('BERTH_ACCESS is set, and is not a kubeconfig; unset it, or name a file with --kubeconfig');
     return findKubeconfig(flags.kubeconfig, `${devDirectoryPath}/kubeconfig`, flags.context);
   };
   const commands: ObjectCommands = {
     terminal,
     world: realWorld,
     async withClient(work) {
-      await fetchLocalKubeconfig(berth.opts<ClusterFlags>().kubeconfig);
-      const access = loadKubeconfig(kubeconfig(), berth.opts<ClusterFlags>().context);
+      const flags = berth.opts<ClusterFlags>();
+      const value = accessVariable(flags);
+      if (value === undefined) await fetchLocalKubeconfig(flags.kubeconfig);
+      const access =
+        value === undefined
+          ? loadKubeconfig(kubeconfig(), flags.context)
+          : (await import('./client/access-value.ts')).decodeAccess(value);
       using client = new ApiClient(access, { warn: (message) => terminal.error(`Warning: ${message}`) });
       process.exitCode = await work(client);
     },

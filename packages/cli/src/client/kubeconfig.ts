@@ -18,6 +18,16 @@ export interface ClusterAccess {
   /** An absolute path. As in kubectl, it takes precedence over `token` if it can be read. */
   readonly tokenFile?: string;
   readonly namespace: string;
+  /** Only from `BERTH_ACCESS`: the stacks for which it was issued. Each has the namespace of its name. */
+  readonly stacks?: readonly string[];
+}
+
+/** The value of `BERTH_ACCESS`, unless a flag selects a kubeconfig. An empty one must not lead to another cluster. */
+export function accessVariable(flags: {
+  readonly kubeconfig?: unknown;
+  readonly context?: unknown;
+}): string | undefined {
+  return flags.kubeconfig === undefined && flags.context === undefined ? process.env['BERTH_ACCESS'] : undefined;
 }
 
 /** The file is read for each request, because a command can run for longer than a token is valid. */

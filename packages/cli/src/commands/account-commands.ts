@@ -5,14 +5,16 @@ import { seconds } from './flag-values.ts';
 import { withJsonFlag } from './list-flags.ts';
 import type { ObjectCommands } from './object-commands.ts';
 
-const described: Readonly<Record<AccountType, { readonly all: string; readonly list: string }>> = {
+const described: Readonly<Record<AccountType, Readonly<Record<'all' | 'list' | 'revoke', string>>>> = {
   admin: {
     all: 'manage administrators, who have full access and their own kubeconfig',
     list: 'list administrators and when their access expires',
+    revoke: 'revoke all kubeconfigs with this name immediately',
   },
   user: {
     all: 'manage users, who have RBAC-controlled access and their own kubeconfig',
     list: 'list users with a certificate and when it expires',
+    revoke: 'revoke all kubeconfigs, access to stacks and SSH keys with this name immediately',
   },
 };
 
@@ -38,10 +40,16 @@ export function accountCommands(
         (await import('./account.ts')).addAccount(client, terminal, { name, accountType }, flags),
       ),
     );
-  if (accountType === 'user') add.option('--group <name...>', 'groups of the user, to which roles can be bound');
+  if (accountType === 'user')
+    add
+      .description('print a kubeconfig for one person, or with --deploy or --read a value for BERTH_ACCESS')
+      .option('--deploy <stack...>', 'stacks that the user may deploy and operate; they need not exist yet')
+      .option('--read <stack...>', 'stacks that the user may only read, without their secrets')
+      .option('--allow-host-access', 'let the stacks of --deploy use bind mounts and privileges, which can give root')
+      .option('--group <name...>', 'groups of the user, to which roles can be bound');
   accounts
     .command('revoke <name>')
-    .description('revoke all kubeconfigs with this name immediately')
+    .description(described[accountType].revoke)
     .action(async (name: string) =>
       withClient(async (client) =>
         (await import('./account.ts')).revokeAccount(client, terminal, { name, accountType }),

@@ -1,3 +1,4 @@
+import type { Credentials, StackAccessFlags } from '../access/stack-access.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { closedPortNotes } from '../remote/cluster-ports.ts';
 import { type OutputFlags, printJson } from '../terminal/list-output.ts';
@@ -15,7 +16,7 @@ interface AccountEntry {
   readonly revokedAt?: string;
 }
 
-export interface NewAccountFlags {
+export interface NewAccountFlags extends StackAccessFlags {
   /** Seconds. */
   readonly ttl?: number;
   /** `https://host:port` to put into the kubeconfig. */
@@ -54,12 +55,31 @@ export async function addAccount(
   client: ApiClient,
   terminal: Terminal,
   { name, accountType }: { readonly name: string; readonly accountType: AccountType },
-  { group: groups, server = client.server, ttl: ttlSeconds }: NewAccountFlags,
+  flags: NewAccountFlags,
 ): Promise<number> {
+  const { allowHostAccess, deploy, read, server = client.server } = flags;
   if (!URL.canParse(server) || new URL(server).protocol !== 'https:')
     throw new Error(`--server must look like https://10.0.0.1:6443, got "${server}"`);
+  if (allowHostAccess && deploy === undefined) throw new Error('--allow-host-access needs --deploy');
+  const issue = () => issueCertificate(client, { name, accountType }, flags);
+  if (deploy !== undefined || read !== undefined)
+    return (await import('../access/stack-access.ts')).grantStackAccess(client, terminal, { name, issue }, flags);
   if (server === client.server) for (const note of await closedPortNotes(client)) terminal.error(note);
-  const { createCertificateRequest, generateKeyPair, printKubeconfig } = await import('@berth/control-plane');
+  const { printKubeconfig } = await import('@berth/control-plane');
+  const { expiresAt, ...credentials } = await issue();
+  terminal.line(printKubeconfig({ server, clusterName: 'berth', userName: name, ...credentials }).trimEnd());
+  terminal.error(
+    `${name} ${rights[accountType]} until ${expiresAt}; "berth ${accountType} revoke ${name}" revokes it earlier.`,
+  );
+  return 0;
+}
+
+async function issueCertificate(
+  client: ApiClient,
+  { name, accountType }: { readonly name: string; readonly accountType: AccountType },
+  { group: groups, ttl: ttlSeconds }: NewAccountFlags,
+): Promise<Credentials> {
+  const { createCertificateRequest, generateKeyPair } = await import('@berth/control-plane');
   const keys = await generateKeyPair();
   const certificateRequest = await createCertificateRequest(keys, name);
   const made = await client.json<{
@@ -77,12 +97,7 @@ export async function addAccount(
     },
   });
   const { caCertificate, certificate: clientCertificate, expiresAt } = made;
-  const entry = { server, clusterName: 'berth', userName: name, caCertificate, clientCertificate };
-  terminal.line(printKubeconfig({ ...entry, clientKey: keys.privateKey }).trimEnd());
-  terminal.error(
-    `${name} ${rights[accountType]} until ${expiresAt}; "berth ${accountType} revoke ${name}" revokes it earlier.`,
-  );
-  return 0;
+  return { caCertificate, clientCertificate, clientKey: keys.privateKey, expiresAt };
 }
 
 export async function revokeAccount(
@@ -92,5 +107,6 @@ export async function revokeAccount(
 ): Promise<number> {
   await client.json({ method: 'DELETE', path: `/berth/v1/${accountType}s/${encodeURIComponent(name)}` });
   terminal.line(`${name} is revoked: all kubeconfigs with this name are invalid, and open connections were closed`);
-  return 0;
+  if (accountType === 'admin') return 0;
+  return (await import('../access/stack-access.ts')).removeStackAccess(client, terminal, name);
 }

@@ -3,8 +3,9 @@ import { homedir } from 'node:os';
 import { noneIfForbidden, type Pod, resources } from '@berth/api';
 import { ApiFailure, discover, type JsonRequest, pathOf, type ResourceInfo, resolveResource } from '@berth/client';
 import { resourceOf, selectorOf, serviceLabel, stackLabel } from '@berth/compose';
+import { decodeAccess } from '../client/access-value.ts';
 import { ApiClient } from '../client/api-client.ts';
-import { contextNames, findKubeconfig, loadKubeconfig } from '../client/kubeconfig.ts';
+import { accessVariable, contextNames, findKubeconfig, loadKubeconfig } from '../client/kubeconfig.ts';
 import { readMembers } from '../client/members.ts';
 import { sourceKubeconfigs } from '../migrate/source-access.ts';
 
@@ -120,7 +121,11 @@ export class ClusterNames implements Disposable {
   }
 
   get #client(): ApiClient {
-    this.#opened ??= new ApiClient(loadKubeconfig(this.#kubeconfig, this.#flags.get('--context')));
+    const context = this.#flags.get('--context');
+    const value = accessVariable({ kubeconfig: this.#flags.get('--kubeconfig'), context });
+    this.#opened ??= new ApiClient(
+      value === undefined ? loadKubeconfig(this.#kubeconfig, context) : decodeAccess(value),
+    );
     return this.#opened;
   }
 

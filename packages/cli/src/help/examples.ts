@@ -196,7 +196,11 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'admin add': ['berth admin add jane > jane.kubeconfig'],
   'admin list': ['berth admin list'],
   'admin revoke': ['berth admin revoke jane'],
-  'user add': ['berth user add alex --group shop-team > alex.kubeconfig'],
+  'user add': [
+    'berth user add ci-shop --deploy shop --ttl 365d',
+    'berth user add jane --deploy blog --read shop',
+    'berth user add alex --group shop-team > alex.kubeconfig',
+  ],
   'user list': ['berth user list'],
   'user revoke': ['berth user revoke alex'],
   'token create': [

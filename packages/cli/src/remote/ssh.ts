@@ -48,11 +48,16 @@ export class SshHost {
 
   /** The host name or address, after the aliases of the user's configuration. */
   async hostName(): Promise<string> {
+    return (await this.address()).hostName;
+  }
+
+  async address(): Promise<{ readonly hostName: string; readonly port: number }> {
     const { sshOption = [], sshProgram = 'ssh' } = this.#options;
     const settings = await runProcess(sshProgram, ['-G', ...sshFlags(sshOption), '--', this.destination], {
       timeoutMs,
     });
-    return /^hostname (\S+)/m.exec(settings)?.[1] ?? this.destination.replace(/.*@/, '');
+    const hostName = /^hostname (\S+)/m.exec(settings)?.[1] ?? this.destination.replace(/.*@/, '');
+    return { hostName, port: Number(/^port (\d+)/m.exec(settings)?.[1] ?? 22) };
   }
 
   /** Runs a script that prints lines `berth-NAME=VALUE`. They have names, because a login script may print lines too. */

@@ -1,7 +1,7 @@
 import { ApiFailure } from '@berth/client';
 import { type DeployContext, hasNamespace } from '@berth/compose';
 import type { World } from '@berth/world';
-import type { ApiClient } from '../client/api-client.ts';
+import { type ApiClient, ServerUnreachable } from '../client/api-client.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import type { DockerVolume } from '../volume/docker-volumes.ts';
 import type { WebClient } from './web-client.ts';
@@ -19,16 +19,24 @@ export interface StackContext extends DeployContext {
 
 /**
  * The namespace of a stack: the given one, or else the stack name. A user without access to that namespace gets the one
- * of the current context.
+ * of the current context. As the first request of a command, it reports an unreachable cluster without retries.
  */
 export async function namespaceOf(client: ApiClient, stack: string, named: string | undefined): Promise<string> {
   if (named !== undefined) return named;
   const isAllowed = (namespace: string): Promise<boolean> =>
     hasNamespace({ client, namespace }).then(
       () => true,
-      (error: unknown) => !(error instanceof ApiFailure && error.code === 403),
+      (error: unknown) => {
+        if (error instanceof ServerUnreachable) throw error;
+        return !(error instanceof ApiFailure && error.code === 403);
+      },
     );
-  return !(await isAllowed(stack)) && (await isAllowed(client.namespace)) ? client.namespace : stack;
+  if (await isAllowed(stack)) return stack;
+  const { stacks } = client.access;
+  // The namespace of such a user belongs to another stack.
+  if (stacks !== undefined)
+    throw new Error(`BERTH_ACCESS gives no access to the stack ${stack}; it was issued for ${stacks.join(', ')}`);
+  return (await isAllowed(client.namespace)) ? client.namespace : stack;
 }
 
 /** A command for this stack, such as `berth stack env ls shop -n team`. */

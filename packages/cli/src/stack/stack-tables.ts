@@ -1,5 +1,6 @@
 import { formatAge, podSummary, resources, type Service } from '@berth/api';
-import { pathOf } from '@berth/client';
+import { overdueSchedule } from '@berth/api/internal';
+import { noneIfForbidden, pathOf } from '@berth/client';
 import {
   isStoppedService,
   type LiveService,
@@ -40,7 +41,8 @@ export async function listStacks({ client, terminal }: ListContext, flags: ListF
   };
   const workloads = await workloadsIn(flags.namespace).catch((error: unknown) => {
     if (flags.namespace !== undefined || flags.allNamespaces === true || !isForbidden(error)) throw error;
-    return workloadsIn(client.namespace);
+    const own = client.access.stacks?.map((stack) => workloadsIn(stack).catch(noneIfForbidden));
+    return own === undefined ? workloadsIn(client.namespace) : Promise.all(own).then((lists) => lists.flat());
   });
   const places = new Map<string, { readonly stack: string; readonly namespace: string }>();
   for (const { metadata } of workloads) {
@@ -75,6 +77,10 @@ export async function showStack(context: StackContext, { output }: OutputFlags =
   if (output === 'json') printJson(terminal, { items });
   else for (const line of serviceTables(items, world.clock.wallMs())) terminal.line(line);
   for (const note of await restoreNotes(context, [...services.values()])) terminal.error(`Warning: ${note}`);
+  for (const [name, { workload }] of services) {
+    const problem = workload.kind === 'CronJob' ? overdueSchedule(workload, world.clock.wallMs()) : undefined;
+    if (problem) terminal.error(`Warning: ${name} is overdue: ${problem.message}. ${problem.action}`);
+  }
   return items.every(({ state }) => state === 'ready') ? 0 : 1;
 }
 
@@ -88,7 +94,9 @@ function serviceItem(name: string, live: LiveService, published: readonly (Stack
     return { name: podName, status, readyContainers: ready, containers: total, restarts, node, creationTimestamp };
   });
   const schedule = live.workload.kind === 'CronJob' ? scheduleState(live.workload, live.runs ?? [], nowMs) : undefined;
-  return { name, state: phase, replicas: note, ports: portsOf(live.workload, published), images, pods, schedule };
+  const isOverdue = live.workload.kind === 'CronJob' && overdueSchedule(live.workload, nowMs) !== undefined;
+  const state = isOverdue ? 'overdue' : phase;
+  return { name, state, replicas: note, ports: portsOf(live.workload, published), images, pods, schedule };
 }
 
 function serviceTables(items: readonly ReturnType<typeof serviceItem>[], nowMs: number): readonly string[] {

@@ -1,0 +1,123 @@
+import { hash } from 'node:crypto';
+import { join } from 'node:path';
+import { gunzipSync, gzipSync } from 'node:zlib';
+import { messageOf, writeFileAtomicallySync } from '@berth/world';
+import { userCache } from '../machine/user-cache.ts';
+import type { ClusterAccess } from './kubeconfig.ts';
+import { isSshDestination, type SavedServer, type SshTarget } from './saved-servers.ts';
+
+/** An SSH account that can only forward connections to the API of its machine. */
+export interface ForwardingAccount {
+  /** `ACCOUNT@HOST`. */
+  readonly destination: string;
+  readonly port: number;
+  /** `host:port` of the API, as that machine reaches it. */
+  readonly forward: string;
+  /** Each is `TYPE BASE64`. No other host key is accepted. */
+  readonly hostKeys: readonly string[];
+}
+
+export interface AccessServer {
+  readonly name: string;
+  readonly url: string;
+  readonly account?: ForwardingAccount;
+}
+
+/** The content of `BERTH_ACCESS`. Certificates and keys are PEM. */
+export interface AccessValue {
+  readonly servers: readonly AccessServer[];
+  readonly stacks: readonly string[];
+  readonly ca: string;
+  readonly clientCertificate: string;
+  readonly clientKey: string;
+  readonly sshKey: string;
+}
+
+const prefix = 'berth1.';
+/** A value that unpacks to more is refused. */
+const bytesMax = 2 ** 20;
+
+/** One line of the characters that GitLab can mask. The checksum of gzip reveals an incomplete copy. */
+export function encodeAccess(value: AccessValue): string {
+  return prefix + gzipSync(JSON.stringify(value)).toString('base64url');
+}
+
+/** Errors never repeat the text, which is a secret. */
+export function decodeAccess(text: string): ClusterAccess {
+  const value = parsed(text.trim());
+  if (value === undefined)
+    throw new Error(
+      `BERTH_ACCESS must be the whole line that "berth user add NAME --deploy STACK" has printed, got ${text === '' ? 'an empty value. Check that the job receives the secret, or unset the variable' : `${text.length} characters that are incomplete or something else`}`,
+    );
+  const { ca, clientCertificate, clientKey, servers, sshKey, stacks } = value;
+  return {
+    server: servers[0]?.url ?? '',
+    servers: servers.map(
+      ({ account, name, url }): SavedServer => ({ name, url, ...(account && { ssh: sshTargetOf(account, sshKey) }) }),
+    ),
+    ca,
+    clientCertificate,
+    clientKey,
+    token: undefined,
+    namespace: stacks[0] ?? 'default',
+    stacks,
+  };
+}
+
+function parsed(text: string): AccessValue | undefined {
+  if (!text.startsWith(prefix)) return undefined;
+  try {
+    const json = gunzipSync(Buffer.from(text.slice(prefix.length), 'base64url'), { maxOutputLength: bytesMax });
+    const value = JSON.parse(json.toString()) as AccessValue;
+    const texts = [value.ca, value.clientCertificate, value.clientKey, value.sshKey, ...value.stacks];
+    const isValid = texts.every((each) => typeof each === 'string') && value.servers.every(isServer);
+    return isValid && value.servers.length > 0 ? value : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** The value comes from someone else, and its fields become arguments of ssh. */
+function isServer({ account, url }: AccessServer): boolean {
+  if (URL.parse(url)?.protocol !== 'https:') return false;
+  if (account === undefined) return true;
+  const { destination, forward, hostKeys, port } = account;
+  return (
+    isSshDestination(destination) &&
+    Number.isInteger(port) &&
+    /^[\w[][\w.:\]-]*:\d+$/.test(forward) &&
+    hostKeys.every((key) => /^[\w@.-]+ [\w+/=]+$/.test(key))
+  );
+}
+
+/** The options take precedence over the user's configuration, whose keys and known hosts do not count. */
+export function sshTargetOf({ destination, forward, hostKeys, port }: ForwardingAccount, sshKey: string): SshTarget {
+  const options = [
+    `Port=${port}`,
+    `IdentityFile=${cachedFile(sshKey)}`,
+    'IdentitiesOnly=yes',
+    'IdentityAgent=none',
+    'HostKeyAlias=berth',
+    `UserKnownHostsFile=${cachedFile(hostKeys.map((key) => `berth ${key}\n`).join(''))}`,
+    'GlobalKnownHostsFile=/dev/null',
+    'StrictHostKeyChecking=yes',
+    'CheckHostIP=no',
+    'UpdateHostKeys=no',
+    'BatchMode=yes',
+    'ConnectTimeout=8',
+  ];
+  return { destination, forward, options };
+}
+
+/** ssh reads keys only from files. Returns the path as an option of ssh spells it. */
+function cachedFile(content: string): string {
+  try {
+    const path = join(userCache('access'), hash('sha256', content).slice(0, 16));
+    writeFileAtomicallySync(path, content, { concurrent: true });
+    return `"${path.replaceAll('%', '%%')}"`;
+  } catch (cause) {
+    throw new Error(`cannot save the files for ssh: ${messageOf(cause)}. Set XDG_CACHE_HOME to a writable directory`, {
+      cause,
+    });
+  }
+}
