@@ -1,12 +1,13 @@
 import { execFile } from 'node:child_process';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { type AccessValue, decodeAccess, encodeAccess } from '../src/client/access-value.ts';
 import { ApiClient } from '../src/client/api-client.ts';
 import { addAccount, type NewAccountFlags, revokeAccount } from '../src/commands/account.ts';
 import { workload } from './ci-cluster.ts';
 import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
+import { sshStandIn } from './ssh-stand-in.ts';
 
 // test/long/debian/team-access.test.ts covers the accounts and keys of a real sshd.
 
@@ -106,4 +107,35 @@ test('an empty, cut or altered value is refused, and no kubeconfig is used inste
   const altered: AccessValue = { ...texts, stacks: [], servers: [{ name: 'a', url: 'https://127.0.0.1', account }] };
   for (const value of [(await grant('cut', { read: ['shop'] })).slice(0, -4), encodeAccess(altered)])
     expect(() => decodeAccess(value)).toThrow(/must be the whole line.*got \d+ characters/);
+});
+
+test('a key that sshd refuses gives no access, and a server without SSH does not prevent a revocation', async () => {
+  const { read, root, script } = sshStandIn();
+  vi.stubEnv('PATH', `${root}:${process.env['PATH']}`);
+  // It records the scripts instead of running them.
+  script(
+    'ssh',
+    `case "$*" in
+  -G*) echo hostname 127.0.0.1 ;;
+  *' -W '*) echo 'Permission denied (publickey)' >&2; exit 255 ;;
+  *) echo "$*" >>${root}/scripts ;;
+esac`,
+  );
+  const ssh = { destination: 'root@one', options: [], forward: '127.0.0.1:6443' };
+  using client = new ApiClient({
+    ...cluster.client.access,
+    servers: [{ name: 'one', url: cluster.client.server, ssh }],
+  });
+  const user = { name: 'eve', accountType: 'user' } as const;
+  await expect(addAccount(client, terminal, user, { deploy: ['site'] })).rejects.toThrow(
+    /no access was given.*Permission denied.*AllowUsers.*--server/s,
+  );
+  expect(read('scripts')).toMatch(/useradd.*userdel/s);
+  expect(await client.text({ path: '/berth/v1/users' })).not.toContain('"eve"');
+
+  const value = await grant('eve', { deploy: ['site'] });
+  script('ssh', 'echo Connection timed out >&2; exit 255');
+  expect(await revokeAccount(client, terminal, user)).toBe(1);
+  expect(terminal.take().err.join('\n')).toMatch(/may be left.*one: .*timed out.*Repeat the command/s);
+  await expect.poll(() => codeOf(value, core('site', 'pods'))).toBe(401);
 });
