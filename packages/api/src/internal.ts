@@ -29,5 +29,6 @@ export {
 } from './core/v1/stack-data-records.ts';
 export { deployedDigests, imageIdAnnotation, isSameImage } from './core/v1/stack-images.ts';
 export { releaseProblem, releaseTitle } from './health/release-health.ts';
+export { overdueSchedule } from './health/schedule-health.ts';
 export { localityTest } from './restore/claim-locality.ts';
 export { rolloutStateOf } from './rollout/rollout-state.ts';

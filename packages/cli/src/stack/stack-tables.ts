@@ -1,6 +1,6 @@
 import { formatAge, podSummary, resources, type Service } from '@berth/api';
-import { currentRelease, isReleaseFinished, releaseProblem } from '@berth/api/internal';
-import { pathOf } from '@berth/client';
+import { currentRelease, isReleaseFinished, overdueSchedule, releaseProblem } from '@berth/api/internal';
+import { noneIfForbidden, pathOf } from '@berth/client';
 import {
   isStoppedService,
   type LiveService,
@@ -42,7 +42,8 @@ export async function listStacks({ client, terminal }: ListContext, flags: ListF
   };
   const workloads = await workloadsIn(flags.namespace).catch((error: unknown) => {
     if (flags.namespace !== undefined || flags.allNamespaces === true || !isForbidden(error)) throw error;
-    return workloadsIn(client.namespace);
+    const own = client.access.stacks?.map((stack) => workloadsIn(stack).catch(noneIfForbidden));
+    return own === undefined ? workloadsIn(client.namespace) : Promise.all(own).then((lists) => lists.flat());
   });
   const places = new Map<string, { readonly stack: string; readonly namespace: string }>();
   for (const { metadata } of workloads) {
@@ -83,6 +84,10 @@ export async function showStack(context: StackContext, { output }: OutputFlags =
   if (problem !== undefined) terminal.error(`Warning: ${problem.message}. ${problem.action}`);
   for (const note of await restoreNotes(context, [...services.values()], { isActive }))
     terminal.error(`Warning: ${note}`);
+  for (const [name, { workload }] of services) {
+    const overdue = workload.kind === 'CronJob' ? overdueSchedule(workload, world.clock.wallMs()) : undefined;
+    if (overdue) terminal.error(`Warning: ${name} is overdue: ${overdue.message}. ${overdue.action}`);
+  }
   // The replicas behind a host that gives only errors are ready.
   const hasFailedHost = (release?.status?.failedHosts ?? []).length > 0;
   return !hasFailedHost && items.every(({ state }) => state === 'ready') ? 0 : 1;
@@ -98,7 +103,9 @@ function serviceItem(name: string, live: LiveService, published: readonly (Stack
     return { name: podName, status, readyContainers: ready, containers: total, restarts, node, creationTimestamp };
   });
   const schedule = live.workload.kind === 'CronJob' ? scheduleState(live.workload, live.runs ?? [], nowMs) : undefined;
-  return { name, state: phase, replicas: note, ports: portsOf(live.workload, published), images, pods, schedule };
+  const isOverdue = live.workload.kind === 'CronJob' && overdueSchedule(live.workload, nowMs) !== undefined;
+  const state = isOverdue ? 'overdue' : phase;
+  return { name, state, replicas: note, ports: portsOf(live.workload, published), images, pods, schedule };
 }
 
 function serviceTables(items: readonly ReturnType<typeof serviceItem>[], nowMs: number): readonly string[] {

@@ -38,6 +38,7 @@ type DataProblem = Exclude<
   | ('NoLeader' | 'WritesFailing' | 'AdmissionBlocked' | 'QuorumAtRisk' | 'StoreDamaged' | 'SnapshotOverdue')
   | ('ClockSkew' | 'AbandonedServer' | 'HistoryShortened' | 'APIServiceUnavailable' | 'ZoneDown')
   | ('WorkloadUnavailable' | 'WakeFailed' | 'ReplicasNotCreated' | 'JobFailed' | 'ReleaseFailed' | 'ReleaseStalled')
+  | 'ScheduleOverdue'
   | ('LoadBalancerCondition' | 'PublicDnsDegraded' | 'PolicyOverLimit')
 >;
 
