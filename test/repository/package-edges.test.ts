@@ -24,6 +24,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   dashboard: ['api', 'client', 'compose', 'scenario'],
   'control-plane': [
     'api',
+    'client',
     'compose',
     'controllers',
     'dashboard',
@@ -43,6 +44,8 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   rehearsal: ['api', 'control-plane', 'controllers', 'registry', 'scenario', 'store', 'world'],
   simulation: [
     'api',
+    'client',
+    'compose',
     'control-plane',
     'controllers',
     'dashboard',

@@ -1,5 +1,8 @@
 import type { ApiObject, Stored } from '../kind/api-object.ts';
 import type { Kind } from '../kind/kind.ts';
+import type { ProblemCode } from './problem-code.ts';
+
+export type { ProblemCode };
 
 /** All objects of a kind that the health model is to consider. */
 export type ListObjects = <T extends ApiObject>(kind: Kind<T>) => readonly Stored<T>[];
@@ -37,73 +40,6 @@ export interface ProblemType {
   /** `{name}` and `{namespace}` are those of the subject, and `{object}` has both and its kind as arguments of a command. */
   readonly action: string;
 }
-
-export type ProblemCode =
-  | 'NoLeader'
-  | 'WritesFailing'
-  | 'AdmissionBlocked'
-  | 'ServerUnreachable'
-  | 'ServerNotReady'
-  | 'QuorumAtRisk'
-  | 'ServerDiskLow'
-  | 'ServerQuarantined'
-  | 'StoreDamaged'
-  | 'SnapshotOverdue'
-  | 'CertificateExpiring'
-  | 'ClockSkew'
-  | 'AbandonedServer'
-  | 'ServerFlagsDiffer'
-  | 'ServerMemoryHigh'
-  | 'ServerDegraded'
-  | 'HistoryShortened'
-  | 'APIServiceUnavailable'
-  | 'ZoneDown'
-  | 'NodeNotReady'
-  | 'NodeNetworkUnavailable'
-  | 'NodeCondition'
-  | 'WorkloadUnavailable'
-  | 'WakeFailed'
-  | 'ReplicasNotCreated'
-  | 'RolloutStalled'
-  | 'RolledBack'
-  | 'ReleaseFailed'
-  | 'ReleaseStalled'
-  | 'JobFailed'
-  | 'ScheduleOverdue'
-  | 'PodUnschedulable'
-  | 'ContainerFailing'
-  | 'ContainerOutOfMemory'
-  | 'PodNotReady'
-  | 'PodResumeFailed'
-  | 'PodFailed'
-  | 'PodNodeLost'
-  | 'PodStuckTerminating'
-  | 'RouteNotServed'
-  | 'RouteDegraded'
-  | 'RequestsFailing'
-  | 'LoadBalancerCondition'
-  | 'PublicDnsDegraded'
-  | 'PolicyOverLimit'
-  | 'ClaimDeletedInUse'
-  | 'ClaimLost'
-  | 'VolumeUnavailable'
-  | 'VolumeOutdated'
-  | 'VolumeRestoreFailed'
-  | 'RestoreUnfinished'
-  | 'VolumeCopyRefused'
-  | 'BackupExceedsClaim'
-  | 'BackupFailed'
-  | 'BackupInconsistent'
-  | 'BackupOverdue'
-  | 'ImageUnavailable'
-  | 'ImageDegraded'
-  | 'ImageMissing'
-  | 'StandbyStale'
-  | 'StandbyInconsistent'
-  | 'StandbyIncomplete'
-  | 'FailoverBlocked'
-  | 'Reported'
-  | 'ReportExpired';
 
 /** Every problem that the health model can report, from the control plane down to single pods. */
 export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {

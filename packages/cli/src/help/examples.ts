@@ -49,8 +49,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'stack rollback': [
     'berth stack rollback shop',
     'berth stack rollback shop 7 --dry-run # Show the difference to release 7',
-    'berth stack rollback shop --data # Also return to the data of `deploy --snapshot`',
-    'berth stack rollback shop --data --volume db # The other volumes keep their data',
+    'berth stack rollback shop --data --volume db # Also return this volume to its `deploy --snapshot`',
   ],
   'stack watch': ['berth stack watch shop'],
   'stack cancel': ['berth stack cancel shop'],

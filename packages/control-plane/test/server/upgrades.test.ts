@@ -59,14 +59,9 @@ const content = Buffer.alloc(5_000_000, 'package');
 const digest = createHash('sha256').update(content).digest('hex');
 const upload = { method: 'PUT', body: content, headers: { 'content-type': 'application/octet-stream' } };
 
-test('a new cluster has the highest cluster version, and can return to 0.3.0 without podClients', async () => {
+test('a new cluster has the highest cluster version, and can return to 0.4.0', async () => {
   await expect.poll(() => readServerFile().version).toBe(3);
-  const previous = { ...build, version: '0.3.0+58e95ce', clusterVersionMax: 3 };
-  const settings = '/api/v1/namespaces/kube-system/configmaps/berth-network';
-  await admin.until(settings, (answer) => answer.status === 200);
-  expect(JSON.stringify(await post('/berth/v1/upgrade/plan', { build: previous }))).toContain('podClients');
-  const headers = { 'content-type': 'application/merge-patch+json' };
-  await admin.send(settings, { method: 'PATCH', headers, body: { data: { podClients: null } } });
+  const previous = { ...build, version: '0.4.0+b2daf1d', clusterVersionMax: 3 };
   const { body } = await post('/berth/v1/upgrade/plan', { build: previous });
   expect(JSON.stringify(body)).toContain('is older than');
   expect(JSON.stringify(body)).not.toMatch(/cluster version|lacks|apart/);
