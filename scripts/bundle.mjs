@@ -10,7 +10,7 @@ import { build } from 'rolldown';
 const packages = fileURLToPath(new URL('../packages/', import.meta.url));
 const command = join(packages, 'cli/src/main.ts');
 /** The one module that changes a built-in object. Every process and thread gets it, whichever exports it uses. */
-const globalEffects = join(packages, 'api/src/schema/int64.ts');
+export const globalEffects = join(packages, 'api/src/schema/int64.ts');
 /** Marks a path below `packages` until the directory of its chunk is known. */
 const pathMark = 'berth-packages:';
 /** Marks the entry that exports a library as `require` does. */
@@ -33,14 +33,14 @@ const unusedParts = new RegExp(
 /** `ws` works without these native modules. */
 const absentModules = ['bufferutil', 'utf-8-validate'];
 
-const isOwn = (id) => id.startsWith(packages) && !id.includes('/node_modules/', packages.length - 1);
+export const isOwn = (id) => id.startsWith(packages) && !id.includes('/node_modules/', packages.length - 1);
 /** Relative to `packages`. */
 const builtPath = (id) => relative(packages, id).replace('/src/', '/lib/').replace(/\.ts$/, '.js');
 const libraryPath = (id) => id.slice(id.lastIndexOf('/node_modules/') + 1);
 const urlOf = (path) => `new URL(${JSON.stringify(pathMark + path)}, import.meta.url)`;
 
 /** The source of an import of another package. `node_modules` may link to those of another checkout. */
-function ownSource(specifier) {
+export function ownSource(specifier) {
   const [, name, part = ''] = /^@berth\/([a-z-]+)(\/[a-z-]+)?$/.exec(specifier) ?? [];
   if (name === undefined) return undefined;
   const { exports } = JSON.parse(readFileSync(join(packages, name, 'package.json'), 'utf8'));
@@ -48,12 +48,12 @@ function ownSource(specifier) {
 }
 
 /** Whether a module does more than declare things. Other modules are left out where none of their exports is used. */
-function hasStatements(program) {
+export function hasStatements(program) {
   return program.body.some(({ type }) => !type.endsWith('Declaration') && type !== 'TSDeclareFunction');
 }
 
 /** `import('@berth/NAME')` would load the whole package, so it is narrowed to the names that the expression reads. */
-function withNamedExports(code) {
+export function withNamedExports(code) {
   const narrowed = (name, exports) =>
     `await import(${JSON.stringify(`${exportsMark}${name}/${exports.match(/\w+/g).join('-')}`)})`;
   return code
@@ -66,6 +66,18 @@ function withNamedExports(code) {
       (_, name, used) => `(${narrowed(name, used)}).${used}`,
     );
 }
+
+/** The hooks that resolve the imports of other packages, also those that `withNamedExports` has narrowed. */
+export const ownImports = {
+  resolveId: { filter: { id: /^(?:@berth\/|\0exports:)/ }, handler: (id) => ownSource(id) ?? id },
+  load: {
+    filter: { id: /^\0exports:/ },
+    handler(id) {
+      const [name, exports] = id.slice(exportsMark.length).split('/');
+      return `export { ${exports.replaceAll('-', ', ')} } from '@berth/${name}';`;
+    },
+  },
+};
 
 /** Makes an entry of every thread, child process and module on demand. Adds the paths of all but the processes to `late`. */
 function ownModules(late) {
@@ -105,14 +117,7 @@ function ownModules(late) {
   }
   return {
     name: 'own-modules',
-    resolveId: { filter: { id: /^(?:@berth\/|\0exports:)/ }, handler: (id) => ownSource(id) ?? id },
-    load: {
-      filter: { id: /^\0exports:/ },
-      handler(id) {
-        const [name, exports] = id.slice(exportsMark.length).split('/');
-        return `export { ${exports.replaceAll('-', ', ')} } from '@berth/${name}';`;
-      },
-    },
+    ...ownImports,
     transform: {
       filter: { id: /\.ts$/ },
       handler(code, id) {
@@ -132,7 +137,7 @@ function ownModules(late) {
 }
 
 /** An import of a built-in module evaluates all its lazy exports: that of `node:http` loads the client of `fetch`. */
-function withoutBuiltinImports(code) {
+export function withoutBuiltinImports(code) {
   return code.replaceAll(/^import (?:(\{[^}]*\}|[\w$]+) from )?("node:[\w/]+");$/gm, (_, names, name) =>
     names === undefined
       ? ''

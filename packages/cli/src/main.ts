@@ -9,9 +9,15 @@ if (!process.env['NODE_COMPILE_CACHE']) {
   }
 }
 
-const { allowDistantHosts, speedUpImports } = await import('@berth/world');
-speedUpImports();
-allowDistantHosts();
 const args = process.argv.slice(2);
-const { runService } = await import('./services.ts');
-if (!(await runService(args))) await (await import('./command-line.ts')).runCommandLine(args);
+const bundle = import.meta.url.endsWith('.ts') ? await (await import('./command-cache.ts')).bundleFor(args) : undefined;
+if (bundle === undefined) {
+  const { allowDistantHosts, speedUpImports } = await import('@berth/world');
+  speedUpImports();
+  allowDistantHosts();
+  const { runService } = await import('./services.ts');
+  if (!(await runService(args))) await (await import('./command-line.ts')).runCommandLine(args);
+} else {
+  bundle.allowDistantHosts();
+  await bundle.runCommandLine(args);
+}
