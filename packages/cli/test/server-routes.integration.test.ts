@@ -30,14 +30,18 @@ function setUp(servers: readonly SavedServer[]) {
   const relay = 'process.stdin.pipe(net.connect(process.argv[1].split(":")[1], "127.0.0.1")).pipe(process.stdout)';
   script(
     'bin/ssh',
-    `while [ "$1" != -W ]; do shift; done; touch ${root}/called
+    `while [ "$1" != -W ]; do shift; done; echo >>${root}/called
 [ "$4" = me@up ] || { echo "No route to host" >&2; exit 255; }
 exec '${process.execPath}' -e '${relay}' "$2"`,
   );
   vi.stubEnv('PATH', `${root}/bin:${process.env['PATH']}`);
   const path = join(root, 'config');
   addContext(path, 'test', readFileSync(cluster.kubeconfig, 'utf8'), { selectedAt: '', servers });
-  return { open: () => new ApiClient(loadKubeconfig(path)), hasCalledSsh: () => existsSync(join(root, 'called')) };
+  return {
+    open: () => new ApiClient(loadKubeconfig(path)),
+    hasCalledSsh: () => existsSync(join(root, 'called')),
+    sshCalls: () => readFileSync(join(root, 'called')).length,
+  };
 }
 
 /** Never answers, like a port whose packets are dropped. */
@@ -137,4 +141,46 @@ test('a request can be aborted during the search for a route', async () => {
   using client = setUp([{ name: 'a', url: await silentUrl() }]).open();
   stopTimers();
   await expect(client.json({ ...request, signal: AbortSignal.timeout(1) })).rejects.toThrow(ServerUnreachable);
+});
+
+test('concurrent reads, dry runs and a following WebSocket share one SSH connection', async () => {
+  const { open, sshCalls } = setUp([{ name: 'a', url: refused, ssh: through(cluster) }]);
+  const path = `${request.path}/configmaps`;
+  const data = { text: 'größe'.repeat(100_000) };
+  for (const name of ['large-1', 'large-2'])
+    await cluster.client.json({ method: 'POST', path, body: { metadata: { name }, data } });
+  using client = open();
+  const trial = {
+    method: 'POST',
+    path,
+    query: { dryRun: 'All' },
+    body: { metadata: { name: 'trial' }, data },
+  } as const;
+  const requests = [{ path }, { path: `${path}/absent` }, trial, { path }, request];
+  const answers = await Promise.all(requests.map((each) => client.json(each).catch((error: unknown) => error)));
+  const list = await cluster.client.json<{ items: object }>({ path });
+  expect(answers).toMatchObject([
+    { items: list.items },
+    { code: 404 },
+    { data },
+    { items: list.items },
+    { kind: 'Namespace' },
+  ]);
+  const exec = { path: `${request.path}/pods/absent/exec`, query: { command: 'a', stdout: true } };
+  await expect(client.webSocket({ ...exec, protocol: 'v5.channel.k8s.io' })).rejects.toMatchObject({ code: 404 });
+  expect(sshCalls()).toBe(1);
+});
+
+test('the reads of a shared connection that is cut are repeated', async () => {
+  const [cert, key] = ['crt', 'key'].map((part) => readFileSync(join(cluster.dataDir, `pki/server.${part}`)));
+  let first: unknown;
+  await using server = createHttpsServer({ cert, key }, ({ socket, url }, response) => {
+    first ??= socket;
+    if (socket === first) response.write('{"cut', () => socket.destroy());
+    else response.end(JSON.stringify(url));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  using client = setUp([{ name: 'a', url: `https://127.0.0.1:${(server.address() as AddressInfo).port}` }]).open();
+  const paths = ['/api/v1/pods', '/api/v1/nodes'];
+  expect(await Promise.all(paths.map((path) => client.json({ path })))).toEqual(paths);
 });

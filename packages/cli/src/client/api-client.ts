@@ -11,6 +11,7 @@ import type { World } from '@berth/world';
 import type { WebSocket } from 'ws';
 import { ClusterAgent } from './cluster-agent.ts';
 import { bearerHeader, type ClusterAccess } from './kubeconfig.ts';
+import type { PipelinedRequest } from './request-pipeline.ts';
 import type { SavedServer } from './saved-servers.ts';
 
 export { ApiFailure };
@@ -152,7 +153,20 @@ export class ApiClient implements Disposable {
       });
     };
     const isRead = method === 'GET' || path === '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews';
-    return this.#retrying(apiRequest, isRead ? () => this.#agent.inTurn(ask) : ask);
+    const askAlone = isRead ? () => this.#agent.inTurn(ask) : ask;
+    const canShare = (isRead || apiRequest.query?.['dryRun'] !== undefined) && isShort(apiRequest);
+    const askShared = async () => (await this.#pipelined(apiRequest)) ?? (await askAlone());
+    return this.#retrying(apiRequest, canShare && this.#access.servers !== undefined ? askShared : askAlone);
+  }
+
+  async #pipelined(apiRequest: ApiRequest): Promise<string | undefined> {
+    const response = await this.#agent.pipelined(this.#encoded(apiRequest)).catch((error: Error) => {
+      throw new ServerUnreachable(`${this.server} is not responding: ${error.message}`, { cause: error });
+    });
+    if (response === undefined) return undefined;
+    const body = Buffer.concat(response.body).toString();
+    await this.#check(apiRequest, response, async () => body);
+    return body;
   }
 
   /** The response as a stream, once a 2xx status has arrived. Used for logs and watches. */
@@ -177,18 +191,26 @@ export class ApiClient implements Disposable {
 
   async #open(apiRequest: ApiRequest): Promise<IncomingMessage> {
     const response = await this.#send(apiRequest);
+    await this.#check(apiRequest, response, () => text(response));
+    return response;
+  }
+
+  async #check(
+    apiRequest: ApiRequest,
+    response: Pick<IncomingMessage, 'headers' | 'statusCode'>,
+    readBody: () => Promise<string>,
+  ): Promise<void> {
     for (const message of apiRequest.ignoresWarnings ? [] : warningsIn(response.headers['warning'])) {
       if (!this.#warned.has(message)) this.#warn(message);
       this.#warned.add(message);
     }
     const code = response.statusCode ?? 0;
-    if (code < 200 || code >= 300) throw failure(code, await text(response));
+    if (code < 200 || code >= 300) throw failure(code, await readBody());
     if (this.#moment !== undefined) this.#asOfMs = parseMomentHeader(response.headers['berth-moment'], this.server);
-    return response;
   }
 
   /**
-   * Opens a WebSocket on its own connection, for `createWebSocketStream`. Throws `ApiFailure` if the server rejects the
+   * Opens a WebSocket, which takes an idle connection of this client if there is one, for `createWebSocketStream`. Throws `ApiFailure` if the server rejects the
    * upgrade.
    */
   async webSocket({ path, protocol, query }: WebSocketRequest): Promise<WebSocket> {
@@ -204,7 +226,7 @@ export class ApiClient implements Disposable {
         request.prependListener('upgrade', ({ headers }) => delete headers['sec-websocket-protocol']);
         request.end();
       },
-      ...(url.protocol === 'wss:' ? { agent: new ClusterAgent(this.#access) } : {}),
+      ...(url.protocol === 'wss:' ? { agent: this.#agent } : {}),
     });
     return await openedSocket(socket, server);
   }
@@ -225,15 +247,16 @@ export class ApiClient implements Disposable {
     }
   }
 
-  #sendOnce(apiRequest: ApiRequest): Promise<IncomingMessage> {
+  #encoded(apiRequest: ApiRequest): PipelinedRequest {
     const url = new URL(this.#access.server + apiRequest.path);
     for (const [name, value] of Object.entries(apiRequest.query ?? {})) {
       if (value !== undefined) url.searchParams.set(name, String(value));
     }
     if (this.#moment !== undefined) url.searchParams.set('at', this.#moment);
     const body = apiRequest.body === undefined ? undefined : JSON.stringify(apiRequest.body);
-    const options: RequestOptions = {
-      agent: this.#agent,
+    return {
+      url,
+      body,
       method: apiRequest.method ?? 'GET',
       headers: {
         accept: apiRequest.accept ?? 'application/json',
@@ -248,6 +271,15 @@ export class ApiClient implements Disposable {
               'content-length': Buffer.byteLength(body),
             }),
       },
+    };
+  }
+
+  #sendOnce(apiRequest: ApiRequest): Promise<IncomingMessage> {
+    const { body, headers, method, url } = this.#encoded(apiRequest);
+    const options: RequestOptions = {
+      agent: this.#agent,
+      method,
+      headers,
       ...(apiRequest.signal === undefined ? {} : { signal: apiRequest.signal }),
     };
     return new Promise((resolve, reject) => {
@@ -268,6 +300,13 @@ export class ApiClient implements Disposable {
       }
     });
   }
+}
+
+/** Whether the server responds without waiting for a node or a change, so that the request delays no later one. */
+function isShort({ path, query, signal, stream }: ApiRequest): boolean {
+  const isObject = /^\/(?:api|apis\/[^/]+)\/[^/]+(?:\/namespaces\/[^/]+)?(?:\/[^/?]+){1,2}$/.test(path);
+  const asksNode = /\/nodeimages\/|\/storedbackups/.test(path);
+  return isObject && !asksNode && (signal ?? stream ?? query?.['watch']) === undefined;
 }
 
 /** Parses `Berth-Moment: 1042 2026-03-29T02:13:00.000Z`. */

@@ -3,6 +3,7 @@ import type { Duplex } from 'node:stream';
 import type { ConnectionOptions, TLSSocket } from 'node:tls';
 import { CertificateTrust } from '@berth/world';
 import type { ClusterAccess } from './kubeconfig.ts';
+import { type PipelinedRequest, type PipelinedResponse, RequestPipeline } from './request-pipeline.ts';
 import type { SavedServer } from './saved-servers.ts';
 import type { Route } from './server-routes.ts';
 
@@ -27,6 +28,8 @@ export class ClusterAgent extends Agent {
   /** Each function starts a read. Undefined while no read is in progress. */
   #waitingReads: (() => void)[] | undefined;
   #isSlow = false;
+  #pipeline: RequestPipeline | undefined;
+  #openingPipeline: Promise<RequestPipeline> | undefined;
 
   constructor(access: ClusterAccess) {
     super({ keepAlive: true });
@@ -62,29 +65,62 @@ export class ClusterAgent extends Agent {
     }
   }
 
+  /**
+   * Sends a short request that can be repeated. These share one connection to a saved server, because each further one
+   * would cost two round trips and an `ssh` process. Resolves with undefined if the request needs an ordinary connection.
+   */
+  async pipelined(request: PipelinedRequest): Promise<PipelinedResponse | undefined> {
+    if (this.#access.servers === undefined) return undefined;
+    if (this.#pipeline?.isOpen) return await this.#pipeline.send(request);
+    this.#openingPipeline ??= this.#connectToSaved(this.#access.servers)
+      .then((socket) => {
+        this.#pipeline = new RequestPipeline(socket);
+        return this.#pipeline;
+      })
+      .finally(() => {
+        this.#openingPipeline = undefined;
+      });
+    return await (await this.#openingPipeline).send(request);
+  }
+
   override createConnection(
     options: RequestOptions,
     done?: (error: Error | null, socket: Duplex) => void,
   ): Duplex | undefined {
-    const { ca, clientCertificate: cert, clientKey: key, servers } = this.#access;
-    this.#trust ??= new CertificateTrust({ ca, cert, key });
-    if (servers === undefined) return tuned(this.#trust.connect(options as ConnectionOptions));
-    const connecting = this.#connect(servers, this.#trust);
-    this.#first ??= connecting;
-    connecting.then(
+    const { servers } = this.#access;
+    if (servers === undefined) return tuned(this.#ownTrust().connect(options as ConnectionOptions));
+    const idle = this.#pipeline?.release();
+    if (idle !== undefined) {
+      this.#pipeline = undefined;
+      return idle;
+    }
+    this.#connectToSaved(servers).then(
       (socket) => done?.(null, socket),
-      (error: Error) => {
-        this.#first = undefined;
-        done?.(error, undefined as never);
-      },
+      (error: Error) => done?.(error, undefined as never),
     );
     return undefined;
   }
 
   override destroy(): void {
     this.#closing.abort();
+    this.#pipeline?.close();
     for (const child of this.#children) child.destroy();
     super.destroy();
+  }
+
+  #ownTrust(): CertificateTrust {
+    const { ca, clientCertificate: cert, clientKey: key } = this.#access;
+    this.#trust ??= new CertificateTrust({ ca, cert, key });
+    return this.#trust;
+  }
+
+  #connectToSaved(servers: readonly SavedServer[]): Promise<TLSSocket> {
+    const connecting = this.#connect(servers, this.#ownTrust());
+    this.#first ??= connecting;
+    return connecting.catch((error: unknown) => {
+      this.#first = undefined;
+      throw error;
+    });
   }
 
   async #connect(servers: readonly SavedServer[], trust: CertificateTrust): Promise<TLSSocket> {

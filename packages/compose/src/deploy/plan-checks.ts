@@ -1,7 +1,7 @@
 // Everything that can stop a deploy is checked here, before its first write.
 
 import { type ApiObject, deepEqual, resources } from '@berth/api';
-import { ApiFailure, type Applied, podOf, type Surplus, surplusText, valuesAt } from '@berth/client';
+import { ApiFailure, type Applied, inParallel, podOf, type Surplus, surplusText, valuesAt } from '@berth/client';
 import { isIdle } from '../convert/idle-workloads.ts';
 import { stackLabel } from '../convert/object-parts.ts';
 import type { Stack } from '../convert/stack.ts';
@@ -37,6 +37,9 @@ export interface CheckedPlan {
   /** The objects that have to be deleted before the rollout. */
   readonly displaced: readonly Surplus[];
 }
+
+/** A distant server would otherwise cost a round trip for each object. */
+const checksAtOnce = 6;
 
 /** The error with which a deploy ends before its first write. */
 export function notPrepared(problems: readonly string[], options?: ErrorOptions): Error {
@@ -94,21 +97,29 @@ export async function checkPlan(context: DeployContext, plan: StackPlan): Promis
     ...context,
     client: { json: (request) => context.client.json({ ...request, ignoresWarnings: true }) },
   };
-  for (const object of objectsIn(plan)) {
+  const check = async (object: ApiObject): Promise<Applied> => {
     const rejected = (what: string) => (error: unknown) => {
       throw rejection(error, what, object, plan);
     };
     const name = nameOf(object, context);
     const own = isRouting(object) ? quiet : context;
     const result = await applyObject(own, manifestOf(object), { dryRun: true }).catch(rejected(name));
-    results.set(contentKey(object), result);
     const [before, after] = [result.before, result.after].map((each) =>
       ['spec.template', 'spec.jobTemplate'].flatMap((path) => valuesAt(each, path)),
     );
-    if (podOf(object) === undefined || !plan.live.has(result.after.metadata.name)) continue;
+    if (podOf(object) === undefined || !plan.live.has(result.after.metadata.name)) return result;
     if (deepEqual(before, after)) unchanged.add(result.after.metadata.name);
     else if (!isIdle(object)) await checkPod(quiet, object as Workload).catch(rejected(`the pods of ${name}`));
-  }
+    return result;
+  };
+  const checks = new Map<ApiObject, Promise<Applied>>();
+  const checking = inParallel(objectsIn(plan), checksAtOnce, async (object) => {
+    checks.set(object, check(object));
+    await checks.get(object);
+  });
+  // The results and the reported error follow the order of the plan, not that of the responses.
+  await Promise.allSettled([checking]);
+  for (const [object, result] of checks) results.set(contentKey(object), await result);
   const obstacles = displacedObjects(surplusObjects(context, plan, plan.members), plan);
   const displaced = await planRemoval(context, obstacles, 'succeeded', objectsIn(plan));
   const kept = displaced.find(({ action, object }) => action !== 'prune' && podOf(object) !== undefined);
