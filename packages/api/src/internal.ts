@@ -10,3 +10,4 @@ export {
   projectPathsOf,
 } from './core/v1/stack-data-records.ts';
 export { deployedDigests, imageIdAnnotation, isSameImage } from './core/v1/stack-images.ts';
+export { releaseImages } from './images/release-images.ts';

@@ -20,6 +20,8 @@ export function nodeImages(work: NodeWork, world: World, log: Log): ImageEndpoin
   return {
     engine,
     architecture,
+    reusesLayers: engineFacts.fixed.reusesLayers === true,
+    onInspected: (imageId) => work.imageCleaner.spare(imageId),
     recorded: {
       entryOf: (name) => work.recordedImages.entryOf(name),
       trackLoad: (load) => work.recordedImages.trackLoad(load),

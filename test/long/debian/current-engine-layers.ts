@@ -5,7 +5,7 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { temporaryDirectory } from '@berth/testing';
 import { realWorld as world } from '@berth/world';
-import { partialArchive } from '../../../packages/cli/src/image/partial-archive.ts';
+import { storedExport } from '../../../packages/cli/src/image/partial-archive.ts';
 import { DockerEngine } from '../../../packages/node-agent/src/engine/docker-engine.ts';
 import { confinedArchive } from '../../../packages/node-agent/src/image/image-archive.ts';
 import { openBaseImage } from '../../../packages/node-agent/src/image/listed-images.ts';
@@ -45,7 +45,8 @@ export async function checkPartialLoad(sender: string, receiver: string): Promis
     engine.loadImages(confinedArchive(upload, { architecture: '', name, openBase }));
   try {
     await load(first, Readable.from([before]));
-    await using partial = await partialArchive(() => Readable.from([update]), 1);
+    await using stored = await storedExport(() => Readable.from([update]));
+    const partial = stored.without(1);
     ok(partial.sizeBytes < 50_000, `the partial archive has ${partial.sizeBytes} bytes`);
     await load(second, partial.open());
     const { layers } = (await engine.inspectImage(second)) ?? {};

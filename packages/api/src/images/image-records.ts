@@ -12,7 +12,11 @@ import { type ImageOrigins, imageOrigins } from './image-availability.ts';
 import { architectureOf } from './image-placement.ts';
 
 /** What the nodes of its architecture know of a LoadedImage. */
-export type ImageEntry = Pick<LoadedImageSpec, 'contentId'> & Pick<ImagePlacement, 'keptOn' | 'message' | 'state'>;
+export type ImageEntry = Pick<LoadedImageSpec, 'contentId'> &
+  Pick<ImagePlacement, 'keptOn' | 'message' | 'state'> & {
+    /** A deploy has sent the image, and its stack no longer needs it. Agents up to 0.4.0 ignore this. */
+    readonly isExpired?: true;
+  };
 
 /** The name of a loaded image in the engine of a node. */
 export interface ReportedImage extends Required<Omit<LoadedImageSpec, 'architecture' | 'namespaceUid'>> {

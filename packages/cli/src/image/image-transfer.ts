@@ -1,4 +1,4 @@
-import { pipeline, type Readable, Transform } from 'node:stream';
+import { pipeline, Readable, Transform } from 'node:stream';
 import { type ImageNode, type ListedImage, runsOn } from '@berth/api';
 import { inParallel } from '@berth/client';
 import type { World } from '@berth/world';
@@ -6,7 +6,7 @@ import { terminalSteps } from '../terminal/steps.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { type LocalImage, savedImage } from './local-images.ts';
 import type { ArchiveContent, NodeImages } from './node-images.ts';
-import type { PartialArchive } from './partial-archive.ts';
+import type { StoredExport } from './partial-archive.ts';
 
 /** Transfers share the connection to a server, so more of them would not be faster. */
 const transfersAtOnce = 3;
@@ -18,19 +18,23 @@ export interface OutgoingImage {
   readonly ids?: Pick<LocalImage, 'id' | 'contentId'>;
   /** Absent if every node can use it. */
   readonly architecture?: string | undefined;
+  /** The same for all names of an image. */
+  readonly contentId?: string;
   readonly layers?: LocalImage['layers'];
   readonly sizeBytes: number;
   readonly content: ArchiveContent;
   open(): Readable;
 }
 
-export function outgoingImage(name: string, { architecture, layers, sizeBytes }: LocalImage): OutgoingImage {
-  return { name, architecture, layers, sizeBytes, content: 'image', open: () => savedImage(name) };
+export function outgoingImage(name: string, { architecture, contentId, layers, sizeBytes }: LocalImage): OutgoingImage {
+  return { name, architecture, contentId, layers, sizeBytes, content: 'image', open: () => savedImage(name) };
 }
 
 interface Output {
   readonly terminal: Terminal;
   readonly world: World;
+  /** Words the error of a transfer. */
+  readonly explain?: (image: OutgoingImage, cause: Error) => Error;
 }
 
 /**
@@ -38,30 +42,40 @@ interface Output {
  * or have another architecture. Sends nothing if no ready node can run one of the images.
  */
 export async function sendImages(
-  { terminal, world }: Output,
+  { explain = (_, cause) => cause, terminal, world }: Output,
   target: NodeImages,
   images: readonly OutgoingImage[],
   nodes: readonly ImageNode[],
 ): Promise<void> {
+  const [first] = images;
+  if (first === undefined) return;
   const steps = terminalSteps(terminal, world.clock);
   const { ready = [], away = [] } = Object.groupBy(nodes, (node) => (node.ready ? 'ready' : 'away'));
   for (const image of images) {
     const others = ready.filter(({ architecture }) => !runsOn(image.architecture, architecture));
     if (others.length === 0) continue;
-    if (others.length === ready.length) throw new Error(architectureError(image, others));
+    if (others.length === ready.length) throw explain(image, new Error(architectureError(image, others)));
     terminal.error(
       `Warning: ${image.name} is for ${image.architecture}, so it is not sent to ${withArchitectures(others)}`,
     );
   }
-  await using partials = new PartialArchives();
+  await using exports = new Exports();
   const sendTo = async ({ architecture, name: node }: ImageNode): Promise<void> => {
-    const present = await target.list(node);
+    let present = await target.list(node).catch((cause: Error) => Promise.reject(explain(first, cause)));
     for (const image of images) {
       if (!runsOn(image.architecture, architecture) || present?.some((listed) => isSame(listed, image)) === true)
         continue;
-      await steps.run(`${image.name} to ${node}`, (progress) =>
-        sendMissingLayers(image, present ?? [], partials, (archive) => send(target, node, archive, progress)),
-      );
+      const { contentId, layers, name, sizeBytes } = image;
+      const isRepeated = ready.length > 1 || images.some((other) => other !== image && other.contentId === contentId);
+      await steps
+        .run(`${name} to ${node}`, (progress) => {
+          const sendArchive = (archive: OutgoingImage) => send(target, node, archive, progress);
+          return sendMissing(image, { exports, isRepeated, present: present ?? [], sendArchive });
+        })
+        .catch((cause: unknown) => Promise.reject(explain(image, cause as Error)));
+      // An agent that lists nothing accepts only whole archives.
+      if (contentId !== undefined && layers !== undefined && present !== undefined)
+        present = [...present, { name, id: '', contentId, layers, sizeBytes }];
     }
   };
   // The nodes of a local cluster share an engine, which can reject concurrent loads of one name. They all have the
@@ -74,18 +88,21 @@ export async function sendImages(
   }
 }
 
-/** Nodes usually lack the same layers, so they share one `docker save` and its temporary file. */
-class PartialArchives implements AsyncDisposable {
-  readonly #archives = new Map<string, Promise<PartialArchive>>();
+/** All nodes and all names of an image share one `docker save` and its temporary file. */
+class Exports implements AsyncDisposable {
+  readonly #stored = new Map<string, Promise<StoredExport | undefined>>();
   readonly #files = new AsyncDisposableStack();
 
-  of({ name, open }: OutgoingImage, omittedLayers: number): Promise<PartialArchive> {
-    const key = `${name} ${omittedLayers}`;
-    const create = async () =>
-      this.#files.use(await (await import('./partial-archive.ts')).partialArchive(open, omittedLayers));
-    const archive = this.#archives.get(key) ?? create();
-    this.#archives.set(key, archive);
-    return archive;
+  has({ contentId, name }: OutgoingImage): boolean {
+    return this.#stored.has(contentId ?? name);
+  }
+
+  /** Undefined if the file cannot be written. A fault of the export occurs again without it, and is reported then. */
+  of({ contentId, name, open }: OutgoingImage): Promise<StoredExport | undefined> {
+    const create = async () => this.#files.use(await (await import('./partial-archive.ts')).storedExport(open));
+    const stored = this.#stored.get(contentId ?? name) ?? create().catch(() => undefined);
+    this.#stored.set(contentId ?? name, stored);
+    return stored;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -93,23 +110,35 @@ class PartialArchives implements AsyncDisposable {
   }
 }
 
-/** Leaves out the longest chain of layers that one of the node's images has too. */
-async function sendMissingLayers(
-  image: OutgoingImage,
-  present: readonly ListedImage[],
-  partials: PartialArchives,
-  sendArchive: (archive: OutgoingImage) => Promise<void>,
-): Promise<void> {
-  const { layers: own = [] } = image;
+interface Transfer {
+  /** The images of the node. */
+  readonly present: readonly ListedImage[];
+  readonly exports: Exports;
+  /** Another node or name may need the same archive. */
+  readonly isRepeated: boolean;
+  sendArchive(archive: OutgoingImage): Promise<void>;
+}
+
+/**
+ * Sends only the name of an image that the node has, and otherwise leaves out the longest chain of layers that one of the
+ * node's images has too. If that fails, the agent may be too old, or may have removed its image meanwhile, so a larger
+ * archive follows. A lasting fault occurs again with the whole archive, and is reported then.
+ */
+async function sendMissing(image: OutgoingImage, { exports, isRepeated, present, sendArchive }: Transfer) {
+  const succeeds = (archive: Partial<OutgoingImage>): Promise<boolean> =>
+    sendArchive({ ...image, ...archive }).then(
+      () => true,
+      () => false,
+    );
+  const { contentId, layers: own = [] } = image;
+  if (contentId !== undefined && present.some((listed) => listed.contentId === contentId))
+    if (await succeeds({ content: 'known', sizeBytes: 0, open: () => Readable.from([Buffer.from(contentId)]) })) return;
   const firstDifferences = present.map(({ layers = [] }) => own.findIndex((layer, index) => layer !== layers[index]));
   const shared = firstDifferences.includes(-1) ? own.length : Math.max(0, ...firstDifferences);
-  if (shared === 0) return await sendArchive(image);
-  try {
-    await sendArchive({ ...image, ...(await partials.of(image, shared)), content: 'partial' });
-  } catch {
-    // The node may have removed its image meanwhile. A lasting fault occurs again, and is reported then.
-    await sendArchive(image);
-  }
+  const needsFile = own.length > 0 && (shared > 0 || isRepeated || exports.has(image));
+  const stored = needsFile ? await exports.of(image) : undefined;
+  if (stored !== undefined && shared > 0 && (await succeeds({ ...stored.without(shared), content: 'partial' }))) return;
+  await sendArchive({ ...image, ...stored?.without(0) });
 }
 
 /** An image has one ID in Docker's older image store and others in the containerd store. */

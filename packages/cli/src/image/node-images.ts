@@ -13,9 +13,10 @@ import { retryForCluster } from '../earlier-releases/image-fallback.ts';
 
 /**
  * `image`: an archive as `docker save` writes it. `partial`: the same without some layers of an image that the node has
- * listed. `files`: a tar archive that becomes the only layer of an image.
+ * listed. `known`: only the content ID of an image that the node has listed. `files`: a tar archive that becomes the only
+ * layer of an image.
  */
-export type ArchiveContent = 'image' | 'partial' | 'files';
+export type ArchiveContent = 'image' | 'partial' | 'known' | 'files';
 
 /** The images on the nodes of a cluster, either those of one namespace or all of them. */
 export interface NodeImages {
@@ -50,7 +51,7 @@ export function clusterImages(client: ApiClient): NodeImages {
     async load(node, name, stream, content) {
       if (content === 'files')
         throw new Error(`the agent of ${node} is too old to receive directories: upgrade it first`);
-      const query = content === 'partial' ? { name, content } : {};
+      const query = content === 'image' ? {} : { name, content };
       await client.text({ method: 'POST', path: pathAt(node), query, contentType, stream });
     },
   };

@@ -16,17 +16,22 @@ interface StoredEntry {
   readonly end: number;
 }
 
-/** An archive that can be opened until it is disposed. */
-export interface PartialArchive extends AsyncDisposable {
+interface PartialArchive {
   readonly sizeBytes: number;
   open(): Readable;
 }
 
+/** Its archives can be opened until it is disposed. */
+export interface StoredExport extends AsyncDisposable {
+  /** Leaves out this number of the lowest layers. */
+  without(omittedLayers: number): PartialArchive;
+}
+
 /**
- * The output of `docker save` without its lowest layers. Only `manifest.json` tells which file is which layer in all
- * formats, and it follows the layers, so the archive is first stored in a temporary file.
+ * Stores the output of `docker save` in a temporary file. Only `manifest.json` tells which file is which layer in all
+ * formats, and it follows the layers.
  */
-export async function partialArchive(openWhole: () => Readable, omittedLayers: number): Promise<PartialArchive> {
+export async function storedExport(openWhole: () => Readable): Promise<StoredExport> {
   await using opening = new AsyncDisposableStack();
   const path = join(tmpdir(), `berth-image-${randomUUID()}`);
   const file = opening.use(await open(path, 'wx+', 0o600));
@@ -36,15 +41,19 @@ export async function partialArchive(openWhole: () => Readable, omittedLayers: n
   const manifest = entries.find(({ header }) => header.name === 'manifest.json');
   if (manifest === undefined) throw new Error('the archive has no manifest.json');
   const [image] = (await json(contentOf(manifest, file))) as readonly { readonly Layers: readonly string[] }[];
-  const omitted = new Set(image?.Layers.slice(0, omittedLayers));
-  const kept = entries.filter(({ header }) => !omitted.has(header.name));
   opening.move();
   return {
-    sizeBytes: kept.reduce((sum, { end, start }) => sum + end - start, 0),
-    open() {
-      const output = pack();
-      writeEntries(kept, file, output).catch((error: Error) => output.destroy(error));
-      return Readable.from(output);
+    without(omittedLayers) {
+      const omitted = new Set(image?.Layers.slice(0, omittedLayers));
+      const kept = entries.filter(({ header }) => !omitted.has(header.name));
+      return {
+        sizeBytes: kept.reduce((sum, { end, start }) => sum + end - start, 0),
+        open() {
+          const output = pack();
+          writeEntries(kept, file, output).catch((error: Error) => output.destroy(error));
+          return Readable.from(output);
+        },
+      };
     },
     [Symbol.asyncDispose]: () => file.close(),
   };
@@ -54,16 +63,23 @@ async function storeEntries(archive: Readable, file: FileHandle): Promise<readon
   const entries = extract();
   archive.on('error', (error) => entries.destroy(error)).pipe(entries);
   const stored: StoredEntry[] = [];
-  let end = 0;
+  const unwritten: Buffer[] = [];
+  let [end, written] = [0, 0];
+  const flush = (): Promise<void> => {
+    written = end;
+    return file.appendFile(Buffer.concat(unwritten.splice(0)));
+  };
   try {
     for await (const entry of entries) {
       const start = end;
       for await (const chunk of entry as AsyncIterable<Buffer>) {
-        await file.appendFile(chunk);
+        unwritten.push(chunk);
         end += chunk.length;
+        if (end - written >= chunkBytes) await flush();
       }
       stored.push({ header: entry.header, start, end });
     }
+    await flush();
   } finally {
     archive.destroy();
   }

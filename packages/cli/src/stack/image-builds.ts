@@ -34,6 +34,7 @@ export async function buildImages(
   const built = new Map<string, BuiltImage>();
   /** Services often differ only in their command. */
   const byInputs = new Map<string, LocalImage>();
+  let engine: Promise<EngineFacts> | undefined;
   await using cleanups = new AsyncDisposableStack();
   for (const [index, plan] of plans.entries()) {
     const failed = (action: string, remedy: string) => (cause: Error) => {
@@ -42,7 +43,9 @@ export async function buildImages(
     };
     const notBuilt = failed('built', 'Correct the error that Docker reports, and deploy again');
     const tag = (source: string, name: string) => docker('tag', '--', source, name).catch(notBuilt);
-    const platform = await platformArguments(plan, nodes, terminal).catch(notBuilt);
+    engine ??= engineFacts(nodes);
+    const { architecture, load } = await engine.catch(notBuilt);
+    const platform = platformArguments(plan, { nodes, own: architecture }, terminal);
     const args = plan.args.filter((option) => option !== `--tag=${plan.image}`);
     const inputs = JSON.stringify([args, plan.context, plan.dockerfile, plan.environment]);
     let image = byInputs.get(inputs);
@@ -50,9 +53,7 @@ export async function buildImages(
       terminal.line(`building ${plan.image}`);
       // A new tag can name only the result of this build. The ID that a builder reports may be unknown to the engine.
       const result = `berth-build:${randomUUID()}`;
-      await build({ ...plan, args: [...args, ...platform, ...(await loadArguments()), `--tag=${result}`] }).catch(
-        notBuilt,
-      );
+      await build({ ...plan, args: [...args, ...platform, ...load, `--tag=${result}`] }).catch(notBuilt);
       cleanups.defer(() => docker('rmi', '--', result).then(ignore, ignore));
       image = await localImage(result).catch(
         failed('read after its build', 'Choose a builder that can load its result into Docker'),
@@ -80,6 +81,20 @@ export async function buildImages(
 
 function ignore(): void {}
 
+interface EngineFacts {
+  /** Empty if no node has a known one. */
+  readonly architecture: string;
+  readonly load: readonly string[];
+}
+
+async function engineFacts(nodes: readonly ImageNode[]): Promise<EngineFacts> {
+  const [architecture, load] = await Promise.all([
+    nodes.some((node) => node.architecture) ? docker('version', '--format', '{{.Server.Arch}}') : '',
+    loadArguments(),
+  ]);
+  return { architecture, load };
+}
+
 /** A builder in a container keeps its result to itself without `--load`, which the classic builder does not know. */
 function loadArguments(): Promise<readonly string[]> {
   return docker('build', '--load', '--help').then(
@@ -89,16 +104,15 @@ function loadArguments(): Promise<readonly string[]> {
 }
 
 /** Without a platform in the file or the environment, an image is built for the nodes instead of for this machine. */
-async function platformArguments(
+function platformArguments(
   { args, image }: BuildPlan,
-  nodes: readonly ImageNode[],
+  { nodes, own }: { readonly nodes: readonly ImageNode[]; readonly own: string },
   terminal: StackContext['terminal'],
-): Promise<readonly string[]> {
+): readonly string[] {
   if (args.some((option) => option.startsWith('--platform=')) || process.env['DOCKER_DEFAULT_PLATFORM']) return [];
   const architectures = [...new Set(nodes.flatMap(({ architecture }) => architecture ?? []))].sort();
   const [first] = architectures;
   if (first === undefined) return [];
-  const own = await docker('version', '--format', '{{.Server.Arch}}');
   const chosen = architectures.includes(own) ? own : first;
   if (architectures.length > 1)
     terminal.error(

@@ -1,7 +1,10 @@
+import type { ImageNode } from '@berth/api';
 import { type DeployContext, notPrepared, type ReadStack } from '@berth/compose';
 import { isBuildOf, warnOfOmission } from '@berth/compose/internal';
 import { messageOf } from '@berth/world';
+import { type OutgoingImage, sendImages } from '../image/image-transfer.ts';
 import { docker } from '../image/local-images.ts';
+import { NamespaceImages } from '../image/node-images.ts';
 import { type BuiltImage, buildImages } from './image-builds.ts';
 import { type ChoiceOptions, chooseImages, type ImageChoices } from './image-choice.ts';
 import type { StackContext } from './stack-context.ts';
@@ -47,4 +50,23 @@ export async function provideImages(
       read = read.without(names);
     });
   return { built, existing, read };
+}
+
+/** Sends all images together, so that each node is listed once, and each image is exported at most once. */
+export async function sendToNodes(
+  context: StackContext,
+  images: readonly (OutgoingImage & { readonly origin: string })[],
+  known: readonly ImageNode[] = [],
+): Promise<void> {
+  const [first] = images;
+  if (first === undefined) return;
+  const explain = ({ name }: OutgoingImage, cause: Error): Error => {
+    const { origin } = images.find((each) => each.name === name) ?? first;
+    const problem = `${origin}: ${name} cannot be sent to the nodes: ${cause.message}`;
+    return notPrepared([`${problem}. Check the nodes with \`berth status\`, and deploy again`], { cause });
+  };
+  const target = new NamespaceImages(context.client, context.namespace, context.stack);
+  const nodes =
+    known.length > 0 ? known : await target.nodes().catch((cause: Error) => Promise.reject(explain(first, cause)));
+  await sendImages({ ...context, explain }, target, images, nodes);
 }

@@ -49,6 +49,7 @@ export function engineInfoOf(info: DockerInfo, apiVersion: string): EngineInfo {
     memoryBytes: info.MemTotal,
     rootDirectory: info.DockerRootDir,
     hasSystemContainerdStore: hasSystemContainerdStore(info),
+    reusesLayers: !usesSnapshotter(info),
     defaultRegistry: registryHost(info.IndexServerAddress ?? ''),
     cgroupDriver: info.CgroupDriver ?? 'cgroupfs',
     cgroupParent: /^berth\.dev\/cgroup-parent=(.+)$/m.exec((info.Labels ?? []).join('\n'))?.[1],
@@ -107,9 +108,12 @@ export function hindrancesFor(
 }
 
 /** A containerd that Docker starts itself has its socket below `docker`, and its files below Docker's root. */
-function hasSystemContainerdStore({ Containerd, DriverStatus }: DockerInfo): boolean {
-  const usesSnapshotter = DriverStatus?.some(([, value]) => value?.startsWith('io.containerd.snapshotter')) === true;
-  return usesSnapshotter && Containerd?.Address?.includes('/docker/') !== true;
+function hasSystemContainerdStore(info: DockerInfo): boolean {
+  return usesSnapshotter(info) && info.Containerd?.Address?.includes('/docker/') !== true;
+}
+
+function usesSnapshotter({ DriverStatus }: DockerInfo): boolean {
+  return DriverStatus?.some(([, value]) => value?.startsWith('io.containerd.snapshotter')) === true;
 }
 
 function securityFeaturesOf(securityOptions: readonly string[]): readonly string[] {

@@ -129,6 +129,8 @@ export interface EngineInfo {
   readonly rootDirectory: string;
   /** Images are stored in the host's containerd instead. */
   readonly hasSystemContainerdStore: boolean;
+  /** The engine has the older image store, which loads an archive without the files of the layers that it has. */
+  readonly reusesLayers?: boolean;
   /** The `host[:port]` of the registry for image references without one. */
   readonly defaultRegistry: string;
   /** The cgroup driver: `cgroupfs` or `systemd`. */

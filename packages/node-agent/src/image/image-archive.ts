@@ -21,6 +21,8 @@ interface Destination {
   readonly architecture: string;
   /** Opens the archive of an image with these layers. Without it, the upload must have all its layers. */
   readonly openBase?: ((layers: readonly unknown[]) => Promise<Readable>) | undefined;
+  /** Whether the engine can take these lowest layers from one of the sender's images, without their files. */
+  readonly hasChain?: ((layers: readonly unknown[]) => Promise<boolean>) | undefined;
 }
 
 interface Blob {
@@ -64,17 +66,24 @@ interface Budget {
 async function rewrite(
   upload: AsyncIterable<Buffer>,
   output: Pack,
-  { architecture, name, openBase }: Destination,
+  { architecture, hasChain, name, openBase }: Destination,
 ): Promise<void> {
   const budget = { entries: entriesMax, documentBytes: documentBytesMax, layerBytes: archiveBytesMax };
   const files = await copyFiles(upload, output, budget);
   const { config, digests, paths } = imageIn(files, architecture);
   const digestAt = (index: number): unknown => (Array.isArray(digests) ? digests[index] : undefined);
   const missing = paths.flatMap((path, index) => (files.has(path) ? [] : [digestAt(index)]));
-  // The engine always gets every layer, because the containerd store could not save the image otherwise.
-  const base = openBase && missing.length > 0 ? await copyFiles(await openBase(missing), output, budget) : undefined;
+  const chain = paths.slice(0, paths.findLastIndex((path) => !files.has(path)) + 1).map((_, index) => digestAt(index));
+  const reused = chain.length > 0 && (await hasChain?.(chain)) ? chain.length : 0;
+  const needsBase = openBase !== undefined && missing.length > 0 && reused === 0;
+  const base = needsBase ? await copyFiles(await openBase(missing), output, budget) : undefined;
   const byDigest = new Map<unknown, Blob>(base?.values().map((blob) => [blob.digest, blob]));
-  const layers = paths.map((path, index) => byDigest.get(digestAt(index)) ?? blobAt(files, path));
+  // The load fails if the engine has lost a reused layer, because the archive has no file of that name.
+  const layers = paths.map((path, index) =>
+    index < reused
+      ? { path: `reused-${index}`, digest: digestAt(index) }
+      : (byDigest.get(digestAt(index)) ?? blobAt(files, path)),
+  );
   // The engine skips layers whose digests it knows. Without this check an archive could claim another tenant's layers.
   if (
     JSON.stringify(digests ?? []) !== JSON.stringify(layers.map(({ digest }) => digest)) ||

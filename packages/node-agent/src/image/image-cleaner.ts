@@ -1,6 +1,6 @@
 import { imageNamespace } from '@berth/api';
 import { RetryLoop, type World } from '@berth/world';
-import type { Engine } from '../engine/engine.ts';
+import type { Engine, ImageRecord } from '../engine/engine.ts';
 import { EngineError, messageOf } from '../engine/engine-error.ts';
 import { registryNames } from '../engine/image-digest.ts';
 import type { Log } from '../logging/log.ts';
@@ -29,7 +29,7 @@ export interface ImageCleanerOptions extends ImageCleaningOptions {
   readonly usedNow: () => readonly string[];
   /** References of the images that the pods of this node name, whether they have containers yet or not. */
   readonly wanted: () => readonly string[];
-  readonly recorded?: Pick<RecordedImages, 'isKept' | 'notice' | 'refresh'>;
+  readonly recorded?: Pick<RecordedImages, 'isExpired' | 'isKept' | 'notice' | 'refresh'>;
   /** The space of the image file system. */
   readonly disk: () => Promise<DiskSpace>;
   /** Frees up to this much of it by removing retained container logs. False if there were none. */
@@ -65,6 +65,12 @@ export class ImageCleaner implements AsyncDisposable {
     await this.#loop.running;
   }
 
+  /** Keeps the image for the minimum age, as if a pod had just used it. */
+  spare(imageId: string): void {
+    const { use } = this.#options;
+    if (use.before(Number.POSITIVE_INFINITY).includes(imageId)) use.record(imageId);
+  }
+
   /** Removes unused images of a namespace that is near its limit, as a full disk would. */
   async makeRoom(namespace: string): Promise<void> {
     const { engine, highPercent, minimumAgeMs, use, world } = this.#options;
@@ -82,7 +88,9 @@ export class ImageCleaner implements AsyncDisposable {
   async #clean(): Promise<void> {
     const { use, usedNow, highPercent, lowPercent, minimumAgeMs, world, log } = this.#options;
     for (const imageId of usedNow()) use.record(imageId);
-    await this.#recordLoaded();
+    const images = await this.#options.engine.listImages();
+    this.#recordLoaded(images);
+    if (highPercent < 100) await this.#removeExpired(images);
     await use.save();
     if (highPercent >= 100 || (await this.#percentUsed()) < highPercent) return;
     for (const imageId of await this.#removalOrder(use.before(world.clock.wallMs() - minimumAgeMs))) {
@@ -92,6 +100,17 @@ export class ImageCleaner implements AsyncDisposable {
     const percent = await this.#percentUsed();
     if (percent > lowPercent)
       log.warn({ percent, lowPercent }, 'disk usage is above the threshold, and no more images can be removed');
+  }
+
+  /** The images of a stack's expired releases are removed however much space is free. */
+  async #removeExpired(images: readonly ImageRecord[]): Promise<void> {
+    const { engine, minimumAgeMs, recorded, use, world } = this.#options;
+    for (const { id } of images.filter((image) => recorded?.isExpired(image))) {
+      // A deploy may have asked for the image, or given it another name, while earlier ones were removed.
+      const present = await engine.inspectImage(id);
+      const isOld = use.before(world.clock.wallMs() - minimumAgeMs).includes(id);
+      if (!this.#isClosed && isOld && present !== undefined && recorded?.isExpired(present)) await this.#remove(id);
+    }
   }
 
   /** An image that did not come from a registry cannot be pulled again, so those are removed last. */
@@ -115,10 +134,9 @@ export class ImageCleaner implements AsyncDisposable {
   }
 
   /** Images that were loaded for a namespace may be removed too, even if no pod has ever used them. */
-  async #recordLoaded(): Promise<void> {
-    const { engine, highPercent, recorded, use, wanted } = this.#options;
+  #recordLoaded(images: readonly ImageRecord[]): void {
+    const { highPercent, recorded, use, wanted } = this.#options;
     const known = new Set(use.before(Number.POSITIVE_INFINITY));
-    const images = await engine.listImages();
     // Without image collection, as in a local cluster, the engine's other images belong to its user.
     recorded?.notice(images, highPercent < 100 ? wanted() : []);
     for (const { id, names } of images) {

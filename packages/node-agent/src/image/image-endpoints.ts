@@ -7,11 +7,15 @@ import type { ImageAllowance } from './image-allowance.ts';
 import { ArchiveError, bounded, confinedArchive } from './image-archive.ts';
 import { type ImageCopyOptions, receiveCopy, sendCopy, storeArchive } from './image-copies.ts';
 import { findImageFor, type ImageOwner, markOwner } from './image-ownership.ts';
-import { listedImages, openBaseImage } from './listed-images.ts';
+import { hasLayerChain, listedImages, nameKnownImage, openBaseImage } from './listed-images.ts';
 
 export interface ImageEndpointsOptions extends ImageCopyOptions {
   readonly engine: ImageCopyOptions['engine'] & Pick<Engine, 'importImage' | 'listImages'>;
   readonly allowance: ImageAllowance;
+  /** The engine loads an archive that lacks the files of layers which it has. The containerd image store does not. */
+  readonly reusesLayers?: boolean;
+  /** A deploy has asked for this image of a namespace, and is about to use it. */
+  readonly onInspected?: (imageId: string) => void;
   /** The namespace is undefined for the images of an administrator. */
   readonly onLoaded: (namespace: string | undefined) => void;
   /** Finds a shared image as a pod with these pull secrets would, and pulls it if the request says so. */
@@ -35,6 +39,7 @@ const inspectionBytesMax = 1024 * 1024;
  * - `/images` is for administrators. GET lists all images, or with `name` checks whether one exists; POST loads any archive.
  * - `/images/NAMESPACE?uid=UID` lists the images of a namespace. POST to `…/load` stores one, and POST to `…/inspect` describes one.
  * - With `content=partial`, a loaded archive has one image, and may lack layers of a listed one.
+ * - With `content=known`, the body is the content ID of a listed image, which gets the name.
  * - `…/copy` is for the leader. GET reads a recorded image, and POST stores one.
  */
 export async function serveImages(
@@ -80,18 +85,20 @@ interface Call {
 }
 
 async function handleClusterImages(
-  { architecture, engine, onLoaded, recorded }: ImageEndpointsOptions,
+  { architecture, engine, onLoaded, recorded, reusesLayers }: ImageEndpointsOptions,
   { method, query, upload }: Call,
 ): Promise<Reply> {
   const name = query.get('name') ?? '';
   if (method === 'POST') {
     const openBase = (layers: readonly unknown[]) => openBaseImage(engine, 'administrator', layers);
     const store = (archive: Readable) => engine.loadImages(archive);
-    await recorded.trackLoad(() =>
-      query.get('content') === 'partial'
-        ? storeArchive(confinedArchive(upload, { architecture, name, openBase }), store)
-        : store(Readable.from(upload)),
-    );
+    const hasChain = reusesLayers ? hasLayerChain.bind(undefined, engine, 'administrator') : undefined;
+    await recorded.trackLoad(() => {
+      if (query.get('content') === 'known') return nameKnownImage(engine, 'administrator', upload, name);
+      return query.get('content') === 'partial'
+        ? storeArchive(confinedArchive(upload, { architecture, hasChain, name, openBase }), store)
+        : store(Readable.from(upload));
+    });
     onLoaded(undefined);
     return [200, 'loaded'];
   }
@@ -134,6 +141,7 @@ async function handleNamespaceImages(
       const image = await (isShared
         ? options.provide(request, owner, call.signal)
         : findImageFor(options.engine, request.name, owner));
+      if (image !== undefined && !isShared) options.onInspected?.(image.id);
       return image === undefined ? [204, ''] : [200, inspected(image)];
     }
     default:
@@ -142,7 +150,7 @@ async function handleNamespaceImages(
 }
 
 async function load(
-  { architecture, engine }: ImageEndpointsOptions,
+  { architecture, engine, reusesLayers }: ImageEndpointsOptions,
   { query, upload }: Call,
   owner: ImageOwner,
   count: (bytes: number) => void,
@@ -151,13 +159,16 @@ async function load(
   const content = query.get('content') ?? 'image';
   if (!isNamespaceImage(owner.namespace, name))
     throw new BadRequest(`name: must be berth.local/${owner.namespace}/NAME:TAG, got ${JSON.stringify(name)}`);
-  if (content !== 'image' && content !== 'partial' && content !== 'files')
-    throw new BadRequest(`content: must be image, partial or files, got ${JSON.stringify(content)}`);
+  if (content !== 'image' && content !== 'partial' && content !== 'known' && content !== 'files')
+    throw new BadRequest(`content: must be image, partial, known or files, got ${JSON.stringify(content)}`);
   const openBase =
     content === 'partial' ? (layers: readonly unknown[]) => openBaseImage(engine, owner, layers, count) : undefined;
-  await (content !== 'files'
-    ? storeArchive(confinedArchive(upload, { architecture, name, openBase }), (archive) => engine.loadImages(archive))
-    : storeArchive(Readable.from(bounded(upload)), (archive) => engine.importImage(archive, name, filesImage)));
+  const hasChain = openBase && reusesLayers ? hasLayerChain.bind(undefined, engine, owner) : undefined;
+  const destination = { architecture, hasChain, name, openBase };
+  if (content === 'known') await nameKnownImage(engine, owner, upload, name);
+  else if (content === 'files')
+    await storeArchive(Readable.from(bounded(upload)), (archive) => engine.importImage(archive, name, filesImage));
+  else await storeArchive(confinedArchive(upload, destination), (archive) => engine.loadImages(archive));
   await markOwner(engine, name, owner);
 }
 

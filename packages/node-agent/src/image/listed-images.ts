@@ -48,3 +48,29 @@ export async function openBaseImage(
   count?.(base.sizeBytes);
   return await engine.saveImage(base.id);
 }
+
+/** Whether an image that is listed for the sender begins with these layers. */
+export async function hasLayerChain(engine: ImageEngine, sender: Viewer, chain: readonly unknown[]): Promise<boolean> {
+  const listed = await listedImages(engine, sender);
+  return listed.some(({ layers }) => layers !== undefined && chain.every((digest, index) => digest === layers[index]));
+}
+
+const contentIdLength = 64;
+
+/** Gives another name to the image whose content ID is in the upload. Only the images that are listed for the sender count. */
+export async function nameKnownImage(
+  engine: ImageEngine & Pick<Engine, 'tagImage'>,
+  sender: Viewer,
+  upload: AsyncIterable<Buffer>,
+  name: string,
+): Promise<void> {
+  let wanted = '';
+  for await (const chunk of upload) {
+    wanted += chunk.toString('latin1');
+    if (wanted.length > contentIdLength) break;
+  }
+  const known = (await listedImages(engine, sender)).find(({ contentId }) => contentId === wanted);
+  if (known === undefined)
+    throw new ArchiveError('none of your images on this node has the content ID in the body: send the whole archive');
+  await engine.tagImage(known.name, name);
+}

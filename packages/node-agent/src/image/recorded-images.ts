@@ -79,6 +79,12 @@ export class RecordedImages implements Disposable {
     });
   }
 
+  /** Whether every name of the image has expired, apart from the owner tags and digests that come with such names. */
+  isExpired({ names }: Pick<ImageRecord, 'names'>): boolean {
+    const given = names.filter((name) => !/^berth\.local\/(?:[^/]*$|.*@)/.test(name));
+    return given.length > 0 && given.every((name) => this.#entries?.get(name)?.isExpired === true);
+  }
+
   /**
    * Other tools may have added or removed a copy. Of the `wanted` references, those to an image without a digest are
    * reported from now on. Does nothing in a cluster without loaded images.

@@ -2,7 +2,8 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { archiveOf, digestOf, ImageStore, savedImage } from '../../../../test/support/node-agent/image-store.ts';
-import { listedImages, openBaseImage } from '../../src/image/listed-images.ts';
+import { confinedArchive } from '../../src/image/image-archive.ts';
+import { hasLayerChain, listedImages, openBaseImage } from '../../src/image/listed-images.ts';
 
 const team = { namespace: 'team', uid: 'u1' };
 const layer = digestOf('private code');
@@ -43,4 +44,24 @@ test('of several images with the layers, the smallest counts against the limit',
   const counted: number[] = [];
   await buffer(await openBaseImage(engine, 'administrator', [layer], (bytes) => counted.push(bytes)));
   expect(counted).toEqual([1]);
+});
+
+test('an engine that reuses layers gets an archive without them, but only for those of the sender', async () => {
+  const engine = await engineWith('berth.local/team/web:1');
+  const upload = await archiveOf({
+    code: 'new code',
+    config: JSON.stringify({ rootfs: { diff_ids: [layer, digestOf('new code')] } }),
+    'manifest.json': JSON.stringify([{ Config: 'config', Layers: ['absent', 'code'] }]),
+  });
+  const archiveFor = (sender: typeof team) =>
+    buffer(
+      confinedArchive(Readable.from([upload]), {
+        architecture: 'amd64',
+        name: `berth.local/${sender.namespace}/web:2`,
+        hasChain: (chain) => hasLayerChain(engine, sender, chain),
+        openBase: (layers) => openBaseImage(engine, sender, layers),
+      }),
+    );
+  expect(String(await archiveFor(team))).not.toContain('private code');
+  await expect(archiveFor({ namespace: 'other', uid: 'u2' })).rejects.toThrow('none of your images');
 });
