@@ -31,13 +31,12 @@ import {
 } from '@berth/compose';
 import { isIdle, withOtherProfiles } from '@berth/compose/internal';
 import { omissionLines, omittedMounts } from '../client/omitted-mounts.ts';
-import { type OutgoingImage, outgoingImage, sendImages } from '../image/image-transfer.ts';
-import { NamespaceImages } from '../image/node-images.ts';
+import { outgoingImage } from '../image/image-transfer.ts';
 import { keptDeletion } from '../restore/claim-deletions.ts';
 import { canAsk, confirmed, questioner } from '../terminal/confirmation.ts';
 import { outgoingCopy } from './directory-copies.ts';
 import type { BuildFlags } from './image-choice.ts';
-import { provideImages } from './image-supply.ts';
+import { provideImages, sendToNodes } from './image-supply.ts';
 import { knownNodes, localProgram, planLocally } from './local-plan.ts';
 import { rollOut } from './rollout.ts';
 import { exitCodes, reportRollout, type WaitOptions } from './rollout-report.ts';
@@ -183,12 +182,13 @@ async function prepare(
     pullTimeoutMs,
   });
   const sent = push ? [] : [...built.values()];
-  await send(
-    context,
-    sent.map(({ image, origin, reference }) => ({ ...outgoingImage(reference, image), origin })),
-  );
   // A build may take minutes.
   const current = built.size === 0 ? nodes : ((await knownNodes(context)) ?? []);
+  await sendToNodes(
+    context,
+    sent.map(({ image, origin, reference }) => ({ ...outgoingImage(reference, image), origin })),
+    current,
+  );
   const plan = await planStack(shared, read, {
     program: localProgram(context, current),
     nodes: current,
@@ -205,7 +205,7 @@ async function prepare(
   const asks = plan.emptyVolumes.length > 0 && !options.yes && canAsk(terminal);
   if (asks && !(await confirmed(terminal, 'The services in the warnings above will start without their data.', false)))
     return undefined;
-  await send(
+  await sendToNodes(
     context,
     plan.copies.map((copy) => ({ ...outgoingCopy(copy), origin: copy.origin })),
   );
@@ -223,24 +223,4 @@ async function warnOfKeptData({ client, namespace, terminal }: StackContext, { r
         `Warning: claim ${name} starts empty, but its node still has the data that was deleted at ${kept.deletedAt}. To bring it back, run "${kept.command}"`,
       );
   }
-}
-
-async function send(context: StackContext, images: readonly (OutgoingImage & { readonly origin: string })[]) {
-  const target = new NamespaceImages(context.client, context.namespace, context.stack);
-  // Each warning about the nodes is printed once.
-  const warnings = new Set<string>();
-  const error = (text: string): void => {
-    if (!warnings.has(text)) context.terminal.error(text);
-    warnings.add(text);
-  };
-  const output = { ...context, terminal: { ...context.terminal, error } };
-  for (const image of images)
-    try {
-      await sendImages(output, target, [image], await target.nodes());
-    } catch (cause) {
-      const problem = `${image.name} cannot be sent to the nodes: ${(cause as Error).message}`;
-      throw notPrepared([`${image.origin}: ${problem}. Check the nodes with \`berth status\`, and deploy again`], {
-        cause,
-      });
-    }
 }
