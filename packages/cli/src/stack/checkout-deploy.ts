@@ -2,6 +2,7 @@
 import { checkStackName } from '@berth/compose';
 import { shellWord, storedReleases, storedSettings } from '@berth/compose/internal';
 import type { DeployOptions } from './deploy.ts';
+import { removeExpiredTags } from './expired-tags.ts';
 import { checkoutRoot, gitCommit, ignoredFiles } from './git-commit.ts';
 import { acceptInputs, reviewInputs } from './input-review.ts';
 import { areLocal, knownNodes } from './local-plan.ts';
@@ -48,7 +49,9 @@ export async function deployCheckout(
     namesProfiles: options.profile !== undefined,
   });
   if (dryRun === false && !yes && !(await acceptInputs(context, verdict))) return 1;
-  return await deploy(context, read, { ...options, details: { commit, inputs: read.inputs.recorded } });
+  const code = await deploy(context, read, { ...options, details: { commit, inputs: read.inputs.recorded } });
+  if (dryRun === false) await removeExpiredTags(context);
+  return code;
 }
 
 /** `berth stack diff`. */
