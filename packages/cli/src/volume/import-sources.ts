@@ -1,7 +1,8 @@
 import { createReadStream } from 'node:fs';
-import { realpath, stat } from 'node:fs/promises';
+import { readdir, realpath, stat } from 'node:fs/promises';
 import { addAbortSignal, pipeline, Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
+import { archiveLayout, type Layout, layoutOfNames, supportedFormats } from './archive-layout.ts';
 import type { Bytes } from './archive-programs.ts';
 import { packDirectory, packedBytes } from './directory-packing.ts';
 import {
@@ -19,6 +20,10 @@ export interface ImportSource {
   readonly bytes: number;
   /** A tar archive, which may be compressed. It fails at its end if a container has begun to use the source. */
   read(signal: AbortSignal): Bytes;
+  /** Absent if the source can be read only once. `follow` shows the progress of a long read. */
+  layout?(follow: (bytes: Bytes) => AsyncGenerator<Uint8Array>): Promise<Layout | undefined>;
+  /** Gets the layout during the transfer. */
+  readonly onLayout?: (layout: Layout) => void;
 }
 
 /** Rejects if the volume is missing or in use. */
@@ -46,8 +51,14 @@ export async function pathSource(given: string): Promise<ImportSource> {
       { cause },
     );
   });
-  if (!facts.isDirectory())
-    return { title: `the archive ${given}`, bytes: facts.size, read: (signal) => createReadStream(given, { signal }) };
+  if (!facts.isDirectory()) {
+    const read = (signal: AbortSignal) => createReadStream(given, { signal });
+    const layout: ImportSource['layout'] = async (follow) => {
+      for await (const head of createReadStream(given, { end: headBytes - 1 })) refuseOtherFormats(head);
+      return await archiveLayout(decompressed(follow(createReadStream(given))));
+    };
+    return { title: `the archive ${given}`, bytes: facts.size, read, ...(facts.isFile() && { layout }) };
+  }
   const path = await realpath(given);
   await requireUnusedDirectory(path);
   return {
@@ -57,7 +68,31 @@ export async function pathSource(given: string): Promise<ImportSource> {
       yield* packDirectory(path);
       await requireUnusedDirectory(path);
     },
+    async layout() {
+      const entries = await readdir(path, { withFileTypes: true });
+      return layoutOfNames(entries.map((entry) => entry.name + (entry.isDirectory() ? '/' : '')).sort());
+    },
   };
+}
+
+/** By name: how their files begin, in hexadecimal. */
+const otherFormats = {
+  xz: /^fd377a585a00/,
+  bzip2: /^425a683\d314159265359/,
+  zstd: /^28b52ffd/,
+  zip: /^504b0304/,
+  '7z': /^377abcaf271c/,
+} as const;
+const headBytes = 10;
+
+function refuseOtherFormats(bytes: Uint8Array): void {
+  const head = Buffer.from(bytes.subarray(0, headBytes)).toString('hex');
+  const [format] = Object.entries(otherFormats).find(([, start]) => start.test(head)) ?? [];
+  if (format === undefined) return;
+  const remedy = /^(?:zip|7z)$/.test(format)
+    ? 'Unpack it, and import the directory'
+    : `Pipe the output of "${format} -dc FILE" into this command with --from - --yes`;
+  throw new Error(`--from: expected ${supportedFormats}, got the format ${format}. ${remedy}`);
 }
 
 /** Decides by the first byte, because standard input has no name. No name in a tar archive begins with that of gzip. */
@@ -65,6 +100,7 @@ export async function* decompressed(bytes: AsyncGenerator<Uint8Array>): AsyncGen
   await using rest = bytes;
   const first = await rest.next();
   if (first.done) return;
+  refuseOtherFormats(first.value);
   async function* all(): AsyncGenerator<Uint8Array> {
     yield first.value;
     yield* rest;

@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import { Readable } from 'node:stream';
+import { once } from 'node:events';
+import { PassThrough, Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
-import type { PersistentVolumeClaim } from '@berth/api';
+import { noneIfForbidden, type PersistentVolumeClaim, type Pod } from '@berth/api';
 import {
   localRestoreSource,
   type Restore,
@@ -12,11 +13,13 @@ import {
 import { messageOf } from '@berth/world';
 import { ApiFailure } from '../client/api-client.ts';
 import { stopCompletedJobs } from '../restore/stack-jobs.ts';
-import { confirmed } from '../terminal/confirmation.ts';
+import { canAsk, confirmed } from '../terminal/confirmation.ts';
+import { archiveLayout, type Layout, layoutLine, nestingWarning } from './archive-layout.ts';
+import type { Bytes } from './archive-programs.ts';
 import { archivePath, interruption, refusePinClaim, requireLocalRestores, withProgress } from './archive-transfer.ts';
 import { decompressed, dockerSource, type ImportSource, pathSource } from './import-sources.ts';
 import { keptDataLines, untilRestore } from './local-restores.ts';
-import { type ClaimName, claimPath, ifStatus, type VolumeContext } from './volume-access.ts';
+import { type ClaimName, claimPath, ifStatus, itemsOf, type VolumeContext } from './volume-access.ts';
 
 export interface ImportFlags {
   readonly namespace?: string;
@@ -34,16 +37,61 @@ export async function importVolume(context: VolumeContext, name: string, flags: 
     throw new Error('expected either --from PATH or --from-volume NAME');
   await requireLocalRestores(client, 'an import');
   const source = await (fromVolume === undefined ? pathSource(from ?? '') : dockerSource(fromVolume));
+  const layout = await source.layout?.((bytes) => withProgress(context, bytes, source.bytes));
+  terminal.status('');
   const claim =
     (await client.json<PersistentVolumeClaim>({ path: claimPath({ name, namespace }) }).catch(ifStatus(404))) ??
     (await createClaim(context, { name, namespace }, size));
   refusePinClaim(claim);
   const warning = `The data of claim ${name} will be replaced with ${source.title}, and its pods restart. The present data is set aside on its node.`;
-  if (claim.spec?.volumeName !== undefined && !(await confirmed(terminal, warning, yes))) return 1;
-  await importInto(context, claim, source);
+  const mounts = await mountPaths(context, { name, namespace });
+  const show = (found: Layout): void => {
+    terminal.line(layoutLine(found, name, mounts));
+    // The files of a Docker volume are where its containers expect them.
+    const nesting = fromVolume === undefined ? nestingWarning(found, mounts) : undefined;
+    if (nesting !== undefined) terminal.error(nesting);
+  };
+  if (layout !== undefined) show(layout);
+  const hasData = claim.spec?.volumeName !== undefined;
+  const asks = hasData || (layout?.onlyDirectory !== undefined && canAsk(terminal));
+  if (asks && !(await confirmed(terminal, hasData ? warning : `Claim ${name} will get ${source.title}.`, yes)))
+    return 1;
+  await importInto(context, claim, source.layout === undefined ? { ...source, onLayout: show } : source);
   const past = { metadata: { ...claim.metadata, name } };
   await stopCompletedJobs(client, terminal, [{ past, target: { namespace } }], []);
   return 0;
+}
+
+/** Where the present pods see the root of the claim. */
+async function mountPaths({ client }: VolumeContext, { name, namespace }: ClaimName): Promise<readonly string[]> {
+  const path = `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods`;
+  const paths = (await itemsOf<Pod>(client, path).catch(noneIfForbidden)).flatMap(({ spec }) => {
+    const volumes = (spec.volumes ?? []).filter((volume) => volume.persistentVolumeClaim?.claimName === name);
+    return spec.containers
+      .flatMap(({ volumeMounts = [] }) => volumeMounts)
+      .filter((mount) => !mount.subPath && !mount.subPathExpr && volumes.some((volume) => volume.name === mount.name))
+      .map(({ mountPath }) => mountPath);
+  });
+  return [...new Set(paths)];
+}
+
+/** Passes the archive on, and reports its layout as soon as that is known. */
+async function* inspected(archive: Bytes, onLayout: (layout: Layout) => void): AsyncGenerator<Uint8Array> {
+  const copy = new PassThrough().on('error', () => undefined);
+  const read = new AbortController();
+  const layout = archiveLayout(copy).then((found) => {
+    read.abort();
+    if (found !== undefined) onLayout(found);
+  });
+  try {
+    for await (const chunk of archive) {
+      if (!read.signal.aborted && !copy.write(chunk)) await once(copy, 'drain', read).catch(() => undefined);
+      yield chunk;
+    }
+  } finally {
+    copy.end();
+    await layout;
+  }
 }
 
 function createClaim(
@@ -90,7 +138,8 @@ async function upload(context: VolumeContext, claim: ClaimName, restore: Restore
   using interrupted = interruption();
   const ended = new AbortController();
   const signal = AbortSignal.any([interrupted.signal, ended.signal]);
-  const stream = Readable.from(decompressed(withProgress(context, source.read(signal), source.bytes)));
+  const archive = decompressed(withProgress(context, source.read(signal), source.bytes));
+  const stream = Readable.from(source.onLayout === undefined ? archive : inspected(archive, source.onLayout));
   const closed = finished(stream).catch(() => undefined);
   const query = { restore: restore.metadata.name };
   try {

@@ -70,6 +70,21 @@ test('present data is replaced only with consent, and the printed command brings
   await team.until('app:1 on precious');
 });
 
+test('an import shows what goes where before it asks, and warns of an archive with one directory', async () => {
+  const team = await running();
+  await shell('tar -czf nested.tgz source; mkfifo nested.pipe');
+  const nested =
+    /claim data, which its pods see at \S+ will contain source\/\n.*Warning: .* only the directory source\//s;
+  const refused = await team.run(`berth volume import data --from ${cluster.path('nested.tgz')}`);
+  expect(refused).toMatch(nested);
+  expect(refused).toContain('nothing was changed');
+  expect(await team.run(`berth volume import data --from ${source}`)).toContain('will contain absolute, ');
+  expect(team.state()).toBe('app:1 on precious');
+  const piping = team.succeed(`berth volume import data --yes --from ${cluster.path('nested.pipe')}`);
+  await shell('cat nested.tgz >nested.pipe');
+  expect(await piping).toMatch(nested);
+});
+
 test('a source is refused until its container has stopped', async () => {
   const team = await running();
   const name = `berth-test-${randomBytes(4).toString('hex')}`;
@@ -97,7 +112,7 @@ head -c 30M /dev/zero >big; tar -cf large big; tar -czf packed big`);
     inside: 'cannot be unpacked at "zeros"',
     gzip: 'unexpected end of file',
     empty: 'has no entries',
-    text: 'Invalid tar header',
+    text: 'Invalid tar header.*compressed with gzip',
     parent: 'unsafe path',
     link: 'cannot be unpacked at "exit/file"',
     sparse: 'without --sparse',

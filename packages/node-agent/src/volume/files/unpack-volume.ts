@@ -33,7 +33,8 @@ export async function unpackVolume(archive: AsyncIterable<Uint8Array>, path: str
   };
   await unpackArchive(counted(), target, { place, fileModeMask: 0o7777 }).catch((cause: unknown) => {
     const where = last === undefined ? '' : ` at ${JSON.stringify(last.name)}`;
-    throw new Error(`the archive cannot be unpacked${where}: ${messageOf(cause)}`, { cause });
+    const expected = last === undefined ? ' (expected a tar archive, uncompressed or compressed with gzip)' : '';
+    throw new Error(`the archive cannot be unpacked${where}: ${messageOf(cause)}${expected}`, { cause });
   });
   if (last === undefined) throw new Error('the archive has no entries');
   // An archive that is cut between two entries differs from a complete one only by the final blocks of zeros.
