@@ -2,7 +2,7 @@
 
 import { appendFile, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { StoredBackup } from '@berth/api';
+import { type ComparedObject, networkSettingsKey, type StoredBackup } from '@berth/api';
 import { eventually } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -80,6 +80,76 @@ test('a copy has status and owners, but what refers to the source only on reques
   expect((await copy.read(copy.secret)).metadata.ownerReferences).toEqual(await copy.owners());
   await expect(copy.read(`${copy.databases}/sync`)).rejects.toThrow('not found');
   expect(await restored(admin, { into: 'copy', includeSourceReferences: true })).toContain('sync created again');
+});
+
+test('an isolated copy has its policy before any workload, no active schedule, and nothing that reaches out', async () => {
+  const at = (group: string, namespace: string, plural: string) => `${group}/v1/namespaces/${namespace}/${plural}`;
+  const post = (path: string, body: object) => admin.json({ method: 'POST', path, body });
+  const items = async (group: string, plural: string) =>
+    (await admin.json<{ items: ComparedObject[] }>({ path: at(group, 'trial', plural) })).items;
+  const [apps, batch, networking] = ['/apis/apps', '/apis/batch', '/apis/networking.k8s.io'];
+  await post('/api/v1/namespaces', { metadata: { name: 'mail' } });
+  const containers = [{ name: 'app', image: 'app:1' }];
+  const pods = {
+    web: { containers: [{ ...containers[0], ports: [{ containerPort: 80, hostPort: 8080 }] }] },
+    host: { containers, hostNetwork: true },
+    engine: { containers, volumes: [{ name: 'socket', hostPath: { path: '/var/run/docker.sock' } }] },
+  };
+  for (const [name, spec] of Object.entries(pods)) {
+    const template = { metadata: { labels: { name } }, spec };
+    await post(at(apps, 'mail', 'deployments'), {
+      metadata: { name },
+      spec: { selector: { matchLabels: { name } }, template },
+    });
+  }
+  const jobTemplate = { spec: { template: { spec: { containers, restartPolicy: 'Never' } } } };
+  await post(at(batch, 'mail', 'cronjobs'), {
+    metadata: { name: 'bills' },
+    spec: { schedule: '0 3 1 1 *', jobTemplate },
+  });
+  const metadata = { name: 'web' };
+  await post(at('/api', 'mail', 'services'), { metadata, spec: { type: 'NodePort', ports: [{ port: 80 }] } });
+  await post(at(networking, 'mail', 'networkpolicies'), { metadata, spec: { podSelector: {}, egress: [{}] } });
+  const defaultBackend = { service: { name: 'web', port: { number: 80 } } };
+  await post(at(networking, 'mail', 'ingresses'), { metadata, spec: { defaultBackend } });
+  await create(admin, terminal, realWorld, 'mail', { ...common, namespace: 'mail' });
+  const copy = (flags: Partial<NamespaceRestoreFlags>) =>
+    restored(admin, { namespace: 'mail', into: 'trial', ...flags }, 'mail');
+
+  await expect(copy({ yes: false })).rejects.toThrow('nothing was changed');
+  expect(terminal.take().out.join('\n')).toMatch(/web will run 1 pod.*bills will run on the schedule.*--isolate/s);
+  await expect(copy({ isolate: true, into: 'mail' })).rejects.toThrow('--isolate is for a copy');
+  await post(at(networking, 'default', 'networkpolicies'), { metadata, spec: { podSelector: {}, egress: [{}] } });
+  await expect(copy({ isolate: true, into: 'default' })).rejects.toThrow('NetworkPolicy web could allow');
+  const settingsPath = `${at('/api', 'kube-system', 'configmaps')}/${networkSettingsKey.split('/')[1]}`;
+  const setMode = (policies: string) =>
+    admin.json({
+      method: 'PATCH',
+      path: settingsPath,
+      contentType: 'application/merge-patch+json',
+      body: { data: { policies } },
+    });
+  await setMode('audit');
+  await expect(copy({ isolate: true })).rejects.toThrow('policies=enforce');
+  await setMode('enforce');
+
+  expect(await copy({ isolate: true })).toMatch(
+    /Left out: deployment.apps\/host: .*hostNetwork.*bills will be suspended.*exit 0/s,
+  );
+  const [[policy], [service]] = [await items(networking, 'networkpolicies'), await items('/api', 'services')];
+  expect(Number(policy?.metadata['resourceVersion'])).toBeLessThan(Number(service?.metadata['resourceVersion']));
+  // A repeated restore keeps the isolation without the flag.
+  expect(await copy({ replace: true })).toContain('exit 0');
+  const own = [{ podSelector: {} }];
+  expect((await items(networking, 'networkpolicies')).map(({ spec }) => spec)).toEqual([
+    { podSelector: {}, policyTypes: ['Ingress', 'Egress'], ingress: [{ from: own }], egress: [{ to: own }] },
+  ]);
+  expect(await items(batch, 'cronjobs')).toMatchObject([{ spec: { suspend: true } }]);
+  expect(await items('/api', 'services')).toMatchObject([{ spec: { type: 'ClusterIP' } }]);
+  expect(await items(networking, 'ingresses')).toEqual([]);
+  const deployments = await items(apps, 'deployments');
+  expect(deployments).toMatchObject([{ metadata }]);
+  expect(JSON.stringify(deployments[0]?.['spec'])).not.toContain('hostPort');
 });
 
 test('a team cannot move a status into another namespace, or read that of another team', async () => {

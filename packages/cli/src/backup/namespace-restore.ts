@@ -40,6 +40,7 @@ import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { storedPath } from './backups.ts';
 import { checkOverwrites } from './immutable-objects.ts';
+import { checkIsolation, copyLines, isIsolatedCopy, isolate } from './isolated-copy.ts';
 import { laterWorkloadLine, laterWorkloads, stopDirectoryUsers } from './later-workloads.ts';
 import { movedTags, withImages } from './moved-tags.ts';
 import { checkSameTeam, isForeignLimit } from './namespace-owner.ts';
@@ -70,8 +71,9 @@ export async function restoreNamespace(
   terminal: Terminal,
   world: World,
   backup: string,
-  flags: NamespaceRestoreFlags,
+  chosen: NamespaceRestoreFlags,
 ): Promise<number> {
+  const flags = await withIsolation(client, chosen);
   const { as, claim, replace, target } = flags;
   if (flags.namespace === undefined && claim === undefined)
     throw new Error('specify what to restore: -n NAMESPACE, --claim NAME, or --from URL for the whole cluster');
@@ -87,6 +89,7 @@ export async function restoreNamespace(
   const existing = await findObject(client, `/api/v1/namespaces/${encodeURIComponent(into)}`);
   const isNew = existing === undefined;
   if (!isNew && flags.into === undefined) await checkSameTeam(client, contents, existing);
+  if (flags.isolate) await checkIsolation(client, into, { exists: !isNew });
   const pinned = isNew ? [] : await movedTags(client, into, contents);
   contents = withImages(contents, pinned);
   let planned = await plan(client, known, contents, into, flags);
@@ -99,7 +102,10 @@ export async function restoreNamespace(
     terminal.line('Nothing was restored, because every object exists. Pass --replace to overwrite them.');
     return 0;
   }
-  for (const warning of dataWarnings(contents, planned, into, claim)) terminal.line(`Warning: ${warning}`);
+  for (const warning of dataWarnings(contents, planned, into, flags)) terminal.line(`Warning: ${warning}`);
+  const written = planned.restorations.map(({ past }) => past);
+  const copy = { source: namespace, into, isIsolated: flags.isolate === true };
+  for (const line of into === namespace ? [] : copyLines(written, copy)) terminal.line(line);
   const objects = isNew
     ? undefined
     : await planWorkloads(client, terminal, planned, { ...flags, backup, into, namespace }, pinned);
@@ -131,6 +137,7 @@ export async function restoreNamespace(
     contents = await read();
     planned = await plan(client, known, contents, into, { ...flags, isNew });
   }
+  if (flags.isolate) await isolate(client, into);
   if (images.length > 0) await client.json({ method: 'POST', path, query: { target, into, replace, images: true } });
   if (objects !== undefined && directories.length > 0) {
     const later = await laterWorkloads(client, into, planned.saved, claimsOf(planned));
@@ -146,11 +153,18 @@ export async function restoreNamespace(
   return 0;
 }
 
+async function withIsolation(client: ApiClient, flags: NamespaceRestoreFlags): Promise<NamespaceRestoreFlags> {
+  const { namespace = client.namespace, into = namespace } = flags;
+  if (into !== namespace) return { ...flags, isolate: flags.isolate || (await isIsolatedCopy(client, into)) };
+  if (flags.isolate) throw new Error(`--isolate is for a copy: name another namespace than ${namespace} with --into`);
+  return flags;
+}
+
 function dataWarnings(
   contents: BackupContents,
   planned: Plan,
   into: string,
-  claim: string | undefined,
+  { claim, isolate: isIsolated }: NamespaceRestoreFlags,
 ): readonly string[] {
   const claims = [...planned.replaced.keys(), ...planned.filled].map(({ past }) => past);
   const restored = claims.map(({ metadata }) => claim ?? metadata.name);
@@ -158,7 +172,7 @@ function dataWarnings(
     ...restoreWarnings(new Map(restored.map((name) => [name, contents.caveats?.[name]]))),
     ...replicaWarnings(claims, contents.caveats),
     ...plannedDirectories(contents, restored),
-    ...(claim === undefined ? omittedPathWarnings(contents, into) : []),
+    ...(claim === undefined && !isIsolated ? omittedPathWarnings(contents, into) : []),
     ...[...new Set(contents.replacedImages)].map(
       (image) =>
         `running containers keep the present build of ${image} until they restart. After the restore, run "kubectl rollout restart KIND/NAME -n ${into}" for each workload that uses it`,

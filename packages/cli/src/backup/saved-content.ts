@@ -12,11 +12,13 @@ import {
 import { type ResourceInfo, targetOf } from '@berth/client';
 import { contentOf, type PastObject } from '../restore/namespace-content.ts';
 import { titleOf } from '../restore/restoration.ts';
+import { isolatedObject, isolationObstacle } from './isolated-copy.ts';
 
 export interface ContentFlags {
   readonly claim?: string;
   readonly as?: string;
   readonly includeSourceReferences?: boolean;
+  readonly isolate?: boolean;
 }
 
 interface SavedContent {
@@ -31,7 +33,7 @@ export function savedContent(
   known: readonly ResourceInfo[],
   { deniedStatus = {}, namespace, objects, withheld }: BackupContents,
   into: string,
-  { as, claim, includeSourceReferences }: ContentFlags,
+  { as, claim, includeSourceReferences, isolate }: ContentFlags,
 ): SavedContent {
   const source = namespace.metadata.name ?? '';
   const saved = objects as readonly unknown[] as readonly ComparedObject[];
@@ -39,7 +41,8 @@ export function savedContent(
     claim === undefined || (kindOf(object) === 'PersistentVolumeClaim' && object.metadata.name === claim);
   if (claim !== undefined && !saved.some(isWanted))
     throw new Error(`the claim cannot be read from the backup: ${withheld.join('; ')}`);
-  const copied = source === into ? saved : saved.map((object) => copiedObject(object, source, into));
+  const moved = source === into ? saved : saved.map((object) => copiedObject(object, source, into));
+  const copied = isolate ? moved.map(isolatedObject) : moved;
   const all = contentOf(
     copied.filter(isWanted).map((object): PastObject => {
       const past = renamed(object, as ?? object.metadata.name);
@@ -49,7 +52,13 @@ export function savedContent(
   const lines: string[] = [];
   const isIncluded = ({ past, target }: PastObject): boolean => {
     const title = titleOf(target);
-    if (configuresSource(past, source))
+    const running = isolate ? [past, stableRevisionIn(copied, past) ?? past] : [];
+    const [obstacle] = running.flatMap((each) => isolationObstacle(each, { objects }) ?? []);
+    if (obstacle !== undefined) {
+      lines.push(`Left out: ${title}: ${obstacle}`);
+      return false;
+    }
+    if (!isolate && configuresSource(past, source))
       lines.push(`Warning: ${title} has the address of a Service in ${source}, so pods of the copy may connect to it`);
     const field = sourceReference(past, source) ?? stableReference(past, copied, source);
     if (field === undefined) return true;

@@ -68,7 +68,7 @@ export function backupCommand(backup: Command, commands: ObjectCommands): void {
 }
 
 function restoreCommand(restore: Command, { terminal, withClient, world }: ObjectCommands): void {
-  const namespaceFlags = ['namespace', 'claim', 'as', 'into', 'includeSourceReferences', 'skipMissing'];
+  const namespaceFlags = ['namespace', 'claim', 'as', 'into', 'isolate', 'includeSourceReferences', 'skipMissing'];
   restore
     .description('restore a namespace (-n), one claim (--claim), or the whole cluster on a new server (--from)')
     .option('-n, --namespace <name>', 'namespace to restore, or that of the claim')
@@ -77,6 +77,7 @@ function restoreCommand(restore: Command, { terminal, withClient, world }: Objec
     )
     .option('--as <name>', 'with --claim: restore it under another name')
     .option('--into <namespace>', 'restore into another namespace')
+    .option('--isolate', 'with --into: suspend the schedules of the copy, and let no connection leave or enter it')
     .option(
       '--include-source-references',
       'with --into: also restore the objects that could act on the source namespace',

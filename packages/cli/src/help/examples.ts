@@ -216,6 +216,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'backup restore': [
     'berth backup restore first -n shop # Restore a namespace',
     'berth backup restore first -n shop --claim data --replace # Replace the data of one claim',
+    'berth backup restore first -n shop --into shop-test --isolate # Test with a copy that can reach nothing else',
     'berth backup restore latest --from /mnt/backups --password-file backup.password # Restore the whole cluster',
   ],
   'backup target enable': ['berth backup target enable'],
