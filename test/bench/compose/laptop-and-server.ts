@@ -1,0 +1,75 @@
+import { randomBytes } from 'node:crypto';
+import { appendFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { addContext } from '../../../packages/cli/src/remote/saved-context.ts';
+import type { BareMachines } from '../../system/support/bare-machines.ts';
+import { root, run } from '../../system/support/command.ts';
+import { importArguments, writeTestImageFiles } from '../../system/support/test-image.ts';
+import { quoted, type Shell } from './contenders.ts';
+
+export const roundTripMs = 50;
+export const imageMegabytes = 400;
+const relayPort = 2222;
+
+/**
+ * Makes the first machine a laptop and the second its server, which it reaches only through SSH. Both engines get the
+ * base image, as after a pull. Returns the shell of the laptop.
+ */
+export async function prepareMachines(machines: BareMachines, directory: string): Promise<Shell> {
+  const shellOf = (name: string): Shell => {
+    const variables = 'unset DOCKER_HOST; export XDG_CACHE_HOME=/run/cache';
+    return (commands) => machines.shell(name, `${variables}\n${commands}`);
+  };
+  const [laptop, server] = [shellOf('machine-1'), shellOf('machine-2')];
+  const archive = await writeLargeImage(directory);
+  const load = `docker ${importArguments(archive, 'berth.test/large:1').map(quoted).join(' ')}`;
+  await Promise.all([laptop(load), server(`${load}\nberth server install --with-agent`)]);
+  await connect({ laptop, server }, directory, machines.addresses[1] ?? '');
+  // As `berth server add` saves a server whose API port is closed.
+  const ssh = { destination: 'server', options: [], forward: '127.0.0.1:6443' };
+  const saved = {
+    selectedAt: new Date().toISOString(),
+    servers: [{ name: 'server', url: 'https://127.0.0.1:1', ssh }],
+  };
+  const issued = await server('berth kubeconfig --data-dir /var/lib/berth/server');
+  addContext(join(machines.diskOf('machine-1'), 'root/.kube/config'), 'server', issued, saved);
+  await laptop('docker context create server --docker host=ssh://server');
+  // The first command of a clone starts this build in the background.
+  await run(process.execPath, [`${root}scripts/command-bundle.mjs`, `${root}node_modules/.cache/berth/command`]);
+  return laptop;
+}
+
+/** Random bytes, so that compression helps neither program. */
+async function writeLargeImage(directory: string): Promise<string> {
+  const archive = await writeTestImageFiles(directory);
+  for (let megabytes = 0; megabytes < imageMegabytes; megabytes++)
+    appendFileSync(join(directory, 'libraries'), randomBytes(1e6));
+  await run('tar', ['--append', '--remove-files', '--file', archive, '--directory', directory, 'libraries']);
+  return archive;
+}
+
+/** Compose gets the shared SSH connection that Docker's manual recommends. Berth sets up its own. */
+async function connect(shells: Record<'laptop' | 'server', Shell>, directory: string, address: string): Promise<void> {
+  const [key, hostKey, config] = [join(directory, 'key'), join(directory, 'host-key'), join(directory, 'sshd_config')];
+  for (const path of [key, hostKey]) await run('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', path]);
+  const settings = [
+    `ListenAddress ${address}`,
+    `HostKey ${hostKey}`,
+    `AuthorizedKeysFile ${key}.pub`,
+    'StrictModes no',
+  ];
+  writeFileSync(
+    config,
+    [...settings, 'PasswordAuthentication no', `SetEnv "PATH=${process.env['PATH']}"`, ''].join('\n'),
+  );
+  await shells.server(`mkdir -p /run/sshd; /usr/sbin/sshd -f ${quoted(config)} </dev/null >/dev/null 2>&1`);
+  const options = [
+    ...['HostName 127.0.0.1', `Port ${relayPort}`, 'User root', `IdentityFile ${key}`, 'IdentitiesOnly yes'],
+    ...['UserKnownHostsFile /run/known_hosts', 'StrictHostKeyChecking accept-new'],
+    ...['ControlMaster auto', 'ControlPath /run/compose-%C', 'ControlPersist 300'],
+  ];
+  const relay = [process.execPath, join(import.meta.dirname, 'delay-program.ts'), relayPort, address, roundTripMs];
+  await shells.laptop(`printf '%s\\n' 'Host server' ${options.map(quoted).join(' ')} >/etc/ssh/ssh_config
+setsid ${relay.map((word) => quoted(String(word))).join(' ')} </dev/null >/dev/null 2>&1 &
+ssh -o ConnectionAttempts=20 server true`);
+}
