@@ -55,4 +55,4 @@ test('the bundle behaves like the sources, and its record names the files of eve
   const bundled = await outputOf(join(temporary.path, entry));
   expect(bundled).toContain('kind: Deployment');
   expect(bundled).toBe(await outputOf(join(checkout, 'packages/cli/src/command-line.ts')));
-}, 180_000);
+});

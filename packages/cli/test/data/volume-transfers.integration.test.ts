@@ -73,8 +73,7 @@ test('present data is replaced only with consent, and the printed command brings
 test('an import shows what goes where before it asks, and warns of an archive with one directory', async () => {
   const team = await running();
   await shell('tar -czf nested.tgz source; mkfifo nested.pipe');
-  const nested =
-    /claim data, which its pods see at \S+ will contain source\/\n.*Warning: .* only the directory source\//s;
+  const nested = /claim data will contain source\/\n.*Warning: .* only the directory source\//s;
   const refused = await team.run(`berth volume import data --from ${cluster.path('nested.tgz')}`);
   expect(refused).toMatch(nested);
   expect(refused).toContain('nothing was changed');

@@ -1,5 +1,6 @@
-import { deepEqual, given, type Node, resources, stackLabel } from '@berth/api';
+import { deepEqual, given, type Node, resources } from '@berth/api';
 import { architectureOf, type ImageEntry, imageSection, type LoadedImage } from '@berth/api/images';
+import { stackLabel } from '@berth/api/stack';
 import type { OpenSectionProvider } from '../sections/section-provider.ts';
 
 const { loadedImages, namespaces, nodes } = resources;

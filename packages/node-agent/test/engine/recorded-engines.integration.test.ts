@@ -13,8 +13,11 @@ const inspection = '/images/recorded:1/json';
 const clientOf = ({ socketPath }: RecordedEngine) => new DockerEngine({ socketPath, world: realWorld });
 
 test.each([
-  ['docker-20.10', { unenforced: [], hasCdi: false, hasSystemContainerdStore: false }],
-  ['docker-26.1-containerd', { unenforced: [], hasCdi: true, cdiDevices: undefined, hasSystemContainerdStore: true }],
+  ['docker-20.10', { unenforced: [], hasCdi: false, hasSystemContainerdStore: false, reusesLayers: true }],
+  [
+    'docker-26.1-containerd',
+    { unenforced: [], hasCdi: true, cdiDevices: undefined, hasSystemContainerdStore: true, reusesLayers: false },
+  ],
   ['docker-26.1-no-controllers', { unenforced: ['cpu-requests', 'cpu-limits', 'memory-limits', 'process-limits'] }],
 ] as const)('the facts of %s', async (name, facts) => {
   await using docker = await recordedEngine(name);
