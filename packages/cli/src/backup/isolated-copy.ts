@@ -39,7 +39,11 @@ export async function isIsolatedCopy(client: ApiClient, namespace: string): Prom
 }
 
 /** Throws unless one policy would confine every pod of the namespace. `exists` is false for a new namespace. */
-export async function checkIsolation(client: ApiClient, into: string, { exists }: { readonly exists: boolean }) {
+export async function checkIsolation(
+  client: ApiClient,
+  into: string,
+  { exists }: { readonly exists: boolean },
+): Promise<void> {
   const refusal = (reason: string) => new Error(`nothing was changed, because ${into} cannot be isolated: ${reason}`);
   const { mode } = await client.json<PolicyStatusReport>({ path: policyStatusPath });
   if (mode !== 'enforce')
@@ -74,7 +78,10 @@ export async function isolate(client: ApiClient, namespace: string): Promise<voi
 }
 
 /** Why an isolated copy cannot have the object. `contents` tell which host directories the copy has for itself. */
-export function isolationObstacle(object: ComparedObject, { objects }: Pick<BackupContents, 'objects'>) {
+export function isolationObstacle(
+  object: ComparedObject,
+  { objects }: Pick<BackupContents, 'objects'>,
+): string | undefined {
   const kind = kindOf(object);
   if (kind === 'NetworkPolicy') return `the policy ${policyName} replaces it`;
   if (!builtInVersion.test(String(object['apiVersion'])) || !(workloadKind.test(kind) || containedKind.test(kind)))
