@@ -32,3 +32,4 @@ export { releaseProblem, releaseTitle } from './health/release-health.ts';
 export { overdueSchedule } from './health/schedule-health.ts';
 export { localityTest } from './restore/claim-locality.ts';
 export { rolloutStateOf } from './rollout/rollout-state.ts';
+export { releaseImages } from './images/release-images.ts';

@@ -2,6 +2,7 @@
 import { checkStackName, type Release } from '@berth/compose';
 import { shellWord, storedReleases, storedSettings } from '@berth/compose/internal';
 import type { DeployOptions } from './deploy.ts';
+import { removeExpiredTags } from './expired-tags.ts';
 import { checkoutRoot, gitCommit, ignoredFiles } from './git-commit.ts';
 import { acceptInputs, reviewInputs } from './input-review.ts';
 import { areLocal, knownNodes } from './local-plan.ts';
@@ -52,7 +53,10 @@ export async function deployCheckout(
     const present = await storedReleases(withRetries(context));
     return present.at(-1)?.number === releases.at(-1)?.number || (await review(present));
   };
-  return await deploy(context, read, { ...options, reviewAgain, details: { commit, inputs: read.inputs.recorded } });
+  const details = { commit, inputs: read.inputs.recorded };
+  const code = await deploy(context, read, { ...options, reviewAgain, details });
+  if (dryRun === false) await removeExpiredTags(context);
+  return code;
 }
 
 /** `berth stack diff`. */
