@@ -63,12 +63,16 @@ const programs = {
   // With the libraries that Node.js for arm64 needs.
   'qemu-aarch64': { packages: null, apt: ['qemu-user', 'libstdc++6-arm64-cross', 'libatomic1-arm64-cross'] },
   'qemu-system-x86_64': { packages: ['qemu-system-x86'], opensuse: ['qemu-x86'] },
+  // `rclone serve s3` needs 1.65, which Debian 12 and Ubuntu 24.04 do not have. BERTH_TEST_RCLONE names another build.
+  rclone: { packages: ['rclone'] },
   restic: { packages: ['restic'] },
   rsync: { packages: ['rsync'] },
   script: { packages: ['util-linux'], apt: ['bsdutils'], fedora: ['/usr/bin/script'] },
   socat: { packages: ['socat'] },
   sqlite3: { packages: ['sqlite3'], fedora: ['sqlite'], arch: ['sqlite'] },
   ssh: { packages: ['openssh-clients'], apt: ['openssh-client'], arch: ['openssh'] },
+  // Its unit is not listed as a service, because the machine's administrator may depend on it.
+  sshd: { packages: ['openssh-server'], arch: ['openssh'] },
   'systemd-analyze': { packages: ['systemd'] },
   tcpdump: { packages: ['tcpdump'] },
   unbound: { packages: ['unbound'], service: 'unbound.service' },

@@ -2,6 +2,10 @@ export type ResticFailure =
   | 'not-installed'
   | 'too-old'
   | 'denied'
+  | 'untrusted'
+  | 'no-bucket'
+  | 'disconnected'
+  | 'write-failed'
   | 'unavailable'
   | 'wrong-password'
   | 'full'
@@ -22,6 +26,10 @@ export class ResticError extends Error {
 }
 
 const noSpace = /no space left|quota exceeded|minimum free (?:disk|drive) threshold|storage ?full/i;
+/** SFTP has no code for a full disk or quota, so OpenSSH reports a general failure. */
+const refusedWrite = /Save\(.*SSH_FX_FAILURE/;
+const noBucket = /NoSuchBucket|bucket does not exist/i;
+const untrusted = /Host key verification failed|x509: /;
 const missing = /no such file or directory|does not exist/;
 const denied =
   /SignatureDoesNotMatch|signature we calculated|InvalidAccessKeyId|Access Key Id you provided|Access ?Denied|ExpiredToken|Permission denied \(publickey/i;
@@ -31,9 +39,12 @@ const failedRequest = /(?:Load|Stat|Save|List|Remove)\(.*\) (?:returned error|fa
 const patterns: readonly (readonly [ResticFailure, RegExp])[] = [
   ['not-installed', /restic: (?:command )?not found|failed to execute restic|spawn restic ENOENT/],
   ['too-old', /unsupported repository version/],
+  ['untrusted', untrusted],
   ['denied', denied],
+  ['no-bucket', noBucket],
   ['wrong-password', /wrong password/],
   ['full', noSpace],
+  ['full', refusedWrite],
   ['locked', /already locked/],
   ['no-repository', new RegExp(`(?:unable to open config file|repository does not exist).*(?:${missing.source})`)],
   [
@@ -41,9 +52,11 @@ const patterns: readonly (readonly [ResticFailure, RegExp])[] = [
     /ciphertext|invalid data|hash does not match|unexpected (?:content|file size)|invalid file size|file (?:is )?too short/i,
   ],
   ['damaged', new RegExp(`(?:<(?:data|index|snapshot)/|pack [\\da-f]+).*(?:${missing.source})`)],
+  ['disconnected', /connection (?:lost|reset)|broken pipe/i],
+  ['write-failed', /Save\(.*(?:Internal ?Error|We encountered an internal error)/],
   // After a read that failed for any reason, restic also says that the repository contains errors.
   ['unavailable', failedRequest],
-  ['unavailable', /dial tcp|ssh: connect|Could not resolve hostname|connection (?:lost|reset)/],
+  ['unavailable', /dial tcp|ssh: connect|Could not resolve hostname/],
   ['damaged', /contains errors|not found in (?:index|repo)|is damaged|could not load snapshot|no matching ID/i],
 ];
 
@@ -52,7 +65,8 @@ export function isFinalError(line: string): boolean {
   if (!line.includes('retrying after')) return false;
   // The delay doubles, so the target has not opened for about as long.
   const isUnopened = line.includes('<config/') && /retrying after (?:\d\d(?:\.\d+)?s|\d+m\d)/.test(line);
-  return isUnopened || noSpace.test(line) || denied.test(line) || (line.includes('<data/') && missing.test(line));
+  const isPermanent = [noSpace, refusedWrite, noBucket, untrusted, denied].some((pattern) => pattern.test(line));
+  return isUnopened || isPermanent || (line.includes('<data/') && missing.test(line));
 }
 
 /** For a call that was stopped at a time limit. restic's last line usually has the cause. */
@@ -66,6 +80,12 @@ export const upgradeAdvice = 'install restic 0.14 or newer from https://restic.n
 const availabilityAdvice = 'check that it is running, reachable from this machine and within its usage limits';
 const detailLengthMax = 400;
 
+/** Without keys, restic asks the network's metadata service for some. With this prefix, the shell stops before that. */
+function resticCommand(url: string, args: string): string {
+  const keys = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'].map((name) => `${name}=\${${name}:?} `);
+  return `${url.startsWith('s3:') ? keys.join('') : ''}restic -r ${url} ${args}`;
+}
+
 /** `output` is what restic wrote to its standard error. */
 export function resticError(url: string, output: string, { isRestore }: { readonly isRestore: boolean }): ResticError {
   const [failure = 'other', pattern] = patterns.find(([, each]) => each.test(output)) ?? [];
@@ -74,21 +94,28 @@ export function resticError(url: string, output: string, { isRestore }: { readon
   const lines = pattern === undefined && causes.length > 0 ? causes : all;
   const detail = (lines.find((line) => pattern?.test(line)) ?? lines.slice(0, 4).join('; ')).slice(0, detailLengthMax);
   const holder = /by (PID \d+ on \S+)/.exec(output)?.[1] ?? 'another restic process';
+  const check = resticCommand(url, 'check --read-data');
   const messages: Readonly<Record<ResticFailure, string>> = {
     'not-installed':
       'restic is not installed: install the package restic on every server and node, for example with "apt install restic"',
     'too-old': `this machine's restic is too old for the repository ${url}: ${upgradeAdvice}`,
     denied: `the target ${url} denies access (${detail}): check the permissions of its credentials, or replace them with "berth backup target set"`,
+    untrusted: url.startsWith('sftp:')
+      ? `the host key of the target ${url} has changed, or is not among its known hosts: if the server's administrator confirms the new key, save it with ssh-keyscan, and pass that file to "berth backup target set" with --ssh-known-hosts`
+      : `the certificate of the target ${url} is not trusted (${detail}): renew it, or pass its CA to "berth backup target set" with --s3-ca`,
+    'no-bucket': `the bucket of the target ${url} does not exist: check its name and its region, or create it`,
+    disconnected: `the connection to the target ${url} was lost (${detail}): ${availabilityAdvice}`,
+    'write-failed': `the target ${url} failed to store a file (${detail}): check whether it is full, and read its log`,
     unavailable: `a request to the target ${url} failed (${detail}): ${availabilityAdvice}`,
     'wrong-password': `the password is wrong for the repository ${url}`,
     full: isRestore
       ? `the disk is too full for the restored files (${detail})`
-      : `the target ${url} is full: add space, ${url.startsWith('/') ? 'or' : 'after which you can also'} delete backups with "berth backup delete", as an administrator`,
-    locked: `the repository ${url} is locked by ${holder}: try again when it has finished. If it was killed, its lock expires after 30 minutes; while nothing else uses the repository, "restic -r ${url} unlock --remove-all" removes it at once`,
+      : `the target ${url} ${pattern === refusedWrite ? 'refuses more data, so it probably ' : ''}is full: add space, ${url.startsWith('/') ? 'or' : 'after which you can also'} delete backups with "berth backup delete", as an administrator`,
+    locked: `the repository ${url} is locked by ${holder}: try again when it has finished. If it was killed, its lock expires after 30 minutes; while nothing else uses the repository, "${resticCommand(url, 'unlock --remove-all')}" removes it at once`,
     'no-repository': `there is no repository at ${url}`,
     damaged: /no matching ID/i.test(detail)
-      ? `the backup was deleted, or the repository ${url} is damaged (${detail}): if "berth backup list" shows the backup, run "restic check --read-data"`
-      : `the repository ${url} is damaged (${detail}): examine it with "restic check --read-data", or use a new target`,
+      ? `the backup was deleted, or the repository ${url} is damaged (${detail}): if "berth backup list" shows the backup, run "${check}"`
+      : `the repository ${url} is damaged (${detail}): examine it with "${check}", or use a new target`,
     other: `restic failed for ${url}: ${detail}`,
   };
   return new ResticError(failure, messages[failure]);

@@ -3,7 +3,7 @@ import { cp, mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { isNodeReady, type PersistentVolume, type PersistentVolumeClaim, type Pod } from '@berth/api';
 import { eventually } from '@berth/testing';
-import { messageOf, realWorld } from '@berth/world';
+import { messageOf, realWorld, type World } from '@berth/world';
 import type { Command } from 'commander';
 import { expect } from 'vitest';
 import { ScriptedAgent } from '../../../../test/support/control-plane/scripted-agent.ts';
@@ -45,8 +45,8 @@ export class DataCluster implements AsyncDisposable {
     this.fixture = fixture;
   }
 
-  static async open(nodes: readonly string[]): Promise<DataCluster> {
-    const cluster = new DataCluster(await openCluster());
+  static async open(nodes: readonly string[], world: World = realWorld): Promise<DataCluster> {
+    const cluster = new DataCluster(await openCluster({ world }));
     await mkdir(cluster.path('target'));
     const password = await cluster.fixture.file('password', 'right\n');
     await cluster.succeed(`berth backup target set ${cluster.path('target')} --password-file ${password}`);
