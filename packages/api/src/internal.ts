@@ -1,3 +1,6 @@
+export type { BackupFile, BackupFileList } from './berth/v1/backup-files.ts';
+export { targetUnusableCondition } from './berth/v1/backup-schedule.ts';
+export { targetReadObstacle, targetWriteObstacle } from './berth/v1/backup-target.ts';
 export {
   type AttachedPath,
   type CopiedFiles,

@@ -434,6 +434,14 @@ const provocations = {
     /^! \w+ backup default\/nightly.*absent/,
     (fixture) => fixture.create(`${berth}/backups`, { metadata: { name: 'nightly' }, spec: { target: 'absent' } }),
   ],
+  BackupTargetUnusable: [
+    /^! Warning backupschedule default\/weekly.*there is no backup target "absent"/,
+    (fixture) =>
+      fixture.create(`${berth}/backupschedules`, {
+        metadata: { name: 'weekly' },
+        spec: { target: 'absent', schedule: '@weekly', keep: { last: 1 } },
+      }),
+  ],
   BackupOverdue: [
     /^! Warning backupschedule default\/daily.*no backup has completed yet/,
     async (fixture) => {

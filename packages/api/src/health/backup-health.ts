@@ -1,5 +1,5 @@
 import { type Backup, isBackupFinished } from '../berth/v1/backup.ts';
-import { type BackupSchedule, nextBackupTime } from '../berth/v1/backup-schedule.ts';
+import { type BackupSchedule, nextBackupTime, targetUnusableCondition } from '../berth/v1/backup-schedule.ts';
 import { hasUnwrittenObjects, isRestoreSwitched, type Restore } from '../berth/v1/restore.ts';
 import { restoreCommandOf } from '../berth/v1/restore-objects.ts';
 import {
@@ -26,6 +26,7 @@ export function backupProblems(list: ListObjects, nowMs: number): readonly Healt
   return [
     ...failedBackups(list(resources.backups)),
     ...list(resources.restores).flatMap(unfinishedRestore),
+    ...list(resources.backupSchedules).flatMap(unusableTarget),
     ...list(resources.backupSchedules).flatMap((schedule) =>
       overdue(schedule, nowMs).map((each) => withSelection(each, schedule)),
     ),
@@ -107,6 +108,14 @@ function failedBackups(backups: readonly Backup[]): readonly HealthProblem[] {
         : [withSelection(healthProblem('BackupFailed', subjectOf('Backup', newest), text, finishedAt), newest)];
     }),
   );
+}
+
+/** Reads the schedule, because a team cannot see the targets. */
+function unusableTarget(schedule: BackupSchedule): readonly HealthProblem[] {
+  const found = schedule.status?.conditions?.find(({ type }) => type === targetUnusableCondition);
+  if (found === undefined || schedule.spec.suspend === true) return [];
+  const subject = subjectOf('BackupSchedule', schedule);
+  return [healthProblem('BackupTargetUnusable', subject, found.message, found.lastTransitionTime)];
 }
 
 function overdue(schedule: BackupSchedule, nowMs: number): readonly HealthProblem[] {

@@ -92,6 +92,7 @@ export type ProblemCode =
   | 'BackupFailed'
   | 'BackupInconsistent'
   | 'BackupOverdue'
+  | 'BackupTargetUnusable'
   | 'ImageUnavailable'
   | 'ImageDegraded'
   | 'ImageMissing'
@@ -309,6 +310,10 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   BackupOverdue: warning(
     'A BackupSchedule has had no complete and consistent backup at its last two times.',
     'Run "berth backup list -n {namespace}" to see why its backups fail or do not finish.',
+  ),
+  BackupTargetUnusable: warning(
+    'The target of a BackupSchedule does not exist, is read-only, or is not for its namespace.',
+    'An administrator removes the cause in the message. If the schedule is not needed, run "berth delete {object}".',
   ),
   ImageUnavailable: warning(
     'No ready node has a loaded image that a workload or a retained revision names.',

@@ -18,7 +18,7 @@ import { confirmed } from '../terminal/confirmation.ts';
 import { type OutputFlags, printJson } from '../terminal/list-output.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { backupApi, save } from './targets.ts';
+import { backupApi, knownTargetObstacle, save } from './targets.ts';
 
 export interface Selection {
   /** Undefined for the whole cluster. */
@@ -132,6 +132,8 @@ export async function schedule(
   );
   const kept = Object.entries(keep).flatMap(([period, count]) => (count ? [`${count} ${period}`] : []));
   terminal.line(`schedule ${name} saved: it runs at "${cron}" (${timeZone ?? 'UTC'}) and keeps ${kept.join(', ')}`);
+  const obstacle = await knownTargetObstacle(client, flags.target, flags.namespace);
+  if (obstacle !== undefined) terminal.error(`Warning: its backups will fail, because ${obstacle}`);
   if (flags.verify !== true || (await client.json<BackupSchedule>({ path })).spec.verify === true) return 0;
   terminal.error(`its backups will not be verified: ${oldServerAdvice}`);
   return 1;

@@ -8,6 +8,7 @@ import {
   targetLocation,
   targetUrlError,
 } from '@berth/api/backup';
+import { targetWriteObstacle } from '@berth/api/internal';
 import { credentialKeys, type RepositoryAccess } from '@berth/restic';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Terminal } from '../terminal/terminal.ts';
@@ -37,6 +38,14 @@ export async function targetDirectories(client: ApiClient): Promise<readonly str
     noneIfForbidden,
   );
   return targets.map(({ spec }) => spec.url).filter((url) => targetLocation(url)?.kind === 'directory');
+}
+
+/** Why the namespace cannot back up to the target. Undefined also if the user may not read targets. */
+export function knownTargetObstacle(client: ApiClient, name: string, namespace?: string): Promise<string | undefined> {
+  return found<BackupTarget>(client, `${backupApi}/backuptargets/${encodeURIComponent(name)}`).then(
+    (target) => targetWriteObstacle(target, name, namespace),
+    (error: unknown) => void noneIfForbidden(error),
+  );
 }
 
 /** Reads the files that the flags name. */

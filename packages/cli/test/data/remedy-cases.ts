@@ -299,6 +299,20 @@ export const problemCases: Readonly<Record<DataProblem, Cases>> = {
       },
     ],
   ],
+  BackupTargetUnusable: [
+    [
+      'the missing target is set and enabled',
+      async ({ cluster, team }, reported) => {
+        const schedule = `berth backup schedule yearly -n ${team.name} --target ${team.name} --cron @yearly`;
+        expect(await cluster.succeed(schedule)).toContain('its backups will fail, because there is no backup target');
+        const flags = `--name ${team.name} --password-file ${cluster.path('password')} --read-only`;
+        await cluster.succeed(
+          `${commandIn(await reported(), 'berth backup target set')} ${cluster.path('target')} ${flags}`,
+        );
+        await cluster.succeed(await eventually(async () => commandIn(await reported(), 'berth backup target enable')));
+      },
+    ],
+  ],
   StandbyStale: [
     [
       'a node for the copy joins',

@@ -5,10 +5,10 @@ import {
   type Backup,
   type BackupTarget,
   clusterBackupNamespace,
-  mayUseTarget,
   type RestoreSource,
   targetLocation,
 } from '@berth/api/backup';
+import { targetReadObstacle, targetWriteObstacle } from '@berth/api/internal';
 import type { ObjectCache } from '@berth/registry';
 import { Repository, type RepositoryAccess, ResticError, type ResticHost, SpaceReserve } from '@berth/restic';
 import { type CatalogEntry, catalogUrl, entriesOf, type SavedVolume, volumesUrl } from './backup-catalog.ts';
@@ -53,7 +53,12 @@ export class OpenedTarget {
    * another machine's directory of the same name never gets a second one.
    */
   async open(knownId: string | undefined, { mayCreate }: { readonly mayCreate: boolean }): Promise<string> {
-    const id = await this.catalog.id().catch(unless('no-repository'));
+    const id = await this.catalog.id().catch(async (error: unknown) => {
+      // restic creates a bucket with the repository, if its key may. Otherwise the missing bucket is the cause.
+      if (isFailure(error, 'no-bucket') && knownId === undefined && mayCreate)
+        return await this.catalog.create().catch(() => Promise.reject(error));
+      if (!isFailure(error, 'no-repository')) throw error;
+    });
     if (id !== undefined && (knownId ?? id) === id) return id;
     const { url } = this.catalog.access;
     if (id !== undefined || knownId !== undefined)
@@ -137,33 +142,22 @@ export class OpenedTarget {
   }
 }
 
-function unless(failure: ResticError['failure']): (error: unknown) => undefined {
-  return (error) => {
-    if (error instanceof ResticError && error.failure === failure) return undefined;
-    throw error;
-  };
+function isFailure(error: unknown, failure: ResticError['failure']): boolean {
+  return error instanceof ResticError && error.failure === failure;
 }
 
 /** The target, if the namespace may use it. Without a namespace, any target is found. */
 export function findTarget(cache: Pick<ObjectCache, 'of'>, name: string, namespace?: string): BackupTarget {
   const target = cache.of(resources.backupTargets).get(name);
-  if (target === undefined)
-    throw new Error(
-      `there is no backup target ${JSON.stringify(name)}: an administrator sets one with "berth backup target set"`,
-    );
-  if (namespace !== undefined && !mayUseTarget(target, namespace))
-    throw new Error(
-      `the namespace ${namespace} may not use the backup target ${name}: an administrator can add it to spec.namespaces`,
-    );
+  const obstacle = targetReadObstacle(target, name, namespace);
+  if (target === undefined || obstacle !== undefined) throw new Error(obstacle);
   return target;
 }
 
 export function findWritableTarget(cache: Pick<ObjectCache, 'of'>, { metadata, spec }: Backup): BackupTarget {
-  const target = findTarget(cache, spec.target, metadata.namespace);
-  if (target.spec.readOnly === true)
-    throw new Error(
-      `the backup target ${spec.target} is read-only: "berth backup target enable --name ${spec.target}" allows backups`,
-    );
+  const target = cache.of(resources.backupTargets).get(spec.target);
+  const obstacle = targetWriteObstacle(target, spec.target, metadata.namespace);
+  if (target === undefined || obstacle !== undefined) throw new Error(obstacle);
   return target;
 }
 

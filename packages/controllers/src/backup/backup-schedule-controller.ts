@@ -1,12 +1,13 @@
 import { type Condition, formatTime, given, parseTime, resources, type Stored } from '@berth/api';
 import { type Backup, type BackupSchedule, isBackupFinished, nextBackupTime } from '@berth/api/backup';
-import { findCondition, withCondition } from '../conditions.ts';
+import { targetUnusableCondition, targetWriteObstacle } from '@berth/api/internal';
+import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
 import type { Controller, Now, Write } from '../controller.ts';
 import { compareAge, keyOf, objectKey } from '../object-key.ts';
 import { statusWrites } from '../status-write.ts';
 import { blocksSuccessors } from './backup-controller.ts';
 
-const { backups, backupSchedules } = resources;
+const { backups, backupSchedules, backupTargets } = resources;
 /** Older Backup objects of a schedule that failed are deleted. */
 const failedObjectsKept = 3;
 /** A correction of the clock is noticed after this time. */
@@ -14,11 +15,17 @@ const recheckMaxMs = 60_000;
 /** A time that is further ahead came from a wrong clock, and would stop the schedule until then. */
 const aheadMaxMs = 5 * 60_000;
 
+type Status = NonNullable<BackupSchedule['status']>;
+
 /** Creates the Backups of schedules. Times that were missed, for example during an outage, result in one backup. */
 export const backupScheduleController: Controller = {
   name: 'backup-schedule',
   watches: [
     { resource: backupSchedules.resource, keys: (schedule) => [objectKey(schedule)] },
+    {
+      resource: backupTargets.resource,
+      keys: (_target, view) => view.of(backupSchedules).list().map(objectKey),
+    },
     {
       resource: backups.resource,
       keys(object) {
@@ -45,7 +52,12 @@ export const backupScheduleController: Controller = {
       schedule,
       parseTime(status.lastScheduleTime ?? unlessAhead(creationTimestamp, now) ?? '') ?? 0,
     );
-    const writes = [...statusWrites(backupSchedules, schedule, status), ...oldFailures(own)];
+    const { target } = schedule.spec;
+    const obstacle = targetWriteObstacle(view.of(backupTargets).get(target), target, namespace);
+    const writes = [
+      ...statusWrites(backupSchedules, schedule, withObstacle(status, obstacle, now)),
+      ...oldFailures(own),
+    ];
     if (dueMs === undefined || schedule.spec.suspend === true || own.some(blocksSuccessors)) return { writes };
     return dueMs <= now.wallMs
       ? { writes: [creation(schedule, now), ...writes] }
@@ -58,7 +70,7 @@ function statusOf(
   { metadata: { name }, spec, status = {} }: Stored<BackupSchedule>,
   own: readonly Stored<Backup>[],
   now: Now,
-): NonNullable<BackupSchedule['status']> {
+): Status {
   const scheduled = own.findLast(({ metadata }) => /^-\d{8}-\d{6}$/.test(metadata.name.replace(name, '')));
   const ended = own
     .filter((each) => each.spec.scope === spec.scope && each.spec.target === spec.target)
@@ -72,6 +84,16 @@ function statusOf(
     ),
     conditions: newest === undefined ? status.conditions : withCondition(status.conditions, resultOf(newest, now)),
   });
+}
+
+function withObstacle({ conditions, ...status }: Status, message: string | undefined, now: Now): Status {
+  const type = targetUnusableCondition;
+  const lastTransitionTime = formatTime(now.wallMs);
+  const next =
+    message === undefined
+      ? withoutCondition(conditions, type)
+      : withCondition(conditions, { type, status: 'True', reason: type, message, lastTransitionTime });
+  return next.length === 0 ? status : { ...status, conditions: next };
 }
 
 function unlessAhead(time: string | undefined, now: Now): string | undefined {

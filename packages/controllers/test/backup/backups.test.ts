@@ -25,6 +25,7 @@ let done: string[];
 beforeEach(() => {
   cluster = new FakeCluster();
   cluster.now = { ...cluster.now, wallMs: Date.parse('2026-03-01T10:00:30Z') };
+  cluster.create(resources.backupTargets.resource, { metadata: { name: 'default' }, spec: { url: '/backups' } });
   loops = new Loops(cluster, backupControllers);
   [reports, targetErrors, done] = [{}, {}, []];
 });

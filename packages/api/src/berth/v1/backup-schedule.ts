@@ -13,6 +13,9 @@ import { formatAge } from '../../text/age.ts';
 import { checkDnsLabel } from '../../text/name-format.ts';
 import { type BackupContent, backupContentFields, checkScope } from './backup.ts';
 
+/** The condition of a schedule whose target is missing, read-only or not for its namespace. */
+export const targetUnusableCondition = 'TargetUnusable';
+
 export interface BackupRetention {
   readonly last?: number;
   readonly daily?: number;
@@ -69,7 +72,10 @@ const status: Message<BackupScheduleStatus> = message({
   fields: {
     lastScheduleTime: time(1, 'When a backup was last due.'),
     lastSuccessfulTime: time(2, 'When the last complete backup began.'),
-    conditions: list(3, 'LastBackupSucceeded.', condition, { listType: 'map', mapKeys: ['type'] }),
+    conditions: list(3, 'LastBackupSucceeded, and TargetUnusable while that is true.', condition, {
+      listType: 'map',
+      mapKeys: ['type'],
+    }),
   },
 });
 

@@ -71,6 +71,28 @@ export function mayUseTarget({ spec: { namespaces = [] } }: BackupTarget, namesp
   return namespace === clusterBackupNamespace || namespaces.length === 0 || namespaces.includes(namespace);
 }
 
+/** Why the namespace cannot restore from the target with this name. Without a namespace, the target only has to exist. */
+export function targetReadObstacle(
+  target: BackupTarget | undefined,
+  name: string,
+  namespace?: string,
+): string | undefined {
+  if (target === undefined)
+    return `there is no backup target ${JSON.stringify(name)}: an administrator sets one with "berth backup target set"`;
+  if (namespace === undefined || mayUseTarget(target, namespace)) return undefined;
+  return `the namespace ${namespace} may not use the backup target ${name}: an administrator can add it to spec.namespaces`;
+}
+
+/** Why the namespace cannot back up to the target with this name. It does not try the target. */
+export function targetWriteObstacle(
+  target: BackupTarget | undefined,
+  name: string,
+  namespace?: string,
+): string | undefined {
+  const readOnly = `the backup target ${name} is read-only: "berth backup target enable --name ${name}" allows backups`;
+  return targetReadObstacle(target, name, namespace) ?? (target?.spec.readOnly === true ? readOnly : undefined);
+}
+
 export const backupTarget: Kind<BackupTarget> = kind({
   group: 'berth.dev',
   version: 'v1',
