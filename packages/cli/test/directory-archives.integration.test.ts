@@ -54,6 +54,8 @@ test('unpacking writes nothing outside its directory, and fails with its source'
     const archive = Readable.from([shell(`tar -Pcf - ${names}`)]);
     await expect(unpackDirectory(archive, copy)).rejects.toThrow('in none of its directories');
   }
+  const nested = Readable.from([shell("tar -Pcf - --transform 's,^,top/../../,' rows")]);
+  await expect(unpackDirectory(nested, copy, 'top')).rejects.toThrow('in none of its directories');
   expect(existsSync(join(root, 'rows'))).toBe(false);
   for (const length of [500_000, undefined]) {
     async function* failing(): AsyncGenerator<Buffer> {

@@ -9,9 +9,9 @@ import type { Bytes } from './archive-programs.ts';
 /**
  * Fills the empty directory `root` from a tar archive, and skips devices and pipes. Only root keeps the owners. An entry
  * is created only in a directory that the archive has created, and replaces nothing, so no link is followed, even on a
- * file system that ignores case.
+ * file system that ignores case. `top` is the directory in the archive that `root` stands for.
  */
-export async function unpackDirectory(bytes: Bytes, root: string): Promise<void> {
+export async function unpackDirectory(bytes: Bytes, root: string, top = '.'): Promise<void> {
   // Names need not be UTF-8. In this encoding, each character is one byte.
   const archive = extract({ filenameEncoding: 'latin1' } as Parameters<typeof extract>[0]);
   const fed = pipeline(Readable.from(bytes), archive as unknown as NodeJS.WritableStream).catch((error: Error) =>
@@ -23,9 +23,12 @@ export async function unpackDirectory(bytes: Bytes, root: string): Promise<void>
       throw new Error(`the archive contains ${JSON.stringify(name)}, which is in none of its directories`);
     return Buffer.concat([Buffer.from(`${root}/`), Buffer.from(name, 'latin1')]);
   };
+  const prefix = `${Buffer.from(top).toString('latin1')}/`;
+  const inRoot = (name: string): string => (`${name}/`.startsWith(prefix) ? name.slice(prefix.length) || '.' : name);
   for await (const entry of archive) {
     const { header } = entry;
-    const [name, linkname] = namesOf(header);
+    const [given, linkname] = namesOf(header);
+    const name = inRoot(given);
     const path = pathOf(name);
     if (header.type === 'directory') {
       if (name !== '.') await mkdir(path, 0o700);
@@ -36,7 +39,7 @@ export async function unpackDirectory(bytes: Bytes, root: string): Promise<void>
     } else if (header.type === 'symlink') {
       await symlink(Buffer.from(linkname, 'latin1'), path);
       await setAttributes(path, header);
-    } else if (header.type === 'link') await hardLink(pathOf(normalized(linkname)), path);
+    } else if (header.type === 'link') await hardLink(pathOf(inRoot(normalized(linkname))), path);
     entry.resume();
   }
   await fed;
