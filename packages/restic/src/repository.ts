@@ -3,7 +3,10 @@ import { lstat, mkdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { PassThrough, type Readable } from 'node:stream';
 import { formatBytes } from '@berth/api';
+import { isWithin } from '@berth/api/backup';
+import type { BackupFile } from '@berth/api/internal';
 import { transferredBytes } from './activity-watch.ts';
+import { listedFile } from './listed-file.ts';
 import { ResticError, resticError, upgradeAdvice } from './restic-error.ts';
 import { type Finished, type Invocation, type RepositoryAccess, type ResticHost, runRestic } from './restic-process.ts';
 import type { SpaceReserve } from './space-reserve.ts';
@@ -170,7 +173,24 @@ export class Repository {
     return snapshot;
   }
 
-  /** One file of a snapshot. The stream fails unless restic has read and checked all of it. */
+  /** The entry with this absolute path in a snapshot, and those directly in it. Those beyond `countMax` are dropped. */
+  async list(snapshot: string, path: string, countMax: number): Promise<readonly BackupFile[]> {
+    const files: BackupFile[] = [];
+    let isFound = false;
+    const finished = await this.#run({
+      args: ['ls', '--json', ...reading, '--', snapshot, path],
+      onLine(line) {
+        const file = listedFile(line);
+        isFound = true;
+        if (file !== undefined && isWithin(path, file.path) && files.length < countMax) files.push(file);
+      },
+    });
+    // restic 0.14 only warns of a missing snapshot. Otherwise its first line describes the snapshot.
+    if (!isFound) throw this.#error(finished);
+    return files;
+  }
+
+  /** One file of a snapshot, or the contents of a directory as a tar archive. The stream fails unless restic has read and checked all of it. */
   readStream(snapshot: string, file: string): Readable {
     const sink = new PassThrough().on('error', () => undefined);
     this.#run({ args: ['dump', ...reading, '--', snapshot, `/${file}`], sink }).then(

@@ -29,6 +29,8 @@ export interface ClusterRestoreFlags extends AccessFlags {
   readonly name?: string;
   readonly replace?: boolean;
   readonly keepNodes?: boolean;
+  /** False for `berth server add`, which takes these steps itself. */
+  readonly nextSteps?: boolean;
 }
 
 /** Placeholders until the server starts and publishes its addresses. */
@@ -144,6 +146,7 @@ export async function restoreCluster(
         ...restoredClusterChanges({ target, entry, manifest, keepsNodes, world, note }, values),
       ],
     });
+    if (flags.nextSteps === false) return;
     terminal.line(`The cluster is restored in ${dataDir}. Next:`);
     terminal.line(`  1. Start this server: berth server install --name ${name} --data-dir ${dataDir}`);
     if (keepsNodes) return terminal.line('  2. Point the agents at it, and add the other servers.');

@@ -1,4 +1,5 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
+import type { FetchFlags, FilesFlags } from '../backup/backup-files.ts';
 import type { CreateFlags, ScheduleFlags, Selection } from '../backup/backups.ts';
 import type { ClusterRestoreFlags } from '../backup/cluster-restore.ts';
 import type { NamespaceRestoreFlags } from '../backup/namespace-restore.ts';
@@ -65,6 +66,37 @@ export function backupCommand(backup: Command, commands: ObjectCommands): void {
       withClient(async (client) => (await backups()).remove(client, terminal, name, flags)),
     );
   restoreCommand(backup.command('restore <name>'), commands);
+  fileCommands(backup, commands);
+}
+
+function fileCommands(backup: Command, { terminal, withClient, world }: ObjectCommands): void {
+  const files = () => import('../backup/backup-files.ts');
+  const reading = (usage: string, description: string): Command =>
+    backup
+      .command(usage)
+      .description(description)
+      .option('-n, --namespace <name>', 'namespace of the stack; default: the stack name')
+      .option('--target <name>', 'backup target to use', 'default');
+  withListFlags(
+    reading(
+      'files <name> <stack> <service> [path]',
+      "list a service's files in a backup, by their path in its container",
+    ),
+  ).action((name: string, stack: string, service: string, path: string | undefined, flags: FilesFlags & OutputFlags) =>
+    withClient(async (client) =>
+      (await files()).listFiles({ client, terminal, world }, { name, stack, service, path: path ?? '/' }, flags),
+    ),
+  );
+  reading(
+    'fetch <name> <stack> <service> <path>',
+    'copy a file or directory of a service from a backup to this computer',
+  )
+    .option('--to <dir>', 'local directory in which to create the copy', '.')
+    .action((name: string, stack: string, service: string, path: string, flags: FetchFlags) =>
+      withClient(async (client) =>
+        (await files()).fetchFiles({ client, terminal, world }, { name, stack, service, path }, flags),
+      ),
+    );
 }
 
 function restoreCommand(restore: Command, { terminal, withClient, world }: ObjectCommands): void {
@@ -92,7 +124,8 @@ function restoreCommand(restore: Command, { terminal, withClient, world }: Objec
     .option('--from <url>', 'restore the whole cluster from this target into the data directory of a new first server')
     .option('--data-dir <dir>', "with --from: the server's data directory", '/var/lib/berth/server')
     .option('--name <name>', "with --from: the server's name; default: the name of this machine")
-    .option('--keep-nodes', 'with --from: the nodes and their volumes still exist, so restore only the servers');
+    .option('--keep-nodes', 'with --from: the nodes and their volumes still exist, so restore only the servers')
+    .addOption(new Option('--no-next-steps').hideHelp());
   accessOptions(restore).action(async (name: string, flags: NamespaceRestoreFlags & Partial<ClusterRestoreFlags>) => {
     const { dataDir = '', from } = flags;
     if (from === undefined)
@@ -129,7 +162,7 @@ function targetCommand(target: Command, { terminal, withClient }: ObjectCommands
     );
 }
 
-function accessOptions(command: Command): Command {
+export function accessOptions(command: Command): Command {
   return command
     .option('--password-file <file>', "file with the target's password")
     .option('--ssh-key <file>', 'SFTP: private key without a passphrase')

@@ -60,6 +60,7 @@ const pod = target('pod', 'deployment', 'statefulset', 'daemonset', 'job', 'serv
 const members: Lookup = ({ cluster }) => cluster.members();
 const stacks: Lookup = ({ cluster }) => cluster.stacks();
 const services = async ({ cluster, operands: [stack = ''] }: Request) => cluster.services(stack);
+const savedServices: Lookup = ({ cluster, operands: [, stack = ''] }) => cluster.services(stack);
 const replicas: Lookup = async (request) => (await services(request)).map((name) => `${name}=`);
 const servicePaths: Lookup = async (request) => {
   const names = (await services(request)).filter((name) => name.startsWith(request.current));
@@ -130,6 +131,8 @@ export const argumentSources: Readonly<Record<string, readonly Source[]>> = {
   'volume export': [claims],
   'volume move': [claims],
   'volume failover': [claims],
+  'backup files': [words(), stacks, savedServices, words()],
+  'backup fetch': [words(), stacks, savedServices, words()],
   'backup target set': ['directories'],
 };
 

@@ -130,6 +130,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'server add': [
     'berth server add root@203.0.113.10 # Create a cluster, or join the current one',
     'berth server add admin@10.0.0.2 --name db -- --zone dc-2 # Choose the name and the zone',
+    'berth server add root@203.0.113.20 --restore-from /mnt/backups --password-file backup.password # Restore a cluster',
   ],
   'server install': [
     'berth server install --with-agent --zone dc-1 # Create a cluster, and run pods on this machine',
@@ -225,6 +226,11 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     'berth backup list --from /mnt/backups --password-file backup.password # Read a target without a cluster',
   ],
   'backup verify': ['berth backup verify first -n shop'],
+  'backup files': [
+    'berth backup files first shop web # Show which directories of the service are in the backup',
+    'berth backup files first shop web /srv/uploads',
+  ],
+  'backup fetch': ['berth backup fetch first shop web /srv/uploads/invoice.pdf --to restored'],
   'backup delete': ['berth backup delete first -n shop'],
   restore: ['berth restore configmap/settings --at -10m # Return an object to its state of ten minutes ago'],
   'snapshot save': ['berth snapshot save cluster.snapshot'],

@@ -31,6 +31,7 @@ import { type CatalogEntry, isOfCluster, type Manifest, readManifest } from './b
 import { backupContents } from './backup-contents.ts';
 import type { BackupContext } from './backup-context.ts';
 import { isOfEpoch, ownEpoch } from './backup-epochs.ts';
+import { listFiles, sendFiles } from './backup-files.ts';
 import { backupsInUse, removeBackups } from './backup-removal.ts';
 import { verifyBackup } from './backup-verification.ts';
 import { imagesToRestore, restoreImages } from './image-restore.ts';
@@ -91,7 +92,7 @@ export function backupRoutes(app: FastifyInstance, options: BackupRoutesOptions)
     );
     app.delete(`${root}/:name`, serve(remove));
     app.post(`${root}/:name/verify`, serve(verify));
-    if (scope !== '') app.post(`${root}/:name/restore`, serve(contents));
+    if (scope !== '') app.post(`${root}/:name/restore`, serve(read));
   }
   app.post('/berth/v1/backup-target', async (request, reply) => {
     using presence = clientPresence({ reply, server: options });
@@ -220,6 +221,17 @@ async function contents(call: Call): Promise<unknown> {
     replacedImages: images.filter(({ overwrites }) => overwrites).map(({ spec }) => spec.image),
     withheld: [...saved.withheld, ...withheld],
   };
+}
+
+/** The files of a backup share the subresource of a restore, and so its permission. */
+async function read(call: Call, reply: FastifyReply): Promise<unknown> {
+  const files = queryText(call.query, 'files');
+  if (files === undefined) return await contents(call);
+  if (files !== 'list' && files !== 'download')
+    throw new Error(`files: expected list or download, got ${JSON.stringify(files)}`);
+  const entry = await findEntry(call);
+  const request = { ...call, entry, manifest: await manifestFor(call, entry), namespace: call.namespace ?? '' };
+  return files === 'list' ? await listFiles(request) : await sendFiles(request, reply);
 }
 
 async function remove(call: Call): Promise<unknown> {

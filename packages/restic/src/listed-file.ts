@@ -1,0 +1,23 @@
+import { formatTime } from '@berth/api';
+import type { BackupFile } from '@berth/api/internal';
+
+const types: Readonly<Record<string, BackupFile['type']>> = { dir: 'directory', file: 'file', symlink: 'link' };
+
+/** Reads a line of `restic ls --json`. Undefined if it describes no file. */
+export function listedFile(line: string): BackupFile | undefined {
+  try {
+    const node = JSON.parse(line) as { mtime: string; path?: string; size?: number; type: string };
+    const { mtime, path, size = 0 } = node;
+    if (path === undefined) return undefined;
+    const type = types[node.type] ?? 'other';
+    const timeMs = Date.parse(mtime);
+    return {
+      path,
+      type,
+      ...(type === 'file' && { bytes: size }),
+      ...(Number.isFinite(timeMs) && { modifiedAt: formatTime(timeMs) }),
+    };
+  } catch {
+    return undefined;
+  }
+}
