@@ -7,7 +7,12 @@ import { compareSite, deploy, recoveryMsMax, type Scene, siteAnswers } from './s
 
 /** The number of snapshots in the target that have PostgreSQL's files, according to restic itself. */
 async function databaseCopies({ backups, project }: Scene): Promise<number> {
-  const repository = ['-r', join(backups, 'volumes/orders'), '-p', join(project.directory, 'backup.password')];
+  const repository = [
+    '-r',
+    join(backups.directory, 'volumes/orders'),
+    '-p',
+    join(project.directory, 'backup.password'),
+  ];
   const { stdout } = await attempt('restic', ['--no-cache', '--no-lock', ...repository, 'find', 'pg_control']);
   return stdout.match(/\/global\/pg_control$/gm)?.length ?? 0;
 }

@@ -9,7 +9,7 @@ import {
   restoreStack,
   restoreVolume,
 } from './data-events.ts';
-import { addNode, fillDisk, freeDisk, reboot } from './machine-events.ts';
+import { addNode, fillDisk, freeDisk, loseServer, reboot, restoreServer } from './machine-events.ts';
 import {
   change,
   correctFile,
@@ -79,5 +79,6 @@ export const events: Readonly<Record<string, YearEvent>> = {
   'growing-volume': { weight: 1, cause: outgrowVolume, respond: expandVolume },
   'full-disk': { weight: 1, isOncePerYear: true, cause: fillDisk, problem: /DiskLow|DiskPressure/, respond: freeDisk },
   reboot: { weight: 2, cause: reboot },
+  'lost-server': { weight: 1, isOncePerYear: true, takesSiteDown: true, cause: loseServer, respond: restoreServer },
   'second-node': { weight: 1, isOncePerYear: true, cause: addNode },
 };

@@ -1,10 +1,13 @@
-import { rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { temporaryDirectory } from '@berth/testing';
 import { hasFailed } from '../load/requests.ts';
 import { attempt, run } from '../system/support/command.ts';
+import { Laptop } from '../system/support/laptop.ts';
+import { backUp } from './data-events.ts';
 import { imageArchive } from './images.ts';
 import { release } from './release-events.ts';
-import { expectedFacts, recoveryMsMax, type Scene, siteAnswers } from './scene.ts';
+import { compareSite, expectedFacts, recoveryMsMax, type Scene, siteAnswers } from './scene.ts';
 import { Site, within } from './site.ts';
 
 export const diskMiB = 3_072;
@@ -51,4 +54,34 @@ export async function addNode(scene: Scene): Promise<void> {
   const result = await operator.run(install, 'machine-2');
   operator.compare(result, expectedFacts(scene), await new Site(second, signal).facts(recoveryMsMax));
   await release(scene);
+}
+
+/**
+ * The provider loses the first machine some orders after a backup, and supplies an empty one with the same address. The
+ * team has its project in Git, without `./data`, and the images that it does not build are in a registry.
+ */
+export async function loseServer(scene: Scene): Promise<void> {
+  const { machines, project } = scene;
+  await backUp(scene);
+  await siteAnswers(scene, recoveryMsMax);
+  await using git = await temporaryDirectory('year-git');
+  const filter = (path: string): boolean => !path.startsWith(join(project.directory, 'data'));
+  cpSync(project.directory, git.path, { recursive: true, filter });
+  await machines.replace('machine-1');
+  cpSync(git.path, project.directory, { recursive: true });
+  await machines.shell('machine-1', `docker load --input ${await imageArchive()}`);
+}
+
+/** docs/operations/restoring.md, "Restore the whole cluster". A former node is replaced too. */
+export async function restoreServer(scene: Scene): Promise<void> {
+  const { backups, machines, operator, program, project } = scene;
+  const hadNode = existsSync(join(machines.diskOf('machine-2'), 'data/agent'));
+  if (hadNode) await machines.replace('machine-2');
+  await using laptop = await Laptop.open(machines, program);
+  const source = `--restore-from ${backups.url} --password-file ${project.directory}/backup.password ${backups.flags}`;
+  const result = await operator.confirm(`berth server add ${await laptop.login('machine-1')} ${source}`, laptop);
+  await compareSite(scene, result, recoveryMsMax);
+  await operator.run('berth backup target enable', laptop);
+  await backUp(scene);
+  await (hadNode ? addNode(scene) : release(scene));
 }

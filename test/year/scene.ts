@@ -1,5 +1,6 @@
 import type { Load } from '../load/load.ts';
 import { hasFailed } from '../load/requests.ts';
+import type { RemoteTarget } from '../support/backup/target-relay.ts';
 import type { BareMachines } from '../system/support/bare-machines.ts';
 import type { Facts } from './checks.ts';
 import type { Operator, Result } from './operator.ts';
@@ -13,8 +14,10 @@ export interface Installation {
   readonly site: Site;
   /** The hashes of the files that users have uploaded. */
   readonly uploads: string[];
-  /** The directory of the backup target, which all machines reach. */
-  readonly backups: string;
+  /** The backup target, an SFTP server that all machines reach. */
+  readonly backups: RemoteTarget;
+  /** The `berth` command under test. */
+  readonly program: string;
   readonly signal: AbortSignal;
   /** A number that no earlier call has returned, for versions and names. */
   nextNumber(): number;

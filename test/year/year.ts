@@ -4,6 +4,7 @@ import { temporaryDirectory } from '@berth/testing';
 import { messageOf } from '@berth/world';
 import { log } from '../load/command-line.ts';
 import { Load } from '../load/load.ts';
+import { startSftpServer } from '../support/backup/sftp-server.ts';
 import { startReceiver } from '../support/control-plane/test-receiver.ts';
 import { BareMachines } from '../system/support/bare-machines.ts';
 import { runEvent } from './event-run.ts';
@@ -30,7 +31,7 @@ export async function runYear({ calendar, directory, program, signal }: YearOpti
   log('preparing the images and the machines');
   const archive = await imageArchive();
   await using stack = new AsyncDisposableStack();
-  const backups = stack.use(await temporaryDirectory('year-backups')).path;
+  const storage = stack.use(await temporaryDirectory('year-backups')).path;
   const machines = stack.use(new BareMachines(calendar.includes('second-node') ? 2 : 1, 1, { program, diskMiB }));
   stack.defer(async () => {
     log('removing the machines');
@@ -40,12 +41,24 @@ export async function runYear({ calendar, directory, program, signal }: YearOpti
   await machines.shell('machine-1', `docker load --input ${archive}`);
   const [address = ''] = machines.addresses;
   // The machines reach this process at the second address of their network.
-  const receiver = stack.use(await startReceiver(address.replace(/\d+\.\d+$/, '0.2')));
+  const ownAddress = address.replace(/\d+\.\d+$/, '0.2');
+  const receiver = stack.use(await startReceiver(ownAddress));
+  const backups = stack.use(await startSftpServer(storage, ownAddress));
   const operator = new Operator(machines, join(directory, 'transcript.log'), signal);
   const project = new ProjectFiles(join(machines.diskOf('machine-1'), 'projects'));
   let number = 1;
   const site = new Site(address, signal);
-  const installation = { machines, operator, project, site, backups, signal, uploads: [], nextNumber: () => ++number };
+  const installation = {
+    machines,
+    operator,
+    project,
+    site,
+    backups,
+    program,
+    signal,
+    uploads: [],
+    nextNumber: () => ++number,
+  };
   await install(installation, receiver.url);
 
   const target = { host: siteHost, sites: [{ name: 'machine-1', address }], usesDns: false };
@@ -81,7 +94,7 @@ async function install(installation: Installation, receiverUrl: string): Promise
   log('installing Berth');
   writeFileSync(join(project.directory, 'backup.password'), 'password of the test', { mode: 0o600 });
   await operator.run('berth server install --with-agent --zone dc-1');
-  await operator.run(`berth backup target set ${backups} --password-file backup.password`);
+  await operator.run(`berth backup target set ${backups.url} --password-file backup.password ${backups.flags}`);
   await operator.run(`berth notifications set ${receiverUrl}`);
   log('deploying the application');
   await deploy(installation);

@@ -35,7 +35,7 @@ keep_running() {
 }
 
 case $verb in
-  daemon-reload | enable) ;;
+  daemon-reload | enable | show) ;;
   cat) cat "$file" ;;
   is-active) kill -0 "$(cat "$state.pid" 2>/dev/null)" 2>/dev/null ;;
   restart)

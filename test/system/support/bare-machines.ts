@@ -7,6 +7,7 @@ import { devDirectory } from '../../../packages/cli/src/dev/cluster-state.ts';
 import type { Fleet } from '../../../packages/cli/src/dev/fleet.ts';
 import { freeNetworks } from '../../../packages/cli/src/dev/free-networks.ts';
 import { isolatedFleet } from '../../../packages/cli/src/dev/isolated/isolated-fleet.ts';
+import { footprintOf } from '../../../packages/cli/src/dev/machine-footprint.ts';
 import { root, run } from './command.ts';
 import { runOnHost } from './host-shell.ts';
 
@@ -14,6 +15,7 @@ import { runOnHost } from './host-shell.ts';
 const dataDirectory = '/var/lib/berth';
 /** On each machine, this is `projects` on its disk. Paths outside `/var/lib` are shared by all machines. */
 export const projectsDirectory = '/var/lib/projects';
+const ownDirectories = ['data', 'root', 'projects'];
 const systemctlStub = `${root}packages/cli/test/systemctl-stand-in.sh`;
 
 export interface MachineOptions {
@@ -58,10 +60,19 @@ export class BareMachines implements AsyncDisposable {
     await this.#fleet.claim();
     for (const { name } of this.#plan.hosts) await this.#makeDisk(this.diskOf(name));
     await this.#fleet.prepare({ run: (_title, work) => work(() => undefined) });
-    for (const { name } of this.#plan.hosts) {
-      await this.shell(name, `cp -a /etc ${this.diskOf(name)}/etc`);
-      await this.#mountDisk(name);
+    for (const { name } of this.#plan.hosts) await this.#installSystem(name);
+  }
+
+  /** Cuts the power of a machine, and erases all its data. A new machine with the same name and address boots. */
+  async replace(name: string): Promise<void> {
+    for (const host of this.#plan.hosts.filter((each) => each.name === name)) {
+      await this.#fleet.kill(host);
+      rmSync(join(footprintOf(this.#plan).diskDirectory, name), { recursive: true });
+      for (const path of ['etc', ...ownDirectories]) rmSync(join(this.diskOf(name), path), { recursive: true });
+      for (const path of ownDirectories) mkdirSync(join(this.diskOf(name), path));
+      await this.#fleet.boot(host);
     }
+    await this.#installSystem(name);
   }
 
   /** Cuts the power of a machine, boots it, and starts its services. */
@@ -123,9 +134,14 @@ export class BareMachines implements AsyncDisposable {
       await run('mount', ['-o', 'loop', `${disk}.img`, disk]);
       this.#mounts.defer(async () => void (await run('umount', ['--lazy', disk])));
     }
-    for (const made of ['data', 'bin', 'root', 'projects']) mkdirSync(join(disk, made));
+    for (const made of ['bin', ...ownDirectories]) mkdirSync(join(disk, made));
     cpSync(systemctlStub, join(disk, 'bin/systemctl'));
     writeFileSync(join(disk, 'bin/berth'), `#!/bin/sh\nexec ${program} "$@"\n`, { mode: 0o755 });
+  }
+
+  async #installSystem(name: string): Promise<void> {
+    await this.shell(name, `cp -a /etc ${this.diskOf(name)}/etc`);
+    await this.#mountDisk(name);
   }
 
   async #mountDisk(name: string): Promise<void> {

@@ -3,8 +3,9 @@ import type { Command } from 'commander';
 import { forksDirectory, installationDirectory, isInstalled, localClusterDirectory } from '../installation.ts';
 import type { NodeAdditionFlags } from '../remote/node-addition.ts';
 import type { LocalInstallation } from '../remote/remote-installation.ts';
-import type { ServerAdditionFlags } from '../remote/server-addition.ts';
+import type { ServerRestoreFlags } from '../remote/server-restore.ts';
 import type { BundleFlags } from '../support/support-bundle.ts';
+import { accessOptions } from './backup-command.ts';
 import { checkedBy, collected, offlineDuration, offlineStartHelp, seconds } from './flag-values.ts';
 import type { ObjectCommands } from './object-commands.ts';
 
@@ -22,6 +23,15 @@ function withMachineFlags(command: Command): Command {
     .option('--timeout <time>', 'how long to wait until a service is ready (default 5m)', seconds, 300);
 }
 
+function withRestoreFlags(command: Command): Command {
+  return accessOptions(
+    command
+      .option('--restore-from <url>', 'restore the whole cluster from this backup target, as a new first server')
+      .option('--backup <name>', 'with --restore-from: the backup to restore (default: the newest)')
+      .option('--yes', 'with --restore-from: do not ask for confirmation'),
+  );
+}
+
 async function localInstallation(): Promise<LocalInstallation> {
   const { ownBuild } = await import('@berth/upgrade');
   // The container image has no Node.js of its own to copy.
@@ -31,17 +41,17 @@ async function localInstallation(): Promise<LocalInstallation> {
 
 /** `berth server add`. */
 export function serverAddCommand(server: Command, { terminal, world }: ObjectCommands): void {
-  withMachineFlags(server.command('add <destination> [server-flags...]'))
+  withRestoreFlags(withMachineFlags(server.command('add <destination> [server-flags...]')))
     .description(
       'install a server and an agent on USER@HOST over SSH, and create or join a cluster; flags after -- go to berth server install',
     )
     .option('--new-cluster', 'create a cluster even if the kubeconfig already has one')
     .action(async (destination: string, serverFlags: readonly string[], _flags: unknown, command: Command) => {
-      const { addServer } = await import('../remote/server-addition.ts');
+      const { addOrRestoreServer } = await import('../remote/server-restore.ts');
       const devKubeconfig = `${localClusterDirectory}/kubeconfig`;
       const context = { terminal, world, local: await localInstallation(), devKubeconfig, forksDirectory };
-      process.exitCode = await addServer(context, destination, {
-        ...command.optsWithGlobals<ServerAdditionFlags>(),
+      process.exitCode = await addOrRestoreServer(context, destination, {
+        ...command.optsWithGlobals<ServerRestoreFlags>(),
         serverFlags,
       });
     });

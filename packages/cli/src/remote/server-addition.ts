@@ -9,7 +9,7 @@ import { readMembers } from '../client/members.ts';
 import { canSaveOption, type SavedCluster, type SavedServer, savedCluster } from '../client/saved-servers.ts';
 import { typed } from '../installation.ts';
 import { flagValue } from '../service/flag-value.ts';
-import { type ChoiceFlags, chooseCluster, type LocalClusters } from './cluster-choice.ts';
+import { type ChoiceFlags, type ClusterChoice, chooseCluster, type LocalClusters } from './cluster-choice.ts';
 import { closedPortNotes } from './cluster-ports.ts';
 import {
   type Addition,
@@ -46,6 +46,15 @@ interface ServerPlan {
   readonly saved: SavedServer;
 }
 
+/** For a machine onto which a cluster has been restored. */
+export interface RestoredServer {
+  readonly choice: ClusterChoice;
+  /** Runs when the server responds, before its agent is installed. */
+  prepare(client: ApiClient): Promise<void>;
+  /** Replaces the advice for a new cluster, and returns the exit code. */
+  finish(addition: Addition, client: ApiClient, contextLines: readonly string[]): Promise<number>;
+}
+
 /** A certificate with less time left is replaced. */
 const renewalMs = 60 * 86_400_000;
 /** The server's own kubeconfig would be revoked with that server, so the user gets an administrator of their own. */
@@ -57,11 +66,12 @@ export async function addServer(
   context: AdditionContext & LocalClusters,
   destination: string,
   flags: ServerAdditionFlags,
+  restored?: RestoredServer,
 ): Promise<number> {
   const { terminal, world } = context;
   const host = new SshHost(destination, flags);
   const options = (flags.sshOption ?? []).map(savedOption);
-  const { context: chosen, known, path } = chooseCluster(flags, context);
+  const { context: chosen, known, path } = restored?.choice ?? chooseCluster(flags, context);
   using former = chosen && new ApiClient(loadKubeconfig(path, chosen.name));
   if (chosen) terminal.line(`Joining ${destination} to the cluster ${chosen.name} (${chosen.access.server}).`);
   const answer = former && (await readMachines(former).catch((error: Error) => error));
@@ -74,10 +84,10 @@ export async function addServer(
   // One of the cluster's own servers may be what has to be started, and can issue new credentials.
   if (answer instanceof Error && !isMember)
     throw new Error(
-      `the cluster ${chosen?.name} cannot be used, so nothing was changed: ${messageOf(answer)}\nRepeat the command when it responds, or pass --new-cluster to create a separate, empty cluster. If all servers are lost, first restore a backup on this machine: see "Restore the whole cluster" in the manual`,
+      `the cluster ${chosen?.name} cannot be used, so nothing was changed: ${messageOf(answer)}\nRepeat the command when it responds, or pass --new-cluster to create a separate, empty cluster. If all servers are lost, restore a backup with --restore-from`,
       { cause: answer },
     );
-  if (!chosen)
+  if (!chosen && !restored)
     terminal.line(
       isMember ? `Using the cluster that ${destination} already has.` : `Creating a new cluster on ${destination}.`,
     );
@@ -111,6 +121,7 @@ export async function addServer(
       },
   );
   if (path !== serverKubeconfig) updateContext(path, contextName, selected(addition, all));
+  await restored?.prepare(client.withRetries(world));
   const args = [...serverUrls(servers).flatMap((url) => ['--server', url]), ...plan.agentArgs];
   await ensureService(addition, 'agent', { program, client: client.withRetries(world), args });
   await untilNodeReady(addition, client);
@@ -119,19 +130,20 @@ export async function addServer(
   // The context no longer has the servers that have left the cluster.
   using updated = new ApiClient(loadKubeconfig(path, contextName));
   for (const note of await closedPortNotes(updated)) terminal.line(note);
-  for (const line of nextSteps(addition, { contextName, path, devKubeconfig: context.devKubeconfig }))
-    terminal.line(line);
+  const lines = contextLines({ contextName, path, devKubeconfig: context.devKubeconfig });
+  if (restored) return await restored.finish(addition, updated.withRetries(world), lines);
+  for (const line of [...lines, ...nextSteps(addition)]) terminal.line(line);
   return 0;
 }
 
 /** Later commands may run in another directory. */
-function savedOption(option: string): string {
+export function savedOption(option: string): string {
   const saved = option.replace(/(?<=^\w+File[= ])[^~/].*/i, (path) => resolve(path));
   if (canSaveOption(saved)) return saved;
   throw new Error(`--ssh-option ${JSON.stringify(option)} cannot be saved in a kubeconfig; put it into ~/.ssh/config`);
 }
 
-async function planServer(
+export async function planServer(
   addition: Addition,
   cluster: ClusterMachines | undefined,
   options: readonly string[],
@@ -262,14 +274,19 @@ async function toleranceText(client: ApiClient): Promise<string> {
   return `The cluster has ${count} servers, and survives the loss of any ${Math.floor((count - 1) / 2)}.`;
 }
 
-function nextSteps(
-  { machine, name }: Addition,
-  { contextName, devKubeconfig, path }: Readonly<Record<'contextName' | 'devKubeconfig' | 'path', string>>,
-): readonly string[] {
+function contextLines({
+  contextName,
+  devKubeconfig,
+  path,
+}: Readonly<Record<'contextName' | 'devKubeconfig' | 'path', string>>): readonly string[] {
   const lines = [`The context ${contextName} is now the current one in ${path}. Next:`];
   if (resolve(defaultKubeconfig(devKubeconfig) ?? '') !== resolve(path))
     lines.push(`  export KUBECONFIG=${resolve(path)}    # without this, commands do not use this cluster`);
-  lines.push(`  ${typed.berth} stack deploy -c compose.yaml NAME`);
+  return lines;
+}
+
+function nextSteps({ machine, name }: Addition): readonly string[] {
+  const lines = [`  ${typed.berth} stack deploy -c compose.yaml NAME`];
   if (machine.architecture !== process.arch)
     lines.push(
       `${name} is ${machine.architecture}, and this computer is ${process.arch}. A deploy builds images for the server, for which your Docker needs emulation: Docker Desktop has it, and on Linux the package qemu-user-static.`,

@@ -1,0 +1,122 @@
+import { lookup } from 'node:dns/promises';
+import {
+  type ApiObject,
+  found,
+  isFinalPhase,
+  isStopped,
+  type PersistentVolumeClaim,
+  type Pod,
+  podClaims,
+  valuesAtFields,
+} from '@berth/api';
+import { awaitsRestore, type BackupTarget, restoreErrorAnnotation, restoreProgressAnnotation } from '@berth/api/backup';
+import { messageOf } from '@berth/world';
+import { backupApi } from '../backup/targets.ts';
+import type { ApiClient } from '../client/api-client.ts';
+import { typed } from '../installation.ts';
+import { itemsOf } from '../volume/volume-access.ts';
+import { stackCommandOf } from './former-cluster.ts';
+import type { Addition } from './machine-addition.ts';
+
+const pollIntervalMs = 1_000;
+
+/** Waits for the data, and prints what remains to be done. Exit code 1 if a pod still waits for its data. */
+export async function finishRestore(
+  addition: Addition,
+  client: ApiClient,
+  contextLines: readonly string[],
+): Promise<number> {
+  const { steps, terminal } = addition;
+  const failure = await steps
+    .run('the saved volumes of the existing pods are restored', (progress) => untilFilled(addition, client, progress))
+    .catch(messageOf);
+  if (failure !== undefined) terminal.error(failure);
+  const waiting = (await waitingClaims(client)).filter(({ isUsed }) => !isUsed).map(({ name }) => name);
+  if (waiting.length > 0)
+    terminal.line(`These claims get their data when their first pod starts: ${waiting.join(', ')}.`);
+  terminal.line(
+    'Delete the former machines, or keep them switched off: they would back up outdated data to the same target.',
+  );
+  for (const line of [...contextLines, ...(await remainingCommands(client)), ...(await dnsLines(addition, client))])
+    terminal.line(line);
+  return failure === undefined ? 0 : 1;
+}
+
+interface WaitingClaim {
+  /** With its namespace. */
+  readonly name: string;
+  readonly isUsed: boolean;
+  readonly state: string;
+}
+
+async function waitingClaims(client: ApiClient): Promise<readonly WaitingClaim[]> {
+  const used = (await itemsOf<Pod>(client, '/api/v1/pods'))
+    .filter(({ status }) => !isFinalPhase(status?.phase))
+    .flatMap((pod) => podClaims(pod).map(({ name }) => `${pod.metadata.namespace}/${name}`));
+  const claims = await itemsOf<PersistentVolumeClaim>(client, '/api/v1/persistentvolumeclaims');
+  return claims.flatMap((claim) => {
+    const { annotations = {}, name: own, namespace } = claim.metadata;
+    const name = `${namespace}/${own}`;
+    const state = annotations[restoreErrorAnnotation] ?? annotations[restoreProgressAnnotation] ?? 'waiting';
+    return awaitsRestore(claim) ? { name, isUsed: used.includes(name), state } : [];
+  });
+}
+
+/** A large volume can take hours, so the time limit applies to a period without progress. */
+async function untilFilled(
+  { flags, world }: Addition,
+  client: ApiClient,
+  progress: (note: string) => void,
+): Promise<undefined> {
+  const seen = new Set<string>();
+  for (let changedMs = world.clock.monotonicMs(); ; await world.timers.sleep(pollIntervalMs)) {
+    const claims = (await waitingClaims(client)).filter(({ isUsed }) => isUsed);
+    const text = claims.map(({ name, state }) => `${name}: ${state}`).join('; ');
+    progress(text);
+    if (claims.length === 0) return;
+    if (!seen.has(text)) changedMs = world.clock.monotonicMs();
+    seen.add(text);
+    if (world.clock.monotonicMs() - changedMs > flags.timeout * 1_000)
+      throw new Error(
+        `no progress for ${flags.timeout} s (${text}). The cluster keeps trying: see "${typed.berth} status", and repeat this command to wait again`,
+      );
+  }
+}
+
+async function remainingCommands(client: ApiClient): Promise<readonly string[]> {
+  const workloads = await itemsOf<ApiObject>(client, '/apis/apps/v1/deployments');
+  const starts = workloads.filter(isStopped).flatMap(({ metadata }) => stackCommandOf('start', metadata) ?? []);
+  const targets = await itemsOf<BackupTarget>(client, `${backupApi}/backuptargets`);
+  const enabling = targets
+    .filter(({ spec }) => spec.readOnly === true)
+    .map(
+      ({ metadata: { name } }) => `${typed.berth} backup target enable${name === 'default' ? '' : ` --name ${name}`}`,
+    );
+  return [
+    ...[...new Set(starts)].map((command) => `  ${command}    # it was stopped at the time of the backup`),
+    ...enabling.map((command) => `  ${command}    # allows backups again; omit it in a rehearsal`),
+    `  ${typed.berth} status`,
+  ];
+}
+
+async function dnsLines({ host, machine }: Addition, client: ApiClient): Promise<readonly string[]> {
+  const valuesIn = async (path: string, field: string): Promise<readonly unknown[]> =>
+    ((await found<{ readonly items: readonly ApiObject[] }>(client, path))?.items ?? []).flatMap((object) =>
+      valuesAtFields(object, field).flat(),
+    );
+  const rules = (await valuesIn('/apis/networking.k8s.io/v1/ingresses', 'spec.rules')) as readonly { host?: string }[];
+  const routed = await valuesIn('/apis/gateway.networking.k8s.io/v1/httproutes', 'spec.hostnames');
+  const names = [...new Set([...rules.flatMap((rule) => rule.host ?? []), ...routed.map(String)])].toSorted();
+  // Behind NAT, the address at which SSH reaches the machine is the public one.
+  const address = await lookup(await host.hostName(), 4).then(
+    (resolved) => resolved.address,
+    () => machine.address,
+  );
+  if (names.length === 0)
+    return [`No route has a host name. Point the DNS records of the former machines to ${address}.`];
+  const width = Math.max(...names.map(({ length }) => length));
+  return [
+    `Change these DNS records, and remove or change their AAAA records. If ${address} is not the public address, use that instead:`,
+    ...names.map((name) => `  ${name.padEnd(width)}  A  ${address}`),
+  ];
+}
