@@ -9,6 +9,7 @@ import { pipeline } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { temporaryDirectory } from '@berth/testing';
 import { afterAll, expect, test } from 'vitest';
+import { serveBucket } from '../../packages/cli/test/data/s3-bucket.ts';
 import { afterFailure } from '../after-failure.ts';
 import { blocksOf } from '../repository/markdown.ts';
 import { startPebble } from '../support/control-plane/pebble.ts';
@@ -46,13 +47,15 @@ test('the documented commands give an application with HTTPS, backups and notifi
   await save('compose.yaml', blocks.find(({ language }) => language === 'yaml')?.text);
   await save('backup.password', 'password of the test');
   await save('authority.crt', authority.ca);
-  await shell('mkdir backups');
+  await save('s3.secret', 'secret of the test');
+  const storage = stack.use(await temporaryDirectory('bucket')).path;
+  const bucket = stack.use(await serveBucket(storage, 'KEY_ID', ownAddress));
 
   for (const block of blocks.filter(({ words }) => words.includes('machine-1')))
     await shell(
       block.text
         .replace('letsencrypt', `${authority.directory} --ca-file authority.crt`)
-        .replace('/mnt/backups', '$HOME/backups')
+        .replace(/s3:\S+/, bucket.url)
         .replaceAll(/https:\/\/\w+\.example\.com/g, receiver.url),
     );
 

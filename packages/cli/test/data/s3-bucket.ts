@@ -13,15 +13,15 @@ export interface S3Bucket extends AsyncDisposable {
 }
 
 /** Serves a directory with the part of the S3 protocol that restic uses. */
-export async function serveBucket(root: string, keyId: string): Promise<S3Bucket> {
+export async function serveBucket(root: string, keyId: string, host = '127.0.0.1'): Promise<S3Bucket> {
   const server = createServer(async (request, response) => {
     const body = await buffer(request).catch(() => undefined);
     if (bucket.isDown || body === undefined) request.socket.resetAndDestroy();
     else if (request.headers.authorization?.includes(`=${bucket.keyId}/`)) respond(root, request, body, response);
     else response.writeHead(403).end('<Error><Code>AccessDenied</Code><Message>Access Denied.</Message></Error>');
-  }).listen(0, '127.0.0.1');
+  }).listen(0, host);
   await once(server, 'listening');
-  const url = `s3:http://127.0.0.1:${(server.address() as AddressInfo).port}/bucket`;
+  const url = `s3:http://${host}:${(server.address() as AddressInfo).port}/bucket`;
   const bucket: S3Bucket = { url, keyId, isDown: false, [Symbol.asyncDispose]: () => server[Symbol.asyncDispose]() };
   return bucket;
 }
