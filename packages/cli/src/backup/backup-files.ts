@@ -7,7 +7,6 @@ import type { BackupFile, BackupFileList } from '@berth/api/internal';
 import { objectName } from '@berth/compose';
 import { messageOf } from '@berth/world';
 import { ApiFailure, type ApiRequest } from '../client/api-client.ts';
-import { namespaceOf } from '../stack/stack-context.ts';
 import { type OutputFlags, printJson } from '../terminal/list-output.ts';
 import { formatTable } from '../terminal/table.ts';
 import { interruption, withProgress } from '../volume/archive-transfer.ts';
@@ -25,14 +24,14 @@ export interface FetchFlags extends FilesFlags {
 }
 
 /** `name` is that of the backup, and `path` is in the service's container. */
-type SavedPath = Readonly<Record<'name' | 'path' | 'service' | 'stack', string>>;
+export type SavedPath = Readonly<Record<'name' | 'namespace' | 'path' | 'service' | 'stack', string>>;
 
 async function lookUp(
   { client, terminal }: VolumeContext,
-  { name, path, service, stack }: SavedPath,
+  { name, namespace, path, service, stack }: SavedPath,
   flags: FilesFlags,
 ): Promise<{ readonly list: BackupFileList; readonly download: ApiRequest }> {
-  const route = `${storedPath(await namespaceOf(client, stack, flags.namespace), name)}/restore`;
+  const route = `${storedPath(namespace, name)}/restore`;
   const query = { target: flags.target, stack, service: objectName(service), path };
   const request = (files: string): ApiRequest => ({ method: 'POST', path: route, query: { ...query, files } });
   terminal.status('opening the target');

@@ -1,9 +1,10 @@
 import { type Command, Option } from 'commander';
-import type { FetchFlags, FilesFlags } from '../backup/backup-files.ts';
+import type { FetchFlags, FilesFlags, SavedPath } from '../backup/backup-files.ts';
 import type { CreateFlags, ScheduleFlags, Selection } from '../backup/backups.ts';
 import type { ClusterRestoreFlags } from '../backup/cluster-restore.ts';
 import type { NamespaceRestoreFlags } from '../backup/namespace-restore.ts';
 import type { TargetFlags } from '../backup/targets.ts';
+import type { ApiClient } from '../client/api-client.ts';
 import type { OutputFlags } from '../terminal/list-output.ts';
 import { claimName, single, wholeNumber } from './flag-values.ts';
 import { withListFlags } from './list-flags.ts';
@@ -69,6 +70,11 @@ export function backupCommand(backup: Command, commands: ObjectCommands): void {
   fileCommands(backup, commands);
 }
 
+async function located(client: ApiClient, saved: Omit<SavedPath, 'namespace'>, flags: FilesFlags): Promise<SavedPath> {
+  const { namespaceOf } = await import('../stack/stack-context.ts');
+  return { ...saved, namespace: await namespaceOf(client, saved.stack, flags.namespace) };
+}
+
 function fileCommands(backup: Command, { terminal, withClient, world }: ObjectCommands): void {
   const files = () => import('../backup/backup-files.ts');
   const reading = (usage: string, description: string): Command =>
@@ -84,7 +90,11 @@ function fileCommands(backup: Command, { terminal, withClient, world }: ObjectCo
     ),
   ).action((name: string, stack: string, service: string, path: string | undefined, flags: FilesFlags & OutputFlags) =>
     withClient(async (client) =>
-      (await files()).listFiles({ client, terminal, world }, { name, stack, service, path: path ?? '/' }, flags),
+      (await files()).listFiles(
+        { client, terminal, world },
+        await located(client, { name, stack, service, path: path ?? '/' }, flags),
+        flags,
+      ),
     ),
   );
   reading(
@@ -94,7 +104,11 @@ function fileCommands(backup: Command, { terminal, withClient, world }: ObjectCo
     .option('--to <dir>', 'local directory in which to create the copy', '.')
     .action((name: string, stack: string, service: string, path: string, flags: FetchFlags) =>
       withClient(async (client) =>
-        (await files()).fetchFiles({ client, terminal, world }, { name, stack, service, path }, flags),
+        (await files()).fetchFiles(
+          { client, terminal, world },
+          await located(client, { name, stack, service, path }, flags),
+          flags,
+        ),
       ),
     );
 }

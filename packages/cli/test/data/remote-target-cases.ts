@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { cp, readdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { formatTime } from '@berth/api';
+import type { Backup } from '@berth/api/backup';
 import { eventually } from '@berth/testing';
 import { realWorld, type World } from '@berth/world';
 import { afterAll, expect, test } from 'vitest';
@@ -56,19 +57,21 @@ const cases: Readonly<Record<string, (scene: Scene) => Promise<unknown>>> = {
     const root = `/apis/berth.dev/v1/namespaces/${team.name}`;
     const body = { metadata: { name: 'older' }, spec: { target: team.name, schedule: 'daily' } };
     await team.cluster.fixture.client.json({ method: 'POST', path: `${root}/backups`, body });
-    await eventually(
-      async () => expect(await team.read(`${root}/backups/older`)).toHaveProperty('status.phase', 'Completed'),
-      200,
-    );
+    const untilPhase = (prefix: string, phase: RegExp): Promise<string> =>
+      eventually(async () => {
+        const { items } = await team.read<{ items: readonly Backup[] }>(`${root}/backups`);
+        const found = items.find(({ metadata }) => metadata.name?.startsWith(prefix));
+        expect(`${found?.status?.phase}: ${found?.status?.progress}`).toMatch(phase);
+        return found?.metadata.name ?? '';
+      }, 200);
+    await untilPhase('older', /^Completed/);
     const older = await snapshotsIn(scene, `volumes/${team.name}`);
     const lastScheduleTime = formatTime(Date.now() - 2 * 86_400_000);
     await team.cluster.succeed(`berth delete backup older -n ${team.name}`);
     await team.patch(`${root}/backupschedules/daily/status`, { status: { lastScheduleTime } });
-    const name = await eventually(async () => {
-      const listed = await backup('list');
-      expect(listed).not.toContain('older');
-      return /^(daily-\S+).*Completed/m.exec(listed)?.[1] ?? expect.fail(listed);
-    }, 1_000);
+    await untilPhase('daily-', /^Completed|removing expired/);
+    const name = await untilPhase('daily-', /^Completed/);
+    expect(await backup('list')).not.toContain('older');
     expect(await snapshotsIn(scene, `volumes/${team.name}`)).toEqual([expect.not.stringMatching(older.join())]);
     expect(await backup(`verify ${name}`)).toContain('is valid');
     await team.write('overwritten');

@@ -241,7 +241,7 @@ test('a backup does not wait for a move without limit', () => {
 
 test.each(['shop', 'kube-system'])('a target that hangs does not delay the backups of %s to another', (namespace) => {
   claim('shop');
-  for (const name of ['default', 'slow']) cluster.create(resources.backupTargets.resource, { metadata: { name } });
+  cluster.create(resources.backupTargets.resource, { metadata: { name: 'slow' } });
   reports['slow'] = { state: 'running' };
   create(namespace, 'one', { target: 'slow' });
   create(namespace, 'two');
