@@ -261,6 +261,10 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
     'A BackupSchedule has had no complete and consistent backup at its last two times.',
     'Run "berth backup list -n {namespace}" to see why its backups fail or do not finish.',
   ),
+  BackupTargetUnusable: warning(
+    'The target of a BackupSchedule does not exist, is read-only, or is not for its namespace.',
+    'An administrator removes the cause in the message. If the schedule is not needed, run "berth delete {object}".',
+  ),
   ImageUnavailable: warning(
     'No ready node has a loaded image that a workload or a retained revision names.',
     'Start a node that has it, load it again, or restore a backup. If it is not needed, an administrator runs "berth delete {object}".',
