@@ -38,6 +38,7 @@ function release(version: number, more: object = {}) {
 
 async function deployed(version: number, flags: object = {}, more: object = {}): Promise<Checkouts> {
   const team = await Checkouts.open();
+  team.user.cluster.runTimesMs.set('worker:1', 3_600_000);
   team.enter('laptop', release(version, more));
   expect(await team.deploy(flags), team.user.output).toBe(0);
   return team;

@@ -33,6 +33,6 @@ export {
 export { deployedDigests, imageIdAnnotation, isSameImage } from './core/v1/stack-images.ts';
 export { releaseProblem, releaseTitle } from './health/release-health.ts';
 export { overdueSchedule } from './health/schedule-health.ts';
+export { releaseImages } from './images/release-images.ts';
 export { localityTest } from './restore/claim-locality.ts';
 export { rolloutStateOf } from './rollout/rollout-state.ts';
-export { releaseImages } from './images/release-images.ts';
