@@ -51,18 +51,24 @@ async function leaveLock(scene: Scene, wrapper: readonly string[]): Promise<void
 }
 
 const cases: Readonly<Record<string, (scene: Scene) => Promise<unknown>>> = {
-  'a backup is verified and restored, and a schedule removes its older backup': async (scene) => {
+  'a backup is verified and restored': async ({ backup, team }) => {
+    await backup('create good');
+    expect(await backup('verify good')).toContain('is valid');
+    await team.write('overwritten');
+    await backup('restore good --claim data --replace --yes');
+    await team.until('app:1 on precious');
+  },
+  'a schedule removes its older backup': async (scene) => {
     const { backup, team } = scene;
     await backup('schedule daily --cron @daily --keep-last 1');
     const root = `/apis/berth.dev/v1/namespaces/${team.name}`;
     const body = { metadata: { name: 'older' }, spec: { target: team.name, schedule: 'daily' } };
     await team.cluster.fixture.client.json({ method: 'POST', path: `${root}/backups`, body });
-    const untilPhase = (prefix: string, phase: RegExp): Promise<string> =>
+    const untilPhase = (prefix: string, phase: RegExp): Promise<void> =>
       eventually(async () => {
         const { items } = await team.read<{ items: readonly Backup[] }>(`${root}/backups`);
         const found = items.find(({ metadata }) => metadata.name?.startsWith(prefix));
         expect(`${found?.status?.phase}: ${found?.status?.progress}`).toMatch(phase);
-        return found?.metadata.name ?? '';
       }, 200);
     await untilPhase('older', /^Completed/);
     const older = await snapshotsIn(scene, `volumes/${team.name}`);
@@ -70,13 +76,9 @@ const cases: Readonly<Record<string, (scene: Scene) => Promise<unknown>>> = {
     await team.cluster.succeed(`berth delete backup older -n ${team.name}`);
     await team.patch(`${root}/backupschedules/daily/status`, { status: { lastScheduleTime } });
     await untilPhase('daily-', /^Completed|removing expired/);
-    const name = await untilPhase('daily-', /^Completed/);
+    await untilPhase('daily-', /^Completed/);
     expect(await backup('list')).not.toContain('older');
     expect(await snapshotsIn(scene, `volumes/${team.name}`)).toEqual([expect.not.stringMatching(older.join())]);
-    expect(await backup(`verify ${name}`)).toContain('is valid');
-    await team.write('overwritten');
-    await backup(`restore ${name} --claim data --replace --yes`);
-    await team.until('app:1 on precious');
   },
   'a key that the server no longer accepts is replaced': async ({ expectFailure, setTarget, target }) => {
     await target.replaceKey();
