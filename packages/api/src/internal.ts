@@ -31,6 +31,7 @@ export {
   projectPathsOf,
 } from './core/v1/stack-data-records.ts';
 export { deployedDigests, imageIdAnnotation, isSameImage } from './core/v1/stack-images.ts';
+export { composeVolumeAnnotation, pathLabel, volumeLabelOf } from './core/v1/volume-labels.ts';
 export { releaseProblem, releaseTitle } from './health/release-health.ts';
 export { overdueSchedule } from './health/schedule-health.ts';
 export { releaseImages } from './images/release-images.ts';

@@ -108,6 +108,11 @@ export const dockerRules: readonly AnnotationRule[] = [
     "For each relative path of a stack's service, its path on the node.",
   ),
   state(
+    'berth.dev/compose-volume',
+    ['PersistentVolumeClaim'],
+    "The name of a stack's volume in its Compose file, unless the volume's name in Docker or its service and path give that name.",
+  ),
+  state(
     'berth.dev/copied-files',
     ['PersistentVolumeClaim'],
     "The local files that were copied into a stack's claim. The value `off` ends the warning about later changes.",

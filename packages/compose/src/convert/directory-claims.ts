@@ -1,4 +1,4 @@
-import { type CopyWriter, copiedFilesAnnotation, copyWritersAnnotation } from '@berth/api/internal';
+import { type CopyWriter, copiedFilesAnnotation, copyWritersAnnotation, pathLabel } from '@berth/api/internal';
 import { originText } from '../document/problems.ts';
 import { pathBelow, resolvePath } from '../syntax/file-path.ts';
 import { shellWord } from '../syntax/shell-words.ts';
@@ -8,7 +8,7 @@ import { compareCopy, copyRecord, type FileChange } from './copied-files.ts';
 import type { BindMount } from './declared-mounts.ts';
 import { nameFor, namesText, seedOf } from './local-files.ts';
 import { type Conversion, imageName, present } from './object-parts.ts';
-import { localPath, type ServiceMount } from './project-paths.ts';
+import { localPath, projectPath, type ServiceMount } from './project-paths.ts';
 import type { ResolvedMount, StackStorage } from './stack-storage.ts';
 import { claimOf } from './volume-sources.ts';
 import { isServer, restartsAlways } from './workloads.ts';
@@ -50,7 +50,8 @@ export function directoryClaim(mount: BindMount, root: string, storage: StackSto
         ? JSON.stringify(writers.map((each) => writerOf(each, root, conversion)))
         : existing?.metadata.annotations?.[copyWritersAnnotation],
     });
-    storage.claims.set(claimName, claimOf(claimName, conversion, { annotations }));
+    const label = pathLabel(projectPath(root, conversion));
+    storage.claims.set(claimName, claimOf(claimName, conversion, { annotations, label }));
   }
   const subPath = pathBelow(root, mount.path) || undefined;
   return { hint: 'dir', source: { persistentVolumeClaim: { claimName } }, subPath, seed };

@@ -1,4 +1,5 @@
 import { isNfsOption, type PersistentVolumeClaim, wholeAmount } from '@berth/api';
+import { composeVolumeAnnotation, volumeLabelOf } from '@berth/api/internal';
 import { volumeNameAnnotation } from '@berth/api/stack';
 import type { Fields } from '../document/fields.ts';
 import { parseBytes } from '../document/units.ts';
@@ -19,16 +20,18 @@ interface ClaimOptions {
   readonly defaultBytes?: number;
   readonly className?: string;
   readonly annotations?: Readonly<Record<string, string>>;
+  /** The name of the volume in the Compose file. */
+  readonly label?: string;
 }
 
 /** Defaults apply only when a claim is created, and a claim with data can only grow. */
 export function claimOf(name: string, conversion: Conversion, options: ClaimOptions): PersistentVolumeClaim {
-  const { annotations = {}, bytes, className, defaultBytes = defaultClaimBytes } = options;
+  const { annotations = {}, bytes, className, defaultBytes = defaultClaimBytes, label } = options;
   const existing = conversion.cluster?.claims.get(name);
   const { accessModes = ['ReadWriteOnce'], resources, storageClassName } = existing?.spec ?? {};
   const size = resources?.requests?.['storage'];
   const staysAsItIs = size !== undefined && (bytes === undefined || (isBound(existing) && bytes <= wholeAmount(size)));
-  return {
+  const claim: PersistentVolumeClaim = {
     apiVersion: 'v1',
     kind: 'PersistentVolumeClaim',
     metadata: metadataOf(conversion, name, { annotations }),
@@ -38,6 +41,10 @@ export function claimOf(name: string, conversion: Conversion, options: ClaimOpti
       storageClassName: className && (storageClassName ?? className),
     }),
   };
+  // A claim of 0.4.0 that already gives the name stays unchanged.
+  if (label === undefined || label === volumeLabelOf(claim)) return claim;
+  const labelled = { ...annotations, [composeVolumeAnnotation]: label };
+  return { ...claim, metadata: { ...claim.metadata, annotations: labelled } };
 }
 
 /** A named volume is a claim, unless its options make it an NFS mount, a path of the node or a tmpfs. */
@@ -60,7 +67,7 @@ export function namedVolume({ at, source: key, subPath }: NamedMount, storage: S
     };
     // Docker refuses `driver_opts.size` on most file systems, so a file that both run needs the extension.
     const bytes = volume?.size(sizeKey, 2 ** 20) ?? volume?.fields('driver_opts')?.bytes('size');
-    storage.claims.set(claimName, claimOf(claimName, conversion, { annotations, bytes }));
+    storage.claims.set(claimName, claimOf(claimName, conversion, { annotations, bytes, label: key }));
   } else {
     const message = `the claim ${claimName} does not belong to this stack: it is used as if it had \`external: true\``;
     problems.warn(volume?.value.at ?? at, message);
