@@ -142,9 +142,9 @@ test("a namespace's admin deploys the Compose stack, which asks for a certificat
   );
   // Modelled nodes cannot inspect images.
   const warnings = deployed.stderr.replace(/.* no node can be asked about .*\n/g, '');
-  expect([deployed.code, warnings.replace(/^Warning: .* \[/gm, '[')]).toEqual([
+  expect([deployed.code, warnings]).toEqual([
     0,
-    '[health-checks]\n[versioned-files]\n',
+    expect.stringMatching(/^Note: Berth differs from Compose in health checks and edited secrets\. .*\n$/),
   ]);
   expect(await admin.berth('apply', '-f', example('compose-stack/backup.yaml'), '-n', 'blog')).toMatchObject(
     withoutWarnings,

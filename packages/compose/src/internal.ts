@@ -1,6 +1,7 @@
 export { isBuildOf, isRemoteContext } from './convert/build-plan.ts';
 export { isIdle } from './convert/idle-workloads.ts';
 export { type OtherProfiles, otherProfilesOf } from './convert/profile-groups.ts';
+export { changesOfNewStack, changesOfPlan, type StackChange } from './deploy/change-summary.ts';
 export type { Codec } from './deploy/deploy-context.ts';
 export { exposureChanges } from './deploy/exposure-changes.ts';
 export { deployedBuild } from './deploy/image-references.ts';
@@ -16,6 +17,7 @@ export {
 } from './deploy/release-inputs.ts';
 export { recordName, storedReleases } from './deploy/release-records.ts';
 export { changeSettings, hasSettings, removeSettings, storedSettings } from './deploy/settings-record.ts';
+export { newStackOf } from './deploy/stack-plan.ts';
 export { deferredObjects } from './deploy/stack-writes.ts';
 export { EnvFileError, parseEnvFile } from './document/env-file.ts';
 export { InterpolationError } from './document/interpolation.ts';

@@ -95,7 +95,7 @@ export function berthStack(program: string, environment: Readonly<Record<string,
   };
   return {
     async up(project, { hasRemoteNodes, profile, timeoutSeconds = 150 }) {
-      const flags = [project.name, ...(profile ? ['--profile', profile] : [])];
+      const flags = [project.name, '--verbose', ...(profile ? ['--profile', profile] : [])];
       if (!hasRemoteNodes) return await berth(project, 'stack', 'deploy', ...flags, '--timeout', `${timeoutSeconds}s`);
       // `convert` assumes nothing about the machine of the nodes.
       const { stderr, stdout } = await berth(project, 'stack', 'convert', ...flags);

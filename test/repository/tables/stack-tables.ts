@@ -19,7 +19,7 @@ export const stackTables: readonly TableSource[] = [
     heading: 'Differences from Compose',
     rows: () =>
       Object.entries(differences).map(([id, { berth, compose, reason, shows }]) => [
-        `${codes([id])}<br>warns ${shows === undefined ? 'always' : 'once'}`,
+        `${codes([id])}<br>${shows === undefined ? 'warning' : 'note'}`,
         `**Compose:** ${compose}<br>**Berth:** ${berth}<br>**Reason** (${reason.kind}): ${reason.text}`,
       ]),
   },

@@ -224,7 +224,7 @@ function withProjectFlags(command: Command): Command {
       'file with variables for interpolation; default: the stored settings, or .env next to the first Compose file',
       collected,
     ),
-  );
+  ).option('--verbose', 'explain each difference from Compose; a deploy also lists the objects that it writes', false);
 }
 
 function addLogs(logs: Command, withStack: WithStack): void {

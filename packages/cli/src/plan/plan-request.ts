@@ -151,7 +151,7 @@ async function stackSteps(
   const nodes = client === undefined ? undefined : await knownNodes({ client, namespace });
   const read =
     client === undefined
-      ? await readStack(stack, { ...flags, namespace }, terminal, { hasLocalNodes: false })
+      ? await readStack(stack, { ...flags, namespace, verbose: true }, terminal, { hasLocalNodes: false })
       : await readCheckout({ client, terminal, world, stack, namespace }, flags);
   if (read === undefined) throw new Error('the Compose files have errors');
   const apply = (objects: readonly ApiObject[]): object => ({

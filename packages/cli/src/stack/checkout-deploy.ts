@@ -8,6 +8,7 @@ import { acceptInputs, reviewInputs } from './input-review.ts';
 import { areLocal, knownNodes } from './local-plan.ts';
 import { type StackContext, stackCommandLine } from './stack-context.ts';
 import { type LocalStack, type ProjectFlags, readStack } from './stack-project.ts';
+import { StackWarnings } from './stack-warnings.ts';
 
 const withRetries = (context: StackContext): StackContext => ({
   ...context,
@@ -35,9 +36,10 @@ export async function deployCheckout(
   options: ProjectFlags & DeployOptions & { readonly yes: boolean },
 ): Promise<number> {
   checkStackName(context.stack);
-  const { composeFile, dryRun, services = [], yes } = options;
+  const { composeFile, dryRun, services = [], verbose = false, yes } = options;
+  using warnings = new StackWarnings(context.terminal, verbose);
   const [read, releases, commit, { deploy }] = await Promise.all([
-    readCheckout(context, { ...options, repeatsWarnings: dryRun !== false }),
+    readCheckout(context, { ...options, warnings, repeatsWarnings: verbose || dryRun !== false }),
     storedReleases(withRetries(context)),
     gitCommit(composeFile?.[0]),
     import('./deploy.ts'),
@@ -54,7 +56,8 @@ export async function deployCheckout(
     return present.at(-1)?.number === releases.at(-1)?.number || (await review(present));
   };
   const details = { commit, inputs: read.inputs.recorded };
-  const code = await deploy(context, read, { ...options, reviewAgain, details });
+  const isBrief = context.terminal.isInteractive && !verbose;
+  const code = await deploy(context, read, { ...options, reviewAgain, details, isBrief, warnings });
   if (dryRun === false) await removeExpiredTags(context);
   return code;
 }
@@ -65,7 +68,8 @@ export async function diffCheckout(
   flags: ProjectFlags & { readonly registryAuth: boolean },
 ): Promise<number> {
   const context = withRetries(given);
-  const read = await readCheckout(given, flags);
+  using warnings = new StackWarnings(given.terminal, flags.verbose);
+  const read = await readCheckout(given, { ...flags, warnings });
   if (read === undefined) return 1;
   await reviewInputs(context, read, { releases: await storedReleases(context), services: [] });
   return await (await import('./stack-changes.ts')).showChanges(context, read, flags);

@@ -13,7 +13,6 @@ import {
   nameOf,
   notPrepared,
   objectsIn,
-  objectsOfNewStack,
   plannedRestarts,
   planStack,
   prepareInNamespace,
@@ -26,11 +25,12 @@ import {
   stackSurplus,
   withSharedReads,
 } from '@berth/compose';
-import { withOtherProfiles } from '@berth/compose/internal';
+import { changesOfNewStack, changesOfPlan, newStackOf, withOtherProfiles } from '@berth/compose/internal';
 import { outgoingImage } from '../image/image-transfer.ts';
 import { keptDeletion } from '../restore/claim-deletions.ts';
 import { canAsk, confirmed, questioner } from '../terminal/confirmation.ts';
 import { requireLocalRestores } from '../volume/archive-transfer.ts';
+import { printStackChanges } from './change-display.ts';
 import { outgoingCopy } from './directory-copies.ts';
 import type { BuildFlags } from './image-choice.ts';
 import { provideImages, sendToNodes } from './image-supply.ts';
@@ -38,6 +38,7 @@ import { knownNodes, localProgram, planLocally } from './local-plan.ts';
 import { release } from './release.ts';
 import { exitCodes, type WaitOptions } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';
+import { StackWarnings } from './stack-warnings.ts';
 import { offerImports } from './volume-offers.ts';
 
 export interface DeployOptions extends WaitOptions, BuildFlags {
@@ -55,6 +56,8 @@ export interface DeployOptions extends WaitOptions, BuildFlags {
   readonly snapshot?: boolean;
   /** Called if another release has changed the stack since the command began. Returns whether to continue. */
   reviewAgain?(): Promise<boolean>;
+  /** Has the dangers of the Compose file. Its owner prints them at the end. */
+  readonly warnings?: StackWarnings;
 }
 
 /**
@@ -108,7 +111,10 @@ async function dryRun(context: StackContext, read: ReadStack, options: DeployOpt
   if (!(await hasNamespace(context))) {
     if (options.dryRun !== 'client')
       terminal.error(`the namespace ${namespace} does not exist yet, so the server cannot validate the objects`);
-    for (const object of objectsOfNewStack(read)) terminal.line(`${nameOf(object, context)} created (dry run)`);
+    const stack = newStackOf(read);
+    if (terminal.isInteractive) printStackChanges(context, changesOfNewStack(stack), true);
+    if (!options.isBrief)
+      for (const object of objectsIn(stack)) terminal.line(`${nameOf(object, context)} created (dry run)`);
     return exitCodes.ready;
   }
   await rejectForeignObjects(context, read);
@@ -116,7 +122,10 @@ async function dryRun(context: StackContext, read: ReadStack, options: DeployOpt
   const plan = await planLocally(context, read, { ...options, nodes, registryAuth, forceRecreate });
   if (plan === undefined) return exitCodes.failed;
   if (plan.obstacles.length > 0) throw notPrepared(plan.obstacles);
-  const results = options.dryRun === 'client' ? undefined : (await checkPlan(context, plan)).results;
+  const checked = options.dryRun === 'client' ? undefined : await checkPlan(context, plan);
+  if (checked && terminal.isInteractive) printStackChanges(context, await changesOfPlan(context, checked), true);
+  if (checked && options.isBrief) return exitCodes.ready;
+  const results = checked?.results;
   for (const object of objectsIn(plan).filter((each) => !isVersion(each))) {
     const { outcome } = results?.get(contentKey(object)) ?? (await applyObject(context, manifestOf(object), options));
     terminal.line(`${nameOf(object, context)} ${outcome} (dry run)`);
@@ -163,9 +172,12 @@ async function prepare(
   });
   if (plan === undefined) return undefined;
   const checked = await checkPlan(shared, plan);
-  await warnOfKeptData(context, checked);
   const { terminal } = context;
+  if (terminal.isInteractive) printStackChanges(context, await changesOfPlan(shared, checked));
+  const warnings = options.warnings ?? new StackWarnings(terminal);
+  await warnOfKeptData(context, checked, warnings);
   const asks = plan.emptyVolumes.length > 0 && !options.yes && canAsk(terminal);
+  if (asks || options.warnings === undefined) warnings.flush();
   if (asks && !(await confirmed(terminal, 'The services in the warnings above will start without their data.', false)))
     return undefined;
   await sendToNodes(
@@ -175,15 +187,19 @@ async function prepare(
   return checked;
 }
 
-async function warnOfKeptData({ client, namespace, terminal }: StackContext, { results }: CheckedPlan): Promise<void> {
+async function warnOfKeptData(
+  { client, namespace }: StackContext,
+  { results }: CheckedPlan,
+  warnings: StackWarnings,
+): Promise<void> {
   for (const { after, outcome } of results.values()) {
     if (after['kind'] !== 'PersistentVolumeClaim' || outcome !== 'created') continue;
     const { name } = after.metadata;
     // A deploy does not depend on the history, or on the node of a deleted volume.
     const kept = await keptDeletion(client, { namespace, name }).catch(() => undefined);
     if (kept !== undefined)
-      terminal.error(
-        `Warning: claim ${name} starts empty, but its node still has the data that was deleted at ${kept.deletedAt}. To bring it back, run "${kept.command}"`,
+      warnings.holdDanger(
+        `claim ${name} starts empty, but its node still has the data that was deleted at ${kept.deletedAt}. To bring it back, run "${kept.command}"`,
       );
   }
 }

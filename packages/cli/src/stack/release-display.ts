@@ -75,6 +75,7 @@ export class ReleaseDisplay {
 
   #print(lines: readonly ReleaseLine[]): void {
     const { terminal } = this.#context;
-    for (const { isWarning, text } of lines) (isWarning ? terminal.error : terminal.line)(text);
+    for (const { isDetail, isWarning, text } of lines)
+      if (!(isDetail && this.#options.isBrief)) (isWarning ? terminal.error : terminal.line)(text);
   }
 }

@@ -31,6 +31,8 @@ export async function reportRelease(
     outcome === 'ready' && warnOfUnusedPins(shared),
   ]);
   for (const line of omissionLines(omitted)) terminal.line(line);
+  if (outcome === 'written' && options.isBrief)
+    terminal.line(`The rollout has begun. To see its state, run "${stackCommandLine('ps', context)}"`);
   if (outcome === 'written') return exitCodes.ready;
   const failure = failedHosts.length > 0 ? `the release has failed: ${message}` : undefined;
   const code = await reportRollout(context, { outcome, failures }, { ...options, failure });

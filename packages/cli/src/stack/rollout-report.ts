@@ -8,6 +8,8 @@ export interface WaitOptions {
   readonly wait: boolean;
   /** For all services together. */
   readonly timeoutSeconds: number;
+  /** A summary of the plan stands for the lines about objects. */
+  readonly isBrief?: boolean;
 }
 
 /** Distinct exit codes, for use in CI pipelines. */

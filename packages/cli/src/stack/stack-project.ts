@@ -27,6 +27,7 @@ import type { Terminal } from '../terminal/terminal.ts';
 import { composeVolumeNames } from './compose-names.ts';
 import { measure, realPath } from './directory-copies.ts';
 import { pathInCheckout } from './git-commit.ts';
+import { StackWarnings } from './stack-warnings.ts';
 
 /** The Compose files of a stack and the options for reading them. */
 export interface ProjectFlags {
@@ -37,6 +38,10 @@ export interface ProjectFlags {
   readonly namespace?: string;
   /** Also prints the warnings that a deploy prints only once. */
   readonly repeatsWarnings?: boolean;
+  /** Prints each difference from Compose with its places. */
+  readonly verbose?: boolean;
+  /** Holds the dangers until its owner prints them. Without it, they are printed at once. */
+  readonly warnings?: StackWarnings;
 }
 
 interface Converted {
@@ -104,8 +109,9 @@ export async function readStack(
     const composeNames = () => composeVolumeNames(name, { ...request, environment: own }, port);
     const stack = { ...stackOf(conversion), composeVolumeNames: composeNames };
     const { errors, warnings } = problems;
-    if (isFinal || cluster !== undefined || errors.length > 0)
-      for (const problem of warnings) terminal.error(`Warning: ${problemText(problem)}`);
+    const printer = flags.warnings ?? new StackWarnings(terminal, flags.verbose);
+    if (isFinal || cluster !== undefined || errors.length > 0) printer.report(warnings);
+    if (flags.warnings === undefined || errors.length > 0) printer.flush();
     if (errors.length === 0)
       return { stack, project, otherProfiles: otherProfilesOf(conversion), isLiteral: literalValues(conversion) };
     for (const problem of errors) terminal.error(problemText(problem));
@@ -145,7 +151,8 @@ function warnOfIgnoredVariables({ sources, variables }: Project, settings: Stack
 /** `berth stack convert`: prints the objects in the order in which `deploy` creates them. */
 export async function convertStack(name: string, flags: ProjectFlags, terminal: Terminal): Promise<number> {
   // The output may be applied from any machine.
-  const stack = await readStack(name, flags, terminal, { hasLocalNodes: false, isFinal: true });
+  using warnings = new StackWarnings(terminal, flags.verbose);
+  const stack = await readStack(name, { ...flags, warnings }, terminal, { hasLocalNodes: false, isFinal: true });
   if (stack === undefined) return 1;
   const objects = [...stack.shared, ...stack.services.map(({ workload }) => workload)];
   terminal.line(

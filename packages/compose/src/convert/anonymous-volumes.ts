@@ -26,7 +26,10 @@ export function anonymousVolume({ at, owner, target }: AnonymousMount, storage: 
   const holder = isBound(cluster?.claims.get(claimName)) ? undefined : holderOf(deployed, objectName(owner), target);
   if (holder !== undefined && cluster?.outdatedNodes.has(holder.node) === true) {
     const why = `the agent of ${holder.node} is unreachable, or too old to move the data into a claim`;
-    problems.warn(at, `the data in ${target} is lost whenever a pod of ${owner} is replaced: ${why}`);
+    problems.warnOfDanger(
+      at,
+      `the data in ${target} is lost whenever a pod of ${owner} is replaced: ${why}. Deploy again when that node is reachable and upgraded`,
+    );
     return ephemeral;
   }
   const annotations = { [anonymousVolumeAnnotation]: `${owner}:${target}` };

@@ -8,8 +8,9 @@ import { imageFactsOf } from './cluster-facts.ts';
 import type { DeclaredMount } from './declared-mounts.ts';
 import { hasOnlyInternalNetworks } from './networks.ts';
 import type { ComposeService, Conversion } from './object-parts.ts';
+import { publishedTargets } from './ports.ts';
 import type { StackStorage } from './stack-storage.ts';
-import { isTraefik } from './traefik-stack.ts';
+import { hasRouters, isTraefik } from './traefik-stack.ts';
 import { templateOf } from './workload-template.ts';
 import { hasSeveralReplicas, restartsAlways, type Workload } from './workloads.ts';
 
@@ -41,6 +42,10 @@ export interface Difference {
    * for a new service, and for one that did not show it before.
    */
   shows?(service: ServiceContainer): boolean;
+  /** Only for the same differences: their subject in the one line that stands for all of them. */
+  readonly topic?: string;
+  /** Whether it breaks a site of this service, or loses its data. */
+  isDanger?(service: ConvertedService): boolean;
 }
 
 const better = (text: string): Difference['reason'] => ({ kind: 'better for the user', text });
@@ -64,6 +69,7 @@ export type DifferenceId =
 
 export const differences: Readonly<Record<DifferenceId, Difference>> = {
   'health-checks': {
+    topic: 'health checks',
     compose: 'Compose runs all health checks and only reports their results.',
     berth:
       "Berth restarts a container that turns unhealthy, and fails a deploy if one never becomes healthy. It runs an image's own check only for `service_healthy` or a `healthcheck` key.",
@@ -72,6 +78,7 @@ export const differences: Readonly<Record<DifferenceId, Difference>> = {
     shows: isChecked,
   },
   'restart-policy': {
+    topic: 'restarts',
     compose: 'Compose leaves a service without `restart: always` stopped until the next `up`.',
     berth:
       'Berth restarts it after every failure, and fails a deploy if it keeps failing. After exit code 0, a deploy starts it again only if it has changed, exposes a port or has a bind mount.',
@@ -82,6 +89,7 @@ export const differences: Readonly<Record<DifferenceId, Difference>> = {
       templateOf(workload).metadata?.annotations?.[restartAnnotationKey(container.name)] !== undefined,
   },
   'one-off-services': {
+    topic: 'one-off services',
     compose: 'Compose runs a finished service again at every `up`, and first stops the dependents that it updates.',
     berth:
       'Berth runs this one as a Job, while old dependents still serve. After a success, it runs again only if it has changed, has a bind mount, `ports`, `expose` or a `healthcheck`, or its image exposes a port. Give a server `restart: always`.',
@@ -90,6 +98,7 @@ export const differences: Readonly<Record<DifferenceId, Difference>> = {
     shows: isJob,
   },
   'versioned-files': {
+    topic: 'edited secrets',
     compose: 'Compose shows an edited secret or config after a restart, and lets a container change an inline one.',
     berth: 'Berth mounts read-only copies. An edit takes effect with `deploy`, which replaces the pods.',
     reason: better('all replicas have the same files, and a rollback restores them'),
@@ -99,6 +108,7 @@ export const differences: Readonly<Record<DifferenceId, Difference>> = {
       volumesOf(service).some(({ configMap, projected, secret }) => (configMap ?? projected ?? secret) !== undefined),
   },
   'anonymous-volume': {
+    topic: 'anonymous volumes',
     compose: 'Compose starts with a new anonymous volume or image `VOLUME` after `down`, and gives each replica one.',
     berth: 'Berth keeps its data until `rm --volumes`, and `scale` adds no replica that would share it.',
     reason: better('a database without a named volume keeps its data'),
@@ -109,6 +119,7 @@ export const differences: Readonly<Record<DifferenceId, Difference>> = {
     compose: 'Compose passes the anonymous volume or image `VOLUME` of each replica on to its successor.',
     berth: 'With several replicas, Berth loses that data whenever a pod is replaced. Mount a named volume to keep it.',
     reason: cluster('the successor of a replica may run on another node'),
+    isDanger: () => true,
     places: (service) =>
       mountPlaces(
         service,
@@ -126,6 +137,7 @@ export const differences: Readonly<Record<DifferenceId, Difference>> = {
       ),
   },
   'local-directory': {
+    topic: 'bind mounts',
     compose: 'Compose lets a service write to a directory beside the Compose file.',
     berth:
       'Unless it runs on the node, `deploy` copies the directory into a claim, and only once. Later deploys name changed files, but do not copy them. If the services only read them, add `:ro`.',
@@ -134,6 +146,7 @@ export const differences: Readonly<Record<DifferenceId, Difference>> = {
     shows: (service) => volumesOf(service).some((volume) => volume.name.startsWith('dir-') && isClaim(volume)),
   },
   'copied-files': {
+    topic: 'bind mounts',
     compose: 'Compose mounts the files beside the Compose file themselves.',
     berth: 'With nodes on other machines or stored settings, Berth mounts read-only copies, which `deploy` updates.',
     reason: cluster('the nodes cannot reach the files of your machine'),
@@ -168,8 +181,10 @@ export const differences: Readonly<Record<DifferenceId, Difference>> = {
     berth:
       "In Berth, it sees only those of its own node, under other names and without the file's labels. Configure it without them.",
     reason: cluster('the containers are spread over the engines of all nodes'),
+    // Such a service is a proxy that looks for its backends in Docker.
+    isDanger: (service) => publishedTargets(service).some(({ published }) => published === 80 || published === 443),
     places: (service) =>
-      service.conversion.replacesTraefik && isTraefik(service)
+      isTraefik(service) && (service.conversion.replacesTraefik || hasRouterLabels(service.conversion))
         ? []
         : mountPlaces(service, (mount) => mount.type === 'bind' && [mount.path, mount.target].some(isEngineSocket)),
   },
@@ -226,6 +241,12 @@ function isCopy(volume: Volume | undefined): boolean {
 function isShared(key: string, { main, storage }: ConvertedService): boolean {
   const users = storage.workloadsWith((mount) => mount.type === 'volume' && mount.source === key);
   return users > 1 || hasSeveralReplicas(main.fields);
+}
+
+/** These labels have their own warning, with another remedy. */
+function hasRouterLabels(conversion: Conversion): boolean {
+  const services = [...conversion.project.services].map(([name, fields]) => ({ name, fields }));
+  return hasRouters(services, conversion);
 }
 
 function isEngineSocket(path: string): boolean {

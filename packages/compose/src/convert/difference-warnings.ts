@@ -1,6 +1,6 @@
 import { resolvePath } from '../syntax/file-path.ts';
 import { type ConvertedService, type Difference, differences, type ServiceContainer } from './difference-table.ts';
-import { type ComposeService, objectName } from './object-parts.ts';
+import { type ComposeService, objectName, present } from './object-parts.ts';
 import type { StackStorage } from './stack-storage.ts';
 import { templateOf } from './workload-template.ts';
 import type { Workload } from './workloads.ts';
@@ -17,8 +17,13 @@ export function warnOfDifferences(
   for (const [id, difference] of Object.entries(differences))
     for (const service of converted) {
       if (isKnown(difference, service, containerOf(service, deployed))) continue;
-      for (const at of difference.places(service))
-        problems.warn(at, `${difference.compose} ${difference.berth} [${id}]`);
+      const { berth, compose, isDanger, places, topic } = difference;
+      for (const at of places(service))
+        problems.warn(
+          at,
+          `${compose} ${berth} [${id}]`,
+          present({ isDanger: isDanger?.(service) || undefined, topic }),
+        );
     }
 }
 

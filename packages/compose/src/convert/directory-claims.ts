@@ -108,7 +108,7 @@ function warnOfInnerClaims({ at }: BindMount, { root }: DirectoryClaim, { conver
     if (place.type !== 'claim' || !pathBelow(root, place.root)) continue;
     const [inner, outer] = [place.root, root].map((each) => localPath(each, conversion));
     const claim = nameFor('dir', place.root, conversion);
-    conversion.problems.warn(
+    conversion.problems.warnOfDanger(
       at,
       `the data of ${inner} stays in the claim ${claim}, so a mount of ${outer} does not show it. Give each service that needs it a mount of ${inner} too`,
     );

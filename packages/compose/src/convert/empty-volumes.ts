@@ -39,7 +39,7 @@ export function warnOfEmptyVolumes(
       const at = storage.mountsOf(name).find(({ target }) => target === next.path)?.at ?? fields.value.at;
       const data = isOwn(old) ? 'Its data' : `The data of the removed service ${old.container}`;
       const message = `${name} gets an empty volume at ${old.path}. ${data} stays in ${remedy}`;
-      problems.warn(at, message);
+      problems.warnOfDanger(at, message);
       return [`${originText(at)}: ${message}`];
     });
   });
@@ -63,7 +63,7 @@ function warnOfKeptVolumes(
       const own = after.find(({ container, path }) => container === objectName(name) && path === target);
       if (type !== 'volume' || own === undefined || !isEmpty(own, conversion)) return [];
       const message = `${name} gets an empty volume at ${target}, and the stack has data that no service mounts. To keep using it, mount a volume with ${choices}`;
-      conversion.problems.warn(at, message);
+      conversion.problems.warnOfDanger(at, message);
       return [`${originText(at)}: ${message}`];
     }),
   );

@@ -92,6 +92,10 @@ export function servicesWithRoutes(services: readonly ComposeService[], conversi
   return definitions.flatMap(({ owner, section }) => (section === 'http.middlewares' ? [] : [owner.name]));
 }
 
+export function hasRouters(services: readonly ComposeService[], conversion: Conversion): boolean {
+  return traefikLabels(services, { ...conversion, problems: new Problems() }).definitions.some(isRouter);
+}
+
 function isRouter({ section }: Definition): boolean {
   return section.endsWith('.routers');
 }
@@ -105,7 +109,10 @@ function leftToTraefik(
   const definitions = traefikLabels(services, quiet).definitions.filter(isRouter);
   const reason = `the stack runs Traefik itself, as ${traefik.name}; remove that service to have Berth serve them`;
   if (definitions[0] !== undefined)
-    conversion.problems.warn(definitions[0].at, `ignored: the Traefik labels create no Ingress, because ${reason}`);
+    conversion.problems.warnOfDanger(
+      definitions[0].at,
+      `the sites of the Traefik labels will be down, because Traefik cannot read labels in Berth, and ${reason}`,
+    );
   const routers = definitions.map((each) => reported(each, { outcome: 'refused', differences: [reason] }, [], quiet));
   return { objects: [], routers, withAuthPorts: (service) => service };
 }
@@ -139,7 +146,8 @@ function reported(
   { problems }: Conversion,
 ): RouterResult {
   const state = verdict.outcome === 'converted' ? '' : ingresses.length > 0 ? ' responds with 503' : ' is not served';
-  for (const difference of verdict.differences) problems.warn(at, `the router ${name}${state}: ${difference}`);
+  const weight = verdict.outcome === 'refused' ? { isDanger: true } : {};
+  for (const difference of verdict.differences) problems.warn(at, `the router ${name}${state}: ${difference}`, weight);
   return {
     name,
     protocol: section.split('.')[0] as RouterResult['protocol'],

@@ -80,7 +80,10 @@ function warnOfProxyPorts(service: ComposeService, { project }: Conversion): voi
   );
   if (taken.length === 0) return;
   const entries = taken.map(({ published, target }) => `"${published}:${target}"`).join(' and ');
-  service.fields.warn('ports', `the proxy for ${hostKey} needs the ports 80 and 443 of the nodes; remove ${entries}`);
+  service.fields.problems.warnOfDanger(
+    service.fields.at('ports'),
+    `the proxy for ${hostKey} needs the ports 80 and 443 of the nodes; remove ${entries}`,
+  );
 }
 
 function checkRedirects(own: readonly DeclaredRoute[], { problems, project }: Conversion): void {

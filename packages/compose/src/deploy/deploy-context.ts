@@ -7,8 +7,8 @@ import type { Stack } from '../convert/stack.ts';
 /** A stack's name and namespace, and the ports through which it is deployed. */
 export interface DeployContext {
   readonly client: JsonClient;
-  /** `line` reports a change, and `error` a warning. */
-  readonly terminal: { line(text: string): void; error(text: string): void };
+  /** `line` reports a change, and `error` a warning. `detail` reports a write that a summary of the plan has announced. */
+  readonly terminal: { line(text: string): void; error(text: string): void; detail?(text: string): void };
   readonly world: {
     readonly clock: { wallMs(): number };
     readonly timers: { sleep(ms: number): Promise<void> };
@@ -18,6 +18,11 @@ export interface DeployContext {
   readonly namespace: string;
   /** Default: the streams of the platform. */
   readonly codec?: Codec | undefined;
+}
+
+export function printDetail({ terminal }: Pick<DeployContext, 'terminal'>, text: string): void {
+  if (terminal.detail === undefined) terminal.line(text);
+  else terminal.detail(text);
 }
 
 /** Compresses with gzip. A server limits the size of what a user has compressed. */

@@ -64,11 +64,11 @@ function lossesOf(deployed: Workload, wanted: readonly Workload[]): readonly str
   });
 }
 
-function hostsOf(object: ApiObject): readonly string[] {
+export function hostsOf(object: ApiObject): readonly string[] {
   return object.kind === 'Ingress' ? ((object as Ingress).spec?.rules ?? []).flatMap(({ host }) => host ?? []) : [];
 }
 
-function portsOf(object: ApiObject): readonly string[] {
+export function portsOf(object: ApiObject): readonly string[] {
   const entry = (port: string, protocol = 'TCP'): string =>
     `${port}${protocol === 'TCP' ? '' : `/${protocol.toLowerCase()}`} of ${serviceOf(object)}`;
   if (isWorkload(object))

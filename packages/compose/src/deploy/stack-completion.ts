@@ -6,7 +6,7 @@ import { serviceLabel } from '../convert/object-parts.ts';
 import { templateOf } from '../convert/workload-template.ts';
 import { contentKey, isContent } from './content-versions.ts';
 import { hasDueRestarts, restartDependents } from './dependent-restarts.ts';
-import type { DeployContext } from './deploy-context.ts';
+import { type DeployContext, printDetail } from './deploy-context.ts';
 import { deferredChanges, type HeldRoute, heldRoutes, interimObjects, referencesOf } from './held-routes.ts';
 import { isHeldSchedule, releasedSchedules } from './held-schedules.ts';
 import { isRolledOut, serviceState } from './service-state.ts';
@@ -44,7 +44,7 @@ export async function completeDeploy(
     return 'done';
   }
   for (const workload of outcome === undefined ? [] : await releasedSchedules(context, plan, outcome))
-    context.terminal.line(`${nameOf(workload, context)} ${await applyStarted(context, workload)}`);
+    printDetail(context, `${nameOf(workload, context)} ${await applyStarted(context, workload)}`);
   const decided = await planRemoval(context, surplus, outcome ?? 'unknown', outcome === 'succeeded' ? deferred : []);
   const displaced = displacedObjects(surplusObjects(context, plan, plan.members), plan);
   const stopped = displaced.filter(podOf);

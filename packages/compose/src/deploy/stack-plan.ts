@@ -151,8 +151,12 @@ export function objectsIn({ services, shared }: Stack): readonly ApiObject[] {
   return [...shared, ...services.map(({ workload }) => workload)];
 }
 
-/** The objects of a stack whose namespace does not exist yet; its warnings are printed. */
 export function objectsOfNewStack(read: ReadStack): readonly ApiObject[] {
+  return objectsIn(newStackOf(read));
+}
+
+/** A stack whose namespace does not exist yet; its warnings are printed. */
+export function newStackOf(read: ReadStack): Stack {
   const empty = { workloads: new Map(), claims: new Map(), images: new Map(), outdatedNodes: new Set<string>() };
-  return objectsIn(read.convertFor(empty) ?? read);
+  return read.convertFor(empty) ?? read;
 }

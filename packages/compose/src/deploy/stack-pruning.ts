@@ -4,7 +4,7 @@ import { found, pathOf, planPruning, prune, type RolloutOutcome, type Surplus, s
 import { objectName, serviceLabel, stackLabel } from '../convert/object-parts.ts';
 import type { Stack } from '../convert/stack.ts';
 import { contentKey, isVersion } from './content-versions.ts';
-import type { DeployContext } from './deploy-context.ts';
+import { type DeployContext, printDetail } from './deploy-context.ts';
 import { storedReleases } from './release-records.ts';
 import { nameOf, resourceOf, type StackObject, targetOfObject } from './stack-objects.ts';
 import { objectsIn, type StackPlan } from './stack-plan.ts';
@@ -52,7 +52,10 @@ export function pruneStack({ client, terminal, world }: DeployContext, surplus: 
     dryRun: false,
     pause: () => world.timers.sleep(pollIntervalMs),
     onDone(each) {
-      if (!isVersion(each.object)) terminal.line(surplusText(each, 'deleted: it is no longer in the file'));
+      if (isVersion(each.object)) return;
+      const text = surplusText(each, 'deleted: it is no longer in the file');
+      if (each.action === 'prune') printDetail({ terminal }, text);
+      else terminal.line(text);
     },
   });
 }

@@ -7,7 +7,7 @@ import { templateOf } from '../convert/workload-template.ts';
 import type { Workload } from '../convert/workloads.ts';
 import { autoscalerOf, isAutoscaler, replicasRelease } from './autoscaled-replicas.ts';
 import { contentKey, contentsOf, isVersion, plainKey, withExternalVersions } from './content-versions.ts';
-import type { DeployContext } from './deploy-context.ts';
+import { type DeployContext, printDetail } from './deploy-context.ts';
 import { deferredChanges, type HeldRoute, heldRoutes, interimObjects } from './held-routes.ts';
 import { isHeldSchedule } from './held-schedules.ts';
 import { type CheckedPlan, checkPlan } from './plan-checks.ts';
@@ -123,10 +123,10 @@ export async function recordDeferred(
 export async function write(context: DeployContext, object: ApiObject): Promise<void> {
   const { outcome } = await applyObject(context, manifestOf(object), { dryRun: false });
   if (outcome === 'unchanged' || isVersion(object)) return;
-  const note = hasLogins(object)
-    ? ' from your `docker login`; `--no-registry-auth` keeps that out of the namespace'
-    : '';
-  context.terminal.line(`${nameOf(object, context)} ${outcome}${note}`);
+  const text = `${nameOf(object, context)} ${outcome}`;
+  if (hasLogins(object))
+    context.terminal.line(`${text} from your \`docker login\`; \`--no-registry-auth\` keeps that out of the namespace`);
+  else printDetail(context, text);
 }
 
 /** The objects that may be written only after a successful rollout. */
@@ -205,9 +205,9 @@ async function applyWorkloads(
     const release = autoscalerOf(workload, plan.shared) && replicasRelease(workload, namespace);
     if (release !== undefined) await patchWorkload(context, workload, '', release);
     if (isRetried(service) && workload.kind !== 'Job') await restartPods(context, workload, plan.plannedMs);
-    if (isRetried(service)) terminal.line(`${nameOf(workload, context)} ${restartReason(plan, service)}`);
+    if (isRetried(service)) printDetail(context, `${nameOf(workload, context)} ${restartReason(plan, service)}`);
     else if (!wait || (workload.kind === 'CronJob' && outcome !== 'unchanged'))
-      terminal.line(`${nameOf(workload, context)} ${outcome}`);
+      printDetail(context, `${nameOf(workload, context)} ${outcome}`);
   }
 }
 

@@ -1,7 +1,15 @@
 import type { Origin } from './compose-value.ts';
 
+/** How prominently a warning is shown. */
+export interface Weight {
+  /** It predicts a broken site or lost data. Its message has one remedy. */
+  readonly isDanger?: boolean;
+  /** It is a general difference from Compose in this subject, such as `health checks`, and needs no action. */
+  readonly topic?: string;
+}
+
 /** An error or warning, with its location. */
-export interface Problem {
+export interface Problem extends Weight {
   /** `compose.yaml:12:5` */
   readonly place: string;
   /** `services.web.ports[0]`; empty for a file as a whole. */
@@ -21,7 +29,7 @@ export class Problems {
   readonly #warnings = new Map<string, Problem & { readonly otherPlaces: string[] }>();
   readonly #countMax: number;
 
-  /** Further errors, and further warnings, are dropped. */
+  /** Further errors, and further warnings that are no dangers, are dropped. */
   constructor(countMax = 100) {
     this.#countMax = countMax;
   }
@@ -39,11 +47,15 @@ export class Problems {
     if (this.#errors.size < this.#countMax) this.#errors.set(problemText(problem), problem);
   }
 
-  warn(at: Origin, message: string): void {
+  warn(at: Origin, message: string, weight: Weight = {}): void {
     const [place, first] = [placeOf(at), this.#warnings.get(message)];
     if (first !== undefined) first.otherPlaces.push(place);
-    else if (this.#warnings.size < this.#countMax)
-      this.#warnings.set(message, { place, path: at.path, message, otherPlaces: [] });
+    else if (this.#warnings.size < this.#countMax || weight.isDanger)
+      this.#warnings.set(message, { place, path: at.path, message, otherPlaces: [], ...weight });
+  }
+
+  warnOfDanger(at: Origin, message: string): void {
+    this.warn(at, message, { isDanger: true });
   }
 }
 

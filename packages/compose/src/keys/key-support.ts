@@ -43,7 +43,7 @@ export function checkKeys(value: MapValue, table: KeyTable, problems: Problems, 
     else if (!isEmptyOrFalse(member)) {
       if (fact.support === 'refused') problems.error(member.at, `not supported: ${fact.text}`);
       else if (member.kind !== 'text' || !fact.equivalents.includes(member.text))
-        problems.warn(member.at, `ignored: ${fact.text}`);
+        problems.warn(member.at, `ignored: ${fact.text}`, { topic: `\`${name}\`` });
     }
   }
 }

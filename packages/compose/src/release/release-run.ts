@@ -58,7 +58,11 @@ export class ReleaseRun {
     };
     this.context = {
       ...{ client, codec, namespace, stack },
-      terminal: { line: (text) => this.#print({ text }), error: (text) => this.#print({ text, isWarning: true }) },
+      terminal: {
+        line: (text) => this.#print({ text }),
+        error: (text) => this.#print({ text, isWarning: true }),
+        detail: (text) => this.#print({ text, isDetail: true }),
+      },
       world: { clock: world.clock, random: world.random, timers: { sleep } },
     };
   }

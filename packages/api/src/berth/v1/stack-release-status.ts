@@ -59,6 +59,7 @@ export interface ReleaseLine {
   readonly phase: string;
   readonly text: string;
   readonly isWarning?: boolean;
+  readonly isDetail?: boolean;
 }
 
 export interface StackReleaseStatus {
@@ -115,6 +116,7 @@ const line: Message<ReleaseLine> = message({
     phase: required(text(1, 'The phase that has written it.')),
     text: required(text(2, 'The text.')),
     isWarning: flag(3, 'It is printed to standard error.'),
+    isDetail: flag(4, 'It names an object, and a terminal shows it only with --verbose.'),
   },
 });
 

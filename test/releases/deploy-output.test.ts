@@ -1,0 +1,105 @@
+import { expect, test } from 'vitest';
+import { Checkouts } from './checkouts.ts';
+
+const server = { restart: 'always' };
+const web = { ...server, image: 'web:1', environment: { KEY: 'hunter2' }, 'x-berth-host': 'blog.test' };
+const db = { ...server, image: 'db:1', volumes: ['db_data:/data'] };
+const worker = { ...server, image: 'worker:1' };
+const volumes = { db_data: {} };
+
+/** Deploys on a terminal, and returns what the command has printed. */
+async function deployed(
+  team: Checkouts,
+  file: object,
+  flags: Parameters<Checkouts['deploy']>[0] = {},
+): Promise<string> {
+  team.enter('laptop', { 'compose.yaml': file });
+  expect(await team.deploy(flags, 'yes'), team.user.output).toBe(0);
+  return team.user.output;
+}
+
+const changesIn = (output: string): readonly string[] => output.match(/(?<=^ {2})[-+~] .*/gm) ?? [];
+const objectName = /\b(?:deployment|service|ingress|networkpolicy|persistentvolumeclaim|secret)[\w.]*\//;
+
+test('a terminal shows the services, host names, ports and volumes that change, and no object', async () => {
+  const team = await Checkouts.open();
+  const first = await deployed(team, { services: { web, db, worker }, volumes });
+  expect(changesIn(first)).toEqual([
+    '+ service web',
+    '+ service db',
+    '+ service worker',
+    '+ host blog.test',
+    '+ volume db_data',
+  ]);
+  expect(await deployed(team, { services: { web, db, worker }, volumes })).toContain('No service, host name, port');
+
+  const next = {
+    web: { ...web, image: 'web:2', environment: { KEY: 'hunter3' }, 'x-berth-host': 'news.test' },
+    db: { ...db, volumes: [], ports: ['5432:5432'] },
+  };
+  const expected = [
+    '~ service web restarts: new image web:2, variable KEY; its routes change',
+    '~ service db restarts: files at /data, ports',
+    '- service worker',
+    '+ host news.test',
+    '- host blog.test',
+    '+ port 5432 of db',
+    '- volume db_data is no longer mounted; its data stays',
+  ];
+  expect(changesIn(await deployed(team, { services: next }, { dryRun: true }))).toEqual(expected);
+  const update = await deployed(team, { services: next });
+  expect(changesIn(update)).toEqual(expected);
+  expect(first + update).not.toMatch(objectName);
+  expect(first + update).not.toContain('hunter');
+});
+
+test('a change without a restart, and a restart without a change, have their reason', async () => {
+  const team = await Checkouts.open();
+  await deployed(team, { services: { worker } });
+  const scaled = { services: { worker: { ...worker, scale: 2 } } };
+  expect(changesIn(await deployed(team, scaled))).toEqual(['~ service worker 1 → 2 replicas']);
+  expect(changesIn(await deployed(team, scaled, { forceRecreate: true }))).toEqual([
+    expect.stringContaining('because of --force-recreate'),
+  ]);
+});
+
+test('--verbose adds the objects, and a script gets only those', async () => {
+  const team = await Checkouts.open();
+  expect(await deployed(team, { services: { web } }, { verbose: true })).toMatch(
+    /\+ service web.*^service\/web created/ms,
+  );
+  team.enter('laptop', { 'compose.yaml': { services: { web, worker } } });
+  await team.deploy();
+  expect([changesIn(team.user.output), team.user.output]).toEqual([
+    [],
+    expect.stringMatching(/^service\/worker created/m),
+  ]);
+});
+
+test('a typical file gets one note and no warning, and --verbose has the details', async () => {
+  const team = await Checkouts.open();
+  const typical = { image: 'db:1', healthcheck: { test: ['CMD', 'true'] }, logging: { driver: 'local' } };
+  const output = await deployed(team, { services: { db: typical } });
+  expect(output).toMatch(/^Note: Berth differs from Compose in `logging`, health checks and restarts\. .*stacks\.md$/m);
+  expect(output).not.toContain('Warning: compose.yaml');
+  expect(await deployed(team, { services: { db: typical } }, { verbose: true })).toMatch(
+    /^Warning: .*\[health-checks\]$/m,
+  );
+});
+
+test('a warning of a broken site comes last, under a heading, with one remedy', async () => {
+  const team = await Checkouts.open();
+  const proxy = { ...server, image: 'traefik:v3', volumes: ['/var/run/docker.sock:/var/run/docker.sock'] };
+  const app = {
+    ...server,
+    image: 'web:1',
+    domainname: 'test',
+    labels: ['traefik.http.routers.app.rule=Host(`a.test`)'],
+  };
+  const output = await deployed(team, { services: { proxy, app } }, { wait: false });
+  expect(output).toMatch(/^Warning: .*domainname/m);
+  expect(output).toMatch(
+    /\n\n!! This can break a site or lose data:\nWarning: .*will be down.*remove that service.*\n$/,
+  );
+  expect(output).not.toContain('engine-containers');
+});
