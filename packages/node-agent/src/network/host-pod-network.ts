@@ -76,6 +76,8 @@ export class HostPodNetwork implements PodNetwork, Disposable {
   #whyClosed = 'the node has no pod CIDR (spec.podCIDR) yet';
   /** The names of the attached veths. Read from the kernel once, then tracked in memory. */
   #attached = new Set<string>();
+  /** By address, the veth of the last sandbox that had it. */
+  readonly #lastVeths = new Map<string, string>();
   #nextChange = Promise.withResolvers<undefined>();
 
   constructor(options: HostPodNetworkOptions) {
@@ -160,6 +162,7 @@ export class HostPodNetwork implements PodNetwork, Disposable {
     await this.#ready.promise;
     const { commands, log, world } = this.#options;
     const name = vethName(sandbox.id);
+    if (sandbox.podIp !== '') await this.#takeAddress(sandbox.podIp, name);
     // An agent of an earlier release has set up no resolver.
     if (this.#attached.has(name))
       return await this.#openResolver(pod, sandbox).catch((error: unknown) => {
@@ -174,6 +177,18 @@ export class HostPodNetwork implements PodNetwork, Disposable {
     await createPodInterface(commands, world, veth);
     await this.#openResolver(pod, sandbox);
     this.#attached.add(name);
+  }
+
+  /**
+   * A forwarded port or a dialer keeps the network namespace of an ended sandbox alive. Its veth has the same MAC address
+   * as the successor's, and would get that pod's traffic.
+   */
+  async #takeAddress(podIp: string, veth: string): Promise<void> {
+    const earlier = this.#lastVeths.get(podIp) ?? veth;
+    this.#lastVeths.set(podIp, veth);
+    // Usually the veth has gone with its namespace.
+    if (earlier !== veth)
+      await this.#options.commands.run('ip', ['link', 'delete', 'dev', earlier]).catch(() => undefined);
   }
 
   async #openResolver(pod: Pod, { id, pid, podIp }: Parameters<PodNetwork['attach']>[1]): Promise<void> {

@@ -17,6 +17,7 @@ const sandbox = { id: 'a'.repeat(64), pid: 0, podIp: '10.244.1.2' };
 /** Runs no commands. An earlier agent has attached the sandbox. */
 class ScriptedCommands extends HostCommands {
   listsWires = true;
+  readonly deletedLinks: string[] = [];
 
   override get filePrefix(): string {
     return '/none';
@@ -25,6 +26,7 @@ class ScriptedCommands extends HostCommands {
   override async run(program: string, args: readonly string[]): Promise<string> {
     if (program === 'firewall-cmd') throw new Error('not installed');
     if (program === 'nft') return '{"nftables":[]}';
+    if (args[1] === 'delete') this.deletedLinks.push(args.at(-1) ?? '');
     if (!args.includes('master')) return '';
     if (!this.listsWires) throw new Error('spawn EAGAIN');
     return JSON.stringify([{ ifname: vethName(sandbox.id), flags: ['LOWER_UP'] }]);
@@ -151,4 +153,16 @@ test('a replica waits for the address of a stopped predecessor, but not for a ru
   machine.predecessor = 'removed';
   network.containersChanged();
   expect((await successor).podIp).toBe(sandbox.podIp);
+});
+
+test('the veth of an ended sandbox is deleted before another sandbox gets its address', async () => {
+  using machine = new Machine();
+  const { commands, network } = machine;
+  await network.open(range);
+  await network.attach(aPod(), sandbox);
+  await network.attach(aPod(), sandbox);
+  expect(commands.deletedLinks).toEqual([]);
+  // The successor has no process here, so the rest of its setup fails.
+  await expect(network.attach(aPod(), { ...sandbox, id: 'c'.repeat(64) })).rejects.toThrow();
+  expect(commands.deletedLinks).toEqual([vethName(sandbox.id)]);
 });
