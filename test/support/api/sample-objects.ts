@@ -99,7 +99,6 @@ const sampleBodies: Readonly<Record<string, object>> = {
   Role: { rules: [{ apiGroups: [''], resources: ['pods'], verbs: ['get'] }] },
   RoleBinding: { roleRef, subjects: [{ kind: 'ServiceAccount', name: 'default', namespace: metadata.namespace }] },
   Backup: { spec: {} },
-  StackRelease: { spec: { stack: 'web', sequence: 1, planSecrets: ['web.1.plan'], planSha256: '0' } },
   BackupSchedule: { spec: { schedule: '0 3 * * *', keep: { daily: 7 } } },
   Restore: {
     spec: {
@@ -145,7 +144,7 @@ const sampleNames: Readonly<Record<string, string>> = {
   APIService: 'v1.example.com',
   CustomResourceDefinition: 'widgets.example.com',
   IPAddress: '10.96.0.200',
-  StackRelease: 'web.1',
+  StackRelease: 'sample.1',
 };
 
 export function sampleName({ kind }: { readonly kind: string }, usual: string): string {
