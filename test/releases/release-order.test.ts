@@ -46,6 +46,18 @@ test('a crashing service with a host name returns to its last version', async ()
   expect([await user.deploy(shop('web:2-crash'), patient), user.running]).toEqual([3, ['web:1']]);
 });
 
+test.each([undefined, 'migrate:1'])('the schedules return with a service, with the migration %s', async (migration) => {
+  const user = await StackUser.open();
+  const file = (tag: string) => {
+    const report = { image: `report:${tag}`, 'x-berth-schedule': '0 0 29 2 *' };
+    return { services: { ...shop(`web:${tag}`, {}, migration).services, report } };
+  };
+  await user.deploy(file('1'));
+  expect(await user.deploy(file('2-500'))).toBe(3);
+  const { spec } = user.cluster.get(resources.cronJobs, 'report')?.spec.jobTemplate ?? {};
+  expect(spec?.template.spec?.containers[0]?.image).toBe('report:1');
+});
+
 test.each<[string, (version: string) => object, string]>([
   ['after a migration', (tag) => shop(`web:${tag}`, {}, `migrate:${tag[0]}`), 'migrate may have migrated its data'],
   ['with data and a new image', (tag) => shop(`web:${tag}`, data), 'its new image may have changed its data'],
@@ -97,6 +109,7 @@ test('a cancel stops the migration, and the next deploy runs it again', async ()
   expect(user.output).toMatch(/job.batch\/migrate was stopped.*release 2 was cancelled/s);
   await user.cluster.world.runFor(5_000);
   expect([user.running, await user.history()]).toEqual([['web:1'], '1 served, 2 failed']);
+  expect(problemsOf(user)).toEqual([expect.stringContaining('has failed: it was cancelled')]);
   user.cluster.runTimesMs.clear();
   expect([await user.deploy(shop('web:2', {}, 'migrate:2')), user.started]).toEqual([0, ['migrate:2', 'web:2']]);
 });

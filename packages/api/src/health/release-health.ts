@@ -15,8 +15,9 @@ export function releaseProblem(release: StackRelease | undefined): HealthProblem
   const { finishedAt, message, migration, overdue, phase, rolloutStartedAt } = status;
   const subject = { kind: 'StackRelease', namespace: metadata.namespace ?? '', name: metadata.name ?? '' };
   const title = `${releaseTitle(release)} of the stack ${spec.stack}`;
+  // A release that was cancelled after its first change has left the stack partly updated.
   const problem =
-    phase === 'Failed' || phase === 'RolledBack'
+    phase === 'Failed' || phase === 'RolledBack' || (phase === 'Cancelled' && status.release !== undefined)
       ? healthProblem('ReleaseFailed', subject, `${title} has failed: ${message}`, finishedAt)
       : phase === 'RollingOut' && overdue && migration !== undefined
         ? healthProblem('ReleaseStalled', subject, `${title} still waits for ${migration}`, rolloutStartedAt)

@@ -65,7 +65,7 @@ export class RolloutDisplay {
     const { container = '', jobUid, pod } = source;
     const lines = await (pod === undefined
       ? jobLogTail(place, jobUid).catch(() => [])
-      : logTail(place, { failingContainer: { ...source, pod, container } }));
+      : logTail(place, { failingContainer: { ...source, pod, container } }, source.isReady));
     this.#logs.set(report.name, { source, lines: lines.length > 0 ? lines : (known?.lines ?? []) });
   }
 }

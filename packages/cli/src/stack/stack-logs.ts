@@ -39,6 +39,7 @@ const closedPortAdvice = (port: number | string): string =>
 export async function logTail(
   { client, namespace }: Pick<StackContext, 'client' | 'namespace'>,
   { failingContainer }: Pick<ServiceState, 'failingContainer'>,
+  isReady = false,
 ): Promise<readonly string[]> {
   if (failingContainer === undefined) return [];
   const path = podPath(namespace, failingContainer.pod, 'log');
@@ -50,11 +51,12 @@ export async function logTail(
     });
   const { checkFailure, closedPort } = failingContainer;
   // The log of a container that still waits for its check is that of the present run.
-  const text = await ask(checkFailure === undefined)
+  const text = await ask(checkFailure === undefined && !isReady)
     .catch(() => ask(false))
     .catch(() => '');
-  const probeFailure =
-    checkFailure ?? (await lastProbeFailure(client, namespace, failingContainer.pod).catch(() => undefined));
+  const probeFailure = isReady
+    ? undefined
+    : (checkFailure ?? (await lastProbeFailure(client, namespace, failingContainer.pod).catch(() => undefined)));
   return [
     ...text.split('\n').filter((line) => line !== ''),
     ...(probeFailure === undefined ? [] : [probeFailure]),

@@ -134,8 +134,9 @@ export class DataCluster implements AsyncDisposable {
     const paths = this.running(pod.metadata.namespace).flatMap((each) => each.paths.filter(existsSync));
     const image = imageOf(pod);
     if (this.#imageIdOf(pod).includes(':bad')) for (const path of paths) writeFileSync(join(path, 'rows'), 'damaged');
-    else if (image.startsWith('app:') && (paths.length === 0 || paths.map(rowsIn).includes('damaged')))
-      return 'crashing';
+    else if (image.startsWith('app:') && paths.map(rowsIn).includes('damaged')) return 'crashing';
+    // A crash loop would begin at once here, although the database may start a moment later.
+    else if (image.startsWith('app:') && paths.length === 0) return 'unhealthy';
     return image.startsWith('once:') ? 'done' : 'healthy';
   }
 }

@@ -38,7 +38,7 @@ services:
     {image: "db:1", ${server}, x-berth-backup: {/cache: false}, volumes: ["data:/data", "wal:/wal", "./files:/files", "./cache:/cache"]}
   migrate: {image: "${tag === 'bad' ? 'migration' : 'once'}:${tag}", restart: "no", depends_on: [db]}
   web: {image: "app:${tag}", ${server}, depends_on: {migrate: {condition: service_completed_successfully}}}
-  report: {image: "once:1", x-berth-schedule: "0 0 29 2 *"}
+  report: {image: "once:${tag}", x-berth-schedule: "0 0 29 2 *"}
   ${tag === 'bad' ? `worker: {image: "worker:bad", ${server}}` : ''}`;
   return stackCommand(team, async (context) =>
     deploy(context, await projectOf(team, context, text), {
@@ -108,7 +108,7 @@ test.concurrent('after repeated attempts, code and data return to the state befo
   expect(await rollBack(team, { before: 4, dryRun: true })).toContain('release 2 began before these snapshots');
   expect(rowsOf(team)).toEqual(['damaged', 'damaged', 'later']);
   const output = await rollBack(team);
-  expect(output).toMatch(/exit 0$/);
+  expect(output).toMatch(/deployment.apps\/worker deleted.*exit 0$/s);
   expect(team.state()).toBe('app:1 db:1 on precious');
   expect(rowsOf(team)).toEqual(['precious', 'wal', 'files']);
   expect(rowsIn(/are in (\S+) on node/.exec(output)?.[1] ?? '')).toBe('later');
@@ -138,7 +138,9 @@ test.concurrent('a rollback of chosen volumes keeps the others', async () => {
   expect(await rollBack(team, { volume: ['dta'] })).toMatch(/no volume "dta"; expected one of data, wal, \.\/files\n/);
   await team.succeed('berth delete job/migrate deployment/worker');
   await team.until('app:1 db:1 on damaged');
-  await writeFile(join(filesOf(team), 'rows'), 'later');
+  // The modelled migration has also marked the claims that only pin the directories.
+  const [, , ...pins] = cluster.running(team.name).flatMap(({ paths }) => paths);
+  for (const path of pins) await rm(join(path, 'rows'), { force: true });
   expect(await rollBack(team, { volume: ['data', 'wal'] })).toMatch(/keep their present data: \.\/files\n.*exit 0$/s);
   expect(rowsOf(team)).toEqual(['precious', 'wal', 'later']);
   await team.write('newer');

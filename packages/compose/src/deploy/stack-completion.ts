@@ -192,7 +192,9 @@ function isOvertaken(plan: StackPlan, written: readonly ApiObject[], members: re
   return members.some((member) => {
     const own = wanted.get(contentKey(member));
     if (own === undefined) return !earlier.has(contentKey(member)) && lastApplied(member) !== undefined;
-    if (isHeldSchedule(own, plan)) return !hasAppliedTemplate(member, previous(own, plan) ?? own);
+    // A rollback of the data writes its schedules early.
+    if (isHeldSchedule(own, plan))
+      return ![previous(own, plan) ?? own, own].some((each) => hasAppliedTemplate(member, each));
     if (!isRouting(member)) return !hasAppliedTemplate(member, own);
     const interim = written.filter((each) => contentKey(each) === contentKey(own)).map((each) => widened(each, plan));
     const stored = appliedRouting(member);

@@ -137,7 +137,9 @@ async function stopMigrations(run: ReleaseRun): Promise<void> {
     const state = job && serviceState(job.workload, job.pods);
     if (state === undefined || state.isCompleted || state.phase === 'failed') continue;
     await patchWorkload(context, workload, '', { spec: { parallelism: 0 } });
-    context.terminal.error(`Warning: ${nameOf(workload, context)} was stopped, and may have made some of its changes`);
+    context.terminal.error(
+      `Warning: ${nameOf(workload, context)} was stopped, and may have made some of its changes. Until you deploy again or roll back, the services that wait for it cannot start a replica`,
+    );
   }
 }
 

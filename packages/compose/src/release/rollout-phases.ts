@@ -8,6 +8,7 @@ import { isAwaited } from '../deploy/release-content.ts';
 import { serviceState } from '../deploy/service-state.ts';
 import { hasAppliedTemplate } from '../deploy/stack-completion.ts';
 import { surplusObjects } from '../deploy/stack-pruning.ts';
+import { previous } from '../deploy/stack-transition.ts';
 import { type LiveService, liveServices } from '../deploy/stack-view.ts';
 import { write } from '../deploy/stack-writes.ts';
 import { type HostAnswer, type HostRoute, hostRoutes, isError, patienceMs, requestHosts } from './host-verdicts.ts';
@@ -150,7 +151,7 @@ export async function checkHosts(run: ReleaseRun): Promise<StatusChange> {
       ...report,
       step: 'failed',
       note: errorText(error),
-      evidence: { pod: error.pod, container: error.container },
+      evidence: { pod: error.pod, container: error.container, isReady: true },
     };
   });
   // If the host had failed before, the last version is no better.
@@ -191,8 +192,10 @@ async function lastingErrors(
 export async function revertServices(run: ReleaseRun): Promise<StatusChange> {
   const { context, request, status } = run;
   const { failedHosts = [], reverted = [], services: before = [] } = status;
-  const services = withReverted(request.plan, reverted).services.filter(({ name }) => reverted.includes(name));
-  for (const { workload } of services) await write(context, workload);
+  const plan = withReverted(request.plan, reverted);
+  const services = plan.services.filter(({ name }) => reverted.includes(name));
+  const schedules = plan.services.filter(({ workload }) => workload.kind === 'CronJob' && previous(workload, plan));
+  for (const { workload } of [...services, ...schedules]) await write(context, workload);
   const steps: Partial<Record<ServiceReport['step'], ServiceReport['step']>> = {
     ready: 'rolled back',
     failed: 'failed',

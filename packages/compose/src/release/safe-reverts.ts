@@ -53,10 +53,12 @@ function imagesOf({ metadata, spec }: PodTemplateSpec): unknown {
   return [metadata?.annotations?.[imageIdAnnotation] ?? '', spec?.containers.map(({ image }) => image)];
 }
 
-/** The plan in which these services have their earlier workloads. */
+/** The plan in which these services have their earlier workloads. The schedules return with them. */
 export function withReverted(plan: StackPlan, names: readonly string[] = []): StackPlan {
+  const returns = ({ name, workload }: StackService): boolean =>
+    names.includes(name) || (names.length > 0 && workload.kind === 'CronJob');
   const services = plan.services.map((each) =>
-    names.includes(each.name) ? { ...each, workload: previous<Workload>(each.workload, plan) ?? each.workload } : each,
+    returns(each) ? { ...each, workload: previous<Workload>(each.workload, plan) ?? each.workload } : each,
   );
   return { ...plan, services };
 }

@@ -44,6 +44,7 @@ export interface LogSource {
   readonly checkFailure?: string;
   readonly closedPort?: number | string;
   readonly jobUid?: string;
+  readonly isReady?: boolean;
   readonly note?: string;
 }
 
@@ -93,6 +94,7 @@ const logSource: Message<LogSource> = message({
     closedPort: intOrString(4, 'The routed port, if the check only connects to that.'),
     jobUid: text(5, 'The UID of a failed Job that has no pod.'),
     note: text(6, 'The state of the service at that time.'),
+    isReady: flag(7, 'The container passes its checks, so their earlier failures explain nothing.'),
   },
 });
 
