@@ -221,7 +221,6 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'backup target set': ['berth backup target set /mnt/backups --password-file backup.password'],
   'backup create': ['berth backup create first -n shop', 'berth backup create --verify # Back up the whole cluster'],
   'backup restore': [
-    'berth backup restore first -n shop # Restore a namespace',
     'berth backup restore first -n shop --claim data --replace # Replace the data of one claim',
     'berth backup restore first -n shop --into shop-test --isolate # Test with a copy that can reach nothing else',
     'berth backup restore latest --from /mnt/backups --password-file backup.password # Restore the whole cluster',
