@@ -144,6 +144,7 @@ const sampleNames: Readonly<Record<string, string>> = {
   APIService: 'v1.example.com',
   CustomResourceDefinition: 'widgets.example.com',
   IPAddress: '10.96.0.200',
+  StackRelease: 'sample.1',
 };
 
 export function sampleName({ kind }: { readonly kind: string }, usual: string): string {
