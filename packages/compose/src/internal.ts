@@ -1,5 +1,6 @@
 export { isBuildOf, isRemoteContext } from './convert/build-plan.ts';
 export { isIdle } from './convert/idle-workloads.ts';
+export type { HostCryptography } from './convert/object-parts.ts';
 export { type OtherProfiles, otherProfilesOf } from './convert/profile-groups.ts';
 export type { Codec } from './deploy/deploy-context.ts';
 export { exposureChanges } from './deploy/exposure-changes.ts';

@@ -27,6 +27,7 @@ import type { Terminal } from '../terminal/terminal.ts';
 import { composeVolumeNames } from './compose-names.ts';
 import { measure, realPath } from './directory-copies.ts';
 import { pathInCheckout } from './git-commit.ts';
+import { hostCryptography } from './host-cryptography.ts';
 
 /** The Compose files of a stack and the options for reading them. */
 export interface ProjectFlags {
@@ -83,6 +84,7 @@ export async function readStack(
   const variables: NodeJS.ProcessEnv = { ...process.env, COMPOSE_PROJECT_NAME: name };
   const environment = { get: (key: string) => (Object.hasOwn(variables, key) ? variables[key] : undefined) };
   const directory = resolve('.');
+  const cryptography = hostCryptography();
   const convert = (cluster?: ClusterFacts): Converted | undefined => {
     const problems = new Problems();
     const request = { files, environment, profiles, directory, settings, checkoutRoot, ...(envFiles && { envFiles }) };
@@ -97,6 +99,7 @@ export async function readStack(
       hasLocalNodes,
       hasStoredSettings: settings !== undefined,
       repeatsWarnings,
+      cryptography,
       ...(cluster && { cluster }),
     };
     // Compose names the project after the user's own variable, which `environment` hides.

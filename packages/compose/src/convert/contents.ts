@@ -68,7 +68,7 @@ function lacksSource(member: Fields, { files, project: { variables } }: Conversi
   return path !== undefined && files.read(hostPath(member.at('file'), path, variables)) === undefined;
 }
 
-function bytesOf(member: Fields, { files, project }: Conversion): Uint8Array | undefined {
+export function bytesOf(member: Fields, { files, project }: Conversion): Uint8Array | undefined {
   const variable = member.text('environment');
   const path = member.text('file');
   const content = member.text('content');

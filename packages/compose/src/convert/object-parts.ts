@@ -30,8 +30,27 @@ export interface Conversion {
   readonly replacesTraefik?: boolean;
   /** Warns of the common differences from Compose also for services that are deployed with them. */
   readonly repeatsWarnings?: boolean;
+  /** Absent in the dashboard, which therefore refuses the passwords and certificates of hosts. */
+  readonly cryptography?: HostCryptography;
   /** Absent when the objects are only printed. */
   readonly cluster?: ClusterFacts;
+}
+
+/** What the passwords and certificates of hosts need from the deploying program. */
+export interface HostCryptography {
+  readonly nowMs: number;
+  /** A hash for an htpasswd file. The same arguments give the same hash. */
+  hashPassword(password: string, seed: string): string;
+  /** A text says why the proxy cannot serve the pair. */
+  readKeyPair(chainPem: string, keyPem: string): KeyPairFacts | string;
+}
+
+interface KeyPairFacts {
+  readonly names: ReadonlySet<string>;
+  readonly notBeforeMs: number;
+  readonly notAfterMs: number;
+  /** Why some clients may refuse the certificate. */
+  readonly defect: string | undefined;
 }
 
 /** One service of the project, and its name in the file. */

@@ -9,11 +9,29 @@ import {
 import { tlsAcmeAnnotation } from '@berth/api/ingress';
 import { describeValue, type Origin } from '../document/compose-value.ts';
 import { Fields } from '../document/fields.ts';
+import {
+  certificateOf,
+  certificateSecret,
+  certificateSecretName,
+  type HostCertificate,
+  type OwnCertificate,
+} from './host-certificates.ts';
+import { checkOpenRoutes, type Login, loginAnnotations, loginOf, loginSecrets } from './host-passwords.ts';
 import { type ComposeService, type Conversion, metadataOf, serviceObjectName } from './object-parts.ts';
 import { knownPorts, publishedTargets } from './ports.ts';
 
 export const hostKey = 'x-berth-host';
-const longFormKeys = ['host', 'path', 'port', 'https', 'timeout', 'max_upload', 'redirect_from'];
+const longFormKeys = [
+  'host',
+  'path',
+  'port',
+  'https',
+  'timeout',
+  'max_upload',
+  'redirect_from',
+  'basic_auth',
+  'certificate',
+];
 const nginxPrefix = 'nginx.ingress.kubernetes.io/';
 
 /** A host and path under which a service is published. */
@@ -25,15 +43,20 @@ export interface WebRoute {
   /** The container port, if the file names one for this route. */
   readonly port: number | undefined;
   readonly https: boolean;
+  /** The host has a certificate from the file, and needs no automatic one. */
+  readonly hasCertificate?: boolean;
 }
 
 interface DeclaredRoute extends WebRoute {
+  readonly at: Origin;
+  readonly login?: Login | undefined;
+  readonly certificate?: OwnCertificate | undefined;
   readonly annotations: Readonly<Record<string, string>>;
   /** For a name in `redirect_from`: where it is written. */
   readonly redirectedAt?: Origin;
 }
 
-/** The Ingresses of a service with `x-berth-host`, and the Service behind them. */
+/** The Ingresses of a service with `x-berth-host`, their Secrets, and the Service behind them. */
 export function webObjects(
   service: ComposeService,
   selector: Readonly<Record<string, string>>,
@@ -48,9 +71,26 @@ export function webObjects(
     const found = `the service has several ports (${known.slice(0, 5).join(', ')}), and none is chosen`;
     return service.fields.error(hostKey, `${found}; set \`port\` in the long form`) ?? [];
   }
-  const routes = declared.map((route) => ({ ...route, port: route.port ?? defaultPort }));
+  const all = [...conversion.project.services].flatMap(([owner, fields]) =>
+    declaredRoutes(fields).map((route) => ({ ...route, owner })),
+  );
+  const certificates = certificatesOf(all, conversion);
+  const routes = declared.map((route) => {
+    const hasCertificate = certificates.has(route.host);
+    const annotations = {
+      ...route.annotations,
+      ...loginAnnotations(service, route.login),
+      ...(hasCertificate && { [tlsAcmeAnnotation]: 'false' }),
+    };
+    return { ...route, port: route.port ?? defaultPort, hasCertificate, annotations };
+  });
   const metadata = metadataOf(conversion, ingressName(service), { service: service.name });
-  checkRedirects(declared, conversion);
+  checkRedirects(declared, all, conversion);
+  checkOpenRoutes(
+    declared.filter(({ redirectedAt }) => redirectedAt === undefined),
+    all,
+    conversion,
+  );
   // Annotations apply to a whole Ingress, so routes with other settings get their own.
   const groups = [...Map.groupBy(routes, ({ annotations }) => JSON.stringify(annotations)).values()];
   const ingresses = groups.map((own, index) => {
@@ -63,7 +103,14 @@ export function webObjects(
       'berth',
     );
   });
+  const ownCertificates = [...certificates.values()].filter((each) => each.service === service.name);
   return [
+    ...loginSecrets(
+      service,
+      declared.map(({ login }) => login),
+      conversion,
+    ),
+    ...ownCertificates.flatMap((each) => certificateSecret(each, conversion) ?? []),
     serviceOf(
       metadata,
       selector,
@@ -71,6 +118,25 @@ export function webObjects(
     ),
     ...ingresses,
   ];
+}
+
+/** By host. A certificate serves all paths of its host, and belongs to the first service that names it. */
+function certificatesOf(
+  all: readonly (DeclaredRoute & { readonly owner: string })[],
+  { problems }: Conversion,
+): ReadonlyMap<string, HostCertificate> {
+  const certificates = new Map<string, HostCertificate>();
+  for (const { certificate, host, owner } of all) {
+    if (certificate === undefined) continue;
+    const { chain, key } = certificates.get(host)?.certificate ?? certificate;
+    if (chain.text !== certificate.chain.text || key.text !== certificate.key.text)
+      problems.error(
+        certificate.chain.at,
+        `expected one certificate for ${host}, but another entry names other secrets`,
+      );
+    if (!certificates.has(host)) certificates.set(host, { certificate, host, service: owner });
+  }
+  return certificates;
 }
 
 function warnOfProxyPorts(service: ComposeService, { project }: Conversion): void {
@@ -83,9 +149,12 @@ function warnOfProxyPorts(service: ComposeService, { project }: Conversion): voi
   service.fields.warn('ports', `the proxy for ${hostKey} needs the ports 80 and 443 of the nodes; remove ${entries}`);
 }
 
-function checkRedirects(own: readonly DeclaredRoute[], { problems, project }: Conversion): void {
-  if (own.every(({ redirectedAt }) => redirectedAt === undefined)) return;
-  const all = Map.groupBy([...project.services.values()].flatMap(declaredRoutes), ({ host }) => host);
+function checkRedirects(
+  own: readonly DeclaredRoute[],
+  routes: readonly DeclaredRoute[],
+  { problems }: Conversion,
+): void {
+  const all = Map.groupBy(routes, ({ host }) => host);
   for (const { host, redirectedAt } of own)
     if (redirectedAt !== undefined && all.get(host)?.length !== 1)
       problems.error(redirectedAt, `expected a name that the stack does not serve or redirect elsewhere, got ${host}`);
@@ -109,8 +178,10 @@ export function declaredRoutes(fields: Fields): readonly DeclaredRoute[] {
     if (!path.startsWith('/')) long?.error('path', `expected a path that starts with /, got ${JSON.stringify(path)}`);
     if (port !== undefined && (port < 1 || port > 65_535))
       long?.error('port', `expected a port from 1 to 65535, got ${port}`);
-    const route = { host, path, pathType: 'Prefix', port, https, annotations: long ? limitsOf(long) : {} } as const;
-    return [route, ...(long ? redirectsTo(route, long) : [])];
+    const route = { at: item.at, host, path, pathType: 'Prefix', port, https, annotations: {} } as const;
+    if (long === undefined) return [route];
+    const target = { ...route, annotations: limitsOf(long), certificate: certificateOf(long) };
+    return [{ ...target, login: loginOf(long) }, ...redirectsTo(target, long)];
   });
 }
 
@@ -127,7 +198,7 @@ function limitsOf(long: Fields): Readonly<Record<string, string>> {
 }
 
 /** A redirect keeps the scheme, because its target may have no certificate yet. */
-function redirectsTo(target: WebRoute, long: Fields): readonly DeclaredRoute[] {
+function redirectsTo(target: DeclaredRoute, long: Fields): readonly DeclaredRoute[] {
   const annotations = {
     [`${nginxPrefix}permanent-redirect`]: `$scheme://${target.host}$request_uri`,
     [`${nginxPrefix}permanent-redirect-code`]: '308',
@@ -156,7 +227,10 @@ export function serviceOf(
   return { apiVersion: 'v1', kind: 'Service', metadata, spec: { selector, ports } };
 }
 
-/** `name` is that of the Service. Without a class, the Ingress goes to the cluster's default controller. */
+/**
+ * `name` is that of the Service. Without a class, the Ingress goes to the cluster's default controller. All routes have
+ * the same `hasCertificate`.
+ */
 export function ingressOf(
   metadata: ObjectMeta,
   name: string,
@@ -175,16 +249,17 @@ export function ingressOf(
     };
   });
   // Each host has its own certificate, so a name that does not resolve yet blocks no other.
+  const isAutomatic = routes.every(({ hasCertificate }) => !hasCertificate);
   const tls = [...new Set(routes.flatMap(({ host, https }) => (https ? host : [])))].map((host) => ({
     hosts: [host],
-    secretName: `${host.replace('*', 'wildcard')}-tls`,
+    secretName: isAutomatic ? `${host.replace('*', 'wildcard')}-tls` : certificateSecretName(host),
   }));
   return {
     apiVersion: 'networking.k8s.io/v1',
     kind: 'Ingress',
     metadata: {
       ...metadata,
-      ...(tls.length > 0 && { annotations: { ...metadata.annotations, [tlsAcmeAnnotation]: 'true' } }),
+      ...(tls.length > 0 && isAutomatic && { annotations: { ...metadata.annotations, [tlsAcmeAnnotation]: 'true' } }),
     },
     spec: { ...(ingressClassName !== undefined && { ingressClassName }), rules, ...(tls.length > 0 && { tls }) },
   };

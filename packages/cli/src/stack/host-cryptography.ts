@@ -1,0 +1,20 @@
+import { hash } from 'node:crypto';
+import type { HostCryptography } from '@berth/compose/internal';
+import { readKeyPair, realWorld } from '@berth/world';
+import { encrypt } from 'unixcrypt';
+
+/** For the passwords and certificates of `x-berth-host`. A deploy converts its files several times, and hashes once. */
+export function hostCryptography(): HostCryptography {
+  const hashes = new Map<string, string>();
+  return {
+    nowMs: realWorld.clock.wallMs(),
+    readKeyPair,
+    hashPassword(password, seed) {
+      // SHA-crypt, because bcrypt ignores what follows the first 72 bytes.
+      const settings = `$6$${hash('sha256', seed).slice(0, 16)}`;
+      const known = hashes.get(settings + password) ?? encrypt(password, settings);
+      hashes.set(settings + password, known);
+      return known;
+    },
+  };
+}
