@@ -49,6 +49,12 @@ export function networkCommand(network: Command, commands: ObjectCommands): void
       withClient(async (client) => (await import('./network-dns.ts')).networkDns(client, terminal, zone, options)),
     );
   network
+    .command('trusted-proxies [ranges...]')
+    .description('set or show the address ranges of a CDN or load balancer in front of the nodes, or none')
+    .action(async (ranges: readonly string[]) =>
+      withClient(async (client) => (await import('./network-proxies.ts')).trustedProxies(client, terminal, ranges)),
+    );
+  network
     .command('set [settings...]')
     .description(
       'change and show the settings: overlay=on|off, policies=enforce|audit, ingress=on|explicit|off, publicAddresses=on|off, podClients=none|all|CIDRS',

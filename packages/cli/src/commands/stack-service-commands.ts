@@ -55,6 +55,19 @@ export function stackServiceCommands(stack: Command, withStack: WithStack): void
     .action((name: string, from: string, to: string, flags: Flags<Pick<ExecFlags, 'index'>>) =>
       withStack(name, flags, async (context) => (await containers()).copyWithService(context, from, to, flags)),
     );
+  add(
+    stack,
+    'port-forward <name> <service> <ports...>',
+    'forward local ports to a replica of a service ([LOCAL:]REMOTE)',
+  )
+    .option(...index)
+    .action((name: string, service: string, ports: readonly string[], flags: Flags<Pick<ExecFlags, 'index'>>) =>
+      withStack(name, flags, async (context) => {
+        const pod = await (await containers()).replicaName(context, service, flags);
+        const options = { namespace: context.namespace, address: '127.0.0.1' };
+        return (await import('./port-forward.ts')).portForward(context.client, context.terminal, pod, ports, options);
+      }),
+    );
   add(stack, 'top <name> [services...]', 'list the processes of the given services, or of all services').action(
     (name: string, services: readonly string[], flags: Flags) =>
       withStack(name, flags, async (context) => (await containers()).showProcesses(context, services)),

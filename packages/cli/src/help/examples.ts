@@ -79,6 +79,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     'berth stack run shop report # Run a scheduled service now',
   ],
   'stack cp': ['berth stack cp shop web:/app/report.csv .', 'berth stack cp shop logo.png web:/data'],
+  'stack port-forward': ['berth stack port-forward shop db 15432:5432'],
   'stack top': ['berth stack top shop web'],
   'stack stop': ['berth stack stop shop worker'],
   'stack start': ['berth stack start shop'],
@@ -169,6 +170,10 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'network policies': ['berth network policies -n shop'],
   'network rotate-keys': ['berth network rotate-keys node-3'],
   'network dns': ['berth network dns apps.example.com # Set the zone', 'berth network dns # Check the delegation'],
+  'network trusted-proxies': [
+    'berth network trusted-proxies 198.51.100.0/24 2001:db8::/32',
+    'berth network trusted-proxies none',
+  ],
   'network set': ['berth network set policies=audit', 'berth network set # Show the settings'],
   'volume list': ['berth volume list -n shop'],
   'volume import': [

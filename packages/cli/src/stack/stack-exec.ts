@@ -122,6 +122,15 @@ export async function showProcesses(context: StackContext, names: readonly strin
   return code;
 }
 
+/** The pod to which `berth stack port-forward` connects. */
+export async function replicaName(
+  context: StackContext,
+  name: string,
+  flags: Pick<ExecFlags, 'index'>,
+): Promise<string> {
+  return replicaOf(context, resolveService(context, await deployedServices(context), name), flags).metadata.name ?? '';
+}
+
 function replicaOf(
   { namespace, stack }: StackContext,
   { container: { name }, live, replica, replicas }: ResolvedService,
