@@ -27,7 +27,7 @@ export interface RestartFailure extends Pick<PodProblem, 'failingContainer'> {
   readonly message: string;
 }
 
-/** Otherwise its pods are replaced: its nodes cannot restart them in place, or its revision is not settled. */
+/** If this is false, a restart replaces the pods: their nodes cannot restart them, or the revision is not settled. */
 export function canRestartInPlace({ allPods, autoscaler, pods, workload }: LiveService): boolean {
   const { isRolledBack, phase } = serviceState(workload, pods, autoscaler);
   if (workload.kind === 'Job' || isRolledBack || phase === 'failed') return false;
