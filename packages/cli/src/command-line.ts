@@ -101,7 +101,9 @@ export async function berthCommand(terminal: Terminal): Promise<Command> {
           ? loadKubeconfig(kubeconfig(), flags.context)
           : (await import('./client/access-value.ts')).decodeAccess(value);
       using client = new ApiClient(access, { warn: (message) => terminal.error(`Warning: ${message}`) });
-      process.exitCode = await work(client);
+      process.exitCode = await work(client).catch(async (error: unknown) => {
+        throw value === undefined ? error : (await import('./client/access-value.ts')).withAccessAdvice(error);
+      });
     },
   };
   const server = berth.command('server').description('run a control plane server (see `berth server --help`)');

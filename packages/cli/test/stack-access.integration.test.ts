@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { type AccessValue, decodeAccess, encodeAccess } from '../src/client/access-value.ts';
 import { ApiClient } from '../src/client/api-client.ts';
@@ -107,6 +108,21 @@ test('an empty, cut or altered value is refused, and no kubeconfig is used inste
   const altered: AccessValue = { ...texts, stacks: [], servers: [{ name: 'a', url: 'https://127.0.0.1', account }] };
   for (const value of [(await grant('cut', { read: ['shop'] })).slice(0, -4), encodeAccess(altered)])
     expect(() => decodeAccess(value)).toThrow(/must be the whole line.*got \d+ characters/);
+});
+
+test('a reader is told that the access is read-only', async () => {
+  expect(await berth(await grant('reader', { read: ['shop'] }), 'stack', 'history', 'shop')).toEqual({
+    code: 1,
+    output: expect.stringContaining('BERTH_ACCESS only allows reading'),
+  });
+});
+
+test('a closed client does not retry', async () => {
+  using client = new ApiClient({ ...cluster.client.access, server: 'https://127.0.0.1:1' });
+  const sleep = vi.fn(async () => client[Symbol.dispose]());
+  const retrying = client.withRetries({ clock: realWorld.clock, timers: { ...realWorld.timers, sleep } });
+  await expect(retrying.json({ path: '/version' })).rejects.toThrow('is not responding');
+  expect(sleep).toHaveBeenCalledOnce();
 });
 
 test('a key that sshd refuses gives no access, and a server without SSH does not prevent a revocation', async () => {

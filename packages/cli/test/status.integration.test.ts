@@ -704,6 +704,9 @@ test('every problem of the health model is provoked by a test', () => {
     'ImageMissing',
     // See data/remedy-cases.ts.
     'ClaimDeletedInUse',
+    // See test/releases/release-order.test.ts.
+    'ReleaseFailed',
+    'ReleaseStalled',
   ];
   expect(provoked.toSorted()).toEqual(Object.keys(problemCodes).toSorted());
 });

@@ -41,6 +41,22 @@ export async function setStackRoles(
   return [...present.keys()].filter((namespace) => !roles.has(namespace));
 }
 
+/** For each user with access to stacks, the arguments of `berth user add` that give that access again. */
+export async function stackAccessArguments(client: ApiClient): Promise<readonly (readonly string[])[]> {
+  const { items } = await client.json<{ readonly items: readonly Binding[] }>({
+    path: `/apis/${apiGroup}/v1/rolebindings`,
+  });
+  const prefix = bindingName('');
+  const own = items.filter(({ metadata }) => metadata.name?.startsWith(prefix));
+  return [...Map.groupBy(own, ({ metadata }) => metadata.name?.slice(prefix.length) ?? '')].map(([user, bindings]) => [
+    user,
+    ...bindings.flatMap(({ metadata, roleRef }) => [
+      roleRef.name === 'edit' ? '--deploy' : '--read',
+      metadata.namespace ?? '',
+    ]),
+  ]);
+}
+
 /** The user cannot create it. Without the stack's label, `berth stack rm` keeps it, and with it the user's role. */
 export async function ensureNamespace(client: ApiClient, name: string): Promise<boolean> {
   if ((await found(client, `/api/v1/namespaces/${name}`)) !== undefined) return false;

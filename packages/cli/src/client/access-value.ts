@@ -121,3 +121,16 @@ function cachedFile(content: string): string {
     });
   }
 }
+
+/** Says what an error means for a user of `BERTH_ACCESS`, who knows neither the roles nor the SSH accounts. */
+export function withAccessAdvice(error: unknown): unknown {
+  if (!(error instanceof Error)) return error;
+  const renewal = 'Ask an administrator for a new value from `berth user add`';
+  if (/ is forbidden: User .* cannot list resource "secrets"/.test(error.message))
+    error.message += `\nBERTH_ACCESS only allows reading services and logs. ${renewal} with --deploy`;
+  else if (error.message.includes('no route works'))
+    error.message += error.message.includes('Permission denied')
+      ? `\nThe access may have been revoked, or the server reinstalled. ${renewal}`
+      : `\nIf the cluster has moved to another server, BERTH_ACCESS is outdated. ${renewal}`;
+  return error;
+}

@@ -183,7 +183,9 @@ export class ApiClient implements Disposable {
       try {
         return await ask();
       } catch (error) {
-        if (!isTransient(error) || signal?.aborted === true || clock.monotonicMs() > end) throw error;
+        // A command that has failed closes its client, and must not wait for the retries of its other requests.
+        const isAbandoned = signal?.aborted === true || this.#agent.isClosed;
+        if (!isTransient(error) || isAbandoned || clock.monotonicMs() > end) throw error;
       }
       await timers.sleep(retryDelayMs);
     }

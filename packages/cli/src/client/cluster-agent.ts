@@ -104,6 +104,10 @@ export class ClusterAgent extends Agent {
     return undefined;
   }
 
+  get isClosed(): boolean {
+    return this.#closing.signal.aborted;
+  }
+
   override destroy(): void {
     this.#closing.abort();
     this.#pipeline?.close();

@@ -10,7 +10,9 @@ import {
   valuesAtFields,
 } from '@berth/api';
 import { awaitsRestore, type BackupTarget, restoreErrorAnnotation, restoreProgressAnnotation } from '@berth/api/backup';
+import { shellWord } from '@berth/compose/internal';
 import { messageOf } from '@berth/world';
+import { stackAccessArguments } from '../access/stack-roles.ts';
 import { backupApi } from '../backup/targets.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { typed } from '../installation.ts';
@@ -92,9 +94,11 @@ async function remainingCommands(client: ApiClient): Promise<readonly string[]> 
     .map(
       ({ metadata: { name } }) => `${typed.berth} backup target enable${name === 'default' ? '' : ` --name ${name}`}`,
     );
+  const users = (await stackAccessArguments(client)).map((words) => words.map(shellWord).join(' '));
   return [
     ...[...new Set(starts)].map((command) => `  ${command}    # it was stopped at the time of the backup`),
     ...enabling.map((command) => `  ${command}    # allows backups again; omit it in a rehearsal`),
+    ...users.map((words) => `  ${typed.berth} user add ${words}    # the earlier BERTH_ACCESS no longer works`),
     `  ${typed.berth} status`,
   ];
 }

@@ -151,7 +151,9 @@ export const kindCases: Readonly<Record<string, readonly TeamObject[]>> = {
   ],
   ServiceAccount: sample('ServiceAccount'),
   StackRelease: [
-    object('StackRelease', `${first}.1`, { spec: { stack: first, sequence: 1, planSecrets: ['tls'], planSha256: '0' } }),
+    object('StackRelease', `${first}.1`, {
+      spec: { stack: first, sequence: 1, planSecrets: ['tls'], planSha256: '0' },
+    }),
   ],
   StatefulSet: sample('StatefulSet'),
   TCPRoute: route('TCPRoute', {}),

@@ -99,7 +99,8 @@ async function locate(request: FilesRequest): Promise<Located> {
     if (mounts.length > 0) return { path, copy: undefined, mounts };
     const failed = manifest.failed.find((each) => each.namespace === namespace && each.claim === mount?.claim);
     const others = saved.length === 0 ? 'no mount of the service' : `only ${saved.join(', ')}`;
-    throw lacks(`files at ${path}: ${failed?.reason ?? `it includes ${others}`}`);
+    const partial = manifest.failed.some((each) => each.namespace === namespace) ? ', because it is incomplete' : '';
+    throw lacks(`files at ${path}: ${failed?.reason ?? `it includes ${others}${partial}`}`);
   }
   const { copy } = mount;
   if (copy.hostPath !== undefined && !isAdministrator)
