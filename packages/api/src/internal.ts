@@ -32,8 +32,13 @@ export {
 } from './core/v1/stack-data-records.ts';
 export { deployedDigests, imageIdAnnotation, isSameImage } from './core/v1/stack-images.ts';
 export { composeVolumeAnnotation, pathLabel, volumeLabelOf } from './core/v1/volume-labels.ts';
+export { holdsData, type NamedVolume, namedVolumes, resolveVolume } from './core/v1/volume-lookup.ts';
+export { type VolumeNames, volumeNamesOf, withVolumeNames } from './core/v1/volume-wording.ts';
 export { releaseProblem, releaseTitle } from './health/release-health.ts';
 export { overdueSchedule } from './health/schedule-health.ts';
+export { problemTexts } from './health/volume-problems.ts';
 export { releaseImages } from './images/release-images.ts';
 export { localityTest } from './restore/claim-locality.ts';
+export { savedClaims } from './restore/saved-claims.ts';
 export { rolloutStateOf } from './rollout/rollout-state.ts';
+export { shellWord } from './text/shell-word.ts';

@@ -1,4 +1,5 @@
 import type { PersistentVolumeClaim } from '@berth/api';
+import { volumeLabelOf } from '@berth/api/internal';
 import { describe, expect, test } from 'vitest';
 import { type Converted, convert, deployed } from '../../../test/support/compose/converted.ts';
 import { templateOf, type Workload } from '../src/index.ts';
@@ -142,4 +143,16 @@ describe('a service that gets an empty volume', () => {
   ])('is not reported if no data is left behind at that path (%#)', (before, next) => {
     expect(update(before, next).stack.emptyVolumes).toEqual([]);
   });
+});
+
+test('each claim gives the name of its volume in the file', () => {
+  const text = JSON.stringify({
+    services: { db: { image: 'a', volumes: ['pg_data:/a', 'wal:/b', './data/chat/:/c', '../shared:/d', '/e'] } },
+    volumes: { pg_data: {}, wal: { name: 'other' } },
+  });
+  const claims = [...deployed(convert(text, { hasLocalNodes: false })).claims.values()];
+  expect(claims.map(volumeLabelOf)).toEqual(['pg_data', 'wal', './data/chat', '../shared', 'db:/e']);
+  // The others are the same as in 0.4.0.
+  const recorded = claims.flatMap(({ metadata }) => metadata.annotations?.['berth.dev/compose-volume'] ?? []);
+  expect(recorded).toEqual(['wal', './data/chat', '../shared']);
 });

@@ -1,6 +1,7 @@
 import { type HealthReport, healthReportExpiryMs } from '../berth/v1/health-report.ts';
 import { isNodeReady, zoneOfNode } from '../core/v1/node.ts';
 import type { Pod } from '../core/v1/pod.ts';
+import { volumeNamesOf } from '../core/v1/volume-wording.ts';
 import type { RouteTraffic } from '../ingress/proxy-section.ts';
 import type { Kind } from '../kind/kind.ts';
 import * as resources from '../resources.ts';
@@ -24,6 +25,7 @@ import { nodeProblems } from './node-health.ts';
 import { releaseProblems } from './release-health.ts';
 import { refusedCopies } from './space-health.ts';
 import { inspectStandbys, type StandbyHealth } from './standby-health.ts';
+import { withVolumeName } from './volume-problems.ts';
 import { inspectWorkloads, type WorkloadReplicas } from './workload-health.ts';
 
 export interface ServerHealth {
@@ -116,6 +118,7 @@ export function clusterHealth(
 ): ClusterHealth {
   const outage = controlPlane.problems.find(({ code }) => code === 'NoLeader' || code === 'WritesFailing');
   const inspected = inspectWorkloads(list, nowMs, outage);
+  const volumeNames = volumeNamesOf(list(resources.persistentVolumeClaims));
   const { problems: staleStandbys, standbys } = inspectStandbys(list, nowMs);
   const problems = ordered([
     ...controlPlane.problems,
@@ -133,7 +136,9 @@ export function clusterHealth(
     ...staleStandbys,
     ...refusedCopies(list, nowMs),
     ...list(resources.healthReports).flatMap((report) => reportProblems(report, nowMs)),
-  ]);
+  ]).map((problem) =>
+    problem.subject.kind === 'PersistentVolumeClaim' ? withVolumeName(problem, problem.subject, volumeNames) : problem,
+  );
   const bySubject = Map.groupBy(problems, ({ subject }) => subjectText(subject));
   const problemsOf = (subject: ProblemSubject): readonly HealthProblem[] => bySubject.get(subjectText(subject)) ?? [];
   const nodes = list(resources.nodes).map((node): NodeHealth => {
@@ -157,7 +162,7 @@ export function clusterHealth(
     nodes,
     workloads: inspected.workloads.map((workload) => ({ ...workload, state: worstState(problemsOf(workload)) })),
     pods: podCounts(list(resources.pods)),
-    ...(standbys.length > 0 && { standbys }),
+    ...(standbys.length > 0 && { standbys: standbys.map((each) => withVolumeName(each, each, volumeNames)) }),
   };
 }
 

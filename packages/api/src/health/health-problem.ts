@@ -28,6 +28,8 @@ export interface HealthProblem {
   readonly since?: string;
   /** For a problem of pods: the name of the pod that the message describes. */
   readonly pod?: string;
+  /** For a problem of a stack's claim: the name of the volume in the Compose file. */
+  readonly volume?: string;
   /** The condition or report that the problem comes from, if its subject can have several with this code. */
   readonly source?: string;
   /** What to do. */

@@ -15,6 +15,8 @@ import { type HealthProblem, healthProblem, type ListObjects } from './health-pr
 export interface StandbyHealth {
   readonly namespace: string;
   readonly name: string;
+  /** For a stack's claim: the name of the volume in the Compose file. */
+  readonly volume?: string;
   readonly intervalSeconds: number;
   /** The age of the data in the copy. Absent while there is no complete copy. */
   readonly ageSeconds?: number;

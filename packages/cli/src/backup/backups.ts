@@ -18,6 +18,7 @@ import { confirmed } from '../terminal/confirmation.ts';
 import { type OutputFlags, printJson } from '../terminal/list-output.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
+import { showingPresentVolumes } from '../volume/volume-names.ts';
 import { backupApi, knownTargetObstacle, save } from './targets.ts';
 
 export interface Selection {
@@ -68,7 +69,19 @@ function withHint<T>({ namespace }: Selection, request: Promise<T>): Promise<T> 
 }
 
 /** Exit code 1 unless the backup is complete, and verified if asked. The backup continues if this command is interrupted. */
-export async function create(
+export function create(
+  client: ApiClient,
+  terminal: Terminal,
+  world: World,
+  given: string | undefined,
+  flags: CreateFlags,
+): Promise<number> {
+  return showingPresentVolumes({ client, terminal }, flags.namespace, (shown) =>
+    createBackup(client, shown, world, given, flags),
+  );
+}
+
+async function createBackup(
   client: ApiClient,
   terminal: Terminal,
   world: World,
@@ -218,7 +231,13 @@ function listedBackups(stored: readonly StoredBackup[], objects: readonly Backup
   return [...inTarget, ...others].toSorted((a, b) => a.startedAt.localeCompare(b.startedAt));
 }
 
-export async function verify(client: ApiClient, terminal: Terminal, name: string, flags: Selection): Promise<number> {
+export function verify(client: ApiClient, terminal: Terminal, name: string, flags: Selection): Promise<number> {
+  return showingPresentVolumes({ client, terminal }, flags.namespace, (shown) =>
+    verifyBackup(client, shown, name, flags),
+  );
+}
+
+async function verifyBackup(client: ApiClient, terminal: Terminal, name: string, flags: Selection): Promise<number> {
   const path = `${storedPath(flags.namespace, name)}/verify`;
   terminal.status('opening the target');
   const response = await withHint(flags, client.open({ method: 'POST', path, query: { target: flags.target } }));

@@ -1,4 +1,4 @@
-import { given, type PersistentVolumeClaim } from '@berth/api';
+import { given, noneIfForbidden, type PersistentVolumeClaim } from '@berth/api';
 import {
   annotationsOf,
   type BackupContents,
@@ -39,6 +39,7 @@ import { isIncomplete, resumptionNote, withOrphans } from '../restore/object-wri
 import { objectPath, type TargetRestoration, titleOf } from '../restore/restoration.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
+import { listClaims, showingVolumes } from '../volume/volume-names.ts';
 import { storedPath } from './backups.ts';
 import { checkOverwrites } from './immutable-objects.ts';
 import { checkIsolation, copyLines, isIsolatedCopy, isolate } from './isolated-copy.ts';
@@ -49,6 +50,7 @@ import { claimsOf, execute, type Plan } from './restore-execution.ts';
 import { directoriesOf, omittedPathWarnings, plannedDirectories } from './restored-directories.ts';
 import { runningRevisions, savedWorkloads } from './running-revisions.ts';
 import { type ContentFlags, savedContent } from './saved-content.ts';
+import { restoredClaims, savedClaimName } from './saved-volumes.ts';
 
 export interface NamespaceRestoreFlags extends ContentFlags {
   readonly namespace?: string;
@@ -74,16 +76,38 @@ export async function restoreNamespace(
   chosen: NamespaceRestoreFlags,
 ): Promise<number> {
   const flags = await withIsolation(client, chosen);
-  const { as, claim, replace, target } = flags;
+  const { as, claim } = flags;
   if (flags.namespace === undefined && claim === undefined)
     throw new Error('specify what to restore: -n NAMESPACE, --claim NAME, or --from URL for the whole cluster');
   if (as !== undefined && claim === undefined) throw new Error('--as needs --claim');
-  const namespace = flags.namespace ?? client.namespace;
-  const into = flags.into ?? namespace;
-  const path = `${storedPath(namespace, backup)}/restore`;
-  const read = () => client.json<BackupContents>({ method: 'POST', path, query: { target, into, claim, as, replace } });
+  const { namespace = client.namespace, into = namespace } = flags;
   terminal.status('reading the backup');
-  let contents = await read();
+  const first = await readContents(client, backup, flags);
+  const present = (name: string) => listClaims(client, name).catch(noneIfForbidden);
+  const isStored = claim === undefined || Object.hasOwn({ ...first.sources, ...first.failed }, claim);
+  const own = isStored ? flags : { ...flags, claim: savedClaimName(claim, first, await present(namespace)) };
+  const contents = own.claim === claim ? first : await readContents(client, backup, own);
+  const claims = terminal.isInteractive ? restoredClaims(contents, await present(into), into) : [];
+  return await showingVolumes(terminal, claims, into, (shown) =>
+    restoreContents({ client, terminal: shown, world }, backup, contents, own),
+  );
+}
+
+function readContents(client: ApiClient, backup: string, flags: NamespaceRestoreFlags): Promise<BackupContents> {
+  const { as, claim, namespace = client.namespace, into = namespace, replace, target } = flags;
+  const path = `${storedPath(namespace, backup)}/restore`;
+  return client.json({ method: 'POST', path, query: { target, into, claim, as, replace } });
+}
+
+async function restoreContents(
+  { client, terminal, world }: { readonly client: ApiClient; readonly terminal: Terminal; readonly world: World },
+  backup: string,
+  saved: BackupContents,
+  flags: NamespaceRestoreFlags,
+): Promise<number> {
+  const { as, claim, namespace = client.namespace, into = namespace, replace, target } = flags;
+  const path = `${storedPath(namespace, backup)}/restore`;
+  let contents = saved;
   checkData(contents, flags);
   const known = await discover(client);
   const existing = await findObject(client, `/api/v1/namespaces/${encodeURIComponent(into)}`);
@@ -134,7 +158,7 @@ export async function restoreNamespace(
     await createNamespace(client, contents, into, isEarlier ? undefined : source());
     terminal.line(`namespace/${into} created`);
     // The sources are signed for the UID that the namespace has now.
-    contents = await read();
+    contents = await readContents(client, backup, flags);
     planned = await plan(client, known, contents, into, { ...flags, isNew });
   }
   if (flags.isolate) await isolate(client, into);

@@ -6,7 +6,7 @@ import type { NamespaceRestoreFlags } from '../backup/namespace-restore.ts';
 import type { TargetFlags } from '../backup/targets.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { OutputFlags } from '../terminal/list-output.ts';
-import { claimName, single, wholeNumber } from './flag-values.ts';
+import { single, wholeNumber } from './flag-values.ts';
 import { withListFlags } from './list-flags.ts';
 import type { ObjectCommands } from './object-commands.ts';
 
@@ -118,8 +118,10 @@ function restoreCommand(restore: Command, { terminal, withClient, world }: Objec
   restore
     .description('restore a namespace (-n), one claim (--claim), or the whole cluster on a new server (--from)')
     .option('-n, --namespace <name>', 'namespace to restore, or that of the claim')
-    .option('--claim <name>', 'restore only this claim', (name: string, before: string | undefined) =>
-      single('omit --claim to restore the whole namespace')(claimName(name), before),
+    .option(
+      '--claim <name>',
+      'restore only this claim, or this volume as the Compose file names it',
+      single('omit --claim to restore the whole namespace'),
     )
     .option('--as <name>', 'with --claim: restore it under another name')
     .option('--into <namespace>', 'restore into another namespace')

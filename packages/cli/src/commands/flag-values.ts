@@ -69,12 +69,3 @@ export function single(remedy: string): (value: string, before: string | undefin
     return value;
   };
 }
-
-/** Rejects a Compose volume's name that no claim can have. It is not converted, because that claim may be another stack's. */
-export function claimName(text: string): string {
-  const likely = text.toLowerCase().replaceAll('_', '-');
-  if (likely === text) return text;
-  throw new InvalidArgumentError(
-    `expected the name of a claim, got "${text}"; did you mean ${likely}? "berth volume list" shows the claims`,
-  );
-}

@@ -1,5 +1,6 @@
 import { formatAge, formatDuration, parseTime } from '@berth/api';
 import { type HealthProblem, type HealthResponse, type HealthState, healthKinds, subjectText } from '@berth/api/health';
+import { problemTexts } from '@berth/api/internal';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { evaluateLocally } from '../earlier-releases/local-health.ts';
 import { continuedText } from '../terminal/plain-text.ts';
@@ -103,10 +104,10 @@ function printSummary(terminal: Terminal, health: HealthResponse, limit: number)
 function printStandbys(terminal: Terminal, { standbys = [] }: HealthResponse, limit: number): void {
   if (standbys.length > 0) terminal.line('Standby copies:');
   const sorted = standbys.toSorted((a, b) => (b.ageSeconds ?? Number.MAX_VALUE) - (a.ageSeconds ?? Number.MAX_VALUE));
-  for (const { ageSeconds, name, namespace } of sorted.slice(0, limit))
-    terminal.line(
-      `  claim ${namespace}/${name}: ${ageSeconds === undefined ? 'none yet' : `${formatDuration(ageSeconds * 1_000)} old`}`,
-    );
+  for (const { ageSeconds, name, namespace, volume } of sorted.slice(0, limit)) {
+    const title = terminal.isInteractive && volume ? `volume ${volume} in ${namespace}` : `claim ${namespace}/${name}`;
+    terminal.line(`  ${title}: ${ageSeconds === undefined ? 'none yet' : `${formatDuration(ageSeconds * 1_000)} old`}`);
+  }
   if (standbys.length > limit) terminal.line(`  ${standbys.length - limit} more standby copies`);
 }
 
@@ -115,10 +116,14 @@ function printProblems(
   { checkedAt, hidden, problems, state }: HealthResponse,
   limit: number,
 ): void {
-  const print = ({ action, message, severity, since, subject }: HealthProblem): void => {
+  const print = (problem: HealthProblem): void => {
+    const { severity, since } = problem;
+    const { action, message, subject } = terminal.isInteractive
+      ? problemTexts(problem)
+      : { ...problem, subject: subjectText(problem.subject) };
     const age = since === undefined ? '' : ` (for ${formatAge(since, parseTime(checkedAt) ?? 0)})`;
     terminal.line(
-      `${terminal.style('red', '!')} ${stateText(terminal, severity)} ${continuedText(`${subjectText(subject)}: ${message}`)}${age}`,
+      `${terminal.style('red', '!')} ${stateText(terminal, severity)} ${continuedText(`${subject}: ${message}`)}${age}`,
     );
     terminal.line(`    ${continuedText(action)}`);
   };

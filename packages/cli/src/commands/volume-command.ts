@@ -3,7 +3,6 @@ import type { ListFlags } from '../terminal/list-output.ts';
 import type { AdoptionFlags } from '../volume/volume-adoption.ts';
 import type { ErasureFlags } from '../volume/volume-erasure.ts';
 import type { FailoverFlags, MoveFlags } from '../volume/volume-requests.ts';
-import { claimName } from './flag-values.ts';
 import { withListFlags } from './list-flags.ts';
 import type { ObjectCommands } from './object-commands.ts';
 import { volumeTransferCommands } from './volume-transfer-commands.ts';
@@ -29,7 +28,7 @@ export function volumeCommand(volume: Command, commands: ObjectCommands): void {
   volumeTransferCommands(volume, commands);
   volume
     .command('move')
-    .argument('<claim>', '', claimName)
+    .argument('<claim>', 'a volume as the Compose file names it, such as db_data, ./uploads or web:/cache, or a claim')
     .description('move a volume to another node: copy it while its pods run, stop them, verify, and start them there')
     .option(...namespace)
     .option('--to <node>', 'the target node')
@@ -42,7 +41,7 @@ export function volumeCommand(volume: Command, commands: ObjectCommands): void {
     );
   volume
     .command('failover')
-    .argument('<claim>', '', claimName)
+    .argument('<claim>', 'a volume as the Compose file names it, such as db_data, ./uploads or web:/cache, or a claim')
     .description("give up a volume's node, and start its pods on the standby copy")
     .option(...namespace)
     .requiredOption('--from <node>', 'the node that is lost')
@@ -62,8 +61,7 @@ export function volumeCommand(volume: Command, commands: ObjectCommands): void {
     .requiredOption('--node <node>', 'the node that has the directory')
     .option(
       '--claim <name>',
-      'the claim, which is created if it does not exist; default: the one that last used the directory',
-      claimName,
+      'a volume as the Compose file names it, or a claim, which is created if it does not exist; default: the one that last used the directory',
     )
     .option('-n, --namespace <name>', "the claim's namespace; default: that of the last claim")
     .option('--size <quantity>', 'the size of a new claim, such as 10Gi; default: twice the used space')

@@ -1,7 +1,6 @@
 import type { Command } from 'commander';
 import type { ExportFlags } from '../volume/volume-export.ts';
 import type { ImportFlags } from '../volume/volume-import.ts';
-import { claimName } from './flag-values.ts';
 import type { ObjectCommands } from './object-commands.ts';
 
 /** `berth volume import|export`. */
@@ -12,7 +11,7 @@ export function volumeTransferCommands(volume: Command, { terminal, withClient, 
   ] as const;
   volume
     .command('import')
-    .argument('<claim>', '', claimName)
+    .argument('<claim>', 'a volume as the Compose file names it, such as db_data, ./uploads or web:/cache, or a claim')
     .description('copy a Docker volume, a directory or a tar archive from this machine into a claim')
     .option(...namespace)
     .option('--from <path>', 'a directory, a tar archive (also with gzip), or - for standard input')
@@ -26,7 +25,7 @@ export function volumeTransferCommands(volume: Command, { terminal, withClient, 
     );
   volume
     .command('export')
-    .argument('<claim>', '', claimName)
+    .argument('<claim>', 'a volume as the Compose file names it, such as db_data, ./uploads or web:/cache, or a claim')
     .description('copy a consistent state of a claim into a new tar archive, directory or Docker volume')
     .option(...namespace)
     .option('--to <path>', 'a new archive (.tar, .tar.gz or .tgz), a new directory, or - for standard output')

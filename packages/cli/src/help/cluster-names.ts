@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { noneIfForbidden, type Pod, resources } from '@berth/api';
+import { namedVolumes } from '@berth/api/internal';
 import { ApiFailure, discover, type JsonRequest, pathOf, type ResourceInfo, resolveResource } from '@berth/client';
 import { resourceOf, selectorOf, serviceLabel, stackLabel } from '@berth/compose';
 import { decodeAccess } from '../client/access-value.ts';
@@ -55,6 +56,13 @@ export class ClusterNames implements Disposable {
   async names(type: string): Promise<readonly string[]> {
     const items = await this.#list(resolveResource(await this.types(), type), this.#namespace);
     return items.map(({ name }) => name);
+  }
+
+  /** The claims, with the names that their Compose files give them. */
+  async volumes(): Promise<readonly string[]> {
+    const items = await this.#list(resourceOf(resources.persistentVolumeClaims), this.#namespace);
+    const claims = items.map((metadata) => ({ apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata }) as const);
+    return namedVolumes(claims, () => []).map(({ shownName }) => shownName);
   }
 
   /** The containers of `POD`, or of the pod template of `TYPE/NAME`. */

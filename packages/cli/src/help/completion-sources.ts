@@ -55,7 +55,7 @@ function target(...types: readonly [string, ...string[]]): Lookup {
 
 const nodes = namesOf('nodes');
 const namespaces = namesOf('namespaces');
-const claims = namesOf('persistentvolumeclaims');
+const claims: Lookup = ({ cluster }) => cluster.volumes();
 const pod = target('pod', 'deployment', 'statefulset', 'daemonset', 'job', 'service');
 const members: Lookup = ({ cluster }) => cluster.members();
 const stacks: Lookup = ({ cluster }) => cluster.stacks();

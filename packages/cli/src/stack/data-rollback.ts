@@ -20,6 +20,7 @@ import {
 import { confirmed } from '../terminal/confirmation.ts';
 import { requireLocalRestores } from '../volume/archive-transfer.ts';
 import { itemsOf } from '../volume/volume-access.ts';
+import { showingPresentVolumes } from '../volume/volume-names.ts';
 import { release } from './release.ts';
 import {
   chosenSet,
@@ -29,7 +30,7 @@ import {
   rollbackData,
   type SetChoice,
 } from './rollback-snapshots.ts';
-import { withChosenVolumes } from './rollback-volumes.ts';
+import { namesText, volumesOf, withChosenVolumes } from './rollback-volumes.ts';
 import { exitCodes } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';
 import { type RollbackOptions, showRollback } from './stack-rollback.ts';
@@ -46,8 +47,10 @@ export async function rollBackData(given: StackContext, options: DataRollbackOpt
   await requireLocalRestores(client, '--data');
   if (!(await canHoldVolumes(client, namespace)))
     throw new Error('nothing was changed: --data needs the permissions create, list and patch on restores.berth.dev');
-  const planner = () => planDataRollback(context, options);
-  return options.dryRun ? Number(await planner()) : await release(given, options, planner);
+  return await showingPresentVolumes(context, namespace, async (terminal) => {
+    const planner = () => planDataRollback({ ...context, terminal }, options);
+    return options.dryRun ? Number(await planner()) : await release({ ...given, terminal }, options, planner);
+  });
 }
 
 async function planDataRollback(
@@ -70,9 +73,10 @@ async function planDataRollback(
   if (done === undefined)
     for (const line of await dataNotes(context, releases, whole, checked.plan)) terminal.line(line);
   if (kept !== '') terminal.line(`These volumes are not chosen, and keep their present data: ${kept}`);
+  const names = terminal.isInteractive ? namesText(volumesOf(data)) : dataNames(data.claims, data.group);
   const effect = done
     ? 'An interrupted command has restored its data, which stays as it is now.'
-    : `Its data returns to the snapshots from before release ${set.release.number}, and the services that mount it restart. All writes since ${data.time} are set aside: ${dataNames(data.claims, data.group)}.`;
+    : `Its data returns to the snapshots from before release ${set.release.number}, and the services that mount it restart. All writes since ${data.time} are set aside: ${names}.`;
   if (options.dryRun) terminal.line(`${summary} ${effect} (dry run)`);
   if (options.dryRun) return exitCodes.ready;
   if (!(await confirmed(terminal, `${summary} ${effect}`, options.yes))) return exitCodes.failed;

@@ -1,7 +1,8 @@
+import type { PersistentVolumeClaim } from '@berth/api';
 import { resources } from '@berth/api';
 import { isRestoreFinished, type Restore } from '@berth/api/backup';
 import type { LoadedImage } from '@berth/api/images';
-import { releasePlanType } from '@berth/api/internal';
+import { holdsData, namedVolumes, releasePlanType, volumeNamesOf, withVolumeNames } from '@berth/api/internal';
 import { discover, found, pathOf, qualifiedName } from '@berth/client';
 import {
   beginRemoval,
@@ -44,9 +45,11 @@ export async function removeStack(given: StackContext, { volumes }: { readonly v
   if (objects.length === 0 && !isOurs) throw missingStack(context);
   const deleted = objects.flatMap(({ kind, metadata }) => (kind === 'PersistentVolumeClaim' ? metadata.name : []));
   const at = deleted.length === 0 ? undefined : await presentRevision(client, namespace);
+  const volumeNames = volumeNamesOf(terminal.isInteractive ? objects.filter(isClaim) : []);
   const remove = async (object: StackObject): Promise<void> => {
     await removeObject(context, targetOfObject(object, namespace));
-    if (!isVersion(object)) terminal.line(`${nameOf(object, context)} deleted`);
+    if (!isVersion(object))
+      terminal.line(withVolumeNames(`${nameOf(object, context)} deleted`, volumeNames, namespace));
   };
   // Claims are held by the pods that use them, and a revision would keep a copy of its configuration.
   const isLast = (object: StackObject): boolean =>
@@ -54,15 +57,19 @@ export async function removeStack(given: StackContext, { volumes }: { readonly v
   await Promise.all(objects.filter((object) => !isLast(object)).map(remove));
   await Promise.all(objects.filter(isLast).map(remove));
   await removeReleases(context);
-  const claims = (await objectsOf(context, resources.persistentVolumeClaims, selectorOf(stack))).filter(
-    (claim) => !isTerminating(claim),
-  );
+  const claims = (
+    await objectsOf<StackObject & PersistentVolumeClaim>(context, resources.persistentVolumeClaims, selectorOf(stack))
+  ).filter((claim) => !isTerminating(claim));
   const isConfigured = await hasSettings(context);
   // They may be the only copy of the stack's passwords.
   if (isConfigured)
     terminal.line(`the stored settings were kept; \`${stackCommandLine('env rm', context)}\` deletes them`);
   if (claims.length > 0 && !volumes) {
-    const names = claims.map(({ metadata }) => metadata.name);
+    const named = terminal.isInteractive
+      ? namedVolumes(claims).filter((each) => !each.isDirectory && holdsData(each))
+      : [];
+    const names =
+      named.length > 0 ? named.map(({ shownName }) => shownName) : claims.map(({ metadata }) => metadata.name);
     terminal.line(
       `volumes and their data were kept: ${names.join(', ')}; \`${stackCommandLine('rm --volumes', context)}\` deletes them`,
     );
@@ -160,6 +167,10 @@ async function loadedByHand(
   const listed = await Promise.all(nodes.map((node) => images.list(node).catch(() => undefined)));
   const builds = listed.flatMap((each) => each ?? []).filter(({ id, name }) => name.endsWith(`:${shortId(id)}`));
   return unlabelled.filter(({ spec }) => !builds.some(({ name }) => name === spec.image));
+}
+
+function isClaim(object: StackObject): object is StackObject & PersistentVolumeClaim {
+  return object.kind === 'PersistentVolumeClaim';
 }
 
 function isTerminating({ metadata }: StackObject): boolean {

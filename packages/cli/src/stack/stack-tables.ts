@@ -22,6 +22,7 @@ import { isForbidden } from '../image/node-images.ts';
 import { type ListFlags, type OutputFlags, printJson } from '../terminal/list-output.ts';
 import { cellText } from '../terminal/plain-text.ts';
 import { formatTable } from '../terminal/table.ts';
+import { showingPresentVolumes } from '../volume/volume-names.ts';
 import { deployedServices } from './deployed-services.ts';
 import { restoreNotes } from './restore-notes.ts';
 import { portRanges } from './rollout-report.ts';
@@ -82,8 +83,11 @@ export async function showStack(context: StackContext, { output }: OutputFlags =
   const isActive = release !== undefined && !isReleaseFinished(release);
   if (isActive) terminal.error(`${activityOf(release)}; "${stackCommandLine('watch', context)}" follows it`);
   if (problem !== undefined) terminal.error(`Warning: ${problem.message}. ${problem.action}`);
-  for (const note of await restoreNotes(context, [...services.values()], { isActive }))
-    terminal.error(`Warning: ${note}`);
+  const notes = await restoreNotes(context, [...services.values()], { isActive });
+  if (notes.length > 0)
+    await showingPresentVolumes(context, context.namespace, async (shown) => {
+      for (const note of notes) shown.error(`Warning: ${note}`);
+    });
   for (const [name, { workload }] of services) {
     const overdue = workload.kind === 'CronJob' ? overdueSchedule(workload, world.clock.wallMs()) : undefined;
     if (overdue) terminal.error(`Warning: ${name} is overdue: ${overdue.message}. ${overdue.action}`);

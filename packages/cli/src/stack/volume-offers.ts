@@ -8,6 +8,7 @@ import type { DockerVolume } from '../volume/docker-volumes.ts';
 import { dockerSource } from '../volume/import-sources.ts';
 import { claimPath, ifStatus, itemsOf } from '../volume/volume-access.ts';
 import { importInto } from '../volume/volume-import.ts';
+import { listClaims, showingVolumes } from '../volume/volume-names.ts';
 import type { StackContext } from './stack-context.ts';
 
 interface Offer {
@@ -44,6 +45,20 @@ export async function offerImports(
     return volume === undefined ? [] : [{ claim: name, volume }];
   });
   if (offers.length === 0) return;
+  const present = terminal.isInteractive ? await listClaims(client, namespace).catch(noneIfForbidden) : [];
+  const others = present.filter(({ metadata }) => !empty.some((each) => each.metadata.name === metadata.name));
+  await showingVolumes(terminal, [...empty, ...others], namespace, (shown) =>
+    importOffers({ ...context, terminal: shown }, plan, { empty, offers }, ask),
+  );
+}
+
+async function importOffers(
+  context: StackContext,
+  plan: StackPlan,
+  { empty, offers }: { readonly empty: readonly PersistentVolumeClaim[]; readonly offers: readonly Offer[] },
+  ask: ((question: string) => Promise<boolean>) | undefined,
+): Promise<void> {
+  const { client, namespace, terminal } = context;
   if (ask === undefined) return warn(context, offers);
   for (const { claim, volume } of offers)
     terminal.line(`This machine has the Docker volume ${volume}, which matches the claim ${claim}.`);

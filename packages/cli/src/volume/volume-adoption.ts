@@ -28,6 +28,7 @@ import {
   namesakeUid,
   type VolumeContext,
 } from './volume-access.ts';
+import { showingPresentVolumes, withClaim } from './volume-names.ts';
 
 const pollMs = 250;
 /** After this time, the command fails, and the request stays. */
@@ -44,15 +45,27 @@ export interface AdoptionFlags {
 
 /** `berth volume adopt`: creates a volume for the directory, with the policy `Retain`, and the claim if it is missing. */
 export async function adoptDirectory(context: VolumeContext, directory: string, flags: AdoptionFlags): Promise<number> {
-  const { client, terminal } = context;
+  const { client } = context;
   const node = await client.json<Node>({ path: `/api/v1/nodes/${encodeURIComponent(flags.node)}` });
   const orphan = await findDirectory(context, directory, flags);
   const [lastNamespace, lastName] = orphan.claim?.split('/') ?? [];
-  const claim = {
-    name: flags.claim ?? lastName ?? '',
-    namespace: flags.namespace ?? lastNamespace ?? client.namespace,
-  };
-  if (claim.name === '') throw new Error(`the last claim of ${directory} is not known: pass --claim NAME`);
+  const namespace = flags.namespace ?? lastNamespace ?? client.namespace;
+  const adopt = (shown: VolumeContext, name: string) => adoptAs(shown, { name, namespace }, node, orphan, flags);
+  if (flags.claim) return await withClaim(context, { text: flags.claim, namespace, creates: true }, adopt);
+  if (flags.claim === '' || !lastName)
+    throw new Error(`the last claim of ${directory} is not known: pass --claim NAME`);
+  return await showingPresentVolumes(context, namespace, (terminal) => adopt({ ...context, terminal }, lastName));
+}
+
+async function adoptAs(
+  context: VolumeContext,
+  claim: ClaimName,
+  node: Node,
+  orphan: VolumeDirectory,
+  flags: AdoptionFlags,
+): Promise<number> {
+  const { client, terminal } = context;
+  const { directory } = orphan;
   const existing = await client.json<PersistentVolumeClaim>({ path: claimPath(claim) }).catch(ifStatus(404));
   const volumes = await itemsOf<PersistentVolume>(client, '/api/v1/persistentvolumes');
   const bound = volumes.find(({ metadata }) => metadata.name === existing?.spec?.volumeName);

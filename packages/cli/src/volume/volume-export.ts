@@ -11,7 +11,8 @@ import type { Bytes } from './archive-programs.ts';
 import { archivePath, interruption, refusePinClaim, requireLocalRestores, withProgress } from './archive-transfer.ts';
 import { unpackDirectory } from './directory-unpacking.ts';
 import { hasDockerVolume, writeDockerVolume } from './docker-volumes.ts';
-import { claimPath, ifStatus, type VolumeContext } from './volume-access.ts';
+import { type ClaimName, claimPath, ifStatus, type VolumeContext } from './volume-access.ts';
+import { withClaim } from './volume-names.ts';
 
 export interface ExportFlags {
   readonly namespace?: string;
@@ -20,13 +21,22 @@ export interface ExportFlags {
 }
 
 /** `berth volume export`. Returns the exit code. */
-export async function exportVolume(context: VolumeContext, name: string, flags: ExportFlags): Promise<number> {
+export async function exportVolume(context: VolumeContext, text: string, flags: ExportFlags): Promise<number> {
   const { client, terminal } = context;
   const { namespace = client.namespace, to, toVolume } = flags;
   if ((to === undefined) === (toVolume === undefined)) throw new Error('expected either --to PATH or --to-volume NAME');
   if (to === '-' && terminal.isInteractive)
     throw new Error('--to - writes an archive: redirect it to a file or a pipe');
   await requireLocalRestores(client, 'an export');
+  return await withClaim(context, { text, namespace }, (shown, name) => exportClaim(shown, { name, namespace }, flags));
+}
+
+async function exportClaim(
+  context: VolumeContext,
+  { name, namespace }: ClaimName,
+  { to, toVolume }: ExportFlags,
+): Promise<number> {
+  const { client, terminal } = context;
   const claim = await client.json<PersistentVolumeClaim>({ path: claimPath({ name, namespace }) }).catch(ifStatus(403));
   if (claim !== undefined) refusePinClaim(claim);
   using interrupted = interruption();

@@ -21,6 +21,7 @@ import { archivePath, interruption, refusePinClaim, requireLocalRestores, withPr
 import { decompressed, dockerSource, type ImportSource, pathSource } from './import-sources.ts';
 import { untilRestore } from './local-restores.ts';
 import { type ClaimName, claimPath, ifStatus, itemsOf, type VolumeContext } from './volume-access.ts';
+import { withClaim } from './volume-names.ts';
 
 export interface ImportFlags {
   readonly namespace?: string;
@@ -31,12 +32,25 @@ export interface ImportFlags {
 }
 
 /** `berth volume import`. Returns the exit code. */
-export async function importVolume(context: VolumeContext, name: string, flags: ImportFlags): Promise<number> {
-  const { client, terminal } = context;
-  const { from, fromVolume, namespace = client.namespace, size, yes = false } = flags;
+export async function importVolume(context: VolumeContext, text: string, flags: ImportFlags): Promise<number> {
+  const { client } = context;
+  const { from, fromVolume, namespace = client.namespace, size } = flags;
   if ((from === undefined) === (fromVolume === undefined))
     throw new Error('expected either --from PATH or --from-volume NAME');
   await requireLocalRestores(client, 'an import');
+  const remedy = 'Pass its namespace with -n, or create it with --size 10Gi';
+  return await withClaim(context, { text, namespace, remedy, creates: size !== undefined }, (shown, name) =>
+    importClaim(shown, { name, namespace }, flags),
+  );
+}
+
+async function importClaim(
+  context: VolumeContext,
+  { name, namespace }: ClaimName,
+  flags: ImportFlags,
+): Promise<number> {
+  const { client, terminal } = context;
+  const { from, fromVolume, size, yes = false } = flags;
   const source = await (fromVolume === undefined ? pathSource(from ?? '') : dockerSource(fromVolume));
   const layout = await source.layout?.((bytes) => withProgress(context, bytes, source.bytes));
   terminal.status('');

@@ -22,6 +22,7 @@ import {
   lastBackupOf,
   lastHostBackupOf,
 } from '@berth/api/backup';
+import { namedVolumes } from '@berth/api/internal';
 import { copyStateOf } from '@berth/api/volume-copy';
 import { messageOf } from '@berth/world';
 import { omissionLines, omittedMounts } from '../client/omitted-mounts.ts';
@@ -37,6 +38,7 @@ import {
   namesakeUid,
   type VolumeContext,
 } from './volume-access.ts';
+import { listClaims } from './volume-names.ts';
 
 /** A field is undefined if it does not apply, or the user may not read it. */
 interface VolumeRow {
@@ -73,8 +75,7 @@ export async function listVolumes(context: VolumeContext, flags: ListFlags): Pro
   const all = await itemsOf<PersistentVolume>(client, '/api/v1/persistentvolumes').catch(ifStatus(403));
   const namespace =
     flags.namespace ?? (all === undefined && flags.allNamespaces !== true ? client.namespace : undefined);
-  const scope = namespace === undefined ? '' : `/namespaces/${encodeURIComponent(namespace)}`;
-  const claims = await itemsOf<PersistentVolumeClaim>(client, `/api/v1${scope}/persistentvolumeclaims`);
+  const claims = await listClaims(client, namespace);
   const directories = all === undefined ? [] : await allDirectories(context);
   const volumes =
     all === undefined
@@ -105,16 +106,39 @@ export async function listVolumes(context: VolumeContext, flags: ListFlags): Pro
   const hostDirectories = claims.flatMap((claim) => hostDirectoryRows(claim, volumes));
   const notBackedUp = await omittedMounts(client, { namespace }, terminal.error);
   const omitted = omissionLines(notBackedUp);
+  const naming = namingOf(claims, terminal);
   if (flags.output === 'json') printJson(terminal, { volumes, orphans, hostDirectories, notBackedUp });
   else
     for (const line of [
-      ...volumeTable(volumes, world.clock.wallMs()),
-      ...hostDirectoryTable(hostDirectories, world.clock.wallMs()),
+      ...volumeTable(volumes, naming, world.clock.wallMs()),
+      ...hostDirectoryTable(hostDirectories, naming, world.clock.wallMs()),
       ...(omitted.length === 0 ? [] : ['', ...omitted]),
-      ...orphanTable(orphans, claims, later),
+      ...orphanTable(orphans, claims, later, naming),
     ])
       terminal.line(line);
   return 0;
+}
+
+/** A terminal shows the names of the Compose files first. Programs get the columns of 0.4.0, and these names last. */
+interface Naming {
+  readonly isFirst: boolean;
+  /** The namespace, and the name of a claim (`NAMESPACE/NAME`) or of one of its directories. */
+  cells(claim: string, path?: string): readonly [string, string];
+}
+
+function namingOf(claims: readonly PersistentVolumeClaim[], { isInteractive }: VolumeContext['terminal']): Naming {
+  const names = new Map(
+    [...Map.groupBy(claims, ({ metadata }) => metadata.namespace)].flatMap(([namespace, own]) =>
+      namedVolumes(own).map(({ shownName, storedName }) => [`${namespace}/${storedName}`, shownName]),
+    ),
+  );
+  return {
+    isFirst: isInteractive,
+    cells(claim, path) {
+      const [namespace = '', name = ''] = claim.split('/');
+      return [namespace, names.get(`${namespace}/${path ?? name}`) ?? path ?? name];
+    },
+  };
 }
 
 async function withRestoreCommand({ client }: VolumeContext, orphan: NodeDirectory): Promise<NodeDirectory> {
@@ -186,14 +210,16 @@ function standbyWarning({ status }: PersistentVolumeClaim): string | undefined {
   return reasonOf(standbyCondition) === 'FilesChanged' ? 'not consistent' : undefined;
 }
 
-function volumeTable(rows: readonly VolumeRow[], nowMs: number): readonly string[] {
+function volumeTable(rows: readonly VolumeRow[], { cells, isFirst }: Naming, nowMs: number): readonly string[] {
   if (rows.length === 0) return ['There are no local volumes.'];
   const age = (time: string | undefined, otherwise: string) =>
     time === undefined ? otherwise : `${formatAge(time, nowMs)} ago`;
+  const hasNames = !isFirst && rows.some(({ claim }) => claim !== undefined && cells(claim).join('/') !== claim);
+  const columns = ['NODE', 'SIZE', 'USED', 'LAST BACKUP', 'STANDBY NODE', 'STANDBY COPY', 'STATUS'];
   return formatTable([
-    ['CLAIM', 'NODE', 'SIZE', 'USED', 'LAST BACKUP', 'STANDBY NODE', 'STANDBY COPY', 'STATUS'],
+    [...(isFirst ? ['NAMESPACE', 'VOLUME'] : ['CLAIM']), ...columns, ...(hasNames ? ['VOLUME'] : [])],
     ...rows.map(({ claim, isPin, node, size, standby, status, usedBytes, volume, ...backup }) => [
-      claim ?? `(volume ${volume})`,
+      ...(isFirst ? (claim ? cells(claim) : ['-', `(volume ${volume})`]) : [claim ?? `(volume ${volume})`]),
       node ?? '-',
       size ?? '-',
       usedBytes === undefined ? '-' : formatBytes(usedBytes),
@@ -201,6 +227,7 @@ function volumeTable(rows: readonly VolumeRow[], nowMs: number): readonly string
       standby?.node ?? '-',
       standby === undefined ? '-' : [age(standby.time, 'none yet'), standby.warning].filter(Boolean).join(', '),
       status,
+      ...(hasNames ? [claim ? cells(claim)[1] : '-'] : []),
     ]),
   ]);
 }
@@ -221,27 +248,32 @@ function hostDirectoryRows(owner: PersistentVolumeClaim, volumes: readonly Volum
   });
 }
 
-function hostDirectoryTable(rows: readonly HostDirectoryRow[], nowMs: number): readonly string[] {
+function hostDirectoryTable(rows: readonly HostDirectoryRow[], naming: Naming, nowMs: number): readonly string[] {
   if (rows.length === 0) return [];
-  const cells = rows.map((row) => [row.path, row.node ?? '-', lastBackupText(row, nowMs), row.claim]);
-  return ['', ...formatTable([['HOST DIRECTORY', 'NODE', 'LAST BACKUP', 'CLAIM'], ...cells])];
+  const cells = rows.map((row) => {
+    const common = [row.path, row.node ?? '-', lastBackupText(row, nowMs)];
+    return naming.isFirst ? [...naming.cells(row.claim, row.path), ...common] : [...common, row.claim];
+  });
+  const columns = ['HOST DIRECTORY', 'NODE', 'LAST BACKUP'];
+  return ['', ...formatTable([naming.isFirst ? ['NAMESPACE', 'VOLUME', ...columns] : [...columns, 'CLAIM'], ...cells])];
 }
 
 function orphanTable(
   orphans: readonly NodeDirectory[],
   claims: readonly PersistentVolumeClaim[],
   volumes: readonly PersistentVolume[],
+  { cells, isFirst }: Naming,
 ): readonly string[] {
   if (orphans.length === 0) return [];
   const origin = (orphan: VolumeDirectory): string =>
     claims.some((claim) => namesakeUid(orphan, claim) !== undefined) ? 'made for another claim of this name' : '';
   const table = formatTable([
-    ['ORPHANED DIRECTORY', 'NODE', 'USED', 'LAST CLAIM', 'NOTE'],
+    ['ORPHANED DIRECTORY', 'NODE', 'USED', isFirst ? 'LAST VOLUME' : 'LAST CLAIM', 'NOTE'],
     ...orphans.map(({ claim = '-', directory, node, usedBytes, ...state }) => [
       directory,
       node,
       usedBytes === undefined ? '-' : formatBytes(usedBytes),
-      claim,
+      isFirst && claim !== '-' ? cells(claim).toReversed().join(' in ') : claim,
       [
         isHeldByRestore(volumes, node, directory) && !state.keptUntil
           ? 'replaced by an unfinished restore; do not erase it'

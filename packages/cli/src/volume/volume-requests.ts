@@ -17,6 +17,7 @@ import {
 } from '@berth/api';
 import { confirmed } from '../terminal/confirmation.ts';
 import { type ClaimName, claimPath, itemsOf, type VolumeContext } from './volume-access.ts';
+import { withClaim } from './volume-names.ts';
 
 export interface MoveFlags {
   readonly namespace?: string;
@@ -38,10 +39,14 @@ const progressLineMs = 10_000;
 /** The volume has moved in any case; the command only stops waiting for its pods. */
 const podStartMs = 120_000;
 
-export async function moveVolume(context: VolumeContext, name: string, flags: MoveFlags): Promise<number> {
-  const { client, terminal } = context;
-  const claim = { name, namespace: flags.namespace ?? client.namespace };
+export async function moveVolume(context: VolumeContext, text: string, flags: MoveFlags): Promise<number> {
   if (flags.cancel === (flags.to !== undefined)) throw new Error('pass either --to NODE or --cancel');
+  const { namespace = context.client.namespace } = flags;
+  return await withClaim(context, { text, namespace }, (shown, name) => moveClaim(shown, { name, namespace }, flags));
+}
+
+async function moveClaim(context: VolumeContext, claim: ClaimName, flags: MoveFlags): Promise<number> {
+  const { terminal } = context;
   const hadPods = flags.wait && !flags.cancel && (await podsOf(context, claim)).length > 0;
   await annotate(context, claim, { [moveToAnnotation]: flags.to ?? null, [moveFromAnnotation]: null });
   if (flags.cancel) terminal.line(`${titleOf(claim)}: no move is requested any more`);
@@ -52,9 +57,13 @@ export async function moveVolume(context: VolumeContext, name: string, flags: Mo
   return 0;
 }
 
-export async function failOver(context: VolumeContext, name: string, flags: FailoverFlags): Promise<number> {
+export function failOver(context: VolumeContext, text: string, flags: FailoverFlags): Promise<number> {
+  const { namespace = context.client.namespace } = flags;
+  return withClaim(context, { text, namespace }, (shown, name) => failOverClaim(shown, { name, namespace }, flags));
+}
+
+async function failOverClaim(context: VolumeContext, claim: ClaimName, flags: FailoverFlags): Promise<number> {
   const { client, terminal, world } = context;
-  const claim = { name, namespace: flags.namespace ?? client.namespace };
   const stored = await client.json<PersistentVolumeClaim>({ path: claimPath(claim) });
   const copyMs = standbyTimeMs(stored);
   for (const { message, type } of stored.status?.conditions ?? [])

@@ -140,8 +140,13 @@ export class DataCluster implements AsyncDisposable {
   }
 }
 
-export async function runCommand(line: string, kubeconfig: string, stopAt?: RegExp): Promise<string> {
-  const terminal = recordingTerminal();
+export async function runCommand(
+  line: string,
+  kubeconfig: string,
+  stopAt?: RegExp,
+  { isInteractive = false }: { readonly isInteractive?: boolean } = {},
+): Promise<string> {
+  const terminal = { ...recordingTerminal(), isInteractive };
   const print = (text = ''): void => {
     terminal.line(text);
     if (stopAt?.test(text)) throw new Error('interrupted');

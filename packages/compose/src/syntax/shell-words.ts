@@ -24,7 +24,4 @@ export function shellWords(line: string): readonly string[] | undefined {
   return words;
 }
 
-/** Quotes a word of a printed command if a POSIX shell needs that. */
-export function shellWord(text: string): string {
-  return /^[-\w./:@%+=,]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
-}
+export { shellWord } from '@berth/api/internal';

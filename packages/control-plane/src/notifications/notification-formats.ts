@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { formatTime } from '@berth/api';
-import { type HealthProblem, type NotificationSettings, subjectText } from '@berth/api/health';
+import type { HealthProblem, NotificationSettings } from '@berth/api/health';
+import { problemTexts } from '@berth/api/internal';
 
 export interface Alert {
   readonly key: string;
@@ -81,8 +82,9 @@ function textOf(notification: Notification, clusterId: string, fits: (text: stri
   const title = `${titleOf(notification, clusterId)} (${formatTime(atMs)})`;
   const fitting: (Alert & { readonly text: string })[] = [];
   for (const alert of alerts) {
-    const { action, code, message, severity, subject } = alert.problem;
-    const about = `${code}, ${subjectText(subject)}`;
+    const { code, severity } = alert.problem;
+    const { action, message, subject } = problemTexts(alert.problem);
+    const about = `${code}, ${subject}`;
     const texts = {
       begun: `${severity} ${about}: ${message}\n    ${action}`,
       ended: `Resolved ${about}`,
@@ -109,12 +111,13 @@ function slackBody(plain: string): { readonly text: string; readonly [option: st
 function alertmanagerBody(notification: Notification, cluster: string): object {
   const { alerts, atMs, count, group, kind, open } = notification;
   const all = [...alerts, ...open].map(({ key, problem, startMs }, index) => {
-    const { action, code, message, severity, subject } = problem;
+    const { code, severity, subject } = problem;
+    const texts = problemTexts(problem);
     const isEnded = kind === 'ended' && index < alerts.length;
     return {
       status: isEnded ? 'resolved' : 'firing',
       labels: { alertname: code, cluster, severity: severity.toLowerCase(), ...subject } as Record<string, string>,
-      annotations: { summary: `${subjectText(subject)}: ${message}`, description: action },
+      annotations: { summary: `${texts.subject}: ${texts.message}`, description: texts.action },
       startsAt: formatTime(startMs),
       endsAt: isEnded ? formatTime(atMs) : '0001-01-01T00:00:00Z',
       generatorURL: '',
