@@ -7,21 +7,26 @@ import { reviewAndApply, setYaml } from './support/yaml-editor.ts';
 
 const dashboard = simulatedDashboard();
 
+const longImage = `registry.internal.example.com/platform/knowledge_base/full_text_search_with_all_languages`;
+const searchImage = (version: number): string => `${longImage}:${String(version).repeat(100)}`;
+
 const wiki = (version: number): string => `name: wiki
 services:
   site:
     image: site:${version}
     expose: [80]
     environment: {PASSWORD: private-${version}}
-    volumes: [uploads:/uploads]
+    volumes: [user_uploads:/uploads, /var/cache/site]
     x-berth-host: wiki.example.com
   search:
-    image: search:1
+    image: ${searchImage(version)}
+  cache:
+    image: cache:1
   cleanup:
     image: site:${version}
     x-berth-schedule: 0 ${version} * * *
 volumes:
-  uploads:
+  user_uploads:
 `;
 
 test('a stack is one application, which a team can roll back and a viewer can see', async () => {
@@ -33,13 +38,25 @@ test('a stack is one application, which a team can roll back and a viewer can se
     await dashboard().advance('2m');
   }
   await page.evaluate('location.hash = "#/applications"');
-  const entry = page.getByRole('link', { name: /^wiki Stack 2 of 2 ready/ });
+  const entry = page.getByRole('link', { name: /^wiki Stack 3 of 3 ready/ });
   await entry.waitFor();
   expect(await page.getByRole('link', { name: /^site / }).count()).toBe(0);
   await expectAccessible(page, 'stack-list');
   await entry.click();
   await page.getByRole('link', { name: /wiki\.example\.com/ }).waitFor();
   await page.getByRole('row', { name: /^2 served/ }).waitFor();
+  const changes = page
+    .getByRole('row', { name: /^2 served/ })
+    .getByRole('cell')
+    .nth(4);
+  expect(await changes.locator('div').allTextContents()).toEqual([
+    'cleanup: image site:2, schedule',
+    `search: image full_text_search_with_all_languages:${'2'.repeat(100)}`,
+    'site: image site:2, environment',
+  ]);
+  await page.getByRole('row', { name: /^1 served.*First release: cache, cleanup, search, site/ }).waitFor();
+  const volumes = page.getByRole('table', { name: 'Volumes' }).locator('a.name');
+  expect((await volumes.allTextContents()).toSorted()).toEqual(['site:/var/cache/site', 'user_uploads']);
 
   await page.route(/dryRun=/, (route) => route.abort(), { times: 1 });
   await page.getByRole('button', { name: 'Roll back to release 1' }).click();
@@ -56,6 +73,11 @@ test('a stack is one application, which a team can roll back and a viewer can se
   const cleanup = await dashboard().send<CronJob>({ path: '/apis/batch/v1/namespaces/shop/cronjobs/cleanup' });
   expect([site.spec.template.spec?.containers[0]?.image, cleanup.spec.schedule]).toEqual(['site:1', '0 1 * * *']);
   await expectAccessible(page, 'stack');
+  await page.setViewportSize({ width: 1280, height: 800 });
+  // A table may scroll inside the page, which `expectAccessible` accepts.
+  const scrolling = `[...document.querySelectorAll('html, .wide')]
+    .filter(({ clientWidth, scrollWidth }) => scrollWidth > clientWidth).map(({ textContent }) => textContent)`;
+  expect(await page.evaluate(scrolling)).toEqual([]);
 
   const viewer = await dashboard().open('#/applications/stacks/shop/wiki', { as: 'view' });
   await viewer.page.getByText('which you may not read').waitFor();

@@ -4,6 +4,7 @@ import { jsonClient } from '../cluster/json-client.ts';
 import { usePermissions } from '../cluster/permissions.ts';
 import { useTask } from '../cluster/use-task.ts';
 import { useObjectsAt, useViewing } from '../cluster/viewing.ts';
+import { releaseChanges } from '../model/release-changes.ts';
 import type { Stack } from '../model/stacks.ts';
 import { DataTable, Part } from '../shell/data-table.tsx';
 import { ConditionText } from '../shell/mark.tsx';
@@ -13,7 +14,7 @@ import { onDemand } from '../shell/on-demand.tsx';
 const RollbackDialog = onDemand('the rollback', async () => (await import('./rollback-dialog.tsx')).RollbackDialog);
 
 const resultHealths = { pending: 'waiting', served: 'good', failed: 'bad', superseded: 'ended' } as const;
-const columns = ['Release', 'Result', 'Time', 'User', 'Commit', 'Images'];
+const columns = ['Release', 'Result', 'Deployed', 'Commit', 'Changes'];
 
 /** The releases of a stack. They are not shown for a past time, because their results follow the present state. */
 export function ReleaseSection({ stack }: { readonly stack: Stack }): ReactElement | null {
@@ -63,6 +64,9 @@ function Releases({ mayRollBack, stack }: { readonly stack: Stack; readonly mayR
           {(each) => (
             <tr key={each.number}>
               <ReleaseCells release={each} />
+              <td className="long changes">
+                <Changes release={each} before={releases[releases.indexOf(each) + 1]} />
+              </td>
               <td>
                 {mayRollBack && each.result === 'served' && each !== releases[0] && (
                   <button
@@ -90,14 +94,44 @@ function ReleaseCells({ release }: { readonly release: Release }): ReactElement 
   const cells = releaseCells(release);
   return (
     <>
-      <td>{cells.release}</td>
+      <td>
+        {release.number} <small>{cells.release.slice(String(release.number).length).trim()}</small>
+      </td>
       <td>
         <ConditionText health={resultHealths[release.result]} label={cells.result} />
       </td>
-      <td>{release.time === undefined ? cells.time : new Date(release.time).toLocaleString()}</td>
-      <td>{cells.user}</td>
+      <td>
+        {release.time === undefined ? cells.time : new Date(release.time).toLocaleString()}
+        <small className="long">{release.user}</small>
+      </td>
       <td className="name">{cells.commit}</td>
-      <td>{cells.images}</td>
+    </>
+  );
+}
+
+/** `before` is the newest earlier release that is still stored. */
+function Changes({
+  before,
+  release,
+}: {
+  readonly release: Release;
+  readonly before: Release | undefined;
+}): ReactElement {
+  const changes = releaseChanges(release, before);
+  if (changes === undefined) return <>Unknown, because a record cannot be read</>;
+  if (before === undefined) {
+    const services = changes.flatMap(({ service }) => service || []).join(', ');
+    return <>{`${release.number === 1 ? 'First release' : 'Oldest stored release'}: ${services}`}</>;
+  }
+  return (
+    <>
+      {changes.length === 0 ? 'No change to the services' : null}
+      {changes.map(({ reasons, service }) => (
+        <div key={service}>
+          {service === '' ? 'The stack' : <span className="name">{service}</span>}: {reasons.join(', ')}
+        </div>
+      ))}
+      {before.number === release.number - 1 ? null : <small>since release {before.number}</small>}
     </>
   );
 }

@@ -1,11 +1,15 @@
+import type { PersistentVolumeClaim } from '@berth/api';
+import { hostDirectoriesOf } from '@berth/api/backup';
+import { holdsData, type NamedVolume, namedVolumes } from '@berth/api/internal';
 import type { ReactElement } from 'react';
 import { useClock, useObjectsIn } from '../cluster/viewing.ts';
 import { objectRoute } from '../model/api-kind.ts';
 import { standbyCopy, volumeBackup } from '../model/volume-backup.ts';
+import { DataTable, Part } from '../shell/data-table.tsx';
 import { ConditionText } from '../shell/mark.tsx';
 import type { Routing } from '../shell/routing.ts';
 
-const listedMax = 20;
+const columns = ['Volume', 'Size', 'Last backup', 'Standby copy'];
 
 interface VolumeSectionProps {
   readonly namespace: string;
@@ -13,53 +17,63 @@ interface VolumeSectionProps {
   readonly routing: Routing;
 }
 
-/** The claims of an application, each with its last backup and its standby copy. */
+/** The volumes of an application, each with its last backup and its standby copy. */
 export function VolumeSection({ claimNames, namespace, routing }: VolumeSectionProps): ReactElement {
-  const nowMs = useClock();
   const { items, state } = useObjectsIn('persistentvolumeclaims', namespace);
+  const own: readonly PersistentVolumeClaim[] = items.filter(({ metadata }) => claimNames.includes(metadata.name));
+  const paths = own.flatMap(hostDirectoriesOf);
+  // A claim that only keeps a service on its node is shown as its directories, if backups include any.
+  const volumes = namedVolumes(items).filter((volume) =>
+    volume.isDirectory
+      ? paths.includes(volume.storedName)
+      : own.includes(volume.claim) && (holdsData(volume) || hostDirectoriesOf(volume.claim).length === 0),
+  );
+  const missing = claimNames.filter((name) => !own.some(({ metadata }) => metadata.name === name));
   return (
-    <section aria-label="Volumes">
-      <h2>Volumes</h2>
-      <ul className="sentences">
-        {claimNames.slice(0, listedMax).map((name) => {
-          const claim = items.find(({ metadata }) => metadata.name === name);
-          if (claim === undefined)
-            return (
-              <li key={name}>
-                <span className="name">{name}</span>{' '}
+    <Part title="Volumes">
+      <DataTable label="Volumes" columns={columns} items={[...volumes, ...missing]} firstRows={20}>
+        {(row) =>
+          typeof row === 'string' ? (
+            <tr key={row}>
+              <td className="name long">{row}</td>
+              <td colSpan={columns.length - 1}>
                 {state === 'current' ? <ConditionText health="bad" label="The claim does not exist" /> : null}
-              </li>
-            );
-          const [backup, standby] = [volumeBackup(claim, nowMs), standbyCopy(claim, nowMs)];
-          const size = claim.status?.capacity?.['storage'] ?? claim.spec?.resources?.requests?.['storage'];
-          return (
-            <li key={name}>
-              <p>
-                <a
-                  className="name"
-                  href={routing.href({
-                    view: 'resources',
-                    chosen: objectRoute('persistentvolumeclaims', namespace, name),
-                  })}
-                >
-                  {name}
-                </a>{' '}
-                <small>{[size, claim.status?.phase].filter(Boolean).join(', ')}</small>
-              </p>
-              <p>
-                <a href={routing.href({ view: 'backups', chosen: [] })}>Last backup</a>:{' '}
-                <ConditionText health={backup.health} label={backup.label} /> <small>{backup.reason}</small>
-              </p>
-              {standby === undefined ? null : (
-                <p>
-                  Standby copy: <ConditionText health={standby.health} label={standby.label} />
-                </p>
-              )}
-            </li>
-          );
-        })}
-        {claimNames.length > listedMax ? <li>and {claimNames.length - listedMax} more</li> : null}
-      </ul>
-    </section>
+              </td>
+            </tr>
+          ) : (
+            <VolumeRow key={row.storedName} volume={row} routing={routing} />
+          )
+        }
+      </DataTable>
+    </Part>
+  );
+}
+
+function VolumeRow({ routing, volume }: { readonly volume: NamedVolume; readonly routing: Routing }): ReactElement {
+  const nowMs = useClock();
+  const { claim, isDirectory, shownName, storedName } = volume;
+  const { name = '', namespace } = claim.metadata;
+  const [backup, standby] = [volumeBackup(claim, nowMs), isDirectory ? undefined : standbyCopy(claim, nowMs)];
+  const size = claim.status?.capacity?.['storage'] ?? claim.spec?.resources?.requests?.['storage'];
+  const { phase = 'Bound' } = claim.status ?? {};
+  const href = routing.href({ view: 'resources', chosen: objectRoute('persistentvolumeclaims', namespace, name) });
+  return (
+    <tr>
+      <td className="long">
+        <a className="name" href={href}>
+          {shownName}
+        </a>
+        {isDirectory ? <small>{`${storedName} on its node`}</small> : null}
+        {phase === 'Bound' ? null : <small>{phase}</small>}
+      </td>
+      <td>{isDirectory || !holdsData(volume) ? '' : size}</td>
+      <td className="prose">
+        <a href={routing.href({ view: 'backups', chosen: [] })}>
+          <ConditionText health={backup.health} label={backup.label} />
+        </a>
+        <small>{backup.reason}</small>
+      </td>
+      <td>{standby === undefined ? 'none' : <ConditionText health={standby.health} label={standby.label} />}</td>
+    </tr>
   );
 }

@@ -5,6 +5,7 @@ import {
   restoreFromAnnotation,
   restoreProgressAnnotation,
 } from '@berth/api/backup';
+import { volumeNamesOf } from '@berth/api/internal';
 import type { ReactElement } from 'react';
 import { emptyText } from '../cluster/listable.ts';
 import type { Objects } from '../cluster/object-source.ts';
@@ -41,6 +42,7 @@ export function ClaimTable({ claims, onRestore, routing, schedules, seesCluster 
       key: `${claim.metadata.namespace}/${claim.metadata.name}`,
     }))
     .sort((a, b) => healths.indexOf(a.backup.health) - healths.indexOf(b.backup.health) || byName(a.key, b.key));
+  const names = volumeNamesOf(claims.items);
   const columns = ['Claim', 'Last backup', 'Size', 'Schedule', 'Standby copy', ...(restore ? ['Action'] : [])];
   return (
     <Part title="Claims">
@@ -55,7 +57,12 @@ export function ClaimTable({ claims, onRestore, routing, schedules, seesCluster 
             return (
               <tr key={key} data-health={health}>
                 <td>
-                  <ObjectLink kindId="persistentvolumeclaims" metadata={claim.metadata} routing={routing} />
+                  <ObjectLink
+                    kindId="persistentvolumeclaims"
+                    metadata={claim.metadata}
+                    label={names.get(key)}
+                    routing={routing}
+                  />
                 </td>
                 <td className="prose">
                   <ConditionText health={health} label={label} />
@@ -76,7 +83,7 @@ export function ClaimTable({ claims, onRestore, routing, schedules, seesCluster 
                       <button
                         type="button"
                         className="quiet"
-                        aria-label={`Restore ${key}`}
+                        aria-label={`Restore ${names.has(key) ? `${names.get(key)} in ${namespace}` : key}`}
                         onClick={() => restore({ namespace, claim: name, backup: last.name })}
                       >
                         Restore

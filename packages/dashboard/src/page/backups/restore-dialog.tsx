@@ -7,6 +7,7 @@ import {
   restoreWarnings,
   type StoredBackup,
 } from '@berth/api/backup';
+import { savedClaims, type VolumeNames, volumeNamesOf, withVolumeNames } from '@berth/api/internal';
 import { type ReactElement, useState } from 'react';
 import { Confirmation, ConsequenceList } from '../actions/confirmation.tsx';
 import { apiRequest } from '../cluster/api-request.ts';
@@ -63,10 +64,15 @@ export function RestoreDialog({ onClose, start, targets }: RestoreDialogProps): 
   const claims = contents.kind === 'done' ? Object.keys({ ...contents.value.sources, ...contents.value.failed }) : [];
   // Never switch to another claim than the one that the user came for.
   const claim = start.claim ?? claims.find((name) => name === chosen.claim) ?? claims[0];
+  const names = volumeNamesOf(contents.kind === 'done' ? savedClaims(contents.value) : []);
+  const labelOf = (name: string): string => names.get(`${namespace}/${name}`) ?? name;
   const obstacle =
     namespace === undefined ? 'Select the namespace of the claim.' : obstacleOf(listed, backup, contents, claim);
   return (
-    <Dialog title={start.claim === undefined ? 'Restore a volume' : `Restore ${start.claim}`} onClose={onClose}>
+    <Dialog
+      title={start.claim === undefined ? 'Restore a volume' : `Restore ${labelOf(start.claim)}`}
+      onClose={onClose}
+    >
       <div className="restore-choices">
         {start.namespace === undefined && (
           <Choice
@@ -100,6 +106,7 @@ export function RestoreDialog({ onClose, start, targets }: RestoreDialogProps): 
             label="Claim"
             value={claim}
             options={claims}
+            textOf={labelOf}
             onChoose={(name) => setChosen({ ...chosen, claim: name })}
           />
         )}
@@ -109,6 +116,7 @@ export function RestoreDialog({ onClose, start, targets }: RestoreDialogProps): 
           key={JSON.stringify([part, claim])}
           part={part}
           claim={claim}
+          names={names}
           time={contents.value.time}
           caveats={contents.value.caveats?.[claim] ?? {}}
           onClose={onClose}
@@ -169,13 +177,14 @@ function Choice({ label, onChoose, options, textOf = String, value }: ChoiceProp
 interface RestoreFormProps {
   readonly part: BackupPart;
   readonly claim: string;
+  readonly names: VolumeNames;
   /** When the backup began. */
   readonly time: string;
   readonly caveats: CopyCaveats;
   onClose(): void;
 }
 
-function RestoreForm({ caveats, claim, onClose, part, time }: RestoreFormProps): ReactElement {
+function RestoreForm({ caveats, claim, names, onClose, part, time }: RestoreFormProps): ReactElement {
   const nowMs = useClock();
   const claims = useListable<PersistentVolumeClaim>('persistentvolumeclaims', part.namespace);
   const pods = useListable<Pod>('pods', part.namespace);
@@ -187,6 +196,7 @@ function RestoreForm({ caveats, claim, onClose, part, time }: RestoreFormProps):
   const users = pods.items
     .filter(({ spec }) => spec.volumes?.some(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName === claim))
     .map(({ metadata }) => metadata.name);
+  const label = names.get(`${part.namespace}/${claim}`) ?? claim;
   const when = `${time} (${agoText(time, nowMs)})`;
   const consequences =
     replaced === undefined
@@ -197,7 +207,7 @@ function RestoreForm({ caveats, claim, onClose, part, time }: RestoreFormProps):
           },
         ]
       : [
-          { isDataLoss: true, text: `Everything that was written to ${claim} since ${when} will be lost.` },
+          { isDataLoss: true, text: `Everything that was written to ${label} since ${when} will be lost.` },
           ...(users.length === 0
             ? []
             : [
@@ -210,13 +220,13 @@ function RestoreForm({ caveats, claim, onClose, part, time }: RestoreFormProps):
         ];
   const isForItsPods = replaced !== undefined || name.trim() === claim;
   const warnings = restoreWarnings(new Map([[claim, isForItsPods ? caveats : { ...caveats, usedWith: [] }]])).map(
-    (warning) => ({ isDataLoss: true, text: `Warning: ${warning}.` }),
+    (warning) => ({ isDataLoss: true, text: `Warning: ${withVolumeNames(warning, names, part.namespace)}.` }),
   );
   return (
     <Confirmation
       label={replaced === undefined ? 'Create the claim' : 'Replace the data'}
       isReady={claims.state === 'current' && (replaced !== undefined || name.trim() !== '')}
-      nameToType={replaced?.metadata.name}
+      nameToType={replaced && label}
       onCancel={onClose}
       act={async () => {
         await (replaced === undefined
@@ -236,7 +246,7 @@ function RestoreForm({ caveats, claim, onClose, part, time }: RestoreFormProps):
                 checked={wantsReplace === replaces}
                 onChange={() => setReplace(replaces)}
               />
-              {replaces ? `Replace the data of ${claim}` : 'Restore into a new claim'}
+              {replaces ? `Replace the data of ${label}` : 'Restore into a new claim'}
             </label>
           ))}
         </fieldset>

@@ -1,4 +1,5 @@
 import type { HealthProblem } from '@berth/api/health';
+import { problemTexts } from '@berth/api/internal';
 import type { Application, Replica } from './applications.ts';
 import type { Condition } from './health.ts';
 import { podProblemText } from './pod-problem.ts';
@@ -35,8 +36,10 @@ export function findingsOf(
   const ofPods = [...groups.values()].flatMap((group) => findingOfReplicas(group, own));
   const others = own
     .filter(({ pod }) => pod === undefined)
-    .map(({ action, code, message, severity, subject }): Finding => {
-      const about = subject.kind === label ? '' : `${subject.name}: `;
+    .map((problem): Finding => {
+      const { code, severity, subject, volume = subject.name } = problem;
+      const { action, message } = problemTexts(problem);
+      const about = subject.kind === label ? '' : `${volume}: `;
       return {
         health: severity === 'Critical' ? 'bad' : 'waiting',
         label: code,

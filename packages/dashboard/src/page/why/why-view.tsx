@@ -1,5 +1,6 @@
 import { formatAge } from '@berth/api';
 import { type HealthProblem, type HealthResponse, subjectText } from '@berth/api/health';
+import { problemTexts } from '@berth/api/internal';
 import { type ReactElement, useMemo } from 'react';
 import { type ObjectOf, pathOfKind } from '../cluster/kinds.ts';
 import { useApiQuery } from '../cluster/use-api-query.ts';
@@ -74,13 +75,14 @@ interface ProblemEntryProps {
 }
 
 function ProblemEntry({ isShown, problem, routing }: ProblemEntryProps): ReactElement {
-  const { action, code, message, severity, since, subject } = problem;
+  const { code, severity, since } = problem;
+  const { action, message, subject } = problemTexts(problem);
   const nowMs = useClock();
   const age = formatAge(since, nowMs);
   return (
     <a href={routing.href(problemTarget(problem))} aria-current={isShown}>
       <ConditionText health={severity === 'Critical' ? 'bad' : 'waiting'} label={code} />
-      <span className="name">{subjectText(subject)}</span>
+      <span className="name">{subject}</span>
       <small>{age.startsWith('<') ? severity : `${severity}, for ${age}`}</small>
       <span className="sentence">{message}</span>
       <span className="sentence">{action}</span>
