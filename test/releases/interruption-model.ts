@@ -43,7 +43,8 @@ const killedPhases = [
 /** Longer than an election and Bob's start, so that Bob always meets the migration. */
 const migrationMs = 20_000;
 const killed = new Error('the client was killed');
-const undisturbed = new Map<string, Promise<unknown>>();
+/** The model is deterministic, so seeds that choose the same history share its run. */
+const ends = new Map<string, Promise<unknown>>();
 
 /** Each version removes a service, and changes the schedule and a path. */
 function fileOf({ migration, site, update }: Scenario, version: number) {
@@ -72,16 +73,19 @@ export async function checkInterruption(seed: number): Promise<void> {
     Object.entries(choices).map(([key, values]) => [key, pick<unknown>(values)]),
   ) as Scenario;
   const phase = pick(killedPhases);
-  const kill: Kill = {
-    who: pick(['client', 'leader', 'leader'] as const),
-    phase,
-    writes: random.between(0, phase === 'Applying' ? 12 : phase === 'Completing' ? 4 : 0),
-    electionMs: pick([0, 3_000]),
-  };
+  const who = pick(['client', 'leader', 'leader'] as const);
+  const writes = random.between(0, phase === 'Applying' ? 12 : phase === 'Completing' ? 4 : 0);
+  const electionMs = pick([0, 3_000]);
+  const kill: Kill = who === 'leader' ? { who, phase, writes, electionMs } : { who, phase, writes: 0, electionMs: 0 };
   const key = JSON.stringify(scenario);
-  if (!undisturbed.has(key)) undisturbed.set(key, endOf(scenario, undefined));
-  const expected = await undisturbed.get(key);
-  const found = await endOf(scenario, kill);
+  const endAfter = (event: Kill | undefined): Promise<unknown> => {
+    const history = key + JSON.stringify(event);
+    const end = ends.get(history) ?? endOf(scenario, event);
+    ends.set(history, end);
+    return end;
+  };
+  const expected = await endAfter(undefined);
+  const found = await endAfter(kill);
   if (!isDeepStrictEqual(found, expected))
     throw new Error(
       `${key} with ${JSON.stringify(kill)} ends in\n${JSON.stringify(found)}, and otherwise in\n${JSON.stringify(expected)}`,

@@ -27,8 +27,8 @@ import type { Terminal } from '../terminal/terminal.ts';
 import { composeVolumeNames } from './compose-names.ts';
 import { measure, realPath } from './directory-copies.ts';
 import { pathInCheckout } from './git-commit.ts';
-import { StackWarnings } from './stack-warnings.ts';
 import { hostCryptography } from './host-cryptography.ts';
+import { StackWarnings } from './stack-warnings.ts';
 
 /** The Compose files of a stack and the options for reading them. */
 export interface ProjectFlags {

@@ -81,7 +81,8 @@ export async function showStack(context: StackContext, { output }: OutputFlags =
   const release = currentRelease(releases);
   const problem = releaseProblem(release);
   const isActive = release !== undefined && !isReleaseFinished(release);
-  if (isActive) terminal.error(`${activityOf(release)}; "${stackCommandLine('watch', context)}" follows it`);
+  if (isActive && output !== 'json')
+    terminal.error(`${activityOf(release)}; "${stackCommandLine('watch', context)}" follows it`);
   if (problem !== undefined) terminal.error(`Warning: ${problem.message}. ${problem.action}`);
   const notes = await restoreNotes(context, [...services.values()], { isActive });
   if (notes.length > 0)
