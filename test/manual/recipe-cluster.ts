@@ -10,12 +10,16 @@ import { fileURLToPath } from 'node:url';
 import type { ApiObject, Pod, Service } from '@berth/api';
 import { sectionEntry } from '@berth/proxy';
 import { messageOf, realWorld } from '@berth/world';
-import { Command } from 'commander';
 import { decodeAccess } from '../../packages/cli/src/client/access-value.ts';
 import { createToken } from '../../packages/cli/src/client/token.ts';
 import { stackCommand } from '../../packages/cli/src/commands/stack-command.ts';
 import { ClientWithImages } from '../../packages/cli/test/client-with-images.ts';
-import { type ClusterFixture, openCluster, recordingTerminal } from '../../packages/cli/test/cluster-fixture.ts';
+import {
+  type ClusterFixture,
+  emptyCommand,
+  openCluster,
+  recordingTerminal,
+} from '../../packages/cli/test/cluster-fixture.ts';
 import { routeTable } from '../../packages/controllers/src/routes/table/route-compiler.ts';
 import { RouteCluster } from '../../packages/controllers/test/routes/route-cluster.ts';
 import { joinAt } from '../../packages/node-agent/src/identity/join-cluster.ts';
@@ -80,7 +84,7 @@ export class RecipeCluster implements AsyncDisposable {
 
   /** Runs a line of `berth stack` in this process, whose client answers for the node's images. */
   async stack(line: string, access: string): Promise<Result> {
-    const [command, terminal] = [new Command('stack').enablePositionalOptions().exitOverride(), recordingTerminal()];
+    const [command, terminal] = [emptyCommand('stack'), recordingTerminal()];
     using client = new ClientWithImages(decodeAccess(access));
     // Each deploy would otherwise wait five seconds for the address of a proxy.
     const timers = { ...realWorld.timers, sleep: (ms: number) => realWorld.timers.sleep(ms / 5) };

@@ -8,6 +8,7 @@ import { type MemoryStore, memoryStore } from '@berth/store';
 import { eventually, freePorts, recentLog, untilResult } from '@berth/testing';
 import { startingServer } from '@berth/testing/internal';
 import { realWorld } from '@berth/world';
+import { Command } from 'commander';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { streamTerminal, type Terminal } from '../src/terminal/terminal.ts';
@@ -137,4 +138,9 @@ export async function serverTls(): Promise<{ readonly ca: string; readonly cert:
     ['ca.crt', 'server.crt', 'server.key'].map((name) => readFile(join(cluster.dataDir, 'pki', name), 'utf8')),
   );
   return { ca, cert, key };
+}
+
+/** A command that throws instead of ending the process. */
+export function emptyCommand(name: string): Command {
+  return new Command(name).enablePositionalOptions().exitOverride();
 }

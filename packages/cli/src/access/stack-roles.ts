@@ -1,5 +1,6 @@
 import type { ApiObject } from '@berth/api';
 import { found } from '@berth/client';
+import { stackBindingPrefix } from '../client/access-value.ts';
 import type { ApiClient } from '../client/api-client.ts';
 
 export type StackRole = 'edit' | 'view';
@@ -9,7 +10,7 @@ interface Binding extends ApiObject {
 }
 
 const apiGroup = 'rbac.authorization.k8s.io';
-const bindingName = (user: string): string => `berth:user:${user}`;
+const bindingName = (user: string): string => stackBindingPrefix + user;
 const bindingsPath = (namespace: string): string => `/apis/${apiGroup}/v1/namespaces/${namespace}/rolebindings`;
 
 /**
@@ -39,22 +40,6 @@ export async function setStackRoles(
     await client.json({ method: 'POST', path: bindingsPath(namespace), body });
   }
   return [...present.keys()].filter((namespace) => !roles.has(namespace));
-}
-
-/** For each user with access to stacks, the arguments of `berth user add` that give that access again. */
-export async function stackAccessArguments(client: ApiClient): Promise<readonly (readonly string[])[]> {
-  const { items } = await client.json<{ readonly items: readonly Binding[] }>({
-    path: `/apis/${apiGroup}/v1/rolebindings`,
-  });
-  const prefix = bindingName('');
-  const own = items.filter(({ metadata }) => metadata.name?.startsWith(prefix));
-  return [...Map.groupBy(own, ({ metadata }) => metadata.name?.slice(prefix.length) ?? '')].map(([user, bindings]) => [
-    user,
-    ...bindings.flatMap(({ metadata, roleRef }) => [
-      roleRef.name === 'edit' ? '--deploy' : '--read',
-      metadata.namespace ?? '',
-    ]),
-  ]);
 }
 
 /** The user cannot create it. Without the stack's label, `berth stack rm` keeps it, and with it the user's role. */

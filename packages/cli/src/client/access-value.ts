@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { messageOf, writeFileAtomicallySync } from '@berth/world';
 import { userCache } from '../machine/user-cache.ts';
+import { ApiFailure, ServerUnreachable } from './api-client.ts';
 import type { ClusterAccess } from './kubeconfig.ts';
 import { isSshDestination, type SavedServer, type SshTarget } from './saved-servers.ts';
 
@@ -124,13 +125,13 @@ function cachedFile(content: string): string {
 
 /** Says what an error means for a user of `BERTH_ACCESS`, who knows neither the roles nor the SSH accounts. */
 export function withAccessAdvice(error: unknown): unknown {
-  if (!(error instanceof Error)) return error;
-  const renewal = 'Ask an administrator for a new value from `berth user add`';
-  if (/ is forbidden: User .* cannot list resource "secrets"/.test(error.message))
-    error.message += `\nBERTH_ACCESS only allows reading services and logs. ${renewal} with --deploy`;
-  else if (error.message.includes('no route works'))
-    error.message += error.message.includes('Permission denied')
-      ? `\nThe access may have been revoked, or the server reinstalled. ${renewal}`
-      : `\nIf the cluster has moved to another server, BERTH_ACCESS is outdated. ${renewal}`;
+  const renewal = 'an administrator for a new value from `berth user add`';
+  if (error instanceof ApiFailure && error.code === 403 && error.resource === 'secrets')
+    error.message += `\nBERTH_ACCESS only allows reading services and logs. To do more, ask ${renewal} with --deploy`;
+  else if (error instanceof ServerUnreachable)
+    error.message += `\nIf your access was revoked, or the cluster has moved to another server, ask ${renewal}`;
   return error;
 }
+
+/** With a user's name, it names the RoleBindings that `berth user add` creates for stacks. */
+export const stackBindingPrefix = 'berth:user:';

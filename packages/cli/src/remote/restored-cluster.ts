@@ -7,13 +7,14 @@ import {
   type PersistentVolumeClaim,
   type Pod,
   podClaims,
+  type RoleBinding,
   valuesAtFields,
 } from '@berth/api';
 import { awaitsRestore, type BackupTarget, restoreErrorAnnotation, restoreProgressAnnotation } from '@berth/api/backup';
 import { shellWord } from '@berth/compose/internal';
 import { messageOf } from '@berth/world';
-import { stackAccessArguments } from '../access/stack-roles.ts';
 import { backupApi } from '../backup/targets.ts';
+import { stackBindingPrefix } from '../client/access-value.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { typed } from '../installation.ts';
 import { itemsOf } from '../volume/volume-access.ts';
@@ -101,6 +102,18 @@ async function remainingCommands(client: ApiClient): Promise<readonly string[]> 
     ...users.map((words) => `  ${typed.berth} user add ${words}    # the earlier BERTH_ACCESS no longer works`),
     `  ${typed.berth} status`,
   ];
+}
+
+/** For each user with access to stacks, the arguments of `berth user add` that give that access again. */
+async function stackAccessArguments(client: ApiClient): Promise<readonly (readonly string[])[]> {
+  const bindings = await itemsOf<RoleBinding>(client, '/apis/rbac.authorization.k8s.io/v1/rolebindings');
+  const own = bindings.filter(({ metadata }) => metadata.name?.startsWith(stackBindingPrefix));
+  const byUser = Map.groupBy(own, ({ metadata }) => metadata.name?.slice(stackBindingPrefix.length) ?? '');
+  const flagsOf = ({ metadata: { namespace = '' }, roleRef }: RoleBinding): readonly string[] => [
+    roleRef.name === 'edit' ? '--deploy' : '--read',
+    namespace,
+  ];
+  return [...byUser].map(([user, all]) => [user, ...all.flatMap(flagsOf)]);
 }
 
 async function dnsLines({ host, machine }: Addition, client: ApiClient): Promise<readonly string[]> {

@@ -1,6 +1,7 @@
 // The commands that read a stack from the user's checkout and the cluster's settings.
 import { checkStackName, type Release } from '@berth/compose';
 import { shellWord, storedReleases, storedSettings } from '@berth/compose/internal';
+import { showingPresentVolumes } from '../volume/volume-names.ts';
 import type { DeployOptions } from './deploy.ts';
 import { removeExpiredTags } from './expired-tags.ts';
 import { checkoutRoot, gitCommit, ignoredFiles } from './git-commit.ts';
@@ -9,6 +10,8 @@ import { areLocal, knownNodes } from './local-plan.ts';
 import { type StackContext, stackCommandLine } from './stack-context.ts';
 import { type LocalStack, type ProjectFlags, readStack } from './stack-project.ts';
 import { StackWarnings } from './stack-warnings.ts';
+
+type CheckoutOptions = ProjectFlags & DeployOptions & { readonly yes: boolean };
 
 const withRetries = (context: StackContext): StackContext => ({
   ...context,
@@ -31,11 +34,14 @@ export async function readCheckout(given: StackContext, flags: ProjectFlags): Pr
 }
 
 /** `berth stack deploy`. Its inputs are compared with those of the deployed release before anything is built. */
-export async function deployCheckout(
-  context: StackContext,
-  options: ProjectFlags & DeployOptions & { readonly yes: boolean },
-): Promise<number> {
+export async function deployCheckout(context: StackContext, options: CheckoutOptions): Promise<number> {
   checkStackName(context.stack);
+  return await showingPresentVolumes(withRetries(context), context.namespace, (terminal) =>
+    reviewAndDeploy({ ...context, terminal }, options),
+  );
+}
+
+async function reviewAndDeploy(context: StackContext, options: CheckoutOptions): Promise<number> {
   const { composeFile, dryRun, services = [], verbose = false, yes } = options;
   using warnings = new StackWarnings(context.terminal, verbose);
   const [read, releases, commit, { deploy }] = await Promise.all([
