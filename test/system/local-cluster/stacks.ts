@@ -73,9 +73,10 @@ export function stacks(cluster: Cluster): void {
 
   test('deploy returns when everything is ready, and the published port responds', async () => {
     const { code, stderr, stdout } = await deploy(composeFile(image));
-    expect({ code, stderr: stderr.replace(/^Warning: .* \[/gm, '[') }).toEqual({
+    expect({ code, stderr: stderr.replace(/ Pass --verbose.*/, '') }).toEqual({
       code: 0,
-      stderr: '[health-checks]\n[restart-policy]\n[one-off-services]\n[versioned-files]\n[anonymous-volume]\n',
+      stderr:
+        'Note: Berth differs from Compose in health checks, restarts, one-off services, edited secrets and anonymous volumes.\n',
     });
     expect(stdout).toMatch(/✓ setup: done[\s\S]*✓ web: 2\/2 ready[\s\S]*web is available at /);
     expect(await answer()).toMatch(/^web-\S+ version 1\n$/);

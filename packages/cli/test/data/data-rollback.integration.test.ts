@@ -38,7 +38,7 @@ services:
     {image: "db:1", ${server}, x-berth-backup: {/cache: false}, volumes: ["data:/data", "wal:/wal", "./files:/files", "./cache:/cache"]}
   migrate: {image: "${tag === 'bad' ? 'migration' : 'once'}:${tag}", restart: "no", depends_on: [db]}
   web: {image: "app:${tag}", ${server}, depends_on: {migrate: {condition: service_completed_successfully}}}
-  report: {image: "once:${tag}", x-berth-schedule: "0 0 29 2 *"}
+  report: {image: "once:${tag === 'bad' ? 1 : tag}", x-berth-schedule: "0 0 29 2 *"}
   ${tag === 'bad' ? `worker: {image: "worker:bad", ${server}}` : ''}`;
   return stackCommand(team, async (context) =>
     deploy(context, await projectOf(team, context, text), {
@@ -179,7 +179,8 @@ test.concurrent('the snapshots of an earlier update are restored only if they ar
   await deployTag(team, '2');
   await deployTag(team, '3', { snapshot: false });
   expect(await rollBack(team)).toMatch(/deployed without --snapshot.*--data --before 2/s);
-  expect(await rollBack(team, { before: 2 })).toMatch(/exit 0$/);
+  // The rollback changes the schedule before its rollout, which is no sign of another deploy.
+  expect(await rollBack(team, { before: 2 })).toMatch(/^(?!.*nothing was pruned).*exit 0$/s);
   expect(team.state()).toBe('app:1 db:1 on precious');
 });
 
