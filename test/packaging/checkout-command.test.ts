@@ -15,7 +15,8 @@ test('in a checkout, berth get loads neither the kinds nor a server, an agent or
     users: [{ name: 'a', user: { token: 'a' } }],
   };
   writeFileSync(kubeconfig, JSON.stringify(settings));
-  const files = await loadedFiles(`${root}berth`, ['--kubeconfig', kubeconfig, 'get', 'nodes']);
+  // With `--`, the command runs its sources, whether or not the checkout has a current bundle.
+  const files = await loadedFiles(`${root}berth`, ['--kubeconfig', kubeconfig, '--', 'get', 'nodes']);
   expect(files).toContain(`${root}packages/cli/src/commands/get.ts`);
   const unneeded = /\/api\/src\/index\.ts|\/packages\/(?:control-plane|node-agent)\/|\/node_modules\/(?!commander\/)/;
   expect(files.filter((file) => unneeded.test(file.slice(root.length - 1)))).toEqual([]);
