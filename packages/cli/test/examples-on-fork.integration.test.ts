@@ -52,7 +52,10 @@ test('a fork of a settled cluster with all examples of the repository writes not
   const examples: readonly Example[] = [
     ['monitoring', monitoring.manifests.map(({ object }) => object)],
     ...find('docker-compose.yml', 'packages/compose/test/files/*.{yaml,json}').map(composeExample),
-    ...find('README.md', 'docs/{start,applications,operations,reference}/*.md').flatMap(pageExamples),
+    ...find('README.md', 'docs/{start,applications,operations,reference}/*.md')
+      // The recipes are parts of a file, which test/manual/recipes.test.ts completes and deploys.
+      .filter((path) => basename(path) !== 'recipes.md')
+      .flatMap(pageExamples),
   ];
   expect(examples.length).toBeGreaterThan(50);
   const { openSimulatedCluster } = await loadForks();
