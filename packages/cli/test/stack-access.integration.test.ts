@@ -110,7 +110,7 @@ test('an empty, cut or altered value is refused, and no kubeconfig is used inste
     expect(() => decodeAccess(value)).toThrow(/must be the whole line.*got \d+ characters/);
 });
 
-test('a reader is told that the access is read-only', async () => {
+test('the error for a reader says that the access is read-only', async () => {
   expect(await berth(await grant('reader', { read: ['shop'] }), 'stack', 'history', 'shop')).toEqual({
     code: 1,
     output: expect.stringContaining('BERTH_ACCESS only allows reading'),

@@ -40,7 +40,7 @@ async function setLevel(client: ApiClient, namespace: string, level: string | nu
   });
 }
 
-/** Whoever may create a pod could otherwise become root on its node. A stricter level stays. */
+/** A user who may create a pod could otherwise become root on its node. A stricter level stays. */
 export async function forbidHostAccess(client: ApiClient, namespace: string): Promise<void> {
   const own = await found<ApiObject>(client, namespacePath(namespace));
   const system = await found<ApiObject>(client, namespacePath('kube-system'));

@@ -74,7 +74,7 @@ async function checkStack(client: ApiClient, terminal: Terminal, stack: string, 
   const uses = isConfined ? hostAccessOf(workloads) : [];
   if (uses.length > 0)
     throw new Error(
-      `nothing was changed, because whoever may deploy ${stack} as it is can become root on its node:\n  ${uses.join('\n  ')}\nRemove these settings from the stack, for example by replacing bind mounts with named volumes. If you trust the user with the whole cluster, add --allow-host-access`,
+      `nothing was changed, because a user who may deploy ${stack} as it is can become root on its node:\n  ${uses.join('\n  ')}\nRemove these settings from the stack, for example by replacing bind mounts with named volumes. If you trust the user with the whole cluster, add --allow-host-access`,
     );
   const others = new Set(workloads.flatMap(({ metadata }) => metadata.labels?.[stackLabel] ?? []));
   others.delete(stack);
@@ -113,7 +113,7 @@ function summary(name: string, expiresAt: string, flags: StackAccessFlags): read
     deploy &&
       (flags.allowHostAccess
         ? `Warning: everyone who may deploy ${deploy} can become root on the nodes, unless Pod Security has a default level.`
-        : `Services of ${deploy} cannot use directories, ports or privileges of a node, whoever deploys them.`),
+        : `Services of ${deploy} cannot use directories, ports or privileges of a node, also in your own deploys.`),
     read && `${name} cannot read the secrets of ${read}, but can read the logs and the environment of services.`,
     'Store the printed line as the secret variable BERTH_ACCESS. It is shown only once.',
   ].flatMap((line) => line || []);
