@@ -154,7 +154,8 @@ export class ApiClient implements Disposable {
     };
     const isRead = method === 'GET' || path === '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews';
     const askAlone = isRead ? () => this.#agent.inTurn(ask) : ask;
-    const canShare = (isRead || apiRequest.query?.['dryRun'] !== undefined) && isShort(apiRequest);
+    const isRepeatable = isRead || apiRequest.query?.['dryRun'] !== undefined || inspectionPath.test(path);
+    const canShare = isRepeatable && isShort(apiRequest);
     const askShared = async () => (await this.#pipelined(apiRequest)) ?? (await askAlone());
     return this.#retrying(apiRequest, canShare && this.#access.servers !== undefined ? askShared : askAlone);
   }
@@ -304,11 +305,17 @@ export class ApiClient implements Disposable {
   }
 }
 
-/** Whether the server responds without waiting for a node or a change, so that the request delays no later one. */
+const inspectionPath = /^\/apis\/[^/]+\/v1\/namespaces\/[^/]+\/nodeimages\/[^/]+\/inspect$/;
+
+/**
+ * Whether the server responds without waiting for a change, a pull or a backup target, so that the request delays no
+ * later one. An inspection that pulls has a signal.
+ */
 function isShort({ path, query, signal, stream }: ApiRequest): boolean {
   const isObject = /^\/(?:api|apis\/[^/]+)\/[^/]+(?:\/namespaces\/[^/]+)?(?:\/[^/?]+){1,2}$/.test(path);
-  const asksNode = /\/nodeimages\/|\/storedbackups/.test(path);
-  return isObject && !asksNode && (signal ?? stream ?? query?.['watch']) === undefined;
+  const isGroup = /^\/apis\/[^/?]+$/.test(path);
+  const isPlain = isGroup || inspectionPath.test(path) || (isObject && !path.includes('/storedbackups'));
+  return isPlain && (signal ?? stream ?? query?.['watch']) === undefined;
 }
 
 /** Parses `Berth-Moment: 1042 2026-03-29T02:13:00.000Z`. */

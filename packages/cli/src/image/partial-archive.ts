@@ -65,9 +65,13 @@ async function storeEntries(archive: Readable, file: FileHandle): Promise<readon
   const stored: StoredEntry[] = [];
   const unwritten: Buffer[] = [];
   let [end, written] = [0, 0];
-  const flush = (): Promise<void> => {
+  // The archive is read while the previous chunk is written.
+  let writing = Promise.resolve();
+  const flush = async (): Promise<void> => {
+    await writing;
     written = end;
-    return file.appendFile(Buffer.concat(unwritten.splice(0)));
+    writing = file.appendFile(Buffer.concat(unwritten.splice(0)));
+    writing.catch(() => undefined);
   };
   try {
     for await (const entry of entries) {
@@ -80,6 +84,7 @@ async function storeEntries(archive: Readable, file: FileHandle): Promise<readon
       stored.push({ header: entry.header, start, end });
     }
     await flush();
+    await writing;
   } finally {
     archive.destroy();
   }
