@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline';
 import { finished as onEnd, type Readable, type Writable } from 'node:stream';
 import { targetLocation, targetUrlError } from '@berth/api/backup';
 import { normalPriority, type Timers, type World } from '@berth/world';
-import { ActivityWatch, idleMaxMs } from './activity-watch.ts';
+import { ActivityWatch, FailedUploads, idleMaxMs } from './activity-watch.ts';
 import { isFinalError, timeoutError } from './restic-error.ts';
 
 /** The keys of a target's Secret, besides `password`, by the kind of its location. */
@@ -193,6 +193,7 @@ async function supervise(
   cleanup.use(timers.after(timeoutMs, () => stop(`did not answer within ${timeoutMs / 1_000} s`)));
   const onIdle = (): void => stop(`transferred no data for ${idleMaxMs / 60_000} minutes`);
   const activity = cleanup.use(new ActivityWatch(child.pid ?? 0, timers, onIdle));
+  const uploads = cleanup.use(new FailedUploads(timers));
   child.once('close', (code) => resolve(code ?? undefined));
   child.on('error', ({ message }) => {
     errors += message;
@@ -221,7 +222,7 @@ async function supervise(
     });
   createInterface({ input: child.stderr }).on('line', (line) => {
     if (!isStopping && errors.length < errorsLengthMax) errors += `${line}\n`;
-    if (isFinalError(line)) stop();
+    if (isFinalError(line) || uploads.isLasting(line)) stop();
   });
   if (child.pid !== undefined) onStart?.(child.pid);
   const exitCode = await ended;

@@ -11,6 +11,7 @@ import { promisify } from 'node:util';
 import { freePort, temporaryDirectory } from '@berth/testing';
 import { realWorld, type Timers } from '@berth/world';
 import { expect, test } from 'vitest';
+import { uploadRetryMaxMs } from '../src/activity-watch.ts';
 import { Repository, SpaceReserve } from '../src/index.ts';
 
 const run = promisify(execFile);
@@ -51,6 +52,23 @@ test('calls to a target that never answers end at their time limits', async () =
   const repository = new Repository(host, { ...access, url }, signal);
   await expect(repository.id()).rejects.toThrow(`the target ${url} did not answer within 45 s`);
   await expect(repository.backup(directory.path, { tags: [] })).rejects.toThrow('transferred no data for 5 minutes');
+});
+
+test('a call ends with its cause when one upload keeps failing, and not when different ones fail once', async () => {
+  await using directory = await temporaryDirectory('restic');
+  const timers: Timers = {
+    ...realWorld.timers,
+    after: (delayMs, work) => realWorld.timers.after(delayMs === uploadRetryMaxMs ? 0 : delayMs, work),
+  };
+  const backUp = (file: string, count: number) => {
+    const failure = `Save(<data/${file}>) returned error, retrying after 1s: client.PutObject: Internal Error`;
+    const script = `for i in $(seq ${count}); do echo "${failure}" >&2; sleep 0.01; done; echo 'wrong password' >&2; exit 1`;
+    const enter = { command: ['sh', '-c', script], filePrefix: '' };
+    const host = { world: { clock: realWorld.clock, timers }, temporaryDirectory: directory.path, enter };
+    return new Repository(host, { ...access, url: '/target' }, signal).backup(directory.path, { tags: [] });
+  };
+  await expect(backUp('0a', 10_000)).rejects.toThrow('failed to store a file');
+  await expect(backUp('$i', 10)).rejects.toThrow('the password is wrong');
 });
 
 test('the failure of an SFTP target has the message of ssh', async () => {
