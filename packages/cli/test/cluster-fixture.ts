@@ -1,14 +1,13 @@
-import { readFileSync } from 'node:fs';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Writable } from 'node:stream';
-import { parseServerOptions, type Server, type ServerEnvironment, startServer } from '@berth/control-plane';
-import { type MemoryStore, memoryStore } from '@berth/store';
-import { eventually, freePorts, recentLog, untilResult } from '@berth/testing';
+import type { Server, ServerEnvironment } from '@berth/control-plane';
+import type { MemoryStore } from '@berth/store';
+import { eventually, freePorts, untilResult } from '@berth/testing';
 import { startingServer } from '@berth/testing/internal';
-import { realWorld } from '@berth/world';
 import { Command } from 'commander';
+import { inMemory, startTestServer } from '../../../test/support/control-plane/running-server.ts';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { streamTerminal, type Terminal } from '../src/terminal/terminal.ts';
@@ -75,44 +74,24 @@ export function openCluster(setup: ClusterSetup = {}): Promise<ClusterFixture> {
 async function startCluster({ moreFlags = [], storeFaults, ...environment }: ClusterSetup): Promise<ClusterFixture> {
   const directory = await mkdtemp(join(tmpdir(), 'berth-cli-'));
   const dataDir = join(directory, 'data');
-  const [api, gateway, peer] = await freePorts(3);
-  const address = (port: number | undefined): string => `127.0.0.1:${port}`;
-  const flags = {
-    name: 'server-1',
-    'data-dir': dataDir,
-    listen: address(api),
-    'gateway-listen': address(gateway),
-    'peer-listen': address(peer),
-  };
-  const argv = Object.entries(flags).flatMap(([name, value]) => [`--${name}`, value]);
-  let store: MemoryStore | undefined;
-  const server = await startServer(
-    parseServerOptions([...argv, ...moreFlags], { readFile: (path) => readFileSync(path, 'utf8') }),
-    {
-      logDestination: recentLog,
-      ...environment,
-      openStore: async ({ addresses }) => {
-        store = memoryStore(realWorld, { member: { memberId: '1', ...addresses } });
-        return {
-          store,
-          memberId: '1',
-          ...(storeFaults === undefined ? {} : { faults: storeFaults }),
-          addMember: async () => undefined,
-          abdicate: async () => undefined,
-        };
-      },
-    },
-  );
+  const ports = await freePorts(3);
+  const memory = inMemory();
+  const openStore: typeof memory.openStore = async (options) => ({
+    ...(await memory.openStore(options)),
+    ...(storeFaults && { faults: storeFaults }),
+  });
+  const own = { name: 'server-1', dataDir, ports, flags: moreFlags, openStore };
+  const server = await startTestServer({ ...environment, ...own });
   await server.ready();
   const client = new ApiClient(loadKubeconfig(server.kubeconfigPath));
   await untilDefaultNamespace(client);
   return {
     server,
-    store: store as MemoryStore,
+    store: memory.store(),
     client,
     dataDir,
     kubeconfig: server.kubeconfigPath,
-    gatewayAddress: address(gateway),
+    gatewayAddress: `127.0.0.1:${ports[1]}`,
     async file(name, content) {
       await writeFile(join(directory, name), content);
       return join(directory, name);

@@ -1,9 +1,9 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { parseServerOptions, type Server, type ServerEnvironment, startServer } from '@berth/control-plane';
-import { freePorts, recentLog } from '@berth/testing';
-import { startingServer } from '@berth/testing/internal';
+import type { Server, ServerEnvironment } from '@berth/control-plane';
+import { freePorts } from '@berth/testing';
+import { startTestServer } from '../../../test/support/control-plane/running-server.ts';
 import { electionTimeout } from '../../../test/support/control-plane/test-cluster.ts';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
@@ -32,23 +32,10 @@ export class EmbeddedServers implements AsyncDisposable {
 
   /** Starts it, for the first time or again; `flags` as on the command line. Does not wait for a leader. */
   async start(name: string, flags: readonly string[] = [], environment: ServerEnvironment = {}): Promise<Server> {
-    const [api, gateway, peer] = this.#ports.get(name) ?? (await freePorts(3));
-    this.#ports.set(name, [api ?? 0, gateway ?? 0, peer ?? 0]);
-    const own = {
-      '--name': name,
-      '--data-dir': this.dataDir(name),
-      '--listen': `127.0.0.1:${api}`,
-      '--gateway-listen': `127.0.0.1:${gateway}`,
-      '--peer-listen': `127.0.0.1:${peer}`,
-      '--election-timeout': electionTimeout,
-    };
-    const argv = [...Object.entries(own).flat(), ...flags];
-    const server = await startingServer(() =>
-      startServer(parseServerOptions(argv, { readFile: () => '' }), {
-        logDestination: recentLog,
-        ...environment,
-      }),
-    );
+    const ports = this.#ports.get(name) ?? (await freePorts(3));
+    this.#ports.set(name, ports);
+    const own = { name, dataDir: this.dataDir(name), ports, flags: ['--election-timeout', electionTimeout, ...flags] };
+    const server = await startTestServer({ ...environment, ...own });
     this.#running.set(name, server);
     return server;
   }

@@ -4,10 +4,11 @@ import type { IncomingMessage } from 'node:http';
 import { type Agent, request } from 'node:https';
 import type { Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
+import type { ServerEnvironment } from '@berth/control-plane';
 import { type MemoryStore, memoryStore } from '@berth/store';
 import { temporaryDirectory as emptyDirectory, recentLog, type TemporaryDirectory, untilResult } from '@berth/testing';
 import { startingServer } from '@berth/testing/internal';
-import { realWorld, type World } from '@berth/world';
+import { realWorld } from '@berth/world';
 import { parse } from 'yaml';
 import { markerFileOf } from '../../../packages/control-plane/src/composition/server-marker.ts';
 import type { OpenServerStore } from '../../../packages/control-plane/src/composition/server-store.ts';
@@ -17,36 +18,21 @@ import type { AgentIdentity } from './scripted-agent.ts';
 
 export { freePorts } from '@berth/testing';
 
-export interface ServerArguments {
+export interface ServerArguments extends ServerEnvironment {
   readonly name: string;
   readonly dataDir: string;
   readonly ports: readonly number[];
   readonly flags?: readonly string[];
-  readonly openStore?: OpenServerStore;
-  readonly world?: World;
 }
 
 /** A complete server on loopback. The ports are API, gateway and peers. */
-export async function startTestServer({ flags = [], openStore, world, ...server }: ServerArguments): Promise<Server> {
-  const { dataDir, name } = server;
-  const [api, gateway, peer] = server.ports;
-  const argv = ['--name', name, '--data-dir', dataDir];
-  argv.push(
-    '--listen',
-    `127.0.0.1:${api}`,
-    '--gateway-listen',
-    `127.0.0.1:${gateway}`,
-    '--peer-listen',
-    `127.0.0.1:${peer}`,
-  );
-  const options = parseServerOptions([...argv, ...flags], { readFile: (path) => readFileSync(path, 'utf8') });
-  return await startingServer(() =>
-    startServer(options, {
-      logDestination: recentLog,
-      ...(openStore === undefined ? {} : { openStore }),
-      ...(world === undefined ? {} : { world }),
-    }),
-  );
+export async function startTestServer(server: ServerArguments): Promise<Server> {
+  const { dataDir, flags = [], name, ports, ...environment } = server;
+  const listeners = ['--listen', '--gateway-listen', '--peer-listen'];
+  const addresses = listeners.flatMap((flag, at) => [flag, `127.0.0.1:${ports[at]}`]);
+  const argv = ['--name', name, '--data-dir', dataDir, ...addresses, ...flags];
+  const options = parseServerOptions(argv, { readFile: (path) => readFileSync(path, 'utf8') });
+  return await startingServer(() => startServer(options, { logDestination: recentLog, ...environment }));
 }
 
 /** An in-memory store. `store` gives access to its leadership. */
