@@ -30,8 +30,8 @@ export async function startS3Server(root: string): Promise<RemoteTarget> {
     await stop();
     port = await freePort();
     const tls = ['--cert', join(files, 'server.crt'), '--key', join(files, 'server.key')];
-    // Tests change the directory behind the server.
-    const flags = ['--addr', `${host}:${port}`, '--auth-key', `${keyId},${secret}`, '--dir-cache-time', '0s', ...tls];
+    // Tests change the directory behind the server. With no cache at all, rclone's cleanup timer takes a whole core.
+    const flags = ['--addr', `${host}:${port}`, '--auth-key', `${keyId},${secret}`, '--dir-cache-time', '20ms', ...tls];
     const child = spawn(program, ['serve', 's3', root, '--config', join(files, 'rclone.conf'), ...flags], {
       stdio: 'ignore',
     });
