@@ -73,7 +73,7 @@ function writerOf({ path, service: name }: ServiceMount, root: string, conversio
 }
 
 function changeText(claim: DirectoryClaim, changes: readonly FileChange[], conversion: Conversion): string {
-  const { claimName, root, writers } = claim;
+  const { root, writers } = claim;
   const { namespace, stack } = conversion;
   const shown = (name: string): string => localPath(resolvePath(root, name), conversion).replace(/^(?![/.])/, './');
   const names = changes.map(({ change, name }) => `${shown(name)}${/(?:^|\/)$/.test(name) ? '/' : ''} (${change})`);
@@ -93,11 +93,10 @@ function changeText(claim: DirectoryClaim, changes: readonly FileChange[], conve
     }),
   );
   return [
-    `the files in ${shown('')} have changed since they were copied into the claim ${claimName}, and the changes are not deployed${names.length > 0 ? `: ${namesText(names)}` : ''}.`,
-    `If the services only read these files, add \`:ro\` to each mount of them.`,
-    ...(command === undefined ? [] : [`To copy one file, run "${command}".`]),
-    `To replace all data of the claim, run "berth volume import ${claimName} -n ${namespace} --from ${shellWord(shown(''))}".`,
-    `To end this warning, move the files out of ${shown('')}, or run "kubectl annotate pvc ${claimName} -n ${namespace} --overwrite ${copiedFilesAnnotation}=off"`,
+    `the files in ${shown('')} have changed since they were copied to the cluster, and the changes are not deployed${names.length > 0 ? `: ${namesText(names)}` : ''}.`,
+    command === undefined
+      ? `If the services only read these files, add \`:ro\` to each mount of them`
+      : `If the services only read these files, add \`:ro\` to each mount of them; otherwise copy each file, as with "${command}"`,
   ].join(' ');
 }
 
