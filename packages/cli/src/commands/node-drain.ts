@@ -9,6 +9,7 @@ import {
   volumesOnlyOn,
 } from '@berth/client';
 import type { VolumeContext } from '../volume/volume-access.ts';
+import { showingPresentVolumes } from '../volume/volume-names.ts';
 import { drainDirectly } from './direct-drain.ts';
 import { type FollowedDrain, followDrain } from './drain-progress.ts';
 
@@ -20,7 +21,11 @@ export interface DrainFlags {
 }
 
 /** `berth node drain`. The cluster drains the node, also if the command is interrupted. */
-export async function drainNode(context: VolumeContext, name: string, flags: DrainFlags): Promise<number> {
+export function drainNode(context: VolumeContext, name: string, flags: DrainFlags): Promise<number> {
+  return showingPresentVolumes(context, undefined, (terminal) => drainAndReport({ ...context, terminal }, name, flags));
+}
+
+async function drainAndReport(context: VolumeContext, name: string, flags: DrainFlags): Promise<number> {
   const { client, terminal } = context;
   const pods = await podsToMove(client, name);
   const bare = pods.filter(isUnmanaged);

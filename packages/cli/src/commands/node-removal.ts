@@ -5,6 +5,7 @@ import type { ApiClient } from '../client/api-client.ts';
 import type { JoinToken } from '../client/token.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
+import { showingPresentVolumes } from '../volume/volume-names.ts';
 import { credentialsOnNode } from './node-credentials.ts';
 import { runDrain } from './node-drain.ts';
 
@@ -24,7 +25,9 @@ export async function removeNode(
   { drain, timeout, yes }: NodeRemovalFlags,
 ): Promise<number> {
   const node = encodeURIComponent(name);
-  const warnings = await printLosses(client, terminal, name, { drain });
+  const warnings = await showingPresentVolumes({ client, terminal }, undefined, (shown) =>
+    printLosses(client, shown, name, { drain }),
+  );
   for (const path of await targetDirectories(client))
     terminal.error(
       `Warning: backups are in ${path}. If that is on a disk of ${name}, copy it before you delete the machine.`,

@@ -7,8 +7,10 @@ import {
   type PersistentVolume,
   volumeAccess,
 } from '@berth/api';
+import { volumeNamesOf } from '@berth/api/internal';
 import { confirmed } from '../terminal/confirmation.ts';
 import { directoriesOf, isHeldByRestore, itemsOf, knownDirectories, type VolumeContext } from './volume-access.ts';
+import { listClaims } from './volume-names.ts';
 
 export interface ErasureFlags {
   readonly node: string;
@@ -36,7 +38,12 @@ export async function eraseDirectory(
   if (found.keptUntil === undefined && isHeldByRestore(volumes, node, directory))
     throw new Error(`${title} has the data that an unfinished restore replaces: see "berth status"`);
   const size = found.usedBytes === undefined ? 'unknown size' : formatBytes(found.usedBytes);
-  const warning = `${title} (${size}, last claim: ${found.claim ?? 'unknown'}) will be erased. This cannot be undone.`;
+  const claims = terminal.isInteractive ? await listClaims(client, undefined) : [];
+  const shown = volumeNamesOf(claims).get(found.claim ?? '');
+  const origin = shown
+    ? `earlier data of ${shown} in ${found.claim?.split('/')[0]}`
+    : `last claim: ${found.claim ?? 'unknown'}`;
+  const warning = `${title} (${size}, ${origin}) will be erased. This cannot be undone.`;
   if (!(await confirmed(terminal, warning, yes === true))) return 1;
   const request = { method: 'DELETE', path: `${path}/proxy/volumes/${directory}` } as const;
   const { refusal } = await client.json<{ readonly refusal?: string }>(request);

@@ -74,3 +74,9 @@ test('a backup is restored by the name of the file, which a copy does not take o
   await team.until('db:1 on precious');
   expect(await onTerminal('berth volume move db_data --cancel')).toContain(`volume db_data in ${team.name}: no move`);
 });
+
+test('the removal of a node lists its volumes by the names of the file', async () => {
+  const output = await onTerminal('berth node remove n1', cluster.fixture.kubeconfig);
+  expect(output).toContain(`volume db_data in ${team.name} (`);
+  expect(output).toMatch(/exit 1$/);
+});

@@ -1,8 +1,9 @@
 import type { DrainItem, NodeMaintenanceStatus } from '@berth/api/maintenance';
 import { snapshotText } from '@berth/api/volume-copy';
-import { drainStatus, isUnmanaged, podsToMove, startDrain, stopDrain, volumesOnlyOn } from '@berth/client';
+import { drainStatus, isUnmanaged, podsToMove, startDrain, stopDrain } from '@berth/client';
 import { counted } from '@berth/scenario';
 import { type ReactElement, useState } from 'react';
+import { shownVolumesOn } from '../cluster/deletion-consequences.ts';
 import { jsonClient } from '../cluster/json-client.ts';
 import { usePlan } from '../cluster/plan-request.ts';
 import { pause, useTask } from '../cluster/use-task.ts';
@@ -40,7 +41,7 @@ function Preview({ name, onClose, onStart }: DrainProps & { onStart(podCount: nu
   const check = useTask(name, async (signal) => {
     const client = jsonClient({ signal });
     const pods = await podsToMove(client, name);
-    const volumes = await volumesOnlyOn(client, name).catch(() => undefined);
+    const volumes = await shownVolumesOn(name, signal).catch(() => undefined);
     const staying = `${counted(volumes?.length ?? 0, 'volume')} will stay on the node, and their pods wait until it is uncordoned. berth node drain --move-volumes moves them.`;
     const consequences: readonly Consequence[] = [
       {

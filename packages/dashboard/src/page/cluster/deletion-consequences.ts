@@ -1,4 +1,5 @@
 import type { ApiObject, ObjectList, PersistentVolume, PersistentVolumeClaim, Pod, Stored } from '@berth/api';
+import { volumeNamesOf, withVolumeNames } from '@berth/api/internal';
 import { imagesOnlyOn, inParallel, snapshotsOnlyOn, volumesOnlyOn } from '@berth/client';
 import { counted } from '@berth/scenario';
 import { type ApiKind, collectionPath, objectPath } from '../model/api-kind.ts';
@@ -140,10 +141,20 @@ function keptClaims(object: Stored<ApiObject>, others: readonly ListedObject[]):
   return names.length === 0 ? [] : [{ text: `Keeps ${counted(names.length, 'claim')} with the data.`, names }];
 }
 
+/** As `volumesOnlyOn`, with the names of the Compose files. */
+export async function shownVolumesOn(node: string, signal: AbortSignal): Promise<readonly string[]> {
+  const [lines, claims] = await Promise.all([
+    volumesOnlyOn(jsonClient({ signal }), node),
+    itemsAt<Stored<PersistentVolumeClaim>>('/api/v1/persistentvolumeclaims', signal).catch(() => []),
+  ]);
+  const names = volumeNamesOf(claims);
+  return lines.map((line) => withVolumeNames(line, names));
+}
+
 async function nodeConsequences(name: string, signal: AbortSignal): Promise<readonly Consequence[]> {
   const query = new URLSearchParams({ fieldSelector: `spec.nodeName=${name}` });
   const pods = await itemsAt<Stored<Pod>>(`/api/v1/pods?${query}`, signal);
-  const volumes = await volumesOnlyOn(jsonClient({ signal }), name);
+  const volumes = await shownVolumesOn(name, signal);
   const snapshots = await snapshotsOnlyOn(jsonClient({ signal }), name);
   const images = await imagesOnlyOn(jsonClient({ signal }), name, { drain: false });
   const consequences = [

@@ -1,4 +1,5 @@
 import type { ApiObject, PersistentVolume, PersistentVolumeClaim, Pod, Stored } from '@berth/api';
+import { volumeLabelOf } from '@berth/api/internal';
 import { isUnmanaged } from '@berth/client';
 import { counted } from '@berth/scenario';
 
@@ -46,12 +47,12 @@ export function deletedObjects(
 }
 
 /** What happens to a claim's data. `volume` is undefined if the user may not read it. */
-export function claimConsequence(
-  { metadata, spec, status }: PersistentVolumeClaim,
-  volume: PersistentVolume | undefined,
-): Consequence {
-  if (spec?.volumeName === undefined) return { text: `The claim ${metadata.name} has no volume, so it holds no data.` };
-  const data = `data of the claim ${metadata.name} (${status?.capacity?.['storage'] ?? 'unknown size'})`;
+export function claimConsequence(claim: PersistentVolumeClaim, volume: PersistentVolume | undefined): Consequence {
+  const { metadata, spec, status } = claim;
+  const label = volumeLabelOf(claim);
+  const title = label === metadata.name ? `claim ${label}` : `volume ${label}`;
+  if (spec?.volumeName === undefined) return { text: `The ${title} has no storage yet, so it holds no data.` };
+  const data = `data of the ${title} (${status?.capacity?.['storage'] ?? 'unknown size'})`;
   if (volume === undefined)
     return {
       text: `Expect the ${data} to be deleted. You cannot read its volume, so the reclaim policy is unknown.`,
