@@ -4,7 +4,7 @@ import { PassThrough } from 'node:stream';
 import { found, type ManifestObject, pathOf } from '@berth/client';
 import { targetOfObject } from '@berth/compose';
 import type { Finding } from '@berth/scenario';
-import type { VirtualWorld, World } from '@berth/world';
+import type { VirtualWorld } from '@berth/world';
 import { apply } from '../../packages/cli/src/commands/apply.ts';
 import { type PlanFlags, planRequestOf } from '../../packages/cli/src/plan/plan-request.ts';
 import { type DeployOptions, deploy } from '../../packages/cli/src/stack/deploy.ts';
@@ -12,8 +12,9 @@ import type { StackContext } from '../../packages/cli/src/stack/stack-context.ts
 import { readStack } from '../../packages/cli/src/stack/stack-project.ts';
 import type { Terminal } from '../../packages/cli/src/terminal/terminal.ts';
 import { openFork, planForks } from '../../packages/rehearsal/src/forks.ts';
-import { namespace, RegistryClient } from './registry-client.ts';
-import type { Moment, ReleaseCluster } from './release-cluster.ts';
+import { RegistryClient } from '../support/commands/registry-client.ts';
+import { commandWorld } from '../support/commands/virtual-cluster.ts';
+import { type Moment, namespace, type ReleaseCluster } from './release-cluster.ts';
 import type { Setup } from './sequences.ts';
 import { type Commit, composeFile, manifests } from './shop-files.ts';
 
@@ -21,10 +22,8 @@ export const timeoutSeconds = 30;
 /** Commands poll this often instead of twice a second, which saves time. */
 const pollMs = 3_000;
 
-/** Time passes while the command sleeps. */
-export function commandWorld(world: VirtualWorld): World {
-  const sleep = (delayMs: number): Promise<void> => world.runFor(delayMs === 500 ? pollMs : delayMs);
-  return { clock: world.clock, random: world.random, timers: { ...world.timers, sleep } };
+export function slowPolling(world: VirtualWorld): (delayMs: number) => Promise<void> {
+  return (delayMs) => world.runFor(delayMs === 500 ? pollMs : delayMs);
 }
 
 export function pathOfObject(object: ManifestObject): string {
@@ -52,7 +51,13 @@ export class DeployingTool {
 
   get stackContext(): StackContext {
     const { client, world } = this.#cluster;
-    return { client, terminal: this.terminal, world: commandWorld(world), stack: namespace, namespace };
+    return {
+      client,
+      terminal: this.terminal,
+      world: commandWorld(world, slowPolling(world)),
+      stack: namespace,
+      namespace,
+    };
   }
 
   async deploy(
@@ -94,7 +99,8 @@ export class DeployingTool {
     environment.defer(() => void Object.assign(process, { env }));
     const state = await this.#cluster.stateAt(moment);
     await using source = await openFork(state, { seed: 2, controllers: [] });
-    const context = { client: new RegistryClient(source), terminal: this.terminal, world: commandWorld(source.world) };
+    const world = commandWorld(source.world, slowPolling(source.world));
+    const context = { client: new RegistryClient(source, { namespace }), terminal: this.terminal, world };
     const host = { mayWrite: async () => true, onRun: () => undefined, settleLimitMs: 900_000 };
     const { runs } = await planForks(state, await planRequestOf(context, flags), host);
     return runs.flatMap(({ findings }) => findings).filter(({ severity }) => /failure|warning/.test(severity));

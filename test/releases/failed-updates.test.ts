@@ -9,9 +9,8 @@ import { restore } from '../../packages/cli/src/restore/restore.ts';
 import { deploy } from '../../packages/cli/src/stack/deploy.ts';
 import { watchStack } from '../../packages/cli/src/stack/release-watch.ts';
 import { readStack } from '../../packages/cli/src/stack/stack-project.ts';
-import { commandWorld, DeployingTool } from './deploying-tool.ts';
-import { namespace } from './registry-client.ts';
-import { ReleaseCluster } from './release-cluster.ts';
+import { DeployingTool } from './deploying-tool.ts';
+import { namespace, ReleaseCluster } from './release-cluster.ts';
 import type { Setup } from './sequences.ts';
 import { firstCommit } from './shop-files.ts';
 
@@ -28,7 +27,7 @@ async function open() {
   const tool = new DeployingTool(cluster, setup, directory.path, log);
   /** `meanwhile` runs whenever the command waits. */
   const deployed = async (services: object, meanwhile?: () => unknown): Promise<number> => {
-    const [file, { terminal }, usual] = [join(directory.path, 'compose.json'), tool, commandWorld(cluster.world)];
+    const [file, { terminal }, usual] = [join(directory.path, 'compose.json'), tool, tool.stackContext.world];
     writeFileSync(file, JSON.stringify({ services }));
     const read = await readStack(namespace, { composeFile: [file] }, terminal, { hasLocalNodes: false });
     if (read === undefined) throw new Error(log.join('\n'));

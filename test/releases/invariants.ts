@@ -12,8 +12,7 @@ import {
   sitePods,
   workloadOf,
 } from './observations.ts';
-import { namespace } from './registry-client.ts';
-import type { ReleaseCluster } from './release-cluster.ts';
+import { namespace, type ReleaseCluster } from './release-cluster.ts';
 import type { Setup } from './sequences.ts';
 import { canaryShare } from './shop-files.ts';
 

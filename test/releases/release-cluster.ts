@@ -1,7 +1,6 @@
 import {
   type ApiObject,
   isDoneOnSuccess,
-  type JsonRequest,
   type Kind,
   noRequests,
   type Pod,
@@ -9,29 +8,25 @@ import {
   resources,
   type Stored,
 } from '@berth/api';
-import { type Core, openCore, placeholderSigner, startCoreLoops, UsageDirectory } from '@berth/control-plane';
+import type { PodRequest } from '@berth/compose/internal';
+import { UsageDirectory } from '@berth/control-plane';
 import { allControllers, defaultTimings } from '@berth/controllers';
-import { memoryStore, prefixRange, revision } from '@berth/store';
-import { VirtualWorld } from '@berth/world';
-import { whileLeader } from '../../packages/control-plane/src/loops/while-leader.ts';
-import type { AuthorAccess, AuthorScope } from '../../packages/control-plane/src/releases/author-access.ts';
-import * as code from '../../packages/control-plane/src/releases/release-attempt.ts';
-import { ReleaseLoop } from '../../packages/control-plane/src/releases/release-loop.ts';
+import { prefixRange, revision } from '@berth/store';
 import type { DemandReports } from '../../packages/control-plane/src/usage/demand-directory.ts';
-import { type ForkState, forkStateOf, openSimulatedCluster } from '../../packages/rehearsal/src/forks.ts';
-import { NodeModel } from '../../packages/rehearsal/src/model/node-model.ts';
+import { type ForkState, forkStateOf } from '../../packages/rehearsal/src/forks.ts';
+import type { NodeModel } from '../../packages/rehearsal/src/model/node-model.ts';
 import { podConfig } from '../../packages/rehearsal/src/model/pod-config.ts';
-import { LearnedTimes, type PodTimes } from '../../packages/rehearsal/src/model/pod-times.ts';
-import { ServerModel } from '../../packages/rehearsal/src/model/server-model.ts';
+import type { PodTimes } from '../../packages/rehearsal/src/model/pod-times.ts';
+import { type Machines, openNewCluster, podTimes, VirtualCluster } from '../support/commands/virtual-cluster.ts';
 import { applyAll, stateOf } from '../support/rehearsal/forked-state.ts';
-import { namespace, RegistryClient } from './registry-client.ts';
 import { faultOf, object } from './shop-files.ts';
+
+export const namespace = 'shop';
 
 /** These controllers have no part in a release, and would take most of a sequence's time. */
 const unrelatedControllers =
   /^(default-|flow-|role-|system-|local-api|extension-|kubernetes-|dns-|service-address|backup|volume-|proxy-|entrance-|certificate-|endpoints$|endpoint-mirroring|load-balancer|policy-|route-status|ingress-classes|network-)/;
 const unrelatedKeys = /^\/registry\/(clusterrole|role|flowschemas|prioritylevel|apiservices)/;
-const podTimes: PodTimes = { pullMs: 0, startMs: 1_000, initMs: 0, readyMs: 0, runMs: 0, stopMs: 300 };
 
 /** A moment in the history of a cluster. */
 export interface Moment {
@@ -42,9 +37,8 @@ export interface Moment {
 let empty: Promise<ForkState> | undefined;
 
 async function emptyState(): Promise<ForkState> {
-  const topology = { dataCenters: 1, nodesPerDataCenter: 2, servers: 1, demo: false };
   const labels = { 'pod-security.kubernetes.io/enforce': 'baseline' };
-  await using fork = await openSimulatedCluster(topology, Date.UTC(2026, 0));
+  await using fork = await openNewCluster(2);
   await applyAll(fork, namespace, [object('v1', 'Namespace', namespace, { metadata: { name: namespace, labels } })]);
   await fork.world.runFor(1_000);
   return await stateOf(fork);
@@ -58,11 +52,8 @@ function withExit(pod: Pod, status: PodStatus): PodStatus {
   return { ...status, containerStatuses: [{ ...container, state: { terminated: { exitCode: 0 } } }] };
 }
 
-/** A fork in which programs can crash, and whose proxy reports requests. */
-export class ReleaseCluster implements AsyncDisposable {
-  readonly world: VirtualWorld;
-  readonly core: Core;
-  readonly client: RegistryClient = new RegistryClient(this);
+/** A cluster in which programs can crash, and whose proxy reports requests. */
+export class ReleaseCluster extends VirtualCluster {
   /** An image whose new pods crash, although it has worked before. */
   outdatedImage: string | undefined;
   /** By image, how long a Job runs. */
@@ -70,18 +61,14 @@ export class ReleaseCluster implements AsyncDisposable {
   readonly hangingImages: Set<string | undefined> = new Set();
   /** The pods of this image were sent ten requests recently, and have answered this many. */
   recentTraffic: { readonly image: string; readonly requests: number } | undefined;
-  /** Called after each request that the leader makes for a release. */
-  afterReleaseRequest: ((request: JsonRequest) => void) | undefined;
-  readonly #state: ForkState;
-  #releases: AsyncDisposable | undefined;
-  readonly #parts = new AsyncDisposableStack();
-  #machines: { readonly servers: ServerModel; readonly nodes: NodeModel } | undefined;
+  readonly #unrelatedObjects: ForkState['kvs'];
+  #machines: Machines | undefined;
   /** During a start of the cluster, the pods whose image is not back on their node yet. */
   #lacksImage: (pod: Pod) => boolean = () => false;
   #requested: string | undefined;
   #onDemand: ((nodeName: string) => void) | undefined;
 
-  static async open(): Promise<ReleaseCluster> {
+  static override async open(): Promise<ReleaseCluster> {
     empty ??= emptyState();
     const cluster = new ReleaseCluster(await empty);
     await cluster.#start();
@@ -89,26 +76,9 @@ export class ReleaseCluster implements AsyncDisposable {
   }
 
   private constructor(state: ForkState) {
-    const { header } = state;
-    const address = 'server-1.invalid:6443';
-    const name = 'server-1';
-    const self = { memberId: name, name, apiAddress: address, gatewayAddress: address, peerAddress: address };
-    const initial = {
-      revision: revision(header.revision),
-      kvs: state.kvs.filter(({ key }) => !unrelatedKeys.test(key)),
-    };
-    this.#state = state;
-    // With the seed of a plan, the plan would repeat the UIDs of these objects.
-    this.world = new VirtualWorld({ seed: 77, startWallMs: header.wallMs, clockReadUs: 0 });
-    const options = { clusterId: 'model', members: [{ ...self, role: 'voter' } as const], initial, commitMs: 5 };
-    const store = this.#parts.use(memoryStore(this.world, options));
-    const signer = placeholderSigner(header.caBundle);
-    const core = this.#parts.use(openCore(store, this.world, { self, settings: header.settings, signer }));
-    this.core = { ...core, events: { ...core.events, record: () => undefined } };
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.world.run(this.#parts.disposeAsync());
+    const kvs = state.kvs.filter(({ key }) => !unrelatedKeys.test(key));
+    super({ ...state, kvs }, { namespace, recordsEvents: false });
+    this.#unrelatedObjects = state.kvs.filter(({ key }) => unrelatedKeys.test(key));
   }
 
   get moment(): Moment {
@@ -153,75 +123,39 @@ export class ReleaseCluster implements AsyncDisposable {
     }
   }
 
-  /** The work on releases ends where it is, and a new leader begins with what is stored. */
-  async replaceLeader(electionMs: number): Promise<void> {
-    const earlier = this.#releases;
-    this.#releases = undefined;
-    await earlier?.[Symbol.asyncDispose]();
-    if (earlier !== undefined) this.world.timers.after(electionMs, () => this.#startReleases());
-  }
-
   /** What a plan would have started from. */
   async stateAt(moment: Moment): Promise<ForkState> {
     const range = { ...prefixRange('/registry/'), revision: revision(moment.revision) };
     const { kvs } = await this.core.store.range({ ...range, consistency: { kind: 'local' } });
-    const objects = [...kvs, ...this.#state.kvs.filter(({ key }) => unrelatedKeys.test(key))];
-    return forkStateOf({ header: { ...this.#state.header, ...moment }, objects, deletedPods: [] });
+    const objects = [...kvs, ...this.#unrelatedObjects];
+    return forkStateOf({ header: { ...this.state.header, ...moment }, objects, deletedPods: [] });
   }
 
   async #start(): Promise<void> {
-    const { core, world } = this;
-    const { header, withheld } = this.#state;
-    await world.run(core.cache.waitFor(revision(header.revision)));
-    const servers = new ServerModel({
-      servers: header.servers,
-      store: core.store as ReturnType<typeof memoryStore>,
-      timers: world.timers,
-      electionMs: 0,
-    });
-    const times = Object.assign(new LearnedTimes(this.#state, []), {
-      of: () => podTimes,
-      ofNewPod: (pod: Stored<Pod>) => this.#run(pod, nodes),
-    });
-    const nodes: NodeModel = this.#parts.use(new NodeModel(core, this.#parts.use(servers), times, withheld));
-    this.#machines = { servers, nodes };
+    const { header } = this.state;
+    await this.untilLoaded();
+    this.#machines = this.startMachines((pod, nodes) => this.#run(pod, nodes));
+    const { nodes } = this.#machines;
     for (const node of nodes.nodes.values()) {
       const [obstacleOf, report] = [node.obstacleOf.bind(node), node.report.bind(node)];
       const missing = { reason: 'ImagePullBackOff', message: 'the image is not on the node' };
       node.obstacleOf = (pod) => (this.#lacksImage(pod) ? missing : obstacleOf(pod));
       node.report = (pod, status, isGone) => report(pod, status && withExit(pod, status), isGone);
     }
-    const usage = this.#parts.use(this.#usage());
+    const usage = this.parts.use(this.#usage());
     const settings = { ...defaultTimings, ...header.settings, rootCaPem: header.caBundle, kubernetesServiceIp: '' };
     const controllers = allControllers(settings).filter(({ name }) => !unrelatedControllers.test(name));
-    const ports = { sessions: nodes.sessions, usage, controllers, apiServers: () => [], earlierServers: () => [] };
-    this.#parts.use(startCoreLoops(core, ports));
-    this.#startReleases();
-    this.#parts.defer(async () => await this.#releases?.[Symbol.asyncDispose]());
-  }
-
-  #startReleases(): void {
-    const options = { ...this.core, code, accessFor: (scope: AuthorScope) => this.#accessFor(scope) };
-    this.#releases = whileLeader(this.core.store, (fence) => new ReleaseLoop(options, fence));
+    this.startLoops({ sessions: nodes.sessions, usage, controllers });
   }
 
   /** A program whose image ends in `-500` answers with that status. */
-  #accessFor({ author, signal }: AuthorScope): AuthorAccess {
-    const client = new RegistryClient(this, undefined, author);
-    return {
-      json: async <T>(request: JsonRequest): Promise<T> => {
-        signal.throwIfAborted();
-        return await client.json<T>(request).finally(() => this.afterReleaseRequest?.(request));
-      },
-      requestPod: async ({ pod }) =>
-        this.get(resources.pods, pod)?.spec.containers[0]?.image?.endsWith('-500') ? 500 : 200,
-      [Symbol.dispose]() {},
-    };
+  protected override responseOf({ pod }: PodRequest): number {
+    return this.get(resources.pods, pod)?.spec.containers[0]?.image?.endsWith('-500') ? 500 : 200;
   }
 
   hasBadConfig(spec: Pod['spec']): boolean {
     const pod = { metadata: { namespace }, spec } as Stored<Pod>;
-    const { settings } = podConfig(pod, { cache: this.core.cache, withheld: this.#state.withheld });
+    const { settings } = podConfig(pod, { cache: this.core.cache, withheld: this.state.withheld });
     return settings.some(({ text }) => text.endsWith('crash'));
   }
 

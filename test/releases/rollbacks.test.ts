@@ -4,7 +4,7 @@ import { removeReleases } from '@berth/compose';
 import { expect, test, vi } from 'vitest';
 import { showHistory } from '../../packages/cli/src/stack/stack-history.ts';
 import { removeStack } from '../../packages/cli/src/stack/stack-removal.ts';
-import { RegistryClient } from './registry-client.ts';
+import { RegistryClient } from '../support/commands/registry-client.ts';
 import { StackUser } from './stack-user.ts';
 
 const afterMigration = { depends_on: { migrate: { condition: 'service_completed_successfully' } } };

@@ -5,8 +5,7 @@ import { restore } from '../../packages/cli/src/restore/restore.ts';
 import { DeployingTool, pathOfObject } from './deploying-tool.ts';
 import { Invariants, Violation } from './invariants.ts';
 import { backendOf, backendOfHost, history, releaseOf, rollbackOf, sitePods, workloadOf } from './observations.ts';
-import { namespace } from './registry-client.ts';
-import type { ReleaseCluster } from './release-cluster.ts';
+import { namespace, type ReleaseCluster } from './release-cluster.ts';
 import { hasSteps, type Setup, type Step } from './sequences.ts';
 import {
   type Commit,

@@ -10,10 +10,9 @@ import type { StackContext } from '../../packages/cli/src/stack/stack-context.ts
 import { readStack } from '../../packages/cli/src/stack/stack-project.ts';
 import { type RollbackOptions, rollBackStack } from '../../packages/cli/src/stack/stack-rollback.ts';
 import type { Terminal } from '../../packages/cli/src/terminal/terminal.ts';
-import { commandWorld } from './deploying-tool.ts';
+import { slowPolling } from './deploying-tool.ts';
 import { isReady } from './observations.ts';
-import { namespace, RegistryClient } from './registry-client.ts';
-import { ReleaseCluster } from './release-cluster.ts';
+import { namespace, ReleaseCluster } from './release-cluster.ts';
 
 const waiting = { dryRun: false, wait: true, timeoutSeconds: 90 };
 
@@ -49,15 +48,9 @@ export class StackUser implements Disposable {
       style: (_, text) => text,
       output,
     };
-    const world = commandWorld(cluster.world);
+    const sleep = (ms: number) => (this.sleep ?? slowPolling(cluster.world))(ms);
     this.cluster = cluster;
-    this.context = {
-      client: new RegistryClient(cluster, undefined, { user: name, groups: ['system:masters'] }),
-      terminal,
-      world: { ...world, timers: { ...world.timers, sleep: (ms) => (this.sleep ?? world.timers.sleep)(ms) } },
-      stack: namespace,
-      namespace,
-    };
+    this.context = { ...cluster.contextOf({ user: name, sleep }), terminal, stack: namespace, namespace };
     const seen = new Set<string>();
     cluster.core.cache.onChange(() => {
       for (const { metadata, spec } of cluster.list(resources.pods).filter((pod) => pod.spec.nodeName)) {

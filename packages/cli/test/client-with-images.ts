@@ -1,5 +1,6 @@
 import { ApiFailure, type ImageInspection, type InspectedImage } from '@berth/api';
 import { ApiClient, type ApiRequest } from '../src/client/api-client.ts';
+import type { ClusterAccess } from '../src/client/kubeconfig.ts';
 
 interface NodeWithImages {
   state: 'ready' | 'not ready' | 'unreachable' | 'offline';
@@ -17,6 +18,21 @@ export class ClientWithImages extends ApiClient {
 
   /** The paths of the LoadedImages that exist. */
   readonly records: Set<string> = new Set();
+  readonly #cluster: ApiClient | undefined;
+
+  /** With a client, such as that of a VirtualCluster, the other requests go to that client. */
+  constructor(cluster: ClusterAccess | ApiClient) {
+    super(cluster instanceof ApiClient ? cluster.access : cluster);
+    this.#cluster = cluster instanceof ApiClient ? cluster : undefined;
+  }
+
+  override asOf(moment: string): ApiClient {
+    return this.#cluster?.asOf(moment) ?? super.asOf(moment);
+  }
+
+  override open(wanted: ApiRequest): ReturnType<ApiClient['open']> {
+    return this.#cluster?.open(wanted) ?? super.open(wanted);
+  }
 
   override withRetries(): ApiClient {
     return this;
@@ -33,7 +49,7 @@ export class ClientWithImages extends ApiClient {
     if (this.records.has(wanted.path)) return '{}';
     const node = this.nodes[/\/nodeimages\/(.+)\/inspect$/.exec(wanted.path)?.[1] ?? ''];
     if (node !== undefined) return this.#inspect(node, wanted.body as ImageInspection);
-    const text = await super.text(wanted);
+    const text = await (this.#cluster?.text(wanted) ?? super.text(wanted));
     return wanted.path.endsWith('/pods') ? text.replaceAll('"containers":', '"nodeName":"n1","containers":') : text;
   }
 

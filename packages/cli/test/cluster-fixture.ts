@@ -1,54 +1,16 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Writable } from 'node:stream';
 import type { Server, ServerEnvironment } from '@berth/control-plane';
 import type { MemoryStore } from '@berth/store';
-import { eventually, freePorts, untilResult } from '@berth/testing';
+import { eventually, freePorts } from '@berth/testing';
 import { startingServer } from '@berth/testing/internal';
 import { Command } from 'commander';
 import { inMemory, startTestServer } from '../../../test/support/control-plane/running-server.ts';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
-import { streamTerminal, type Terminal } from '../src/terminal/terminal.ts';
 
-/** A terminal that records its output. */
-export interface RecordingTerminal extends Terminal {
-  /** The lines of stdout and stderr since the last call. */
-  take(): { readonly out: readonly string[]; readonly err: readonly string[] };
-  /** Resolves when standard output has this many lines. */
-  until(count: number): Promise<readonly string[]>;
-}
-
-export function recordingTerminal(): RecordingTerminal {
-  const texts = { out: '', err: '' };
-  const waiting = new Set<() => void>();
-  const sink = (name: 'out' | 'err') =>
-    new Writable({
-      write(chunk: Buffer, _encoding, done) {
-        texts[name] += chunk.toString();
-        for (const wake of waiting) wake();
-        waiting.clear();
-        done();
-      },
-    });
-  const linesOf = (text: string): readonly string[] => (text === '' ? [] : text.replace(/\n$/, '').split('\n'));
-  return {
-    ...streamTerminal({ output: sink('out'), errors: sink('err'), env: {} }),
-    take() {
-      const taken = { out: linesOf(texts.out), err: linesOf(texts.err) };
-      texts.out = '';
-      texts.err = '';
-      return taken;
-    },
-    until: (count) =>
-      untilResult(
-        () => linesOf(texts.out),
-        ({ length }) => length >= count,
-        () => new Promise<void>((resolve) => waiting.add(resolve)),
-      ),
-  };
-}
+export { type RecordingTerminal, recordingTerminal } from '../../../test/support/commands/recording-terminal.ts';
 
 /** One server with an in-memory store on free loopback ports, and an admin client. */
 export interface ClusterFixture extends AsyncDisposable {

@@ -1,13 +1,19 @@
 import { type Pod, waitsForWorkloads } from '@berth/api';
-import { realWorld } from '@berth/world';
+import { realWorld, type Timers } from '@berth/world';
 import type { ApiClient } from '../src/client/api-client.ts';
 
 /** `done`: a Job's pod has succeeded. `exited`: a Deployment's container has exited and is allowed to. */
 export type PodState = 'healthy' | 'unhealthy' | 'done' | 'exited' | 'crashing';
 
+/** A real server's fixture, or the `background` of a VirtualCluster. */
+export interface NodeAccess {
+  readonly client: ApiClient;
+  readonly timers?: Timers;
+}
+
 /** Simulates the nodes: once a pod is schedulable, its status is set according to `stateOf`. */
 export function fakeNodes(
-  client: ApiClient,
+  { client, timers = realWorld.timers }: NodeAccess,
   namespace: string,
   stateOf: (pod: Pod) => PodState,
   idOf: (image: string) => string = (image) => image,
@@ -24,7 +30,7 @@ export function fakeNodes(
       await client.json({ path: `${path}/${pod.metadata.name}/status`, ...request }).catch(() => undefined);
     }
   };
-  return realWorld.timers.every(50, () => void look().catch(() => undefined));
+  return timers.every(50, () => void look().catch(() => undefined));
 }
 
 export function statusOf(pod: Pod, state: PodState, idOf: (image: string) => string): Pod['status'] {

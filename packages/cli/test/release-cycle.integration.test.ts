@@ -7,7 +7,7 @@ import { fakeNodes } from './fake-nodes.ts';
 
 test('a stack is deployed, updated and rolled back on a real server', async () => {
   await using cluster = await openCluster();
-  using _nodes = fakeNodes(cluster.client, 'shop', () => 'healthy');
+  using _nodes = fakeNodes(cluster, 'shop', () => 'healthy');
   const berth = (line: string): Promise<string> => runCommand(`berth ${line}`, cluster.kubeconfig);
   const deploy = async (image: string): Promise<string> => {
     const file = await cluster.file(

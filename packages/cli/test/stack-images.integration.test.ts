@@ -1,18 +1,17 @@
+// Virtual time. This is an integration test because the commands start a stand-in for Docker.
 import { chmod } from 'node:fs/promises';
 import { delimiter, dirname } from 'node:path';
 import type { Secret } from '@berth/api';
 import { liveServices, templateOf } from '@berth/compose';
-import { realWorld as world } from '@berth/world';
 import { Command } from 'commander';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { type CommandContext, VirtualCluster } from '../../../test/support/commands/virtual-cluster.ts';
 import type { ApiRequest } from '../src/client/api-client.ts';
-import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { withBuildFlags } from '../src/commands/build-flags.ts';
 import { type DeployOptions, deploy } from '../src/stack/deploy.ts';
 import { showChanges } from '../src/stack/stack-changes.ts';
 import { readStack } from '../src/stack/stack-project.ts';
 import { ClientWithImages } from './client-with-images.ts';
-import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
 import { StandInDocker } from './stand-in-docker.ts';
 
 /** Its node also accepts images. Its pods are running. */
@@ -24,45 +23,39 @@ class LoadingClient extends ClientWithImages {
   }
 }
 
-let cluster: ClusterFixture;
+const stack = 'shop';
+let cluster: VirtualCluster;
+let user: CommandContext;
 let client: LoadingClient;
 let docker: StandInDocker;
-let stack = '';
-let count = 0;
-const terminal = recordingTerminal();
-beforeAll(async () => {
-  cluster = await openCluster();
-  client = new LoadingClient(loadKubeconfig(cluster.kubeconfig));
-});
-beforeEach(() => {
-  stack = `stack${++count}`;
+beforeEach(async () => {
+  cluster = await VirtualCluster.open();
+  user = cluster.contextOf();
+  client = new LoadingClient(user.client);
   client.nodes = { n1: { state: 'ready', present: new Set() } };
-  client.unpublished.clear();
-  client.images.clear();
   docker = new StandInDocker();
   vi.stubEnv('DOCKER_CONFIG', '/nonexistent');
 });
-afterEach(() => void vi.unstubAllEnvs());
-afterAll(async () => {
-  client[Symbol.dispose]();
-  await cluster[Symbol.asyncDispose]();
+afterEach(() => {
+  vi.unstubAllEnvs();
+  return cluster[Symbol.asyncDispose]();
 });
 
-const context = () => ({ client, terminal, world, stack, namespace: stack });
+const context = () => ({ ...user, client, stack, namespace: stack });
 const app = (keys = '', more = '') =>
   `services:\n  web: {restart: always, image: "app:1", build: "${docker.context}", ${keys}}\n${more}`;
 
 async function read(text: string) {
   const flags = { composeFile: [await cluster.file('compose.yaml', text)] };
-  return (await readStack(stack, flags, terminal, { hasLocalNodes: false })) ?? expect.unreachable();
+  return (await readStack(stack, flags, user.terminal, { hasLocalNodes: false })) ?? expect.unreachable();
 }
 
 /** Returns all output. */
 async function deployed(text: string, options: Partial<DeployOptions> = {}): Promise<string> {
-  terminal.take();
+  user.terminal.take();
   const flags = { dryRun: false, push: false, wait: false, timeoutSeconds: 60, ...options };
   expect(await deploy(context(), await read(text), flags)).toBe(0);
-  const { err, out } = terminal.take();
+  const { err, out } = user.terminal.take();
   return [...out, ...err].join('\n');
 }
 
@@ -270,11 +263,8 @@ describe('the registry login', () => {
 
   test('replaces no running pod when it is found later', async () => {
     await deployed(file);
-    await expect
-      .poll(async () => [...(await liveServices(context())).values()].every(({ pods }) => pods.length > 0), {
-        timeout: 20_000,
-      })
-      .toBe(true);
+    const arePresent = async () => [...(await liveServices(context())).values()].every(({ pods }) => pods.length > 0);
+    await cluster.eventually(async () => expect(await arePresent()).toBe(true));
     const before = await templates();
     await logIn({ credsStore: 'test' });
     await deployed(file);

@@ -117,7 +117,7 @@ test('a viewer sees the progress and no secret, nobody forges it, and the plan i
     await expect(cluster.client.json({ ...merge, path: path + part, body })).rejects.toThrow(
       /only servers|cannot be changed/,
     );
-  using _nodes = fakeNodes(cluster.client, 'seen', () => 'healthy');
+  using _nodes = fakeNodes(cluster, 'seen', () => 'healthy');
   await eventually(async () => expect(await found(cluster.client, secret)).toBeUndefined());
   expect(await client.json({ path })).toHaveProperty('status.phase', 'Succeeded');
 });

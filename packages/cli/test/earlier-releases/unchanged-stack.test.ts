@@ -1,45 +1,33 @@
 import { readFileSync } from 'node:fs';
 import { behavesAsDocker } from '@berth/api';
 import { applyObject, liveServices, stackReleases, templateOf } from '@berth/compose';
-import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { loadKubeconfig } from '../../src/client/kubeconfig.ts';
-import { type DeployOptions, deploy } from '../../src/stack/deploy.ts';
+import { VirtualCluster } from '../../../../test/support/commands/virtual-cluster.ts';
+import type { DeployOptions } from '../../src/stack/deploy.ts';
 import { showChanges } from '../../src/stack/stack-changes.ts';
-import { readStack } from '../../src/stack/stack-project.ts';
 import { ClientWithImages } from '../client-with-images.ts';
-import { type ClusterFixture, openCluster, recordingTerminal } from '../cluster-fixture.ts';
+import { stackCommands } from '../stack-commands.ts';
 
 const [original = '', recorded = ''] = ['yaml', 'jsonl'].map((extension) =>
   readFileSync(new URL(`stack-0.3.0.${extension}`, import.meta.url), 'utf8'),
 );
 
-/** No pod starts here, so a deploy that waits for its rollout would use all of its time. */
-const world = { ...realWorld, timers: { ...realWorld.timers, sleep: () => realWorld.timers.sleep(0) } };
-
-let cluster: ClusterFixture;
-let client: ClientWithImages;
-const terminal = recordingTerminal();
-const contextOf = () => ({ client, terminal, world, stack: 'shop', namespace: 'shop' });
+const cluster = await VirtualCluster.open();
+afterAll(() => cluster[Symbol.asyncDispose]());
+const user = cluster.contextOf();
+const { terminal } = user;
+const client = new ClientWithImages(user.client);
+const commands = stackCommands(cluster, { ...user, client });
+const contextOf = () => commands.contextOf('shop');
+const read = (text: string) => commands.read('shop', text);
 
 beforeAll(async () => {
-  cluster = await openCluster();
-  client = new ClientWithImages(loadKubeconfig(cluster.kubeconfig));
   client.images.set('with-volume', { id: 'db', digests: [], volumes: ['/var/lib/other'] });
   await cluster.file('password.txt', 'secret');
   await client.json({ method: 'POST', path: '/api/v1/namespaces', body: { metadata: { name: 'shop' } } });
   for (const line of recorded.trimEnd().split('\n'))
     await applyObject(contextOf(), JSON.parse(line), { dryRun: false });
 });
-afterAll(async () => {
-  client[Symbol.dispose]();
-  await cluster[Symbol.asyncDispose]();
-});
-
-async function read(text: string) {
-  const flags = { composeFile: [await cluster.file('compose.yaml', text)] };
-  return (await readStack('shop', flags, terminal, { hasLocalNodes: true })) ?? expect.unreachable();
-}
 
 const workloads = async () => [...(await liveServices(contextOf())).values()].map(({ workload }) => workload);
 const revisions = async () =>
@@ -48,12 +36,12 @@ const revisions = async () =>
 /** Returns the workloads whose pods are replaced, and the services that the deploy reports as left behind. */
 async function deployed(text: string, options: Partial<DeployOptions> = {}) {
   const before = await revisions();
-  const flags = { dryRun: false, push: false, wait: false, timeoutSeconds: 60, ...options };
-  expect(await deploy(contextOf(), await read(text), flags)).toBe(0);
+  const { code, err } = await commands.deployed('shop', text, { wait: false, ...options });
+  expect(code).toBe(0);
   const after = await revisions();
   const replaced = (await workloads()).filter((_, index) => !before.includes(after[index] ?? ''));
   expect(replaced.filter(({ spec }) => !behavesAsDocker(templateOf({ spec }).metadata))).toEqual([]);
-  const [, kept = ''] = /until their next update: (.*)\. .*--force-recreate/.exec(terminal.take().err.join('\n')) ?? [];
+  const [, kept = ''] = /until their next update: (.*)\. .*--force-recreate/.exec(err.join('\n')) ?? [];
   return {
     replaced: replaced.map(({ kind, metadata }) => `${kind}/${metadata.name}`).sort(),
     kept: kept.split(', ').sort().join(' '),

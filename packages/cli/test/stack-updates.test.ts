@@ -1,56 +1,38 @@
-import { chmod } from 'node:fs/promises';
-import { delimiter, dirname } from 'node:path';
 import type { ConfigMap, Deployment, Job, Pod, Secret } from '@berth/api';
 import { dnsAliasesAnnotation, type Ingress, type Service, targetPortsAnnotation } from '@berth/api';
 import { serviceLabel } from '@berth/compose';
-import { realWorld } from '@berth/world';
-import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
-import { loadKubeconfig } from '../src/client/kubeconfig.ts';
-import { type DeployOptions, deploy } from '../src/stack/deploy.ts';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { VirtualCluster } from '../../../test/support/commands/virtual-cluster.ts';
 import { areLocal } from '../src/stack/local-plan.ts';
 import { showChanges } from '../src/stack/stack-changes.ts';
-import type { StackContext } from '../src/stack/stack-context.ts';
-import { readStack } from '../src/stack/stack-project.ts';
 import { removeStack } from '../src/stack/stack-removal.ts';
 import { restartStack } from '../src/stack/stack-restart.ts';
 import { scaleStack } from '../src/stack/stack-scaling.ts';
 import { ClientWithImages } from './client-with-images.ts';
-import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
 import { fakeNodes, type PodState } from './fake-nodes.ts';
+import { type StackCommands, stackCommands } from './stack-commands.ts';
 
-let cluster: ClusterFixture;
+let cluster: VirtualCluster;
 let client: ClientWithImages;
-const terminal = recordingTerminal();
-beforeAll(async () => {
-  cluster = await openCluster();
-  client = new ClientWithImages(loadKubeconfig(cluster.kubeconfig));
+let contextOf: StackCommands['contextOf'];
+let deployed: StackCommands['deployed'];
+let read: StackCommands['read'];
+beforeEach(async () => {
+  cluster = await VirtualCluster.open();
+  const user = cluster.contextOf();
+  client = new ClientWithImages(user.client);
+  ({ contextOf, deployed, read } = stackCommands(cluster, { ...user, client }));
 });
-afterEach(() => void vi.unstubAllEnvs());
-afterAll(async () => {
-  client[Symbol.dispose]();
-  await cluster[Symbol.asyncDispose]();
+afterEach(() => {
+  vi.unstubAllEnvs();
+  return cluster[Symbol.asyncDispose]();
 });
 
-const contextOf = (stack: string): StackContext => ({ client, terminal, world: realWorld, stack, namespace: stack });
 const waiting = { wait: true, timeoutSeconds: 60 };
 const atOnce = { ...waiting, wait: false };
 const check = 'healthcheck: {test: "true"}';
 const nodes = (namespace: string, stateOf: (pod: Pod) => PodState = () => 'healthy') =>
-  fakeNodes(cluster.client, namespace, stateOf, (image) => client.images.get(image)?.id ?? image);
-
-async function read(stack: string, content: string, profile: readonly string[] = []) {
-  const flags = { composeFile: [await cluster.file(`${stack}.yaml`, content)], profile };
-  const result = await readStack(stack, flags, terminal, { hasLocalNodes: true });
-  if (result === undefined) throw new Error(terminal.take().err.join('\n'));
-  return result;
-}
-
-async function deployed(stack: string, content: string, options: Partial<DeployOptions> & { profile?: string[] } = {}) {
-  terminal.take();
-  const project = await read(stack, content, options.profile);
-  const code = await deploy(contextOf(stack), project, { dryRun: false, push: false, ...waiting, ...options });
-  return { code, ...terminal.take() };
-}
+  fakeNodes(cluster.background, namespace, stateOf, (image) => client.images.get(image)?.id ?? image);
 
 async function listed<T>(namespace: string, plural: string): Promise<readonly T[]> {
   const root =
@@ -103,15 +85,15 @@ test('the controllers keep the start order with --no-wait', async () => {
     'services: {web: {image: web, depends_on: {migrate: {condition: service_completed_successfully}}}, migrate: {image: migrate}}';
   await deployed('order', file, atOnce);
   const web = async () => (await listed<Pod>('order', 'pods')).find(({ metadata }) => metadata.name?.startsWith('web'));
-  await expect
-    .poll(async () => JSON.stringify((await web())?.status), { timeout: 30_000 })
-    .toContain('job/migrate is not complete');
+  await cluster.eventually(async () =>
+    expect(JSON.stringify((await web())?.status)).toContain('job/migrate is not complete'),
+  );
   using _nodes = nodes('order', ({ metadata }) => {
     if (metadata.name?.startsWith('web')) return isMigrated ? 'healthy' : 'crashing';
     isMigrated = true;
     return 'done';
   });
-  await expect.poll(async () => (await web())?.status?.containerStatuses?.[0]?.ready, { timeout: 30_000 }).toBe(true);
+  await cluster.eventually(async () => expect((await web())?.status?.containerStatuses?.[0]?.ready).toBe(true));
 });
 
 test('a rollback restores configs and secrets, also with --no-wait', async () => {
@@ -146,8 +128,8 @@ secrets: {key: {environment: CONTENT}}`;
   expect((await deployed('back', file, atOnce)).out).toContain(
     'deployment.apps/web is unchanged but was not running: it is started again',
   );
-  await expect.poll(() => uids('back', 'pods'), { timeout: 30_000 }).not.toEqual(before);
-  await expect.poll(mounted, { timeout: 30_000 }).toEqual(working);
+  await cluster.eventually(async () => expect(await uids('back', 'pods')).not.toEqual(before));
+  await cluster.eventually(async () => expect(await mounted()).toEqual(working));
 });
 
 test('repeating a deploy reruns a failed Job and an exited service, but not a completed Job', async () => {
@@ -188,44 +170,6 @@ test('a VOLUME of the image becomes a claim, which stays when no node can inspec
   await expect(scaleStack(contextOf('volume'), ['db=2'], atOnce)).rejects.toThrow(
     'would share the anonymous volume /data',
   );
-});
-
-test("private images get the user's docker login for their registries only, and a user without one does not remove it", async () => {
-  const helper = await cluster.file(
-    'docker-credential-test',
-    '#!/bin/sh\necho "{\\"Username\\": \\"$(cat)\\", \\"Secret\\": \\"s\\"}"\n',
-  );
-  await chmod(helper, 0o755);
-  const auths = { 'https://plain.example/v2/': { auth: btoa('ann:p') }, 'unrelated.example': { auth: btoa('ann:q') } };
-  await cluster.file('config.json', JSON.stringify({ auths, credHelpers: { 'helped.example:5000': 'test' } }));
-  vi.stubEnv('DOCKER_CONFIG', dirname(helper));
-  vi.stubEnv('PATH', `${dirname(helper)}${delimiter}${process.env['PATH']}`);
-  const file =
-    'services: {a: {image: plain.example/a}, b: {image: "helped.example:5000/b"}, c: {image: public.example/c}}';
-  const stored = async () =>
-    (await listed<Secret>('private', 'secrets'))
-      .filter(({ type }) => !type?.startsWith('berth.dev/release'))
-      .map(({ data }) => JSON.parse(atob(data?.['.dockerconfigjson'] ?? '')));
-  const wanted = [
-    {
-      auths: {
-        'helped.example:5000': { auth: btoa('helped.example:5000:s') },
-        'https://plain.example/v2/': { auth: btoa('ann:p') },
-      },
-    },
-  ];
-  await deployed('private', file, { ...atOnce, registryAuth: false });
-  expect(await stored()).toEqual([]);
-  await deployed('private', file, atOnce);
-  expect(await stored()).toEqual(wanted);
-  expect(client.inspections.at(-1)?.pullSecrets).toHaveLength(1);
-  vi.stubEnv('DOCKER_CONFIG', '/nonexistent');
-  await deployed('private', file, atOnce);
-  expect(await stored()).toEqual(wanted);
-  const secrets = (await listed<Deployment>('private', 'deployments')).map(
-    ({ spec }) => spec.template.spec?.imagePullSecrets?.length,
-  );
-  expect(secrets).toEqual([1, 1, undefined]);
 });
 
 test('restart replaces pods and runs a named Job again; a deploy afterwards changes nothing', async () => {
@@ -309,10 +253,14 @@ test('a renamed service with a volume replaces the old one before it starts', as
 });
 
 test('a deploy does not prune the services of a later one', async () => {
+  using parts = new DisposableStack();
+  const later = cluster.whileWaiting(5_000, async () => {
+    expect(await names('race', 'deployments')).toEqual(['web']);
+    await deployed('race', `services: {web: {image: a, ${check}}, later: {image: a}}`, atOnce);
+    parts.use(nodes('race'));
+  });
   const first = deployed('race', `services: {web: {image: a, ${check}}}`).catch(String);
-  await expect.poll(() => names('race', 'deployments'), { timeout: 30_000 }).toEqual(['web']);
-  await deployed('race', `services: {web: {image: a, ${check}}, later: {image: a}}`, atOnce);
-  using _nodes = nodes('race');
+  await later;
   expect(await first).toContain('a later release has replaced it');
   expect(await names('race', 'deployments')).toEqual(['later', 'web']);
 });

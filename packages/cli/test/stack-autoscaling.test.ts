@@ -1,44 +1,25 @@
 import type { Deployment } from '@berth/api';
-import { realWorld } from '@berth/world';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, expect, test } from 'vitest';
+import { VirtualCluster } from '../../../test/support/commands/virtual-cluster.ts';
 import { get } from '../src/commands/get.ts';
-import { deploy } from '../src/stack/deploy.ts';
 import { showChanges } from '../src/stack/stack-changes.ts';
-import type { StackContext } from '../src/stack/stack-context.ts';
-import { readStack } from '../src/stack/stack-project.ts';
 import { removeStack } from '../src/stack/stack-removal.ts';
 import { scaleStack } from '../src/stack/stack-scaling.ts';
 import { showStack } from '../src/stack/stack-tables.ts';
-import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
 import { fakeNodes } from './fake-nodes.ts';
+import { stackCommands } from './stack-commands.ts';
 
-let cluster: ClusterFixture;
-const terminal = recordingTerminal();
-beforeAll(async () => {
-  cluster = await openCluster();
-});
+const cluster = await VirtualCluster.open();
 afterAll(() => cluster[Symbol.asyncDispose]());
-
+const user = cluster.contextOf();
+const { terminal } = user;
+const commands = stackCommands(cluster, user);
+const { contextOf } = commands;
 const waiting = { wait: true, timeoutSeconds: 60 };
-const contextOf = (stack: string): StackContext => ({
-  client: cluster.client,
-  terminal,
-  world: realWorld,
-  stack,
-  namespace: stack,
-});
-
-async function read(stack: string, keys: string) {
-  const content = `services: {web: {image: a, x-berth-host: ${stack}.test, healthcheck: {test: "true"}, ${keys}}}`;
-  const flags = { composeFile: [await cluster.file(`${stack}.yaml`, content)], profile: [] };
-  const project = await readStack(stack, flags, terminal, { hasLocalNodes: true });
-  if (project === undefined) throw new Error(terminal.take().err.join('\n'));
-  return project;
-}
-
-async function deployed(stack: string, keys: string): Promise<number> {
-  return deploy(contextOf(stack), await read(stack, keys), { dryRun: false, push: false, ...waiting });
-}
+const fileOf = (stack: string, keys: string) =>
+  `services: {web: {image: a, x-berth-host: ${stack}.test, healthcheck: {test: "true"}, ${keys}}}`;
+const read = (stack: string, keys: string) => commands.read(stack, fileOf(stack, keys));
+const deployed = async (stack: string, keys: string) => (await commands.deployed(stack, fileOf(stack, keys))).code;
 
 async function replicasOf(stack: string): Promise<number | undefined> {
   const path = `/apis/apps/v1/namespaces/${stack}/deployments/web`;
@@ -51,7 +32,7 @@ async function autoscalersOf(stack: string): Promise<number> {
 }
 
 test('a repeated deploy succeeds while the service sleeps, and a changed one runs it', async () => {
-  await using _nodes = fakeNodes(cluster.client, 'sleepy', () => 'healthy');
+  await using _nodes = fakeNodes(cluster.background, 'sleepy', () => 'healthy');
   const keys = 'x-berth-autoscale: {min: 0}';
   expect(await deployed('sleepy', keys)).toBe(0);
   await scaleStack(contextOf('sleepy'), ['web=0'], waiting);
@@ -61,14 +42,15 @@ test('a repeated deploy succeeds while the service sleeps, and a changed one run
   expect(await showStack(contextOf('sleepy'))).toBe(0);
   await get(cluster.client, terminal, ['deployments'], { namespace: 'sleepy' });
   expect(terminal.take().out.join('\n')).toMatch(/web +ready +Sleeping.*web +Sleeping +0/s);
-  expect([await deployed('sleepy', `${keys}, command: new`), await replicasOf('sleepy')]).toEqual([0, 1]);
-  expect(terminal.take().out.join('\n')).toContain('1/1 ready');
+  const { code, out } = await commands.deployed('sleepy', fileOf('sleepy', `${keys}, command: new`));
+  expect([code, await replicasOf('sleepy')]).toEqual([0, 1]);
+  expect(out.join('\n')).toContain('1/1 ready');
   await removeStack(contextOf('sleepy'), { volumes: false });
   expect(await autoscalersOf('sleepy')).toBe(0);
 });
 
 test('the replicas are handed over to the autoscaler and back, and a deploy starts a stopped service', async () => {
-  await using _nodes = fakeNodes(cluster.client, 'busy', () => 'healthy');
+  await using _nodes = fakeNodes(cluster.background, 'busy', () => 'healthy');
   const keys = 'x-berth-autoscale: {min: 2, max: 5, requests: 10}';
   const after = async (given: string) => [await deployed('busy', given), await replicasOf('busy')];
   expect(await after('scale: 4')).toEqual([0, 4]);

@@ -1,25 +1,16 @@
 import type { Ingress } from '@berth/api';
-import { realWorld } from '@berth/world';
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import { ApiClient } from '../src/client/api-client.ts';
-import { loadKubeconfig } from '../src/client/kubeconfig.ts';
-import { deploy } from '../src/stack/deploy.ts';
-import { readStack } from '../src/stack/stack-project.ts';
+import { afterAll, expect, test } from 'vitest';
+import { VirtualCluster } from '../../../test/support/commands/virtual-cluster.ts';
 import { removeStack } from '../src/stack/stack-removal.ts';
-import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
+import { stackCommands } from './stack-commands.ts';
 
 const networking = '/apis/networking.k8s.io/v1';
-const terminal = recordingTerminal();
-let cluster: ClusterFixture;
-beforeAll(async () => {
-  cluster = await openCluster();
-});
-beforeEach(async () => {
-  await expect.poll(() => cluster.client.text({ path: `${networking}/ingressclasses` })).toContain('is-default-class');
-});
+const cluster = await VirtualCluster.open();
 afterAll(() => cluster[Symbol.asyncDispose]());
-
-const contextOf = (stack: string) => ({ client: cluster.client, terminal, world: realWorld, stack, namespace: stack });
+const user = cluster.contextOf();
+const { terminal } = user;
+const commands = stackCommands(cluster, user);
+const { contextOf } = commands;
 const post = (path: string, body: object) => cluster.client.json({ method: 'POST', path, body });
 const ingressesOf = async (stack: string) =>
   (await cluster.client.json<{ items: Ingress[] }>({ path: `${networking}/namespaces/${stack}/ingresses` })).items;
@@ -36,21 +27,7 @@ services:
       - traefik.http.routers.${name}.rule=Host(\`web.${stack}\`) && PathPrefix(\`/admin\`)
       - traefik.http.routers.${name}.middlewares=${middleware}
       - traefik.http.middlewares.${name}.ipallowlist.sourcerange=192.0.2.0/24`;
-  const project = await readStack(
-    stack,
-    { composeFile: [await cluster.file('compose.yaml', content)], profile: [] },
-    terminal,
-    { hasLocalNodes: true },
-  );
-  using client = new ApiClient(loadKubeconfig(cluster.kubeconfig), { warn: (text) => terminal.error(text) });
-  if (project !== undefined)
-    await deploy({ ...contextOf(stack), client }, project, {
-      dryRun: false,
-      push: false,
-      wait: false,
-      timeoutSeconds: 60,
-    });
-  const { err, out } = terminal.take();
+  const { err, out } = await commands.deployed(stack, content, { wait: false });
   return { err, changes: out.flatMap((line) => /^(?:ingress|routemiddleware)\S*\/(\S+ \w+)/.exec(line)?.[1] ?? []) };
 }
 
@@ -90,7 +67,7 @@ test('the API rejects a misspelled option of a RouteMiddleware', async () => {
 test("a route finds a Middleware of Traefik's own kind", async () => {
   await deployed('own', 'one', 'own-zip@kubernetescrd');
   const statuses = async () => JSON.stringify(await ingressesOf('own'));
-  await expect.poll(statuses).toContain('kubernetescrd does not exist');
+  await cluster.eventually(async () => expect(await statuses()).toContain('kubernetescrd does not exist'));
   const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };
   await post('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
     metadata: { name: 'middlewares.traefik.io' },
@@ -107,8 +84,10 @@ test("a route finds a Middleware of Traefik's own kind", async () => {
     metadata: { name: 'zip' },
     spec: { compress: {} },
   };
-  await expect.poll(() => post('/apis/traefik.io/v1alpha1/namespaces/own/middlewares', body)).toBeDefined();
-  await expect.poll(statuses).not.toContain('kubernetescrd does not exist');
+  await cluster.eventually(async () =>
+    expect(await post('/apis/traefik.io/v1alpha1/namespaces/own/middlewares', body)).toBeDefined(),
+  );
+  await cluster.eventually(async () => expect(await statuses()).not.toContain('kubernetescrd does not exist'));
 });
 
 test('another controller gets only the services without restrictions, and deployed routers keep their class', async () => {

@@ -2,54 +2,43 @@ import { chmod } from 'node:fs/promises';
 import { imageRecordKey, type PersistentVolumeClaim, type Pod, type Service } from '@berth/api';
 import { found } from '@berth/client';
 import { applyObject, liveServices, templateOf, type Workload } from '@berth/compose';
-import { realWorld as world } from '@berth/world';
-import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest';
-import { loadKubeconfig } from '../src/client/kubeconfig.ts';
-import { type DeployOptions, deploy } from '../src/stack/deploy.ts';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { VirtualCluster } from '../../../test/support/commands/virtual-cluster.ts';
+import type { DeployOptions } from '../src/stack/deploy.ts';
 import { showChanges } from '../src/stack/stack-changes.ts';
-import { readStack } from '../src/stack/stack-project.ts';
 import { ClientWithImages } from './client-with-images.ts';
-import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
+import type { RecordingTerminal } from './cluster-fixture.ts';
 import { fakeNodes } from './fake-nodes.ts';
+import { type StackCommands, stackCommands } from './stack-commands.ts';
 
-let cluster: ClusterFixture;
+const stack = 'shop';
+let cluster: VirtualCluster;
+let terminal: RecordingTerminal;
 let client: ClientWithImages;
-let stack = '';
-let count = 0;
-const terminal = recordingTerminal();
-beforeAll(async () => {
-  cluster = await openCluster();
-  client = new ClientWithImages(loadKubeconfig(cluster.kubeconfig));
+let commands: StackCommands;
+beforeEach(async () => {
+  cluster = await VirtualCluster.open();
+  const user = cluster.contextOf();
+  terminal = user.terminal;
+  client = new ClientWithImages(user.client);
+  commands = stackCommands(cluster, { ...user, client });
   client.unpublished.add('typo').add('local');
   client.images.set('db', { id: 'db', digests: [], volumes: ['/data'] });
-});
-beforeEach(() => {
-  stack = `stack${++count}`;
   client.nodes = { n1: { state: 'ready', present: new Set() }, n2: { state: 'ready', present: new Set() } };
 });
-afterEach(() => void vi.unstubAllEnvs().restoreAllMocks());
-afterAll(async () => {
-  client[Symbol.dispose]();
-  await cluster[Symbol.asyncDispose]();
-});
+afterEach(() => cluster[Symbol.asyncDispose]());
 
-const context = () => ({ client, terminal, world, stack, namespace: stack });
+const context = () => commands.contextOf(stack);
+const read = (text: string) => commands.read(stack, text);
 const nodeOf = (name: string) => client.nodes[name] ?? expect.unreachable();
 const pathOf = (rest: string) => `/api/v1/namespaces/${stack}${rest}`;
 const list = async <T>(path: string) => (await cluster.client.json<{ items: T[] }>({ path })).items;
 const patch = (path: string, body: object) =>
   cluster.client.json({ method: 'PATCH', path, contentType: 'application/merge-patch+json', body });
 
-async function read(text: string) {
-  const flags = { composeFile: [await cluster.file('compose.yaml', text)] };
-  return (await readStack(stack, flags, terminal, { hasLocalNodes: true })) ?? expect.unreachable();
-}
-
 async function deployed(text: string, options: Partial<DeployOptions> = {}) {
-  terminal.take();
-  const flags = { dryRun: false, push: false, wait: false, timeoutSeconds: 60, ...options };
-  expect(await deploy(context(), await read(text), flags)).toBe(0);
-  const { err, out } = terminal.take();
+  const { code, err, out } = await commands.deployed(stack, text, { wait: false, ...options });
+  expect(code).toBe(0);
   // Without nodes, the previous release never ends.
   return { out, err: err.filter((line) => !/^(?:waiting: )?release \d/.test(line)) };
 }
@@ -58,7 +47,7 @@ async function deployed(text: string, options: Partial<DeployOptions> = {}) {
 async function running(text: string): Promise<void> {
   await deployed(text);
   const arePresent = async () => [...(await liveServices(context())).values()].every(({ pods }) => pods.length > 0);
-  await expect.poll(arePresent, { timeout: 20_000 }).toBe(true);
+  await cluster.eventually(async () => expect(await arePresent()).toBe(true));
 }
 
 /** Returns the message of a deploy that fails, after checking that it has written nothing. */
@@ -79,14 +68,12 @@ test('a failed pull ends the deploy before it changes anything', async () => {
   const volumes = (keys: string) => `volumes: {data: {${keys}}}`;
   await running(web('image: a, volumes: ["data:/data"]', volumes('')));
   expect(await refused(web('image: typo, volumes: ["data:/data"]', volumes('external: true')))).toMatch(
-    /compose\.yaml:2:\d+: services\.web\.image: the image typo cannot be pulled on n1, n2: manifest unknown\. Check the name/,
+    /shop\.yaml:2:\d+: services\.web\.image: the image typo cannot be pulled on n1, n2: manifest unknown\. Check the name/,
   );
 });
 
 test('a failed first deploy leaves no namespace behind', async () => {
   await expect(deployed(web('image: typo'))).rejects.toThrow('manifest unknown');
-  vi.stubEnv('PATH', '/nonexistent');
-  await expect(deployed(web('build: .'))).rejects.toThrow(/yaml:2:\d+: services\.web\.build: .* cannot be built/);
   expect(await refused(web('image: a, secrets: [key]', 'secrets: {key: {external: true}}'))).toContain(
     `kubectl create namespace ${stack}`,
   );
@@ -126,18 +113,14 @@ test('a node that is down blocks only the services that change', async () => {
   const file = (db: string, image: string) => web(`image: ${image}`, `  db: {image: db, ${db}}`);
   await running(file('', 'a'));
   client.unpublished.add('db');
-  try {
-    nodeOf('n1').state = 'unreachable';
-    expect(await refused(file('', 'b'))).toContain('b cannot be checked on n1: error trying to reach the agent');
-    nodeOf('n1').state = 'not ready';
-    const { out } = await deployed(file('', 'b'));
-    expect(out).toEqual(expect.arrayContaining(['deployment.apps/web configured', 'deployment.apps/db unchanged']));
-    expect(await refused(file('init: true', 'b'))).toContain('services.db.image');
-    nodeOf('n2').state = 'not ready';
-    expect(await refused(file('', 'c'))).toContain('c cannot be checked on n1, n2: not ready');
-  } finally {
-    client.unpublished.delete('db');
-  }
+  nodeOf('n1').state = 'unreachable';
+  expect(await refused(file('', 'b'))).toContain('b cannot be checked on n1: error trying to reach the agent');
+  nodeOf('n1').state = 'not ready';
+  const { out } = await deployed(file('', 'b'));
+  expect(out).toEqual(expect.arrayContaining(['deployment.apps/web configured', 'deployment.apps/db unchanged']));
+  expect(await refused(file('init: true', 'b'))).toContain('services.db.image');
+  nodeOf('n2').state = 'not ready';
+  expect(await refused(file('', 'c'))).toContain('c cannot be checked on n1, n2: not ready');
 });
 
 test('an image that cannot be inspected keeps the mounts, health check and port of its predecessor', async () => {
@@ -198,7 +181,7 @@ async function bindClaims(): Promise<void> {
     };
     await cluster.client.json({ method: 'POST', path: '/api/v1/persistentvolumes', body });
     const phase = async () => (await cluster.client.json<PersistentVolumeClaim>({ path })).status?.phase;
-    await expect.poll(phase, { timeout: 20_000 }).toBe('Bound');
+    await cluster.eventually(async () => expect(await phase()).toBe('Bound'));
   }
 }
 
@@ -243,7 +226,7 @@ test('a claim of 0.3.0 that is marked as external under its Docker name stays mo
 
 test('a script without `restart` that has succeeded runs again if it has bind mounts', async () => {
   const file = 'services: {fetch: {image: a, volumes: ["./downloads:/d"]}, once: {image: a}}';
-  using _nodes = fakeNodes(cluster.client, stack, () => 'exited');
+  using _nodes = fakeNodes(cluster.background, stack, () => 'exited');
   await deployed(file, { wait: true });
   expect((await deployed(file)).out.filter((line) => line.includes('runs again'))).toEqual([
     'deployment.apps/fetch runs again, because the files in its bind mounts may have changed',
@@ -253,7 +236,9 @@ test('a script without `restart` that has succeeded runs again if it has bind mo
 test('a service that has exited with code 0 is started again if its image exposes a port', async () => {
   client.images.set('redis', { id: 'redis', digests: [], volumes: [], ports: [6379] });
   const file = 'services: {cache: {image: redis}, once: {image: a}, seed: {image: redis, restart: "no"}}';
-  using _nodes = fakeNodes(cluster.client, stack, ({ spec }) => (spec.restartPolicy === 'Never' ? 'done' : 'exited'));
+  using _nodes = fakeNodes(cluster.background, stack, ({ spec }) =>
+    spec.restartPolicy === 'Never' ? 'done' : 'exited',
+  );
   await deployed(file, { wait: true });
   expect((await deployed(file)).out.filter((line) => line.includes('again'))).toEqual([
     'deployment.apps/cache is unchanged but was not running: it is started again',
@@ -263,9 +248,8 @@ test('a service that has exited with code 0 is started again if its image expose
 test('a network that a service leaves stays among its names until the update has succeeded', async () => {
   const file = (network: string) => `{services: {web: {image: a, networks: [${network}]}}, networks: {a: {}, b: {}}}`;
   await running(file('a'));
-  using _nodes = fakeNodes(cluster.client, stack, () => 'crashing');
-  const flags = { dryRun: false, push: false, wait: true, timeoutSeconds: 60 };
-  expect(await deploy(context(), await read(file('b').replace('image: a', 'image: b')), flags)).toBe(1);
+  using _nodes = fakeNodes(cluster.background, stack, () => 'crashing');
+  expect((await commands.deployed(stack, file('b').replace('image: a', 'image: b'))).code).toBe(1);
   const { metadata } = await cluster.client.json<Service>({ path: pathOf('/services/web') });
   expect(metadata.annotations?.['docker.berth.dev/networks']).toBe(`${stack}_b,${stack}_a`);
 });
@@ -273,7 +257,7 @@ test('a network that a service leaves stays among its names until the update has
 test('a completed Job runs again at each deploy only if it has bind mounts', async () => {
   const job = (volume: string) => `{image: a, restart: "no", volumes: ["${volume}"]}`;
   const file = `services: {migrate: ${job('./migrations:/m:ro')}, seed: ${job('/etc/localtime:/etc/localtime:ro')}}`;
-  using _nodes = fakeNodes(cluster.client, stack, () => 'done');
+  using _nodes = fakeNodes(cluster.background, stack, () => 'done');
   const pods = async () => (await list<Pod>(pathOf('/pods'))).map(({ metadata }) => metadata.name);
   await deployed(file, { wait: true });
   const before = await pods();

@@ -10,41 +10,26 @@ import {
   waitsForWorkloads,
 } from '@berth/api';
 import { serviceLabel } from '@berth/compose';
-import { realWorld } from '@berth/world';
-import { afterAll, beforeAll, expect, test } from 'vitest';
-import { loadKubeconfig } from '../src/client/kubeconfig.ts';
-import { deploy } from '../src/stack/deploy.ts';
-import type { StackContext } from '../src/stack/stack-context.ts';
-import { readStack } from '../src/stack/stack-project.ts';
+import { afterAll, expect, test } from 'vitest';
+import { VirtualCluster } from '../../../test/support/commands/virtual-cluster.ts';
 import { restartStack } from '../src/stack/stack-restart.ts';
 import { showStack } from '../src/stack/stack-tables.ts';
 import { ClientWithImages } from './client-with-images.ts';
-import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
 import { statusOf } from './fake-nodes.ts';
+import { stackCommands } from './stack-commands.ts';
 
-let cluster: ClusterFixture;
-let client: ClientWithImages;
-const terminal = recordingTerminal();
-beforeAll(async () => {
-  cluster = await openCluster();
-  client = new ClientWithImages(loadKubeconfig(cluster.kubeconfig));
-});
-afterAll(async () => {
-  client[Symbol.dispose]();
-  await cluster[Symbol.asyncDispose]();
-});
-
-const contextOf = (stack: string): StackContext => ({ client, terminal, world: realWorld, stack, namespace: stack });
+const cluster = await VirtualCluster.open();
+afterAll(() => cluster[Symbol.asyncDispose]());
+const user = cluster.contextOf();
+const { terminal } = user;
+const commands = stackCommands(cluster, { ...user, client: new ClientWithImages(user.client) });
+const { contextOf } = commands;
 const waiting = { wait: true, timeoutSeconds: 60 };
 const check = 'healthcheck: {test: "true"}';
 const checkFailure = 'the health check of web fails: sh: curl: not found';
 
-async function deployed(stack: string, content: string, options = waiting): Promise<number> {
-  const flags = { composeFile: [await cluster.file(`${stack}.yaml`, content)], profile: [] };
-  const read = await readStack(stack, flags, terminal, { hasLocalNodes: true });
-  if (read === undefined) throw new Error(terminal.take().err.join('\n'));
-  return await deploy(contextOf(stack), read, { dryRun: false, push: false, ...options });
-}
+const deployed = async (stack: string, content: string, options = waiting) =>
+  (await commands.deployed(stack, content, options)).code;
 
 /** Plays the agents of a namespace. A replica is ready one round after it has started. */
 class Agents implements Disposable {
@@ -57,7 +42,7 @@ class Agents implements Disposable {
   #seconds = 0;
   #isBusy = false;
   readonly #path: string;
-  readonly #timer = realWorld.timers.every(100, () => void this.#round().catch(() => undefined));
+  readonly #timer = cluster.world.timers.every(100, () => void this.#round().catch(() => undefined));
 
   constructor(namespace: string) {
     this.#path = `/api/v1/namespaces/${namespace}/pods`;
@@ -75,7 +60,8 @@ class Agents implements Disposable {
     if (this.#isBusy) return;
     this.#isBusy = true;
     try {
-      for (const pod of (await cluster.client.json<{ items: Pod[] }>({ path: this.#path })).items) await this.#run(pod);
+      for (const pod of (await cluster.background.client.json<{ items: Pod[] }>({ path: this.#path })).items)
+        await this.#run(pod);
     } finally {
       this.#isBusy = false;
     }
@@ -107,7 +93,7 @@ class Agents implements Disposable {
       })),
     };
     const request = { method: 'PATCH', contentType: 'application/merge-patch+json', body: { status } } as const;
-    await cluster.client.json({ path: `${this.#path}/${pod.metadata.name}/status`, ...request });
+    await cluster.background.client.json({ path: `${this.#path}/${pod.metadata.name}/status`, ...request });
     this.#history.push(`${step} ${service}`);
   }
 }
@@ -123,15 +109,12 @@ test('restart takes the replicas in turn and in start order, with the services t
   using agents = new Agents('turns');
   await deployed('turns', fileOf());
   agents.take();
-  terminal.take();
   expect(await restartStack(contextOf('turns'), ['db'], waiting)).toBe(0);
   expect(agents.take(/./)).toEqual(['db', 'web', 'web'].flatMap((name) => [`restart ${name}`, `ready ${name}`]));
   expect(terminal.take().out.filter((line) => line.includes('`berth stack deploy`'))).toHaveLength(1);
   expect(await restartStack(contextOf('turns'), [], { ...waiting, wait: false })).toBe(0);
-  const restarts: string[] = [];
-  await expect
-    .poll(() => restarts.push(...agents.take()) && restarts.toSorted())
-    .toEqual(['db', 'other', 'web', 'web'].map((name) => `restart ${name}`));
+  await cluster.world.runFor(10_000);
+  expect(agents.take().toSorted()).toEqual(['db', 'other', 'web', 'web'].map((name) => `restart ${name}`));
 });
 
 test('restart replaces the pods of an earlier agent, and stops at a replica that does not recover', async () => {
@@ -158,7 +141,7 @@ test('depends_on.restart restarts a service once after an update, also if that d
   agents.unhealthy = ['db'];
   expect(await starts({ db: 4, web: 3 })).toEqual([1, 'start db']);
   agents.unhealthy = [];
-  await expect.poll(() => showStack(contextOf('follow'))).toBe(0);
+  await cluster.eventually(async () => expect(await showStack(contextOf('follow'))).toBe(0));
   expect(await starts({ db: 4, web: 3 })).toEqual([0, 'restart web', 'restart web']);
   expect(await starts({ db: 5, web: 3 }, { ...waiting, wait: false })).toEqual([
     0,
@@ -172,9 +155,9 @@ test('a deploy fails with the output of a check that has never passed, and the n
   using agents = new Agents('slow');
   agents.unhealthy = ['web'];
   const file = `services: {web: {image: web, ${check}}}`;
-  terminal.take();
-  expect([await deployed('slow', file), await deployed('slow', file), agents.take()]).toEqual([1, 1, ['start web']]);
-  expect(terminal.take().err).toEqual(
+  const [first, second] = [await commands.deployed('slow', file), await commands.deployed('slow', file)];
+  expect([first.code, second.code, agents.take()]).toEqual([1, 1, ['start web']]);
+  expect([...first.err, ...second.err]).toEqual(
     expect.arrayContaining([`web | ${checkFailure}`, expect.stringContaining('raise healthcheck.start_period')]),
   );
   await showStack(contextOf('slow'));
