@@ -31,6 +31,12 @@ export const podTimes: PodTimes = { pullMs: 0, startMs: 1_000, initMs: 0, readyM
 /** `eventually` fails after this much virtual time. */
 const eventuallyMs = 120_000;
 
+interface ClusterOptions {
+  /** The default namespace of its clients. */
+  readonly namespace?: string;
+  readonly recordsEvents?: boolean;
+}
+
 export interface CommandUser {
   /** Default: `admin`. */
   readonly user?: string;
@@ -91,7 +97,7 @@ export class VirtualCluster implements AsyncDisposable {
    * Modelled nodes run every pod successfully. Without them, the test sets the status of pods, and the Nodes that it
    * creates keep theirs.
    */
-  static async open({ modelledNodes = 0 } = {}): Promise<VirtualCluster> {
+  static async open({ modelledNodes = 0 }: { readonly modelledNodes?: number } = {}): Promise<VirtualCluster> {
     const state = initialStates.get(modelledNodes) ?? initialState(modelledNodes);
     initialStates.set(modelledNodes, state);
     const cluster = new VirtualCluster(await state);
@@ -102,7 +108,7 @@ export class VirtualCluster implements AsyncDisposable {
     return cluster;
   }
 
-  protected constructor(state: ForkState, { namespace = 'default', recordsEvents = true } = {}) {
+  protected constructor(state: ForkState, { namespace = 'default', recordsEvents = true }: ClusterOptions = {}) {
     const { header, kvs } = state;
     const address = 'server-1.invalid:6443';
     const name = 'server-1';
