@@ -77,7 +77,8 @@ export class RecipeCluster implements AsyncDisposable {
 
   async shell(line: string, access?: string, input = ''): Promise<Result & { readonly out: string }> {
     const child = this.start(line, access);
-    child.stdin.end(input);
+    // A command that reads nothing may have exited already.
+    child.stdin.on('error', () => undefined).end(input);
     const [out, errors, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'exit')]);
     return { code, out, output: out + errors };
   }

@@ -73,7 +73,7 @@ export function kubectl(path: string, kubeconfig: string, home: string): Kubectl
     const child = execFile(path, [...args], { env }, (error, out, err) =>
       resolve({ code: typeof error?.code === 'number' ? error.code : error === null ? 0 : 1, out, err }),
     );
-    child.stdin?.end(input);
+    child.stdin?.on('error', () => undefined).end(input);
     return promise;
   };
   return {
