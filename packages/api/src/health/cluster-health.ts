@@ -24,6 +24,7 @@ import { networkHealthKinds, networkProblems, trafficProblems } from './network-
 import { nodeProblems } from './node-health.ts';
 import { releaseProblems } from './release-health.ts';
 import { refusedCopies } from './space-health.ts';
+import { withStackRemedies } from './stack-remedies.ts';
 import { inspectStandbys, type StandbyHealth } from './standby-health.ts';
 import { withVolumeName } from './volume-problems.ts';
 import { inspectWorkloads, type WorkloadReplicas } from './workload-health.ts';
@@ -120,7 +121,7 @@ export function clusterHealth(
   const inspected = inspectWorkloads(list, nowMs, outage);
   const volumeNames = volumeNamesOf(list(resources.persistentVolumeClaims));
   const { problems: staleStandbys, standbys } = inspectStandbys(list, nowMs);
-  const problems = ordered([
+  const found = ordered([
     ...controlPlane.problems,
     ...unavailableApis(list),
     ...nodeProblems(list(resources.nodes)),
@@ -136,7 +137,8 @@ export function clusterHealth(
     ...staleStandbys,
     ...refusedCopies(list, nowMs),
     ...list(resources.healthReports).flatMap((report) => reportProblems(report, nowMs)),
-  ]).map((problem) =>
+  ]);
+  const problems = withStackRemedies(found, list).map((problem) =>
     problem.subject.kind === 'PersistentVolumeClaim' ? withVolumeName(problem, problem.subject, volumeNames) : problem,
   );
   const bySubject = Map.groupBy(problems, ({ subject }) => subjectText(subject));

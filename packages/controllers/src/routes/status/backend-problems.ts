@@ -2,6 +2,7 @@ import { type Pod, resources, type ServicePort, type ServicePortReference, type 
 import { sleepStateOf } from '@berth/api/autoscaling';
 import { proxiesWithoutHolding } from '@berth/api/ingress';
 import { targetPort } from '@berth/api/rollout';
+import { stackServiceOf } from '@berth/api/stack';
 import type { View } from '../../controller.ts';
 import { serviceNameLabel } from '../../endpoints/slice-labels.ts';
 import { type StoredWakeable, wakeablesBehind } from '../../wakeables.ts';
@@ -34,9 +35,13 @@ export function backendProblem(
     const wakeables = wakeablesBehind(view, `${namespace}/${name}`);
     if (wakeables.length > 0) return wakeProblem(view, access, wakeables, declared, `${namespace}/${name}`);
     if (isStoppedBackend(view, namespace, name)) return undefined;
+    const own = stackServiceOf(view.of(resources.services).get(`${namespace}/${name}`)?.spec.selector);
     return {
       reason: 'NoEndpoints',
-      message: 'has no ready endpoint; check its selector and the readiness of its pods',
+      message:
+        own === undefined
+          ? 'has no ready endpoint; check its selector and the readiness of its pods'
+          : `has no ready endpoint, because no replica of ${own.service} is healthy and listens on port ${declared.targetPort ?? port}`,
       emptyService: `${namespace}/${name}`,
     };
   }

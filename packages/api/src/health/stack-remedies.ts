@@ -1,0 +1,47 @@
+// The user of a stack has no pod template to correct, so its problems name the stack's own commands.
+import { type StackServiceName, stackServiceOf } from '../core/v1/stack-names.ts';
+import type { ApiObject } from '../kind/api-object.ts';
+import type { Kind } from '../kind/kind.ts';
+import * as resources from '../resources.ts';
+import { type HealthProblem, healthProblem, type ListObjects, type ProblemCode } from './health-problem.ts';
+
+const kinds: readonly Kind[] = [resources.daemonSets, resources.deployments, resources.ingresses];
+
+function remedyOf(code: ProblemCode, { service, stack }: StackServiceName, namespace?: string): string | undefined {
+  const command = (words: string): string => `"berth stack ${words}${namespace === stack ? '' : ` -n ${namespace}`}"`;
+  const look = `${command(`logs ${stack} ${service}`)} and ${command(`ps ${stack}`)}`;
+  const cause = `Remove the cause in the message. ${look} show the service.`;
+  const correction = `Deploy a correction, or run ${command(`rollback ${stack}`)}.`;
+  const remedies: Partial<Record<ProblemCode, string>> = {
+    WorkloadUnavailable: cause,
+    WakeFailed: cause,
+    RouteDegraded: cause,
+    ContainerFailing: `Run ${look}.`,
+    PodNotReady: `Run ${look}.`,
+    RequestsFailing: `Run ${command(`logs ${stack} ${service}`)}, and check the services that it depends on.`,
+    RolloutStalled: correction,
+    RolledBack: correction,
+  };
+  return remedies[code];
+}
+
+/** Replaces the general action of each problem of a stack's service. The hints that precede it stay. */
+export function withStackRemedies(problems: readonly HealthProblem[], list: ListObjects): readonly HealthProblem[] {
+  if (problems.length === 0) return problems;
+  const objects = kinds.flatMap((kind) => list(kind).map((object: ApiObject) => ({ kind: kind.kind, object })));
+  const services = new Map(
+    objects.map(({ kind, object: { metadata } }) => [
+      `${kind} ${metadata.namespace}/${metadata.name}`,
+      stackServiceOf(metadata.labels),
+    ]),
+  );
+  return problems.map((problem) => {
+    const { action, pod, source, subject } = problem;
+    const code = problem.code as ProblemCode;
+    const service = services.get(`${subject.kind} ${subject.namespace}/${subject.name}`);
+    const remedy = service && source === undefined ? remedyOf(code, service, subject.namespace) : undefined;
+    if (remedy === undefined) return problem;
+    const general = healthProblem(code, subject, '').action.replaceAll('NAME', () => `${pod} -n ${subject.namespace}`);
+    return action.endsWith(general) ? { ...problem, action: action.slice(0, -general.length) + remedy } : problem;
+  });
+}
