@@ -1,4 +1,7 @@
+import type { HealthResponse } from '@berth/api/health';
 import { expect, test } from 'vitest';
+import { removeStack } from '../../packages/cli/src/stack/stack-removal.ts';
+import { rollBackStack } from '../../packages/cli/src/stack/stack-rollback.ts';
 import { Checkouts } from './checkouts.ts';
 
 const server = { restart: 'always' };
@@ -102,4 +105,49 @@ test('a warning of a broken site comes last, under a heading, with one remedy', 
     /\n\n!! This can break a site or lose data:\nWarning: .*will be down.*remove that service.*\n$/,
   );
   expect(output).not.toContain('engine-containers');
+});
+
+test('a password that comes or goes is named, and its loss is a danger of a deploy and of a rollback', async () => {
+  const team = await Checkouts.open();
+  const login = { host: 'blog.test', basic_auth: { user: 'team', secret: 'password' } };
+  const guarded = { services: { web: { ...web, 'x-berth-host': login } }, secrets: { password: { file: 'password' } } };
+  team.enter('laptop', { password: 'hunter4' });
+  await deployed(team, { services: { web } });
+  const added = await deployed(team, guarded);
+  expect([changesIn(added), added]).toEqual([
+    expect.arrayContaining(['+ password of blog.test']),
+    expect.not.stringContaining('!!'),
+  ]);
+
+  const { context } = team.user;
+  const onTerminal = { ...context, terminal: { ...context.terminal, isInteractive: true } };
+  team.user.reset();
+  await rollBackStack(onTerminal, { dryRun: true, isBrief: true, timeoutSeconds: 90, wait: true, yes: false });
+  expect(team.user.output).toMatch(/- password of blog\.test.*!! .*blog\.test will no longer ask for a password/s);
+  expect(team.user.output).not.toContain('nginx.ingress');
+
+  team.enter('laptop', { 'compose.yaml': { services: { web } } });
+  await team.deploy({ yes: true });
+  expect(team.user.output).toMatch(/!! .*\nWarning: blog\.test no longer asks for a password.*\n$/);
+});
+
+test('a removal on a terminal names the services and volumes', async () => {
+  const team = await Checkouts.open();
+  await deployed(team, { services: { web, db }, volumes });
+  const { context } = team.user;
+  team.user.reset();
+  await removeStack({ ...context, terminal: { ...context.terminal, isInteractive: true } }, { volumes: true });
+  const lines = team.user.output.match(/^(?!namespace).* deleted$/gm);
+  expect(lines?.sort()).toEqual(['service db deleted', 'service web deleted', 'volume db_data deleted']);
+});
+
+test("the problems of a service name the stack's commands", async () => {
+  const team = await Checkouts.open();
+  team.enter('laptop', { 'compose.yaml': { services: { web: { ...web, image: 'web:crash' } } } });
+  await team.deploy();
+  await team.user.cluster.world.runFor(180_000);
+  const { problems } = await team.user.context.client.json<HealthResponse>({ path: '/berth/v1/health' });
+  const actions = problems.filter(({ subject }) => subject.kind === 'Deployment').map(({ action }) => action);
+  expect(actions).toContainEqual(expect.stringContaining(`"berth stack logs ${team.user.context.stack} web"`));
+  expect(actions.join()).not.toMatch(/kubectl|berth describe|berth logs/);
 });

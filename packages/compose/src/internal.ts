@@ -2,7 +2,7 @@ export { isBuildOf, isRemoteContext } from './convert/build-plan.ts';
 export { isIdle } from './convert/idle-workloads.ts';
 export type { HostCryptography } from './convert/object-parts.ts';
 export { type OtherProfiles, otherProfilesOf } from './convert/profile-groups.ts';
-export { changesOfNewStack, changesOfPlan, type StackChange } from './deploy/change-summary.ts';
+export { changesOfNewStack, changesOfPlan, openedPlaces, type StackChange } from './deploy/change-summary.ts';
 export type { Codec } from './deploy/deploy-context.ts';
 export { exposureChanges } from './deploy/exposure-changes.ts';
 export { deployedBuild } from './deploy/image-references.ts';

@@ -25,7 +25,11 @@ export function hostAccessOf(workloads: readonly Workload[]): readonly string[] 
   return workloads.flatMap((workload) => {
     const { metadata, spec } = templateOf(workload);
     const text = spec && podViolationText(baseline, { annotations: metadata?.annotations ?? {}, spec });
-    return text === undefined ? [] : `${workload.metadata.namespace}/${workload.metadata.name} violates ${text}`;
+    const paths = (spec?.volumes ?? []).flatMap(({ hostPath }) => hostPath?.path ?? []);
+    const mounts = paths.length === 0 ? '' : `; its bind mounts are ${paths.join(', ')}`;
+    return text === undefined
+      ? []
+      : `${workload.metadata.namespace}/${workload.metadata.name} violates ${text}${mounts}`;
   });
 }
 

@@ -25,6 +25,7 @@ interface RollbackFlags extends WaitFlags {
   readonly before?: number;
   readonly volume?: readonly string[];
   readonly dryRun: boolean;
+  readonly verbose: boolean;
   readonly yes: boolean;
 }
 
@@ -139,10 +140,12 @@ function addReleases(stack: Command, withStack: WithStack): void {
       collected,
     )
     .option('--dry-run', 'only show what would change', false)
+    .option('--verbose', 'on a terminal, also show the difference of each object', false)
     .option('--yes', 'do not ask for confirmation', false)
     .action(async (name: string, number: number | undefined, flags: RollbackFlags) =>
       withStack(name, flags, async (context) => {
-        const options = { ...flags, number, timeoutSeconds: flags.timeout };
+        const isBrief = context.terminal.isInteractive && !flags.verbose;
+        const options = { ...flags, number, isBrief, timeoutSeconds: flags.timeout };
         if (flags.data) return (await import('../stack/data-rollback.ts')).rollBackData(context, options);
         if (flags.before !== undefined) throw new Error('--before chooses snapshots, so it needs --data');
         if (flags.volume !== undefined) throw new Error('--volume chooses the data that returns, so it needs --data');

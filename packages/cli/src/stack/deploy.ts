@@ -25,7 +25,7 @@ import {
   stackSurplus,
   withSharedReads,
 } from '@berth/compose';
-import { changesOfNewStack, changesOfPlan, newStackOf, withOtherProfiles } from '@berth/compose/internal';
+import { changesOfNewStack, changesOfPlan, newStackOf, openedPlaces, withOtherProfiles } from '@berth/compose/internal';
 import { outgoingImage } from '../image/image-transfer.ts';
 import { keptDeletion } from '../restore/claim-deletions.ts';
 import { canAsk, confirmed, questioner } from '../terminal/confirmation.ts';
@@ -176,6 +176,8 @@ async function prepare(
   if (terminal.isInteractive) printStackChanges(context, await changesOfPlan(shared, checked));
   const warnings = options.warnings ?? new StackWarnings(terminal);
   await warnOfKeptData(context, checked, warnings);
+  for (const place of openedPlaces(context, plan))
+    warnings.holdDanger(`${place} no longer asks for a password. To keep one, add basic_auth to its x-berth-host`);
   const asks = plan.emptyVolumes.length > 0 && !options.yes && canAsk(terminal);
   if (asks || options.warnings === undefined) warnings.flush();
   if (asks && !(await confirmed(terminal, 'The services in the warnings above will start without their data.', false)))

@@ -2,7 +2,7 @@ import { resources, type Service } from '@berth/api';
 import { objectsOf, type StackObject, selectorOf } from '@berth/compose';
 import { showHosts } from './host-report.ts';
 import type { RolloutResult } from './rollout.ts';
-import type { StackContext } from './stack-context.ts';
+import { type StackContext, stackCommandLine } from './stack-context.ts';
 
 export interface WaitOptions {
   readonly wait: boolean;
@@ -25,6 +25,8 @@ export async function reportRollout(
   const status = `berth stack ps ${stack}${namespace === stack ? '' : ` -n ${namespace}`}`;
   const promotion = `SERVICE -n ${namespace}`;
   reportOutcome(terminal, result, { timeoutSeconds, status, promotion, failure });
+  if (result.outcome === 'rolledBack' && terminal.isInteractive)
+    terminal.error(`Correct the cause, and deploy again. "${stackCommandLine('logs', context)}" has the whole output.`);
   return result.outcome === 'ready' && !(await showAddresses(context)) ? exitCodes.failed : exitCodes[result.outcome];
 }
 
@@ -61,6 +63,8 @@ async function showAddresses(context: StackContext): Promise<boolean> {
     const taken = portsError(object);
     if (taken !== undefined) {
       context.terminal.error(`berth: ${metadata.name}: ${taken.message ?? 'a port is not available'}`);
+      if (taken.reason === 'PortInUse')
+        context.terminal.error('Publish another port. Web sites share the ports 80 and 443 with x-berth-host.');
       isOpen = false;
     }
     const unplaced = status?.conditions?.find(({ type }) => type === 'LoadBalancerPoolError');

@@ -2,8 +2,8 @@ import type { PersistentVolumeClaim } from '@berth/api';
 import { resources } from '@berth/api';
 import { isRestoreFinished, type Restore } from '@berth/api/backup';
 import type { LoadedImage } from '@berth/api/images';
-import { holdsData, namedVolumes, releasePlanType, volumeNamesOf, withVolumeNames } from '@berth/api/internal';
-import { discover, found, pathOf, qualifiedName } from '@berth/client';
+import { holdsData, namedVolumes, releasePlanType, volumeNamesOf } from '@berth/api/internal';
+import { discover, found, pathOf, podOf, qualifiedName } from '@berth/client';
 import {
   beginRemoval,
   isContent,
@@ -48,8 +48,10 @@ export async function removeStack(given: StackContext, { volumes }: { readonly v
   const volumeNames = volumeNamesOf(terminal.isInteractive ? objects.filter(isClaim) : []);
   const remove = async (object: StackObject): Promise<void> => {
     await removeObject(context, targetOfObject(object, namespace));
-    if (!isVersion(object))
-      terminal.line(withVolumeNames(`${nameOf(object, context)} deleted`, volumeNames, namespace));
+    const volume = volumeNames.get(`${namespace}/${object.metadata.name}`);
+    if (!terminal.isInteractive && !isVersion(object)) terminal.line(`${nameOf(object, context)} deleted`);
+    else if (podOf(object) !== undefined) terminal.line(`service ${object.metadata.name} deleted`);
+    else if (isClaim(object) && volume !== undefined) terminal.line(`volume ${volume} deleted`);
   };
   // Claims are held by the pods that use them, and a revision would keep a copy of its configuration.
   const isLast = (object: StackObject): boolean =>

@@ -1,10 +1,13 @@
 import { type CheckedPlan, prepareRollback, releaseCells, rollbackNotes } from '@berth/compose';
+import { changesOfPlan, openedPlaces } from '@berth/compose/internal';
 import { canAsk, confirmed } from '../terminal/confirmation.ts';
+import { printStackChanges } from './change-display.ts';
 import { knownNodes, localProgram } from './local-plan.ts';
 import { release } from './release.ts';
 import { exitCodes, type WaitOptions } from './rollout-report.ts';
 import { printChanges } from './stack-changes.ts';
 import type { StackContext } from './stack-context.ts';
+import { StackWarnings } from './stack-warnings.ts';
 
 export interface RollbackOptions extends WaitOptions {
   readonly number?: number | undefined;
@@ -46,8 +49,15 @@ export async function showRollback(
   });
   const { checked, target } = prepared;
   const source = `release ${target.number}`;
-  await printChanges(context, checked.plan, { label: source, source });
+  if (terminal.isInteractive) printStackChanges(context, await changesOfPlan(context, checked));
+  if (!options.isBrief) await printChanges(context, checked.plan, { label: source, source });
   for (const line of rollbackNotes(prepared)) terminal.line(line);
+  const warnings = new StackWarnings(terminal);
+  for (const place of openedPlaces(context, checked.plan))
+    warnings.holdDanger(
+      `${place} will no longer ask for a password, because ${source} has none. To keep it, deploy the earlier code with the present x-berth-host instead`,
+    );
+  warnings.flush();
   const commit = target.commit === undefined ? '' : ` (commit ${releaseCells(target).commit})`;
   const origin = target.rollbackOf === undefined ? '' : `, which was a rollback to release ${target.rollbackOf}`;
   return { checked, summary: `The stack ${stack} returns to ${source}${commit}${origin}.` };

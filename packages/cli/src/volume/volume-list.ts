@@ -210,12 +210,15 @@ function standbyWarning({ status }: PersistentVolumeClaim): string | undefined {
   return reasonOf(standbyCondition) === 'FilesChanged' ? 'not consistent' : undefined;
 }
 
-function volumeTable(rows: readonly VolumeRow[], { cells, isFirst }: Naming, nowMs: number): readonly string[] {
+function volumeTable(all: readonly VolumeRow[], { cells, isFirst }: Naming, nowMs: number): readonly string[] {
+  // A person gets neither the claims without data, nor empty columns.
+  const rows = all.filter(({ isPin, status }) => !(isFirst && isPin && status === 'Bound'));
+  const ofStandbys = (...texts: string[]) => (isFirst && !rows.some(({ standby }) => standby) ? [] : texts);
   if (rows.length === 0) return ['There are no local volumes.'];
   const age = (time: string | undefined, otherwise: string) =>
     time === undefined ? otherwise : `${formatAge(time, nowMs)} ago`;
   const hasNames = !isFirst && rows.some(({ claim }) => claim !== undefined && cells(claim).join('/') !== claim);
-  const columns = ['NODE', 'SIZE', 'USED', 'LAST BACKUP', 'STANDBY NODE', 'STANDBY COPY', 'STATUS'];
+  const columns = ['NODE', 'SIZE', 'USED', 'LAST BACKUP', ...ofStandbys('STANDBY NODE', 'STANDBY COPY'), 'STATUS'];
   return formatTable([
     [...(isFirst ? ['NAMESPACE', 'VOLUME'] : ['CLAIM']), ...columns, ...(hasNames ? ['VOLUME'] : [])],
     ...rows.map(({ claim, isPin, node, size, standby, status, usedBytes, volume, ...backup }) => [
@@ -224,8 +227,10 @@ function volumeTable(rows: readonly VolumeRow[], { cells, isFirst }: Naming, now
       size ?? '-',
       usedBytes === undefined ? '-' : formatBytes(usedBytes),
       isPin ? 'no data (pins a service)' : lastBackupText(backup, nowMs),
-      standby?.node ?? '-',
-      standby === undefined ? '-' : [age(standby.time, 'none yet'), standby.warning].filter(Boolean).join(', '),
+      ...ofStandbys(
+        standby?.node ?? '-',
+        standby === undefined ? '-' : [age(standby.time, 'none yet'), standby.warning].filter(Boolean).join(', '),
+      ),
       status,
       ...(hasNames ? [claim ? cells(claim)[1] : '-'] : []),
     ]),

@@ -7,7 +7,7 @@ import {
   type PodSpec,
   resources,
 } from '@berth/api';
-import { volumeLabelOf } from '@berth/api/internal';
+import { pathLabel, projectPathsOf, volumeLabelOf } from '@berth/api/internal';
 import { valuesAt } from '@berth/client';
 import { appliedTemplate } from '../convert/cluster-facts.ts';
 import { namesText } from '../convert/local-files.ts';
@@ -18,11 +18,12 @@ import type { Workload } from '../convert/workloads.ts';
 import { contentKey, isContent } from './content-versions.ts';
 import type { DeployContext } from './deploy-context.ts';
 import { hostsOf, portsOf } from './exposure-changes.ts';
+import { passwordChanges } from './password-changes.ts';
 import type { CheckedPlan } from './plan-checks.ts';
 import { isLogin, isWorkload } from './release-content.ts';
 import { isPolicy, isRouting } from './stack-kinds.ts';
 import { objectsOf } from './stack-objects.ts';
-import { objectsIn } from './stack-plan.ts';
+import { objectsIn, type StackPlan } from './stack-plan.ts';
 import { surplusObjects } from './stack-pruning.ts';
 import { serviceOf } from './stack-transition.ts';
 import { restartReason } from './unchanged-services.ts';
@@ -42,8 +43,6 @@ export async function changesOfPlan(context: DeployContext, checked: CheckedPlan
   const { plan, results } = checked;
   const claims = await objectsOf(context, resources.persistentVolumeClaims);
   const surplus = surplusObjects(context, plan, plan.members);
-  const written = new Set(objectsIn(plan).map(contentKey));
-  const untouched = plan.members.filter((each) => !written.has(contentKey(each)) && !surplus.includes(each));
   const changed = [
     ...objectsIn(plan).filter((each) => results.get(contentKey(each))?.outcome !== 'unchanged'),
     ...surplus,
@@ -56,9 +55,21 @@ export async function changesOfPlan(context: DeployContext, checked: CheckedPlan
   const hasNewNetworks = changed.some(isPolicy) && services.every(({ action }) => action === 'changed');
   return [
     ...services,
-    ...accessChanges([...plan.members, ...claims], [...objectsIn(plan), ...untouched]),
+    ...accessChanges([...plan.members, ...claims], objectsAfter(context, plan)),
     ...(hasNewNetworks ? [{ action: 'changed', subject: 'networks' } as const] : []),
   ];
+}
+
+/** The sites and paths that a plan serves without their present password. */
+export function openedPlaces(context: DeployContext, plan: StackPlan): readonly string[] {
+  return passwordChanges(plan.members, objectsAfter(context, plan)).removed;
+}
+
+function objectsAfter(context: DeployContext, plan: StackPlan): readonly ApiObject[] {
+  const surplus = surplusObjects(context, plan, plan.members);
+  const written = new Set(objectsIn(plan).map(contentKey));
+  const untouched = plan.members.filter((each) => !written.has(contentKey(each)) && !surplus.includes(each));
+  return [...objectsIn(plan), ...untouched];
 }
 
 function isSameService(one: ApiObject, other: ApiObject): boolean {
@@ -141,16 +152,19 @@ function sourceAt({ volumes = [] }: PodSpec, { volumeMounts = [] }: Container, p
   return mount && [mount, volumes.find(({ name }) => name === mount.name)];
 }
 
-/** The host names, published ports and volumes that come or go. */
+/** The host names, passwords, published ports and volumes that come or go. */
 function accessChanges(before: readonly ApiObject[], after: readonly ApiObject[]): readonly StackChange[] {
   const claims = [...after, ...before].filter(
     (each): each is PersistentVolumeClaim & ApiObject => each.kind === 'PersistentVolumeClaim',
   );
+  const recorded = [...before, ...after].flatMap(({ metadata }) => Object.entries(projectPathsOf(metadata) ?? {}));
+  const pathLabels = new Map(recorded.map(([key, { path }]) => [path, pathLabel(key)]));
   const volumesOf = (object: ApiObject): readonly string[] =>
     (isWorkload(object) ? mountsIn(object) : []).flatMap(({ isWrittenPath, source }) => {
       const name = source.persistentVolumeClaim?.claimName;
       const claim = claims.find(({ metadata }) => metadata.name === name);
-      return (claim && volumeLabelOf(claim)) ?? name ?? (isWrittenPath ? source.hostPath?.path : undefined) ?? [];
+      const path = isWrittenPath ? source.hostPath?.path : undefined;
+      return (claim && volumeLabelOf(claim)) ?? name ?? pathLabels.get(path ?? '') ?? path ?? [];
     });
   const differences = (prefix: string, namesOf: typeof volumesOf, note?: string): readonly StackChange[] => {
     const [old, next] = [new Set(before.flatMap(namesOf)), new Set(after.flatMap(namesOf))];
@@ -163,8 +177,12 @@ function accessChanges(before: readonly ApiObject[], after: readonly ApiObject[]
         .map((name) => ({ action: 'removed', subject: prefix + name, ...(note && { note }) }) as const),
     ];
   };
+  const passwords = passwordChanges(before, after);
   return [
     ...differences('host ', hostsOf),
+    ...(['added', 'removed'] as const).flatMap((action) =>
+      passwords[action].map((place) => ({ action, subject: `password of ${place}` })),
+    ),
     ...differences('', portsOf),
     ...differences('volume ', volumesOf, 'is no longer mounted; its data stays'),
   ];
