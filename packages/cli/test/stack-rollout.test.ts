@@ -191,6 +191,7 @@ test.each(['PortInUse', 'PortNotGranted'])('a deploy fails if a published port h
   expect([code, ...printed]).toEqual([
     exitCodes.failed,
     'berth: web-published: port 80 is refused',
+    ...(reason === 'PortInUse' ? [expect.stringContaining('x-berth-host')] : []),
     'web is available at 192.0.2.1:8080',
   ]);
 });
