@@ -22,7 +22,7 @@ import { setTarget } from '../src/backup/targets.ts';
 import type { ApiClient } from '../src/client/api-client.ts';
 import { listVolumes } from '../src/volume/volume-list.ts';
 import { BackupNodes } from './backup-fixture.ts';
-import { useCheapKeys } from './cheap-restic-keys.ts';
+import { useCheapTarget } from './cheap-restic-keys.ts';
 import { recordingTerminal } from './cluster-fixture.ts';
 import { EmbeddedServers } from './embedded-servers.ts';
 
@@ -105,7 +105,7 @@ beforeAll(async () => {
   await mkdir(pathIn('target'));
   await writeFile(pathIn('password'), 'right\n');
   await setTarget(admin, terminal, pathIn('target'), { name: 'default', passwordFile: pathIn('password') });
-  await useCheapKeys(pathIn('target/cluster'), ['right']);
+  await useCheapTarget(pathIn('target'), ['shop']);
 });
 
 afterAll(async () => {

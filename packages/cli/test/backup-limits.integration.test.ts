@@ -11,7 +11,7 @@ import { restoreNamespace } from '../src/backup/namespace-restore.ts';
 import { setTarget } from '../src/backup/targets.ts';
 import type { ApiClient } from '../src/client/api-client.ts';
 import { BackupNodes, run } from './backup-fixture.ts';
-import { useCheapKeys } from './cheap-restic-keys.ts';
+import { useCheapTarget } from './cheap-restic-keys.ts';
 import { recordingTerminal } from './cluster-fixture.ts';
 import { EmbeddedServers } from './embedded-servers.ts';
 
@@ -50,7 +50,7 @@ beforeAll(async () => {
   await mkdir(pathIn('target'));
   await writeFile(pathIn('password'), 'right\n');
   await setTarget(admin, terminal, pathIn('target'), { name: 'default', passwordFile: pathIn('password') });
-  await useCheapKeys(pathIn('target/cluster'), ['right']);
+  await useCheapTarget(pathIn('target'), ['default']);
 });
 
 afterAll(async () => {

@@ -26,7 +26,7 @@ import { setTarget } from '../src/backup/targets.ts';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { BackupNodes } from './backup-fixture.ts';
-import { useCheapKeys } from './cheap-restic-keys.ts';
+import { useCheapTarget } from './cheap-restic-keys.ts';
 import { recordingTerminal } from './cluster-fixture.ts';
 import { EmbeddedServers } from './embedded-servers.ts';
 
@@ -81,7 +81,7 @@ test('a node without volumes does not get the credentials of a new target', asyn
   });
   await setTarget(admin, terminal, pathIn('target'), { name: 'default', passwordFile: pathIn('password') });
   expect(probed).toEqual([]);
-  await useCheapKeys(pathIn('target/cluster'), ['right']);
+  await useCheapTarget(pathIn('target'), ['shop', 'default', 'busy', 'db']);
 });
 
 test('the state can be restored while a hook hangs, and "latest" names what is missing', async () => {

@@ -1,6 +1,8 @@
 import { createCipheriv, createHash, randomBytes, scryptSync } from 'node:crypto';
-import { mkdir, rm, writeFile } from 'node:fs/promises';
+import { cp, mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { realWorld } from '@berth/world';
+import { OpenedTarget } from '../../control-plane/src/backup/opened-target.ts';
 import { run } from './backup-fixture.ts';
 
 /**
@@ -31,6 +33,22 @@ export async function useCheapKeys(repository: string, passwords: readonly strin
     });
     await writeFile(join(directory, createHash('sha256').update(file).digest('hex')), file);
   }
+}
+
+/** Gives a new target with the password `right` cheap keys, and the repositories for the volumes of these namespaces. */
+export async function useCheapTarget(target: string, namespaces: readonly string[]): Promise<void> {
+  const empty = join(target, 'cluster');
+  await useCheapKeys(empty, ['right']);
+  for (const namespace of namespaces) await addCheapVolumes(target, namespace, empty);
+}
+
+/** `empty` is a repository without snapshots and with the password `right`. Copying it saves `restic init`. */
+export async function addCheapVolumes(target: string, namespace: string, empty: string): Promise<void> {
+  const access = { url: target, password: 'right', credentials: {} };
+  const host = { world: realWorld, temporaryDirectory: target };
+  const { password, url } = new OpenedTarget('default', access, host, AbortSignal.abort()).nodeAccess(namespace);
+  await cp(empty, url, { recursive: true });
+  await useCheapKeys(url, ['right', password]);
 }
 
 /** RFC 8439. Node has it only as a part of ChaCha20-Poly1305. */

@@ -10,7 +10,6 @@ import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { archiveOf, savedImage } from '../../../test/support/node-agent/image-store.ts';
 import { deployment } from '../../../test/support/rehearsal/forked-state.ts';
-import { OpenedTarget } from '../../control-plane/src/backup/opened-target.ts';
 import { storedPath } from '../src/backup/backups.ts';
 import { restoreNamespace } from '../src/backup/namespace-restore.ts';
 import { setTarget } from '../src/backup/targets.ts';
@@ -21,7 +20,7 @@ import { listImages } from '../src/image/image-commands.ts';
 import { shortId } from '../src/image/local-images.ts';
 import { clusterImages, NamespaceImages } from '../src/image/node-images.ts';
 import { removeStack } from '../src/stack/stack-removal.ts';
-import { useCheapKeys } from './cheap-restic-keys.ts';
+import { useCheapTarget } from './cheap-restic-keys.ts';
 import { recordingTerminal } from './cluster-fixture.ts';
 import { EmbeddedServers } from './embedded-servers.ts';
 import { type ImageNode, joinImageNode } from './image-node.ts';
@@ -92,16 +91,7 @@ beforeAll(async () => {
   await mkdir(pathIn('target'));
   await writeFile(pathIn('password'), 'right\n');
   await setTarget(admin, terminal, pathIn('target'), { name: 'default', passwordFile: pathIn('password') });
-  await useCheapKeys(pathIn('target/cluster'), ['right']);
-  const access = { url: pathIn('target'), password: 'right', credentials: {} };
-  const target = new OpenedTarget(
-    '',
-    access,
-    { world: realWorld, temporaryDirectory: pathIn('restic') },
-    new AbortController().signal,
-  );
-  await target.volumes('shop').create();
-  await useCheapKeys(pathIn('target/volumes/shop'), ['right', target.nodeAccess('shop').password]);
+  await useCheapTarget(pathIn('target'), ['shop']);
 });
 afterAll(() => open.disposeAsync());
 

@@ -7,11 +7,10 @@ import { messageOf, realWorld, type World } from '@berth/world';
 import type { Command } from 'commander';
 import { expect } from 'vitest';
 import { ScriptedAgent } from '../../../../test/support/control-plane/scripted-agent.ts';
-import { OpenedTarget } from '../../../control-plane/src/backup/opened-target.ts';
 import { joinCluster } from '../../../control-plane/src/join/join-client.ts';
 import { createToken } from '../../src/client/token.ts';
 import { berthCommand } from '../../src/command-line.ts';
-import { useCheapKeys } from '../cheap-restic-keys.ts';
+import { addCheapVolumes, useCheapKeys } from '../cheap-restic-keys.ts';
 import { type ClusterFixture, openCluster, recordingTerminal } from '../cluster-fixture.ts';
 import type { PodState } from '../fake-nodes.ts';
 import { openDataNode, type StartedPod } from './data-node.ts';
@@ -62,11 +61,7 @@ export class DataCluster implements AsyncDisposable {
 
   /** Saves the seconds that restic would spend on the keys of the namespace's repository. */
   async prepareRepository(namespace: string, target: string = this.path('target')): Promise<void> {
-    const access = { url: target, password: 'right', credentials: {} };
-    const host = { world: realWorld, temporaryDirectory: this.path('temporary') };
-    const { password, url } = new OpenedTarget('default', access, host, AbortSignal.abort()).nodeAccess(namespace);
-    await cp(this.path('empty-repository'), url, { recursive: true });
-    await useCheapKeys(url, ['right', password]);
+    await addCheapVolumes(target, namespace, this.path('empty-repository'));
   }
 
   async mountDisk(path: string): Promise<SmallDisk> {
