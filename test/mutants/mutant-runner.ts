@@ -1,13 +1,13 @@
 // Runs in Vitest's worker. It repeats each test with every remaining mutant that would change a value in that test.
-import { enableCompileCache, registerHooks } from 'node:module';
+import { enableCompileCache } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { inject, type RunnerTask, type RunnerTestCase, TestRunner } from 'vitest';
 import { MutantSwitch } from './mutant-switch.ts';
+import { type Patch, patchSources } from './source-patches.ts';
 
 declare module 'vitest' {
   interface ProvidedContext {
-    /** By URL. */
-    instrumented: Readonly<Record<string, string>>;
+    instrumented: readonly Patch[];
     /** The only mutant of this run. It is already active while the modules load. */
     staticMutant: string | undefined;
   }
@@ -25,12 +25,7 @@ const caught = new Set<string>();
 mutantSwitch.activate(staticMutant);
 Object.assign(globalThis, { mutantSwitch });
 enableCompileCache(fileURLToPath(new URL('../../node_modules/.cache/berth-mutants', import.meta.url)));
-registerHooks({
-  load(url, context, next) {
-    const source = instrumented[url];
-    return source === undefined ? next(url, context) : { format: 'module-typescript', source, shortCircuit: true };
-  },
-});
+patchSources(instrumented);
 
 /** Yields for each further attempt of a test that has passed. */
 function* attempts(test: RunnerTestCase): Generator<void, void> {

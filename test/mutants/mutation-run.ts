@@ -1,5 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { BaseSequencer, createVitest, type TestModule, type TestSpecification } from 'vitest/node';
+import type { Patch } from './source-patches.ts';
 
 const pathOf = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
 
@@ -10,11 +11,11 @@ class ListedOrder extends BaseSequencer {
 }
 
 /**
- * The IDs of the mutants that make a test fail. `instrumented` has the code by URL, and `tests` are absolute paths.
+ * The IDs of the mutants that make a test fail. `instrumented` replaces whole files, and `tests` are absolute paths.
  * Rejects if a test fails without a mutant.
  */
 export async function caughtMutants(
-  instrumented: Readonly<Record<string, string>>,
+  instrumented: readonly Patch[],
   tests: readonly string[],
   onProgress: (step: string, caught: number) => void,
 ): Promise<ReadonlySet<string>> {

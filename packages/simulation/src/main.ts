@@ -5,7 +5,6 @@ import { print, printProgress } from './commands/output.ts';
 import { runDirected, runSearch } from './commands/scripted-command.ts';
 import { runSeed } from './commands/seed-command.ts';
 import { runShrink } from './commands/shrink-command.ts';
-import { runClusterMutants, runMutants } from './mutants/mutant-run.ts';
 
 const usage = `usage: npm run sim -- OPTION
   --seed N          run one seed twice, print what happened, and check that both trace hashes are equal
@@ -32,12 +31,7 @@ usage: npm run sim -- --cluster [OPTION]
   --replay FILE     run a scenario file; may be given several times
   --trace           with --seed or --replay, print every fault, write, container start and log entry
 
-usage: npm run sim:mutants -- [OPTION]
-  --only M5,M7      run only these mutants
-  --hours H         simulated hours that the search may take per mutant (default 24)
-  --cluster         run the mutants of the whole cluster instead (--search SEEDS: per mutant, default 200; --from N)
-
-Exit codes: 0 success (all mutants were caught), 1 failure (a mutant was not caught), 2 usage error.`;
+Exit codes: 0 success, 1 failure, 2 usage error.`;
 
 /** Length of the safety phase of every drawn plan. */
 const safetyMs = 60_000;
@@ -46,22 +40,13 @@ class UsageError extends Error {}
 
 /** A program's exit code. */
 async function main(): Promise<number> {
-  const { values, positionals } = parse();
+  const { values } = parse();
   const from = wholeNumber('--from', values.from ?? '1');
   const hours = values.hours === undefined ? undefined : positive('--hours', values.hours);
   if (values.help === true) {
     print(usage);
     return 0;
   }
-  if (positionals[0] === 'mutants' && values.cluster === true)
-    return runClusterMutants({
-      only: values.only?.split(','),
-      from,
-      seeds: wholeNumber('--search', values.search ?? '200'),
-      print,
-    });
-  if (positionals[0] === 'mutants') return runMutants({ only: values.only?.split(','), hours: hours ?? 24, print });
-  if (positionals.length > 0) throw new UsageError(`unknown command ${positionals[0]}`);
   if (values.cluster === true) return runCluster(values, from);
   if (values.seed !== undefined) return runSeed(wholeNumber('--seed', values.seed), safetyMs);
   if (hours !== undefined) return runHours(hours, from);
@@ -105,7 +90,6 @@ async function runCluster(values: ReturnType<typeof parse>['values'], from: numb
 function parse() {
   try {
     return parseArgs({
-      allowPositionals: true,
       options: {
         help: { type: 'boolean', short: 'h' },
         seed: { type: 'string' },
@@ -114,7 +98,6 @@ function parse() {
         shrink: { type: 'string' },
         directed: { type: 'boolean' },
         search: { type: 'string' },
-        only: { type: 'string' },
         cluster: { type: 'boolean' },
         minutes: { type: 'string' },
         'keep-going': { type: 'boolean' },

@@ -1,13 +1,10 @@
-import { readFileSync } from 'node:fs';
-import { registerHooks } from 'node:module';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { packageUrl, patchSources } from '../../../../test/mutants/source-patches.ts';
 import * as scheduler from '../../src/index.ts';
 import { crowdedHistory, history, replicatedHistory, sharedHistory } from '../random-cluster.ts';
 import { orderOf, ReferenceScheduler } from '../reference/reference-scheduler.ts';
 import { type Place, type PlantedFault, plantedFaults } from './planted-faults.ts';
-
-const sources = new URL('../../src/', import.meta.url).href;
 
 const histories = { crowded: crowdedHistory, replicated: replicatedHistory, roomy: history, shared: sharedHistory };
 const kinds = Object.keys(histories) as Place[0][];
@@ -17,22 +14,11 @@ const runs = 200;
 const rounds = 20;
 
 /** Imports a mutated scheduler. The URL query creates separate module instances of the same files. */
-async function withFault({ file, right, wrong }: PlantedFault, at: number): Promise<typeof scheduler> {
-  const text = readFileSync(new URL(file, sources), 'utf8');
-  expect(text.split(right), `${file} has the text to be replaced exactly once`).toHaveLength(2);
+async function withFault(fault: PlantedFault, at: number): Promise<typeof scheduler> {
   const query = `?fault=${at}`;
-  const hooks = registerHooks({
-    resolve(specifier, context, nextResolve) {
-      const isOwn = context.parentURL?.endsWith(query) === true && specifier.startsWith('.');
-      return nextResolve(isOwn ? specifier + query : specifier, context);
-    },
-    load(url, context, nextLoad) {
-      const loaded = nextLoad(url, context);
-      return url === sources + file + query ? { ...loaded, source: text.replace(right, wrong) } : loaded;
-    },
-  });
+  const hooks = patchSources([fault], query);
   try {
-    return (await import(`${sources}index.ts${query}`)) as typeof scheduler;
+    return (await import(`${packageUrl('scheduler/src/index.ts')}${query}`)) as typeof scheduler;
   } finally {
     hooks.deregister();
   }

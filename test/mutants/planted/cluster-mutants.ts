@@ -85,7 +85,7 @@ const operationBugs: readonly Mutant[] = [
     'standby && olderThanRestore(standby)',
     'standby',
   ]),
-].map((each) => ({ ...each, needsOperations: true }));
+].map((each) => ({ ...each, searchArguments: ['--operations'] }));
 
 const canaryBugs: readonly Mutant[] = [
   mutant('K1', 'new pods start in any zone', [
@@ -118,7 +118,7 @@ const canaryBugs: readonly Mutant[] = [
     'split, isWithheld: withheld.has(pod)',
     'split, isWithheld: false',
   ]),
-].map((each) => ({ ...each, needsCanaries: true }));
+].map((each) => ({ ...each, searchArguments: ['--canaries'] }));
 
 const sleepRules = 'controllers/src/autoscaler/sleep-rules.ts';
 const wakeBugs: readonly Mutant[] = [
@@ -143,7 +143,7 @@ const wakeBugs: readonly Mutant[] = [
     'for (const nodeName of reports.all(proxySection).keys()) this.#read(nodeName);',
     '',
   ]),
-].map((each) => ({ ...each, needsWakes: true }));
+].map((each) => ({ ...each, searchArguments: ['--wakes'] }));
 
 const recoveryBugs: readonly Mutant[] = [
   mutant(
@@ -215,7 +215,7 @@ const recoveryBugs: readonly Mutant[] = [
     'if (disk.freeBytes < reserveBytes(disk) *',
     "if (request.turn?.kind !== 'standby' && disk.freeBytes < reserveBytes(disk) *",
   ]),
-].map((each) => ({ ...each, needsRecoveries: true }));
+].map((each) => ({ ...each, searchArguments: ['--recoveries'] }));
 
 const partSender = 'control-plane/src/sections/part-sender.ts';
 const overloadBugs: readonly Mutant[] = [

@@ -1,10 +1,4 @@
-/** A text replacement in the product or the simulated driver. `find` occurs exactly once in the file. */
-export interface Patch {
-  /** Below `packages/`. */
-  readonly file: string;
-  readonly find: string;
-  readonly replace: string;
-}
+import type { Patch } from '../source-patches.ts';
 
 /**
  * A deliberately injected bug. The source text is changed while a test process loads it, so a mutant costs the product
@@ -15,14 +9,8 @@ export interface Mutant {
   readonly bug: string;
   /** By what it should be caught: random search, a script, or both. */
   readonly expected: 'search' | 'script' | 'both';
-  /** The search of the whole cluster needs `--operations` to reach the bug. */
-  readonly needsOperations?: true;
-  /** Likewise for `--canaries`. */
-  readonly needsCanaries?: true;
-  /** Likewise for `--wakes`. */
-  readonly needsWakes?: true;
-  /** Likewise for `--recoveries`. */
-  readonly needsRecoveries?: true;
+  /** The options that the search of the whole cluster needs to reach the bug. */
+  readonly searchArguments?: readonly string[];
   /** The bug needs many nodes, so `sim:scale` runs with these arguments instead of the search. */
   readonly scaleArguments?: string;
   readonly patches: readonly Patch[];
