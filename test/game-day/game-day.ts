@@ -7,7 +7,7 @@ import { Load } from '../load/load.ts';
 import { Shop, shopHost } from '../long/shop/deployment.ts';
 import { buildShopImages, removeShopImages } from '../long/shop/images.ts';
 import { hasSucceeded } from '../long/shop/order-client.ts';
-import { ApiClient, adminCredentials, serverUrls } from '../system/support/api-client.ts';
+import { adminCredentials, keepAliveClient, serverUrls } from '../system/support/api-client.ts';
 import { makePackage } from '../system/support/upgrade.ts';
 import { until } from '../system/support/waiting.ts';
 import { GameDayCluster } from './cluster.ts';
@@ -53,7 +53,7 @@ export async function runGameDay(options: GameDayOptions): Promise<void> {
   const sites = await Promise.race([setUp(cluster, shop, log), aborted]);
   const upgradePackage = await makePackage(packages.path, upgradeVersion);
   const [credentials, urls] = [await adminCredentials(cluster), await serverUrls(cluster)];
-  const servers = urls.map((url) => stack.use(new ApiClient(url, credentials)));
+  const servers = urls.map((url) => stack.use(keepAliveClient(url, credentials)));
 
   const target = { host: shopHost, certificate: shop.certificate, sites, usesDns: true };
   const users = { users: usualUsers, pauseSeconds: [10, 20], orderProbability: 0.1 } as const;

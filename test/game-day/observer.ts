@@ -37,8 +37,8 @@ export class Observer implements AsyncDisposable {
   async list<T>(path: string): Promise<readonly T[] | undefined> {
     const { servers } = this.#subjects;
     const index = this.#serverIndex;
-    const response = await servers[index]?.send({ path, timeoutMs }).catch(() => undefined);
-    if (response?.code === 200) return (response.body as { readonly items: readonly T[] }).items;
+    const response = await servers[index]?.send<{ items: T[] }>(path, { timeoutMs }).catch(() => undefined);
+    if (response?.status === 200) return response.body.items;
     this.#serverIndex = (index + 1) % servers.length;
     return undefined;
   }

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { writeFileAtomicallySync } from '@berth/world';
+import { lines } from '../support/stream-lines.ts';
 import { RunningCommand } from '../system/support/command.ts';
-import { lines } from '../system/support/object-watch.ts';
 import type { Acknowledgement, RequestRecord } from './requests.ts';
 
 export interface LoadSettings {

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { ApiClient, adminCredentials, serverUrls } from '../system/support/api-client.ts';
+import { adminCredentials, keepAliveClient, serverUrls } from '../system/support/api-client.ts';
 import { suiteWithCluster } from '../system/support/cluster-suite.ts';
 import type { CommandResult } from '../system/support/command.ts';
 import { aligned } from '../system/support/measured-times.ts';
@@ -50,7 +50,7 @@ const cluster = suiteWithCluster(async (each) => {
   await buildShopImages(directory);
   await each.dev('up', '--dcs', '2', '--nodes', '1', '--servers', '1', '--port', '0');
   await each.kubectl.feed(dataFile('edge.yaml'), 'apply');
-  const api = new ApiClient((await serverUrls(each))[0] ?? '', await adminCredentials(each));
+  const api = keepAliveClient((await serverUrls(each))[0] ?? '', await adminCredentials(each));
   setting = { cluster: each, api, directory, address: (await each.host('node-1')).address };
 });
 

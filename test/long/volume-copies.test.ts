@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { type PersistentVolume, type VolumeCopies, volumeCopiesOf } from '@berth/api';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { devDirectory } from '../../packages/cli/src/dev/cluster-state.ts';
-import { ApiClient, adminCredentials, serverUrls } from '../system/support/api-client.ts';
+import { adminCredentials, keepAliveClient, serverUrls } from '../system/support/api-client.ts';
 import { suiteWithCluster } from '../system/support/cluster-suite.ts';
 import { record } from '../system/support/measured-times.ts';
 import { copyTestImages } from '../system/support/test-image.ts';
@@ -70,7 +70,7 @@ describe('an interrupted move', () => {
       const since = database.acknowledged().length;
       const target = otherNode(source);
       const host = hosts.find(({ name }) => name === { source, target, leader }[victim]);
-      using client = new ApiClient((await serverUrls(cluster))[0] ?? '', await adminCredentials(cluster));
+      using client = keepAliveClient((await serverUrls(cluster))[0] ?? '', await adminCredentials(cluster));
       const reached = new AbortController();
       const watching = client.stream(
         '/api/v1/persistentvolumes?watch=true',
@@ -132,10 +132,10 @@ describe('commands', () => {
     const { caCertificate: ca, certificate, privateKey: key } = JSON.parse(readFileSync(file, 'utf8'));
     const [url = ''] = await serverUrls(cluster);
     const path = `/berth/v1/volume-copies/${database.volumePath.split('/').at(-1)}/first-1`;
-    const request = { path, headers: { connection: 'Upgrade', upgrade: 'berth-stream' } };
-    using asNode = new ApiClient(url, { ca, certificate, key });
-    using asUser = new ApiClient(url, await adminCredentials(cluster));
-    expect([(await asNode.send(request)).code, (await asUser.send(request)).code]).toEqual([403, 401]);
+    const request = { headers: { connection: 'Upgrade', upgrade: 'berth-stream' } };
+    using asNode = keepAliveClient(url, { ca, certificate, key });
+    using asUser = keepAliveClient(url, await adminCredentials(cluster));
+    expect([(await asNode.send(path, request)).status, (await asUser.send(path, request)).status]).toEqual([403, 401]);
   });
 
   test('a volume cannot be pointed to another directory by hand', async () => {

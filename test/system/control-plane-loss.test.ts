@@ -3,7 +3,13 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { loseLeader } from './scenarios/leader-loss.ts';
 import { untilEnginesAgree } from './support/agreement.ts';
-import { ApiClient, adminCredentials, type Credentials, type StatusView, serverUrls } from './support/api-client.ts';
+import {
+  type ApiClient,
+  adminCredentials,
+  type Credentials,
+  keepAliveClient,
+  serverUrls,
+} from './support/api-client.ts';
 import { suiteWithCluster } from './support/cluster-suite.ts';
 import { containerRuns, Docker } from './support/docker.ts';
 import { guarantees, testTimeoutMs } from './support/guarantees.ts';
@@ -40,12 +46,12 @@ beforeAll(async () => {
 /** Waits until all servers respond and know the leader. */
 async function untilAllReady(): Promise<void> {
   for (const url of urls) {
-    using client = new ApiClient(url, credentials);
+    using client = keepAliveClient(url, credentials);
     await until({
       what: `${url} is ready`,
       withinMs: 30_000,
-      poll: () => client.send({ path: '/readyz' }),
-      condition: ({ code }) => code === 200,
+      poll: () => client.get('/readyz'),
+      condition: ({ status }) => status === 200,
     });
   }
 }
@@ -157,7 +163,7 @@ describe('two of three servers lost', () => {
   let rejected: RejectedWrites;
 
   test('writes and consistent reads are rejected with a Status that gives the reason', async () => {
-    survivor = new ApiClient(urls[2] ?? '', credentials);
+    survivor = keepAliveClient(urls[2] ?? '', credentials);
     // The leader goes last. A survivor that sees a new leader, and loses it before it has read the revocations, accepts
     // no client until a quorum is back.
     const order = (await cluster.leader()) === 'server-1' ? ['server-2', 'server-1'] : ['server-1', 'server-2'];
@@ -165,18 +171,18 @@ describe('two of three servers lost', () => {
     rejected = await untilWritesRejected(survivor, podNamespace, 30_000);
     expect(rejected.status).toMatchObject({ kind: 'Status', status: 'Failure', reason: 'ServiceUnavailable' });
     expect(rejected.status.message).toMatch(/no quorum: .*nothing was applied/);
-    const read = await survivor.send({ path: `/api/v1/namespaces/${podNamespace}/pods`, timeoutMs: 15_000 });
+    const read = await survivor.send(`/api/v1/namespaces/${podNamespace}/pods`, { timeoutMs: 15_000 });
     expect(read.body).toMatchObject({ kind: 'Status', code: 503 });
-    expect((read.body as StatusView).message).toContain('?consistency=stale');
-    expect((await survivor.send({ path: '/readyz' })).code).toBe(500);
-    expect((await survivor.send({ path: '/livez' })).code).toBe(200);
+    expect(read.body.message).toContain('?consistency=stale');
+    expect((await survivor.get('/readyz')).status).toBe(500);
+    expect((await survivor.get('/livez')).status).toBe(200);
   });
 
   test('the surviving server serves stale reads on request, and the pods keep serving', async () => {
-    const stale = await survivor.send({ path: `/api/v1/namespaces/${podNamespace}/pods?consistency=stale` });
-    expect((stale.body as { items: unknown[] }).items).toHaveLength(4);
-    const anyVersion = await survivor.send({ path: `/api/v1/namespaces/${podNamespace}/pods?resourceVersion=0` });
-    expect((anyVersion.body as { items: unknown[] }).items).toHaveLength(4);
+    const stale = await survivor.get(`/api/v1/namespaces/${podNamespace}/pods?consistency=stale`);
+    expect(stale.body.items).toHaveLength(4);
+    const anyVersion = await survivor.get(`/api/v1/namespaces/${podNamespace}/pods?resourceVersion=0`);
+    expect(anyVersion.body.items).toHaveLength(4);
     expect((await httpGet(serviceUrl, 30_000)).status).toBe(200);
   });
 
@@ -185,8 +191,8 @@ describe('two of three servers lost', () => {
     await until({
       what: 'a write is acknowledged',
       withinMs: 30_000,
-      poll: () => survivor.send({ method: 'POST', path: configMaps, body: map('found') }),
-      condition: ({ code }) => code === 201 || code === 409,
+      poll: () => survivor.send(configMaps, { method: 'POST', body: map('found') }),
+      condition: ({ status }) => status === 201 || status === 409,
     });
     survivor[Symbol.dispose]();
     const names = await kubectl.run('get', 'configmaps', '-o', 'name');

@@ -6,7 +6,7 @@ import type { Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect } from 'vitest';
 import { loadKubeconfig } from '../../../packages/cli/src/client/kubeconfig.ts';
 import { afterFailure } from '../../after-failure.ts';
-import { ApiClient, type ApiRequest } from '../../system/support/api-client.ts';
+import { type ApiClient, type ApiRequest, keepAliveClient } from '../../system/support/api-client.ts';
 import { accessibilityViolations, closePages, keepPages, openBrowser, openPage, type Visit } from './dashboard-page.ts';
 import { expectLayout } from './layout.ts';
 
@@ -52,9 +52,9 @@ async function openSimulatedDashboard(topology: Partial<SimulatedTopology> = {})
   parts.defer(() => closePages(browser));
   const client = parts.use(clientOf(url, kubeconfig));
   const send = async <T>(request: ApiRequest): Promise<T> => {
-    const { body, code } = await client.send({ timeoutMs: 120_000, ...request });
-    if (code >= 300) throw new Error(`${request.method ?? 'GET'} ${request.path}: ${code} ${JSON.stringify(body)}`);
-    return body as T;
+    const { body, status } = await client.send<T>(request.path, { timeoutMs: 120_000, ...request });
+    if (status >= 300) throw new Error(`${request.method ?? 'GET'} ${request.path}: ${status} ${JSON.stringify(body)}`);
+    return body;
   };
   const tokens = new Map<Role, Promise<string>>();
   const linkFor = async (role: Role): Promise<string> => {
@@ -63,7 +63,8 @@ async function openSimulatedDashboard(topology: Partial<SimulatedTopology> = {})
     if (!tokens.has(role)) tokens.set(role, createAccount(send, role));
     using anonymous = clientOf(url, kubeconfig, 'anonymous');
     const headers = { authorization: `Bearer ${await tokens.get(role)}` };
-    return ((await anonymous.send({ ...request, headers, timeoutMs: 120_000 })).body as { code: string }).code;
+    return (await anonymous.send<{ code: string }>(request.path, { ...request, headers, timeoutMs: 120_000 })).body
+      .code;
   };
   const closing = parts.move();
   return {
@@ -115,7 +116,7 @@ function clientOf(url: string, kubeconfig: string, identity: 'admin' | 'anonymou
       clientCertificate = '',
       clientKey = '',
     } = loadKubeconfig(join(directory, 'kubeconfig'), undefined);
-    return new ApiClient(url, identity === 'admin' ? { ca, certificate: clientCertificate, key: clientKey } : { ca });
+    return keepAliveClient(url, identity === 'admin' ? { ca, certificate: clientCertificate, key: clientKey } : { ca });
   } finally {
     rmSync(directory, { recursive: true });
   }

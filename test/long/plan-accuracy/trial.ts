@@ -162,8 +162,9 @@ export class Trial {
   }
 
   async #list<T>(group: string, resource: string): Promise<readonly T[]> {
-    const { body } = await this.#setting.api.send({ path: `${group}/namespaces/${this.#namespace}/${resource}` });
-    return (body as { items: T[] }).items;
+    const path = `${group}/namespaces/${this.#namespace}/${resource}`;
+    const { body } = await this.#setting.api.send<{ items: T[] }>(path, {});
+    return body.items;
   }
 
   async #issueCertificate(prefix: string): Promise<void> {

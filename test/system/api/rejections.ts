@@ -1,9 +1,10 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
-  ApiClient,
+  type ApiClient,
   type ApiRequest,
   adminCredentials,
   type Credentials,
+  keepAliveClient,
   type StatusView,
   serverUrls,
 } from '../support/api-client.ts';
@@ -55,7 +56,7 @@ const invalidRequests: readonly InvalidRequest[] = [
     what: 'malformed YAML',
     path: configMaps,
     headers: yaml,
-    body: 'kind: ConfigMap\n  bad: [indent',
+    body: Buffer.from('kind: ConfigMap\n  bad: [indent'),
     code: 400,
     reason: 'BadRequest',
     message: /yaml|line 2/i,
@@ -63,7 +64,7 @@ const invalidRequests: readonly InvalidRequest[] = [
   {
     what: 'malformed JSON',
     path: configMaps,
-    body: '{"kind": "ConfigMap",',
+    body: Buffer.from('{"kind": "ConfigMap",'),
     code: 400,
     reason: 'BadRequest',
     message: /json|position|unexpected/i,
@@ -71,12 +72,19 @@ const invalidRequests: readonly InvalidRequest[] = [
   {
     what: 'a body that is not an object',
     path: configMaps,
-    body: '[]',
+    body: Buffer.from('[]'),
     code: 400,
     reason: 'BadRequest',
     message: /cannot be handled as a ConfigMap: json: cannot unmarshal array/,
   },
-  { what: 'an empty body', path: configMaps, body: '', code: 400, reason: 'BadRequest', message: /empty|body/i },
+  {
+    what: 'an empty body',
+    path: configMaps,
+    body: Buffer.from(''),
+    code: 400,
+    reason: 'BadRequest',
+    message: /empty|body/i,
+  },
   {
     what: 'an unknown field',
     path: deployments + strict,
@@ -88,7 +96,7 @@ const invalidRequests: readonly InvalidRequest[] = [
   {
     what: 'a duplicate field',
     path: configMaps + strict,
-    body: '{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"a","name":"b"}}',
+    body: Buffer.from('{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"a","name":"b"}}'),
     code: 400,
     reason: 'BadRequest',
     message: /duplicate field "metadata\.name"/,
@@ -190,7 +198,7 @@ const invalidRequests: readonly InvalidRequest[] = [
     what: 'an unsupported media type',
     path: configMaps,
     headers: { 'content-type': 'text/csv' },
-    body: 'a,b',
+    body: Buffer.from('a,b'),
     code: 415,
     reason: 'UnsupportedMediaType',
     message: /media type/i,
@@ -282,14 +290,14 @@ export function rejections(cluster: Cluster): void {
   let client: ApiClient;
   /** Everything that these requests could have stored. */
   const stored = async (): Promise<unknown> => {
-    const lists = await Promise.all([configMaps, deployments].map((path) => client.send({ path })));
-    return lists.map(({ body }) => (body as { items: unknown }).items);
+    const lists = await Promise.all([configMaps, deployments].map((path) => client.get(path)));
+    return lists.map(({ body }) => body.items);
   };
 
   beforeAll(async () => {
     admin = await adminCredentials(cluster);
     [server = ''] = await serverUrls(cluster);
-    client = new ApiClient(server, admin);
+    client = keepAliveClient(server, admin);
     processes = await cluster.hosts();
     await kubectl.run('create', 'configmap', 'present');
     const names = (): Promise<string> => kubectl.run('get', 'configmaps', '-o', 'name');
@@ -312,9 +320,9 @@ export function rejections(cluster: Cluster): void {
     '$what: $code $reason',
     async ({ what: _what, code, reason, message, fields, ...asked }) => {
       const before = await stored();
-      const rejected = await client.send({ method: 'POST', ...asked });
-      const status = rejected.body as StatusView;
-      expect(rejected.code, JSON.stringify(status)).toBe(code);
+      const rejected = await client.send<StatusView>(asked.path, { method: 'POST', ...asked });
+      const status = rejected.body;
+      expect(rejected.status, JSON.stringify(status)).toBe(code);
       expect(status).toMatchObject({ kind: 'Status', apiVersion: 'v1', status: 'Failure', code, reason });
       expect(status.message).toMatch(message);
       if (fields !== undefined)
@@ -328,11 +336,11 @@ export function rejections(cluster: Cluster): void {
     { what: 'an unknown token', headers: { authorization: 'Bearer let-me-in' } },
     { what: 'a password', headers: { authorization: `Basic ${btoa('admin:admin')}` } },
   ])('$what: 401 Unauthorized, for reading and for writing', async ({ headers }) => {
-    using anonymous = new ApiClient(server, { ca: admin.ca });
+    using anonymous = keepAliveClient(server, { ca: admin.ca });
     for (const asked of [{ path: configMaps }, { method: 'POST', path: configMaps, body: map('stolen') }]) {
-      const rejected = await anonymous.send({ ...asked, headers });
+      const rejected = await anonymous.send(asked.path, { ...asked, headers });
       expect(rejected.body).toMatchObject({ kind: 'Status', status: 'Failure', code: 401, reason: 'Unauthorized' });
-      expect(rejected.code).toBe(401);
+      expect(rejected.status).toBe(401);
     }
   });
 

@@ -2,7 +2,7 @@ import type { Pod } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { podsOn, untilLost, untilReadyNode } from '../scenarios/node-loss.ts';
 import { untilEnginesAgree, untilServersAgree } from '../support/agreement.ts';
-import { ApiClient, adminCredentials, serverUrls } from '../support/api-client.ts';
+import { type ApiClient, adminCredentials, keepAliveClient, serverUrls } from '../support/api-client.ts';
 import type { Cluster } from '../support/cluster.ts';
 import { containerRuns } from '../support/docker.ts';
 import { answeringPods } from '../support/host-requests.ts';
@@ -64,7 +64,7 @@ export function siteLoss(cluster: Cluster): void {
     runsBefore = await runs();
     const index = (await cluster.servers()).items.findIndex(({ name }) => name === server);
     cutServerUrl = (await serverUrls(cluster))[index] ?? '';
-    cutServer = new ApiClient(cutServerUrl, await adminCredentials(cluster));
+    cutServer = keepAliveClient(cutServerUrl, await adminCredentials(cluster));
   });
   afterAll(async () => {
     cutServer[Symbol.dispose]();
@@ -98,7 +98,7 @@ export function siteLoss(cluster: Cluster): void {
       /no quorum: .*nothing was applied/,
     );
     expect(await onCutSide.rejected('get', 'pods')).toContain('?consistency=stale');
-    expect((await cutServer.send({ path: '/livez' })).code).toBe(200);
+    expect((await cutServer.get('/livez')).status).toBe(200);
   });
 
   test('the containers on the minority side keep serving', async () => {

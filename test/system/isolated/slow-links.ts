@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { cgroupTree } from '../../../packages/cli/src/dev/isolated/cgroup-tree.ts';
 import { wanPids } from '../../../packages/cli/src/dev/isolated/wan.ts';
 import { footprintOf } from '../../../packages/cli/src/dev/machine-footprint.ts';
-import { ApiClient, adminCredentials, serverUrls } from '../support/api-client.ts';
+import { adminCredentials, keepAliveClient, serverUrls } from '../support/api-client.ts';
 import type { Cluster } from '../support/cluster.ts';
 import { distinctResponses } from '../support/http-get.ts';
 import { spreadOver, webDeployment } from '../support/manifests.ts';
@@ -44,12 +44,14 @@ export function slowLinks(cluster: Cluster): void {
   test('a write is acknowledged and takes at least one round trip', async () => {
     const servers = await cluster.servers();
     const leads = servers.items.findIndex(({ name }) => name === servers.leader);
-    using client = new ApiClient((await serverUrls(cluster))[leads] ?? '', await adminCredentials(cluster));
+    using client = keepAliveClient((await serverUrls(cluster))[leads] ?? '', await adminCredentials(cluster));
     const times: number[] = [];
     for (let count = 0; count < 10; count++) {
       const body = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: `slow-${count}` } };
       const path = `/api/v1/namespaces/${namespace}/configmaps`;
-      times.push(await elapsed(async () => expect((await client.send({ method: 'POST', path, body })).code).toBe(201)));
+      times.push(
+        await elapsed(async () => expect((await client.send(path, { method: 'POST', body })).status).toBe(201)),
+      );
     }
     expect(Math.min(...times), 'the latency is in effect').toBeGreaterThanOrEqual(2 * oneWayMs);
     times.sort((a, b) => a - b);

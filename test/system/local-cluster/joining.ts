@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { ApiClient } from '../support/api-client.ts';
+import { keepAliveClient } from '../support/api-client.ts';
 import type { Cluster } from '../support/cluster.ts';
 import { attempt } from '../support/command.ts';
 import { until } from '../support/waiting.ts';
@@ -76,13 +76,13 @@ export function joining(cluster: Cluster, shortLived: () => string): void {
     const identity = JSON.parse(
       readFileSync(join(cluster.directory, 'data/node-1/identity/identity.json'), 'utf8'),
     ) as NodeIdentity;
-    using client = new ApiClient(url, {
+    using client = keepAliveClient(url, {
       ca: identity.caCertificate,
       certificate: identity.certificate,
       key: identity.privateKey,
     });
-    const { body, code } = await client.send({ path: '/api/v1/secrets' });
-    expect(code).toBe(403);
+    const { body, status } = await client.get('/api/v1/secrets');
+    expect(status).toBe(403);
     expect(body).toMatchObject({ kind: 'Status', status: 'Failure', code: 403, reason: 'Forbidden' });
   });
 

@@ -1,7 +1,8 @@
-import { Agent, type RequestOptions, request } from 'node:https';
-import { text } from 'node:stream/consumers';
+import { Agent } from 'node:https';
+import { ApiClient, type Request } from '../../support/control-plane/api-client.ts';
 import type { Cluster } from './cluster.ts';
-import { lines } from './object-watch.ts';
+
+export type { ApiClient };
 
 /** PEM strings. Without a certificate, requests are unauthenticated. */
 export interface Credentials {
@@ -10,19 +11,9 @@ export interface Credentials {
   readonly key?: string;
 }
 
-export interface ApiRequest {
-  readonly method?: string;
+export interface ApiRequest extends Request {
   readonly path: string;
-  readonly body?: string | object;
-  readonly headers?: Readonly<Record<string, string>>;
-  readonly timeoutMs?: number;
-}
-
-export interface ApiResponse {
-  readonly code: number;
-  readonly headers: Readonly<Record<string, string | string[] | undefined>>;
-  /** Parsed when it is JSON. */
-  readonly body: unknown;
+  readonly body?: object;
 }
 
 /** The part of a Status that tests look at. */
@@ -39,65 +30,10 @@ export interface StatusView {
 
 const defaultTimeoutMs = 10_000;
 
-/** A direct HTTP client for one server, for bodies that kubectl would not send and for high request rates. */
-export class ApiClient implements Disposable {
-  readonly #server: URL;
-  readonly #agent: Agent;
-
-  /** `server` is `https://host:port`. */
-  constructor(server: string, { ca, certificate, key }: Credentials) {
-    this.#server = new URL(server);
-    this.#agent = new Agent({ keepAlive: true, ca, ...(certificate === undefined ? {} : { cert: certificate, key }) });
-  }
-
-  /** Resolves for any status code. Rejects when there is no response. */
-  send({ method = 'GET', path, body, headers = {}, timeoutMs = defaultTimeoutMs }: ApiRequest): Promise<ApiResponse> {
-    const isText = typeof body === 'string';
-    const sent = body === undefined || isText ? body : JSON.stringify(body);
-    const type = sent === undefined ? {} : { 'content-type': 'application/json' };
-    return new Promise((resolve, reject) => {
-      const outgoing = request(this.#target(path, { method, headers: { ...type, ...headers } }), (response) => {
-        text(response).then((answer) => {
-          const isJson = String(response.headers['content-type']).includes('json');
-          resolve({
-            code: response.statusCode ?? 0,
-            headers: response.headers,
-            body: isJson ? JSON.parse(answer) : answer,
-          });
-        }, reject);
-      });
-      outgoing.setTimeout(timeoutMs, () =>
-        outgoing.destroy(new Error(`${method} ${path}: no response within ${timeoutMs} ms`)),
-      );
-      outgoing.on('error', reject);
-      outgoing.end(sent);
-    });
-  }
-
-  /** Calls `take` for every line of a stream; resolves or rejects when the stream ends. */
-  stream(path: string, take: (line: string) => void, signal: AbortSignal): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const outgoing = request({ ...this.#target(path, {}), signal }, (response) => {
-        if (response.statusCode !== 200) {
-          text(response).then((output) => reject(new Error(`${path}: ${response.statusCode} ${output}`)), reject);
-          return;
-        }
-        response.setEncoding('utf8').on('data', lines(take));
-        response.on('end', resolve).on('error', reject);
-      });
-      outgoing.on('error', reject);
-      outgoing.end();
-    });
-  }
-
-  [Symbol.dispose](): void {
-    this.#agent.destroy();
-  }
-
-  #target(path: string, options: RequestOptions): RequestOptions {
-    const { hostname, port } = this.#server;
-    return { hostname, port, path, agent: this.#agent, ...options };
-  }
+/** A client for bodies that kubectl would not send and for high request rates. `server` is `https://host:port`. */
+export function keepAliveClient(server: string, { ca, certificate, key }: Credentials): ApiClient {
+  const own = certificate === undefined || key === undefined ? {} : { certificate, privateKey: key };
+  return new ApiClient(server, { caCertificate: ca, ...own }, new Agent({ keepAlive: true }), defaultTimeoutMs);
 }
 
 interface RawKubeconfig {

@@ -5,7 +5,7 @@ import type { Deployment, Node, Pod, Stored } from '@berth/api';
 import { untilResult } from '@berth/testing';
 import { loadKubeconfig } from '../../../packages/cli/src/client/kubeconfig.ts';
 import { freePorts, startTestServer } from '../../support/control-plane/running-server.ts';
-import { ApiClient, type ApiRequest } from './api-client.ts';
+import { type ApiClient, type ApiRequest, keepAliveClient } from './api-client.ts';
 
 /** The waiting states of containers with these images on a hollow node. Every other image runs. */
 const waitingStates: Readonly<Record<string, { readonly reason: string; readonly message: string }>> = {
@@ -53,16 +53,16 @@ export async function openHollowFleet(plan: FleetPlan): Promise<HollowFleet> {
   opening.use(server);
   await server.ready();
   const access = loadKubeconfig(server.kubeconfigPath, undefined);
-  const client = new ApiClient(server.url, {
+  const client = keepAliveClient(server.url, {
     ca: access.ca ?? '',
     ...(access.clientCertificate === undefined ? {} : { certificate: access.clientCertificate }),
     ...(access.clientKey === undefined ? {} : { key: access.clientKey }),
   });
   opening.use(client);
   const send = async <T>(request: ApiRequest): Promise<T> => {
-    const { body, code } = await client.send({ ...request, timeoutMs: 60_000 });
-    if (code >= 300) throw new Error(`${request.method ?? 'GET'} ${request.path}: ${code} ${JSON.stringify(body)}`);
-    return body as T;
+    const { body, status } = await client.send<T>(request.path, { ...request, timeoutMs: 60_000 });
+    if (status >= 300) throw new Error(`${request.method ?? 'GET'} ${request.path}: ${status} ${JSON.stringify(body)}`);
+    return body;
   };
   const waiting = [...hollowNodes(plan)].reverse();
   const register = async (): Promise<void> => {

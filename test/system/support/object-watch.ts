@@ -1,5 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { inspect } from 'node:util';
+import { lines } from '../../support/stream-lines.ts';
 import type { Kubectl } from './kubectl.ts';
 import { seconds } from './waiting.ts';
 
@@ -106,16 +107,6 @@ function keep<T extends ApiObject>(state: Map<string, T>, { type, object }: Watc
   const key = `${object.metadata.namespace ?? ''}/${object.metadata.name ?? ''}`;
   if (type === 'DELETED') state.delete(key);
   else state.set(key, object);
-}
-
-/** Splits a stream into lines, regardless of chunk boundaries. */
-export function lines(take: (line: string) => void): (chunk: string) => void {
-  let rest = '';
-  return (chunk) => {
-    const parts = (rest + chunk).split('\n');
-    rest = parts.pop() ?? '';
-    for (const line of parts) if (line !== '') take(line);
-  };
 }
 
 function summary(

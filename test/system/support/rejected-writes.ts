@@ -30,13 +30,13 @@ export async function untilWritesRejected(
       const begin = performance.now();
       const body = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name } };
       const path = `/api/v1/namespaces/${namespace}/configmaps`;
-      const answer = await server.send({ method: 'POST', path, body, timeoutMs: responseTimeoutMs });
-      if (answer.code === 503) names.push(name);
+      const answer = await server.send<StatusView>(path, { method: 'POST', body, timeoutMs: responseTimeoutMs });
+      if (answer.status === 503) names.push(name);
       return { ...answer, tookMs: performance.now() - begin };
     },
-    condition: ({ code, tookMs }) => code === 503 && tookMs < rejectionMsMax,
+    condition: ({ status, tookMs }) => status === 503 && tookMs < rejectionMsMax,
   });
-  return { names, status: rejected.body as StatusView };
+  return { names, status: rejected.body };
 }
 
 /** Retries creating a ConfigMap until the remaining servers accept writes again. */

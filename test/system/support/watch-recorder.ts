@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { ApiClient, type Credentials } from './api-client.ts';
+import { type Credentials, keepAliveClient } from './api-client.ts';
 import type { WatchEvent } from './object-watch.ts';
 import type { CountedObject } from './write-stream.ts';
 
@@ -50,7 +50,7 @@ export class WatchRecorder implements AsyncDisposable {
 
   async #watch({ servers, credentials, namespace }: WatchRecorderOptions): Promise<void> {
     for (let turn = 0; !this.#stop.signal.aborted; turn++) {
-      using client = new ApiClient(servers[turn % servers.length] ?? '', credentials);
+      using client = keepAliveClient(servers[turn % servers.length] ?? '', credentials);
       const query = `watch=true&allowWatchBookmarks=true&resourceVersion=${this.#version}`;
       this.opened += 1;
       const path = `/api/v1/namespaces/${namespace}/configmaps?${query}`;

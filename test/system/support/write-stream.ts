@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { ApiClient, type Credentials } from './api-client.ts';
+import { type ApiClient, type Credentials, keepAliveClient } from './api-client.ts';
 import type { ApiObject } from './object-watch.ts';
 
 /** A write that a server has acknowledged. */
@@ -62,7 +62,7 @@ export class WriteStream implements AsyncDisposable {
   }
 
   async #write(client: number, { servers, credentials, namespace }: WriteStreamOptions): Promise<void> {
-    const connections = servers.map((server) => new ApiClient(server, credentials));
+    const connections = servers.map((server) => keepAliveClient(server, credentials));
     const path = `/api/v1/namespaces/${namespace}/configmaps`;
     let server = client % servers.length;
     try {
@@ -85,11 +85,12 @@ export class WriteStream implements AsyncDisposable {
     try {
       const headers = isNew ? {} : { 'content-type': 'application/merge-patch+json' };
       const asked = isNew ? { method: 'POST', path } : { method: 'PATCH', path: `${path}/${name}` };
-      const { code, body } = await connection.send({ ...asked, headers, body: object, timeoutMs: responseTimeoutMs });
+      const request = { ...asked, headers, body: object, timeoutMs: responseTimeoutMs };
+      const { status, body } = await connection.send<ApiObject>(asked.path, request);
       // The object may be missing if the outcome of its creation was unknown.
-      if (code === 404) return true;
-      if (code !== 200 && code !== 201) throw new Error(`${code} ${JSON.stringify(body)}`);
-      const { resourceVersion = '' } = (body as ApiObject).metadata;
+      if (status === 404) return true;
+      if (status !== 200 && status !== 201) throw new Error(`${status} ${JSON.stringify(body)}`);
+      const { resourceVersion = '' } = body.metadata;
       this.acknowledged.push({
         name,
         count: String(count),
