@@ -2,16 +2,9 @@ import { agentMutants } from './agent-mutants.ts';
 import { controlPlaneMutants } from './control-plane-mutants.ts';
 import { controllerMutants } from './controller-mutants.ts';
 import { datastoreMutants } from './datastore-mutants.ts';
-import type { Mutant } from './mutant.ts';
+import { type Mutant, mutant } from './mutant.ts';
 import { registryMutants } from './registry-mutants.ts';
 import { schedulerMutants } from './scheduler-mutants.ts';
-
-type Replacement = readonly [file: string, find: string, replace: string];
-
-function mutant(id: string, bug: string, ...replacements: readonly Replacement[]): Mutant {
-  const patches = replacements.map(([file, find, replace]) => ({ file, find, replace }));
-  return { id, bug, expected: 'search', patches };
-}
 
 const gateway = 'control-plane/src/gateway';
 

@@ -16,7 +16,10 @@ export interface Mutant {
   readonly patches: readonly Patch[];
 }
 
-/** A mutant of one replacement, which the search should find. */
-export function plantedMutant(id: string, bug: string, file: string, find: string, replace: string): Mutant {
-  return { id, bug, expected: 'search', patches: [{ file, find, replace }] };
+type Replacement = readonly [file: string, find: string, replace: string];
+
+/** A mutant that the search should find. */
+export function mutant(id: string, bug: string, ...replacements: readonly Replacement[]): Mutant {
+  const patches = replacements.map(([file, find, replace]) => ({ file, find, replace }));
+  return { id, bug, expected: 'search', patches };
 }
