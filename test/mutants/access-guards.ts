@@ -8,6 +8,11 @@ export const accessGuards: readonly GuardGroup[] = [
     tests: ['node-agent/test/image/listed-images.test.ts'],
   },
   {
+    name: 'authors of releases',
+    code: { 'control-plane/src/releases/release-admission.ts': {}, 'control-plane/src/authn/delegations.ts': {} },
+    tests: ['control-plane/test/guards/release-authors.test.ts'],
+  },
+  {
     name: 'users of commands',
     code: { 'control-plane/src/rest/connections/exec-settings.ts': {} },
     tests: ['control-plane/test/guards/exec-settings.test.ts'],

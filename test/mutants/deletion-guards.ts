@@ -35,7 +35,7 @@ export const deletionGuards: readonly GuardGroup[] = [
   {
     name: 'images on a node',
     code: {
-      'node-agent/src/image/recorded-images.ts': { only: ['isKept'] },
+      'node-agent/src/image/recorded-images.ts': { only: ['isKept', 'isExpired'] },
       'node-agent/src/image/image-copies.ts': { except: ['storeArchive'] },
     },
     tests: ['node-agent/test/image/recorded-images.test.ts'],
@@ -192,7 +192,7 @@ export const deletionGuards: readonly GuardGroup[] = [
       'client/src/prune-decision.ts': {},
       'client/src/pruner.ts': { except: ['remedies', 'surplusText'] },
       'compose/src/deploy/stack-pruning.ts': { except: ['pruneStack'] },
-      'compose/src/deploy/stack-transition.ts': { only: ['displacedObjects', 'exclusiveNeeds'] },
+      'compose/src/deploy/stack-transition.ts': { only: ['displacedObjects', 'exclusiveNeeds', 'writtenData'] },
     },
     tests: ['client/test/apply-set.test.ts', 'client/test/pruner.test.ts', 'compose/test/stack-pruning.test.ts'],
   },

@@ -38,6 +38,9 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
   'compose/src/deploy/stack-pruning.ts': {
     'planRemoval: objects.some(isVersion) -> true': 'Saves a request: releases keep only versions.',
   },
+  'compose/src/release/release-order.ts': {
+    'releaseOrder: spec.sequence > sequence -> >=': 'The name of a release has its sequence number, so that is unique.',
+  },
   'wire/src/balancer-addresses.ts': {
     'withBalancerIps: known.has(key) -> false': 'Without the cache, an equal list is built.',
   },

@@ -4,6 +4,14 @@ const anyCause = 'Changes only which of several causes the message names.';
 
 /** Like `equivalentMutants`, for the mutants that exchange opposites. */
 export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'node-agent/src/image/listed-images.ts': {
+    'nameKnownImage: (await listedImages(engine, sender)).find -> findLast':
+      'All images with one content ID have the same content.',
+  },
+  'compose/src/release/release-order.ts': {
+    'releaseOrder: begun.find -> findLast': 'At most one release of a stack is active.',
+    'releaseOrder: begun.find -> findLast (2)': uniqueKey,
+  },
   'api/src/authentication/token-user.ts': {
     'get: names.find -> findLast': uniqueKey,
     'get: names.find -> findLast (2)': uniqueKey,

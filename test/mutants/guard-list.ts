@@ -180,6 +180,11 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: ['control-plane/test/sections/session-sections.test.ts'],
     },
     {
+      name: 'order of the releases of a stack',
+      code: { 'compose/src/release/release-order.ts': {} },
+      tests: ['compose/test/release-order.test.ts'],
+    },
+    {
       name: 'ports of revisions',
       code: {
         'compose/src/convert/revision-ports.ts': { only: ['withRevisionPorts', 'revisionPolicies', 'withIndex'] },

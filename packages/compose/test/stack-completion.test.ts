@@ -350,6 +350,12 @@ const nightly = (image: string) =>
 test.each([
   ['a new CronJob is written once', [], [], { writes: ['+cronjobs/nightly'], waitedMs: 500 }],
   ['a changed one is too', [nightly('v1')], [nightly('v1')], { writes: ['+cronjobs/nightly'] }],
+  [
+    'one that a rollback of the data has written is not taken for a later deploy',
+    [nightly('v1')],
+    [nightly('v2')],
+    { warnings: '' },
+  ],
   ['that of a later deploy stays', [nightly('v1')], [nightly('v3')], { writes: [] }],
 ])('after a migration, %s', async (_rule, before, left, expected) => {
   const update = { before, file: [service('migrate', 'complete')], left, unwritten: [nightly('v2')] };

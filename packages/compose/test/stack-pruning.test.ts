@@ -76,6 +76,18 @@ test('an object that has become external is released and not removed', async () 
   expect(await deployed(live, { external })).toMatchObject({ released: ['a'], removed: ['ConfigMap/a', 'Secret/c'] });
 });
 
+test('after an interruption, only an object that the stack had before counts as released', async () => {
+  const [own, replaced] = [object('Secret', 'own'), object('Secret', 'replaced')];
+  const stored = [
+    { ...own, metadata: { ...own.metadata, labels: {} } },
+    { ...replaced, metadata: { ...replaced.metadata, labels: {}, uid: 'later' } },
+  ];
+  const json = async ({ path }: JsonRequest) => stored.find(({ metadata }) => path.endsWith(`/${metadata.name}`));
+  const context = { client: { json }, namespace: 'default', stack: 'shop' } as unknown as DeployContext;
+  const external = ['own', 'replaced', 'absent'].map((name) => ({ kind: 'Secret', name }));
+  expect(await releaseExternal(context, { external, members: [own, replaced] } as never)).toEqual([stored[0]]);
+});
+
 const pod = { spec: { containers: [], volumes: [{ name: 'key', secret: { secretName: 'key' } }] } };
 const workload = { spec: { template: pod } };
 

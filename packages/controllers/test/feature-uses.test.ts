@@ -109,6 +109,8 @@ test.each<[string, readonly string[], object]>([
   [resources.restores.resource, ['localRestores'], { spec: upload }],
   [resources.restores.resource, [], { spec: upload, status: { phase: 'Completed' } }],
   [resources.restores.resource, [], { spec: { claims: [{}] } }],
+  [resources.stackReleases.resource, ['stackReleases'], { status: { phase: 'RollingOut' } }],
+  [resources.stackReleases.resource, [], { status: { phase: 'Succeeded' } }],
   [resources.daemonSets.resource, ['stoppedServices'], stopped],
   [resources.deployments.resource, ['stoppedServices'], { ...stopped, spec: { replicas: 0 } }],
   ['pods', ['dockerNames'], asInDocker],

@@ -258,6 +258,9 @@ test.each([
   ['RollingOut', ['Failed']],
   ['Succeeded', []],
 ])('a release in the phase %s does not run again', (phase, expected) => {
-  const { written } = begin({ 'stackreleases.berth.dev shop.1': { spec: { stack: 'shop' }, status: { phase } } });
+  const { notes, written } = begin({
+    'stackreleases.berth.dev shop.1': { spec: { stack: 'shop' }, status: { phase } },
+  });
+  expect(notes.includes('of the stack shop was not finished')).toBe(expected.length > 0);
   expect(written.map(({ status }) => status.phase)).toEqual(expected);
 });

@@ -3,7 +3,7 @@ import { buffer } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { archiveOf, digestOf, ImageStore, savedImage } from '../../../../test/support/node-agent/image-store.ts';
 import { confinedArchive } from '../../src/image/image-archive.ts';
-import { hasLayerChain, listedImages, openBaseImage } from '../../src/image/listed-images.ts';
+import { hasLayerChain, listedImages, nameKnownImage, openBaseImage } from '../../src/image/listed-images.ts';
 
 const team = { namespace: 'team', uid: 'u1' };
 const layer = digestOf('private code');
@@ -64,4 +64,29 @@ test('an engine that reuses layers gets an archive without them, but only for th
     );
   expect(String(await archiveFor(team))).not.toContain('private code');
   await expect(archiveFor({ namespace: 'other', uid: 'u2' })).rejects.toThrow('none of your images');
+});
+
+test('a chain of layers is known only if an image begins with all of them', async () => {
+  const engine = await engineWith('berth.local/team/web:1');
+  const chains = [[layer], [layer, digestOf('other')], [digestOf('other')]];
+  expect(await Promise.all(chains.map((chain) => hasLayerChain(engine, team, chain)))).toEqual([true, false, false]);
+  Object.assign(engine, { inspectImage: () => Promise.reject(new Error('damaged')) });
+  expect(await hasLayerChain(engine, team, [layer])).toBe(false);
+});
+
+test('a content ID gives a new name only to that image of the sender', async () => {
+  const engine = await engineWith('berth.local/team/web:1');
+  const id = engine.names.get('berth.local/team/web:1') ?? '';
+  const contentId = id.replace('sha256:', '');
+  async function* upload(chunks: readonly string[]): AsyncGenerator<Buffer> {
+    for (const chunk of chunks) yield Buffer.from(chunk);
+    if (chunks.join('').length > contentId.length) throw new Error('the agent reads a body of any length');
+  }
+  const name = (sender: typeof team, ...chunks: string[]) => nameKnownImage(engine, sender, upload(chunks), 'new');
+  await expect(name({ namespace: 'other', uid: 'u2' }, contentId)).rejects.toThrow('none of your images');
+  await expect(name(team, '0'.repeat(64))).rejects.toThrow('none of your images');
+  await expect(name(team, contentId, 'more')).rejects.toThrow('none of your images');
+  expect(engine.names.has('new')).toBe(false);
+  await name(team, contentId.slice(0, 10), contentId.slice(10));
+  expect(engine.names.get('new')).toBe(id);
 });

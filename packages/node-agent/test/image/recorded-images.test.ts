@@ -185,3 +185,13 @@ test("of the host's images, a node reports only those that pods use and that cam
   await recorded.refresh();
   expect(reports.at(-1)?.map(({ image }) => image)).toEqual(['used:latest']);
 });
+
+test.each([
+  [[name], true],
+  [[name, 'berth.local/default:u-old', 'berth.local/default/web@sha256:a'], true],
+  [[name, 'web:1'], false],
+  [['berth.local/default:u-old'], false],
+])('an image with the names %j has expired with its release: %s', (names, isExpired) => {
+  expect(nodeWith({ contentId: 'old', isExpired: true }).recorded.isExpired({ names })).toBe(isExpired);
+  expect(nodeWith({ contentId: 'old' }).recorded.isExpired({ names })).toBe(false);
+});

@@ -1,0 +1,46 @@
+import { resources } from '@berth/api';
+import { expect, test } from 'vitest';
+import { Delegations } from '../../src/authn/delegations.ts';
+import { releaseAdmission, releaseWriteContext } from '../../src/releases/release-admission.ts';
+
+const ann = { user: 'ann', groups: ['shop'] };
+
+/** The author that is stored after a write that names `root`. */
+async function authorAfter(operation: string, context: object, kind: object = resources.stackReleases) {
+  const draft = { spec: { author: { user: 'root' } } };
+  const request = { context: { cause: 'user:ann', requester: ann, ...context }, name: { name: 'shop.1' }, operation };
+  if (releaseAdmission.appliesTo(kind as never, operation as never)) {
+    await releaseAdmission.permit?.(request as never);
+    await releaseAdmission.complete?.(draft as never, request as never);
+  }
+  return draft.spec.author;
+}
+
+test.each([ann, { ...ann, uid: 'u', extra: { scope: ['a'] } }])('the author is the requester %j', async (requester) => {
+  expect(await authorAfter('create', { requester })).toStrictEqual(requester);
+});
+
+test('a constrained impersonation cannot create a release, but can delete one and create other objects', async () => {
+  const context = { requester: { ...ann, constraint: {} } };
+  await expect(authorAfter('create', context)).rejects.toThrow('constraint of an impersonation');
+  expect(await authorAfter('delete', context)).toEqual({ user: 'root' });
+  expect(await authorAfter('create', context, resources.secrets)).toEqual({ user: 'root' });
+});
+
+test('only the leader writes the status, and that keeps the author', async () => {
+  await expect(authorAfter('status', {})).rejects.toThrow('only servers write the status');
+  expect(await authorAfter('status', releaseWriteContext)).toEqual({ user: 'root' });
+});
+
+test('a delegation holds only inside the process, and until it is closed or revoked', async () => {
+  let isRevoked = false;
+  const delegations = new Delegations(() => isRevoked);
+  const authenticate = delegations.before(async () => undefined);
+  const delegation = delegations.open(ann);
+  const requesterAt = (socket?: object) => authenticate({ authorization: delegation.authorization, socket } as never);
+  expect([await requesterAt(), await requesterAt({})]).toEqual([ann, undefined]);
+  isRevoked = true;
+  await expect(requesterAt()).rejects.toThrow('the access of ann was revoked');
+  delegation[Symbol.dispose]();
+  expect(await requesterAt()).toBeUndefined();
+});
