@@ -115,7 +115,9 @@ export class ApiClient implements Disposable {
   }
 }
 
+/** A timeout or an abort after the headers fails the body with the same error. */
 function responseTo(call: ClientRequest, body?: Buffer | string): Promise<IncomingMessage> {
+  call.on('response', (response) => call.on('error', (error) => response.destroy(error)));
   return new Promise((resolve, reject) => call.on('response', resolve).on('error', reject).end(body));
 }
 

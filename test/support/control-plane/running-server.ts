@@ -11,7 +11,7 @@ import { type Server, startServer } from '../../../packages/control-plane/src/se
 import { parseServerOptions } from '../../../packages/control-plane/src/server-options.ts';
 
 export { freePorts } from '@berth/testing';
-export { type Answer, type AnswerBody, ApiClient, adminIdentity, type Request } from './api-client.ts';
+export { type Answer, type AnswerBody, ApiClient, adminIdentity } from './api-client.ts';
 
 export interface ServerArguments extends ServerEnvironment {
   readonly name: string;
