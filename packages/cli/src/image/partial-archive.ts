@@ -65,13 +65,9 @@ async function storeEntries(archive: Readable, file: FileHandle): Promise<readon
   const stored: StoredEntry[] = [];
   const unwritten: Buffer[] = [];
   let [end, written] = [0, 0];
-  // The archive is read while the previous chunk is written.
-  let writing = Promise.resolve();
-  const flush = async (): Promise<void> => {
-    await writing;
+  const flush = (): Promise<void> => {
     written = end;
-    writing = file.appendFile(Buffer.concat(unwritten.splice(0)));
-    writing.catch(() => undefined);
+    return file.appendFile(Buffer.concat(unwritten.splice(0)));
   };
   try {
     for await (const entry of entries) {
@@ -84,7 +80,6 @@ async function storeEntries(archive: Readable, file: FileHandle): Promise<readon
       stored.push({ header: entry.header, start, end });
     }
     await flush();
-    await writing;
   } finally {
     archive.destroy();
   }
