@@ -128,7 +128,7 @@ test('a password that comes or goes is named, and its loss is a danger of a depl
 
   team.enter('laptop', { 'compose.yaml': { services: { web } } });
   await team.deploy({ yes: true });
-  expect(team.user.output).toMatch(/!! .*\nWarning: blog\.test no longer asks for a password.*\n$/);
+  expect(team.user.output).toMatch(/!! .*\nWarning: this deploy removes the password of blog\.test.*\n$/);
 });
 
 test('a removal on a terminal names the services and volumes', async () => {

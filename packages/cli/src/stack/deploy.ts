@@ -177,7 +177,7 @@ async function prepare(
   const warnings = options.warnings ?? new StackWarnings(terminal);
   await warnOfKeptData(context, checked, warnings);
   for (const place of openedPlaces(context, plan))
-    warnings.holdDanger(`${place} no longer asks for a password. To keep one, add basic_auth to its x-berth-host`);
+    warnings.holdDanger(`this deploy removes the password of ${place}. To keep it, add basic_auth to x-berth-host`);
   const asks = plan.emptyVolumes.length > 0 && !options.yes && canAsk(terminal);
   if (asks || options.warnings === undefined) warnings.flush();
   if (asks && !(await confirmed(terminal, 'The services in the warnings above will start without their data.', false)))
