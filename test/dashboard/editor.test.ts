@@ -181,7 +181,8 @@ test('a Compose file is deployed as a stack, and a second deploy removes a servi
   await shows(page, 'Deployment shop/cache will be deleted');
   await press(page, 'Apply');
   await page.getByRole('link', { name: 'Open application site' }).waitFor();
-  await expect(get(`${deployments}/cache`)).rejects.toThrow('404');
+  // The cluster completes the release after the dialog has ended.
+  await expect.poll(() => get(`${deployments}/cache`).catch(String), { timeout: 60_000 }).toContain('404');
   expect(unexpected(pageErrors)).toEqual([]);
 });
 
