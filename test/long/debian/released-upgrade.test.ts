@@ -122,17 +122,15 @@ async function rowsOnStandby(): Promise<number> {
 const current = (...args: string[]): Promise<string> => run(join(root, 'berth'), args, { env, timeoutMs: 900_000 });
 const deployStack = ['stack', 'deploy', 'notes', '-c', join(import.meta.dirname, 'running-stack.yaml')];
 
-/** With the actions that the changelog requires afterwards. */
+/** The cluster carries out the first deploy afterwards, which must restart nothing. */
 async function upgrade(): Promise<void> {
   await berth('upgrade', 'apply', packages.current);
   await current(...deployStack);
-  await current('network', 'set', 'podClients=none');
 }
 
 async function downgrade(): Promise<void> {
-  await expect(current('upgrade', 'plan', packages.released)).rejects.toThrow('podClients');
-  await current('network', 'set', 'podClients=');
   await current('upgrade', 'apply', packages.released);
+  await berth(...deployStack);
 }
 
 test('the released cluster gets a stack, a waiting canary, a standby copy and a protected route', async () => {
