@@ -23,6 +23,7 @@ const programs = {
   depmod: { packages: ['kmod'] },
   docker: { packages: ['docker'], apt: ['docker.io'], debian13: ['docker-cli'], fedora: ['docker-cli'] },
   'docker-compose': { packages: ['docker-compose'], fedora: ['/usr/bin/docker-compose'] },
+  'docker-registry': { packages: null, apt: ['docker-registry'], service: 'docker-registry.service' },
   dockerd: { packages: ['docker'], apt: ['docker.io', 'ca-certificates'], fedora: ['moby-engine'] },
   'dpkg-deb': { packages: ['dpkg'] },
   etcd: { packages: ['etcd'], apt: ['etcd-server'], service: 'etcd.service' },

@@ -4,8 +4,6 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { get } from 'node:https';
-import { type AddressInfo, connect, createServer } from 'node:net';
-import { pipeline } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { temporaryDirectory } from '@berth/testing';
 import { afterAll, expect, test } from 'vitest';
@@ -34,11 +32,7 @@ const save = (file: string, content = '') => shell(`cat > ${file} <<'END'\n${con
 
 test('the documented commands give an application with HTTPS, backups and notifications', async () => {
   await machines.boot();
-  // The authority resolves every name to loopback.
-  const relay = createServer((client) => pipeline(client, connect(80, address), client, () => undefined));
-  await once(relay.listen(0, '127.0.0.1'), 'listening');
-  stack.defer(() => void relay.close());
-  const authority = stack.use(await startPebble((relay.address() as AddressInfo).port, { host: ownAddress }));
+  const authority = stack.use(await startPebble(80, { host: ownAddress, siteAddress: address }));
   const receiver = stack.use(await startReceiver(ownAddress));
   const files = await writeTestImageFiles(stack.use(await temporaryDirectory('image')).path);
   await shell(

@@ -10,8 +10,8 @@ test('a seed fixes forty events', () => {
   expect(years[1]).not.toEqual(years[0]);
 });
 
-test('the seeds 1 to 5 have every kind of event', () => {
-  expect(new Set(years.flat())).toEqual(new Set(Object.keys(events)));
+test.each([0, 1, 2])('three consecutive seeds have every kind of event (%i)', (first) => {
+  expect(new Set(years.slice(first, first + 3).flat())).toEqual(new Set(Object.keys(events)));
 });
 
 test('no year repeats an event that happens once', () => {

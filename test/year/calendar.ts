@@ -2,12 +2,18 @@ import { SeededRandom } from '@berth/world';
 import type { YearEvent } from './scene.ts';
 
 const eventsPerYear = 40;
+/** This many consecutive seeds have every kind of event. */
+const seedsPerCycle = 3;
 
-/** The kinds of a year's events, drawn by their weights and without replacement, so that a few seeds cover all kinds. */
+/** The kinds of a year's events: the seed's share of all kinds, and others that are drawn by their weights. */
 export function calendarOf(seed: number, events: Readonly<Record<string, YearEvent>>): readonly string[] {
-  const all = Object.entries(events).flatMap(([kind, { weight }]) => Array<string>(weight).fill(kind));
-  return new SeededRandom(seed, 'year')
-    .shuffled(all)
-    .filter((kind, index, drawn) => !events[kind]?.isOncePerYear || drawn.indexOf(kind) === index)
-    .slice(0, eventsPerYear);
+  const random = new SeededRandom(seed, 'year');
+  const certain = Object.keys(events).filter((_, index) => index % seedsPerCycle === seed % seedsPerCycle);
+  const others = Object.entries(events).flatMap(([kind, { weight }]) =>
+    Array<string>(certain.includes(kind) ? weight - 1 : weight).fill(kind),
+  );
+  const drawn = [...certain, ...random.shuffled(others)].filter(
+    (kind, index, all) => !events[kind]?.isOncePerYear || all.indexOf(kind) === index,
+  );
+  return random.shuffled(drawn.slice(0, eventsPerYear));
 }

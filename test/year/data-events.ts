@@ -1,18 +1,12 @@
-import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { PersistentVolumeClaim } from '@berth/api';
 import { attempt } from '../system/support/command.ts';
 import { remedyIn } from './messages.ts';
-import { compareSite, deploy, recoveryMsMax, type Scene, siteAnswers } from './scene.ts';
+import { compareSite, deploy, deployCommand, recoveryMsMax, type Scene, siteAnswers } from './scene.ts';
 
 /** The number of snapshots in the target that have PostgreSQL's files, according to restic itself. */
 async function databaseCopies({ backups, project }: Scene): Promise<number> {
-  const repository = [
-    '-r',
-    join(backups.directory, 'volumes/orders'),
-    '-p',
-    join(project.directory, 'backup.password'),
-  ];
+  const repository = ['-r', join(backups.directory, 'volumes/orders'), '-p', project.passwordFile];
   const { stdout } = await attempt('restic', ['--no-cache', '--no-lock', ...repository, 'find', 'pg_control']);
   return stdout.match(/\/global\/pg_control$/gm)?.length ?? 0;
 }
@@ -30,15 +24,15 @@ export async function backUp(scene: Scene): Promise<string> {
   return name;
 }
 
-/** As `git clean` would, some orders after a backup. */
-export async function deleteDataDirectory(scene: Scene): Promise<string> {
+/** The colleague mistakes production for the laptop, some orders after a backup. */
+export async function dropTable(scene: Scene): Promise<string> {
   const name = await backUp(scene);
   await siteAnswers(scene, recoveryMsMax);
-  rmSync(join(scene.project.directory, 'data'), { recursive: true, maxRetries: 5 });
+  await scene.operator.run(`berth stack exec orders db psql -U postgres -c 'drop table orders'`, scene.team.colleague);
   return name;
 }
 
-/** docs/reference/host-directories.md, "Restores". */
+/** docs/operations/restoring.md */
 export async function restoreBackup(scene: Scene, name: string): Promise<void> {
   const result = await scene.operator.confirm(`berth backup restore ${name} -n orders --replace`);
   await compareSite(scene, result, recoveryMsMax);
@@ -70,7 +64,7 @@ export async function deleteStack({ operator, site }: Scene): Promise<string> {
 /** docs/operations/deleted-volumes.md: the printed command, and then a deploy. */
 export async function restoreStack(scene: Scene, output: string): Promise<void> {
   await scene.operator.confirm(remedyIn(output, /keep deleted local volumes/));
-  await deploy(scene);
+  await deploy(scene, { answersWithinMs: recoveryMsMax });
 }
 
 /** The next backup measures the volume. */
@@ -84,7 +78,8 @@ export async function expandVolume(scene: Scene, output: string): Promise<void> 
   const { operator, project } = scene;
   const remedy = remedyIn(output, /x-berth-size/);
   project.edit({ uploadsMiB: 2 * project.settings.uploadsMiB });
-  const result = await operator.run('berth stack deploy orders');
+  await scene.team.administrator.pull();
+  const result = await operator.run(deployCommand(scene));
   const size = (await uploadsClaim(scene)).status?.capacity?.['storage'];
   operator.compare(result, { size: `${project.settings.uploadsMiB}Mi` }, { size });
   await runBackup(scene, remedy);

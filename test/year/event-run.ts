@@ -25,8 +25,9 @@ export async function runEvent(scene: Scene, event: YearEvent): Promise<EventRes
   const [early, lasting]: [string[], string[]] = [[], []];
   try {
     let message = await event.cause(scene);
-    const { problem, respond, takesSiteDown } = event;
-    if (problem) message = await within(notificationMsMax, signal, () => problemIn(scene.notifications(), problem));
+    const { problem, problemDelayMs = 0, respond, takesSiteDown } = event;
+    const limitMs = problemDelayMs + notificationMsMax;
+    if (problem) message = await within(limitMs, signal, () => problemIn(scene.notifications(), problem));
     if (problem && message === undefined) early.push(`no notification matches ${problem}`);
     if (respond && !takesSiteDown) early.push(...(await siteViolations(scene, problem)));
     await respond?.(scene, message ?? '');

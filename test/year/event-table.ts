@@ -1,8 +1,8 @@
 import {
   backUp,
-  deleteDataDirectory,
   deleteStack,
   deleteVolume,
+  dropTable,
   expandVolume,
   outgrowVolume,
   restoreBackup,
@@ -11,11 +11,14 @@ import {
 } from './data-events.ts';
 import { addNode, fillDisk, freeDisk, loseServer, reboot, restoreServer } from './machine-events.ts';
 import {
-  change,
+  brokenDeploy,
+  changeKey,
+  changeTag,
   correctFile,
-  crashingDeploy,
   failingDeploy,
+  failingMigration,
   fixLeak,
+  fixSchedule,
   inspectAndRollBack,
   release,
   rollBack,
@@ -23,24 +26,41 @@ import {
 } from './release-events.ts';
 import { awaitNight, lookUpOrder, restartWeb, runJob, startWorker, stopWorker } from './routine-events.ts';
 import { deploy, type YearEvent } from './scene.ts';
+import {
+  closeDuringDeploy,
+  closeDuringRollback,
+  deployStaleClone,
+  deployTwiceAtOnce,
+  expireLogin,
+  forgetFlags,
+  logInAgain,
+  replaceColleague,
+} from './team-events.ts';
 
 /** Events with a problem happen once: Berth does not report a problem again if it returns within minutes. */
 export const events: Readonly<Record<string, YearEvent>> = {
-  deploy: { weight: 16, failsNoRequest: true, cause: release },
+  deploy: { weight: 10, failsNoRequest: true, cause: release },
   'unchanged-deploy': { weight: 4, failsNoRequest: true, cause: deploy },
-  'changed-secret': {
-    weight: 4,
+  'changed-secret': { weight: 4, failsNoRequest: true, cause: (scene) => changeKey(scene, 'paymentKey') },
+  'changed-variable': { weight: 4, cause: (scene) => changeKey(scene, 'shippingKey', { flags: 'worker' }) },
+  'changed-tag': { weight: 3, cause: changeTag },
+  'forgotten-flags': { weight: 2, failsNoRequest: true, cause: forgetFlags },
+  'stale-clone': {
+    weight: 2,
     failsNoRequest: true,
-    cause: (scene) => change(scene, { paymentKey: `payment-${scene.nextNumber()}` }),
+    cause: deployStaleClone,
+    respond: (scene) => deploy(scene, { member: scene.team.colleague }),
   },
-  'changed-variable': {
-    weight: 4,
-    cause: (scene) => change(scene, { shippingKey: `shipping-${scene.nextNumber()}` }, 'worker'),
+  'simultaneous-deploys': {
+    weight: 2,
+    failsNoRequest: true,
+    cause: deployTwiceAtOnce,
+    respond: (scene) => deploy(scene),
   },
-  'changed-tag': {
-    weight: 3,
-    cause: (scene) => change(scene, { proxyTag: scene.project.settings.proxyTag === '1' ? '2' : '1' }),
-  },
+  'closed-during-deploy': { weight: 2, failsNoRequest: true, cause: closeDuringDeploy },
+  'closed-during-rollback': { weight: 1, cause: failingMigration, respond: closeDuringRollback },
+  'expired-login': { weight: 1, cause: expireLogin, respond: logInAgain },
+  'departed-colleague': { weight: 1, failsNoRequest: true, cause: replaceColleague },
   'database-console': { weight: 5, cause: lookUpOrder },
   'one-off-job': { weight: 4, cause: runJob },
   'nightly-job': { weight: 2, isOncePerYear: true, cause: awaitNight },
@@ -57,14 +77,25 @@ export const events: Readonly<Record<string, YearEvent>> = {
   'crashing-release': {
     weight: 2,
     isOncePerYear: true,
-    cause: crashingDeploy,
+    cause: (scene) => brokenDeploy(scene, 'crash'),
     problem: /orders\/web: .*exited with code 1/,
     respond: inspectAndRollBack,
   },
-  'bad-migration': {
+  'error-page': {
     weight: 1,
-    cause: (scene) => failingDeploy(scene, { version: scene.nextNumber(), bug: 'migration' }, '--snapshot'),
-    respond: rollBackData,
+    isOncePerYear: true,
+    cause: (scene) => brokenDeploy(scene, 'errors'),
+    problem: /ReleaseFailed/,
+    respond: rollBack,
+  },
+  'bad-migration': { weight: 1, cause: failingMigration, respond: rollBackData },
+  'hanging-schedule': {
+    weight: 1,
+    isOncePerYear: true,
+    cause: (scene) => release(scene, { bug: 'hang' }),
+    problem: /ScheduleOverdue/,
+    problemDelayMs: 240_000,
+    respond: fixSchedule,
   },
   'memory-leak': {
     weight: 1,
@@ -75,7 +106,7 @@ export const events: Readonly<Record<string, YearEvent>> = {
   },
   'deleted-volume': { weight: 1, cause: deleteVolume, respond: restoreVolume },
   'deleted-stack': { weight: 1, takesSiteDown: true, cause: deleteStack, respond: restoreStack },
-  'deleted-directory': { weight: 1, takesSiteDown: true, cause: deleteDataDirectory, respond: restoreBackup },
+  'dropped-table': { weight: 1, takesSiteDown: true, cause: dropTable, respond: restoreBackup },
   'growing-volume': { weight: 1, cause: outgrowVolume, respond: expandVolume },
   'full-disk': { weight: 1, isOncePerYear: true, cause: fillDisk, problem: /DiskLow|DiskPressure/, respond: freeDisk },
   reboot: { weight: 2, cause: reboot },

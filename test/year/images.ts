@@ -5,6 +5,7 @@ import { makePackageImage } from '../images/package-image.ts';
 import { postgresDockerfile } from '../images/postgres-dockerfile.ts';
 import { cachePath } from '../long/debian/debian-root.ts';
 import { attempt, run } from '../system/support/command.ts';
+import type { Registry } from './registry.ts';
 
 const nameOf = (name: string): string => `berth.test/year-${name}`;
 const nginxDockerfile = (tag: string): string => `FROM ${nameOf('nginx:base')}
@@ -21,12 +22,12 @@ const dockerfiles = {
   'nginx:1': nginxDockerfile('1'),
   'nginx:2': nginxDockerfile('2'),
 };
+const names = Object.keys({ ...packages, ...dockerfiles }).map(nameOf);
 
 /** The path of an archive with the images that a team would pull from a registry. It is cached. */
 export async function imageArchive(): Promise<string> {
   const path = cachePath(`year-${hash('sha256', JSON.stringify([packages, dockerfiles])).slice(0, 12)}.tar`);
   if (existsSync(path)) return path;
-  const names = Object.keys({ ...packages, ...dockerfiles }).map(nameOf);
   try {
     for (const [name, list] of Object.entries(packages)) await makePackageImage(nameOf(name), list);
     for (const [name, input] of Object.entries(dockerfiles))
@@ -38,4 +39,15 @@ export async function imageArchive(): Promise<string> {
   } finally {
     await attempt('docker', ['rmi', ...names]);
   }
+}
+
+/** Gives this computer's engine the images from which the team builds, and the registry those of nginx. */
+export async function loadImages(stack: AsyncDisposableStack, registry: Registry): Promise<void> {
+  const archive = await imageArchive();
+  stack.defer(async () => {
+    const built = await run('docker', ['images', '--quiet', '--filter', 'label=dev.berth.test=year']);
+    await attempt('docker', ['rmi', '--force', ...new Set(built.match(/\S+/g)), ...names]);
+  });
+  await run('docker', ['load', '--input', archive]);
+  for (const name of ['nginx:1', 'nginx:2']) await registry.push(nameOf(name), name);
 }

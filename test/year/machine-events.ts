@@ -1,22 +1,20 @@
-import { cpSync, existsSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { existsSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
-import { temporaryDirectory } from '@berth/testing';
 import { hasFailed } from '../load/requests.ts';
 import { attempt, run } from '../system/support/command.ts';
-import { Laptop } from '../system/support/laptop.ts';
 import { backUp } from './data-events.ts';
-import { imageArchive } from './images.ts';
+import { grantAccess, rentMachine, startSystem } from './installation.ts';
 import { release } from './release-events.ts';
 import { compareSite, expectedFacts, recoveryMsMax, type Scene, siteAnswers } from './scene.ts';
-import { Site, within } from './site.ts';
+import { within } from './site.ts';
 
 export const diskMiB = 3_072;
 
-const dumpPath = ({ project }: Scene): string => join(project.directory, 'old-dumps.tar');
+const dumpPath = ({ machines }: Scene): string => join(machines.diskOf('machine-1'), 'old-dumps.tar');
 
-/** Leaves 2 % of the first machine's disk, which has the server's store, the volumes and `./data`. */
+/** Leaves 2 % of the first machine's disk, which has the server's store and the volumes. */
 export async function fillDisk(scene: Scene): Promise<void> {
-  const { bavail, blocks, bsize } = statfsSync(scene.project.directory);
+  const { bavail, blocks, bsize } = statfsSync(scene.machines.diskOf('machine-1'));
   await run('fallocate', ['--length', `${Math.round(bavail - 0.02 * blocks) * bsize}`, dumpPath(scene)]);
 }
 
@@ -33,6 +31,7 @@ export async function freeDisk(scene: Scene): Promise<void> {
 
 export async function reboot(scene: Scene): Promise<void> {
   await scene.machines.powerCycle('machine-1');
+  await startSystem(scene, 'machine-1');
   await awaitRecovery(scene);
 }
 
@@ -43,45 +42,34 @@ async function awaitRecovery(scene: Scene): Promise<void> {
   if (!(await within(recoveryMsMax, scene.signal, isHealthy, 2_000))) await scene.operator.run('berth status');
 }
 
-/** docs/start/install.md, "Join the nodes". The next release is the first that the team's files are copied for. */
+/** docs/operations/adding-nodes.md. The next release is the first whose images go to two nodes. */
 export async function addNode(scene: Scene): Promise<void> {
-  const { machines, operator, signal } = scene;
-  const [first, second = ''] = machines.addresses;
-  await machines.shell('machine-2', `docker load --input ${await imageArchive()}`);
-  const token = await machines.shell('machine-1', 'berth token create --role agent');
-  writeFileSync(join(machines.diskOf('machine-2'), 'projects/agent.token'), token, { mode: 0o600 });
-  const install = `berth agent install --server https://${first}:6443 --token-file agent.token --zone dc-1`;
-  const result = await operator.run(install, 'machine-2');
-  operator.compare(result, expectedFacts(scene), await new Site(second, signal).facts(recoveryMsMax));
+  const { machines, operator, site } = scene;
+  const result = await operator.run(`berth node add ${await rentMachine(scene, 'machine-2')} -- --zone dc-1`);
+  operator.compare(result, expectedFacts(scene), await site.at(machines.addresses[1] ?? '').facts(recoveryMsMax));
   await release(scene);
 }
 
-/**
- * The provider loses the first machine some orders after a backup, and supplies an empty one with the same address. The
- * team has its project in Git, without `./data`, and the images that it does not build are in a registry.
- */
+/** The provider loses the first machine some orders after a backup, and supplies an empty one with the same address. */
 export async function loseServer(scene: Scene): Promise<void> {
-  const { machines, project } = scene;
   await backUp(scene);
   await siteAnswers(scene, recoveryMsMax);
-  await using git = await temporaryDirectory('year-git');
-  const filter = (path: string): boolean => !path.startsWith(join(project.directory, 'data'));
-  cpSync(project.directory, git.path, { recursive: true, filter });
-  await machines.replace('machine-1');
-  cpSync(git.path, project.directory, { recursive: true });
-  await machines.shell('machine-1', `docker load --input ${await imageArchive()}`);
+  await scene.machines.replace('machine-1');
 }
 
-/** docs/operations/restoring.md, "Restore the whole cluster". A former node is replaced too. */
+/** docs/operations/restoring.md, "Restore the whole cluster", and the printed commands. A former node is replaced too. */
 export async function restoreServer(scene: Scene): Promise<void> {
-  const { backups, machines, operator, program, project } = scene;
+  const { backups, machines, operator, project, team } = scene;
   const hadNode = existsSync(join(machines.diskOf('machine-2'), 'data/agent'));
   if (hadNode) await machines.replace('machine-2');
-  await using laptop = await Laptop.open(machines, program);
-  const source = `--restore-from ${backups.url} --password-file ${project.directory}/backup.password ${backups.flags}`;
-  const result = await operator.confirm(`berth server add ${await laptop.login('machine-1')} ${source}`, laptop);
+  const source = `--restore-from ${backups.url} --password-file ${project.passwordFile} ${backups.flags}`;
+  const result = await operator.confirm(`berth server add ${await rentMachine(scene, 'machine-1')} ${source}`);
   await compareSite(scene, result, recoveryMsMax);
-  await operator.run('berth backup target enable', laptop);
+  for (const [, command = ''] of result.output.matchAll(/^ {2}\S*(berth .+?) +#/gm)) {
+    const member = team.members.find(({ name }) => command.startsWith(`berth user add ${name} `));
+    await (member === undefined ? operator.run(command) : grantAccess(scene, member, command));
+  }
   await backUp(scene);
-  await (hadNode ? addNode(scene) : release(scene));
+  if (hadNode) await addNode(scene);
+  await release(scene, {}, { member: team.pipeline });
 }

@@ -1,4 +1,4 @@
-// Requires: root, docker, dockerd, ip, nft, iptables, conntrack, haproxy, rsync, restic, ssh, sshd, dpkg-deb, locust
+// Requires: root, docker, dockerd, ip, nft, iptables, conntrack, haproxy, rsync, restic, ssh, sshd, dpkg-deb, locust, git, script, pebble, docker-registry
 
 import { mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';

@@ -1,11 +1,14 @@
+import { execFileSync } from 'node:child_process';
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { stringify } from 'yaml';
 import type { Facts } from './checks.ts';
+import { siteHost } from './site.ts';
 
 /** What the team changes in its files during the year. */
 export interface Settings {
   readonly version: number;
-  readonly bug: 'crash' | 'leak' | 'migration' | undefined;
+  readonly bug: 'crash' | 'errors' | 'hang' | 'leak' | 'migration' | undefined;
   readonly paymentKey: string;
   readonly shippingKey: string;
   readonly proxyTag: string;
@@ -13,23 +16,37 @@ export interface Settings {
   readonly uploadsMiB: number;
 }
 
-/** The team's Compose project. */
+/** The main branch of the team's Compose project, and the secrets that are not in Git. */
 export class ProjectFiles {
+  /** The repository from which the members pull. */
   readonly directory: string;
+  readonly variablesFile: string;
+  readonly passwordFile: string;
+  readonly #registry: string;
   #settings: Settings = {
     ...{ version: 1, bug: undefined, paymentKey: 'payment-1', shippingKey: 'shipping-1' },
     ...{ proxyTag: '1', workerMiB: 64, uploadsMiB: 4 },
   };
   #previous: Settings = this.#settings;
 
-  constructor(directory: string) {
-    this.directory = directory;
-    cpSync(join(import.meta.dirname, 'project'), directory, { recursive: true });
+  constructor(parent: string, registry: string) {
+    this.directory = join(parent, 'orders');
+    this.variablesFile = join(parent, 'prod.env');
+    this.passwordFile = join(parent, 'backup.password');
+    this.#registry = registry;
+    cpSync(join(import.meta.dirname, 'project'), this.directory, { recursive: true });
+    writeFileSync(join(this.directory, '.gitignore'), '.env\ndata\n');
+    writeFileSync(this.passwordFile, 'password of the test', { mode: 0o600 });
+    this.#git('init', '--quiet', '--initial-branch=main');
     this.edit({});
   }
 
   get settings(): Settings {
     return this.#settings;
+  }
+
+  get commit(): string {
+    return this.#git('rev-parse', 'HEAD').trim();
   }
 
   /** What the site shows when it runs these files. */
@@ -46,19 +63,37 @@ export class ProjectFiles {
     };
   }
 
+  /** Commits the changes. */
   edit(changes: Partial<Settings>): void {
     [this.#previous, this.#settings] = [this.#settings, { ...this.#settings, ...changes }];
     const { version, bug, paymentKey, shippingKey, proxyTag, workerMiB, uploadsMiB } = this.#settings;
-    const files = {
-      '.env': `DB_PASSWORD=of-the-test\nPROXY_TAG=${proxyTag}\nWORKER_MEMORY=${workerMiB}m\nUPLOADS_SIZE=${uploadsMiB}Mi\n`,
-      'worker.env': `SHIPPING_KEY=${shippingKey}\n`,
-      'payment.key': paymentKey,
-      'app/release.json': JSON.stringify({ version, bug }),
+    const production = {
+      services: {
+        proxy: {
+          image: `${this.#registry}/nginx:${proxyTag}`,
+          pull_policy: 'always',
+          'x-berth-host': { host: siteHost, port: 80 },
+        },
+        worker: { mem_limit: `${workerMiB}m` },
+      },
+      volumes: { uploads: { 'x-berth-size': `${uploadsMiB}Mi` } },
     };
-    for (const [name, text] of Object.entries(files)) writeFileSync(join(this.directory, name), text);
+    writeFileSync(join(this.directory, 'compose.prod.yaml'), stringify(production));
+    writeFileSync(join(this.directory, 'app/release.json'), JSON.stringify({ version, bug }));
+    writeFileSync(
+      this.variablesFile,
+      `DB_PASSWORD=of-the-test\nPAYMENT_KEY=${paymentKey}\nSHIPPING_KEY=${shippingKey}\n`,
+    );
+    this.#git('add', '--all');
+    this.#git('commit', '--quiet', '--allow-empty', '--message', `Version ${version}`);
   }
 
   revertLastEdit(): void {
     this.edit(this.#previous);
+  }
+
+  #git(...args: readonly string[]): string {
+    const author = ['-c', 'user.name=test', '-c', 'user.email=test@example.com', '-c', 'commit.gpgSign=false'];
+    return execFileSync('git', [...author, ...args], { cwd: this.directory, encoding: 'utf8' });
   }
 }

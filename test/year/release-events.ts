@@ -1,22 +1,44 @@
 import { remedyIn } from './messages.ts';
 import type { Settings } from './project-files.ts';
-import { compareSite, deploy, type Scene } from './scene.ts';
+import { awaitNight } from './routine-events.ts';
+import { compareSite, type DeployOptions, deploy, deployCommand, type Scene } from './scene.ts';
 
 const rollbackCommand = 'berth stack rollback orders';
 
-export async function change(scene: Scene, changes: Partial<Settings>, ...args: readonly string[]): Promise<string> {
-  scene.project.edit(changes);
-  return await deploy(scene, ...args);
+export function release(scene: Scene, changes: Partial<Settings> = {}, options?: DeployOptions): Promise<string> {
+  scene.project.edit({ version: scene.nextNumber(), bug: undefined, ...changes });
+  return deploy(scene, options);
 }
 
-export function release(scene: Scene, changes: Partial<Settings> = {}): Promise<string> {
-  return change(scene, { version: scene.nextNumber(), bug: undefined, ...changes });
+export function changeTag(scene: Scene): Promise<string> {
+  scene.project.edit({ proxyTag: scene.project.settings.proxyTag === '1' ? '2' : '1' });
+  return deploy(scene);
+}
+
+const keyVariables = { paymentKey: 'PAYMENT_KEY', shippingKey: 'SHIPPING_KEY' };
+
+/** docs/reference/stack-settings.md, "Change the settings". */
+export async function changeKey(
+  scene: Scene,
+  key: keyof typeof keyVariables,
+  options?: DeployOptions,
+): Promise<string> {
+  const value = `key-${scene.nextNumber()}`;
+  scene.project.edit({ [key]: value });
+  if (scene.hasTeamFeatures) await scene.operator.run(`berth stack env set orders ${keyVariables[key]}=${value}`);
+  return deploy(scene, options);
 }
 
 /** If this deploy exits with 0, the check of the commands fails, because the site cannot run these files. */
 export async function failingDeploy(scene: Scene, changes: Partial<Settings>, flags = ''): Promise<string> {
-  scene.project.edit(changes);
-  return compareSite(scene, await scene.operator.attempt(`berth stack deploy orders ${flags}`));
+  const { operator, project, team } = scene;
+  project.edit(changes);
+  await team.pipeline.pull();
+  return compareSite(scene, await operator.attempt(deployCommand(scene, flags), team.pipeline));
+}
+
+export function failingMigration(scene: Scene): Promise<string> {
+  return failingDeploy(scene, { version: scene.nextNumber(), bug: 'migration' }, '--snapshot');
 }
 
 export function correctFile(scene: Scene): Promise<string> {
@@ -26,13 +48,13 @@ export function correctFile(scene: Scene): Promise<string> {
 
 /** docs/applications/stack-routine.md, "Go back to the last release". */
 export async function rollBack(scene: Scene): Promise<void> {
-  const result = await scene.operator.run(`${rollbackCommand} --yes`);
+  const result = await scene.operator.run(`${rollbackCommand} --yes`, scene.team.colleague);
   scene.project.revertLastEdit();
   await compareSite(scene, result);
 }
 
-export async function crashingDeploy(scene: Scene): Promise<void> {
-  const output = await failingDeploy(scene, { version: scene.nextNumber(), bug: 'crash' });
+export async function brokenDeploy(scene: Scene, bug: 'crash' | 'errors'): Promise<void> {
+  const output = await failingDeploy(scene, { version: scene.nextNumber(), bug });
   const remedy = remedyIn(output, /To return to release/);
   if (remedy !== rollbackCommand) throw new Error(`the deploy names "${remedy}"; expected "${rollbackCommand}"`);
 }
@@ -51,4 +73,11 @@ export async function rollBackData(scene: Scene, output: string): Promise<void> 
 /** The problem says to raise the limit or to use less memory, and the team does both. */
 export function fixLeak(scene: Scene): Promise<string> {
   return release(scene, { workerMiB: scene.project.settings.workerMiB + 32 });
+}
+
+/** The problem names the command that ends the run. */
+export async function fixSchedule(scene: Scene, problem: string): Promise<void> {
+  await release(scene);
+  await scene.operator.run(remedyIn(problem, /If the run hangs/));
+  await awaitNight(scene);
 }

@@ -5,9 +5,9 @@ import { within } from './site.ts';
 
 type Reports = readonly (readonly [author: string, version: number])[];
 
-export async function runJob({ operator, project, site, nextNumber }: Scene): Promise<void> {
+export async function runJob({ operator, project, site, team, nextNumber }: Scene): Promise<void> {
   const author = `operator-${nextNumber()}`;
-  const result = await operator.run(`berth stack run orders report orders report ${author}`);
+  const result = await operator.run(`berth stack run orders report orders report ${author}`, team.colleague);
   const reports = (await site.read<Reports>('/reports'))?.filter(([each]) => each === author);
   operator.compare(result, { reports: [[author, project.settings.version]] }, { reports });
 }
@@ -21,10 +21,11 @@ export async function awaitNight({ operator, project, site, signal }: Scene): Pr
   operator.compare({ ...result, code: 0 }, { report: ['schedule', project.settings.version] }, { report });
 }
 
-export async function lookUpOrder({ operator, load }: Scene): Promise<void> {
+export async function lookUpOrder({ operator, load, team }: Scene): Promise<void> {
   const key = `${load.acknowledged.at(-1)?.key}`;
   const result = await operator.run(
     `berth stack exec orders db psql -U postgres -Atc "select key from orders where key = '${key}'"`,
+    team.colleague,
   );
   operator.compare(result, { key }, { key: result.output.trim() });
 }

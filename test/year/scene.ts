@@ -3,21 +3,27 @@ import { hasFailed } from '../load/requests.ts';
 import type { RemoteTarget } from '../support/backup/target-relay.ts';
 import type { BareMachines } from '../system/support/bare-machines.ts';
 import type { Facts } from './checks.ts';
-import type { Operator, Result } from './operator.ts';
+import { type Operator, onTerminal, type Result } from './operator.ts';
 import type { ProjectFiles } from './project-files.ts';
+import type { Registry } from './registry.ts';
 import { type Site, within } from './site.ts';
+import type { Member, Team } from './team.ts';
 
 export interface Installation {
   readonly machines: BareMachines;
+  /** The address of the team's computers, and of the services that the machines use. */
+  readonly ownAddress: string;
+  readonly team: Team;
   readonly operator: Operator;
+  readonly registry: Registry;
   readonly project: ProjectFiles;
   readonly site: Site;
   /** The hashes of the files that users have uploaded. */
   readonly uploads: string[];
   /** The backup target, an SFTP server that all machines reach. */
   readonly backups: RemoteTarget;
-  /** The `berth` command under test. */
-  readonly program: string;
+  /** False for 0.4.0, which has no stored settings and no `BERTH_ACCESS`. The team then shares files instead. */
+  readonly hasTeamFeatures: boolean;
   readonly signal: AbortSignal;
   /** A number that no earlier call has returned, for versions and names. */
   nextNumber(): number;
@@ -38,6 +44,8 @@ export interface YearEvent {
    * response, unless the team itself has taken it down.
    */
   readonly problem?: RegExp;
+  /** How long it takes until Berth counts the state as a problem. */
+  readonly problemDelayMs?: number;
   readonly takesSiteDown?: true;
   /** Every request that starts during the event must succeed. */
   readonly failsNoRequest?: true;
@@ -59,8 +67,30 @@ export async function compareSite(scene: Installation, result: Result, limitMs?:
   return result.output;
 }
 
-export async function deploy(scene: Installation, ...args: readonly string[]): Promise<string> {
-  return compareSite(scene, await scene.operator.run(['berth stack deploy orders', ...args].join(' ')));
+export const productionFiles = '-c compose.yaml -c compose.prod.yaml';
+
+export function deployCommand({ hasTeamFeatures, project }: Installation, flags = ''): string {
+  const inputs = hasTeamFeatures ? '' : `${productionFiles} --env-file ${project.variablesFile}`;
+  return ['berth stack deploy orders', flags, inputs].filter(Boolean).join(' ');
+}
+
+export interface DeployOptions {
+  /** By default, the members take turns. */
+  readonly member?: Member;
+  /** Services and flags. */
+  readonly flags?: string;
+  /** For a site that first needs its certificate. */
+  readonly answersWithinMs?: number;
+}
+
+/** Deploys the main branch. A person does that on a terminal, so the deploy fails if it asks a needless question. */
+export async function deploy(scene: Installation, options: DeployOptions = {}): Promise<string> {
+  const { operator, team } = scene;
+  const member = options.member ?? team.next();
+  await member.pull();
+  const command = deployCommand(scene, options.flags);
+  const result = await operator.run(member === team.pipeline ? command : onTerminal(command), member);
+  return compareSite(scene, result, options.answersWithinMs);
 }
 
 /** Whether the users' latest requests have succeeded, with an order among them. Only new requests count. */

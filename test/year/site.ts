@@ -1,6 +1,7 @@
 import { hash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { type IncomingMessage, request } from 'node:http';
+import type { IncomingMessage } from 'node:http';
+import { request } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { poll } from '@berth/testing';
@@ -31,11 +32,18 @@ export async function within<T>(
 /** The application as a visitor sees it, through Berth's proxy and nginx. */
 export class Site {
   readonly #address: string;
+  readonly #ca: string;
   readonly #signal: AbortSignal;
 
-  constructor(address: string, signal: AbortSignal) {
+  constructor(address: string, ca: string, signal: AbortSignal) {
     this.#address = address;
+    this.#ca = ca;
     this.#signal = signal;
+  }
+
+  /** The same site through the proxy of another machine. */
+  at(address: string): Site {
+    return new Site(address, this.#ca, this.#signal);
   }
 
   /** The first successful response. It is never repeated, so an outdated one is not hidden. */
@@ -58,7 +66,8 @@ export class Site {
 
   async #send<T>(method: string, path: string, body?: Buffer): Promise<T> {
     const signal = AbortSignal.timeout(body === undefined ? 4_000 : 60_000);
-    const outgoing = request({ host: this.#address, method, path, headers: { host: siteHost }, agent: false, signal });
+    const target = { host: this.#address, ca: this.#ca, headers: { host: siteHost } };
+    const outgoing = request({ ...target, method, path, agent: false, signal });
     const [response] = (await once(outgoing.end(body), 'response')) as [IncomingMessage];
     const [status = 0, content] = [response.statusCode, await text(response)];
     if (status >= 300) throw new Error(`${method} ${path} got the status ${status}: ${content}`);

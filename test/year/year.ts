@@ -5,17 +5,22 @@ import { messageOf } from '@berth/world';
 import { log } from '../load/command-line.ts';
 import { Load } from '../load/load.ts';
 import { startSftpServer } from '../support/backup/sftp-server.ts';
+import { startPebble } from '../support/control-plane/pebble.ts';
 import { startReceiver } from '../support/control-plane/test-receiver.ts';
 import { BareMachines } from '../system/support/bare-machines.ts';
+import { run } from '../system/support/command.ts';
 import { runEvent } from './event-run.ts';
 import { events } from './event-table.ts';
-import { imageArchive } from './images.ts';
+import { loadImages } from './images.ts';
+import { install } from './installation.ts';
 import { diskMiB } from './machine-events.ts';
 import { Operator } from './operator.ts';
 import { ProjectFiles } from './project-files.ts';
+import { startRegistry } from './registry.ts';
 import type { EventRecord, YearRecord } from './report.ts';
-import { deploy, type Installation, recoveryMsMax, type YearEvent } from './scene.ts';
+import { recoveryMsMax, type YearEvent } from './scene.ts';
 import { Site, siteHost, within } from './site.ts';
+import { Team } from './team.ts';
 
 export interface YearOptions {
   readonly calendar: readonly string[];
@@ -29,39 +34,35 @@ export interface YearOptions {
 /** Installs Berth and the application, plays the events under load, and removes the machines again. */
 export async function runYear({ calendar, directory, program, signal }: YearOptions): Promise<YearRecord> {
   log('preparing the images and the machines');
-  const archive = await imageArchive();
   await using stack = new AsyncDisposableStack();
-  const storage = stack.use(await temporaryDirectory('year-backups')).path;
   const machines = stack.use(new BareMachines(calendar.includes('second-node') ? 2 : 1, 1, { program, diskMiB }));
   stack.defer(async () => {
     log('removing the machines');
     writeFileSync(join(directory, 'machines.log'), await machines.logs());
   });
   await machines.boot();
-  await machines.shell('machine-1', `docker load --input ${archive}`);
   const [address = ''] = machines.addresses;
-  // The machines reach this process at the second address of their network.
-  const ownAddress = address.replace(/\d+\.\d+$/, '0.2');
-  const receiver = stack.use(await startReceiver(ownAddress));
-  const backups = stack.use(await startSftpServer(storage, ownAddress));
-  const operator = new Operator(machines, join(directory, 'transcript.log'), signal);
-  const project = new ProjectFiles(join(machines.diskOf('machine-1'), 'projects'));
+  const { authority, receiver, ...services } = await startServices(stack, address);
+  await loadImages(stack, services.registry);
+  const project = new ProjectFiles(stack.use(await temporaryDirectory('year')).path, services.registry.host);
+  const team = await Team.open(stack, { machines, program, project });
+  const operator = new Operator(team.administrator, join(directory, 'transcript.log'), signal);
   let number = 1;
-  const site = new Site(address, signal);
   const installation = {
-    machines,
-    operator,
-    project,
-    site,
-    backups,
-    program,
-    signal,
+    ...{ ...services, machines, operator, project, team, signal },
+    site: new Site(address, authority.root, signal),
+    hasTeamFeatures: !/\b0\.4\./.test(await run(program, ['--version'])),
     uploads: [],
     nextNumber: () => ++number,
   };
-  await install(installation, receiver.url);
+  await install(installation, { authority, receiverUrl: receiver.url });
 
-  const target = { host: siteHost, sites: [{ name: 'machine-1', address }], usesDns: false };
+  const target = {
+    host: siteHost,
+    certificate: authority.root,
+    sites: [{ name: 'machine-1', address }],
+    usesDns: false,
+  };
   const load = stack.use(new Load({ ...target, users: 3, pauseSeconds: [0.3, 0.9], orderProbability: 0.7 }, directory));
   const scene = { ...installation, load, notifications: () => receiver.requests.map(({ body }) => body) };
   const played: EventRecord[] = [];
@@ -88,15 +89,15 @@ export async function runYear({ calendar, directory, program, signal }: YearOpti
   return { events: played, requests: load.requests, acknowledged: load.acknowledged.length, abortReason };
 }
 
-/** docs/start/one-machine.md */
-async function install(installation: Installation, receiverUrl: string): Promise<void> {
-  const { backups, operator, project, site, uploads } = installation;
-  log('installing Berth');
-  writeFileSync(join(project.directory, 'backup.password'), 'password of the test', { mode: 0o600 });
-  await operator.run('berth server install --with-agent --zone dc-1');
-  await operator.run(`berth backup target set ${backups.url} --password-file backup.password ${backups.flags}`);
-  await operator.run(`berth notifications set ${receiverUrl}`);
-  log('deploying the application');
-  await deploy(installation);
-  uploads.push(await site.upload(1));
+/** Starts what a team gets from providers. The machines reach it at the second address of their network. */
+async function startServices(stack: AsyncDisposableStack, address: string) {
+  const ownAddress = address.replace(/\d+\.\d+$/, '0.2');
+  const storage = stack.use(await temporaryDirectory('year-backups')).path;
+  return {
+    ownAddress,
+    authority: stack.use(await startPebble(80, { host: ownAddress, siteAddress: address })),
+    backups: stack.use(await startSftpServer(storage, ownAddress)),
+    receiver: stack.use(await startReceiver(ownAddress)),
+    registry: stack.use(await startRegistry(ownAddress)),
+  };
 }

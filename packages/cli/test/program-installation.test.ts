@@ -101,9 +101,9 @@ test.each<[Distribution, string | undefined]>([
   [debian12, undefined],
   [debian13, undefined],
   [ubuntu, 'chromium, kubectl are'],
-  [fedora, 'locust, mmdebstrap, patchelf, qemu-aarch64, wireguard-go are'],
-  [arch, 'locust, mmdebstrap, patchelf, qemu-aarch64, wireguard-go are'],
-  [suse, 'busybox, locust, mmdebstrap, patchelf, pebble, qemu-aarch64, wireguard-go are'],
+  [fedora, 'docker-registry, locust, mmdebstrap, patchelf, qemu-aarch64, wireguard-go are'],
+  [arch, 'docker-registry, locust, mmdebstrap, patchelf, qemu-aarch64, wireguard-go are'],
+  [suse, 'busybox, docker-registry, locust, mmdebstrap, patchelf, pebble, qemu-aarch64, wireguard-go are'],
 ])('on $name, every program is installed or named in the error', async (distribution, named) => {
   const { ensure, installed } = machineWith(distribution);
   const error = await ensure(programNames).then(

@@ -24,14 +24,16 @@ export interface Pebble extends AsyncDisposable {
 interface PebbleOptions {
   /** The address of its API. */
   readonly host?: string;
+  /** The address of every name. */
+  readonly siteAddress?: string;
   /** `address:port` of the DNS server to ask instead. */
   readonly resolver?: string | undefined;
 }
 
-/** Starts the ACME test server. Every name resolves to 127.0.0.1, authorizations are reused, and a fifth of all nonces are rejected. */
+/** Starts the ACME test server. Authorizations are reused, and a fifth of all nonces are rejected. */
 export async function startPebble(
   httpPort: number,
-  { host = '127.0.0.1', resolver }: PebbleOptions = {},
+  { host = '127.0.0.1', resolver, siteAddress = '127.0.0.1' }: PebbleOptions = {},
 ): Promise<Pebble> {
   await using stack = new AsyncDisposableStack();
   const { path } = stack.use(await temporaryDirectory('pebble'));
@@ -56,7 +58,7 @@ export async function startPebble(
     stack.defer(async () => void (child.kill('SIGKILL') && (await exited)));
   };
   const off = { defaultIPv6: '', http01: '', https01: '', tlsalpn01: '' };
-  await start('pebble-challtestsrv', { ...off, defaultIPv4: '127.0.0.1', dns01: dns, management: dnsManagement });
+  await start('pebble-challtestsrv', { ...off, defaultIPv4: siteAddress, dns01: dns, management: dnsManagement });
   await start('pebble', { config, dnsserver: resolver ?? dns });
   const read = async (url: string): Promise<string> => {
     const [response] = (await once(get(url, { ca, agent: false }), 'response')) as [IncomingMessage];

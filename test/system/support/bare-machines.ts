@@ -14,7 +14,7 @@ import { runOnHost } from './host-shell.ts';
 /** The data directory of the services. Every machine mounts its own directory here. */
 const dataDirectory = '/var/lib/berth';
 /** On each machine, this is `projects` on its disk. Paths outside `/var/lib` are shared by all machines. */
-export const projectsDirectory = '/var/lib/projects';
+const projectsDirectory = '/var/lib/projects';
 const ownDirectories = ['data', 'root', 'projects'];
 const systemctlStub = `${root}packages/cli/test/systemctl-stand-in.sh`;
 

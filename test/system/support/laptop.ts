@@ -36,10 +36,17 @@ export class Laptop implements AsyncDisposable {
   /** Starts sshd on a machine, and returns the arguments with which `berth server add` logs in there. */
   async login(machine: string): Promise<string> {
     const address = this.#machines.addresses[Number(machine.replace('machine-', '')) - 1];
-    const command = await sshdCommand(this.home, [`ListenAddress ${address}`]);
+    const command = await sshdCommand(this.home, [
+      `ListenAddress ${address}`,
+      `AuthorizedKeysFile ${this.home}/key.pub /home/%u/.ssh/authorized_keys`,
+    ]);
     const environment = sessionVariables.map((name) => `${name}=$${name}`).join(' ');
-    await this.#machines.shell(machine, `mkdir -p /run/sshd; ${command.join(' ')} -o "SetEnv ${environment}"`);
-    return `root@${address} --ssh-option IdentityFile=key --ssh-option UserKnownHostsFile=known-hosts`;
+    await this.#machines.shell(
+      machine,
+      `mkdir -p /run/sshd /etc/ssh; cp ${this.home}/host-key.pub /etc/ssh/ssh_host_ed25519_key.pub
+      ${command.join(' ')} -o "SetEnv ${environment}"`,
+    );
+    return `root@${address} --ssh-option IdentityFile=${this.home}/key --ssh-option UserKnownHostsFile=${this.home}/known-hosts`;
   }
 
   /** Runs shell commands and returns their output. Throws when they fail. */

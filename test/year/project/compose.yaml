@@ -1,8 +1,9 @@
+# project-files.ts writes compose.prod.yaml, which adds the host name, the registry and the limits.
 x-app: &app
   build: app
   init: true
   environment:
-    DATABASE_URL: postgres://postgres:${DB_PASSWORD}@db/postgres?connect_timeout=3
+    DATABASE_URL: &database postgres://postgres:${DB_PASSWORD}@db/postgres?connect_timeout=3
   depends_on:
     migrate: { condition: service_completed_successfully }
 
@@ -14,11 +15,10 @@ x-server: &server
 services:
   proxy:
     <<: *server
-    image: berth.test/year-nginx:${PROXY_TAG}
+    image: berth.test/year-nginx:1
     command: /usr/sbin/nginx
     volumes: ["./nginx.conf:/etc/nginx/nginx.conf:ro"]
     depends_on: [web, worker]
-    x-berth-host: { host: orders.test, port: 80 }
 
   db:
     image: berth.test/year-postgres:1
@@ -46,8 +46,9 @@ services:
   worker:
     <<: [*app, *server]
     command: orders ship
-    env_file: worker.env
-    mem_limit: ${WORKER_MEMORY}
+    environment:
+      DATABASE_URL: *database
+      SHIPPING_KEY: ${SHIPPING_KEY}
 
   report:
     <<: *app
@@ -57,8 +58,7 @@ services:
     x-berth-schedule: "* * * * *"
 
 secrets:
-  payment_key: { file: ./payment.key }
+  payment_key: { environment: PAYMENT_KEY }
 
 volumes:
   uploads:
-    x-berth-size: ${UPLOADS_SIZE}

@@ -49,6 +49,7 @@ class Handler(BaseHTTPRequestHandler):
     pages = {
         "/orders": lambda: query("select key, id from orders"),
         "/reports": lambda: query("select author, version from reports order by id"),
+        "/migration": lambda: query("select max(version) from migrations"),
         "/facts/web": web_facts,
         "/facts/worker": worker_facts,
     }
@@ -66,6 +67,8 @@ class Handler(BaseHTTPRequestHandler):
 
     def respond(self, status, result):
         try:
+            if BUG == "errors":
+                raise OSError("the template base.html is missing")
             body = json.dumps(result()).encode()
         except (OSError, psycopg2.Error) as error:
             status, body = 500, str(error).encode()
@@ -121,6 +124,8 @@ def migrate():
 
 
 def report(author="schedule"):
+    if BUG == "hang":
+        signal.pause()
     query("insert into reports (author, version) values (%s, %s)", author, VERSION)
 
 
