@@ -19,7 +19,7 @@ const commandSecondsMax = 400;
 
 /** The command as a person runs it. Any question gets the answer no. */
 export function onTerminal(command: string): string {
-  return `script --quiet --return --command 'stty columns 120; ${command}' /dev/null <<<n`;
+  return `script --quiet --return --command 'stty columns 120; TERM=xterm ${command}' /dev/null <<<n`;
 }
 
 /** Types commands in the clone of a member, and keeps what the checks need to know about them. */
@@ -45,7 +45,7 @@ export class Operator {
   async attempt(command: string, member: Member = this.#administrator): Promise<Result> {
     this.#signal.throwIfAborted();
     this.note(`${new Date().toISOString().slice(11, 19)} ${member.name}$ ${command}`);
-    const printed = await member.shell(`export DOCKER_BUILDKIT=0 TERM=dumb; set +e
+    const printed = await member.shell(`export DOCKER_BUILDKIT=0; set +e
       timeout --foreground ${commandSecondsMax} ${command} 2>&1; printf '%4d' $?`);
     const [output, code] = [stripVTControlCharacters(printed.slice(0, -4)), Number(printed.slice(-4))];
     this.note(`${output}[exit code ${code}]`);
