@@ -27,8 +27,8 @@ const integrationTests = [
 /** `npm test` runs these files whatever their durations: the repository checks, and a stack on a real server. */
 const requiredTests = ['test/repository/**/*.test.ts', 'packages/cli/test/release-cycle.integration.test.ts'];
 
-/** The sum of the recorded durations that `npm test` may have. With the static checks, about 3 minutes on 2 cores. */
-const budgetSeconds = 180;
+/** The sum of the recorded durations that `npm test` may have. With the static checks, about 90 s on 2 cores. */
+const budgetSeconds = 75;
 
 const filesOf = (patterns: readonly string[]): string[] =>
   globSync(patterns, { cwd: import.meta.dirname, exclude: ['**/node_modules'] });
@@ -36,6 +36,8 @@ const filesOf = (patterns: readonly string[]): string[] =>
 const files = filesOf(['packages/*/test/**/*.test.ts', 'test/**/*.{test,system}.ts']);
 const integrationFiles = new Set(filesOf(integrationTests));
 const requiredFiles = new Set(filesOf(requiredTests));
+const missing = requiredTests.find((pattern) => filesOf([pattern]).length === 0);
+if (missing !== undefined) throw new Error(`requiredTests in vitest.config.ts: no file matches ${missing}`);
 
 /** The kind of a file follows from its path and from what it requires. */
 function kindOf(file: string): string {

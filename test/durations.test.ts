@@ -2,7 +2,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { temporaryDirectory } from '@berth/testing';
 import { expect, test } from 'vitest';
-import { addDurations, fastFiles } from './durations.ts';
+import { addDurations, fastFiles, readDurations } from './durations.ts';
 
 const durations = { required: 6, short: 1, medium: 3, long: 4 };
 
@@ -28,3 +28,13 @@ test('a new record keeps the files that were not measured, and drops those that 
   addDurations(path, { LICENSE: 4.26 });
   expect(JSON.parse(await readFile(path, 'utf8'))).toEqual({ 'README.md': 1, LICENSE: 4.3 });
 });
+
+test.each(['<<<<<<< HEAD', '', '{"README.md": "0.1"}'])(
+  'a record with the text %j is refused by name',
+  async (text) => {
+    await using directory = await temporaryDirectory('durations');
+    const path = join(directory.path, 'durations.json');
+    await writeFile(path, text);
+    expect(() => readDurations(path)).toThrow(`${path} is damaged`);
+  },
+);

@@ -12,7 +12,16 @@ export const recordedFile: string = join(root, 'test/durations.json');
 export const measuredFile: string = join(root, 'out/test-durations.json');
 
 export function readDurations(path: string): Durations {
-  return existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')) : {};
+  if (!existsSync(path)) return {};
+  try {
+    const durations: Durations = JSON.parse(readFileSync(path, 'utf8'));
+    for (const [file, seconds] of Object.entries(durations))
+      if (typeof seconds !== 'number') throw new Error(`${file} has ${JSON.stringify(seconds)}, expected a number`);
+    return durations;
+  } catch (error) {
+    const remedy = path === recordedFile ? 'After a merge conflict, take the file of either side' : 'Delete the file';
+    throw new Error(`${path} is damaged: ${(error as Error).message}. ${remedy}`);
+  }
 }
 
 /** Also removes the entries of files that no longer exist. */
