@@ -61,9 +61,13 @@ async function runTests(words, directory) {
   }
   if (hasTier || words.length === 0) linkBasePrograms(env.PATH, directory);
   if (words.length === 0) {
-    const checks = checkFindings();
+    const checks = checkFindings().then((findings) => {
+      if (findings.length > 0)
+        process.stderr.write(`${findings.join('\n')}\nA check has failed. The tests continue.\n`);
+      return findings;
+    });
     const code = await runHere('vitest', ['run', ...command.args], { env: { ...env, PATH: directory } });
-    await reportChecks(checks, 'ran beside the tests, and added');
+    await reportChecks(checks, '(beside the tests)');
     return code;
   }
   const args = hasTier || selectsAllFiles(selection, env, directory) ? [...command.args, ...selection] : selection;
@@ -72,11 +76,11 @@ async function runTests(words, directory) {
 }
 
 const directory = mkdtempSync(join(tmpdir(), 'berth-test-'));
+process.on('exit', () => rmSync(directory, { recursive: true, force: true }));
+process.on('SIGINT', () => process.exit(130));
 try {
   await ensurePackages();
   process.exitCode = await runTests(process.argv.slice(2), directory);
 } catch (error) {
   fail(error);
-} finally {
-  rmSync(directory, { recursive: true, force: true });
 }

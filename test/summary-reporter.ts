@@ -63,7 +63,7 @@ function timeTable(modules: readonly TestModule[]): readonly string[] {
   };
   return [
     columns.map((column) => column.padStart(10)).join(''),
-    row(files, 'all files'),
+    row(files, 'all files (seconds, summed over the workers)'),
     ...files.slice(0, slowestShown).map((times) => row([times], times.file)),
   ];
 }
