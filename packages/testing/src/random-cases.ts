@@ -1,8 +1,8 @@
 const setting = process.env['BERTH_TEST_CASES'] ?? '0.1';
 
 /**
- * The number of seeds or generated cases for a test that is slow with all of them. `npm test` runs a tenth, and
- * the other test commands run `full`. `BERTH_TEST_CASES` sets another multiple of `full`.
+ * The number of seeds or generated cases for a test that is slow with all of them. The unit, integration and slow
+ * tiers run a tenth, and the others run `full`. `BERTH_TEST_CASES` sets another multiple of `full`.
  */
 export function randomCases(full: number): number {
   const multiple = Number(setting);

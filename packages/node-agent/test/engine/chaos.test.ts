@@ -12,7 +12,7 @@ import { json } from '../support/scripted-server.ts';
 
 /**
  * Seeded random interference with the agent's containers. For a longer run:
- * `BERTH_CHAOS_STEPS=500 BERTH_CHAOS_SEED=7 npm test -- --project integration packages/node-agent/test/engine/chaos.test.ts`.
+ * `BERTH_CHAOS_STEPS=500 BERTH_CHAOS_SEED=7 npm test -- packages/node-agent/test/engine/chaos.test.ts`.
  * `npm run chaos` does the same to a whole cluster, including its engines and hosts.
  */
 const steps = Number(process.env['BERTH_CHAOS_STEPS'] ?? 12);

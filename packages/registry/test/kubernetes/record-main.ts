@@ -5,7 +5,7 @@
  *   npm run record:kubernetes -- http://127.0.0.1:8001 [--all FILE] [--seeds FILE] [--sample FILE]
  *
  * Use a new cluster that you can throw away, with the service range 10.96.0.0/16 and no controller but `serviceaccount`.
- * The sample replaces the fixture of `npm test`. `--all` also writes every case, with the messages.
+ * The sample replaces the fixture of the tests. `--all` also writes every case, with the messages.
  */
 
 import { writeFileSync } from 'node:fs';
