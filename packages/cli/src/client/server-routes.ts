@@ -110,6 +110,8 @@ async function handshake(
   const place = tunnel ? { socket: tunnel } : { host: hostname.replaceAll(/[[\]]/g, ''), port: Number(port || 443) };
   const socket = trust.connect({ ...place, servername });
   socket.on('error', () => undefined).once('close', () => tunnel?.destroy());
+  // Over a tunnel, Node.js sometimes never completes its own half of the close, for which a WebSocket would wait 30 s.
+  if (tunnel) socket.once('end', () => socket.destroy());
   const limitMs = mayAsk ? timeoutMs.asking : timeoutMs[ssh ? 'ssh' : 'direct'];
   using _timer = setTimeout(() => socket.destroy(new Error(`no response within ${limitMs / 1_000} s`)), limitMs);
   try {
