@@ -3,10 +3,12 @@ import { existsSync, readFileSync } from 'node:fs';
 import { createServer as createHttpsServer } from 'node:https';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
+import { CertificateTrust } from '@berth/world';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { ApiClient, ServerUnreachable } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import type { SavedServer } from '../src/client/saved-servers.ts';
+import { connectToAny } from '../src/client/server-routes.ts';
 import { addContext, forgetServer } from '../src/remote/saved-context.ts';
 import { type ClusterFixture, openCluster } from './cluster-fixture.ts';
 import { sshStandIn } from './ssh-stand-in.ts';
@@ -183,4 +185,15 @@ test('the reads of a shared connection that is cut are repeated', async () => {
   using client = setUp([{ name: 'a', url: `https://127.0.0.1:${(server.address() as AddressInfo).port}` }]).open();
   const paths = ['/api/v1/pods', '/api/v1/nodes'];
   expect(await Promise.all(paths.map((path) => client.json({ path })))).toEqual(paths);
+});
+
+test('a connection through SSH is closed as soon as the server has ended it', async () => {
+  const servers = [{ name: 'a', url: refused, ssh: through(cluster) }];
+  setUp(servers);
+  const trust = new CertificateTrust({ ca: loadKubeconfig(cluster.kubeconfig).ca });
+  const { socket } = await connectToAny(servers, trust, new AbortController().signal);
+  onTestFinished(() => void socket.destroy());
+  socket.write('GET /readyz HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n');
+  await once(socket.resume(), 'end');
+  expect(socket.destroyed).toBe(true);
 });
