@@ -191,6 +191,12 @@ spec:
   parentRefs: [{ name: api }]
   rules: [{ backendRefs: [{ name: web, port: 80 }] }]
 ---
+# Its plan would be in a Secret, so the release fails.
+apiVersion: berth.dev/v1
+kind: StackRelease
+metadata: { name: notes.1, namespace: shop }
+spec: { stack: notes, sequence: 1, planSecrets: [notes-plan], planSha256: "0" }
+---
 apiVersion: example.com/v1
 kind: Widget
 metadata: { name: first, namespace: shop }
