@@ -159,6 +159,15 @@ describe.each([
   });
 });
 
+test.each([
+  ['test: "true"', undefined],
+  ['test: "true", disable: true', 5],
+  ['test: [NONE]', 5],
+])('a new replica with the health check {%s} is watched for %s seconds', (check, minReadySeconds) => {
+  const spec = workloadOf(`restart: always, healthcheck: {${check}}`)?.spec;
+  expect({ minReadySeconds: undefined, ...spec }).toMatchObject({ minReadySeconds });
+});
+
 test.each(['configs', 'secrets'])('a file in %s is limited to 1 MiB', (section) => {
   const errorsAt = (bytes: number) =>
     convert({

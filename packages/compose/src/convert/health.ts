@@ -56,6 +56,12 @@ export function probesOf(
   };
 }
 
+/** False also for `disable: true` and the test `NONE`, with which a service drops the check of an anchor or an image. */
+export function hasEnabledCheck(fields: Fields): boolean {
+  const check = fields.fields('healthcheck');
+  return check !== undefined && check.flag('disable') !== true && (!check.has('test') || testOf(check) !== undefined);
+}
+
 /**
  * Those of `names` that a health check uses as a host, also through a variable. DNS would let another replica answer.
  * A service often has the name of its program or user, so the name alone is not enough.

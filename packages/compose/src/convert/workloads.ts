@@ -13,6 +13,7 @@ import { autoRollbackAnnotation } from '@berth/api/rollout';
 import type { Fields } from '../document/fields.ts';
 import { canaryAnnotations, canaryKey } from './canary.ts';
 import type { ImageFacts } from './cluster-facts.ts';
+import { hasEnabledCheck } from './health.ts';
 import {
   annotationsOf,
   type ComposeService,
@@ -139,7 +140,7 @@ const defaultMonitorSeconds = 5;
 function updateOf(fields: Fields): Update {
   const update = fields.fields('deploy')?.fields('update_config');
   const parallelism = update?.whole('parallelism') ?? 1;
-  const monitor = update?.seconds('monitor') ?? (fields.has('healthcheck') ? 0 : defaultMonitorSeconds);
+  const monitor = update?.seconds('monitor') ?? (hasEnabledCheck(fields) ? 0 : defaultMonitorSeconds);
   const seconds = Math.max(update?.seconds('delay') ?? 0, monitor);
   return {
     startsFirst: update?.oneOf('order', ['start-first', 'stop-first']) === 'start-first' || fields.has(canaryKey),

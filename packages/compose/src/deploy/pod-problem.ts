@@ -1,4 +1,4 @@
-import { type ContainerStatus, type Pod, type PodCondition, waitsForWorkloads } from '@berth/api';
+import { type ContainerStatus, type Pod, type PodCondition, parseTime, waitsForWorkloads } from '@berth/api';
 import { memoryKillReason } from '@berth/api/health';
 import {
   healthCheckCondition,
@@ -34,6 +34,18 @@ export interface PodProblem {
 
 export function isDoneContainer({ ready, state }: ContainerStatus): boolean {
   return ready && state?.terminated?.exitCode === 0;
+}
+
+const crashFreeLimitsMs = { min: 10_000, max: 30_000 };
+
+/** How long a replica in a series of crashes must stay ready to count as recovered: twice as long as its last run. */
+export function crashFreeMs(pod: Pod): number {
+  if (podCondition(pod, repeatedCrashesCondition)?.status !== 'True') return 0;
+  const runsMs = (pod.status?.containerStatuses ?? []).map(({ lastState }) => {
+    const { finishedAt = '', startedAt = '' } = lastState?.terminated ?? {};
+    return (parseTime(finishedAt) ?? 0) - (parseTime(startedAt) ?? Infinity);
+  });
+  return Math.min(crashFreeLimitsMs.max, Math.max(crashFreeLimitsMs.min, 2 * Math.max(...runsMs)));
 }
 
 export function podProblem(pod: Pod): PodProblem | undefined {

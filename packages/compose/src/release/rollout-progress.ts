@@ -6,6 +6,7 @@ import { monitorSeconds, waitsForPromotion } from '@berth/api/rollout';
 import type { StackService } from '../convert/stack.ts';
 import { inStartOrder } from '../convert/start-order.ts';
 import { templateOf } from '../convert/workload-template.ts';
+import { crashFreeMs } from '../deploy/pod-problem.ts';
 import { type RolledOutWorkload, type ServiceState, serviceState } from '../deploy/service-state.ts';
 import type { LiveService } from '../deploy/stack-view.ts';
 
@@ -125,7 +126,10 @@ export class RolloutProgress {
     if (before.phase !== state.phase) each.sinceMs = nowMs;
     each.state = state;
     const { steadyMs = workload.kind === 'Job' ? jobSteadyMs : 0 } = service;
-    if (state.phase === 'ready') return state.isCompleted || nowMs - each.sinceMs >= steadyMs ? 'ready' : 'starting';
+    if (state.phase === 'ready') {
+      const requiredMs = Math.max(steadyMs, ...pods.map(crashFreeMs));
+      return state.isCompleted || nowMs - each.sinceMs >= requiredMs ? 'ready' : 'starting';
+    }
     const awaited = this.#pendingDependencies(each);
     if (workload.kind === 'Deployment' && waitsForPromotion(workload)) return 'manual';
     const followsManual = service.waitsFor.some((other) => this.#all.get(other.service)?.step === 'manual');
