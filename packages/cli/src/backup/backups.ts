@@ -10,6 +10,7 @@ import {
   storedBackups,
   type VerificationEvent,
 } from '@berth/api/backup';
+import { found } from '@berth/client';
 import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';
@@ -92,7 +93,14 @@ async function createBackup(
   const name = given ?? `${flags.namespace ?? 'cluster'}-${time}`;
   const namespace = flags.namespace ?? clusterBackupNamespace;
   const body = { apiVersion: 'berth.dev/v1', kind: 'Backup', metadata: { name }, spec: contentOf(flags) };
-  let backup = await withHint(flags, client.json<Backup>({ method: 'POST', path: pathOf('backups', namespace), body }));
+  const request = client.json<Backup>({ method: 'POST', path: pathOf('backups', namespace), body });
+  let backup = await withHint(flags, request).catch(async (error: unknown) => {
+    if (!(error instanceof ApiFailure) || error.reason !== 'AlreadyExists') throw error;
+    const { spec, status } = await client.json<Backup>({ path: pathOf('backups', namespace, name) });
+    const where = `${spec.scope === 'Cluster' ? '' : ` -n ${namespace}`}${spec.target === 'default' ? '' : ` --target ${spec.target}`}`;
+    const remedy = status?.phase === 'Failed' ? `, or first run "berth backup delete ${name}${where}"` : '';
+    throw new Error(`the backup ${name} already exists (${status?.phase ?? 'Waiting'}). Choose another name${remedy}`);
+  });
   terminal.line(`backup ${name} started`);
   for (const line of omissionLines(await omittedMounts(client, flags, terminal.error))) terminal.line(line);
   if (!flags.wait) return 0;
@@ -278,7 +286,14 @@ export async function remove(
   await withHint(
     flags,
     client.json({ method: 'DELETE', path: storedPath(flags.namespace, name), query: { target: flags.target } }),
-  );
+  ).catch(async (error: unknown) => {
+    if (!(error instanceof ApiFailure) || error.code !== 404) throw error;
+    // The list also shows a backup that has failed before it stored anything.
+    const path = pathOf('backups', flags.namespace ?? clusterBackupNamespace, name);
+    const backup = await found<Backup>(client, path);
+    if (backup?.status?.phase !== 'Failed' || backup.spec.target !== flags.target) throw error;
+    await client.json({ method: 'DELETE', path });
+  });
   terminal.line(`backup ${name} deleted`);
   return 0;
 }

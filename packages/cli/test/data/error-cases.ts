@@ -64,6 +64,16 @@ export const errorCases: Readonly<Record<string, (scene: Scene) => Promise<unkno
     await scene.cluster.succeed(`${commandIn(message, 'berth backup delete')} old ${flags} --yes`);
     await backUpAndRestore(scene.team, message);
   },
+  'the name of a backup that has stored nothing is free once the backup is deleted': async (scene) => {
+    const { cluster, team } = scene;
+    const { create, flags, set } = targetOf(scene);
+    const backUp = `berth backup create first ${flags}`;
+    expect(await team.run(backUp)).toContain('there is no backup target');
+    await create();
+    await cluster.succeed(set);
+    await cluster.succeed(`${commandIn(await team.run(backUp), 'berth backup delete')} --yes`);
+    await team.succeed(backUp);
+  },
   'a target works once its directory exists, its password is right and its disk is mounted': async (scene) => {
     const { cluster, team } = scene;
     const { create, flags, path, set } = targetOf(scene);
