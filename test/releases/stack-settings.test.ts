@@ -177,6 +177,24 @@ test("an import uses stored values in references, and gives no service another o
   ]);
 });
 
+test('a variable of one imported file reaches no service of another, and one that is set can be added to a file', async () => {
+  const team = await Checkouts.open();
+  const { context } = team.user;
+  const services = { app: server({ env_file: 'app.env' }), db: server({ env_file: 'db.env' }) };
+  const files = { '.env': 'DOMAIN=shop.test', 'app.env': 'KEY=1', 'db.env': 'PASSWORD=2' };
+  team.enter('ann', { 'compose.yaml': { services }, ...files });
+  for (const file of Object.keys(files)) await importVariables(context, file);
+  await setVariables(context, ['TOKEN=3', 'TZ=UTC']);
+  expect(team.user.output).toContain('gets TOKEN, TZ. To choose one file, repeat the command with --into and one of');
+  await expect(setVariables(context, ['TOKEN=3'], undefined, 'ap.env')).rejects.toThrow('(.env, app.env, db.env), got');
+  await setVariables(context, ['TOKEN=3'], undefined, 'app.env');
+  await team.deploy();
+  expect([team.variablesOf('app'), team.variablesOf('db')]).toEqual([
+    { KEY: '1', TOKEN: '3', TZ: 'UTC' },
+    { PASSWORD: '2', TZ: 'UTC' },
+  ]);
+});
+
 test('the first deploy of a stack with stored settings may open its ports', async () => {
   const team = await Checkouts.open();
   team.enter('ann', { 'compose.yaml': { services: { web: server({ ports: ['8080:80'] }) } } });

@@ -21,10 +21,11 @@ export function stackEnvCommand(env: Command, withStack: WithStack): void {
     (name: string, file: string, flags: Flags) =>
       withStack(name, flags, async (context) => (await settings()).importVariables(context, file)),
   );
-  add('set <name> <variables...>', 'store variables given as NAME=VALUE; for NAME alone, ask or read a pipe').action(
-    (name: string, words: readonly string[], flags: Flags) =>
-      withStack(name, flags, async (context) => (await settings()).setVariables(context, words)),
-  );
+  add('set <name> <variables...>', 'store variables given as NAME=VALUE; for NAME alone, ask or read a pipe')
+    .option('--into <file>', 'add new variables to this imported file only, instead of to all')
+    .action((name: string, words: readonly string[], flags: Flags<{ readonly into?: string }>) =>
+      withStack(name, flags, async (context) => (await settings()).setVariables(context, words, undefined, flags.into)),
+    );
   add('unset <name> <variables...>', 'remove stored variables').action(
     (name: string, names: readonly string[], flags: Flags) =>
       withStack(name, flags, async (context) => (await settings()).unsetVariables(context, names)),

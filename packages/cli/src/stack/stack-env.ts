@@ -83,6 +83,7 @@ export async function setVariables(
   context: StackContext,
   words: readonly string[],
   input?: ValueInput,
+  into?: string,
 ): Promise<number> {
   const { deployed, isFirst } = await situationOf(context);
   const [file] = (isFirst && deployed?.envFiles) || [];
@@ -91,8 +92,30 @@ export async function setVariables(
       `nothing was changed: the deployed release has its variables from ${deployed?.envFiles.join(', ')}, which stored settings would replace. Import them first: ${stackCommandLine('env import', context)} ${shellWord(file)}`,
     );
   const values = await assignedVariables(words, context.terminal, input);
-  await store(context, (settings) => ({ ...settings, variables: new Map([...settings.variables, ...values]) }));
+  const { after } = await store(context, (settings) => ({
+    ...settings,
+    variables: new Map([...settings.variables, ...values]),
+    imports: into === undefined ? settings.imports : withNames(settings.imports, into, [...values.keys()]),
+  }));
+  const shared = [...values.keys()].filter((name) => !after.imports.values().some((names) => names.includes(name)));
+  if (shared.length > 0 && after.imports.size > 1)
+    context.terminal.error(
+      `Warning: every service with a stored env_file gets ${shared.join(', ')}. To choose one file, repeat the command with --into and one of ${[...after.imports.keys()].join(', ')}`,
+    );
   return 0;
+}
+
+/** `file` is a path as `env ls` shows it, or one from the working directory. */
+function withNames(
+  imports: StackSettings['imports'],
+  file: string,
+  names: readonly string[],
+): StackSettings['imports'] {
+  const path = imports.has(file) ? file : nameInCheckout(file);
+  const earlier = imports.get(path);
+  if (earlier === undefined)
+    throw new Error(`--into: expected an imported file (${[...imports.keys()].join(', ') || 'none'}), got ${file}`);
+  return new Map([...imports, [path, [...new Set([...earlier, ...names])]]]);
 }
 
 export async function unsetVariables(context: StackContext, names: readonly string[]): Promise<number> {

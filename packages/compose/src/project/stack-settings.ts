@@ -41,7 +41,8 @@ interface SettingsPlace {
 
 /**
  * Replaces the project's `.env` and each imported file with the stored variables, whether a service reads it with
- * `env_file` or mounts it. A file does not get the variables that were imported only from another service's file.
+ * `env_file` or mounts it. An imported file has its own variables, and those of no file. `.env` lacks only those of
+ * the services' other files.
  */
 export function withSettingsFiles(files: ProjectFiles, settings: StackSettings, place: SettingsPlace): ProjectFiles {
   const absolute = (path: string): string => resolvePath(place.directory, path);
@@ -57,9 +58,8 @@ export function withSettingsFiles(files: ProjectFiles, settings: StackSettings, 
     if (!isReplaced || local.includes(path)) return undefined;
     const lines = [...settings.variables].flatMap(([name, value]) => {
       const sources = imports.flatMap((each) => (each.names.includes(name) ? each.path : []));
-      const isForeign =
-        sources.length > 0 && sources.every((each) => ![path, dotEnv].includes(each) && named.includes(each));
-      return isForeign ? [] : envLine(name, value);
+      const isOwn = (source: string): boolean => source === path || (path === dotEnv && !named.includes(source));
+      return sources.length === 0 || sources.some(isOwn) ? envLine(name, value) : [];
     });
     return new TextEncoder().encode(lines.join(''));
   };
