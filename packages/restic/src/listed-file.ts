@@ -6,8 +6,8 @@ const types: Readonly<Record<string, BackupFile['type']>> = { dir: 'directory', 
 /** Reads a line of `restic ls --json`. Undefined if it describes no file. */
 export function listedFile(line: string): BackupFile | undefined {
   try {
-    const node = JSON.parse(line) as { mtime: string; path?: string; size?: number; type: string };
-    const { mtime, path, size = 0 } = node;
+    const node = JSON.parse(line) as { mode?: number; mtime: string; path?: string; size?: number; type: string };
+    const { mode, mtime, path, size = 0 } = node;
     if (path === undefined) return undefined;
     const type = types[node.type] ?? 'other';
     const timeMs = Date.parse(mtime);
@@ -16,6 +16,7 @@ export function listedFile(line: string): BackupFile | undefined {
       type,
       ...(type === 'file' && { bytes: size }),
       ...(Number.isFinite(timeMs) && { modifiedAt: formatTime(timeMs) }),
+      ...(mode !== undefined && { mode: mode & 0o777 }),
     };
   } catch {
     return undefined;

@@ -1,5 +1,5 @@
 import { createWriteStream } from 'node:fs';
-import { lstat, mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
+import { chmod, lstat, mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
 import { join, posix, resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { formatBytes } from '@berth/api';
@@ -84,7 +84,7 @@ export async function fetchFiles(context: VolumeContext, saved: SavedPath, flags
   // The name is the user's, so that no response chooses a local path.
   const destination = resolve(flags.to, posix.basename(posix.resolve('/', saved.path)));
   await requireAbsent(destination);
-  await mkdir(flags.to, { recursive: true });
+  await mkdir(flags.to, { recursive: true, mode: 0o700 });
   using interrupted = interruption();
   const { signal } = interrupted;
   const work = await mkdtemp(join(flags.to, '.berth-fetch-'));
@@ -98,6 +98,8 @@ export async function fetchFiles(context: VolumeContext, saved: SavedPath, flags
     }
     await requireAbsent(destination);
     await rename(partial, destination);
+    // A web server must be able to read the file after `berth stack cp` has put it back.
+    if (found.mode !== undefined) await chmod(destination, found.mode);
   } catch (cause) {
     const isCut = !signal.aborted && (cause as NodeJS.ErrnoException).code === 'ECONNRESET';
     if (cause instanceof ApiFailure) throw cause;

@@ -62,7 +62,8 @@ test('a file, a directory and a file of a bind mount are fetched, and the volume
   expect(await readFile(join(to, 'note'), 'utf8')).toBe('of the host');
   expect(large.equals(await readFile(join(to, 'übersicht/2026', longName)))).toBe(true);
   expect(await readlink(join(to, 'übersicht/link'))).toBe(cluster.path('password'));
-  expect((await stat(join(to, 'übersicht'))).mode & 0o777).toBe(0o700);
+  const modes = await Promise.all(['.', 'übersicht', 'rows'].map(async (name) => (await stat(join(to, name))).mode));
+  expect(modes.map((mode) => mode & 0o777)).toEqual([0o700, 0o777 & ~process.umask(), 0o666 & ~process.umask()]);
   expect(await team.succeed(command('fetch', `/srv/data --to ${to}`))).toContain('lacks /srv/data/files');
   expect(team.state()).toBe('db:1 on later');
 });

@@ -6,6 +6,8 @@ export interface BackupFile {
   readonly bytes?: number;
   /** In RFC 3339. A mount that is only named has none. */
   readonly modifiedAt?: string;
+  /** The permissions of the owner, the group and others. */
+  readonly mode?: number;
 }
 
 /** The response of `storedbackups/restore?files=list`. Its paths are those in the service's container. */
