@@ -151,3 +151,18 @@ test("the problems of a service name the stack's commands", async () => {
   expect(actions).toContainEqual(expect.stringContaining(`"berth stack logs ${team.user.context.stack} web"`));
   expect(actions.join()).not.toMatch(/kubectl|berth describe|berth logs/);
 });
+
+test('the summary of a rollback does not say that a migration runs', async () => {
+  const team = await Checkouts.open();
+  for (const tag of ['1', '2']) {
+    const depends_on = { migrate: { condition: 'service_completed_successfully' } };
+    const services = { web: { ...server, image: `web:${tag}`, depends_on }, migrate: { image: `migrate:${tag}` } };
+    team.enter('laptop', { 'compose.yaml': { services } });
+    expect(await team.deploy()).toBe(0);
+  }
+  const { context } = team.user;
+  const onTerminal = { ...context, terminal: { ...context.terminal, isInteractive: true } };
+  team.user.reset();
+  await rollBackStack(onTerminal, { dryRun: true, isBrief: true, timeoutSeconds: 90, wait: true, yes: false });
+  expect(team.user.output).toContain('service migrate changes, but does not run');
+});

@@ -96,8 +96,10 @@ function serviceChange(
   const [before, after] = [deployed, workload].map((each) => valuesAt(each, 'spec.replicas')[0]);
   const isSame = deployed.kind === workload.kind && unchanged.has(workload.metadata.name ?? '');
   const verb = { Job: 'runs again', CronJob: 'changes for its next run' }[workload.kind as string] ?? 'restarts';
+  const isSkipped = workload.kind === 'Job' && workload.spec?.completions === 0;
+  const update = isSkipped ? 'changes, but does not run' : `${verb}: ${restartCauses(deployed, workload).join(', ')}`;
   const notes = [
-    isSame ? restartReason(plan, service) : `${verb}: ${restartCauses(deployed, workload).join(', ')}`,
+    isSame ? restartReason(plan, service) : update,
     before !== undefined && after !== undefined && before !== after && `${before} → ${after} replicas`,
     own.some(isRouting) && 'its routes change',
   ].filter((note) => typeof note === 'string');
