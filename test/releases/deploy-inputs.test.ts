@@ -41,6 +41,14 @@ Release 1 was deployed with: berth stack deploy shop -c compose.yaml -c compose.
   expect(team.hosts).toEqual([]);
 });
 
+test('a new stack whose override file opens a port asks on a terminal, and warns a script', async () => {
+  const team = await Checkouts.open();
+  team.enter('laptop', blogFiles);
+  expect([await team.deploy({}, 'no'), await stackReleases(team.user.context)]).toEqual([1, []]);
+  expect(await team.deploy()).toBe(0);
+  expect(team.user.output).toMatch(/there is no stack shop yet.*compose.override.yaml.*port 3306 of db/);
+});
+
 test('a terminal asks about any other inputs, and a script that chooses its files continues', async () => {
   const team = await inProduction();
   expect(await team.deploy({ composeFile: production.composeFile }, 'no')).toBe(1);

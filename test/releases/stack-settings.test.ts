@@ -195,6 +195,18 @@ test('a variable of one imported file reaches no service of another, and one tha
   ]);
 });
 
+test("staging does not get production's env_file unnoticed, and the advice gives it its own values", async () => {
+  const team = await Checkouts.open();
+  const services = { app: server({ env_file: '.env.prod' }) };
+  team.enter('ann', { 'compose.yaml': { services }, '.env.prod': 'KEY=live\nBUCKET=live', 'staging.env': 'KEY=test' });
+  await importVariables(team.user.context, 'staging.env');
+  await expect(team.deploy()).rejects.toThrow('the stored settings may be incomplete');
+  expect(await team.deploy({}, 'no')).toBe(1);
+  expect(team.user.output).toMatch(/get KEY from this machine's .env.prod.*env import shop FILE --as .env.prod"/);
+  await importVariables(team.user.context, 'staging.env', undefined, '.env.prod');
+  expect([await team.deploy(), team.variablesOf('app')]).toEqual([0, { KEY: 'test' }]);
+});
+
 test('the first deploy of a stack with stored settings may open its ports', async () => {
   const team = await Checkouts.open();
   team.enter('ann', { 'compose.yaml': { services: { web: server({ ports: ['8080:80'] }) } } });

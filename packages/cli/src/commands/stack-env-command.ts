@@ -17,10 +17,11 @@ export function stackEnvCommand(env: Command, withStack: WithStack): void {
       .command(usage)
       .description(description)
       .option('-n, --namespace <name>', 'namespace of the stack; default: the stack name');
-  add('import <name> <file>', 'store the variables of an environment file; - is standard input').action(
-    (name: string, file: string, flags: Flags) =>
-      withStack(name, flags, async (context) => (await settings()).importVariables(context, file)),
-  );
+  add('import <name> <file>', 'store the variables of an environment file; - is standard input')
+    .option('--as <path>', 'store them in place of this env_file of the services')
+    .action((name: string, file: string, flags: Flags<{ readonly as?: string }>) =>
+      withStack(name, flags, async (context) => (await settings()).importVariables(context, file, undefined, flags.as)),
+    );
   add('set <name> <variables...>', 'store variables given as NAME=VALUE; for NAME alone, ask or read a pipe')
     .option('--into <file>', 'add new variables to this imported file only, instead of to all')
     .action((name: string, words: readonly string[], flags: Flags<{ readonly into?: string }>) =>

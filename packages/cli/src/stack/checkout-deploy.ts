@@ -26,9 +26,14 @@ export async function readCheckout(given: StackContext, flags: ProjectFlags): Pr
   const [nodes, settings] = await Promise.all([knownNodes(context), storedSettings(context)]);
   const options = { hasLocalNodes: areLocal(nodes), settings, checkoutRoot: checkoutRoot(flags.composeFile?.[0]) };
   const read = await readStack(stack, { ...flags, namespace }, terminal, options);
-  for (const path of await ignoredFiles(read?.inputs.unstored ?? []))
+  const { overruled = [], unstored = [] } = read?.inputs ?? {};
+  for (const { names, path } of overruled)
     terminal.error(
-      `Warning: ${path} is neither in Git nor in the stored settings, so the services get this machine's values. To store production's, run "${stackCommandLine('env import', context)} ${shellWord(path)}" on a machine that has them`,
+      `Warning: the services get ${names.join(', ')} from this machine's ${path}, and not the stored values. To replace that file with one for this stack, run "${stackCommandLine('env import', context)} FILE --as ${shellWord(path)}"`,
+    );
+  for (const path of await ignoredFiles(unstored.filter((each) => !overruled.some(({ path }) => path === each))))
+    terminal.error(
+      `Warning: ${path} is neither in Git nor in the stored settings, so the services get this machine's values. To store them, run "${stackCommandLine('env import', context)} ${shellWord(path)}". For other values, import another file with --as ${shellWord(path)}`,
     );
   return read;
 }

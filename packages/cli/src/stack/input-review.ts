@@ -36,13 +36,15 @@ interface Request {
 /** Prints how the inputs and the commit differ from those of the deployed release. */
 export async function reviewInputs(context: StackContext, read: LocalStack, request: Request): Promise<Verdict> {
   const [verdict, isBehind] = [await reviewFiles(context, read, request), await reviewCommit(context, read, request)];
+  if (verdict !== 'accident' && read.inputs.overruled.length > 0) return 'incomplete';
   return verdict === 'usual' && isBehind ? 'doubtful' : verdict;
 }
 
 /** Returns whether the deploy may begin. */
 export async function acceptInputs({ terminal }: StackContext, verdict: Verdict): Promise<boolean> {
   if (verdict === 'usual') return true;
-  if (canAsk(terminal)) return await confirmed(terminal, 'This deploy would replace the running release.', false);
+  if (canAsk(terminal))
+    return await confirmed(terminal, 'This deploy may be a mistake: see the warnings above.', false);
   if (verdict === 'doubtful') return true;
   throw notPrepared([refusals[verdict]]);
 }
@@ -59,7 +61,16 @@ async function reviewFiles(context: StackContext, read: LocalStack, request: Req
     for (const line of lines) terminal.error(`Since release ${number}, the stack has ${line}`);
     return 'usual';
   }
-  const { losses, openedPorts, removedHosts } = await exposureChanges(context, read, services);
+  const { isFirst, losses, openedPorts, removedHosts } = await exposureChanges(context, read, services);
+  const hasOverride = present.files.some((path) => basename(path).includes('.override.'));
+  if (isFirst && earlier === undefined) {
+    // With a mistyped name, the files for development would become a second stack beside production.
+    if (present.hasStoredSettings || !hasOverride || openedPorts.length === 0) return 'usual';
+    terminal.error(
+      `Warning: there is no stack ${context.stack} yet, and it would use ${present.files.join(', ')}. These ports would open, also through a firewall on the machine: ${openedPorts.join(', ')}`,
+    );
+    return 'doubtful';
+  }
   const effects = [
     ...(removedHosts.length > 0 ? [`These host names would no longer be served: ${removedHosts.join(', ')}`] : []),
     ...(openedPorts.length > 0 ? [`These ports would open: ${openedPorts.join(', ')}`] : []),
@@ -76,7 +87,6 @@ async function reviewFiles(context: StackContext, read: LocalStack, request: Req
   }
   if (earlier === undefined) {
     // A new port in the main file alone is an ordinary change, also for a stack whose inputs are unknown.
-    const hasOverride = present.files.some((path) => basename(path).includes('.override.'));
     const isLikely = removedHosts.length > 0 || (hasOverride && openedPorts.length > 0);
     if (!isLikely) return 'usual';
     const used = [...present.files, ...present.envFiles].join(', ');

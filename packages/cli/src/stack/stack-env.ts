@@ -34,8 +34,13 @@ const mask = '***';
 
 const nameInCheckout = (path: string): string => pathInCheckout(path, checkoutRoot(path) ?? resolve('.'));
 
-/** Adds the variables of a file to the stored ones. */
-export async function importVariables(context: StackContext, file: string, input?: ValueInput): Promise<number> {
+/** Adds the variables of a file to the stored ones. They replace the file at `place` in each checkout. */
+export async function importVariables(
+  context: StackContext,
+  file: string,
+  input?: ValueInput,
+  place: string = file,
+): Promise<number> {
   const { terminal } = context;
   checkStackName(context.stack);
   const values = await importedVariables(
@@ -44,7 +49,7 @@ export async function importVariables(context: StackContext, file: string, input
     (await storedSettings(context))?.variables ?? new Map(),
     input,
   );
-  const path = file === '-' ? undefined : nameInCheckout(file);
+  const path = place === '-' ? undefined : nameInCheckout(place);
   const conflictsIn = ({ imports, variables }: StackSettings) =>
     [...imports].flatMap(([other, own]) => {
       const names = own.filter((name) => values.has(name) && values.get(name) !== variables.get(name));
@@ -52,7 +57,7 @@ export async function importVariables(context: StackContext, file: string, input
     });
   const { before } = await store(context, (settings) => {
     const [conflict] = conflictsIn(settings);
-    if (conflict !== undefined && isServiceFile(file, settings))
+    if (conflict !== undefined && isServiceFile(place, settings))
       throw new Error(
         `nothing was changed: ${conflict.other} has another value of ${conflict.names.join(', ')}, and a stack has one value for each name. To keep both, rename one, and pass it to its service with \`environment\`. To replace the other, first run "${stackCommandLine('env unset', context)} ${conflict.names.join(' ')}"`,
       );

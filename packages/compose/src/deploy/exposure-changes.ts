@@ -12,6 +12,8 @@ import { serviceOf } from './stack-transition.ts';
 
 /** How a deploy changes what visitors can reach, and what it takes from the services. */
 export interface ExposureChanges {
+  /** The stack has no objects yet. */
+  readonly isFirst: boolean;
   readonly removedHosts: readonly string[];
   /** Such as `port 3306 of db`. */
   readonly openedPorts: readonly string[];
@@ -19,17 +21,13 @@ export interface ExposureChanges {
   readonly losses: readonly string[];
 }
 
-/**
- * Compares the deployed objects with the files alone, so it needs no build. `services` limits the deploy. A first deploy
- * has nothing to change.
- */
+/** Compares the deployed objects with the files alone, so it needs no build. `services` limits the deploy. */
 export async function exposureChanges(
   context: DeployContext,
   stack: Stack,
   services: readonly string[],
 ): Promise<ExposureChanges> {
   const members = await stackMembers(context);
-  if (members.length === 0) return { removedHosts: [], openedPorts: [], losses: [] };
   const isWritten = (object: ApiObject): boolean => {
     const service = serviceOf(object) ?? '';
     return services.length > 0 ? services.map(objectName).includes(service) : !stack.inactive.has(service);
@@ -38,6 +36,7 @@ export async function exposureChanges(
   const hosts = new Set(after.flatMap(hostsOf));
   const open = new Set(members.flatMap(portsOf));
   return {
+    isFirst: members.length === 0,
     removedHosts: [...new Set(members.flatMap(hostsOf))].filter((host) => !hosts.has(host)),
     openedPorts: [...new Set(after.flatMap(portsOf))].filter((port) => !open.has(port)),
     losses: members.flatMap((each: ApiObject) => (isWorkload(each) ? lossesOf(each, after.filter(isWorkload)) : [])),

@@ -24,6 +24,8 @@ export interface PresentInputs {
   readonly imported: readonly string[];
   /** The services' environment files that this machine gives although the stack has stored settings. */
   readonly unstored: readonly string[];
+  /** The stored variables that no service gets, because one of those files has another value. */
+  readonly overruled: readonly { readonly path: string; readonly names: readonly string[] }[];
   /** Whether the files would use this variable if it had a value. */
   wants(variable: string): boolean;
 }
@@ -40,7 +42,18 @@ export function inputsOf(
   const serviceFiles = serviceEnvFiles(services.values(), variables);
   // The conversion has reported the problems of these files.
   const context = { files, problems: new Problems(), variables };
-  const given = serviceFiles.flatMap((path) => [...readEnvFile({ path, at: wholeFile(path) }, context).keys()]);
+  const contents = new Map(serviceFiles.map((path) => [path, readEnvFile({ path, at: wholeFile(path) }, context)]));
+  const given = [...contents.values()].flatMap((values) => [...values.keys()]);
+  const unstored = serviceFiles.filter(
+    (path) => files.isSettings?.(path) === false && files.kindOf(path) === 'file' && !sources.envFiles.includes(path),
+  );
+  const unused = [...(settings?.variables ?? [])].filter(
+    ([name, value]) => !used.includes(name) && !contents.values().some((values) => values.get(name) === value),
+  );
+  const overruled = unstored.map((path) => ({
+    path,
+    names: unused.flatMap(([name]) => (contents.get(path)?.get(name) === undefined ? [] : name)),
+  }));
   const names = [...used.filter((name) => variables.get(name) !== undefined), ...given];
   return {
     recorded: {
@@ -52,9 +65,8 @@ export function inputsOf(
       isChosen: sources.isChosen,
     },
     imported: [...(settings?.imports.keys() ?? [])],
-    unstored: serviceFiles.filter(
-      (path) => files.isSettings?.(path) === false && files.kindOf(path) === 'file' && !sources.envFiles.includes(path),
-    ),
+    unstored,
+    overruled: overruled.filter((each) => each.names.length > 0),
     wants: (name) => serviceFiles.length > 0 || used.includes(name),
   };
 }
