@@ -6,6 +6,7 @@ import { PassThrough } from 'node:stream';
 import { resources } from '@berth/api';
 import { onTestFinished, vi } from 'vitest';
 import { deployCheckout } from '../../packages/cli/src/stack/checkout-deploy.ts';
+import type { StackContext } from '../../packages/cli/src/stack/stack-context.ts';
 import { StackUser } from './stack-user.ts';
 
 type Files = Readonly<Record<string, string | object>>;
@@ -52,12 +53,16 @@ export class Checkouts {
     this.user.reset();
     const options = { dryRun: false, push: false, registryAuth: false, timeoutSeconds: 90, wait: true, yes: false };
     if (answer === undefined) return await deployCheckout(context, { ...options, ...flags });
+    return await this.answering(answer, (onTerminal) => deployCheckout(onTerminal, { ...options, ...flags }));
+  }
+
+  async answering(answer: string, command: (context: StackContext) => Promise<number>): Promise<number> {
+    const { context } = this.user;
     const keys = Object.assign(new PassThrough(), { isTTY: true });
     keys.write(`${answer}\n`);
     using _input = vi.spyOn(process, 'stdin', 'get').mockReturnValue(keys as never);
     using _output = vi.spyOn(process, 'stdout', 'get').mockReturnValue(new PassThrough() as never);
-    const terminal = { ...context.terminal, isInteractive: true };
-    return await deployCheckout({ ...context, terminal }, { ...options, ...flags });
+    return await command({ ...context, terminal: { ...context.terminal, isInteractive: true } });
   }
 
   variablesOf(service: string): Readonly<Record<string, string | undefined>> {

@@ -166,3 +166,12 @@ test('the summary of a rollback does not say that a migration runs', async () =>
   await rollBackStack(onTerminal, { dryRun: true, isBrief: true, timeoutSeconds: 90, wait: true, yes: false });
   expect(team.user.output).toContain('service migrate changes, but does not run');
 });
+
+test('a terminal asks before a stack is removed with its volumes', async () => {
+  const team = await Checkouts.open();
+  await deployed(team, { services: { web, db }, volumes });
+  const remove = (answer: string, yes: boolean) =>
+    team.answering(answer, (context) => removeStack(context, { volumes: true, yes }));
+  expect([await remove('no', false), team.hosts]).toEqual([1, ['blog.test']]);
+  expect([await remove('no', true), team.hosts]).toEqual([0, []]);
+});

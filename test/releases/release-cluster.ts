@@ -148,8 +148,9 @@ export class ReleaseCluster extends VirtualCluster {
     this.startLoops({ sessions: nodes.sessions, usage, controllers });
   }
 
-  /** A program whose image ends in `-500` answers with that status. */
-  protected override responseOf({ pod }: PodRequest): number {
+  /** A program whose image ends in `-500` answers with that status, and none knows the host `unknown.test`. */
+  protected override responseOf({ host, pod }: PodRequest): number {
+    if (host === 'unknown.test') return 400;
     return this.get(resources.pods, pod)?.spec.containers[0]?.image?.endsWith('-500') ? 500 : 200;
   }
 

@@ -40,6 +40,19 @@ test('a host that gives only errors fails the release, and returns to its last v
   expect([await user.deploy(shop('web:3')), problemsOf(user)]).toEqual([0, []]);
 });
 
+test('a new host name that the program rejects fails the release, and the earlier one stays', async () => {
+  const user = await StackUser.open();
+  const hosts = () =>
+    user.cluster.list(resources.ingresses).flatMap(({ spec }) => spec?.rules?.map(({ host }) => host));
+  await user.deploy(shop('web:1'));
+  for (let attempt = 0; attempt < 2; attempt++) {
+    expect(await user.deploy(shop('web:1', { 'x-berth-host': 'unknown.test' }))).toBe(1);
+    expect(user.output).toContain('unknown.test/ answers with the status 400');
+    expect(hosts()).toContain('shop.test');
+  }
+  expect([await user.deploy(shop('web:1', { 'x-berth-host': 'store.test' })), hosts()]).toEqual([0, ['store.test']]);
+});
+
 test('a crashing service with a host name returns to its last version', async () => {
   const user = await StackUser.open();
   await user.deploy(shop('web:1'));

@@ -40,7 +40,8 @@ test.each([
   'with repeated crashes %s and a last run of %i s, an available replica succeeds after %i s',
   (crashes, run, wait) => {
     const progress = new RolloutProgress([{ name: 'worker', waitsFor: [], workload }]);
-    const live = { name: 'worker', workload, pods: [runningPod(crashes, run)] };
+    const pods = [runningPod(crashes, run)];
+    const live = { workload, pods, allPods: pods };
     const verdicts = Array.from({ length: 40 }, (_, second) => {
       progress.advance(() => live, second * 1_000);
       return verdictOf(progress.reports);
@@ -48,3 +49,10 @@ test.each([
     expect(verdicts.indexOf('ready')).toBe(wait);
   },
 );
+
+test('the wait for an old replica with a long grace period is explained', () => {
+  const progress = new RolloutProgress([{ name: 'worker', waitsFor: [], workload }]);
+  const old = { ...runningPod('False', 0), metadata: { deletionGracePeriodSeconds: 300 } };
+  progress.advance(() => ({ workload: { ...workload, status: {} }, pods: [], allPods: [old] }), 0);
+  expect(progress.reports).toMatchObject([{ note: 'waits up to 300 s for the old replica to stop' }]);
+});

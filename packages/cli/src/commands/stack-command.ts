@@ -187,7 +187,8 @@ function addChanges(stack: Command, withStack: WithStack): void {
   withNamespaceFlag(stack.command('rm <name>'))
     .description('delete a stack, keeping its volumes')
     .option('--volumes', 'also delete its volumes and their data', false)
-    .action(async (name: string, flags: NamespaceFlags & { readonly volumes: boolean }) =>
+    .option('--yes', 'do not ask for confirmation before volumes are deleted', false)
+    .action(async (name: string, flags: NamespaceFlags & { readonly volumes: boolean; readonly yes: boolean }) =>
       withStack(name, flags, async (context) =>
         (await import('../stack/stack-removal.ts')).removeStack(context, flags),
       ),

@@ -26,16 +26,23 @@ import { ApiFailure } from '../client/api-client.ts';
 import { shortId } from '../image/local-images.ts';
 import { isForbidden, NamespaceImages } from '../image/node-images.ts';
 import { presentRevision, restoreCommand } from '../restore/claim-deletions.ts';
+import { canAsk, confirmed } from '../terminal/confirmation.ts';
 import { type StackContext, stackCommandLine } from './stack-context.ts';
 
 /**
  * `berth stack rm`: deletes everything except the volumes, unless `--volumes` is set. Also deletes the namespace if the
  * stack created it and it is empty.
  */
-export async function removeStack(given: StackContext, { volumes }: { readonly volumes: boolean }): Promise<number> {
+export async function removeStack(
+  given: StackContext,
+  { volumes, yes }: { readonly volumes: boolean; readonly yes?: boolean },
+): Promise<number> {
   const { namespace, stack, terminal, world } = given;
   const client = given.client.withRetries(world);
   const context = { ...given, client };
+  // Scripts have always removed stacks without a confirmation.
+  const warning = `The stack ${stack} is deleted with its history and the data of its volumes.`;
+  if (volumes && !yes && canAsk(terminal) && !(await confirmed(terminal, warning, false))) return 1;
   // An active release would create its objects again.
   await removeReleaseObjects(context);
   const kinds = [...(await managedKinds(context)), ...(volumes ? [resources.persistentVolumeClaims] : [])];

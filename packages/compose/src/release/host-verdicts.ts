@@ -73,8 +73,9 @@ export async function requestHosts(
   return (await Promise.all(answers)).flat();
 }
 
+/** Frameworks such as Django give 400 for a host name that they do not know. */
 export function isError({ status }: HostAnswer): boolean {
-  return status >= 500;
+  return status >= 500 || status === 400;
 }
 
 /** How long a host may give only errors. A proxy gives 502 to 504 while the program behind it starts. */

@@ -83,15 +83,26 @@ async function prepare(run: ReleaseRun): Promise<StatusChange> {
   return { outcome: 'Cancelled', message: 'it was cancelled before its first change' };
 }
 
-/** A host that the previous release has broken must work again, or a repeated deploy would count as a success. */
+/**
+ * A host that the previous release has broken must work again, or a repeated deploy would count as a success. A new
+ * name for a site that works must work too.
+ */
 async function hostsToJudge({ context, ports, request }: ReleaseRun): Promise<StatusChange> {
   const routes = hostRoutes(request.plan.members);
   if (routes.length === 0 || ports.requestPod === undefined) return {};
   const [live, releases] = await Promise.all([liveServices(context), storedReleases(context)]);
   const answers = await requestHosts(ports, routes, live);
-  const workingHosts = answers.filter((each) => !isError(each)).map(({ route }) => route.key);
+  const working = answers.filter((each) => !isError(each)).map(({ route }) => route);
+  const workingHosts = working.map(({ key }) => key);
+  const newNames = hostRoutes(request.plan.shared)
+    .filter(({ key }) => !routes.some((each) => each.key === key))
+    .filter(({ path, workload }) => working.some((each) => each.workload === workload && each.path === path))
+    .map(({ key }) => key);
   const failed = releases.slice(releases.findLastIndex(({ result }) => result === 'served') + 1);
-  return { workingHosts, judgedHosts: [...new Set([...workingHosts, ...failed.flatMap((each) => each.hosts ?? [])])] };
+  return {
+    workingHosts,
+    judgedHosts: [...new Set([...workingHosts, ...newNames, ...failed.flatMap((each) => each.hosts ?? [])])],
+  };
 }
 
 async function adoptExternals(run: ReleaseRun): Promise<void> {

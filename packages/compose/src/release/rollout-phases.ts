@@ -3,6 +3,7 @@ import { parseTime, waitsForWorkloads } from '@berth/api';
 import type { ServiceReport } from '@berth/api/internal';
 import { isIdle } from '../convert/idle-workloads.ts';
 import type { StackService } from '../convert/stack.ts';
+import { contentKey } from '../deploy/content-versions.ts';
 import { podProblem } from '../deploy/pod-problem.ts';
 import { isAwaited } from '../deploy/release-content.ts';
 import { serviceState } from '../deploy/service-state.ts';
@@ -136,7 +137,10 @@ export async function checkHosts(run: ReleaseRun): Promise<StatusChange> {
   const { plan } = request;
   const surplus = surplusObjects(context, plan, plan.members);
   const unjudged = plan.services.filter(({ failureAction }) => failureAction === 'continue').map(nameOf);
-  const routes = hostRoutes([...plan.shared, ...plan.members.filter((each) => !surplus.includes(each))]).filter(
+  // The earlier form of an Ingress has the host names that this release gives up.
+  const written = new Set(plan.shared.map(contentKey));
+  const kept = plan.members.filter((each) => !surplus.includes(each) && !written.has(contentKey(each)));
+  const routes = hostRoutes([...plan.shared, ...kept]).filter(
     ({ key, workload }) => status.judgedHosts?.includes(key) && !unjudged.includes(workload),
   );
   const { errors, live } = await lastingErrors(run, routes);

@@ -1,5 +1,5 @@
 // Judges the rollout of several services over time. Releases, restarts and `berth apply --wait` all use it.
-import { deepEqual, waitsForWorkloads } from '@berth/api';
+import { deepEqual, type Pod, waitsForWorkloads } from '@berth/api';
 import { isPodReady } from '@berth/api/health';
 import type { LogSource, ServiceReport, ServiceStep } from '@berth/api/internal';
 import { monitorSeconds, waitsForPromotion } from '@berth/api/rollout';
@@ -60,6 +60,12 @@ function revisionOf(workload: RolledOutWorkload): unknown {
   return [template.metadata?.labels, own, template.spec];
 }
 
+/** Explains the wait for an old replica whose grace period is longer than Kubernetes' default. */
+function stoppingNote(pods: readonly Pod[]): string | undefined {
+  const seconds = Math.max(...pods.map(({ metadata }) => metadata.deletionGracePeriodSeconds ?? 0));
+  return seconds > 30 ? `waits up to ${seconds} s for the old replica to stop` : undefined;
+}
+
 /** Undefined while a service has not settled. */
 export function verdictOf(reports: readonly Pick<ServiceReport, 'step'>[]): RolloutVerdict | undefined {
   const steps = new Set(reports.map(({ step }) => step));
@@ -114,7 +120,7 @@ export class RolloutProgress {
 
   #nextStep(
     each: Progress,
-    { autoscaler, pods, workload }: LiveService<RolledOutWorkload>,
+    { allPods, autoscaler, pods, workload }: LiveService<RolledOutWorkload>,
     nowMs: number,
   ): ServiceStep {
     const state = serviceState(workload, pods, autoscaler);
@@ -124,7 +130,8 @@ export class RolloutProgress {
       return state.phase === 'ready' ? 'rolled back' : state.phase === 'failed' ? 'failed' : 'rolling back';
     }
     if (before.phase !== state.phase) each.sinceMs = nowMs;
-    each.state = state;
+    const stopping = state.phase === 'progressing' && pods.length === 0 ? stoppingNote(allPods) : undefined;
+    each.state = { ...state, note: stopping ?? state.note };
     const { steadyMs = workload.kind === 'Job' ? jobSteadyMs : 0 } = service;
     if (state.phase === 'ready') {
       const requiredMs = Math.max(steadyMs, ...pods.map(crashFreeMs));
