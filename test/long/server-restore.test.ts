@@ -68,17 +68,20 @@ test('a running installation moves to another server without losing a write', as
   const addFirst = await prepare('machine-1');
   await laptop.shell(`${addFirst}
     berth stack deploy -c compose.yaml notes
+    sed /x-berth-host/d compose.yaml | berth stack deploy -c - removed
+    berth stack rm removed
     berth backup target set ${target.url} --password-file password ${target.flags}
     berth backup create early`);
   expect(await failure(`${addFirst} ${source()} --yes`)).toContain('already belongs to a cluster, and was not changed');
 
   const restore = `${await prepare('machine-2')} ${source()}`;
   const question = await failure(restore);
-  expect(question).toMatch(/Found the backup early, the newest of 1\. It is \w+ old, and has 1 volume/);
+  expect(question).toMatch(/Found the backup early, the newest of 1\. It is \w+ old, and has 2 volumes/);
   expect(await machines.shell('machine-2', 'ls /var/lib/berth')).toBe('');
   const remedy = /still runs pods with volumes.*\n(.*stack stop notes\n.*backup create)\n/.exec(question)?.[1] ?? '';
   await laptop.shell(remedy.replaceAll('./berth', 'berth'));
-  const written = await machines.shell('machine-1', 'cat /var/lib/berth/agent/volumes/pvc-*/notes');
+  const volume = JSON.parse(await laptop.shell('berth get pvc data -n notes -o json')).spec.volumeName;
+  const written = await machines.shell('machine-1', `cat /var/lib/berth/agent/volumes/${volume}/notes`);
   expect(written).toMatch(/stopped at \d+\n$/);
 
   // The reader of the output leaves when the state is restored, which ends the command at its next line.
@@ -116,4 +119,6 @@ test('a lost cluster is restored, although the key of its target has changed sin
   expect(await machines.shell('machine-1', 'ls /tmp/tmp.*/password-file 2>/dev/null || true')).toBe('');
   await laptop.shell('berth backup target enable; berth backup create again; berth backup fetch again notes web /data');
   expect(readFileSync(join(laptop.home, 'data/later'), 'utf8')).toBe('moved\n');
+  await laptop.shell('berth volume export data -n removed --to removed');
+  expect(readFileSync(join(laptop.home, 'removed/notes'), 'utf8')).toContain('wrote 1');
 });

@@ -9,8 +9,16 @@ import {
   podClaims,
   type RoleBinding,
   valuesAtFields,
+  volumePlacementOf,
 } from '@berth/api';
-import { awaitsRestore, type BackupTarget, restoreErrorAnnotation, restoreProgressAnnotation } from '@berth/api/backup';
+import {
+  awaitsRestore,
+  type BackupTarget,
+  restoreErrorAnnotation,
+  restoreFromAnnotation,
+  restoreProgressAnnotation,
+  restoreSourceOf,
+} from '@berth/api/backup';
 import { shellWord } from '@berth/compose/internal';
 import { messageOf } from '@berth/world';
 import { backupApi } from '../backup/targets.ts';
@@ -31,7 +39,11 @@ export async function finishRestore(
 ): Promise<number> {
   const { steps, terminal } = addition;
   const failure = await steps
-    .run('the saved volumes of the existing pods are restored', (progress) => untilFilled(addition, client, progress))
+    .run('the saved volumes are restored', async (progress) => {
+      await untilFilled(addition, client, progress);
+      await placeUnusedClaims(client);
+      return await untilFilled(addition, client, progress);
+    })
     .catch(messageOf);
   if (failure !== undefined) terminal.error(failure);
   const waiting = (await waitingClaims(client)).filter(({ isUsed }) => !isUsed).map(({ name }) => name);
@@ -45,9 +57,34 @@ export async function finishRestore(
   return failure === undefined ? 0 : 1;
 }
 
+const selectedNodeAnnotation = 'volume.kubernetes.io/selected-node';
+
+/**
+ * Gives the claims without a pod to the only node. The volume of a removed service never gets a pod, and every backup
+ * would be partial without its data.
+ */
+async function placeUnusedClaims(client: ApiClient): Promise<void> {
+  const [node, ...others] = await itemsOf<ApiObject>(client, '/api/v1/nodes');
+  if (node === undefined || others.length > 0) return;
+  for (const { claim, isUsed } of await waitingClaims(client)) {
+    const { annotations = {}, name, namespace } = claim.metadata;
+    const { requirements = [] } =
+      volumePlacementOf(claim) ?? restoreSourceOf(annotations[restoreFromAnnotation])?.needs ?? {};
+    if (isUsed || requirements.length > 0) continue;
+    await client.json({
+      method: 'PATCH',
+      path: `/api/v1/namespaces/${namespace}/persistentvolumeclaims/${name}`,
+      contentType: 'application/merge-patch+json',
+      body: { metadata: { annotations: { [selectedNodeAnnotation]: node.metadata.name } } },
+    });
+  }
+}
+
 interface WaitingClaim {
+  readonly claim: PersistentVolumeClaim;
   /** With its namespace. */
   readonly name: string;
+  /** It has a pod or a node. */
   readonly isUsed: boolean;
   readonly state: string;
 }
@@ -61,7 +98,8 @@ async function waitingClaims(client: ApiClient): Promise<readonly WaitingClaim[]
     const { annotations = {}, name: own, namespace } = claim.metadata;
     const name = `${namespace}/${own}`;
     const state = annotations[restoreErrorAnnotation] ?? annotations[restoreProgressAnnotation] ?? 'waiting';
-    return awaitsRestore(claim) ? { name, isUsed: used.includes(name), state } : [];
+    const isUsed = used.includes(name) || annotations[selectedNodeAnnotation] !== undefined;
+    return awaitsRestore(claim) ? { claim, name, isUsed, state } : [];
   });
 }
 

@@ -90,7 +90,7 @@ export function unfilledReason(
   const source = found && localClaim(view, found) === undefined ? awaitedSource(found) : undefined;
   return (
     source &&
-    `its data is only in the backup ${source.backup.slice(0, 253)}: start a pod that mounts the claim, which restores it`
+    `its data is only in the backup ${source.backup.slice(0, 253)}: start a service that mounts the claim, which restores it. If you no longer need it, run "berth delete pvc/NAME -n NAMESPACE"`
   );
 }
 

@@ -15,7 +15,7 @@ import { statusWrites } from '../status-write.ts';
 import { expansionWrites } from './claim-expansion.ts';
 import { type Wait, waitForNode, waitForPodTermination, withWait } from './claim-wait.ts';
 import { defaultClass } from './default-class.ts';
-import { forProvisioner, pendingReasonOf, waiting } from './pending-claim.ts';
+import { forProvisioner, pendingReasonOf, selectedVolume, waiting } from './pending-claim.ts';
 import { boundStatus, volumeStatus, wasBound, withClaim, withVolume } from './volume-binding.ts';
 import { classOf, findVolume, isReservedFor, mismatchOf } from './volume-matching.ts';
 
@@ -125,6 +125,8 @@ function findAndBind(claim: Stored<PersistentVolumeClaim>, view: View, now: Now)
   const fallbackClass = namedStorageClass(claim) === undefined ? defaultClass(view) : undefined;
   if (fallbackClass !== undefined)
     return [update({ ...claim, spec: { ...claim.spec, storageClassName: fallbackClass.metadata.name } })];
+  const creation = selectedVolume(claim, storageClass, view);
+  if (creation !== undefined) return [creation];
   const annotated = storageClass === undefined ? undefined : forProvisioner(claim, storageClass, userOf(claim, view));
   return [
     ...(annotated === undefined ? [] : [update(annotated)]),

@@ -10,9 +10,9 @@ import {
 } from '@berth/api';
 import { awaitsRestore } from '@berth/api/backup';
 import { findCondition, withCondition } from '../conditions.ts';
-import type { EventDraft, Now, Write } from '../controller.ts';
-import { localProvisioningError } from './local-provisioning.ts';
-import { boundCondition } from './volume-binding.ts';
+import type { EventDraft, Now, View, Write } from '../controller.ts';
+import { localProvisioningError, localVolumeName, newLocalVolume } from './local-provisioning.ts';
+import { boundCondition, withClaim } from './volume-binding.ts';
 import { classOf } from './volume-matching.ts';
 
 const { persistentVolumeClaims } = resources;
@@ -76,6 +76,22 @@ export function waiting(
   const object = { ...claim, status: { ...claim.status, phase: 'Pending', conditions } };
   const { resource } = persistentVolumeClaims;
   return [{ kind: 'updateStatus', resource, object, event: { about: claim, ...pending } }];
+}
+
+/** The volume of a restored claim that has been given a node, and therefore need not wait for its first pod. */
+export function selectedVolume(
+  claim: Stored<PersistentVolumeClaim>,
+  storageClass: Stored<StorageClass> | undefined,
+  view: View,
+): Write | undefined {
+  const nodeName = awaitsRestore(claim) ? claim.metadata.annotations?.[nodeAnnotation] : undefined;
+  const node = nodeName === undefined ? undefined : view.of(resources.nodes).get(nodeName);
+  if (node === undefined || storageClass?.provisioner !== localVolumeDriver) return undefined;
+  const exists = view.of(resources.persistentVolumes).get(localVolumeName(claim)) !== undefined;
+  if (exists || localProvisioningError(storageClass, claim) !== undefined) return undefined;
+  const { apiVersion, kind, resource } = resources.persistentVolumes;
+  const object = { ...withClaim(newLocalVolume(claim, storageClass, node), claim), apiVersion, kind };
+  return { kind: 'create', resource, object };
 }
 
 /** Whether an external provisioner creates the volumes of this class. */

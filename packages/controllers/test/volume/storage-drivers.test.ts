@@ -1,5 +1,6 @@
+import { localVolumeDriver } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
-import { pod } from '../../../../test/support/controllers/fixtures.ts';
+import { node, pod } from '../../../../test/support/controllers/fixtures.ts';
 import { Loops } from '../../../../test/support/controllers/loops.ts';
 import { attachmentController } from '../../src/volume/attachment-controller.ts';
 import { claim, storageClass, VolumeCluster, volume } from '../support/claims.ts';
@@ -59,6 +60,19 @@ test('drivers that need no attachment, and local volumes, are left alone', () =>
   });
   cluster.have(volume('v', disk), claim('data', claimSpec), using('a', 'n1'));
   expect(attachments()).toEqual([]);
+});
+
+test('a restored local claim with a selected node gets its volume without a pod', () => {
+  const local = storageClass('disk', { provisioner: localVolumeDriver, volumeBindingMode: 'WaitForFirstConsumer' });
+  const selected = { 'volume.kubernetes.io/selected-node': 'n2' };
+  const restored = { annotations: { ...selected, 'berth.dev/restore-from': '{}' } };
+  cluster.have(
+    local,
+    node('n2'),
+    claim('data', claimSpec, restored),
+    claim('new', claimSpec, { annotations: selected }),
+  );
+  expect([cluster.claim('data'), cluster.claim('new')]).toEqual([expect.stringMatching(/^Bound/), 'Pending']);
 });
 
 test('an external provisioner is given the node of the first pod', () => {
