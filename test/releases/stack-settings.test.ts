@@ -207,6 +207,16 @@ test("staging does not get production's env_file unnoticed, and the advice gives
   expect([await team.deploy(), team.variablesOf('app')]).toEqual([0, { KEY: 'test' }]);
 });
 
+test('a deploy names the variables that were edited in an imported file, but not those that were set', async () => {
+  const team = await withSettings();
+  await setVariables(team.user.context, ['PASSWORD=set']);
+  await team.deploy();
+  expect(team.user.output).not.toContain('since its import');
+  team.enter('ann', { 'prod.env': 'PASSWORD=set\nKEY=rotated' });
+  await team.deploy();
+  expect(team.user.output).toContain('prod.env has changed since its import, but the stored values of KEY are used');
+});
+
 test('the first deploy of a stack with stored settings may open its ports', async () => {
   const team = await Checkouts.open();
   team.enter('ann', { 'compose.yaml': { services: { web: server({ ports: ['8080:80'] }) } } });

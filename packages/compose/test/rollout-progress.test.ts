@@ -19,6 +19,8 @@ function runningPod(crashes: string, lastRunSeconds: number): Pod {
   };
   const container = { name: 'worker', image: 'worker', imageID: '', ready: true, restartCount: 7 };
   return {
+    apiVersion: 'v1',
+    kind: 'Pod',
     metadata: { name: 'worker-1' },
     spec: { containers: [{ name: 'worker' }] },
     status: {

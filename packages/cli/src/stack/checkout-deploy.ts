@@ -1,6 +1,7 @@
 // The commands that read a stack from the user's checkout and the cluster's settings.
+import { basename, relative, resolve } from 'node:path';
 import { checkStackName, type Release } from '@berth/compose';
-import { shellWord, storedReleases, storedSettings } from '@berth/compose/internal';
+import { type StackSettings, shellWord, storedReleases, storedSettings } from '@berth/compose/internal';
 import { showingPresentVolumes } from '../volume/volume-names.ts';
 import type { DeployOptions } from './deploy.ts';
 import { removeExpiredTags } from './expired-tags.ts';
@@ -10,6 +11,7 @@ import { areLocal, knownNodes } from './local-plan.ts';
 import { type StackContext, stackCommandLine } from './stack-context.ts';
 import { type LocalStack, type ProjectFlags, readStack } from './stack-project.ts';
 import { StackWarnings } from './stack-warnings.ts';
+import { editedVariables } from './variable-input.ts';
 
 type CheckoutOptions = ProjectFlags & DeployOptions & { readonly yes: boolean };
 
@@ -35,7 +37,22 @@ export async function readCheckout(given: StackContext, flags: ProjectFlags): Pr
     terminal.error(
       `Warning: ${path} is neither in Git nor in the stored settings, so the services get this machine's values. To store them, run "${stackCommandLine('env import', context)} ${shellWord(path)}". For other values, import another file with --as ${shellWord(path)}`,
     );
+  if (read !== undefined && settings !== undefined) await warnOfEditedFiles(context, read.root, settings);
   return read;
+}
+
+/** Someone who replaces a key in an imported file must not believe that it is deployed. */
+async function warnOfEditedFiles(context: StackContext, root: string, settings: StackSettings): Promise<void> {
+  for (const [name, sinceMs] of Object.entries(settings.modifiedAtMs ?? {})) {
+    // On most machines, a file of this name has the values for development.
+    if (sinceMs === undefined || basename(name) === '.env') continue;
+    const path = relative('.', resolve(root, name));
+    const names = await editedVariables(path, sinceMs, settings.variables);
+    if (names.length > 0)
+      context.terminal.error(
+        `Warning: ${path} has changed since its import, but the stored values of ${names.join(', ')} are used. Change one with "${stackCommandLine('env set', context)} NAME", or all of them with "${stackCommandLine('env import', context)} ${shellWord(path)}"`,
+      );
+  }
 }
 
 /** `berth stack deploy`. Its inputs are compared with those of the deployed release before anything is built. */

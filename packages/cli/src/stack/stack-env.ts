@@ -1,4 +1,5 @@
 // `berth stack env`. No message of these commands may contain a value.
+import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { found } from '@berth/client';
 import {
@@ -65,7 +66,10 @@ export async function importVariables(
     return {
       ...settings,
       variables: new Map([...settings.variables, ...values]),
-      imports: path === undefined ? settings.imports : new Map([...settings.imports, [path, names]]),
+      ...(path !== undefined && {
+        imports: new Map([...settings.imports, [path, names]]),
+        modifiedAtMs: { ...settings.modifiedAtMs, [path]: place === file ? statSync(file).mtimeMs : undefined },
+      }),
     };
   });
   for (const { names, other } of conflictsIn(before)) terminal.line(`This replaces ${names.join(', ')} of ${other}.`);

@@ -1,5 +1,5 @@
 // Reads the values for `berth stack env` from files, arguments, pipes and the terminal. No message contains a value.
-import { readFile } from 'node:fs/promises';
+import { readFile, stat } from 'node:fs/promises';
 import { createInterface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
@@ -44,6 +44,22 @@ export async function importedVariables(
   });
   if (entries.length === 0) throw new Error(`nothing was changed: expected NAME=value lines in ${title}, got none`);
   return new Map(entries);
+}
+
+/** The names whose values in the file are not the stored ones, if the file is readable and newer than `sinceMs`. */
+export async function editedVariables(
+  file: string,
+  sinceMs: number,
+  stored: ReadonlyMap<string, string>,
+): Promise<readonly string[]> {
+  try {
+    const facts = await stat(file);
+    if (!facts.isFile() || facts.mtimeMs <= sinceMs) return [];
+    const values = parseEnvFile(decodeYamlText(await readFile(file)), stored, () => undefined);
+    return [...values].flatMap(([name, value]) => (value === undefined || value === stored.get(name) ? [] : name));
+  } catch {
+    return [];
+  }
 }
 
 /** The parser's messages quote the text. */

@@ -13,7 +13,7 @@ const settingsBytesMax = 512 * 1024;
 const attemptsMax = 10;
 
 /** The key `settings`. Later versions only add fields, and raise `format` if earlier ones must not use it. */
-interface StoredForm extends Pick<StackSettings, 'files' | 'profiles'> {
+interface StoredForm extends Pick<StackSettings, 'files' | 'modifiedAtMs' | 'profiles'> {
   readonly variables: readonly (readonly [string, string])[];
   readonly imports: readonly (readonly [string, readonly string[]])[];
 }
@@ -36,8 +36,20 @@ function settingsIn({ data = {} }: Secret, { namespace, stack }: StackAccess): S
   if (/^\d+$/.test(format) && format !== settingsFormat)
     throw new Error(`${title} have the format ${format}, but this command reads only ${settingsFormat}; upgrade it`);
   try {
-    const { files, imports, profiles, variables } = JSON.parse(decodeText(data['settings'])) as StoredForm;
-    return { files: [...files], profiles: [...profiles], variables: new Map(variables), imports: new Map(imports) };
+    const {
+      files,
+      imports,
+      modifiedAtMs = {},
+      profiles,
+      variables,
+    } = JSON.parse(decodeText(data['settings'])) as StoredForm;
+    return {
+      files: [...files],
+      profiles: [...profiles],
+      variables: new Map(variables),
+      imports: new Map(imports),
+      modifiedAtMs,
+    };
   } catch {
     // The parser's message could quote a value.
     const remove = `berth stack env rm ${stack}${namespace === stack ? '' : ` -n ${namespace}`}`;
@@ -73,8 +85,8 @@ export async function changeSettings(
   }
 }
 
-function storedText({ files, imports, profiles, variables }: StackSettings): string {
-  const form: StoredForm = { files, profiles, variables: [...variables], imports: [...imports] };
+function storedText({ files, imports, modifiedAtMs = {}, profiles, variables }: StackSettings): string {
+  const form: StoredForm = { files, profiles, variables: [...variables], imports: [...imports], modifiedAtMs };
   const text = JSON.stringify(form);
   const { length } = new TextEncoder().encode(text);
   if (length > settingsBytesMax)

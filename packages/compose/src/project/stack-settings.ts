@@ -11,6 +11,8 @@ export interface StackSettings {
   readonly variables: ReadonlyMap<string, string>;
   /** The names of the variables that each imported file had, by its path in the checkout. */
   readonly imports: ReadonlyMap<string, readonly string[]>;
+  /** The modification time of each file that was imported under its own path, in milliseconds since the Unix epoch. */
+  readonly modifiedAtMs?: Readonly<Record<string, number | undefined>>;
 }
 
 export const noSettings: StackSettings = { files: [], profiles: [], variables: new Map(), imports: new Map() };

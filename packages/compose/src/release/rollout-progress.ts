@@ -62,7 +62,7 @@ function revisionOf(workload: RolledOutWorkload): unknown {
 
 /** Explains the wait for an old replica whose grace period is longer than Kubernetes' default. */
 function stoppingNote(pods: readonly Pod[]): string | undefined {
-  const seconds = Math.max(...pods.map(({ metadata }) => metadata.deletionGracePeriodSeconds ?? 0));
+  const seconds = Math.max(...pods.map(({ metadata }) => Number(metadata.deletionGracePeriodSeconds ?? 0)));
   return seconds > 30 ? `waits up to ${seconds} s for the old replica to stop` : undefined;
 }
 
