@@ -3,10 +3,11 @@ import { chmod, lstat, mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
 import { join, posix, resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { formatBytes } from '@berth/api';
+import type { StoredBackup } from '@berth/api/backup';
 import type { BackupFile, BackupFileList } from '@berth/api/internal';
 import { objectName } from '@berth/compose';
 import { messageOf } from '@berth/world';
-import { ApiFailure, type ApiRequest } from '../client/api-client.ts';
+import { type ApiClient, ApiFailure, type ApiRequest } from '../client/api-client.ts';
 import { type OutputFlags, printJson } from '../terminal/list-output.ts';
 import { formatTable } from '../terminal/table.ts';
 import { interruption, withProgress } from '../volume/archive-transfer.ts';
@@ -26,12 +27,20 @@ export interface FetchFlags extends FilesFlags {
 /** `name` is that of the backup, and `path` is in the service's container. */
 export type SavedPath = Readonly<Record<'name' | 'namespace' | 'path' | 'service' | 'stack', string>>;
 
+/** `latest` is the newest backup, unless one has that name. */
+async function backupName(client: ApiClient, namespace: string, name: string, { target }: FilesFlags): Promise<string> {
+  if (name !== 'latest') return name;
+  const { items } = await client.json<{ items: StoredBackup[] }>({ path: storedPath(namespace), query: { target } });
+  const newest = items.toSorted((a, b) => a.time.localeCompare(b.time)).at(-1);
+  return items.some((each) => each.name === name) ? name : (newest?.name ?? name);
+}
+
 async function lookUp(
   { client, terminal }: VolumeContext,
   { name, namespace, path, service, stack }: SavedPath,
   flags: FilesFlags,
 ): Promise<{ readonly list: BackupFileList; readonly download: ApiRequest }> {
-  const route = `${storedPath(namespace, name)}/restore`;
+  const route = `${storedPath(namespace, await backupName(client, namespace, name, flags))}/restore`;
   const query = { target: flags.target, stack, service: objectName(service), path };
   const request = (files: string): ApiRequest => ({ method: 'POST', path: route, query: { ...query, files } });
   terminal.status('opening the target');

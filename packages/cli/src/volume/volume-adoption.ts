@@ -137,7 +137,9 @@ async function switchVolume(
   }
   if (!isSameLocation(adoption, localVolumeLocation(current)))
     throw new Error(`volume ${name} was not switched: the node was removed, or another directory was adopted`);
-  terminal.line(`${directory} on ${adoption.nodeName} is now volume ${name}`);
+  const { claimRef } = volume.spec ?? {};
+  const user = claimRef === undefined ? '' : `, of claim ${claimRef.namespace}/${claimRef.name}`;
+  terminal.line(`${directory} on ${adoption.nodeName} is now volume ${name}${user}`);
   if (!isSameLocation(adoption, before)) terminal.line(`any data in ${before.directory} on ${before.nodeName} is kept`);
   if (complete && !complete.isLost && complete.directory !== directory)
     terminal.line(`the standby copy ${complete.directory} on ${nodeName} is kept as an orphan`);

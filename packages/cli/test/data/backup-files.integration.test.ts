@@ -53,6 +53,10 @@ test('the files of a service are listed by their paths in its container', async 
   expect(listed).not.toContain(longName);
 });
 
+test('latest names the newest backup', async () => {
+  expect(await team.succeed(command('files', '/srv/data').replace('good', 'latest'))).toContain('/srv/data/rows');
+});
+
 test('a file, a directory and a file of a bind mount are fetched, and the volume keeps its data', async () => {
   const to = cluster.path('fetched');
   for (const path of ['rows', 'übersicht', 'files/note'])
