@@ -49,6 +49,8 @@ async function deploy(version: number, { port = 8080 } = {}) {
       ...Object.entries(mounted).map(([target, source]) => `${realpathSync(source)}:${target}:ro`),
     ],
     'x-berth-host': { host, port: 8080 },
+    // Otherwise a failed release returns to the last version, and the outage ends.
+    deploy: { update_config: { failure_action: 'pause' } },
   };
   const file = join(directory, 'compose.yaml');
   await writeFile(file, JSON.stringify({ services: { web }, volumes: { data: {} } }));
