@@ -4,8 +4,8 @@ import type { Now, View, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import { templatePods } from '../template-pods.ts';
-import { localProvisioningError, localVolumeName, newLocalVolume } from '../volume/local-provisioning.ts';
-import { withClaim } from '../volume/volume-binding.ts';
+import { localProvisioningError, localVolumeName } from '../volume/local-provisioning.ts';
+import { volumeCreation } from '../volume/pending-claim.ts';
 import { classOf } from '../volume/volume-matching.ts';
 import { type Claim, type ClaimedVolume, claimedVolume, lastingClaims } from '../volume-copy/claimed-volume.ts';
 import { chooseNode, type NodeChoice } from '../volume-copy/copy-placement.ts';
@@ -35,9 +35,7 @@ export function firstVolumeWrites(restore: Stored<Restore>, view: View, now: Now
       const message = `no data was changed, because claim ${name} cannot get a volume: ${why}`;
       return restoreStatus(restore, { phase: 'Aborting', message }, now);
     }
-    const { apiVersion, kind, resource } = volumes;
-    const object = { ...withClaim(newLocalVolume(claim, storageClass, node), claim), apiVersion, kind };
-    return [{ kind: 'create', resource, object }];
+    return [volumeCreation(claim, storageClass, node)];
   }
   return undefined;
 }

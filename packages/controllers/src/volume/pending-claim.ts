@@ -1,6 +1,7 @@
 import {
   formatTime,
   localVolumeDriver,
+  type Node,
   type PersistentVolumeClaim,
   type PersistentVolumeClaimCondition,
   type Pod,
@@ -89,6 +90,15 @@ export function selectedVolume(
   if (node === undefined || storageClass?.provisioner !== localVolumeDriver) return undefined;
   const exists = view.of(resources.persistentVolumes).get(localVolumeName(claim)) !== undefined;
   if (exists || localProvisioningError(storageClass, claim) !== undefined) return undefined;
+  return volumeCreation(claim, storageClass, node);
+}
+
+/** Creates a local volume that is reserved for the claim. The controller of claims then binds it. */
+export function volumeCreation(
+  claim: Stored<PersistentVolumeClaim>,
+  storageClass: StorageClass,
+  node: Stored<Node>,
+): Write {
   const { apiVersion, kind, resource } = resources.persistentVolumes;
   const object = { ...withClaim(newLocalVolume(claim, storageClass, node), claim), apiVersion, kind };
   return { kind: 'create', resource, object };
