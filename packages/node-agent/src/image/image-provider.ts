@@ -103,6 +103,8 @@ export class EngineImageProvider implements ImageProvider {
   /** The references by digest of the image that a stack's deploy found. An image that was loaded follows its record. */
   #deployedReferences({ metadata }: Pod, { image = '' }: Container): readonly string[] {
     if (imageNamespace(image) !== undefined || this.#options.recorded?.entryOf(image) !== undefined) return [];
+    // A name with a digest already identifies its image.
+    if (image.includes('@')) return [];
     return deployedDigests(metadata, image).map((digest) => `${image.replace(/:[^:/]*$/, '')}@${digest}`);
   }
 

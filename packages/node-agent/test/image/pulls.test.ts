@@ -15,6 +15,7 @@ import { aPod, FakeNode } from '../support/fake-node.ts';
 /** Its registry accepts only the listed users, or all clients if none is listed. */
 class GuardedEngine extends FakeEngine {
   readonly pulledAs: string[] = [];
+  readonly requested: string[] = [];
   users: readonly string[] = [];
   /** Pulls of images whose name begins with `stalled`, which never end. */
   readonly stalled: PullWatcher[] = [];
@@ -29,6 +30,7 @@ class GuardedEngine extends FakeEngine {
     if (reference.startsWith('stalled') && watcher !== undefined) await new Promise(() => this.stalled.push(watcher));
     const user = credentials?.username ?? 'nobody';
     this.pulledAs.push(user);
+    this.requested.push(reference);
     if (this.users.length > 0 && !this.users.includes(user)) throw new EngineError('registry', `${user} is denied`);
     await super.pullImage(reference, credentials);
     await this.answer;
@@ -43,7 +45,7 @@ function openNode() {
   const engine = new GuardedEngine({
     world,
     images: { here: {} },
-    registry: { here: {}, there: {}, [`here@${digest}`]: {} },
+    registry: { here: {}, there: {}, [`here@${digest}`]: {}, [`here:1@${digest}`]: {} },
   });
   const config = new ConfigStore();
   for (const name of ['ann', 'bob']) {
@@ -247,8 +249,8 @@ test('with a damaged record, every image from a registry counts as private', asy
   ]);
 });
 
-function stackContainer(annotations: Readonly<Record<string, string>> = {}) {
-  const spec = { name: 'web', image: 'here', imagePullPolicy: 'Always' };
+function stackContainer(annotations: Readonly<Record<string, string>> = {}, image = 'here') {
+  const spec = { name: 'web', image, imagePullPolicy: 'Always' };
   const pod = aPod({}, { annotations: { 'docker.berth.dev/behavior': 'true', ...annotations } });
   return [pod, { spec, role: 'container', sidecar: false }] as const;
 }
@@ -271,4 +273,12 @@ test("a stack's pod gets the image that its deploy found, or else that of its ta
   engine.users = ['ann'];
   expect(await started()).toBe(`here@${digest}`);
   expect(engine.pulledAs).toHaveLength(2);
+});
+
+test.each([`here@${digest}`, `here:1@${digest}`])("a stack's pod gets the pinned image %s", async (image) => {
+  const { engine, images } = openNode();
+  const [pod, container] = stackContainer({ 'berth.dev/image-id': `${image}@${digest}` }, image);
+  await images.ensure(pod, container);
+  expect(engine.requested).toEqual([image]);
+  expect(await images.checkedImage(pod, container.spec)).toBeUndefined();
 });
