@@ -108,7 +108,7 @@ describe('the plan', () => {
 
   test('upgrades the previous release to this build, and back', () => {
     const current = ownBuild();
-    const previous = { ...current, version: '0.4.0+b2daf1d', clusterVersionMin: 1, clusterVersionMax: 3 };
+    const previous = { ...current, version: '0.5.0+a124d61', clusterVersionMin: 1, clusterVersionMax: 3 };
     function canMove(build: Build, to: Build, clusterVersion: number): boolean {
       const machines = cluster().map((machine) => ({ ...machine, version: build.version, report: { build } }));
       const planned = plan({ machines, target: to, clusterVersion });

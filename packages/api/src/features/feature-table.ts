@@ -4,7 +4,7 @@ import type { PodSpec } from '../core/v1/pod-spec.ts';
 import { agentLabelsAnnotation, buildVersionAnnotation } from '../core/v1/topology-labels.ts';
 
 /** Oldest first. The three commits have the version number 0.1.0, and only the last of them reports a version. */
-type Releases = ['eb41f69', '0647f38', 'e44af5d', '0.2.0', '0.3.0', '0.4.0', '0.5.0'];
+type Releases = ['eb41f69', '0647f38', 'e44af5d', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0'];
 
 interface FeatureRow {
   readonly title: string;
