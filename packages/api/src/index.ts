@@ -202,7 +202,7 @@ export type { EphemeralContainer } from './core/v1/ephemeral-container.ts';
 export type { Event, EventSeries, EventSource } from './core/v1/event.ts';
 export { event } from './core/v1/event.ts';
 export { type HostPort, hostPorts, portsConflict } from './core/v1/host-ports.ts';
-export { isImageReference } from './core/v1/image-reference.ts';
+export { isImageReference, shortImageName } from './core/v1/image-reference.ts';
 export type * from './core/v1/limit-range.ts';
 export type { Namespace, NamespaceCondition, NamespaceSpec, NamespaceStatus } from './core/v1/namespace.ts';
 export { namespace, namespaceFinalizer } from './core/v1/namespace.ts';
@@ -226,7 +226,6 @@ export {
   recordNamespace,
   runsOn,
   sharedImageNamespace,
-  shortImageName,
 } from './core/v1/namespace-images.ts';
 export type { Node, NodeSpec } from './core/v1/node.ts';
 export { isNodeReady, node, zoneOfNode } from './core/v1/node.ts';

@@ -19,6 +19,23 @@ export {
   type ServiceStep,
   type StackReleaseStatus,
 } from './berth/v1/stack-release-status.ts';
+export { digestsOf, type ImageOrigin, imageOrigin } from './core/v1/image-origin.ts';
+export {
+  abbreviatedImage,
+  formatImage,
+  hasDigest,
+  imageBaseName,
+  imageTag,
+  isImageId,
+  isPinnedImage,
+  isSameImage,
+  isSameRepository,
+  parseImage,
+  repositoryOf,
+  withDefaultTag,
+  withDigest,
+} from './core/v1/image-reference.ts';
+export { isOwnerTag, withoutNamespace } from './core/v1/namespace-images.ts';
 export {
   type AttachedPath,
   type CopiedFiles,
@@ -30,7 +47,7 @@ export {
   projectPathsAnnotation,
   projectPathsOf,
 } from './core/v1/stack-data-records.ts';
-export { deployedDigests, imageIdAnnotation, isSameImage } from './core/v1/stack-images.ts';
+export { deployedDigests, imageIdAnnotation } from './core/v1/stack-images.ts';
 export { composeVolumeAnnotation, pathLabel, volumeLabelOf } from './core/v1/volume-labels.ts';
 export { holdsData, type NamedVolume, namedVolumes, resolveVolume } from './core/v1/volume-lookup.ts';
 export { type VolumeNames, volumeNamesOf, withVolumeNames } from './core/v1/volume-wording.ts';

@@ -1,3 +1,4 @@
+export { repositoryOf } from '@berth/api/internal';
 export { anonymousVolumeAnnotation } from '@berth/api/stack';
 export type { BuildPlan } from './convert/build-plan.ts';
 export { type ClusterFacts, type ImageFacts, imageFactsAnnotation } from './convert/cluster-facts.ts';
@@ -25,7 +26,6 @@ export {
 export { restartsWith } from './deploy/dependent-restarts.ts';
 export type { DeployContext, DeployingProgram, Login, ReadStack } from './deploy/deploy-context.ts';
 export { type ImageInspections, type InspectionRequest, inspectImages } from './deploy/image-inspection.ts';
-export { repositoryOf } from './deploy/image-references.ts';
 export { createOneOff } from './deploy/one-off-pod.ts';
 export {
   type CheckedPlan,

@@ -7,6 +7,7 @@ import {
   runningDigests,
   withPinnedImages,
 } from '@berth/api';
+import { withDigest } from '@berth/api/internal';
 import type { AnyObject, Controller, Plan, ReconcileKey, View } from './controller.ts';
 import { objectKey } from './object-key.ts';
 import { isDeleting } from './ownership.ts';
@@ -35,7 +36,7 @@ export const imagePinningController: Controller = {
       const digests = JSON.stringify(Object.fromEntries([...recorded, ...found]));
       const annotations = { ...revision.metadata.annotations, [imageDigestsAnnotation]: digests };
       const object = { ...revision, metadata: { ...revision.metadata, annotations } };
-      const message = `Pinned ${found.map((entry) => entry.join('@')).join(', ')}`;
+      const message = `Pinned ${found.map((entry) => withDigest(...entry)).join(', ')}`;
       const event = { about: revision, type: 'Normal', reason: 'ImagePinned', message } as const;
       return { writes: [{ kind: 'update', resource: place.resource, object, event }] };
     }

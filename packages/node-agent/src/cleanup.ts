@@ -1,4 +1,5 @@
 import { imageNamespace, parseCidr } from '@berth/api';
+import { hasDigest, repositoryOf } from '@berth/api/internal';
 import { messageOf, realWorld } from '@berth/world';
 import { HostPodCgroups } from './cgroup/pod-cgroups.ts';
 import { LogDirectory } from './container-logs/log-directory.ts';
@@ -126,9 +127,9 @@ export async function cleanup({ nodeName, dataDir, machinePid }: CleanupOptions)
 export async function removeOwnImages(socketPath: string): Promise<void> {
   const engine = new DockerEngine({ socketPath, world: realWorld });
   if ((await engine.list({})).some(({ labels }) => labels[label.node] !== undefined)) return;
-  const isOwn = (name: string) => imageNamespace(name) !== undefined || name.startsWith(`${sandboxRepository}:`);
+  const isOwn = (name: string) => imageNamespace(name) !== undefined || repositoryOf(name) === sandboxRepository;
   for (const name of (await engine.listImages()).flatMap(({ names }) => names)) {
-    if (name.includes('@') || !isOwn(name)) continue;
+    if (hasDigest(name) || !isOwn(name)) continue;
     await engine.removeImageName(name).catch((error: unknown) => {
       // A container of another program uses the image.
       if (!(error instanceof EngineError) || error.code !== 'conflict') throw error;

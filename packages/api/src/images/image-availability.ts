@@ -1,5 +1,6 @@
 import type { LoadedImage } from '../berth/v1/loaded-image.ts';
-import { isSharedImage, shortImageName } from '../core/v1/namespace-images.ts';
+import { hasDigest, shortImageName } from '../core/v1/image-reference.ts';
+import { isSharedImage } from '../core/v1/namespace-images.ts';
 import type { Node } from '../core/v1/node.ts';
 import type { Pod } from '../core/v1/pod.ts';
 import { agentLacks } from '../features/feature-table.ts';
@@ -9,21 +10,23 @@ import { loadedImagesOf } from './image-uses.ts';
 /** The status of a node lists only this many images, the largest first. */
 export const statusImagesMax = 50;
 
-/** By name: whether a node has the image with the digest of a registry. */
+/** By name: whether a node has the image with the digest of a registry. Agents report no other digests. */
 export type ImageOrigins = ReadonlyMap<string, boolean>;
 
 export function imageOrigins(nodes: readonly Node[]): ImageOrigins {
   const origins = new Map<string, boolean>();
   for (const { names = [] } of nodes.flatMap(({ status }) => status?.images ?? []))
     for (const name of names.map(shortImageName))
-      origins.set(name, origins.get(name) === true || names.some((each) => each.includes('@')));
+      origins.set(name, origins.get(name) === true || names.some(hasDigest));
   return origins;
 }
 
 /** False if the list of the node may be incomplete. */
 function lacks({ status }: Partial<Node>, name: string): boolean {
   const { images = [] } = status ?? {};
-  return images.length < statusImagesMax && !images.some(({ names }) => names?.includes(name));
+  // The containerd image store lists a pinned image with its tag.
+  const isListed = images.some(({ names }) => names?.some((each) => shortImageName(each) === name));
+  return images.length < statusImagesMax && !isListed;
 }
 
 /** An image of the pod that other nodes have, that this node lacks, and that neither a registry nor a copy supplies. */
@@ -34,7 +37,7 @@ export function missingSharedImage(
 ): string | undefined {
   return [...(spec.initContainers ?? []), ...spec.containers].find(({ image = '', imagePullPolicy }) => {
     const name = shortImageName(image);
-    const isPulled = isSharedImage(name) || name.includes('@') ? origins.get(name) : undefined;
+    const isPulled = isSharedImage(name) || hasDigest(name) ? origins.get(name) : undefined;
     return (
       isPulled !== undefined &&
       (!isPulled || imagePullPolicy === 'Never') &&

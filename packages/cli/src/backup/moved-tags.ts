@@ -11,6 +11,7 @@ import {
   stableRevisionIn,
   withSpec,
 } from '@berth/api/backup';
+import { hasDigest, parseImage, withDigest } from '@berth/api/internal';
 import { revisionTemplate, type WorkloadRevision } from '@berth/api/rollout';
 import { listKind } from '@berth/compose/internal';
 import type { ApiClient } from '../client/api-client.ts';
@@ -36,16 +37,16 @@ export async function movedTags(
   return [...saved]
     .filter(
       ([tag, digest]) =>
-        pinned.some((each) => each.startsWith(`${tag}@`)) ||
+        pinned.some((each) => hasDigest(each) && withDigest(each, undefined) === tag) ||
         running.some((each) => (each.get(tag) ?? digest) !== digest),
     )
-    .map((entry) => entry.join('@'));
+    .map((entry) => withDigest(...entry));
 }
 
 /** The backup with these images in its workloads. Their revisions are left out, because they would follow the tags. */
 export function withImages(contents: BackupContents, images: readonly string[]): BackupContents {
   if (images.length === 0) return contents;
-  const digests = new Map(images.map((image) => image.split('@') as [string, string]));
+  const digests = new Map(images.map((image) => [withDigest(image, undefined), parseImage(image).digest ?? '']));
   const all = contents.objects as readonly unknown[] as readonly ComparedObject[];
   const changed = new Map(all.map((each) => [each.metadata['uid'], pinnedWorkload(each, all, digests)]));
   const objects = all

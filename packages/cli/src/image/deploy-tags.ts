@@ -1,6 +1,8 @@
 // The tags with which a deploy names images in this machine's engine. A label would change the ID of every built image.
+
 import { imageNamespace, namespaceImage } from '@berth/api';
-import { type BuildPlan, repositoryOf } from '@berth/compose';
+import { formatImage, imageTag, parseImage } from '@berth/api/internal';
+import type { BuildPlan } from '@berth/compose';
 import { type LocalImage, shortId } from './local-images.ts';
 
 /**
@@ -15,10 +17,13 @@ function tagOf({ id }: LocalImage, role: Role): string {
 
 /** Content-addressed, so that pods are replaced only when the image changes. */
 export function deployTag(namespace: string, plan: BuildPlan, image: LocalImage, role: Role): string {
-  return namespaceImage(namespace, `${repositoryOf(plan.storedAs ?? plan.image)}:${tagOf(image, role)}`);
+  return namespaceImage(
+    namespace,
+    formatImage({ ...parseImage(plan.storedAs ?? plan.image), tag: tagOf(image, role) }),
+  );
 }
 
 /** Whether a deploy to any namespace has given the image this role. */
 export function hasDeployTag(image: LocalImage, role: Role): boolean {
-  return (image.tags ?? []).some((tag) => imageNamespace(tag) !== undefined && tag.endsWith(`:${tagOf(image, role)}`));
+  return (image.tags ?? []).some((tag) => imageNamespace(tag) !== undefined && imageTag(tag) === tagOf(image, role));
 }

@@ -1,6 +1,6 @@
 import { type ImageNode, imageNamespace, type ListedImage, namespaceImage, runsOn } from '@berth/api';
+import { hasDigest, imageTag, withDefaultTag } from '@berth/api/internal';
 import { inParallel, listLoadedImages } from '@berth/client';
-import { repositoryOf } from '@berth/compose';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
 import { type ListFlags, printJson } from '../terminal/list-output.ts';
@@ -33,7 +33,7 @@ const listsAtOnce = 8;
 /** `berth image load`: sends images of this machine's Docker Engine to the nodes, and prints the names that pods use for them. */
 export async function loadImages(context: ImageContext, names: readonly string[], flags: ImageFlags): Promise<number> {
   for (const given of names) {
-    if (given.includes('@')) throw new Error(`${given} has a digest, which an archive does not keep: use a tag`);
+    if (hasDigest(given)) throw new Error(`${given} has a digest, which an archive does not keep: use a tag`);
     const local = await localImage(given);
     const scope = await scopeOf(context.client, { ...flags, namespace: flags.namespace ?? imageNamespace(given) });
     if (!scope.nodes.some(({ ready }) => ready)) throw new Error('no node is ready: see `berth status`');
@@ -42,14 +42,14 @@ export async function loadImages(context: ImageContext, names: readonly string[]
     const count = scope.nodes.filter((node) => node.ready && !others.includes(node)).length;
     if (others.length > 0 && (count === 0 || flags.node !== undefined))
       throw new Error(architectureError({ name: given, architecture }, others));
-    const tagged = repositoryOf(given) === given ? `${given}:latest` : given;
+    const tagged = withDefaultTag(given);
     const name = scope.namespace === undefined ? tagged : namespaceImage(scope.namespace, given);
     // Nodes that share this engine need only the tag.
     if (name !== tagged) await docker('tag', '--', given, name);
     await sendImages(context, scope.images, [{ ...outgoingImage(name, local), ids: local }], scope.nodes);
     const users = scope.namespace === undefined ? 'all namespaces' : `the namespace ${scope.namespace}`;
     context.terminal.line(`${name} is on ${count} ${count === 1 ? 'node' : 'nodes'}, for pods of ${users}`);
-    if (scope.namespace === undefined && name.endsWith(':latest'))
+    if (scope.namespace === undefined && imageTag(name) === 'latest')
       context.terminal.error('Warning: pods pull the tag latest by default; set `imagePullPolicy: IfNotPresent`');
   }
   return 0;

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { PassThrough, type Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { type ImageConfiguration, type InspectedImage, imageContent, imageDeclarations } from '@berth/api';
+import { digestsOf, type ImageOrigin, imageOrigin } from '@berth/api/internal';
 import { run } from '../machine/machine-command.ts';
 
 /** An image in the Docker Engine of this machine. */
@@ -13,6 +14,8 @@ export interface LocalImage extends InspectedImage {
   readonly contentId: string;
   /** As `ListedImage.layers`. */
   readonly layers: readonly string[];
+  /** With regard to the registry of the name under which it was found. */
+  readonly origin: ImageOrigin;
   /** All its names with a tag. */
   readonly tags?: readonly string[];
 }
@@ -34,7 +37,7 @@ export async function docker(...args: readonly string[]): Promise<string> {
 /** Rejects with Docker's message when there is no such image. */
 export async function localImage(name: string): Promise<LocalImage> {
   const found = JSON.parse(await docker('image', 'inspect', '--format', '{{json .}}', '--', name)) as Inspection;
-  const digests = (found.RepoDigests ?? []).map((each) => each.slice(each.indexOf('@') + 1));
+  const names = found.RepoDigests ?? [];
   const contentId = createHash('sha256').update(imageContent(found)).digest('hex');
   return {
     id: found.Id,
@@ -42,7 +45,8 @@ export async function localImage(name: string): Promise<LocalImage> {
     layers: found.RootFS?.Layers ?? [],
     architecture: found.Architecture,
     sizeBytes: found.Size,
-    digests,
+    digests: digestsOf(names),
+    origin: imageOrigin({ id: found.Id, names }, name),
     tags: found.RepoTags ?? [],
     ...imageDeclarations(found.Config),
   };

@@ -1,6 +1,7 @@
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join, matchesGlob, normalize } from 'node:path';
-import { type BuildPlan, repositoryOf } from '@berth/compose';
+import { imageBaseName } from '@berth/api/internal';
+import type { BuildPlan } from '@berth/compose';
 import { isRemoteContext } from '@berth/compose/internal';
 
 /** Deeper directories are not searched, because each deploy would then read the whole context twice. */
@@ -43,7 +44,7 @@ export function missingBuildFile(plan: BuildPlan): string | undefined {
 export function mentionsImage(plan: BuildPlan, image: string): boolean {
   const path = dockerfilePath(plan);
   const dockerfile = plan.dockerfile ?? (existsSync(path) ? readFileSync(path, 'utf8') : '');
-  const name = repositoryOf(image).split('/').at(-1) ?? image;
+  const name = imageBaseName(image);
   const options = plan.args.filter((arg) => /^--build-(?:arg|context)=/.test(arg));
   return [...options, ...dockerfile.split('\n').filter((line) => /^\s*ARG|from/i.test(line))].some((text) =>
     text.includes(name),

@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { imageNamespace, resources, type Secret } from '@berth/api';
-import { releaseImages } from '@berth/api/internal';
+import { imageTag, releaseImages } from '@berth/api/internal';
 import { listLoadedImages } from '@berth/client';
 import { objectsOf, releaseSelector, type StackObject } from '@berth/compose';
 import { messageOf, writeFileAtomicallySync } from '@berth/world';
@@ -65,7 +65,7 @@ async function usedInThisEngine(context: StackContext): Promise<readonly string[
 async function removeTag(tag: string): Promise<boolean> {
   const image = await localImage(tag).catch(() => undefined);
   // Any other tag may be the last name of an image that the user has made.
-  if (image === undefined || !tag.endsWith(`:${shortId(image.id)}`)) return true;
+  if (image === undefined || imageTag(tag) !== shortId(image.id)) return true;
   // The tag then takes no space, and shows later deploys that Berth has built the image.
   if (image.tags?.some((name) => imageNamespace(name) === undefined)) return false;
   // Docker refuses to remove the image of a container.

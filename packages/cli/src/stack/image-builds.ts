@@ -1,7 +1,8 @@
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import type { ImageNode } from '@berth/api';
-import { type BuildPlan, notPrepared, repositoryOf } from '@berth/compose';
+import { repositoryOf, withDigest } from '@berth/api/internal';
+import { type BuildPlan, notPrepared } from '@berth/compose';
 import { deployTag } from '../image/deploy-tags.ts';
 import { docker, type LocalImage, localImage } from '../image/local-images.ts';
 import { mentionsImage, replacedDataObstacles } from './build-context.ts';
@@ -144,5 +145,5 @@ async function pushed(image: string): Promise<string> {
   const digest = /digest: (sha256:[0-9a-f]{64})/.exec(output)?.[1];
   if (digest === undefined)
     throw new Error(`docker push ${image} did not report a digest: ${output.split('\n').at(-1)}`);
-  return `${repositoryOf(image)}@${digest}`;
+  return withDigest(repositoryOf(image), digest);
 }

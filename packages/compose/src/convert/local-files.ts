@@ -1,4 +1,5 @@
 import { engineSettingsOf, namespaceImage, podTemplateHash, type Volume, type VolumeSeed } from '@berth/api';
+import { parseImage } from '@berth/api/internal';
 import { baseName } from '../syntax/file-path.ts';
 import { type Conversion, objectName } from './object-parts.ts';
 import { localPath, projectPath } from './project-paths.ts';
@@ -50,7 +51,7 @@ export function nameFor(prefix: string, path: string, conversion: Conversion): s
 /** Whether the image of a seed was made from the files that this machine has at the path. */
 export function isSeedOf({ image }: VolumeSeed, path: string, conversion: Conversion): boolean {
   const size = conversion.files.measure?.(localPath(path, conversion));
-  const digest = image.slice(image.lastIndexOf(':') + 1);
+  const { tag: digest = '' } = parseImage(image);
   return size !== undefined && (size.digest === digest || size.hadDigest?.(digest) === true);
 }
 

@@ -1,4 +1,5 @@
 import type { ApiObject, Service } from '@berth/api';
+import { imageBaseName } from '@berth/api/internal';
 import { dnsAliasesOf } from '@berth/api/stack';
 import { Problems, placeOf } from '../document/problems.ts';
 import { type ComposeService, type Conversion, metadataOf, objectName, serviceLabel } from './object-parts.ts';
@@ -83,7 +84,7 @@ export function traefikStack(
 }
 
 export function isTraefik({ fields }: ComposeService): boolean {
-  return /(?:^|\/)traefik(?:[:@]|$)/.test(fields.text('image') ?? '');
+  return imageBaseName(fields.text('image') ?? '') === 'traefik';
 }
 
 /** The names of the services whose labels define a router or its backend, whichever proxy serves it. */

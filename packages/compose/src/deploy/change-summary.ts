@@ -3,11 +3,19 @@ import {
   type ApiObject,
   type Container,
   deepEqual,
+  imageNamespace,
   type PersistentVolumeClaim,
   type PodSpec,
   resources,
 } from '@berth/api';
-import { pathLabel, projectPathsOf, volumeLabelOf } from '@berth/api/internal';
+import {
+  abbreviatedImage,
+  parseImage,
+  pathLabel,
+  projectPathsOf,
+  volumeLabelOf,
+  withDigest,
+} from '@berth/api/internal';
 import { valuesAt } from '@berth/client';
 import { appliedTemplate } from '../convert/cluster-facts.ts';
 import { namesText } from '../convert/local-files.ts';
@@ -127,7 +135,7 @@ function restartCauses(deployed: Workload, wanted: Workload): readonly string[] 
       (path) => !deepEqual(sourceAt(before, old, path), sourceAt(after, next, path)),
     );
     return [
-      ...(old.image === next.image ? [] : [imageCause(next.image ?? '')]),
+      ...(old.image === next.image ? [] : [imageCause(old.image ?? '', next.image ?? '')]),
       ...(variables.length > 0 ? [`variable${variables.length > 1 ? 's' : ''} ${namesText(variables)}`] : []),
       ...(remounted.length > 0 ? [`files at ${namesText(remounted)}`] : []),
       ...containerParts.flatMap(([cause, fields]) =>
@@ -138,8 +146,12 @@ function restartCauses(deployed: Workload, wanted: Workload): readonly string[] 
   return causes.length > 0 ? [...new Set(causes)] : ['other settings'];
 }
 
-function imageCause(image: string): string {
-  return image.startsWith('berth.local/') ? 'new build' : `new image ${image.replace(/(?<=:[^/@]+)@sha256:.*/, '')}`;
+/** Shows a digest only if no tag tells the two images apart. */
+function imageCause(old: string, image: string): string {
+  if (imageNamespace(image) !== undefined) return 'new build';
+  const name = withDigest(image, undefined);
+  const hasNewTag = parseImage(image).tag !== undefined && name !== withDigest(old, undefined);
+  return `new image ${hasNewTag ? name : abbreviatedImage(image)}`;
 }
 
 function changedVariables({ env: before = [] }: Container, { env: after = [] }: Container): readonly string[] {

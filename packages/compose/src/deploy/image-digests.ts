@@ -1,6 +1,6 @@
 // A pod template records which images the deploy found, so that later pods run the same ones.
 import { deepEqual, type PodTemplateSpec } from '@berth/api';
-import { deployedDigests, imageIdAnnotation } from '@berth/api/internal';
+import { deployedDigests, imageIdAnnotation, withDigest } from '@berth/api/internal';
 import { templateOf } from '../convert/workload-template.ts';
 import { type Workload, withPodAnnotations } from '../convert/workloads.ts';
 import type { ImageInspections } from './image-inspection.ts';
@@ -27,7 +27,7 @@ export function withFoundImages(
     const isSame = found === undefined || found.some((digest) => recorded.includes(digest));
     return {
       hasMoved: recorded.length > 0 && !isSame,
-      entries: (isSame ? recorded : found).map((each) => `${image}@${each}`),
+      entries: (isSame ? recorded : found).map((each) => withDigest(image, each)),
     };
   });
   const id = newer.get(name);

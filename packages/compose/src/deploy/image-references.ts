@@ -1,6 +1,6 @@
 // The names under which pods use the images that a stack builds.
 import { imageNamespace, namespaceImage } from '@berth/api';
-import { isSameImage } from '@berth/api/internal';
+import { isSameRepository, parseImage } from '@berth/api/internal';
 import { type BuildPlan, isBuildOf } from '../convert/build-plan.ts';
 import { type ImageFacts, recordedImageFacts } from '../convert/cluster-facts.ts';
 import type { Stack } from '../convert/stack.ts';
@@ -59,13 +59,17 @@ export function deployedBuild(
   const { image, storedAs = image } = build;
   const found = usesOf(stack).flatMap(({ deployed, name, recorded }) => {
     const repository = imageNamespace(deployed) === undefined ? image : namespaceImage(stack.namespace, storedAs);
-    // A tag that is not an image ID comes from the file.
-    const isResult = /^[^@]*[:-][0-9a-f]{12}$|(?<!:[^/]*)@/.test(deployed) && deployed !== name;
-    if (!isBuildOf(build, name) || !isResult || !isSameImage(repositoryOf(deployed), repositoryOf(repository)))
-      return [];
+    const isResult = isBuildResult(deployed) && deployed !== name;
+    if (!isBuildOf(build, name) || !isResult || !isSameRepository(deployed, repository)) return [];
     return { reference: deployed, isSameTag: recorded.some((each) => isBuildOf(build, each)) };
   });
   return found.find(({ isSameTag }) => isSameTag) ?? found[0];
+}
+
+/** A deploy tags a build with its ID, or names it by the digest of its push. Any other tag comes from the file. */
+function isBuildResult(image: string): boolean {
+  const { digest, tag } = parseImage(image);
+  return tag === undefined ? digest !== undefined : digest === undefined && /(?:^|-)[0-9a-f]{12}$/.test(tag);
 }
 
 function usesOf({ live, services }: DeployedStack) {
@@ -80,9 +84,4 @@ function usesOf({ live, services }: DeployedStack) {
       recorded: own ? [...recordedImageFacts(own.workload).keys()] : [],
     }));
   });
-}
-
-/** The name without its tag and digest. The port of a registry is not a tag. */
-export function repositoryOf(image: string): string {
-  return image.replace(/@.*$/, '').replace(/:[^:/]*$/, '');
 }

@@ -6,7 +6,7 @@ import {
   type Secret,
   type ServiceAccount,
 } from '@berth/api';
-import { imageIdAnnotation } from '@berth/api/internal';
+import { imageIdAnnotation, parseImage } from '@berth/api/internal';
 import { found } from '@berth/client';
 import { stackLabel } from '../convert/object-parts.ts';
 import type { Stack } from '../convert/stack.ts';
@@ -142,5 +142,5 @@ export function registryOfServer(server: string): string {
 }
 
 function registryOfImage(image: string): string {
-  return /^(?:localhost|[^/]*[.:][^/]*)\//.test(image) ? registryOfServer(image) : '';
+  return registryOfServer(parseImage(image).registry ?? '');
 }

@@ -1,4 +1,5 @@
 import { deepEqual, formatTime, noneIfForbidden } from '@berth/api';
+import { abbreviatedImage, withoutNamespace } from '@berth/api/internal';
 import { ApiFailure } from '@berth/client';
 import { templateOf } from '../convert/workload-template.ts';
 import { isVersion } from './content-versions.ts';
@@ -172,7 +173,7 @@ export function releaseCells({
     user: user ?? '-',
     commit: commit?.replace(/(?<=^[\da-f]{8})[\da-f]+/, '') ?? '-',
     images: Object.keys(images)
-      .map((name) => name.replace(/^berth\.local\/[^/]+\//, '').replace(/(?<=@sha256:.{12}).*/, ''))
+      .map((name) => abbreviatedImage(withoutNamespace(name)))
       .join(', '),
   };
 }

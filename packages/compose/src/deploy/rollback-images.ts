@@ -1,5 +1,5 @@
-import { type ImageInspection, imageNamespace, shortImageName } from '@berth/api';
-import { deployedDigests } from '@berth/api/internal';
+import { type ImageInspection, imageNamespace } from '@berth/api';
+import { deployedDigests, imageTag, isPinnedImage, parseImage, withDigest } from '@berth/api/internal';
 import { templateOf } from '../convert/workload-template.ts';
 import { type Workload, withContainers } from '../convert/workloads.ts';
 import type { DeployContext } from './deploy-context.ts';
@@ -29,10 +29,10 @@ export async function withRecordedImages(
   for (const { image = '', imagePullPolicy, name } of templateOf(workload).spec?.containers ?? []) {
     const id = target.images[image] ?? '';
     const isRunning = statuses.some((each) => each.name === name && each.imageID === id);
-    if (image.includes('@') || (isRunning && hasSameTemplate(workload, live?.workload))) continue;
+    if (isPinnedImage(image) || (isRunning && hasSameTemplate(workload, live?.workload))) continue;
     if (id === '') {
       const isRecorded = deployedDigests(templateOf(workload).metadata, image).length > 0;
-      if (!isRecorded && (imagePullPolicy === 'Always' || shortImageName(image).endsWith(':latest')))
+      if (!isRecorded && (imagePullPolicy === 'Always' || imageTag(image) === 'latest'))
         terminal.error(
           `Warning: ${name}: release ${target.number} has no digest of ${image}, so it gets the image that has this tag now`,
         );
@@ -45,9 +45,9 @@ export async function withRecordedImages(
       ),
     );
     const matches = answers.flatMap((each) => (each ? [each.id, ...each.digests].some((own) => id.endsWith(own)) : []));
-    const digest = imageNamespace(image) === undefined ? id.split('@')[1] : undefined;
+    const digest = imageNamespace(image) === undefined ? parseImage(id).digest : undefined;
     const mayHaveMoved = imagePullPolicy === 'Always' || matches.length === 0 || matches.includes(false);
-    if (digest !== undefined && mayHaveMoved) pinned.set(name, `${image}@${digest}`);
+    if (digest !== undefined && mayHaveMoved) pinned.set(name, withDigest(image, digest));
     // The ID of one image differs between Docker's image stores, so one node with the recorded ID is enough.
     else if (matches.length > 0 && !matches.includes(true)) {
       // Up to 0.4.0, a service that named a built image in another spelling ran it by its tag.

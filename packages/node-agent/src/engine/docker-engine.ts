@@ -13,6 +13,7 @@ import {
   listDockerImages,
   loadDockerImages,
   pullDockerImage,
+  tagParameters,
 } from './docker-images.ts';
 import { engineInfoOf } from './docker-info.ts';
 import { type DockerLogContext, dockerLogFile, dockerLogs } from './docker-logs.ts';
@@ -293,8 +294,7 @@ export class DockerEngine implements Engine {
   }
 
   async tagImage(reference: string, name: string): Promise<void> {
-    const at = name.lastIndexOf(':');
-    const wanted = { repo: name.slice(0, at), tag: name.slice(at + 1) };
+    const wanted = tagParameters(name);
     await this.#call(`tagging image ${reference}`, () => this.#docker.work.getImage(reference).tag(wanted));
   }
 

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { Readable } from 'node:stream';
 import { imageContent, imageDeclarations } from '@berth/api';
+import { imageOrigin, parseImage, repositoryOf, withDefaultTag } from '@berth/api/internal';
 import type Docker from 'dockerode';
 import { engineErrorOf } from './docker-error.ts';
 import type { ImageContent, ImageRecord, PullWatcher, RegistryCredentials } from './engine.ts';
@@ -9,7 +10,7 @@ import { jsonLines } from './json-lines.ts';
 import type { PulledImages } from './pulled-images.ts';
 
 /** Berth builds or loads the images with these names. A registry at such an address must not supply them. */
-const ownNames = /^berth\.(?:dev|local|invalid)\//;
+const ownRegistries: readonly (string | undefined)[] = ['berth.dev', 'berth.local', 'berth.invalid'];
 
 /** Pulls an image. Rejects with the registry's error message. */
 export async function pullDockerImage(
@@ -18,7 +19,7 @@ export async function pullDockerImage(
   credentials: RegistryCredentials | undefined,
   watcher?: PullWatcher,
 ): Promise<void> {
-  if (ownNames.test(reference))
+  if (ownRegistries.includes(parseImage(reference).registry))
     throw new EngineError(
       'registry',
       `${reference} is a local image of Berth and is never pulled: load it onto the node, and set imagePullPolicy to IfNotPresent`,
@@ -26,7 +27,8 @@ export async function pullDockerImage(
   try {
     // Docker cancels a pull when the connection of its last client closes.
     const request = {
-      fromImage: withTag(reference),
+      // Without a tag Docker would fetch every tag of the repository.
+      fromImage: withDefaultTag(reference),
       ...(watcher === undefined ? {} : { abortSignal: watcher.signal }),
     };
     const progress = (await docker.createImage(authConfig(credentials), request)) as Readable;
@@ -48,13 +50,16 @@ export async function importDockerImage(
   reference: string,
   { entrypoint, purpose }: ImageContent,
 ): Promise<void> {
-  const at = reference.lastIndexOf(':');
   const response = (await docker.importImage(archive, {
-    repo: reference.slice(0, at),
-    tag: reference.slice(at + 1),
+    ...tagParameters(reference),
     changes: `ENTRYPOINT ${JSON.stringify(entrypoint)}\nLABEL ${purposeLabel}=${purpose}`,
   })) as Readable;
   await drainProgress(response);
+}
+
+/** The query with which the engine gives an image this name. */
+export function tagParameters(name: string): { readonly repo: string; readonly tag: string } {
+  return { repo: repositoryOf(name), tag: parseImage(name).tag ?? 'latest' };
 }
 
 /** Reads the archive to its end, even if the engine rejects it. */
@@ -95,13 +100,13 @@ export function imageRecordOf(image: Docker.ImageInspectInfo, pulled: PulledImag
   };
 }
 
-/** The containerd image store lists the ID of every image as its digest. The older store lists only digests of registries. */
+/** Where the engine does not tell the origin, only a pull of this node shows that a registry has the image. */
 function originOf(
   { Id, RepoDigests }: Pick<Docker.ImageInfo, 'Id' | 'RepoDigests'>,
   pulled: PulledImages | undefined,
 ): Pick<ImageRecord, 'isLocal'> {
-  const isOwnDigest = (RepoDigests ?? []).some((name) => name.endsWith(`@${Id}`));
-  return isOwnDigest && pulled?.has(Id) !== true ? { isLocal: true } : {};
+  const isUnknown = imageOrigin({ id: Id, names: RepoDigests ?? [] }) === 'unknown';
+  return isUnknown && pulled?.has(Id) !== true ? { isLocal: true } : {};
 }
 
 interface ProgressLine {
@@ -127,12 +132,6 @@ export async function drainProgress(progress: AsyncIterable<Uint8Array>, onProgr
     // The containerd image store reports this failure of a load as ordinary output.
     if (stream?.startsWith('Error unpacking image') === true) throw new EngineError('registry', stream.trim());
   }
-}
-
-/** Without a tag Docker would fetch every tag of the repository. */
-function withTag(reference: string): string {
-  if (reference.includes('@')) return reference;
-  return reference.lastIndexOf(':') > reference.lastIndexOf('/') ? reference : `${reference}:latest`;
 }
 
 function authConfig(credentials: RegistryCredentials | undefined): object {

@@ -1,4 +1,5 @@
 import { BoundedMap } from '@berth/api';
+import { hasDigest, isSameRepository, parseImage, repositoryOf } from '@berth/api/internal';
 import type { ContainerRecord } from './container-record.ts';
 import type { Engine, ImageRecord } from './engine.ts';
 
@@ -7,7 +8,7 @@ const containersKeptMax = 4_096;
 
 /** The names of an image by which a registry serves it, as `REPOSITORY@DIGEST`. */
 export function registryNames({ isLocal, names }: Pick<ImageRecord, 'isLocal' | 'names'>): readonly string[] {
-  return isLocal === true ? [] : names.filter((name) => name.includes('@'));
+  return isLocal === true ? [] : names.filter(hasDigest);
 }
 
 /**
@@ -15,12 +16,12 @@ export function registryNames({ isLocal, names }: Pick<ImageRecord, 'isLocal' | 
  * came from no registry. A digest of the repository that was asked for is preferred: one image may be known in several.
  */
 export function registryDigest(reference: string, names: readonly string[]): string | undefined {
-  const [named = '', digest] = reference.split('@');
-  const repository = named.replace(/:[^:/]*$/, '');
-  const digests = names.filter((name) => name.includes('@') && !name.includes('<none>'));
-  const candidates = digests.filter((name) => digest === undefined || name.endsWith(`@${digest}`));
-  // The engine leaves out the default registry and `library/`.
-  return candidates.find((name) => `/${repository}`.endsWith(`/${name.split('@')[0]}`)) ?? candidates[0];
+  const { digest } = parseImage(reference);
+  const digests = names.filter((name) => hasDigest(name) && !name.includes('<none>'));
+  const candidates = digests.filter((name) => digest === undefined || parseImage(name).digest === digest);
+  // The engine leaves out `library/` and its default registry, which need not be Docker Hub.
+  const isShortened = (name: string): boolean => `/${repositoryOf(reference)}`.endsWith(`/${repositoryOf(name)}`);
+  return candidates.find((name) => isSameRepository(name, reference)) ?? candidates.find(isShortened) ?? candidates[0];
 }
 
 /** Looks up the digest once for each container, so that its status does not change with later pulls. */

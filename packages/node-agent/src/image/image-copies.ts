@@ -1,5 +1,6 @@
 import { addAbortSignal, type Readable } from 'node:stream';
 import { ownerTagPrefix } from '@berth/api';
+import { hasDigest, isSameRepository } from '@berth/api/internal';
 import type { Engine } from '../engine/engine.ts';
 import type { VolumeSpace } from '../volume/space/volume-space.ts';
 import { ArchiveError, confinedArchive } from './image-archive.ts';
@@ -44,7 +45,7 @@ export async function receiveCopy(
   );
   const image = await engine.inspectImage(tag);
   if (image?.contentId !== contentId) {
-    if (image?.names.every((each) => each === tag || each.startsWith(`${tag.split(':')[0]}@`)))
+    if (image?.names.every((each) => each === tag || (hasDigest(each) && isSameRepository(each, tag))))
       await engine.removeImage(image.id);
     throw new ArchiveError(`the copy has the content ID ${image?.contentId}, expected ${contentId}`);
   }

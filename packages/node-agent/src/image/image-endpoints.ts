@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { pipeline, Readable } from 'node:stream';
 import { type ImageInspection, type InspectedImage, imageNamespace, isNamespaceImage } from '@berth/api';
+import { digestsOf } from '@berth/api/internal';
 import type { Engine, ImageRecord } from '../engine/engine.ts';
 import { EngineError, messageOf } from '../engine/engine-error.ts';
 import type { ImageAllowance } from './image-allowance.ts';
@@ -185,7 +186,7 @@ async function inspectionOf(upload: AsyncIterable<Buffer>): Promise<ImageInspect
   }
   const { name, pull = 'never', pullSecrets = [] } = fieldsOf(Buffer.concat(chunks).toString());
   // The name becomes a part of a path of the engine's API.
-  if (typeof name !== 'string' || !/^\w[\w.:@/-]{0,400}$/.test(name) || /\/\.*(?:\/|$)/.test(name))
+  if (typeof name !== 'string' || !/^[\w[][\w.:@/\]-]{0,400}$/.test(name) || /\/\.*(?:\/|$)/.test(name))
     throw new BadRequest(`name: must be the name of an image, got ${JSON.stringify(name)}`);
   if (pull !== 'always' && pull !== 'missing' && pull !== 'never')
     throw new BadRequest(`pull: must be always, missing or never, got ${JSON.stringify(pull)}`);
@@ -205,6 +206,6 @@ function fieldsOf(text: string): Readonly<Record<string, unknown>> {
 }
 
 function inspected({ healthcheck, id, names, ports, volumes = [] }: ImageRecord): InspectedImage {
-  const digests = [...new Set(names.flatMap((name) => name.split('@').slice(1)))];
+  const digests = digestsOf(names);
   return { id, digests, volumes, ...(healthcheck && { healthcheck }), ...(ports && { ports }) };
 }

@@ -1,5 +1,5 @@
 import { type Container, type ImageInspection, imageNamespace, type Pod, shortImageName } from '@berth/api';
-import { deployedDigests } from '@berth/api/internal';
+import { deployedDigests, repositoryOf, withDigest } from '@berth/api/internal';
 import { behavesAsDocker } from '@berth/api/stack';
 import type { World } from '@berth/world';
 import type { Engine, ImageRecord, RegistryCredentials } from '../engine/engine.ts';
@@ -103,9 +103,7 @@ export class EngineImageProvider implements ImageProvider {
   /** The references by digest of the image that a stack's deploy found. An image that was loaded follows its record. */
   #deployedReferences({ metadata }: Pod, { image = '' }: Container): readonly string[] {
     if (imageNamespace(image) !== undefined || this.#options.recorded?.entryOf(image) !== undefined) return [];
-    // A name with a digest already identifies its image.
-    if (image.includes('@')) return [];
-    return deployedDigests(metadata, image).map((digest) => `${image.replace(/:[^:/]*$/, '')}@${digest}`);
+    return deployedDigests(metadata, image).map((digest) => withDigest(repositoryOf(image), digest));
   }
 
   async #findDeployed(pod: Pod, container: Container): Promise<{ id: string; reference: string } | undefined> {

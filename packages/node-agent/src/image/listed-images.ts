@@ -1,5 +1,6 @@
 import type { Readable } from 'node:stream';
 import { isNamespaceImage, type ListedImage } from '@berth/api';
+import { hasDigest, isOwnerTag } from '@berth/api/internal';
 import type { Engine } from '../engine/engine.ts';
 import { ArchiveError } from './image-archive.ts';
 import { type ImageOwner, mayUse } from './image-ownership.ts';
@@ -23,7 +24,7 @@ export async function listedImages(engine: ImageEngine, viewer: Viewer): Promise
 }
 
 function visibleNames(names: readonly string[], viewer: Viewer): readonly string[] {
-  if (viewer === 'administrator') return names.filter((name) => !/@|^berth\.local\/[^/]*$/.test(name));
+  if (viewer === 'administrator') return names.filter((name) => !hasDigest(name) && !isOwnerTag(name));
   return names.filter((name) => isNamespaceImage(viewer.namespace, name) && mayUse({ names }, viewer));
 }
 

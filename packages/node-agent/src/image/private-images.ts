@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { imageOrigin } from '@berth/api/internal';
 import { KeyedMutex, writeFileAtomically } from '@berth/world';
 import type { Engine, RegistryCredentials } from '../engine/engine.ts';
 import { EngineError, messageOf } from '../engine/engine-error.ts';
@@ -52,7 +53,7 @@ export class PrivateImages {
       for (const pull of pulls) record.#pulls.add(pull);
     } catch (error) {
       log.warn({ path, error: messageOf(error) }, 'the file is damaged: every image from a registry counts as private');
-      for (const { id, names } of present) if (names.some((name) => name.includes('@'))) record.#images.set(id, []);
+      for (const image of present) if (imageOrigin(image) !== 'local') record.#images.set(image.id, []);
     }
     for (const pull of record.#pulls) await record.#close(pull, undefined);
     return record;

@@ -7,6 +7,7 @@ import {
   type SectionEntries,
 } from '@berth/api';
 import { type ImageEntry, imageReportLengthMax, type ReportedImage } from '@berth/api/images';
+import { hasDigest, imageOrigin, isOwnerTag } from '@berth/api/internal';
 import { RetryLoop, type World } from '@berth/world';
 import type { Engine, ImageRecord } from '../engine/engine.ts';
 import { isUnreachable } from '../engine/engine-error.ts';
@@ -81,7 +82,7 @@ export class RecordedImages implements Disposable {
 
   /** Whether every name of the image has expired, apart from the owner tags and digests that come with such names. */
   isExpired({ names }: Pick<ImageRecord, 'names'>): boolean {
-    const given = names.filter((name) => !/^berth\.local\/(?:[^/]*$|.*@)/.test(name));
+    const given = names.filter((name) => !isOwnerTag(name) && !(imageNamespace(name) && hasDigest(name)));
     return given.length > 0 && given.every((name) => this.#entries?.get(name)?.isExpired === true);
   }
 
@@ -90,7 +91,7 @@ export class RecordedImages implements Disposable {
    * reported from now on. Does nothing in a cluster without loaded images.
    */
   notice(images: readonly ImageRecord[], wanted: readonly string[] = []): void {
-    const local = new Set(images.flatMap(({ names }) => (names.some((name) => name.includes('@')) ? [] : names)));
+    const local = new Set(images.flatMap((image) => (imageOrigin(image) === 'local' ? image.names : [])));
     for (const name of wanted.map(recordedName))
       if (local.has(name) && isSharedImage(name) && !this.#shared.has(name)) this.#shared.set(name, 0);
     if (this.#entries?.size || this.#shared.size > 0 || images.some(({ names }) => names.some(imageNamespace)))

@@ -1,4 +1,5 @@
 import type { Pod } from '@berth/api';
+import { formatImage, parseImage, repositoryOf as withoutVersion } from '@berth/api/internal';
 import type { RegistryCredentials } from '../engine/engine.ts';
 import type { ConfigView } from '../pod-spec/config-store.ts';
 
@@ -47,11 +48,10 @@ export function missingPullSecrets(pod: Pod, config: ConfigView): readonly strin
   return pullSecretNames(pod, config).filter((name) => config.get('Secret', namespace, name) === undefined);
 }
 
-/** `host[:port]/path` of an image reference. Its first part is a host when it looks like one; else the engine's default is meant. */
+/** The reference with the registry that the engine asks for it. */
 export function repositoryOf(image: string, defaultRegistry: string): string {
-  const [first = '', ...rest] = image.split('/');
-  const isHost = rest.length > 0 && (/[.:A-Z]/.test(first) || first === 'localhost');
-  return isHost ? `${canonicalHost(first, defaultRegistry)}/${rest.join('/')}` : `${defaultRegistry}/${image}`;
+  const { registry = defaultRegistry, ...path } = parseImage(image);
+  return formatImage({ ...path, registry: canonicalHost(registry, defaultRegistry) });
 }
 
 /** Docker's own registry has several names. */
@@ -79,7 +79,7 @@ function matchesRepository(scope: string, repository: string): boolean {
   const isSameHost = globs.length === parts.length && globs.every((glob, index) => glob.test(parts[index] ?? ''));
   const written = wantedPath.join('/');
   if (wantedPath.length === 1 && /(^|\.)docker\.io$/.test(wantedHost)) wantedPath.unshift('library');
-  const normalized = `${wantedPath.join('/').replace(/[:@].*/, '')}/`;
+  const normalized = `${withoutVersion(wantedPath.join('/'))}/`;
   return isSameHost && [written, normalized].some((each) => each.startsWith(path.join('/')));
 }
 

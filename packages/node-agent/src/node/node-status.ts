@@ -10,6 +10,7 @@ import {
 } from '@berth/api';
 import { agentWorkReasons } from '@berth/api/health';
 import { statusImagesMax } from '@berth/api/images';
+import { hasDigest } from '@berth/api/internal';
 import type { ImageRecord } from '../engine/engine.ts';
 import type { ResourceList } from './node-resources.ts';
 
@@ -129,7 +130,7 @@ export function nodeStatus(atStart: NodeFacts, health: NodeHealth): NodeStatus {
     images: health.images
       // The servers take a digest as the sign that a registry has the image.
       .map(({ isLocal, names, sizeBytes }) => ({
-        names: isLocal ? names.filter((name) => !name.includes('@')) : names,
+        names: isLocal ? names.filter((name) => !hasDigest(name)) : names,
         sizeBytes,
       }))
       .filter(({ names }) => names.length > 0)

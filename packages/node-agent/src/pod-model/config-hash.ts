@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { Container } from '@berth/api';
+import { parseImage, withDigest } from '@berth/api/internal';
 import type { ObservedMember } from './observed-container.ts';
 
 /**
@@ -19,6 +20,6 @@ export function matchesSpec(
   spec: Pick<Container, 'name' | 'image'>,
 ): boolean {
   // In the containerd image store, the ID is the digest, also if this node has no record of the pull.
-  const [, digest = imageId] = imageDigest?.split('@') ?? [];
-  return identity.hash === configHash(spec) || spec.image === `${image}@${digest}`;
+  const { digest = imageId } = parseImage(imageDigest ?? '');
+  return identity.hash === configHash(spec) || spec.image === withDigest(image, digest);
 }

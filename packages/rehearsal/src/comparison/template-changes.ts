@@ -8,6 +8,7 @@ import {
   wholeAmount,
 } from '@berth/api';
 import { imageOrigins, statusImagesMax } from '@berth/api/images';
+import { isImageId, isSameRepository, repositoryOf } from '@berth/api/internal';
 import type { ExportHeader } from '@berth/control-plane';
 import { containersOf, type Setting } from '../model/pod-config.ts';
 import type { ClusterState, Workload } from './cluster-state.ts';
@@ -86,8 +87,6 @@ function hasLowerMemoryLimit({ container, old }: ContainerChange): boolean {
   return old !== undefined && limitOf(container) < limitOf(old);
 }
 
-const repositoryOf = (image: string): string => shortImageName(image).replace(/(?:@.*|:[^:/]*)$/, '');
-
 /** The images that nodes have reported. */
 class NodeImages {
   /** By name: whether the image has the digest of a registry. */
@@ -112,7 +111,7 @@ class NodeImages {
 
   /** Whether nodes have images of its repository, and none of them came from a registry. */
   isLocalOnly(image: string): boolean {
-    const own = [...this.#pulled].filter(([name]) => repositoryOf(name) === repositoryOf(image));
+    const own = [...this.#pulled].filter(([name]) => isSameRepository(name, image));
     return own.length > 0 && own.every(([, isPulled]) => !isPulled);
   }
 }
@@ -124,7 +123,7 @@ function imageProblems(
 ): readonly ContainerProblem[] {
   const { image = '', imagePullPolicy } = container;
   if (old?.image === image && old.imagePullPolicy === imagePullPolicy) return [];
-  if (!isImageReference(image) && !/^[\da-f]{64}$/.test(image))
+  if (!isImageReference(image) && !isImageId(image))
     return [['failure', 'image', `has the invalid image name ${JSON.stringify(image)}`]];
   const isRunning = (): boolean =>
     before
@@ -149,7 +148,7 @@ function imageProblems(
     [
       'warning',
       'image',
-      `${reason} ${image}, but the nodes have only images of ${repositoryOf(image)} that came from no registry`,
+      `${reason} ${image}, but the nodes have only images of ${repositoryOf(shortImageName(image))} that came from no registry`,
     ],
   ];
 }

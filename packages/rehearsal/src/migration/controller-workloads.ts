@@ -1,5 +1,6 @@
 import { isIpAddress } from '@berth/api';
 import type { EntranceSpec } from '@berth/api/ingress';
+import { parseImage } from '@berth/api/internal';
 import { fieldAt, kindRole, listAt, textsAt } from './input-kinds.ts';
 import type { ControllerDifference, PlacedObject } from './migration-report.ts';
 
@@ -13,12 +14,15 @@ export interface ControllerWorkload extends PlacedObject {
 export const defaultCertificate = { namespace: 'kube-system', name: 'default-certificate' };
 export const privateRanges: readonly string[] = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16'];
 
-export function controllerWorkloads(objects: readonly PlacedObject[], image: RegExp): readonly ControllerWorkload[] {
+export function controllerWorkloads(
+  objects: readonly PlacedObject[],
+  repository: RegExp,
+): readonly ControllerWorkload[] {
   return objects
     .filter(({ object }) => kindRole(object)?.role === 'workload')
     .flatMap((placed) =>
       listAt(placed.object, 'spec.template.spec.containers')
-        .filter((container) => image.test(`${fieldAt(container, 'image')}`))
+        .filter((container) => repository.test(parseImage(`${fieldAt(container, 'image')}`).repository))
         .map((container) => ({
           ...placed,
           args: [...listAt(container, 'command'), ...listAt(container, 'args')].map((arg) =>

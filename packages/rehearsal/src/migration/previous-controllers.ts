@@ -73,7 +73,7 @@ function controllerOf(
 }
 
 function clusterTraefik(objects: readonly PlacedObject[]): PreviousController {
-  const [workload] = controllerWorkloads(objects, /(?:^|[/-])traefik(?:[:@]|$)/);
+  const [workload] = controllerWorkloads(objects, /(?:^|[/-])traefik$/);
   const settings = traefikSettings(workload ?? {});
   const isKnown = settings.keys().some((key) => key.startsWith('entrypoints.'));
   const tlsOptions = objectsOfKind(objects, 'TLSOption')

@@ -1,4 +1,5 @@
 import type { Container } from '../../core/v1/container.ts';
+import { hasDigest, parseImage, withDigest } from '../../core/v1/image-reference.ts';
 import type { Pod } from '../../core/v1/pod.ts';
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 
@@ -37,9 +38,7 @@ export function recordedDigests({ annotations }: ObjectMeta): ReadonlyMap<string
   try {
     const entries = Object.entries(JSON.parse(annotations?.[imageDigestsAnnotation] ?? '{}') as object);
     return new Map(
-      entries.filter(
-        ([image, digest]) => !image.includes('@') && typeof digest === 'string' && digestShape.test(digest),
-      ),
+      entries.filter(([image, digest]) => !hasDigest(image) && typeof digest === 'string' && digestShape.test(digest)),
     );
   } catch {
     return new Map();
@@ -50,8 +49,8 @@ export function recordedDigests({ annotations }: ObjectMeta): ReadonlyMap<string
 export function runningDigests({ spec, status }: Pod): ReadonlyMap<string, string> {
   const statuses = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
   const found = [...(spec.initContainers ?? []), ...spec.containers].flatMap(({ image = '', name }) => {
-    const [, digest = ''] = (statuses.find((each) => each.name === name)?.imageID ?? '').split('@');
-    return digestShape.test(digest) && !image.includes('@') ? [[image, digest] as const] : [];
+    const { digest = '' } = parseImage(statuses.find((each) => each.name === name)?.imageID ?? '');
+    return digestShape.test(digest) && !hasDigest(image) ? [[image, digest] as const] : [];
   });
   return new Map(found);
 }
@@ -63,7 +62,7 @@ export function withPinnedImages(spec: Pod['spec'], digests: ReadonlyMap<string,
   if (![...(initContainers ?? []), ...containers].some(isPinned)) return spec;
   const pin = (container: Container): Container =>
     isPinned(container)
-      ? { ...container, image: `${container.image}@${digests.get(container.image ?? '')}` }
+      ? { ...container, image: withDigest(container.image ?? '', digests.get(container.image ?? '')) }
       : container;
   return {
     ...spec,

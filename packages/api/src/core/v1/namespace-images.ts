@@ -1,3 +1,4 @@
+import { formatImage, parseImage, shortImageName } from './image-reference.ts';
 import type { Node } from './node.ts';
 
 /** Images that are loaded onto nodes for one namespace are named `berth.local/NAMESPACE/NAME:TAG`. No registry is ever asked for such a name. */
@@ -7,37 +8,45 @@ const host = 'berth.local';
 export const nodeImages = { group: 'images.berth.dev', plural: 'nodeimages' } as const;
 
 const component = '[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*';
-const repositoryAndTag = new RegExp(`^${component}(?:/${component})*:\\w[\\w.-]{0,127}$`);
+const repositoryShape = new RegExp(`^${component}(?:/${component})*$`);
+const registryShape = /^(?:[\w.-]+|\[[0-9a-fA-F:]+\])(?::\d+)?$/;
 const nameMax = 255;
 
 /** The name of an image within a namespace. A registry in `image` becomes the first part of the path. */
 export function namespaceImage(namespace: string, image: string): string {
-  const own = imageNamespace(image) === undefined ? image : image.split('/').slice(2).join('/');
-  const [, repository = '', tag = ':latest'] = /^([^@]*?)(:[^:/@]*)?(?:@.*)?$/.exec(own) ?? [];
-  return `${host}/${namespace}/${repository.toLowerCase().replace(':', '_')}${tag}`;
+  const { registry, repository, tag = 'latest' } = parseImage(image);
+  const path =
+    registry === host ? repository.split('/').slice(1) : [...(registry ? [pathPartOf(registry)] : []), repository];
+  return formatImage({ registry: host, repository: `${namespace}/${path.join('/').toLowerCase()}`, tag });
+}
+
+/** A path allows neither colons nor brackets, and its parts begin and end with a letter or digit. */
+function pathPartOf(registry: string): string {
+  return registry.startsWith('[') ? `ipv6${registry.replace(/\W/g, '-')}-0` : registry.replace(':', '_');
 }
 
 /** The namespace that an image name belongs to; undefined for the name of a shared image. */
 export function imageNamespace(image: string): string | undefined {
-  return image.startsWith(`${host}/`) ? image.slice(host.length + 1).split(/[/:@]/, 1)[0] : undefined;
+  return image.startsWith(`${host}/`) ? parseImage(image).repository.split('/', 1)[0] : undefined;
 }
 
 /** Whether a name is a complete, valid name within the namespace. */
 export function isNamespaceImage(namespace: string, image: string): boolean {
-  const prefix = `${host}/${namespace}/`;
-  return image.length <= nameMax && image.startsWith(prefix) && repositoryAndTag.test(image.slice(prefix.length));
+  return image.startsWith(`${host}/${namespace}/`) && isTaggedName(image);
 }
 
-/** As Docker lists an image. */
-export function shortImageName(image: string): string {
-  const name = image.replace(/^(?:index\.)?docker\.io\/(?:library\/)?/, '').replace(/(?::[^:/@]+)?(@.+)$/, '$1');
-  return /[:@][^/]*$/.test(name) ? name : `${name}:latest`;
+/** Whether an archive can have this name: it is valid, and has a tag and no digest. */
+function isTaggedName(image: string): boolean {
+  if (image.length > nameMax) return false;
+  const { digest, registry, repository, tag = '' } = parseImage(image);
+  const hasValidRegistry = registry === undefined || registryShape.test(registry);
+  return digest === undefined && hasValidRegistry && repositoryShape.test(repository) && /^\w[\w.-]{0,127}$/.test(tag);
 }
 
 /** Whether an administrator can have loaded this complete name for all namespaces. Berth builds those below `berth.dev`. */
 export function isSharedImage(image: string): boolean {
-  const path = image.replace(/^[\w.-]+(?::\d+)?\//, '');
-  return image.length <= nameMax && !/^berth\.(?:dev|local)\//.test(image) && repositoryAndTag.test(path);
+  const { registry } = parseImage(image);
+  return registry !== host && registry !== 'berth.dev' && isTaggedName(image);
 }
 
 /** The namespace of the records of shared images. */
@@ -57,6 +66,17 @@ export function recordedName(reference: string): string {
 /** A second name that nodes give to every loaded image. It records the uid of the namespace, and remains when the first name moves to a newer image. */
 export function ownerTagPrefix(namespace: string, uid = ''): string {
   return `${host}/${namespace}:${uid}`;
+}
+
+export function isOwnerTag(name: string): boolean {
+  const { registry, repository } = parseImage(name);
+  return registry === host && !repository.includes('/');
+}
+
+/** For display: the name that an image of a namespace was loaded under. Other names stay. */
+export function withoutNamespace(image: string): string {
+  const namespace = imageNamespace(image);
+  return namespace === undefined ? image : image.slice(`${host}/${namespace}/`.length);
 }
 
 /** The node information that users need in order to load images. */
@@ -123,7 +143,7 @@ export interface ImageHealthcheck {
 /** The response of `nodeimages/inspect`. */
 export interface InspectedImage {
   readonly id: string;
-  /** Its digests in registries, as `sha256:…`. */
+  /** The digests that the engine lists for it, as `sha256:…`. A registry may lack them. */
   readonly digests: readonly string[];
   /** Paths of its `VOLUME` instructions. */
   readonly volumes: readonly string[];

@@ -1,5 +1,5 @@
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
-import { shortImageName } from './namespace-images.ts';
+import { isPinnedImage, parseImage, withDigest } from './image-reference.ts';
 
 /**
  * On the pod template of a stack: the images that the deploy found, separated by commas. An image from a registry is
@@ -7,16 +7,14 @@ import { shortImageName } from './namespace-images.ts';
  */
 export const imageIdAnnotation = 'berth.dev/image-id';
 
-/** The digests that a deploy found for a container's image. One image can have several. */
+/**
+ * The digests that a deploy found for a container's image. One image can have several. A pinned image has none, although
+ * 0.5.0 recorded them.
+ */
 export function deployedDigests(metadata: ObjectMeta | undefined, image: string): readonly string[] {
+  if (isPinnedImage(image)) return [];
   return (metadata?.annotations?.[imageIdAnnotation] ?? '')
     .split(',')
-    .flatMap((entry) => (entry.startsWith(`${image}@`) ? entry.slice(image.length + 1) : []))
+    .flatMap((entry) => (withDigest(entry, undefined) === image ? (parseImage(entry).digest ?? []) : []))
     .filter((digest) => /^sha256:[0-9a-f]{64}$/.test(digest));
-}
-
-/** Whether Docker takes two names for the same, as it does `app` and `docker.io/library/app:latest`. */
-export function isSameImage(one: string, other: string): boolean {
-  const normalized = (name: string): string => shortImageName(name).replace(/^library\/(?=[^/]+$)/, '');
-  return normalized(one) === normalized(other);
 }

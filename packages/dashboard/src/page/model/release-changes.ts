@@ -1,5 +1,7 @@
 // What a release has changed, in the words of a Compose file. No text contains the value of a variable or a secret.
+
 import { type ApiObject, type Container, deepEqual, type Volume } from '@berth/api';
+import { abbreviatedImage, formatImage, imageBaseName, parseImage } from '@berth/api/internal';
 import { podOf } from '@berth/client';
 import { isVersion, type Release, serviceLabel, templateOf } from '@berth/compose';
 
@@ -78,5 +80,5 @@ function workloadReasons(before: Workload, after: Workload): readonly string[] {
 
 /** `shop:2` for `registry.example.com/team/shop:2`, with the first digits of a digest. */
 function shortImage(image: string): string {
-  return image.slice(image.lastIndexOf('/') + 1).replace(/(?<=@sha256:.{12}).*/, '');
+  return abbreviatedImage(formatImage({ ...parseImage(image), registry: undefined, repository: imageBaseName(image) }));
 }
