@@ -163,8 +163,8 @@ async function existingImage(
     isNewerThan(reference, found, situation.build === false && policy === 'unset' ? ['built', 'replaced'] : ['built']);
   const sent: Choice | undefined =
     reference === undefined ? undefined : isNewer ? local : { kind: 'existing', reference };
-  // An image that the user has pulled comes from its registry.
-  const isPulled = isNewer && found.digests.length > 0;
+  // An image that the user has pulled comes from its registry. One that may be the user's own build is sent.
+  const isPulled = isNewer && found.origin === 'registry';
   if (sent !== undefined && (pull === 'always' ? pullTimeoutMs === undefined : !isPulled)) return sent;
   const { fault, isOnNodes } = await askNodes(plan, pull, situation);
   const named: Choice = { kind: 'existing', reference: undefined };
