@@ -1,4 +1,4 @@
-import { isSameImage } from '@berth/api/internal';
+import { isPinnedImage, isSameImage } from '@berth/api/internal';
 import type { ComposeValue, Origin } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
 import { originText } from '../document/problems.ts';
@@ -71,6 +71,10 @@ function buildPlan(service: ComposeService, conversion: Conversion): BuildPlan |
   const build = service.fields.fields('build');
   if (build === undefined) return undefined;
   const image = imageName(service, conversion);
+  if (isPinnedImage(image)) {
+    service.fields.warn('build', 'ignored: `image` has a digest, which no build can have; remove the digest to build');
+    return undefined;
+  }
   const context = contextPath(build.at('context'), build.text('context') ?? '.', conversion);
   const inline = build.text('dockerfile_inline');
   const dockerfile = build.text('dockerfile');

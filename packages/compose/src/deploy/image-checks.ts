@@ -1,5 +1,6 @@
 import { deepEqual, type ImageNode, imageNamespace, resources, shortImageName } from '@berth/api';
 import { imageRecordKey } from '@berth/api/images';
+import { hasDigest } from '@berth/api/internal';
 import { ApiFailure, found, inParallel, pathOf } from '@berth/client';
 import { appliedTemplate } from '../convert/cluster-facts.ts';
 import { isIdle } from '../convert/idle-workloads.ts';
@@ -143,6 +144,11 @@ function isPullable({ name, pull }: ServiceImage): boolean {
 function remedyFor(fault: ImageFault, { name, pull }: ServiceImage, { faults }: ImageInspections): string {
   const load = `send a local image with \`berth image load ${name}\``;
   if (fault.kind === 'unreachable') return 'Deploy again when the node is ready; `berth status` shows its problems';
+  // An archive does not keep a digest, so `berth image load` is no remedy.
+  if (hasDigest(name))
+    return pull === 'never'
+      ? 'Remove `pull_policy: never`, because only a registry can supply an image with a digest'
+      : "Check the name and its digest, your `docker login` and the node's access to the registry";
   // Other nodes have the image.
   if (!faults.has(name))
     return `The service may be placed there. Make the image available to that node, for example with \`berth image load ${name}\`, or exclude the node in deploy.placement.constraints`;

@@ -1,5 +1,5 @@
 import { type ImageInspection, type ImageNode, type InspectedImage, imageNamespace, type Pod } from '@berth/api';
-import { deployedDigests } from '@berth/api/internal';
+import { deployedDigests, isPinnedImage } from '@berth/api/internal';
 import { ApiFailure, inParallel } from '@berth/client';
 import { type ImageFacts, recordedImageFacts } from '../convert/cluster-facts.ts';
 import type { ServiceImage, StackService } from '../convert/stack.ts';
@@ -26,7 +26,7 @@ export interface ImageInspections {
   readonly failures: ReadonlyMap<string, string>;
   /** By workload name: the new ID of an image whose tag no longer points to what the pods run. */
   readonly newer: ReadonlyMap<string, string>;
-  /** By workload name and image name: the digests that the image has in registries. Built images are absent. */
+  /** By workload name and image name: the digests that the image has in registries. Built and pinned images are absent. */
   readonly digests: ReadonlyMap<string, ReadonlyMap<string, readonly string[]>>;
   /** Nodes that could not be queried. */
   readonly unreachableNodes: ReadonlySet<string>;
@@ -73,7 +73,8 @@ export async function inspectImages(program: DeployingProgram, request: Inspecti
       const pods = (live?.allPods ?? []).filter(({ metadata }) => metadata.deletionTimestamp === undefined);
       const recorded = deployedDigests(live && templateOf(live.workload).metadata, name);
       const result = await inspector.find(referenced(image), pods, recorded);
-      if (!('kind' in result) && referenced(image).name === name)
+      const mayMove = !isPinnedImage(referenced(image).name);
+      if (!('kind' in result) && mayMove && referenced(image).name === name)
         digests.set(workload, (digests.get(workload) ?? new Map()).set(name, result.digests));
       if ('kind' in result && !faults.has(name)) faults.set(name, result);
       const facts =
@@ -83,7 +84,7 @@ export async function inspectImages(program: DeployingProgram, request: Inspecti
         images.set(name, { volumes, ...(healthcheck && { healthcheck }), ...(ports && { ports }) });
       }
       // Pods run the recorded image, whatever the tag names on their node.
-      const id = recorded.length > 0 ? undefined : inspector.newerId(referenced(image), pods);
+      const id = recorded.length > 0 || !mayMove ? undefined : inspector.newerId(referenced(image), pods);
       if (id !== undefined) newer.set(workload, id);
     }
   });
