@@ -2,6 +2,7 @@ import type { HealthResponse } from '@berth/api/health';
 import { expect, test } from 'vitest';
 import { removeStack } from '../../packages/cli/src/stack/stack-removal.ts';
 import { rollBackStack } from '../../packages/cli/src/stack/stack-rollback.ts';
+import { digest, otherDigest } from '../support/image-forms.ts';
 import { Checkouts } from './checkouts.ts';
 
 const server = { restart: 'always' };
@@ -174,4 +175,14 @@ test('a terminal asks before a stack is removed with its volumes', async () => {
     team.answering(answer, (context) => removeStack(context, { volumes: true, yes }));
   expect([await remove('no', false), team.hosts]).toEqual([1, ['blog.test']]);
   expect([await remove('no', true), team.hosts]).toEqual([0, []]);
+});
+
+test('a new image is shown with its digest if no tag tells it from the old one', async () => {
+  const team = await Checkouts.open();
+  const changeTo = async (image: string) =>
+    /new image (\S+)/.exec(await deployed(team, { services: { worker: { ...worker, image } } }))?.[1];
+  await changeTo('host:5000/web:1');
+  expect(await changeTo(`host:5000/web:2@${digest}`)).toBe('host:5000/web:2');
+  expect(await changeTo(`host:5000/web:2@${otherDigest}`)).toBe('host:5000/web:2@sha256:5678cdef5678');
+  expect(await changeTo(`host:5000/web@${digest}`)).toBe('host:5000/web@sha256:1234abcd1234');
 });

@@ -20,6 +20,7 @@ import { scheduling } from './local-cluster/scheduling.ts';
 import { selfHealing } from './local-cluster/self-healing.ts';
 import { services } from './local-cluster/services.ts';
 import { stackCheckouts } from './local-cluster/stack-checkouts.ts';
+import { stackImages } from './local-cluster/stack-images.ts';
 import { stacks } from './local-cluster/stacks.ts';
 import { npmRunUp, start } from './local-cluster/start.ts';
 import { streams } from './local-cluster/streams.ts';
@@ -60,6 +61,7 @@ concurrently('containers', {
   'add-ons': () => addOns(cluster),
   stacks: () => stacks(cluster),
   'a stack from several machines': () => stackCheckouts(cluster),
+  'a stack with images from a registry': () => stackImages(cluster),
   'stacks of a team': () => teamStacks(cluster),
   streams: () => streams(cluster),
 });

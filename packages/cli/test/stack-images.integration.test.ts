@@ -1,11 +1,13 @@
 // Virtual time. This is an integration test because the commands start a stand-in for Docker.
+
 import { chmod } from 'node:fs/promises';
 import { delimiter, dirname } from 'node:path';
-import type { Secret } from '@berth/api';
+import { isNamespaceImage, type Secret } from '@berth/api';
 import { liveServices, templateOf } from '@berth/compose';
 import { Command } from 'commander';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { type CommandContext, VirtualCluster } from '../../../test/support/commands/virtual-cluster.ts';
+import { digest, type ImageForm, imageForms, otherDigest } from '../../../test/support/image-forms.ts';
 import type { ApiRequest } from '../src/client/api-client.ts';
 import { withBuildFlags } from '../src/commands/build-flags.ts';
 import { type DeployOptions, deploy } from '../src/stack/deploy.ts';
@@ -121,6 +123,18 @@ describe('a service with image and build', () => {
     expect(await images()).toBe('app:sent-e');
   });
 
+  test.each([
+    ['an own build in the containerd store', 'app@ID', 'app:sent-e'],
+    ['a pulled image with a new name', `base@${digest}`, 'app:sent-e'],
+    ['a pulled image', `app@${digest}`, 'app:1'],
+  ])('without a build, %s (%s) replaces the deployed image as %s', async (_, listed, expected) => {
+    await deployed(app());
+    docker.tag('app:1', 'e');
+    docker.digest(listed);
+    await deployed(app('pull_policy: missing'));
+    expect(await images()).toBe(expected);
+  });
+
   test("is built without a policy, with a warning, and the user's tag stays", async () => {
     docker.tag('app:1', 'a');
     expect(await deployed(app())).toMatch(/a build replaces the image app:1.*pull_policy: missing/);
@@ -229,6 +243,45 @@ test('a template without a digest stays as it is while its image is unchanged', 
   client.images.set('web', { id: 'web', digests: [`sha256:${'1'.repeat(64)}`], volumes: [] });
   await deployed(file);
   expect(await templates()).toEqual(before);
+});
+
+describe('every form of an image reference', () => {
+  const file = (keys: (form: ImageForm) => object = () => ({})) => {
+    const services = imageForms.map((form, at) => [`s${at + 10}`, { image: form.image, ...keys(form) }]);
+    return JSON.stringify({ services: Object.fromEntries(services) });
+  };
+  const specs = async () => (await templates()).map(({ spec }) => spec?.containers[0]?.image);
+  const found = (own: string) => {
+    for (const { image } of imageForms) client.images.set(image, { id: own, digests: [own], volumes: [] });
+  };
+
+  test.each([{ restart: 'always' }, { 'x-berth-schedule': '0 0 * * *' }])(
+    'with %j is deployed as written, and only a tag follows its registry',
+    async (keys) => {
+      const records = async () => (await templates()).map((each) => each.metadata?.annotations?.['berth.dev/image-id']);
+      for (const own of [digest, otherDigest]) {
+        found(own);
+        await deployed(file(() => ({ ...keys, pull_policy: 'always' })));
+        expect(await specs()).toEqual(imageForms.map(({ image }) => image));
+        expect(await records()).toEqual(imageForms.map((form) => (form.digest ? undefined : `${form.image}@${own}`)));
+      }
+    },
+  );
+
+  test.each(imageForms)('$image with `build` is built unless it has a digest', async (form) => {
+    const text = app().replace('app:1', form.image);
+    expect(await deployed(text)).toMatch(form.digest ? /^(?!.*building)/s : /building/);
+    const [image = ''] = await specs();
+    expect(form.digest ? image === form.image : isNamespaceImage(stack, image)).toBe(true);
+    await deployed(text, { build: false });
+    expect(await specs()).toEqual([image]);
+  });
+
+  test('that cannot be pulled gets the advice to load it only without a digest', async () => {
+    for (const { image } of imageForms) client.unpublished.add(image);
+    const lines = (await deployed(file()).catch(String)).split('\n').filter((line) => line.includes('be pulled'));
+    expect(lines.map((line) => line.includes('image load'))).toEqual(imageForms.map((form) => !form.digest));
+  });
 });
 
 describe('the registry login', () => {

@@ -17,7 +17,8 @@ case "$1 $*" in
   build*) [ ! -e classic ] || loads=1 ;;
   image*) id=$(cat "$(file "$last")") || exit 1
     tags=$(grep -lx "$id" tags/* | sed 's|tags/\\(.*\\)|"\\1"|' | tr % / | paste -sd,)
-    echo "{\\"Id\\": \\"$id\\", \\"Size\\": 7, \\"Architecture\\": \\"amd64\\", \\"RepoTags\\": [$tags]}" ;;
+    digests=$([ ! -e digests ] || sed "s/@ID/@$id/" digests)
+    echo "{\\"Id\\": \\"$id\\", \\"Size\\": 7, \\"Architecture\\": \\"amd64\\", \\"RepoTags\\": [$tags], \\"RepoDigests\\": [$digests]}" ;;
   tag*) id=$(cat "$(file "$3")" 2>/dev/null || echo "$3"); echo "$id" >"$(file "$4")" ;;
   rmi*) rm "$(file "$last")" ;;
   save*) printf archive ;;
@@ -53,6 +54,11 @@ export class StandInDocker {
 
   tag(name: string, digit: string): void {
     writeFileSync(this.#fileOf(name), `sha256:${digit.repeat(64)}\n`);
+  }
+
+  /** Every image gets this name with a digest. `NAME@ID` is what the containerd image store lists. */
+  digest(name: string): void {
+    writeFileSync(join(this.context, 'digests'), JSON.stringify(name));
   }
 
   digitOf(name: string): string {

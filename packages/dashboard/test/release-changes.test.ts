@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { convert } from '../../../test/support/compose/converted.ts';
+import { imageForms } from '../../../test/support/image-forms.ts';
 import { releaseChanges } from '../src/page/model/release-changes.ts';
 
 function release(services: object) {
@@ -23,4 +24,9 @@ test.each([
 
 test('the changes are unknown if the earlier release cannot be read', () => {
   expect(releaseChanges(release({ web }), { content: undefined })).toBeUndefined();
+});
+
+test.each(imageForms)('the new image $image is shown without its registry', ({ digest, image, tag }) => {
+  const [change] = releaseChanges(release({ web: { ...web, image } }), release({ web })) ?? [];
+  expect(change?.reasons).toEqual([`image web${tag ? `:${tag}` : ''}${digest ? '@sha256:1234abcd1234' : ''}`]);
 });

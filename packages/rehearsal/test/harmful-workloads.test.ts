@@ -1,5 +1,6 @@
 import { zoneLabel } from '@berth/api';
 import { beforeAll, expect, test } from 'vitest';
+import { formsIn } from '../../../test/support/image-forms.ts';
 import type { ForkState } from '../src/forks.ts';
 import { apply, edited, exportedRun, job, linesOf, object, remove, shop, shopState } from './compared-shop.ts';
 
@@ -105,6 +106,11 @@ test.each<readonly [string, readonly object[], RegExp]>([
     change(shop.legacy, { 'main/image': 'legacy:3' }),
     /^warning pod:deployment\/shop\/legacy:legacy\/image .*no registry/,
   ],
+  ...formsIn('docker.io', 'library/legacy').map(({ image }): [string, ReturnType<typeof change>, RegExp] => [
+    `the image ${image}, whose repository no registry has`,
+    change(shop.legacy, { 'main/image': image }),
+    /^warning pod:deployment\/shop\/legacy:legacy\/image .*only images of legacy that came from no registry/,
+  ]),
   [
     'a probe for a port name that does not exist',
     change(shop.web, { 'main/readinessProbe/httpGet/port': 'web' }),

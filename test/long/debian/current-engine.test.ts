@@ -32,6 +32,7 @@ test("an image without the layers that a node has is complete, in and between th
 
 test.each([
   ['the tutorial', ['test/repository/documentation.system.ts', '-t', 'tutorial']],
+  ['every form of an image reference', ['test/system/local-cluster.test.ts', '-t', 'every form of an image']],
   ['the Compose cluster', ['test/system/compose.test.ts']],
 ])('%s works', async (_, selection) => {
   const output = await onHost('vitest', 'run', '--project=system', '--hookTimeout=600000', ...selection);

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { digest, imageForms } from '../../../../test/support/image-forms.ts';
 import type { ContainerRecord } from '../../src/engine/container-record.ts';
 import { registryDigest } from '../../src/engine/image-digest.ts';
 import { aPod, FakeNode } from '../support/fake-node.ts';
@@ -41,4 +42,8 @@ test('in the containerd store, pinning the ID that a container runs does not res
   node.podManager.assign(aPod({ containers: [{ name: 'web', image: `web@${imageID}` }] }));
   await node.world.advance(10);
   expect(node.status('web-1').containerStatuses).toMatchObject([{ restartCount: 0, state: { running: {} } }]);
+});
+
+test.each(imageForms)('a container of $image reports the digest of its own repository', ({ image, name }) => {
+  expect(registryDigest(image, [`mirror.example/web@${digest}`, `${name}@${digest}`])).toBe(`${name}@${digest}`);
 });

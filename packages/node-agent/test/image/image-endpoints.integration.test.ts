@@ -3,6 +3,7 @@ import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { realWorld } from '@berth/world';
 import { Registry } from 'prom-client';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { imageForms } from '../../../../test/support/image-forms.ts';
 import {
   type ArchiveFiles,
   archiveOf,
@@ -235,6 +236,11 @@ test.each([
   ['{"name": "a", "pull": "missing"}', 'manifest unknown'],
 ])('the inspection %s is rejected', async (body, message) => {
   expect(await pages.ask('/images/team/inspect?uid=u1', body)).toEqual([400, expect.stringContaining(message)]);
+});
+
+test('every form of a reference can be inspected', async () => {
+  for (const { image } of imageForms)
+    expect((await pages.ask('/images/team/inspect?uid=u1', JSON.stringify({ name: image })))[0], image).toBe(204);
 });
 
 test('a node refuses an image for another architecture', async () => {

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { FakeWorld } from '@berth/testing';
 import { expect, onTestFinished, test } from 'vitest';
+import { digest, imageForms } from '../../../../test/support/image-forms.ts';
 import type { PullWatcher, RegistryCredentials } from '../../src/engine/engine.ts';
 import { EngineError } from '../../src/engine/engine-error.ts';
 import { FakeEngine } from '../../src/engine/fake-engine.ts';
@@ -37,7 +38,7 @@ class GuardedEngine extends FakeEngine {
   }
 }
 
-const digest = `sha256:${'1'.repeat(64)}`;
+const published = Object.fromEntries(imageForms.map(({ image }) => [image, {}]));
 
 /** The image `here` is on the machine and in the registry, `there` in the registry alone. A pull secret has the name of its user. */
 function openNode() {
@@ -45,7 +46,7 @@ function openNode() {
   const engine = new GuardedEngine({
     world,
     images: { here: {} },
-    registry: { here: {}, there: {}, [`here@${digest}`]: {}, [`here:1@${digest}`]: {} },
+    registry: { here: {}, there: {}, [`here@${digest}`]: {}, ...published },
   });
   const config = new ConfigStore();
   for (const name of ['ann', 'bob']) {
@@ -275,10 +276,10 @@ test("a stack's pod gets the image that its deploy found, or else that of its ta
   expect(engine.pulledAs).toHaveLength(2);
 });
 
-test.each([`here@${digest}`, `here:1@${digest}`])("a stack's pod gets the pinned image %s", async (image) => {
+test.each(imageForms)("a stack's pod with $image pulls one digest of its repository", async (form) => {
   const { engine, images } = openNode();
-  const [pod, container] = stackContainer({ 'berth.dev/image-id': `${image}@${digest}` }, image);
+  // 0.5.0 has also recorded the digests of pinned images.
+  const [pod, container] = stackContainer({ 'berth.dev/image-id': `${form.image}@${digest}` }, form.image);
   await images.ensure(pod, container);
-  expect(engine.requested).toEqual([image]);
-  expect(await images.checkedImage(pod, container.spec)).toBeUndefined();
+  expect(engine.requested).toEqual([form.digest ? form.image : `${form.name}@${digest}`]);
 });

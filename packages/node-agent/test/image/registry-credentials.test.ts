@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { imageForms } from '../../../../test/support/image-forms.ts';
 import { credentialsIn } from '../../src/image/registry-credentials.ts';
 
 const secret = (config: object) => ({ '.dockerconfigjson': btoa(JSON.stringify(config)) });
@@ -39,4 +40,11 @@ test.each([
   [null, []],
 ])('the entry %j has the users %j', (entry, expected) => {
   expect(users('a.test/web', secret({ Auths: { 'a.test': entry } }))).toEqual(expected);
+});
+
+test.each(imageForms)('$image gets the logins of its registry and its repository', (form) => {
+  const { image, registry = 'docker.io', repository } = form;
+  const own = [`${registry}/${form.registry ? '' : 'library/'}${repository}/`, registry];
+  const addresses = [...own, 'registry.example', `${registry}/other`];
+  expect(users(image, ...addresses.map((address) => login(address)))).toEqual(own);
 });
