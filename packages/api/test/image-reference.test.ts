@@ -53,7 +53,7 @@ describe.each([...imageForms, ...others.flatMap((registry) => formsIn(registry, 
       const origins = imageOrigins([{ status: { images: [{ names }] } } as unknown as Node]);
       return missingSharedImage(pod, {}, { origins, records: [] });
     };
-    const node = { status: { images: [{ names: [isPinned ? image : shortImageName(image)] }] } } as Node;
+    const node = { status: { images: [{ names: [isPinned ? image : shortImageName(image)] }] } } as unknown as Node;
     const neverPulled = { ...pod, spec: { containers: [{ name: 'web', image, imagePullPolicy: 'Never' }] } };
     expect(missingSharedImage(neverPulled, node, { origins: imageOrigins([node]), records: [] })).toBeUndefined();
     const tagged = `${name}:${tag ?? 'latest'}`;

@@ -19,7 +19,9 @@ export function matchesSpec(
   { identity, image, imageDigest, imageId }: ObservedMember,
   spec: Pick<Container, 'name' | 'image'>,
 ): boolean {
+  if (identity.hash === configHash(spec)) return true;
   // In the containerd image store, the ID is the digest, also if this node has no record of the pull.
-  const { digest = imageId } = parseImage(imageDigest ?? '');
-  return identity.hash === configHash(spec) || spec.image === withDigest(image, digest);
+  const { digest: running = imageId } = parseImage(imageDigest ?? '');
+  const { image: wanted = '' } = spec;
+  return withDigest(wanted, undefined) === image && parseImage(wanted).digest === running;
 }
