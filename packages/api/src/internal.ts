@@ -51,6 +51,7 @@ export { deployedDigests, imageIdAnnotation } from './core/v1/stack-images.ts';
 export { composeVolumeAnnotation, pathLabel, volumeLabelOf } from './core/v1/volume-labels.ts';
 export { holdsData, type NamedVolume, namedVolumes, resolveVolume } from './core/v1/volume-lookup.ts';
 export { type VolumeNames, volumeNamesOf, withVolumeNames } from './core/v1/volume-wording.ts';
+export { type ExpiringCertificate, expiringCertificateAnnotation, expiryMessage } from './health/certificate-health.ts';
 export { releaseProblem, releaseTitle } from './health/release-health.ts';
 export { overdueSchedule } from './health/schedule-health.ts';
 export { problemTexts } from './health/volume-problems.ts';

@@ -12,7 +12,7 @@ import { applySetRules } from './apply-annotation-rules.ts';
 import { autoRollbackError } from './auto-rollback.ts';
 import { backupRules } from './backup-annotation-rules.ts';
 import { dockerRules } from './docker-annotation-rules.ts';
-import { ingressRules } from './ingress-annotation-rules.ts';
+import { ingressRules, ingressStateRules } from './ingress-annotation-rules.ts';
 import { removeAfterRule } from './node-removal.ts';
 import { rolloutStepRules } from './rollout-annotation-rules.ts';
 import { serviceRules } from './service-annotation-rules.ts';
@@ -279,9 +279,7 @@ const clusterRules: readonly AnnotationRule[] = [
   option('kubernetes.io/tls-acme', tlsOwners, boolean, 'Requests certificates for its TLS hosts by ACME.'),
   option('cert-manager.io/cluster-issuer', tlsOwners, anyText(), likeTlsAcme),
   option('cert-manager.io/issuer', tlsOwners, anyText(), likeTlsAcme),
-  state('berth.dev/acme-directory', ['Secret'], 'The ACME directory that issued the certificate.'),
-  kept('berth.dev/certificate-issuers', ['Ingress'], 'The [issuer](automatic-https.md#issuers) of each TLS Secret.'),
-  kept('berth.dev/ingress-status', ['Ingress'], 'Whether the built-in ingress serves it, and its problems.'),
+  ...ingressStateRules,
   option(
     'kubernetes.io/enforce-mountable-secrets',
     ['ServiceAccount'],

@@ -1,4 +1,4 @@
-import { type AnnotationRule, anyText, matching, oneOf } from './annotation-rule.ts';
+import { type AnnotationRule, anyText, kept, matching, oneOf, state } from './annotation-rule.ts';
 
 const boolean = oneOf('true', 'false');
 const option = { kinds: ['Ingress'], onInvalid: 'warn', setBy: 'writer' } as const;
@@ -56,4 +56,15 @@ export const ingressRules: readonly AnnotationRule[] = [
     onInvalid: 'warn',
     setBy: 'writer',
   },
+];
+
+export const ingressStateRules: readonly AnnotationRule[] = [
+  state('berth.dev/acme-directory', ['Secret'], 'The ACME directory that issued the certificate.'),
+  kept('berth.dev/certificate-issuers', ['Ingress'], 'The [issuer](automatic-https.md#issuers) of each TLS Secret.'),
+  kept(
+    'berth.dev/expiring-certificate',
+    ['Ingress'],
+    'Its certificate that [expires soon](route-status.md#expiring-certificates).',
+  ),
+  kept('berth.dev/ingress-status', ['Ingress'], 'Whether the built-in ingress serves it, and its problems.'),
 ];

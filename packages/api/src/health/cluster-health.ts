@@ -8,6 +8,7 @@ import * as resources from '../resources.ts';
 import { volumeFaultOf } from '../storage/v1/volume-faults.ts';
 import { formatTime } from '../text/time.ts';
 import { backupProblems, withLastBackup } from './backup-health.ts';
+import { certificateProblems } from './certificate-health.ts';
 import { claimsDeletedInUse } from './claim-health.ts';
 import {
   type HealthProblem,
@@ -128,6 +129,7 @@ export function clusterHealth(
     ...inspected.problems,
     ...releaseProblems(list),
     ...networkProblems(list),
+    ...certificateProblems(list, nowMs),
     ...trafficProblems(list, traffic),
     ...claimsDeletedInUse(list),
     ...lostClaims(list),

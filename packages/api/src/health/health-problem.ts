@@ -83,7 +83,7 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
     "Check the space and permissions of the server's snapshot directory.",
   ),
   CertificateExpiring: warning(
-    "A server's certificate was not renewed in time, or the CA expires within 90 days.",
+    "A server's certificate was not renewed in time, the CA expires within 90 days, or an Ingress has a certificate that nothing renews and that expires within three weeks.",
     'For a server, read its log for the cause. For the CA, run "berth ca rotate".',
   ),
   ClockSkew: warning(

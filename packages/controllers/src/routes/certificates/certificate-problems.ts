@@ -2,6 +2,7 @@ import { deepEqual, formatTime, type HostPattern, resources } from '@berth/api';
 import { everyHost, ingressWildcardOf, isWildcard } from '../inputs/host-patterns.ts';
 import { type KeyPair, keyPairIn } from '../inputs/key-pair.ts';
 import { type RouteView, servedSecret } from '../inputs/route-inputs.ts';
+import { expiryNoticeMs } from './certificate-expiry.ts';
 
 /** The longest wait for a date, which matters when the clock jumps. */
 const recheckMsMax = 3_600_000;
@@ -71,7 +72,10 @@ export function dateRecheck(
 ): { requeueAfterMs?: number } {
   const waitsMs = secretKeys
     .flatMap((key) => pairsOf(view, key))
-    .flatMap((pair) => (typeof pair === 'string' ? [] : [pair.notBeforeMs - nowMs, pair.notAfterMs - nowMs]))
+    .flatMap((pair) =>
+      typeof pair === 'string' ? [] : [pair.notBeforeMs, pair.notAfterMs - expiryNoticeMs, pair.notAfterMs],
+    )
+    .map((atMs) => atMs - nowMs)
     .filter((waitMs) => waitMs > 0);
   return waitsMs.length === 0 ? {} : { requeueAfterMs: waitsMs.reduce((a, b) => Math.min(a, b), recheckMsMax) };
 }

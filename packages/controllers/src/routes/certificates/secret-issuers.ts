@@ -34,6 +34,12 @@ export function secretIssuer(
   return isRequested ? 'ACME' : undefined;
 }
 
+/** For callers outside the compiler, which keep no results. */
+export function isRenewedByCertManager(view: RouteView, secretKey: string): boolean {
+  const [namespace = '', name] = secretKey.split('/');
+  return hasCertManager(view) && managedSecrets(view, namespace).has(name);
+}
+
 /** A step of its own, so that only a changed issuer recompiles a route. */
 function isManaged(view: StepView, secretKey: string): boolean {
   const [namespace = '', name] = secretKey.split('/');
@@ -41,7 +47,7 @@ function isManaged(view: StepView, secretKey: string): boolean {
 }
 
 /** The Secrets for which cert-manager has a Certificate, or creates one because of an annotation. */
-function managedSecrets(view: StepView, namespace: string): ReadonlySet<unknown> {
+function managedSecrets(view: RouteView, namespace: string): ReadonlySet<unknown> {
   const certificates: readonly (AnyObject & { readonly spec?: { readonly secretName?: unknown } })[] = view
     .of(certManagerCertificates)
     .list(namespace);

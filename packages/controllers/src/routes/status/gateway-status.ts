@@ -229,6 +229,7 @@ function listenerStatus(
     ...degraded([
       ...(refusal === undefined ? [] : [{ reason: 'InvalidCertificate', message: refusal }]),
       ...(isServed ? problems.of(listenerNeeds(gateway, listener), reachOf(gateway)) : []),
+      ...(isServed ? problems.ofExpiry(listenerNeeds(gateway, listener)) : []),
     ]),
   ];
   return {

@@ -1,5 +1,6 @@
 import { given, type Ingress, resources, type Stored, sameValue } from '@berth/api';
 import { acmeObjectNames, acmeSettingsOf, type IngressState, ingressStatusAnnotation } from '@berth/api/ingress';
+import { expiringCertificateAnnotation } from '@berth/api/internal';
 import type { EventDraft, Write } from '../../controller.ts';
 import { requestsCertificates } from '../certificates/secret-issuers.ts';
 import { everyHost, isWildcard } from '../inputs/host-patterns.ts';
@@ -69,10 +70,16 @@ export function ingressWrites(context: StatusContext, report: IngressReport): re
   const ips = state === served ? reach.addresses : [];
   const isSameText = ingress.metadata.annotations?.[ingressStatusAnnotation] === text;
   const ipsBefore = ingress.status?.loadBalancer?.ingress?.map(({ ip }) => ip);
-  const issuers = issuersOf(report);
-  if (isSameText && sameValue(ips, ipsBefore) && ingress.metadata.annotations?.[issuersAnnotation] === issuers)
-    return [];
-  const write = statusWrite(ingress, given({ [ingressStatusAnnotation]: text, [issuersAnnotation]: issuers }), ips);
+  const expiring = context.problems.expiring(needs);
+  const certificates = {
+    [issuersAnnotation]: issuersOf(report),
+    [expiringCertificateAnnotation]: expiring && JSON.stringify(expiring),
+  };
+  const { annotations } = ingress.metadata;
+  const recorded = [annotations?.[issuersAnnotation], annotations?.[expiringCertificateAnnotation]];
+  const isRecorded = Object.values(certificates).every((value, at) => value === recorded[at]);
+  if (isSameText && sameValue(ips, ipsBefore) && isRecorded) return [];
+  const write = statusWrite(ingress, given({ [ingressStatusAnnotation]: text, ...certificates }), ips);
   if (isSameText || text === 'Pending') return [write];
   const event: EventDraft =
     problems.length === 0
@@ -116,6 +123,7 @@ function statusWrite(
   const {
     [ingressStatusAnnotation]: _text,
     [issuersAnnotation]: _issuers,
+    [expiringCertificateAnnotation]: _expiring,
     ...others
   } = ingress.metadata.annotations ?? {};
   const annotations = { ...others, ...own };

@@ -1,9 +1,11 @@
 import { agentLacks, type Node, resources, type ServicePortReference } from '@berth/api';
 import { proxiesWithoutHolding, proxyNodes, servingProxyOf } from '@berth/api/ingress';
+import { type ExpiringCertificate, expiryMessage } from '@berth/api/internal';
 import { externalFailure, needsNewAgent, tlsFailure } from '@berth/proxy';
 import type { View } from '../../controller.ts';
 import type { ProxyAddresses } from '../../proxy/proxy-addresses.ts';
 import { oncePerVersion } from '../../watch-filters.ts';
+import { expiringCertificate } from '../certificates/certificate-expiry.ts';
 import { certificateProblems } from '../certificates/certificate-problems.ts';
 import { ProxyAccess } from '../inputs/proxy-access.ts';
 import { certificatePrefix, type RouteProblem } from '../inputs/route-inputs.ts';
@@ -29,6 +31,7 @@ export class RouteProblems {
   readonly #hasOldAgent: boolean;
   readonly #isStale: boolean;
   readonly #backends = new Map<string, readonly RouteProblem[]>();
+  #ordered: ReadonlySet<string> | undefined;
 
   constructor(view: Pick<View, 'of'>, nowMs: number) {
     const { faults, hasOldAgent, holds, isStale } = proxySummary(view.of(resources.nodes).list());
@@ -53,6 +56,30 @@ export class RouteProblems {
     ];
     const distinct = [...new Map(problems.map((problem) => [problem.message, problem])).values()];
     return distinct.sort((left, right) => Number(left.isUncertain === true) - Number(right.isUncertain === true));
+  }
+
+  /** Of the certificates that expire soon and that nothing renews, the first. Clients still get through until then. */
+  expiring(needs: RouteNeeds): ExpiringCertificate | undefined {
+    const found = [...new Set(needs.certificates.map(([, key]) => key))].flatMap((key): ExpiringCertificate[] => {
+      const secretKey = key.slice(certificatePrefix.length);
+      const own = expiringCertificate(this.#view, secretKey, this.#nowMs, () => this.#isOrdered(secretKey));
+      const isShared = !secretKey.startsWith(`${needs.namespace}/`);
+      return own ? [{ title: secretText(needs, key), ...own, ...(isShared && { origin: 'shared' }) }] : [];
+    });
+    return found.sort((left, right) => (left.notAfter < right.notAfter ? -1 : 1))[0];
+  }
+
+  /** For a listener, whose conditions have no other place for it. */
+  ofExpiry(needs: RouteNeeds): readonly RouteProblem[] {
+    const found = this.expiring(needs);
+    return found ? [{ reason: 'CertificateExpiring', message: expiryMessage(found, this.#nowMs) }] : [];
+  }
+
+  #isOrdered(secretKey: string): boolean {
+    this.#ordered ??= new Set(
+      compileRoutes(this.#view).requests.map(({ about, secretName }) => `${about.metadata.namespace}/${secretName}`),
+    );
+    return this.#ordered.has(secretKey);
   }
 
   ofBackends(route: RouteNeeds['routes'][number][1]): readonly RouteProblem[] {
