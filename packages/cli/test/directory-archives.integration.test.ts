@@ -31,7 +31,7 @@ test('tar unpacks the archive of a directory', async () => {
 
 test.each(['gnu', 'posix'])('an archive in the format %s is unpacked', async (format) => {
   const { copy, listing, shell, source } = setUp();
-  if (format === 'gnu') shell(`: >"$(printf 'a\\377')"`);
+  shell(`: >"$(printf 'a\\377')"; : >"$(printf 'a\\376')"; ln -s "$(printf 'a\\377')" odd`);
   await unpackDirectory(Readable.from([shell(`tar --format=${format} -cf - .`)]), copy);
   expect(listing(copy)).toBe(listing(source));
 });

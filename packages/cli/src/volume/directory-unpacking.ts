@@ -12,8 +12,7 @@ import type { Bytes } from './archive-programs.ts';
  * file system that ignores case. `top` is the directory in the archive that `root` stands for.
  */
 export async function unpackDirectory(bytes: Bytes, root: string, top = '.'): Promise<void> {
-  // Names need not be UTF-8. In this encoding, each character is one byte.
-  const archive = extract({ filenameEncoding: 'latin1' } as Parameters<typeof extract>[0]);
+  const archive = extractWithByteNames();
   const fed = pipeline(Readable.from(bytes), archive as unknown as NodeJS.WritableStream).catch((error: Error) =>
     archive.destroy(error),
   );
@@ -27,8 +26,7 @@ export async function unpackDirectory(bytes: Bytes, root: string, top = '.'): Pr
   const inRoot = (name: string): string => (`${name}/`.startsWith(prefix) ? name.slice(prefix.length) || '.' : name);
   for await (const entry of archive) {
     const { header } = entry;
-    const [given, linkname] = namesOf(header);
-    const name = inRoot(given);
+    const [name, linkname] = [inRoot(normalized(header.name)), header.linkname ?? ''];
     const path = pathOf(name);
     if (header.type === 'directory') {
       if (name !== '.') await mkdir(path, 0o700);
@@ -51,11 +49,26 @@ function normalized(name: string): string {
   return posix.normalize(name).replace(/(?<=.)\/$/, '');
 }
 
-/** The entry's name and the target of its link. Those of an extended header have been decoded as UTF-8. */
-function namesOf({ linkname, name, pax }: Header): readonly [string, string] {
-  const { linkpath, path } = (pax ?? {}) as { readonly path?: string; readonly linkpath?: string };
-  const asBytes = (text: string | undefined) => text && Buffer.from(text).toString('latin1');
-  return [normalized(asBytes(path) ?? name), asBytes(linkpath) ?? linkname ?? ''];
+/** Names need not be UTF-8, so each of their characters is one byte. */
+function extractWithByteNames(): ReturnType<typeof extract> {
+  const archive = extract({ filenameEncoding: 'latin1' } as Parameters<typeof extract>[0]);
+  // The library decodes extended headers as UTF-8, and has no option for them.
+  const inner = archive as unknown as { _header: { type: string }; _decodeLongHeader(bytes: Buffer): void };
+  const decode = inner._decodeLongHeader.bind(inner);
+  inner._decodeLongHeader = (bytes) => decode(inner._header.type === 'pax-header' ? recordsInUtf8(bytes) : bytes);
+  return archive;
+}
+
+/** Encodes each byte of the records `LENGTH KEY=VALUE` as a character. A length includes its own digits. */
+function recordsInUtf8(bytes: Buffer): Buffer {
+  const records: string[] = [];
+  for (let rest = bytes.toString('latin1'); Number.parseInt(rest, 10) > 0; ) {
+    const length = Number.parseInt(rest, 10);
+    const record = rest.slice(0, length).replace(/^\d+/, '');
+    records.push(String(Buffer.byteLength(record) + 8).padStart(8, '0') + record);
+    rest = rest.slice(length);
+  }
+  return Buffer.from(records.join(''));
 }
 
 /** macOS would link to the target of a symbolic link. */
