@@ -61,7 +61,8 @@ const patterns: readonly (readonly [ResticFailure, RegExp])[] = [
 ];
 
 /** restic retries for minutes, but these errors do not go away. */
-export function isFinalError(line: string): boolean {
+export function isFinalError(written: string): boolean {
+  const line = decoded(written);
   if (!line.includes('retrying after')) return false;
   // The delay doubles, so the target has not opened for about as long.
   const isUnopened = line.includes('<config/') && /retrying after (?:\d\d(?:\.\d+)?s|\d+m\d)/.test(line);
@@ -71,7 +72,9 @@ export function isFinalError(line: string): boolean {
 
 /** For a call that was stopped at a time limit. restic's last line usually has the cause. */
 export function timeoutError(url: string, output: string, limit: string): ResticError {
-  const last = output.split('\n').findLast((line) => line.trim() !== '');
+  const last = decoded(output)
+    .split('\n')
+    .findLast((line) => line.trim() !== '');
   const cause = last === undefined ? '' : ` (${last.slice(0, detailLengthMax)})`;
   return new ResticError('unavailable', `the target ${url} ${limit}${cause}: ${availabilityAdvice}`);
 }
@@ -86,8 +89,21 @@ function resticCommand(url: string, args: string): string {
   return `${url.startsWith('s3:') ? keys.join('') : ''}restic -r ${url} ${args}`;
 }
 
-/** `output` is what restic wrote to its standard error. */
-export function resticError(url: string, output: string, { isRestore }: { readonly isRestore: boolean }): ResticError {
+/** With `--json`, restic writes its errors as JSON, since 0.18 also the fatal ones. */
+function decoded(output: string): string {
+  return output.replaceAll(/^\{"message_type":"(?:exit_)?error".*$/gm, (line) => {
+    try {
+      const { error, message = error?.message } = JSON.parse(line);
+      return typeof message === 'string' ? message : line;
+    } catch {
+      return line;
+    }
+  });
+}
+
+/** `written` is what restic wrote to its standard error. */
+export function resticError(url: string, written: string, { isRestore }: { readonly isRestore: boolean }): ResticError {
+  const output = decoded(written);
   const [failure = 'other', pattern] = patterns.find(([, each]) => each.test(output)) ?? [];
   const all = output.split('\n').filter((line) => line.trim() !== '');
   const causes = all.filter((line) => /Fatal|Host key verification failed|Permission denied|ssh: connect/.test(line));

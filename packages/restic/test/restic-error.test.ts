@@ -19,6 +19,10 @@ test.each([
   ['Save(<data/0a>) returned error, retrying after 1s: read: connection reset by peer', /connection .* was lost/],
   ['Fatal: config cannot be loaded: unsupported repository version', /install restic 0.14 or newer/],
   ['repository is already locked exclusively by PID 7 on lost by root', /by PID 7 on lost.*unlock --remove-all/],
+  ['{"message_type":"exit_error","code":1,"message":"Fatal: path \\"a\\" not found"}', /: Fatal: path "a" not found$/],
+  ['{"message_type":"exit_error","code":1,"message":"\\u003cdata/0a\\u003e does not exist"}', /is damaged \(<data/],
+  ['{"message_type":"error","error":{"message":"open a: denied"},"item":"a"}', /: open a: denied$/],
+  ['{"message_type":"exit_error","code":1,"mess', /"mess$/],
 ])('%j is explained by its cause', (output, message) => {
   expect(resticError('s3:host/bucket', output, { isRestore: false }).message).toMatch(message);
 });
