@@ -2,6 +2,7 @@ import { Command } from 'commander';
 import { expect, test } from 'vitest';
 import type { ApiClient, WebSocketRequest } from '../src/client/api-client.ts';
 import type { ObjectCommands } from '../src/commands/object-commands.ts';
+import { portForward } from '../src/commands/port-forward.ts';
 import { streamCommands } from '../src/commands/stream-commands.ts';
 
 const stop = new Error('asked');
@@ -57,4 +58,12 @@ test.each([
 
 test('port-forward fails for a pod that is not running', async () => {
   expect(await asked(['port-forward', 'web', ':80'], 'Pending')).toBe('pod web is not running: its phase is Pending');
+});
+
+test('port-forward announces nothing if the server refuses the tunnel', async () => {
+  const pod = { metadata: {}, spec: { containers: [] }, status: { phase: 'Running' } };
+  const client = { json: async () => pod, webSocket: () => Promise.reject(new Error('forbidden')) };
+  const terminal = { line: expect.unreachable };
+  const forwarding = portForward(client as never, terminal as never, 'web', [':80'], { address: '127.0.0.1' });
+  await expect(forwarding).rejects.toThrow('forbidden');
 });

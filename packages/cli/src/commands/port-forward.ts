@@ -34,6 +34,9 @@ export async function portForward(
   const { status } = await client.json<Pod>({ path: podPath(namespace, pod) });
   if (status?.phase !== 'Running')
     throw new Error(`pod ${pod} is not running: its phase is ${status?.phase ?? 'Pending'}`);
+  // A user who may not forward ports learns that now, and not from each connection.
+  const trial = await openTunnel(client, podPath(namespace, pod, 'portforward'));
+  trial.on('error', () => undefined).close();
   const servers = await Promise.all(
     pairs.map(async ({ local, remote }) => {
       const port = await targetPort(client, namespace, pod, target, remote);
@@ -53,10 +56,14 @@ export async function portForward(
   process.exit(0);
 }
 
+function openTunnel(client: ApiClient, path: string): ReturnType<ApiClient['webSocket']> {
+  return client.webSocket({ path, query: {}, protocol: 'SPDY/3.1+portforward.k8s.io' });
+}
+
 /** Opens a separate server connection for each accepted connection, so that none blocks another. */
 async function forward(client: ApiClient, path: string, port: number, local: Socket): Promise<void> {
   local.on('error', () => undefined);
-  const socket = await client.webSocket({ path, query: {}, protocol: 'SPDY/3.1+portforward.k8s.io' });
+  const socket = await openTunnel(client, path);
   const connection = new SpdyConnection(createWebSocketStream(socket));
   const named = { port: String(port), requestid: '0' };
   const errors = connection.open({ streamtype: 'error', ...named });
