@@ -38,6 +38,20 @@ test('the size of the heap can be set, and a wrong value is rejected', () => {
   });
 });
 
+test("an application's environment file does not configure the Node.js of the command", () => {
+  const home = mkdtempSync(join(root, 'real-'));
+  for (const path of ['node_modules/.bin', 'packages/cli/lib']) mkdirSync(join(home, path), { recursive: true });
+  symlinkSync(process.execPath, join(home, 'node_modules/.bin/node'));
+  copyFileSync(join(root, 'berth'), join(home, 'berth'));
+  writeFileSync(join(home, 'packages/cli/lib/main.js'), 'console.log(process.argv.slice(2).join(" "))');
+  writeFileSync(join(home, 'prod.env'), 'NODE_OPTIONS=--require ./instrument.js\n');
+  for (const line of ['stack deploy --env-file prod.env', 'stack exec shop web -- node --env-file=missing.env'])
+    expect(spawnSync('sh', ['berth', ...line.split(' ')], { cwd: home, encoding: 'utf8' })).toMatchObject({
+      stdout: `${line}\n`,
+      stderr: '',
+    });
+});
+
 test('the launcher finds its directory through a chain of links, with a readlink that has no options', () => {
   const bin = join(root, 'other place/bin');
   mkdirSync(bin, { recursive: true });
