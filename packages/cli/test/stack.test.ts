@@ -216,4 +216,6 @@ test('stack names must be valid namespace names', () => {
   expect(() => checkStackName('My_Shop')).toThrow(
     'a stack name must consist of lowercase letters, digits and hyphens, e.g. my-shop; got "My_Shop"',
   );
+  checkStackName('a'.repeat(53));
+  expect(() => checkStackName('a'.repeat(54))).toThrow('must have at most 53 characters; got one with 54');
 });
