@@ -172,6 +172,6 @@ describe('a build', () => {
       'compose.yaml': 'services: {web: {build: {secrets: [token]}}}\nsecrets: {token: {environment: TOKEN}}',
       '.env': 'TOKEN=from-file',
     });
-    expect(stack.builds[0]?.environment).toEqual({ TOKEN: 'from-file' });
+    expect(stack.builds[0]?.environment).toEqual({ BUILD_SECRET_TOKEN: 'from-file' });
   });
 });

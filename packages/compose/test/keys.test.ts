@@ -199,7 +199,10 @@ test.each<[string, readonly string[]]>([
   ['entitlements: [network.host]', ['--allow=network.host']],
   ['platforms: [linux/arm64]', ['--platform=linux/arm64']],
   ['ulimits: {nproc: 5, nofile: {soft: 1, hard: 2}}', ['--ulimit=nproc=5', '--ulimit=nofile=1:2']],
-  ['secrets: [one, {source: two, target: other}]', ['--secret=id=one,src=one.txt', '--secret=id=other,env=SET']],
+  [
+    'secrets: [one, {source: two, target: other}]',
+    ['--secret=id=one,src=one.txt', '--secret=id=other,env=BUILD_SECRET_SET'],
+  ],
   ['no_cache: true, pull: false', ['--no-cache']],
   ['no_cache: false, pull: true', ['--pull']],
 ])('%s is passed to the builder', (lines, expected) => {

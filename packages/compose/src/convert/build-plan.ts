@@ -175,8 +175,10 @@ function secretOf(secret: Fields, environment: Record<string, string>, { project
     return secret.error('source', `secrets.${source} is not defined with a file or an environment variable`);
   const value = project.variables.get(variable);
   if (value === undefined) return known?.error('environment', `the variable ${variable} is not set`);
-  environment[variable] = value;
-  return `${id},env=${variable}`;
+  // Under its own name, a variable such as HTTPS_PROXY or DOCKER_HOST would also configure the builder.
+  const passed = `BUILD_SECRET_${variable}`;
+  environment[passed] = value;
+  return `${id},env=${passed}`;
 }
 
 /** A URL, a Git address, or a name such as `docker-image://alpine`. */
