@@ -9,6 +9,8 @@ export type Login = Readonly<Record<'user' | 'secret', HostSetting>> | 'open';
 
 const key = 'basic_auth';
 const passwordLengthMax = 128;
+/** With or without the user, and also with the doubled dollar signs of a Traefik label. */
+const hashForm = /^(?:[^:]+:)?(?:\$\$?(?:apr1|2[abxy]?|[156y]|argon2\w*)\$[\w$./=,+]{20,}|\{S?SHA\}[\w+/=]{20,})$/;
 
 export function loginOf(long: Fields): Login | undefined {
   if (!long.names.includes(key)) return undefined;
@@ -62,6 +64,8 @@ export function loginSecrets(
 function passwordFault(password: string): string | undefined {
   if (password.trim() === '') return 'is empty';
   if (/\p{Cc}/u.test(password)) return 'has several lines or a control character';
+  if (password !== password.trim()) return 'begins or ends with a space';
+  if (hashForm.test(password)) return 'has a hash from htpasswd, but Berth computes the hash itself';
   return password.length > passwordLengthMax ? 'is too long' : undefined;
 }
 
