@@ -36,6 +36,7 @@ export {
   withDigest,
 } from './core/v1/image-reference.ts';
 export { isOwnerTag, withoutNamespace } from './core/v1/namespace-images.ts';
+export { configSecrets, podSecrets, secretContents } from './core/v1/pod-secrets.ts';
 export {
   type AttachedPath,
   type CopiedFiles,
@@ -59,4 +60,5 @@ export { releaseImages } from './images/release-images.ts';
 export { localityTest } from './restore/claim-locality.ts';
 export { savedClaims } from './restore/saved-claims.ts';
 export { rolloutStateOf } from './rollout/rollout-state.ts';
+export { isSecretName, masked, secretsOf } from './text/secret-masking.ts';
 export { shellWord } from './text/shell-word.ts';

@@ -34,7 +34,8 @@ import { isMember, type ObservedContainer } from './pod-model/observed-container
 import { specifiedContainers } from './pod-model/pod-situation.ts';
 import { openPodRuntime } from './pod-runtime.ts';
 import { ConfigStore } from './pod-spec/config-store.ts';
-import { HostHealthChecker } from './probe/health-check.ts';
+import { outputMask } from './pod-spec/output-masking.ts';
+import { HostHealthChecker, maskingChecker } from './probe/health-check.ts';
 import { pauseAwareChecker } from './probe/pause-aware-checker.ts';
 import type { RetainedLogs } from './retained-logs/retained-logs.ts';
 import { EndpointDrain } from './session/endpoint-drain.ts';
@@ -179,11 +180,13 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     podOf,
     onChange: (uid): void => podManager.containersChanged(uid),
   });
-  const checker = pauseAwareChecker(new HostHealthChecker(host.engine, world), suspension.gate);
+  const mask = outputMask(config);
+  const checker = maskingChecker(pauseAwareChecker(new HostHealthChecker(host.engine, world), suspension.gate), mask);
   const components = { containers, config, network, files, storage, images, holdLog, checker, served: drain };
   const runtime = openPodRuntime({
     ...context,
     checker,
+    mask,
     retainedLogs,
     onStatus: (pod, status) => network.podChanged(pod, status),
     podPorts: (own) => ({

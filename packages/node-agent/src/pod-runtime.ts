@@ -4,6 +4,7 @@ import type { AgentInstruments } from './metrics/agent-metrics.ts';
 import type { NodeFacts } from './node/node-status.ts';
 import { PodManager } from './pod/pod-manager.ts';
 import type { EventSink, PodPorts } from './pod-model/pod-ports.ts';
+import { maskedStatus, type OutputMask } from './pod-spec/output-masking.ts';
 import type { HealthChecker } from './probe/health-check.ts';
 import { NodeProber } from './probe/node-prober.ts';
 import type { RetainedLogs } from './retained-logs/retained-logs.ts';
@@ -15,6 +16,8 @@ export interface PodRuntimePorts {
   readonly facts: Pick<NodeFacts, 'addresses' | 'allocatable'>;
   readonly reports: ReportQueue;
   readonly checker: HealthChecker;
+  /** Applied to termination messages. */
+  readonly mask?: OutputMask;
   readonly metrics: AgentInstruments;
   readonly world: World;
   /** Called on every change of a pod's status. */
@@ -34,7 +37,7 @@ export interface PodRuntime extends Disposable {
  * so it reaches the machine only through its ports.
  */
 export function openPodRuntime(options: PodRuntimePorts): PodRuntime {
-  const { checker, facts, metrics, reports, world } = options;
+  const { checker, facts, mask, metrics, reports, world } = options;
   const hostIps = () => facts.addresses;
   const events = new EventReports(reports);
   const statuses = new StatusReports({
@@ -62,7 +65,7 @@ export function openPodRuntime(options: PodRuntimePorts): PodRuntime {
     hostIps,
     allocatable: facts.allocatable,
     onStatus: (pod, status) => {
-      statuses.status(pod, status);
+      statuses.status(pod, mask === undefined ? status : maskedStatus(pod, status, mask));
       options.onStatus?.(pod, status);
       options.retainedLogs?.describe(pod);
     },

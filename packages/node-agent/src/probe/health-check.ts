@@ -1,4 +1,5 @@
 import { type LifecycleHandler, type Pod, type ProbeHandler, secondsToMs } from '@berth/api';
+import { stackLabel } from '@berth/api/stack';
 import type { World } from '@berth/world';
 import type { Engine } from '../engine/engine.ts';
 import { isUnreachable, messageOf } from '../engine/engine-error.ts';
@@ -35,6 +36,16 @@ export interface HealthChecker {
   check(handler: ProbeHandler | LifecycleHandler, target: CheckTarget, timeoutMs: number): Promise<HealthResult>;
 }
 
+/** Masks the output of checks and hooks, before any message shortens it. */
+export function maskingChecker(checker: HealthChecker, mask: (pod: Pod, text: string) => string): HealthChecker {
+  return {
+    async check(handler, target, timeoutMs) {
+      const result = await checker.check(handler, target, timeoutMs);
+      return result.ok ? result : { ...result, message: mask(target.pod, result.message) };
+    },
+  };
+}
+
 export class HostHealthChecker implements HealthChecker {
   readonly #engine: Engine;
   readonly #world: World;
@@ -69,13 +80,13 @@ export class HostHealthChecker implements HealthChecker {
     return Promise.resolve({ ok: false, message: 'missing probe handler' });
   }
 
-  async #exec(command: readonly string[], { containerId }: CheckTarget, timeoutMs: number): Promise<HealthResult> {
+  async #exec(command: readonly string[], { containerId, pod }: CheckTarget, timeoutMs: number): Promise<HealthResult> {
     const result = await this.#engine.exec(containerId, { command, timeoutMs, outputBytesMax });
     if (result.kind === 'timed-out') {
-      return {
-        ok: false,
-        message: `command timed out: ${JSON.stringify(command.join(' '))} timed out after ${timeoutMs / 1000}s`,
-      };
+      // The command of a stack may have a substituted password.
+      const isStack = pod.metadata.labels?.[stackLabel] !== undefined;
+      const quoted = isStack ? '' : `: ${JSON.stringify(command.join(' '))} timed out`;
+      return { ok: false, message: `command timed out${quoted} after ${timeoutMs / 1000}s` };
     }
     return result.exitCode === 0 ? { ok: true } : { ok: false, message: result.output };
   }
