@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { PassThrough } from 'node:stream';
+import { PassThrough, Readable } from 'node:stream';
 import { resources } from '@berth/api';
 import { onTestFinished, vi } from 'vitest';
 import { deployCheckout } from '../../packages/cli/src/stack/checkout-deploy.ts';
@@ -89,3 +89,8 @@ export const blogFiles: Files = {
 };
 
 export const production = { composeFile: ['compose.yaml', 'compose.prod.yaml'], envFile: ['prod.env'] } as const;
+
+export const piped = (bytes: string | Uint8Array): Readable => Readable.from([Buffer.from(bytes)]);
+
+/** A service that keeps running. */
+export const serverWith = (more: object): object => ({ image: 'web:1', restart: 'always', ...more });

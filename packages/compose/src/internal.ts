@@ -17,12 +17,59 @@ export {
   replacedRelease,
 } from './deploy/release-inputs.ts';
 export { recordName, storedReleases } from './deploy/release-records.ts';
-export { changeSettings, hasSettings, removeSettings, storedSettings } from './deploy/settings-record.ts';
+export {
+  type CurrentSettings,
+  changeSettings,
+  hasSettings,
+  haveSettingsChanged,
+  isSharedFormat,
+  keepVersion,
+  removeSettings,
+  SettingsChanged,
+  type SettingsVersion,
+  settingsBytesMax,
+  settingsStamp,
+  settingsVersion,
+  storedSettings,
+} from './deploy/settings-record.ts';
 export { newStackOf } from './deploy/stack-plan.ts';
 export { deferredObjects } from './deploy/stack-writes.ts';
-export { EnvFileError, parseEnvFile } from './document/env-file.ts';
-export { InterpolationError } from './document/interpolation.ts';
-export { type StackSettings, serviceEnvFiles } from './project/stack-settings.ts';
+export { EnvFileError } from './document/env-file.ts';
+export { variableFault } from './document/process-limits.ts';
+export { envText } from './project/env-reading.ts';
+export { canonicalPath, checkoutRoot, projectRoots } from './project/project-root.ts';
+export {
+  filesWith,
+  SettingsRefusal,
+  withImport,
+  withoutVariables,
+  withPipedLines,
+  withProjectEnvFiles,
+  withRole,
+  withValues,
+} from './project/settings-edits.ts';
+export {
+  isSameFile,
+  type ProjectUses,
+  type SettingsPlace,
+  settingsUses,
+  storedPathOf,
+} from './project/settings-files.ts';
+export {
+  allValues,
+  filesWithout,
+  settingsValues,
+  shellReferences,
+  type ValueChanges,
+  valueChanges,
+} from './project/settings-values.ts';
+export {
+  definedNames,
+  isServiceFile,
+  noSettings,
+  type StackSettings,
+  type StoredFile,
+} from './project/stack-settings.ts';
 export { finishingLabel, keptDataLines } from './release/data-phases.ts';
 export {
   laterWorkloadLine,

@@ -121,6 +121,7 @@ export const usedBy: Readonly<
   dockerBehavior: [],
   dockerNames: [use(resources.pods, (pod) => hasDockerResolver(pod) && !isFinalPhase(pod.status?.phase))],
   stackReleases: [use(resources.stackReleases, (each) => !isReleaseFinished(each), 'spec')],
+  currentSettings: [],
 };
 
 /** The features in use that a version lacks, each with the names of its objects. */

@@ -176,6 +176,12 @@ const rows = {
     needs: 'servers',
     earlier: 'stops serving',
   },
+  currentSettings: {
+    title: 'the check that a release has the current settings',
+    since: '0.6.0',
+    needs: 'servers',
+    earlier: 'harmless',
+  },
 } as const;
 
 export type Feature = keyof typeof rows;

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import type { StackContext } from '../stack/stack-context.ts';
 import type { ProjectFlags } from '../stack/stack-project.ts';
 import type { OutputFlags } from '../terminal/list-output.ts';
-import { collected } from './flag-values.ts';
+import { collected, wholeNumber } from './flag-values.ts';
 import { withJsonFlag } from './list-flags.ts';
 
 type Flags<T = object> = T & { readonly namespace?: string };
@@ -17,20 +17,30 @@ export function stackEnvCommand(env: Command, withStack: WithStack): void {
       .command(usage)
       .description(description)
       .option('-n, --namespace <name>', 'namespace of the stack; default: the stack name');
-  add('import <name> <file>', 'store the variables of an environment file; - is standard input')
-    .option('--as <path>', 'store them in place of this env_file of the services')
-    .action((name: string, file: string, flags: Flags<{ readonly as?: string }>) =>
-      withStack(name, flags, async (context) => (await settings()).importVariables(context, file, undefined, flags.as)),
+  add('import <name> <file>', 'store an environment file as it is written; - is standard input')
+    .option('--as <path>', 'store it in place of this file of the project')
+    .option('--yes', 'do not ask before stored values are replaced', false)
+    .action((name: string, file: string, flags: Flags<{ readonly as?: string; readonly yes: boolean }>) =>
+      withStack(name, flags, async (context) =>
+        (await settings()).importVariables(context, file, undefined, flags.as, flags),
+      ),
     );
   add('set <name> <variables...>', 'store variables given as NAME=VALUE; for NAME alone, ask or read a pipe')
-    .option('--into <file>', 'add new variables to this imported file only, instead of to all')
+    .option('--into <file>', 'set them in this imported file only')
     .action((name: string, words: readonly string[], flags: Flags<{ readonly into?: string }>) =>
       withStack(name, flags, async (context) => (await settings()).setVariables(context, words, undefined, flags.into)),
     );
-  add('unset <name> <variables...>', 'remove stored variables').action(
-    (name: string, names: readonly string[], flags: Flags) =>
-      withStack(name, flags, async (context) => (await settings()).unsetVariables(context, names)),
-  );
+  add('unset <name> <variables...>', 'remove stored variables')
+    .option('--from <file>', 'remove them from this imported file only')
+    .action((name: string, names: readonly string[], flags: Flags<{ readonly from?: string }>) =>
+      withStack(name, flags, async (context) => (await settings()).unsetVariables(context, names, flags.from)),
+    );
+  add('revert <name>', 'store an earlier version of the settings again')
+    .argument('<version>', 'a version, as a change or `berth stack history` has printed it', wholeNumber)
+    .option('--yes', 'do not ask before stored values are replaced', false)
+    .action((name: string, version: number, flags: Flags<{ readonly yes: boolean }>) =>
+      withStack(name, flags, async (context) => (await settings()).revertSettings(context, version, flags)),
+    );
   withJsonFlag(add('ls <name>', 'list the stored files, profiles and variables, with masked values'))
     .alias('list')
     .action((name: string, flags: Flags<OutputFlags>) =>
@@ -38,11 +48,14 @@ export function stackEnvCommand(env: Command, withStack: WithStack): void {
     );
   withFileFlags(add('use <name>', 'store the Compose files and the profiles that a deploy uses'))
     .option('--no-profiles', 'remove the stored profiles')
-    .action((name: string, flags: ProjectFlags & { readonly profiles: boolean }) =>
+    .option('--env-file <file>', "use a service's imported file also for the Compose files; may be repeated", collected)
+    .option('--no-env-files', "use no service's file for the Compose files")
+    .action((name: string, flags: ProjectFlags & Readonly<Record<'envFiles' | 'profiles', boolean>>) =>
       withStack(name, flags, async (context) =>
         (await settings()).useFiles(context, {
           files: flags.composeFile,
           profiles: flags.profile ?? (flags.profiles ? undefined : []),
+          envFiles: flags.envFile ?? (flags.envFiles ? undefined : []),
         }),
       ),
     );

@@ -114,6 +114,7 @@ export const argumentSources: Readonly<Record<string, readonly Source[]>> = {
   'stack env import': [stacks],
   'stack env set': [stacks, words()],
   'stack env unset': [stacks, words()],
+  'stack env revert': [stacks, words()],
   'stack env ls': [stacks],
   'stack env use': [stacks],
   'stack env rm': [stacks],

@@ -64,6 +64,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     'berth stack env set shop API_KEY # Ask for the value, or read it from a pipe',
   ],
   'stack env unset': ['berth stack env unset shop LOG_LEVEL'],
+  'stack env revert': ['berth stack env revert shop 4'],
   'stack env ls': ['berth stack env ls shop'],
   'stack env use': ['berth stack env use shop -c compose.yaml -c compose.prod.yaml --profile metrics'],
   'stack env rm': ['berth stack env rm shop'],

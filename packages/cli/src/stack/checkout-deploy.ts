@@ -1,17 +1,29 @@
 // The commands that read a stack from the user's checkout and the cluster's settings.
+import { statSync } from 'node:fs';
 import { basename, relative, resolve } from 'node:path';
 import { checkStackName, type Release } from '@berth/compose';
-import { type StackSettings, shellWord, storedReleases, storedSettings } from '@berth/compose/internal';
+import {
+  type CurrentSettings,
+  keepVersion,
+  SettingsChanged,
+  type StackSettings,
+  settingsStamp,
+  shellWord,
+  storedReleases,
+  storedSettings,
+  valueChanges,
+  withImport,
+} from '@berth/compose/internal';
 import { showingPresentVolumes } from '../volume/volume-names.ts';
 import type { DeployOptions } from './deploy.ts';
 import { removeExpiredTags } from './expired-tags.ts';
-import { checkoutRoot, gitCommit, ignoredFiles } from './git-commit.ts';
+import { gitCommit, ignoredFiles } from './git-commit.ts';
 import { acceptInputs, reviewInputs } from './input-review.ts';
 import { areLocal, knownNodes } from './local-plan.ts';
 import { type StackContext, stackCommandLine } from './stack-context.ts';
 import { type LocalStack, type ProjectFlags, readStack } from './stack-project.ts';
 import { StackWarnings } from './stack-warnings.ts';
-import { editedVariables } from './variable-input.ts';
+import { fileToImport } from './variable-input.ts';
 
 type CheckoutOptions = ProjectFlags & DeployOptions & { readonly yes: boolean };
 
@@ -20,13 +32,17 @@ const withRetries = (context: StackContext): StackContext => ({
   client: context.client.withRetries(context.world),
 });
 
+interface Checkout extends LocalStack {
+  readonly stored: CurrentSettings | undefined;
+}
+
 /** Prints the errors of the files, and returns undefined if there are any. */
-export async function readCheckout(given: StackContext, flags: ProjectFlags): Promise<LocalStack | undefined> {
+export async function readCheckout(given: StackContext, flags: ProjectFlags): Promise<Checkout | undefined> {
   const context = withRetries(given);
   const { namespace, stack, terminal } = context;
   checkStackName(stack);
-  const [nodes, settings] = await Promise.all([knownNodes(context), storedSettings(context)]);
-  const options = { hasLocalNodes: areLocal(nodes), settings, checkoutRoot: checkoutRoot(flags.composeFile?.[0]) };
+  const [nodes, stored] = await Promise.all([knownNodes(context), storedSettings(context)]);
+  const options = { hasLocalNodes: areLocal(nodes), settings: stored?.settings };
   const read = await readStack(stack, { ...flags, namespace }, terminal, options);
   const { overruled = [], unstored = [] } = read?.inputs ?? {};
   for (const { names, path } of overruled)
@@ -37,17 +53,17 @@ export async function readCheckout(given: StackContext, flags: ProjectFlags): Pr
     terminal.error(
       `Warning: ${path} is neither in Git nor in the stored settings, so the services get this machine's values. To store them, run "${stackCommandLine('env import', context)} ${shellWord(path)}". For other values, import another file with --as ${shellWord(path)}`,
     );
-  if (read !== undefined && settings !== undefined) await warnOfEditedFiles(context, read.root, settings);
-  return read;
+  if (read !== undefined && stored !== undefined) await warnOfEditedFiles(context, read.root, stored.settings);
+  return read && { ...read, stored };
 }
 
 /** Someone who replaces a key in an imported file must not believe that it is deployed. */
 async function warnOfEditedFiles(context: StackContext, root: string, settings: StackSettings): Promise<void> {
-  for (const [name, sinceMs] of Object.entries(settings.modifiedAtMs ?? {})) {
+  for (const [name, { modifiedAtMs }] of settings.envFiles) {
     // On most machines, a file of this name has the values for development.
-    if (sinceMs === undefined || basename(name) === '.env') continue;
+    if (modifiedAtMs === undefined || basename(name) === '.env') continue;
     const path = relative('.', resolve(root, name));
-    const names = await editedVariables(path, sinceMs, settings.variables);
+    const names = await editedVariables(settings, name, path).catch(() => []);
     if (names.length > 0)
       context.terminal.error(
         `Warning: ${path} has changed since its import, but the stored values of ${names.join(', ')} are used. Change one with "${stackCommandLine('env set', context)} NAME", or all of them with "${stackCommandLine('env import', context)} ${shellWord(path)}"`,
@@ -55,12 +71,26 @@ async function warnOfEditedFiles(context: StackContext, root: string, settings: 
   }
 }
 
+/** What an import of the file would change, if it is newer than the stored one. */
+async function editedVariables(settings: StackSettings, name: string, path: string): Promise<readonly string[]> {
+  const facts = statSync(path);
+  if (!facts.isFile() || facts.mtimeMs <= (settings.envFiles.get(name)?.modifiedAtMs ?? 0)) return [];
+  const { added, changed } = valueChanges(settings, withImport(settings, name, await fileToImport(path)).settings);
+  return [...added, ...changed];
+}
+
 /** `berth stack deploy`. Its inputs are compared with those of the deployed release before anything is built. */
 export async function deployCheckout(context: StackContext, options: CheckoutOptions): Promise<number> {
   checkStackName(context.stack);
-  return await showingPresentVolumes(withRetries(context), context.namespace, (terminal) =>
-    reviewAndDeploy({ ...context, terminal }, options),
-  );
+  return await showingPresentVolumes(withRetries(context), context.namespace, async (terminal) => {
+    for (;;)
+      try {
+        return await reviewAndDeploy({ ...context, terminal }, options);
+      } catch (error) {
+        if (!(error instanceof SettingsChanged)) throw error;
+        terminal.error('the stored settings have changed meanwhile, so this deploy begins again with them');
+      }
+  });
 }
 
 async function reviewAndDeploy(context: StackContext, options: CheckoutOptions): Promise<number> {
@@ -83,9 +113,18 @@ async function reviewAndDeploy(context: StackContext, options: CheckoutOptions):
     const present = await storedReleases(withRetries(context));
     return present.at(-1)?.number === releases.at(-1)?.number || (await review(present));
   };
-  const details = { commit, inputs: read.inputs.recorded };
+  const { stored } = read;
+  if (stored !== undefined && dryRun === false) await keepVersion(withRetries(context), stored);
+  const details = { commit, inputs: read.inputs.recorded, settingsVersion: stored?.version };
   const isBrief = context.terminal.isInteractive && !verbose;
-  const code = await deploy(context, read, { ...options, reviewAgain, details, isBrief, warnings });
+  const code = await deploy({ ...context, checkout: read }, read, {
+    ...options,
+    reviewAgain,
+    details,
+    isBrief,
+    warnings,
+    settingsStamp: settingsStamp(stored?.secret),
+  });
   if (dryRun === false) await removeExpiredTags(context);
   return code;
 }

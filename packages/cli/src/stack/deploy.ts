@@ -52,6 +52,8 @@ export interface DeployOptions extends WaitOptions, BuildFlags {
   /** Ask no question. */
   readonly yes?: boolean;
   readonly details?: ReleaseDetails;
+  /** Of the stored settings with which the stack was read. */
+  readonly settingsStamp?: string;
   /** Take snapshots of the stack's data before the first change. */
   readonly snapshot?: boolean;
   /** Called if another release has changed the stack since the command began. Returns whether to continue. */

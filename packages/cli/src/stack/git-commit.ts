@@ -1,5 +1,5 @@
 import { existsSync, realpathSync } from 'node:fs';
-import { basename, dirname, join, relative, resolve } from 'node:path';
+import { basename, dirname, relative, resolve } from 'node:path';
 import { runProcess } from '@berth/world';
 
 /** After this time, the release is recorded without a commit. */
@@ -11,13 +11,6 @@ export async function gitCommit(composeFile = '.'): Promise<string | undefined> 
   const status = await runProcess('git', args, { timeoutMs }).catch(() => '');
   const commit = /^# branch\.oid ([\da-f]+)$/m.exec(status)?.[1];
   return commit !== undefined && /^[^#\n]/m.test(status) ? `${commit}-dirty` : commit;
-}
-
-/** The root of the checkout that has the Compose file. Undefined outside a checkout. */
-export function checkoutRoot(composeFile = '.'): string | undefined {
-  for (let each = realDirectory(composeFile); each !== dirname(each); each = dirname(each))
-    if (existsSync(join(each, '.git'))) return each;
-  return undefined;
 }
 
 /** The name that a file has in every clone. A file outside `root` gets its absolute path. */

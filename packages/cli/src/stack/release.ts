@@ -1,5 +1,13 @@
-import { awaitTurn, type ReleaseRequest, StackBusy, submitRelease, type Turn } from '@berth/compose/internal';
-import { ReleaseDisplay } from './release-display.ts';
+import {
+  awaitTurn,
+  haveSettingsChanged,
+  type ReleaseRequest,
+  SettingsChanged,
+  StackBusy,
+  submitRelease,
+  type Turn,
+} from '@berth/compose/internal';
+import { ReleaseDisplay, type WatchResult } from './release-display.ts';
 import { reportRelease } from './release-report.ts';
 import { watchRelease } from './release-watch.ts';
 import { exitCodes, type WaitOptions } from './rollout-report.ts';
@@ -10,11 +18,19 @@ type Planner = (isRepeated: boolean) => Promise<Omit<ReleaseRequest, 'wait'> | n
 
 /**
  * Waits for the stack's active release, plans, hands the plan to the cluster, and watches it. If another release gets
- * ahead meanwhile, all of that is repeated. Returns the exit code.
+ * ahead meanwhile, all of that is repeated. Returns the exit code. Throws `SettingsChanged` before any change if
+ * the settings no longer have `settingsStamp`.
  */
-export async function release(given: StackContext, options: WaitOptions, planner: Planner): Promise<number> {
+export async function release(
+  given: StackContext,
+  options: WaitOptions & Pick<ReleaseRequest, 'settingsStamp'>,
+  planner: Planner,
+): Promise<number> {
   const context = { ...given, client: given.client.withRetries(given.world) };
-  const { timeoutSeconds, wait } = options;
+  const { settingsStamp, timeoutSeconds, wait } = options;
+  const checkSettings = async (): Promise<void> => {
+    if (await haveSettingsChanged(context, settingsStamp)) throw new SettingsChanged();
+  };
   for (let isRepeated = false; ; isRepeated = true) {
     let turn: Turn | undefined;
     try {
@@ -24,21 +40,22 @@ export async function release(given: StackContext, options: WaitOptions, planner
       context.terminal.error(`berth: ${error.message}`);
       return exitCodes.timedOut;
     }
-    const planned = await planner(isRepeated || turn?.hasWaited === true);
+    const isLate = isRepeated || turn?.hasWaited === true;
+    if (isLate) await checkSettings();
+    const planned = await planner(isLate);
     if (typeof planned === 'number') return planned;
-    const request = { ...planned, wait };
+    // A leader of 0.5.0 does not check them.
+    await checkSettings();
+    const request = { ...planned, wait, settingsStamp };
     const started = turn && (await submitRelease(context, request, { ...turn, timeoutSeconds }));
+    let result: WatchResult | undefined;
     if (started === undefined || started === 'refused') {
       const { releaseFromClient } = await import('../earlier-releases/client-release.ts');
       const display = new ReleaseDisplay(context, options);
-      return await reportRelease(
-        given,
-        await releaseFromClient(context, request, (status) => display.show(status)),
-        options,
-      );
-    }
-    const result = started === 'outdated' ? undefined : await watchRelease(given, started, options);
+      result = await releaseFromClient(context, request, (status) => display.show(status));
+    } else if (started !== 'outdated') result = await watchRelease(given, started, options);
     if (result !== undefined && result.status.phase !== 'Outdated') return await reportRelease(given, result, options);
+    await checkSettings();
     context.terminal.error('another release has changed the stack meanwhile, so this one is planned again');
   }
 }

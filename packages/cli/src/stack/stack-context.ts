@@ -1,3 +1,4 @@
+import type { IsLiteral } from '@berth/api';
 import { ApiFailure } from '@berth/client';
 import { type DeployContext, hasNamespace } from '@berth/compose';
 import type { World } from '@berth/world';
@@ -13,6 +14,8 @@ export interface StackContext extends DeployContext {
   readonly world: World;
   /** Without it, host names are listed but not requested. */
   readonly web?: WebClient;
+  /** What the files of a deploy say about the values to mask. */
+  readonly checkout?: { readonly secrets: readonly string[]; readonly isLiteral?: IsLiteral | undefined };
   /** Without it, a deploy offers no imports. */
   readonly dockerVolumes?: () => Promise<readonly DockerVolume[] | undefined>;
 }

@@ -12,9 +12,13 @@ export async function showHistory(context: StackContext, { output }: OutputFlags
   const releases = await stackReleases(context);
   // This fails if the stack does not exist.
   if (releases.length === 0) await deployedServices(context);
-  const rows = releases.map(releaseCells).map((cells) => columns.map((column) => cells[column]));
+  const hasSettings = releases.some(({ settingsVersion }) => settingsVersion !== undefined);
+  const shown = [...columns, ...(hasSettings ? (['settings'] as const) : [])];
+  const rows = releases
+    .map((release) => ({ ...releaseCells(release), settings: `${release.settingsVersion ?? '-'}` }))
+    .map((cells) => shown.map((column) => cells[column]));
   if (output === 'json') printJson(terminal, { items: releases.map(summaryOf) });
   else if (rows.length === 0) terminal.line(`the stack ${stack} has no recorded release; its next deploy records one`);
-  else for (const line of formatTable([columns.map((each) => each.toUpperCase()), ...rows])) terminal.line(line);
+  else for (const line of formatTable([shown.map((each) => each.toUpperCase()), ...rows])) terminal.line(line);
   return 0;
 }

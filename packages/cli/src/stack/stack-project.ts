@@ -28,6 +28,8 @@ import { composeVolumeNames } from './compose-names.ts';
 import { measure, realPath } from './directory-copies.ts';
 import { pathInCheckout } from './git-commit.ts';
 import { hostCryptography } from './host-cryptography.ts';
+import { settingsWarnings } from './settings-report.ts';
+import { projectSecrets } from './stack-secrets.ts';
 import { StackWarnings } from './stack-warnings.ts';
 
 /** The Compose files of a stack and the options for reading them. */
@@ -59,8 +61,6 @@ interface ReadOptions {
   /** No conversion for a cluster follows, so the warnings of this one are final. */
   readonly isFinal?: boolean;
   readonly settings?: StackSettings | undefined;
-  /** The root of the Git checkout, if the files are in one. */
-  readonly checkoutRoot?: string | undefined;
 }
 
 /** A stack that was read from this machine's files. */
@@ -68,6 +68,8 @@ export interface LocalStack extends ReadStack {
   readonly inputs: PresentInputs;
   /** The directory in which the paths of `inputs` begin. */
   readonly root: string;
+  /** The values to mask in the output of its programs. */
+  readonly secrets: readonly string[];
 }
 
 /**
@@ -79,20 +81,19 @@ export async function readStack(
   name: string,
   flags: ProjectFlags,
   terminal: Terminal,
-  { checkoutRoot, hasLocalNodes, isFinal = false, settings }: ReadOptions,
+  { hasLocalNodes, isFinal = false, settings }: ReadOptions,
   input: AsyncIterable<Uint8Array> = process.stdin,
 ): Promise<LocalStack | undefined> {
   checkStackName(name);
   const { composeFile: files = [], envFile: envFiles, namespace = name, profile: profiles = [] } = flags;
   const { repeatsWarnings = false } = flags;
-  const port = projectFiles(files.includes('-') ? await buffer(input) : undefined);
-  const variables: NodeJS.ProcessEnv = { ...process.env, COMPOSE_PROJECT_NAME: name };
-  const environment = { get: (key: string) => (Object.hasOwn(variables, key) ? variables[key] : undefined) };
+  const port = projectFiles(files.includes('-') ? await typedFile(input) : undefined);
+  const environment = shellOf(name);
   const directory = resolve('.');
   const cryptography = hostCryptography();
   const convert = (cluster?: ClusterFacts): Converted | undefined => {
     const problems = new Problems();
-    const request = { files, environment, profiles, directory, settings, checkoutRoot, ...(envFiles && { envFiles }) };
+    const request = { files, environment, profiles, directory, settings, ...(envFiles && { envFiles }) };
     const project = loadProject(request, port, problems);
     const conversion = {
       stack: name,
@@ -115,6 +116,8 @@ export async function readStack(
     const printer = flags.warnings ?? new StackWarnings(terminal, flags.verbose);
     if (isFinal || cluster !== undefined || errors.length > 0) printer.report(warnings);
     if (flags.warnings === undefined || errors.length > 0) printer.flush();
+    if (cluster === undefined)
+      for (const line of settingsWarnings({ stack: name, namespace }, project)) terminal.error(line);
     if (errors.length === 0)
       return { stack, project, otherProfiles: otherProfilesOf(conversion), isLiteral: literalValues(conversion) };
     for (const problem of errors) terminal.error(problemText(problem));
@@ -124,31 +127,32 @@ export async function readStack(
   const read = convert();
   if (read === undefined) return undefined;
   const { isLiteral, otherProfiles, project, stack } = read;
-  if (settings !== undefined) warnOfIgnoredVariables(project, settings, terminal);
-  const root =
-    checkoutRoot ?? (pathInCheckout(project.dir, directory).startsWith('/') ? resolve(project.dir) : directory);
-  const nameOf = (path: string): string => (path === '-' ? path : pathInCheckout(path, root));
-  const inputs = inputsOf(project, { settings, nameOf });
+  const [root] = project.place.roots;
+  const inputs = inputsOf(project, (path) => (path === '-' ? path : pathInCheckout(path, root)));
   return {
     ...stack,
     isLiteral,
     otherProfiles,
     inputs,
     root,
+    secrets: projectSecrets(project, stack),
     hasStoredSettings: settings !== undefined,
     convertFor: (cluster) => convert(cluster)?.stack,
   };
 }
 
-/** In Compose, the shell's value would count. */
-function warnOfIgnoredVariables({ sources, variables }: Project, settings: StackSettings, terminal: Terminal): void {
-  const names = [...sources.usedVariables].filter(
-    (name) => settings.variables.has(name) && ![undefined, variables.get(name)].includes(process.env[name]),
-  );
-  if (names.length > 0)
-    terminal.error(
-      `Warning: the stored value of ${names.join(', ')} is used, not that of your shell. Change it with \`berth stack env set\`, or let the shell decide with \`berth stack env unset\``,
-    );
+/** The variables of the shell, as a deploy of this stack gives them to its files. */
+export function shellOf(stack: string): { get(name: string): string | undefined } {
+  return new Map(Object.entries({ ...process.env, COMPOSE_PROJECT_NAME: stack }));
+}
+
+const typedFiles = new WeakMap<object, Promise<Uint8Array>>();
+
+/** A deploy reads its files again after a change of the settings. */
+function typedFile(input: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
+  const bytes = typedFiles.get(input) ?? buffer(input);
+  typedFiles.set(input, bytes);
+  return bytes;
 }
 
 /** `berth stack convert`: prints the objects in the order in which `deploy` creates them. */

@@ -1,78 +1,61 @@
 // Reads the values for `berth stack env` from files, arguments, pipes and the terminal. No message contains a value.
-import { readFile, stat } from 'node:fs/promises';
-import { createInterface } from 'node:readline/promises';
-import { Writable } from 'node:stream';
-import { buffer } from 'node:stream/consumers';
-import { decodeYamlText } from '@berth/api';
-import { EnvFileError, InterpolationError, parseEnvFile } from '@berth/compose/internal';
+import { createReadStream } from 'node:fs';
+import { stat } from 'node:fs/promises';
+import { EnvFileError, envText, type StoredFile, settingsBytesMax } from '@berth/compose/internal';
+import { hiddenLine, type KeyInput, terminalLineBytesMax } from '../terminal/hidden-line.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
 /** Standard input. */
-export type ValueInput = NodeJS.ReadableStream & { readonly isTTY?: boolean };
+export type ValueInput = KeyInput;
 
 const nameForm = /^[\p{L}_][\p{L}\p{N}_.[\]-]*$/u;
 
-/**
- * The variables of an environment file, as Compose reads them. The file's own values come before the stored ones and
- * the shell's, which fill only the names and references that the file leaves open.
- */
-export async function importedVariables(
-  file: string,
-  terminal: Terminal,
-  stored: ReadonlyMap<string, string>,
-  input: ValueInput = process.stdin,
-): Promise<ReadonlyMap<string, string>> {
-  const title = file === '-' ? 'standard input' : file;
-  const bytes = await (file === '-' ? buffer(input) : readFile(file)).catch((cause: NodeJS.ErrnoException) => {
-    throw new Error(`${title} cannot be read: ${cause.code === 'ENOENT' ? 'it does not exist' : cause.message}`);
-  });
-  const text = decodeYamlText(bytes);
-  const own = parsed(title, () => parseEnvFile(text, { get: () => 'any' }, () => undefined));
-  const shell = {
-    get: (name: string) => (own.get(name) === undefined ? (stored.get(name) ?? process.env[name]) : undefined),
-  };
-  let unsetCount = 0;
-  const values = parsed(title, () => parseEnvFile(text, shell, () => unsetCount++));
-  // The name of such a reference is often a part of a password.
-  if (unsetCount > 0)
-    terminal.error(
-      `Warning: ${title} has a $ that refers to no variable, and is replaced by an empty string, as in Compose. To keep a $, put the value in single quotes, and import the file again`,
-    );
-  const entries = [...values].flatMap(([name, written]) => {
-    const value = written ?? shell.get(name);
-    return value === undefined ? [] : [[name, value] as const];
-  });
-  if (entries.length === 0) throw new Error(`nothing was changed: expected NAME=value lines in ${title}, got none`);
-  return new Map(entries);
-}
+export const refusal = (reason: string): Error => new Error(`nothing was changed: ${reason}`);
 
-/** The names whose values in the file are not the stored ones, if the file is readable and newer than `sinceMs`. */
-export async function editedVariables(
-  file: string,
-  sinceMs: number,
-  stored: ReadonlyMap<string, string>,
-): Promise<readonly string[]> {
+/** Reports a fault of an environment file with its line, and without its text. */
+export function discreetly<T>(title: string, read: () => T): T {
   try {
-    const facts = await stat(file);
-    if (!facts.isFile() || facts.mtimeMs <= sinceMs) return [];
-    const values = parseEnvFile(decodeYamlText(await readFile(file)), stored, () => undefined);
-    return [...values].flatMap(([name, value]) => (value === undefined || value === stored.get(name) ? [] : name));
-  } catch {
-    return [];
+    return read();
+  } catch (error) {
+    if (!(error instanceof EnvFileError)) throw error;
+    throw refusal(`${title}:${error.line}: ${error.discreetMessage}`);
   }
 }
 
-/** The parser's messages quote the text. */
-function parsed<T>(title: string, parse: () => T): T {
+/** It stops reading at a size that no settings can have, even in UTF-16. */
+async function textOf(title: string, input: ValueInput): Promise<{ readonly text: string; readonly hasMark: boolean }> {
+  const chunks: Buffer[] = [];
+  let size = 0;
+  for await (const chunk of input) {
+    chunks.push(Buffer.from(chunk));
+    size += Buffer.byteLength(chunk);
+    if (size > 2 * settingsBytesMax)
+      throw refusal(`${title} is larger than the ${settingsBytesMax} bytes that settings may have`);
+  }
+  const bytes = Buffer.concat(chunks);
+  const text = discreetly(title, () => envText(bytes));
+  if (input.isTTY && text.split('\n').some((line) => Buffer.byteLength(line) >= terminalLineBytesMax))
+    throw refusal(`the terminal cuts a line after ${terminalLineBytesMax} bytes; use a file or a pipe`);
+  return { text, hasMark: bytes.toString('utf8', 0, 3) === '\ufeff' };
+}
+
+export const pipeTitle = 'standard input';
+
+export async function pipedLines(input: ValueInput = process.stdin): Promise<string> {
+  return (await textOf(pipeTitle, input)).text;
+}
+
+/** `modifiedAtMs` is absent for a pipe with a path, as in `<(sops -d prod.env)`. */
+export async function fileToImport(file: string): Promise<StoredFile> {
   try {
-    return parse();
+    const facts = await stat(file);
+    const { hasMark, text } = await textOf(file, createReadStream(file));
+    // A service that mounts the file gets the same bytes.
+    return { text: (hasMark ? '\ufeff' : '') + text, modifiedAtMs: facts.isFile() ? facts.mtimeMs : undefined };
   } catch (error) {
-    if (!(error instanceof EnvFileError || error instanceof InterpolationError)) throw error;
-    const problem =
-      error instanceof EnvFileError
-        ? `${title}:${error.line}: expected NAME=value, with closed quotes and nothing after them`
-        : `${title}: a value has a \${...} that is invalid or requires an unset variable; to keep a $, put the value in single quotes`;
-    throw new Error(`nothing was changed: ${problem}`);
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (code === undefined) throw error;
+    throw new Error(`${file} cannot be read: ${code === 'ENOENT' ? 'it does not exist' : message}`);
   }
 }
 
@@ -86,6 +69,8 @@ export async function assignedVariables(
     const [, name = '', value] = /^([^=]*)(?:=(.*))?$/s.exec(word) ?? [];
     if (!nameForm.test(name))
       throw new Error(`variable ${index + 1}: expected NAME=VALUE or NAME, with a name of letters, digits and _`);
+    // Node.js has replaced the bytes that it could not decode.
+    if (value?.includes('\ufffd')) throw refusal(`the value of ${name} is not UTF-8; encode binary data with base64`);
     return { name, value };
   });
   // `set NAME VALUE` is a common slip, after which the second name is a value.
@@ -99,25 +84,19 @@ export async function assignedVariables(
 }
 
 async function readValue(name: string, terminal: Terminal, input: ValueInput): Promise<string> {
-  const value = input.isTTY ? await askHidden(name, terminal, input) : await pipedText(name, input);
+  // `echo` and editors add a line end.
+  const value = input.isTTY ? await askHidden(name, terminal, input) : (await pipedLines(input)).replace(/\r?\n$/, '');
   // A failed command before the pipe must not erase a key.
-  if (value === '')
-    throw new Error(`nothing was changed: the input for ${name} is empty; ${name}= stores an empty value`);
+  if (value === '') throw refusal(`the input for ${name} is empty; ${name}= stores an empty value`);
   return value;
 }
 
-/** Without the line end that `echo` and editors add. */
-async function pipedText(name: string, input: ValueInput): Promise<string> {
-  const bytes = await buffer(input);
-  const text = bytes.toString();
-  if (text.includes('\0') || !Buffer.from(text).equals(bytes))
-    throw new Error(`nothing was changed: expected UTF-8 text for ${name}, got binary data; encode it with base64`);
-  return text.replace(/\r?\n$/, '');
-}
-
 async function askHidden(name: string, terminal: Terminal, input: ValueInput): Promise<string> {
-  const output = new Writable({ write: (_chunk, _encoding, done) => done() });
-  using asking = createInterface({ input, output, terminal: true });
-  terminal.error(`Type the value of ${name}, which is not shown, and press Enter:`);
-  return await asking.question('');
+  const answer = await hiddenLine(input, () =>
+    terminal.error(`Type the value of ${name}, which is not shown, and press Enter:`),
+  );
+  if ('line' in answer) return answer.line;
+  const remedy =
+    answer.fault === 'was interrupted' ? '' : '. To store the content of a file, add `< FILE` to the command';
+  throw refusal(`the input for ${name} ${answer.fault}${remedy}`);
 }

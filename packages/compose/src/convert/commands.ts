@@ -1,8 +1,9 @@
 import type { Container, EnvVar, Lifecycle, LifecycleHandler } from '@berth/api';
 import { isVariableName } from '@berth/api/stack';
-import { describeValue } from '../document/compose-value.ts';
+import { describeValue, type Origin } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
-import { type ReadingContext, readEnvFile } from '../project/project-files.ts';
+import { argumentFault, environmentFault, variableFault } from '../document/process-limits.ts';
+import { readEnvFile } from '../project/env-reading.ts';
 import { hostPath, isAbsolute } from '../syntax/file-path.ts';
 import { shellWords } from '../syntax/shell-words.ts';
 import { type ComposeService, type Conversion, literalText, present } from './object-parts.ts';
@@ -14,10 +15,11 @@ import { type ComposeService, type Conversion, literalText, present } from './ob
 export function commandOf(fields: Fields, name: string): readonly string[] | undefined {
   const value = fields.find(name);
   if (value === undefined) return undefined;
-  if (value.kind === 'list') return fields.texts(name).map(({ text }) => text);
   if (value.kind === 'map')
     return fields.error(name, `expected a string or a list of strings, got ${describeValue(value)}`);
-  return shellWords(value.text) ?? fields.error(name, 'unterminated quote');
+  const words = value.kind === 'list' ? fields.texts(name).map(({ text }) => text) : shellWords(value.text);
+  const fault = words === undefined ? 'unterminated quote' : words.map(argumentFault).find(Boolean);
+  return fault === undefined ? words : fields.error(name, fault);
 }
 
 export function entryOf(fields: Fields): Pick<Container, 'command' | 'args'> {
@@ -35,23 +37,31 @@ export function entryOf(fields: Fields): Pick<Container, 'command' | 'args'> {
 export function environmentOf({ fields }: ComposeService, conversion: Conversion): readonly EnvVar[] {
   const { files, problems, project } = conversion;
   const values = new Map<string, string>();
-  const set = (name: string, value: string | undefined): void => {
-    if (value === undefined) values.delete(name);
-    else values.set(name, value);
-  };
+  const pairs = fields
+    .pairs('environment')
+    .map(([name, value, at]) => ({ name, at, value: value ?? project.variables.get(name) }));
+  const environment = new Map(pairs.map(({ name, value }) => [name, value]));
+  const origins = new Map<string, Origin>();
   for (const item of fields.items('env_file')) {
     const path = item.text('path');
     if (path === undefined) continue;
-    const at = item.at('path');
-    const format = item.oneOf('format', ['raw']);
-    const request = { path: hostPath(at, path, project.variables), at, isRaw: format === 'raw' };
-    const known = { get: (name: string) => project.variables.get(name) ?? values.get(name) };
-    const context: ReadingContext = { files, problems, variables: known };
-    const isRequired = item.flag('required') ?? true;
-    for (const [name, value] of readEnvFile({ ...request, isRequired }, context))
-      set(name, value ?? project.variables.get(name));
+    const [at, before] = [item.at('path'), new Map(values)];
+    const request = { path: hostPath(at, path, project.variables), at, environment, values };
+    const options = { isRaw: item.oneOf('format', ['raw']) === 'raw', isRequired: item.flag('required') ?? true };
+    readEnvFile({ ...request, ...options }, { files, problems, variables: project.variables });
+    for (const [name, value] of values) if (before.get(name) !== value) origins.set(name, at);
   }
-  for (const [name, value] of fields.pairs('environment')) set(name, value ?? project.variables.get(name));
+  for (const { at, name, value } of pairs) {
+    if (value === undefined) values.delete(name);
+    else values.set(name, value);
+    origins.set(name, at);
+  }
+  for (const [name, value] of values) {
+    const fault = variableFault(name, value);
+    if (fault !== undefined) problems.error(origins.get(name) ?? fields.value.at, fault);
+  }
+  const fault = environmentFault(values);
+  if (fault !== undefined) problems.error(fields.value.at, fault);
   return [...values].map(([name, value]) => ({ name, value: literalText(value) }));
 }
 

@@ -9,7 +9,7 @@ import {
 } from '@berth/api';
 import { dockerBehaviorAnnotation, ownNamesAnnotation } from '@berth/api/stack';
 import type { Fields } from '../document/fields.ts';
-import { readEnvFile } from '../project/project-files.ts';
+import { readEnvFile } from '../project/env-reading.ts';
 import { hostPath } from '../syntax/file-path.ts';
 import { type BuildPlan, pullOf } from './build-plan.ts';
 import { imageFactsOf } from './cluster-facts.ts';

@@ -92,9 +92,10 @@ export async function recordRelease(
     const { returnsTo } = plan;
     // Most of the stack is still from the earlier inputs after a deploy of some services.
     const inputs = returnsTo ? returnsTo.inputs : plan.selected ? releaseWithInputs(releases)?.inputs : details.inputs;
+    const { settingsVersion } = returnsTo ?? details;
     if (isRepeated && isDeployed(newest, plan.live) && !details.snapshots) {
       const retry = newest.result === 'served' ? {} : { result: 'pending' as const, ...(operation && { operation }) };
-      const continued = { ...newest, ...(inputs && { inputs }), ...retry };
+      const continued = { ...newest, ...(inputs && { inputs }), ...(settingsVersion && { settingsVersion }), ...retry };
       if (!deepEqual(continued, newest)) await updateRecord(context, continued);
       return newest.number;
     }
@@ -102,6 +103,7 @@ export async function recordRelease(
       ...nextSummary(releases, content),
       ...details,
       inputs,
+      settingsVersion,
       operation,
       user: await userName(context),
       time: formatTime(context.world.clock.wallMs()),

@@ -1,9 +1,9 @@
 // What a release was made from, and how another deploy differs from that.
 import { wholeFile } from '../document/compose-value.ts';
 import { Problems } from '../document/problems.ts';
+import { readEnvFile } from '../project/env-reading.ts';
 import type { Project } from '../project/load-project.ts';
-import { readEnvFile } from '../project/project-files.ts';
-import { type StackSettings, serviceEnvFiles } from '../project/stack-settings.ts';
+import { serviceEnvFiles } from '../project/project-uses.ts';
 
 /** Paths are relative to the root of the checkout, or absolute outside it. No value of a variable is recorded. */
 export interface ReleaseInputs {
@@ -35,8 +35,8 @@ const isOwnVariable = (name: string): boolean => name.startsWith('COMPOSE_') || 
 
 /** Call it after the conversion, which looks up more variables. */
 export function inputsOf(
-  { files, services, sources, variables }: Project,
-  { nameOf, settings }: { readonly settings: StackSettings | undefined; nameOf(path: string): string },
+  { files, services, settings, sources, variables }: Project,
+  nameOf: (path: string) => string,
 ): PresentInputs {
   const used = [...sources.usedVariables];
   const serviceFiles = serviceEnvFiles(services.values(), variables);
@@ -47,7 +47,7 @@ export function inputsOf(
   const unstored = serviceFiles.filter(
     (path) => files.isSettings?.(path) === false && files.kindOf(path) === 'file' && !sources.envFiles.includes(path),
   );
-  const unused = [...(settings?.variables ?? [])].filter(
+  const unused = [...(sources.stored?.variables ?? [])].filter(
     ([name, value]) => !used.includes(name) && !contents.values().some((values) => values.get(name) === value),
   );
   const overruled = unstored.map((path) => ({
@@ -64,7 +64,7 @@ export function inputsOf(
       hasStoredSettings: settings !== undefined,
       isChosen: sources.isChosen,
     },
-    imported: [...(settings?.imports.keys() ?? [])],
+    imported: [...(settings?.envFiles.keys() ?? [])],
     unstored,
     overruled: overruled.filter((each) => each.names.length > 0),
     wants: (name) => serviceFiles.length > 0 || used.includes(name),

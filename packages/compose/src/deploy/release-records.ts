@@ -20,6 +20,8 @@ export interface ReleaseDetails {
   readonly commit?: string | undefined;
   /** Absent for releases of 0.4.0 and of the dashboard. */
   readonly inputs?: ReleaseInputs | undefined;
+  /** The version of the stored settings. Absent without any, and for a deploy by the command of 0.5.0. */
+  readonly settingsVersion?: number | undefined;
   /** By claim, the VolumeSnapshots that were taken before the release. */
   readonly snapshots?: Readonly<Record<string, string>> | undefined;
 }

@@ -1,6 +1,8 @@
 /** Variables by name, e.g. a `Map`. */
 export interface Variables {
   get(name: string): string | undefined;
+  /** Called for a reference that has neither a value nor a default. */
+  onUnset?(name: string): void;
 }
 
 /** Invalid interpolation syntax, or a required variable that is not set. */
@@ -19,6 +21,8 @@ type Template = readonly (string | Substitution)[];
 
 /** The maximum nesting depth of substitutions. */
 const depthMax = 20;
+/** A longer result is an error, because references to references can double a text with each line. */
+const lengthMax = 4 * 2 ** 20;
 
 /**
  * Substitutes `$NAME`, `${NAME}` and the forms with a default (`:-`, `-`), an error message (`:?`, `?`) or an
@@ -29,8 +33,19 @@ export function interpolate(text: string, variables: Variables, unset: (name: st
   return text.includes('$') ? evaluated(new TemplateReader(text).read(), variables, unset) : text;
 }
 
+/** The variables that a text refers to, also in defaults. Throws an `InterpolationError` if its syntax is invalid. */
+export function referencedNames(text: string): readonly string[] {
+  const namesIn = (template: Template): readonly string[] =>
+    template.flatMap((part) => (typeof part === 'string' ? [] : [part.name, ...namesIn(part.word)]));
+  return namesIn(new TemplateReader(text).read());
+}
+
 function evaluated(template: Template, variables: Variables, unset: (name: string) => void): string {
-  return template.map((part) => (typeof part === 'string' ? part : substituted(part, variables, unset))).join('');
+  const parts = template.map((part) => (typeof part === 'string' ? part : substituted(part, variables, unset)));
+  const length = parts.reduce((sum, part) => sum + part.length, 0);
+  if (length > lengthMax)
+    throw new InterpolationError(`the text has ${length} characters with its variables; the limit is ${lengthMax}`);
+  return parts.join('');
 }
 
 function substituted(
@@ -40,6 +55,7 @@ function substituted(
 ): string {
   const value = variables.get(name);
   const isThere = value !== undefined && !(operator.startsWith(':') && value === '');
+  if (value === undefined && (operator === '' || operator.endsWith('?'))) variables.onUnset?.(name);
   switch (operator) {
     case '':
       if (value === undefined) unset(name);

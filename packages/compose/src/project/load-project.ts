@@ -2,12 +2,21 @@ import { type MapValue, mapValue, type Origin, wholeFile } from '../document/com
 import { Fields } from '../document/fields.ts';
 import type { Variables } from '../document/interpolation.ts';
 import type { Problems } from '../document/problems.ts';
-import { dirName, hostPath } from '../syntax/file-path.ts';
+import { dirName, hostPath, isAbsolute, resolvePath } from '../syntax/file-path.ts';
 import { withExtensions } from './extending.ts';
 import { mergedFiles } from './merging.ts';
-import { type ProjectFiles, type ReadingContext, readComposeFile } from './project-files.ts';
+import { type ProjectFiles, type ProjectVariables, type ReadingContext, readComposeFile } from './project-files.ts';
 import { type LocationRequest, listIn, locateProject, type ProjectLocation, withEnvFiles } from './project-location.ts';
-import { serviceEnvFiles, withSettingsFiles } from './stack-settings.ts';
+import { projectRoots } from './project-root.ts';
+import { bareVariables, contentVariables, type FileUse, fileUses } from './project-uses.ts';
+import {
+  type ProjectUses,
+  type SettingsPlace,
+  settingsUses,
+  warnOfSharedSecrets,
+  withSettingsFiles,
+} from './settings-files.ts';
+import type { StackSettings } from './stack-settings.ts';
 
 /** The inputs for loading a project. */
 export interface ProjectRequest extends LocationRequest {
@@ -15,8 +24,6 @@ export interface ProjectRequest extends LocationRequest {
   readonly environment: Variables;
   /** Without any, those of the variable COMPOSE_PROFILES apply; `*` is all. */
   readonly profiles?: readonly string[];
-  /** Where the paths of the settings' imported files begin. The default is the project directory. */
-  readonly checkoutRoot?: string | undefined;
 }
 
 const sections: ReadonlySet<string> = new Set(['services', 'networks', 'volumes', 'configs', 'secrets', 'models']);
@@ -28,7 +35,7 @@ export interface Project {
   readonly services: ReadonlyMap<string, Fields>;
   /** Services of other profiles. */
   readonly inactive: ReadonlyMap<string, Fields>;
-  readonly variables: Variables;
+  readonly variables: ProjectVariables;
   /** The project directory, absolute or relative to the working directory. */
   readonly dir: string;
   /** False when a file is missing or has a syntax error: whatever else is wrong may only follow from that. */
@@ -36,13 +43,20 @@ export interface Project {
   readonly sources: ProjectSources;
   /** The project's files, in which stored settings replace the environment files. */
   readonly files: ProjectFiles;
+  /** Where stored paths begin in this checkout. */
+  readonly place: SettingsPlace;
+  /** The stored settings, with the uses of this project. */
+  readonly settings: StackSettings | undefined;
+  uses(): ProjectUses;
 }
 
 /** What a project was read from. */
-export interface ProjectSources extends Pick<ProjectLocation, 'paths' | 'envFiles' | 'isChosen'> {
+export interface ProjectSources extends Pick<ProjectLocation, 'paths' | 'envFiles' | 'isChosen' | 'stored'> {
   readonly profiles: readonly string[];
   /** The names that have been looked up in `variables`. A conversion adds more. */
   readonly usedVariables: ReadonlySet<string>;
+  /** Those that were needed, and have neither a value nor a default. */
+  readonly unsetVariables: ReadonlySet<string>;
 }
 
 /** The maximum depth of `include`. */
@@ -50,21 +64,51 @@ const includesMax = 20;
 
 export function loadProject(request: ProjectRequest, files: ProjectFiles, problems: Problems): Project {
   const location = locateProject(request, { files, problems, variables: request.environment });
-  const { dir, envFiles, isChosen, paths } = location;
-  const usedVariables = new Set<string>();
-  const variables: Variables = {
+  const { dir, envFiles, isChosen, paths, stored } = location;
+  const [usedVariables, unsetVariables] = [new Set<string>(), new Set<string>()];
+  const variables: ProjectVariables = {
+    ...(location.variables.layers && { layers: location.variables.layers }),
     get(name) {
       usedVariables.add(name);
       return location.variables.get(name);
     },
+    onUnset: (name) => void unsetVariables.add(name),
   };
-  const { directory = '/', profiles: named = [], settings } = request;
-  const place = { directory, dir, root: request.checkoutRoot ?? dir, local: envFiles };
-  const filesFor = (used: readonly string[]): ProjectFiles =>
-    settings === undefined ? files : withSettingsFiles(files, settings, { ...place, named: used });
-  const unread = new Set<string>();
-  const whole = loadWhole({ paths, dir, depth: 0, unread }, { files: filesFor([]), problems, variables });
-  const top = new Fields(whole, problems);
+  const { directory = '/' } = request;
+  const place = { files, directory, dir, roots: projectRoots({ paths, directory, storedRoot: stored?.root }, files) };
+  const settingsFor = (uses: () => ProjectUses): StackSettings | undefined =>
+    request.settings && { ...request.settings, uses: settingsUses(request.settings, uses(), place) };
+  const filesWith = (settings: StackSettings | undefined): ProjectFiles =>
+    settings && stored
+      ? withSettingsFiles(settings, { ...place, variables: stored.variables, local: envFiles })
+      : files;
+  const part: Part = { paths, dir, depth: 0, unread: new Set(), envFiles: [] };
+  const unused = settingsFor(() => ({ files: [], named: [], secret: [] }));
+  const top = new Fields(loadWhole(part, { files: filesWith(unused), problems, variables }), problems);
+  const bare = bareVariables(top);
+  const named = [...usedVariables, ...bare];
+  for (const name of bare) if (location.variables.get(name) === undefined) unsetVariables.add(name);
+  const { inactive, profiles, services } = servicesOf(top, request, { paths, problems, variables });
+  const uses = (): ProjectUses => ({
+    files: [...part.envFiles, ...fileUses(top, services.values(), location.variables)],
+    named,
+    secret: contentVariables(top, 'secrets'),
+  });
+  const settings = settingsFor(uses);
+  if (settings !== undefined) warnOfSharedSecrets(settings, problems);
+  return {
+    ...{ top, services, inactive, variables, dir, place, settings, uses },
+    isComplete: paths.length > 0 && part.unread.size === 0,
+    sources: { paths, envFiles, isChosen, profiles, usedVariables, unsetVariables, ...(stored && { stored }) },
+    files: filesWith(settings),
+  };
+}
+
+function servicesOf(
+  top: Fields,
+  { profiles: named = [], settings }: ProjectRequest,
+  { paths, problems, variables }: Pick<ReadingContext, 'problems' | 'variables'> & Pick<ProjectLocation, 'paths'>,
+): Pick<Project, 'inactive' | 'services'> & Pick<ProjectSources, 'profiles'> {
   const listed = listIn(variables.get('COMPOSE_PROFILES'), ',');
   const chosen = [named, settings?.profiles ?? [], listed].find((each) => each.length > 0) ?? [];
   // As in Compose, the profile with the empty name is active unless another one is chosen.
@@ -87,16 +131,7 @@ export function loadProject(request: ProjectRequest, files: ProjectFiles, proble
   for (const name of chosen === settings?.profiles ? chosen : [])
     if (name !== '*' && !known.includes(name))
       problems.warn(wholeFile(paths[0] ?? ''), `no service has the profile ${name}, which the stored settings enable`);
-  return {
-    top,
-    services,
-    inactive,
-    variables,
-    dir,
-    isComplete: paths.length > 0 && unread.size === 0,
-    sources: { paths, envFiles, isChosen, profiles: chosen, usedVariables },
-    files: filesFor(settings === undefined ? [] : serviceEnvFiles(services.values(), variables)),
-  };
+  return { services, inactive, profiles: chosen };
 }
 
 interface Part {
@@ -107,6 +142,8 @@ interface Part {
   readonly asked?: Origin;
   /** Collects the files that cannot be read. */
   readonly unread: Set<string>;
+  /** Collects the environment files of included projects. */
+  readonly envFiles: FileUse[];
 }
 
 /** Each file is merged over what it includes, and later files over earlier ones. */
@@ -141,7 +178,10 @@ function includedBy(file: MapValue, part: Part, context: ReadingContext): MapVal
     const pathsOf = (name: string) => fields.texts(name).map(({ at, text }) => hostPath(at, text, outer));
     const paths = pathsOf('path');
     const [dir = dirName(paths[0] ?? '.')] = pathsOf('project_directory');
-    const variables = withEnvFiles(fields.has('env_file') ? pathsOf('env_file') : undefined, dir, context, item.at);
+    const envFiles = fields.has('env_file') ? pathsOf('env_file') : undefined;
+    for (const path of envFiles ?? [resolvePath(dir, '.env')])
+      part.envFiles.push({ path, reading: 'other', isRelative: !isAbsolute(path) });
+    const variables = withEnvFiles(envFiles, dir, context, item.at);
     const inner = { ...part, paths, dir, depth: part.depth + 1, asked: item.at };
     const { at, entries } = loadWhole(inner, { ...context, variables });
     const members = [...entries].filter(([name]) => sections.has(name));

@@ -9,8 +9,7 @@ import {
   type SourceFile,
   wholeFile,
 } from '../document/compose-value.ts';
-import { EnvFileError, parseEnvFile, parseRawEnvFile } from '../document/env-file.ts';
-import { InterpolationError, type Variables } from '../document/interpolation.ts';
+import type { Variables } from '../document/interpolation.ts';
 import type { Problems } from '../document/problems.ts';
 import { composeValues } from '../document/yaml-values.ts';
 import { mergedFiles } from './merging.ts';
@@ -30,12 +29,29 @@ export interface ProjectFiles {
   hasLink?(path: string): boolean;
   /** Whether the stack's stored settings stand in for the file. */
   isSettings?(path: string): boolean;
+  /** What they have for it. `read` gives the same as one text. */
+  storedEnv?(path: string): StoredEnv | undefined;
   /** The owner and mode of a file. Absent where files have none. */
   attributesOf?(path: string): FileAttributes | undefined;
   /** Total size of a file or directory, and a digest of its contents. Absent where large contents cannot be sent to nodes. */
   measure?(path: string): Measurement;
   /** An absolute path without its symbolic links. Undefined only if the path is known not to exist. */
   realPath?(path: string): string | undefined;
+}
+
+/** An environment file as the stored settings give it to a project. */
+export interface StoredEnv {
+  readonly parts: readonly EnvText[];
+  /** The variables of no file that follow. They are not text, because not every format can hold every value. */
+  readonly added: ReadonlyMap<string, string>;
+}
+
+export interface EnvText {
+  /** The name for messages. */
+  readonly path: string;
+  readonly text: string;
+  /** Berth has written it in the default format, however services read the file. */
+  readonly isQuoted?: boolean | undefined;
 }
 
 export interface Measurement {
@@ -59,8 +75,18 @@ export interface MeasuredFile {
 /** The dependencies for reading a file. */
 export interface ReadingContext {
   readonly files: ProjectFiles;
-  readonly variables: Variables;
+  readonly variables: ProjectVariables;
   readonly problems: Problems;
+}
+
+export interface ProjectVariables extends Variables {
+  /** With stored settings, the two sources of `get`. */
+  readonly layers?: {
+    readonly stored: Variables;
+    readonly shell: Variables;
+    /** Called when a stored value is used although the shell has another. */
+    onOverruled(name: string): void;
+  };
 }
 
 /** Far above any handwritten file; guards against exponential alias expansion. */
@@ -114,45 +140,4 @@ function withNormalServices(file: MapValue, problems: Problems): MapValue {
     return [name, service.kind === 'map' ? normalService(service, problems) : service];
   });
   return { ...file, entries: new Map([...file.entries, ['services', { ...services, entries: new Map(normal) }]]) };
-}
-
-interface EnvFileRequest {
-  readonly path: string;
-  /** The location that references the file. */
-  readonly at: Origin;
-  readonly isRaw?: boolean;
-  readonly isRequired?: boolean;
-}
-
-/** The variables of a file of `NAME=value` lines. */
-export function readEnvFile(
-  { at, isRaw = false, isRequired = true, path }: EnvFileRequest,
-  { files, problems, variables }: ReadingContext,
-): ReadonlyMap<string, string | undefined> {
-  const bytes = files.read(path);
-  if (bytes === undefined) {
-    const remedy = files.isSettings ? '; store it with `berth stack env import` on a machine that has it' : '';
-    if (isRequired)
-      problems.error(
-        at,
-        at.source.name === path ? 'the file does not exist' : `the file ${path} does not exist${remedy}`,
-      );
-    return new Map();
-  }
-  const placed = (line: number): Origin => {
-    return { source: { name: path, dir: '.', placeOf: () => ({ line, column: 1 }) }, start: 0, path: '' };
-  };
-  try {
-    const text = decodeYamlText(bytes);
-    if (isRaw && !files.isSettings?.(path)) return parseRawEnvFile(text);
-    return parseEnvFile(text, variables, (name) =>
-      problems.warn(wholeFile(path), `the variable ${name} is not set: using an empty string`),
-    );
-  } catch (error) {
-    if (error instanceof EnvFileError) problems.error(placed(error.line), error.message);
-    else if (error instanceof YamlError) problems.error(placed(error.place.line), error.message);
-    else if (error instanceof InterpolationError) problems.error(wholeFile(path), error.message);
-    else throw error;
-    return new Map();
-  }
 }

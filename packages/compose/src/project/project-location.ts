@@ -2,8 +2,9 @@ import { type Origin, wholeFile } from '../document/compose-value.ts';
 import type { Variables } from '../document/interpolation.ts';
 import { parseFlag } from '../document/units.ts';
 import { dirName, resolvePath } from '../syntax/file-path.ts';
-import { type ReadingContext, readEnvFile } from './project-files.ts';
-import type { StackSettings } from './stack-settings.ts';
+import { readEnvFile } from './env-reading.ts';
+import type { ProjectVariables, ReadingContext } from './project-files.ts';
+import { type StackSettings, storedVariables, withShell } from './stack-settings.ts';
 
 /** The options that select the files of a project. */
 export interface LocationRequest {
@@ -21,11 +22,19 @@ export interface ProjectLocation {
   readonly paths: readonly string[];
   /** The project directory: relative paths of all files start there. */
   readonly dir: string;
-  readonly variables: Variables;
+  readonly variables: ProjectVariables;
   /** The environment files that gave the variables. */
   readonly envFiles: readonly string[];
   /** False if the Compose files are the default ones, or those that a default `.env` lists. */
   readonly isChosen: boolean;
+  readonly stored?: {
+    /** The result of `storedVariables`. */
+    readonly variables: ReadonlyMap<string, string>;
+    /** The directory in which the stored Compose files were found. */
+    readonly root: string | undefined;
+    /** The variables for which a stored value has been used although the shell has another. */
+    readonly overruled: ReadonlySet<string>;
+  };
 }
 
 /** Both lists are in Docker Compose's order of preference. Any override file goes with any main file. */
@@ -72,20 +81,24 @@ function locateWithSettings(
   settings: StackSettings,
   context: ReadingContext,
 ): ProjectLocation {
-  const { variables: shell } = context;
-  const stored: Variables = {
-    get: (name) => (name === 'COMPOSE_PROJECT_NAME' ? undefined : settings.variables.get(name)) ?? shell.get(name),
-  };
+  const { problems, variables: shell } = context;
   const values = envFileValues(envFiles, context);
-  const variables: Variables = {
-    get: (name) => (values.has(name) ? (shell.get(name) ?? values.get(name)) : stored.get(name)),
+  const overrides: Variables = {
+    get: (name) => (values.has(name) ? (shell.get(name) ?? values.get(name)) : undefined),
   };
+  const overruled = new Set<string>();
+  const onOverruled = (name: string): void => void overruled.add(name);
+  const own = storedVariables(settings, { shell, problems, overrides, onOverruled });
+  const variables = withShell({ get: (name) => overrides.get(name) ?? own.get(name) }, shell, onOverruled);
   const kept = named.length === 0 && !values.has('COMPOSE_FILE') ? settings.files : [];
-  const chosen = named.length > 0 ? named : kept.length > 0 ? inCheckout(kept, directory, context) : undefined;
+  const root = kept.length > 0 ? rootWith(kept, directory, context) : undefined;
+  const found = root === undefined ? [] : kept.map((path) => resolvePath(root, path));
+  const chosen = named.length > 0 ? named : kept.length > 0 ? found : undefined;
   const listed = chosen ?? listedFiles(variables);
   const isChosen = chosen !== undefined || listed.length > 0;
   const paths = isChosen ? listed : defaultFiles(directory, context, []);
-  return { paths, dir: resolvePath('.', dirName(paths[0] ?? '')), variables, envFiles, isChosen };
+  const stored = { variables: own, root, overruled };
+  return { paths, dir: resolvePath('.', dirName(paths[0] ?? '')), variables, envFiles, isChosen, stored };
 }
 
 /** The given variables, then those of the env files, of which later ones win. Without `named`, the optional `.env` of `dir` is read. */
@@ -94,10 +107,10 @@ export function withEnvFiles(
   dir: string,
   context: ReadingContext,
   asked?: Origin,
-): Variables {
+): ProjectVariables {
   const request = { ...(asked && { at: asked }), isRequired: named !== undefined };
   const values = envFileValues(named ?? [resolvePath(dir, '.env')], context, request);
-  return { get: (name) => context.variables.get(name) ?? values.get(name) };
+  return { ...context.variables, get: (name) => context.variables.get(name) ?? values.get(name) };
 }
 
 function envFileValues(
@@ -106,10 +119,7 @@ function envFileValues(
   request: { readonly at?: Origin; readonly isRequired?: boolean } = {},
 ): ReadonlyMap<string, string> {
   const values = new Map<string, string>();
-  const variables: Variables = { get: (name) => context.variables.get(name) ?? values.get(name) };
-  for (const path of paths)
-    for (const [name, value] of readEnvFile({ path, at: wholeFile(path), ...request }, { ...context, variables }))
-      if (value !== undefined) values.set(name, value);
+  for (const path of paths) readEnvFile({ path, at: wholeFile(path), ...request, values }, context);
   return values;
 }
 
@@ -143,17 +153,17 @@ function defaultFiles(directory: string, context: ReadingContext, overrides: rea
 }
 
 /** The root of the checkout is the nearest directory that has all the stored files, so finding it needs no Git. */
-function inCheckout(paths: readonly string[], directory: string, context: ReadingContext): readonly string[] {
+function rootWith(paths: readonly string[], directory: string, context: ReadingContext): string | undefined {
   const isIn = (dir: string, path: string): boolean => context.files.kindOf(resolvePath(dir, path)) === 'file';
   const roots = upwards(directory);
   const root = roots.find((dir) => paths.every((path) => isIn(dir, path)));
-  if (root !== undefined) return paths.map((path) => resolvePath(root, path));
+  if (root !== undefined) return root;
   const [first = ''] = paths;
   context.problems.error(
     wholeFile(paths.find((path) => !roots.some((dir) => isIn(dir, path))) ?? first),
     "the stack's settings name this file, but it is not in this directory or its parents; run the command in a checkout that has it, or store other files with `berth stack env use`",
   );
-  return [];
+  return undefined;
 }
 
 function preferred(names: readonly string[], dir: string, { files, problems }: ReadingContext): readonly string[] {

@@ -5,6 +5,7 @@ import { type ActiveReleasePhase, isReleaseFinished, type StackReleaseStatus } f
 import { concludeRecord, recordRelease } from '../deploy/release-history.ts';
 import { storedReleases } from '../deploy/release-records.ts';
 import { serviceState } from '../deploy/service-state.ts';
+import { haveSettingsChanged } from '../deploy/settings-record.ts';
 import { forgetReads, withSharedReads } from '../deploy/shared-reads.ts';
 import { completeDeploy } from '../deploy/stack-completion.ts';
 import { nameOf } from '../deploy/stack-objects.ts';
@@ -43,7 +44,7 @@ export async function carryOut(
   status: StackReleaseStatus,
 ): Promise<void> {
   const run = new ReleaseRun(ports, request, status);
-  if (status.phase === undefined) await run.save({ phase: nextPhase(request, status) });
+  if (status.phase === undefined) await run.save(await beginning(run));
   for (let isResumed = true; !isReleaseFinished(run); isResumed = false) {
     const phase = run.status.phase as ActiveReleasePhase;
     try {
@@ -64,6 +65,18 @@ export async function carryOut(
       ...(next === 'RollingOut' && { rolloutStartedAt: now }),
       ...(isEnd && { finishedAt: now }),
     });
+  }
+}
+
+/** A release uses the settings that are current when it begins. */
+async function beginning({ context, ports, request, status }: ReleaseRun): Promise<StatusChange> {
+  const finishedAt = formatTime(ports.world.clock.wallMs());
+  try {
+    if (!(await haveSettingsChanged(context, request.settingsStamp))) return { phase: nextPhase(request, status) };
+    return { phase: 'Outdated', message: 'the stored settings have changed since it was planned', finishedAt };
+  } catch (cause) {
+    const error = `the stored settings cannot be read: ${(cause as Error).message}`.slice(0, messageLengthMax);
+    return { phase: 'Failed', error, message: error, finishedAt };
   }
 }
 

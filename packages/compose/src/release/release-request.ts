@@ -30,6 +30,8 @@ export interface ReleaseRequest extends Pick<CheckedPlan, 'displaced' | 'plan' |
   /** Take snapshots of the stack's data before the first change. */
   readonly snapshot?: boolean | undefined;
   readonly data?: DataReturn | undefined;
+  /** Of the stored settings from which the plan was made. Absent if it does not depend on them, as for a rollback. */
+  readonly settingsStamp?: string | undefined;
 }
 
 interface StoredRequest extends Omit<ReleaseRequest, 'plan' | 'unchanged'> {
@@ -53,10 +55,20 @@ const objectsMax = 5_000;
 const onlyForPlanning = { routers: [], builds: [], copies: [], emptyVolumes: [], expected: [], obstacles: [] };
 
 export function requestText(request: ReleaseRequest, { clock, random }: DeployContext['world']): string {
-  const { data, details, displaced, plan, snapshot, unchanged, wait } = request;
+  const { data, details, displaced, plan, settingsStamp, snapshot, unchanged, wait } = request;
   const { inactive, live, project: _project, returnsTo, selected, ...rest } = plan;
   const stored: StoredRequest = {
-    ...{ format, salt: random.uuid(), data, details, displaced, snapshot, wait, unchanged: [...unchanged] },
+    ...{
+      format,
+      salt: random.uuid(),
+      data,
+      details,
+      displaced,
+      settingsStamp,
+      snapshot,
+      wait,
+      unchanged: [...unchanged],
+    },
     plan: {
       ...rest,
       ...onlyForPlanning,
