@@ -1,7 +1,8 @@
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
+import { createInterface } from 'node:readline';
 import type { ImageNode } from '@berth/api';
-import { repositoryOf, withDigest } from '@berth/api/internal';
+import { masked, repositoryOf, withDigest } from '@berth/api/internal';
 import { type BuildPlan, notPrepared } from '@berth/compose';
 import { deployTag } from '../image/deploy-tags.ts';
 import { docker, type LocalImage, localImage } from '../image/local-images.ts';
@@ -26,7 +27,7 @@ export interface Build extends BuildPlan {
  * the image name in the Compose file.
  */
 export async function buildImages(
-  { namespace, terminal }: StackContext,
+  { checkout, namespace, terminal }: StackContext,
   plans: readonly Build[],
   { nodes, push }: { readonly push: boolean; readonly nodes: readonly ImageNode[] },
 ): Promise<ReadonlyMap<string, BuiltImage>> {
@@ -54,7 +55,9 @@ export async function buildImages(
       terminal.line(`building ${plan.image}`);
       // A new tag can name only the result of this build. The ID that a builder reports may be unknown to the engine.
       const result = `berth-build:${randomUUID()}`;
-      await build({ ...plan, args: [...args, ...platform, ...load, `--tag=${result}`] }).catch(notBuilt);
+      await build({ ...plan, args: [...args, ...platform, ...load, `--tag=${result}`] }, checkout?.secrets ?? []).catch(
+        notBuilt,
+      );
       cleanups.defer(() => docker('rmi', '--', result).then(ignore, ignore));
       image = await localImage(result).catch(
         failed('read after its build', 'Choose a builder that can load its result into Docker'),
@@ -122,18 +125,24 @@ function platformArguments(
   return chosen === own ? [] : [`--platform=linux/${chosen}`];
 }
 
-async function build({ args, context, dockerfile, environment }: BuildPlan): Promise<void> {
+async function build({ args, context, dockerfile, environment }: BuildPlan, secrets: readonly string[]): Promise<void> {
   const { promise, reject, resolve } = Promise.withResolvers<void>();
   // Default attestations have a time stamp, which gives every build a new id in the containerd image store. Unlike `--provenance=false`, the variable
   // does not disturb builders that know no attestations.
   const env = { BUILDX_NO_DEFAULT_ATTESTATIONS: '1', ...process.env, ...environment };
+  // A builder prints its arguments, and a pipeline keeps its log. A terminal keeps the builder's own display.
+  const isMasked = secrets.length > 0 && !process.stderr.isTTY;
+  const output = isMasked ? 'pipe' : 2;
   // Send build progress to stderr, to keep stdout for our own output.
   const child = spawn('docker', ['build', ...args, '--', context], {
     env,
-    stdio: [dockerfile === undefined ? 'ignore' : 'pipe', 2, 2],
+    stdio: [dockerfile === undefined ? 'ignore' : 'pipe', output, output],
   });
+  for (const input of [child.stdout, child.stderr])
+    if (input !== null)
+      createInterface({ input }).on('line', (line) => process.stderr.write(`${masked(line, secrets)}\n`));
   child.on('error', (error) => reject(new Error(`cannot run docker to build images: ${error.message}`)));
-  child.on('exit', (code) => (code === 0 ? resolve() : reject(new Error(`docker build exited with code ${code}`))));
+  child.on('close', (code) => (code === 0 ? resolve() : reject(new Error(`docker build exited with code ${code}`))));
   child.stdin?.on('error', () => undefined);
   child.stdin?.end(dockerfile);
   return promise;

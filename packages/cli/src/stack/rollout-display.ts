@@ -1,10 +1,12 @@
 import { deepEqual } from '@berth/api';
-import type { LogSource, ServiceReport } from '@berth/api/internal';
+import { type LogSource, masked, type ServiceReport } from '@berth/api/internal';
 import { type ProgressDisplay, type ProgressRow, progressDisplay } from '../terminal/progress-display.ts';
 import type { StackContext } from './stack-context.ts';
 import { jobLogTail, logTail } from './stack-logs.ts';
+import { maskedLines } from './stack-secrets.ts';
 
-export type RolloutContext = Pick<StackContext, 'client' | 'terminal' | 'world'>;
+/** For a stack, the output of its programs is masked. */
+export type RolloutContext = StackContext | Pick<StackContext, 'client' | 'terminal' | 'world'>;
 
 export interface ServiceLogs {
   readonly service: string;
@@ -39,9 +41,11 @@ export class RolloutDisplay {
   /** `problem` is why the state may be outdated, or what else the services wait for. */
   async show(reports: readonly ServiceReport[], problem?: string): Promise<void> {
     this.#reports = reports;
+    // Only the checkout knows a value that was substituted into a health check.
+    const secrets = ('stack' in this.#context && this.#context.checkout?.secrets) || [];
     const rows = reports.map(({ name, note, step }): ProgressRow => {
       const prefix = step === 'rolling back' || step === 'rolled back' ? `${step}: ` : '';
-      return { name, note: prefix + note, mark: marks[step] };
+      return { name, note: prefix + masked(note, secrets), mark: marks[step] };
     });
     this.#display.show(
       problem === undefined ? rows : [...rows, { name: 'the cluster', note: problem, mark: 'running' }],
@@ -63,9 +67,10 @@ export class RolloutDisplay {
     if (deepEqual(source, known?.source)) return;
     const place = { ...this.#context, namespace: this.#namespaceOf(report) };
     const { container = '', jobUid, pod } = source;
-    const lines = await (pod === undefined
+    const read = await (pod === undefined
       ? jobLogTail(place, jobUid).catch(() => [])
       : logTail(place, { failingContainer: { ...source, pod, container } }, source.isReady));
+    const lines = 'stack' in place ? await maskedLines(place, read) : read;
     this.#logs.set(report.name, { source, lines: lines.length > 0 ? lines : (known?.lines ?? []) });
   }
 }

@@ -18,6 +18,7 @@ import { rollOut } from './rollout.ts';
 import { exitCodes, reportRollout, type WaitOptions } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';
 import { logTail } from './stack-logs.ts';
+import { maskedLines } from './stack-secrets.ts';
 
 /**
  * `berth stack restart`: restarts the named services and those that restart with them, or all but completed Jobs, in
@@ -108,6 +109,7 @@ function hasContents({ workload }: LiveService): boolean {
 }
 
 async function reportFailure(context: StackContext, service: string, failure: RestartFailure): Promise<void> {
-  for (const line of await logTail(context, failure)) context.terminal.error(`${service} | ${line}`);
+  for (const line of await maskedLines(context, await logTail(context, failure)))
+    context.terminal.error(`${service} | ${line}`);
   context.terminal.error(`berth: ${failure.message}; no further replica of ${service} was restarted`);
 }
