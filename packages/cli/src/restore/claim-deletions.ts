@@ -1,6 +1,17 @@
+import { once } from 'node:events';
 import type { ChangeRecord, PersistentVolumeClaim } from '@berth/api';
 import { type ComparedObject, deletedVolume, findObject, isPinClaim, specOf } from '@berth/api/backup';
+import type { Timers } from '@berth/world';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+
+interface HistoryClient extends Pick<ApiClient, 'json'> {
+  asOf(moment: string): HistoryClient;
+}
+
+interface KeptDeletion {
+  readonly deletedAt: string;
+  readonly command: string;
+}
 
 interface ClaimName {
   readonly namespace: string;
@@ -18,7 +29,7 @@ const claimsPath = (namespace: string) => `${namespacePath(namespace)}/persisten
 const pathOf = ({ name, namespace }: ClaimName) => `${claimsPath(namespace)}/${encodeURIComponent(name)}`;
 
 /** The deletions of the claims with this name that the user may see, newest first. */
-async function* deletionsOf(client: ApiClient, claim: ClaimName): AsyncGenerator<ClaimDeletion, undefined> {
+async function* deletionsOf(client: HistoryClient, claim: ClaimName): AsyncGenerator<ClaimDeletion, undefined> {
   let before: number | undefined;
   do {
     const page: { readonly items: readonly ChangeRecord[]; readonly before?: number } = await client.json({
@@ -31,13 +42,13 @@ async function* deletionsOf(client: ApiClient, claim: ClaimName): AsyncGenerator
   } while (before !== undefined);
 }
 
-export async function presentRevision(client: ApiClient, namespace: string): Promise<string> {
+export async function presentRevision(client: HistoryClient, namespace: string): Promise<string> {
   const { metadata } = await client.json<ComparedObject>({ path: claimsPath(namespace), query: { limit: 1 } });
   return String(metadata['resourceVersion']);
 }
 
 /** The revision to which a claim is restored in order to undo its last deletion, which may be in progress. */
-export async function revisionBeforeDeletion(client: ApiClient, claim: ClaimName): Promise<string> {
+export async function revisionBeforeDeletion(client: HistoryClient, claim: ClaimName): Promise<string> {
   const now = await presentRevision(client, claim.namespace);
   if ((await findObject(client, pathOf(claim)))?.metadata['deletionTimestamp'] !== undefined) return now;
   for await (const { at } of deletionsOf(client, claim)) return at;
@@ -47,7 +58,7 @@ export async function revisionBeforeDeletion(client: ApiClient, claim: ClaimName
 }
 
 /** The last revision at which a namespace had all its content, if it was being deleted at the revision `at`. */
-async function revisionBeforeTermination(client: ApiClient, name: string, at: string): Promise<string | undefined> {
+async function revisionBeforeTermination(client: HistoryClient, name: string, at: string): Promise<string | undefined> {
   const path = namespacePath(name);
   const isTerminating = async (revision: string) =>
     (await client.asOf(revision).json<ComparedObject>({ path })).metadata['deletionTimestamp'] !== undefined;
@@ -60,7 +71,7 @@ async function revisionBeforeTermination(client: ApiClient, name: string, at: st
 
 /** The command that brings deleted claims back, with their namespace if that is deleted too. */
 export async function restoreCommand(
-  client: ApiClient,
+  client: HistoryClient,
   namespace: string,
   names: readonly string[],
   at: string,
@@ -80,10 +91,10 @@ export async function restoreCommand(
  * Undefined also if the history does not reach back to it, and for a claim that only pins a service.
  */
 export async function keptDeletion(
-  client: ApiClient,
+  client: HistoryClient,
   claim: ClaimName,
   volumeUid?: string,
-): Promise<{ readonly deletedAt: string; readonly command: string } | undefined> {
+): Promise<KeptDeletion | undefined> {
   try {
     for await (const { at, deletedAt } of deletionsOf(client, claim)) {
       const past = await client.asOf(at).json<ComparedObject>({ path: pathOf(claim) });
@@ -98,6 +109,35 @@ export async function keptDeletion(
     unlessUnreadable(error);
   }
   return undefined;
+}
+
+/** A search of the history can take minutes on a busy server. After this time, a deploy continues without its result. */
+export const keptDataLookupMs = 5_000;
+
+/**
+ * The `keptDeletion` of each claim that has one, or `unknown` if the time has run out before its lookup ended. A lookup
+ * that fails has no result.
+ */
+export async function keptDeletionsInTime(
+  client: HistoryClient,
+  timers: Pick<Timers, 'after'>,
+  claims: readonly ClaimName[],
+): Promise<ReadonlyMap<string, KeptDeletion | 'unknown'>> {
+  const stopping = new AbortController();
+  const { signal } = stopping;
+  const abortable = (inner: HistoryClient): HistoryClient => ({
+    json: (request) => inner.json({ ...request, signal }),
+    asOf: (moment) => abortable(inner.asOf(moment)),
+  });
+  const late = once(signal, 'abort').then(() => 'unknown' as const);
+  using _deadline = timers.after(keptDataLookupMs, () => stopping.abort());
+  const found = new Map<string, KeptDeletion | 'unknown'>();
+  for (const claim of claims) {
+    const lookup = () => keptDeletion(abortable(client), claim).catch(() => (signal.aborted ? late : undefined));
+    const kept = await (signal.aborted ? late : Promise.race([lookup(), late]));
+    if (kept !== undefined) found.set(claim.name, kept);
+  }
+  return found;
 }
 
 function unlessUnreadable(error: unknown): undefined {

@@ -27,7 +27,7 @@ import {
 } from '@berth/compose';
 import { changesOfNewStack, changesOfPlan, newStackOf, openedPlaces, withOtherProfiles } from '@berth/compose/internal';
 import { outgoingImage } from '../image/image-transfer.ts';
-import { keptDeletion } from '../restore/claim-deletions.ts';
+import { keptDeletionsInTime } from '../restore/claim-deletions.ts';
 import { canAsk, confirmed, questioner } from '../terminal/confirmation.ts';
 import { requireLocalRestores } from '../volume/archive-transfer.ts';
 import { printStackChanges } from './change-display.ts';
@@ -192,18 +192,23 @@ async function prepare(
 }
 
 async function warnOfKeptData(
-  { client, namespace }: StackContext,
+  { client, namespace, terminal, world }: StackContext,
   { results }: CheckedPlan,
   warnings: StackWarnings,
 ): Promise<void> {
-  for (const { after, outcome } of results.values()) {
-    if (after['kind'] !== 'PersistentVolumeClaim' || outcome !== 'created') continue;
-    const { name } = after.metadata;
-    // A deploy does not depend on the history, or on the node of a deleted volume.
-    const kept = await keptDeletion(client, { namespace, name }).catch(() => undefined);
-    if (kept !== undefined)
+  const created = [...results.values()].flatMap(({ after, outcome }) =>
+    after['kind'] === 'PersistentVolumeClaim' && outcome === 'created' ? { namespace, name: after.metadata.name } : [],
+  );
+  // A deploy does not depend on the history, or on the node of a deleted volume.
+  const found = [...(await keptDeletionsInTime(client, world.timers, created))];
+  for (const [name, kept] of found)
+    if (kept !== 'unknown')
       warnings.holdDanger(
         `claim ${name} starts empty, but its node still has the data that was deleted at ${kept.deletedAt}. To bring it back, run "${kept.command}"`,
       );
-  }
+  const unknown = found.flatMap(([name, kept]) => (kept === 'unknown' ? name : []));
+  if (unknown.length > 0)
+    terminal.error(
+      `Warning: the search for deleted data of these new claims took too long: ${unknown.join(', ')}. "berth volume list -n ${namespace}" shows whether a node has any`,
+    );
 }
