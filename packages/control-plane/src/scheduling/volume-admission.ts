@@ -91,6 +91,8 @@ class ClaimBinder {
   readonly #node: Stored<Node>;
   /** Volumes that other claims of the pod have taken. */
   readonly #taken = new Set<string>();
+  /** The keys that have a condition. The claims of a group name the same ones, and a transaction has few conditions. */
+  readonly #compared = new Set<string>();
 
   constructor(options: VolumeAdmissionOptions, request: AdmissionRequest, pod: Stored<Pod>, node: Stored<Node>) {
     this.#options = options;
@@ -206,12 +208,9 @@ class ClaimBinder {
   /** Makes the transaction conditional on the object being unchanged. Version 0 means that it must not exist. */
   #addCondition(kind: Kind, { metadata }: Stored<ApiObject>): void {
     const revision = Number(metadata.resourceVersion) as Revision;
-    this.#request.additionalOps.addCondition({
-      key: storageKey(kind, nameOf(metadata)),
-      target: 'mod',
-      is: '=',
-      revision,
-    });
+    const key = storageKey(kind, nameOf(metadata));
+    if (!this.#compared.has(key)) this.#request.additionalOps.addCondition({ key, target: 'mod', is: '=', revision });
+    this.#compared.add(key);
   }
 
   #put<T extends ApiObject>(kind: Kind<T>, object: T & Stored<ApiObject>): void {
