@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { Problems } from '../src/document/problems.ts';
 import { fromParsedSettings, toParsedSettings } from '../src/earlier-releases/parsed-settings.ts';
 import { loadProject } from '../src/project/load-project.ts';
-import { withValues } from '../src/project/settings-edits.ts';
+import { withImport, withValues } from '../src/project/settings-edits.ts';
 import { filesWithout, settingsValues } from '../src/project/settings-values.ts';
 import { type FileReading, noSettings, noUses, type StackSettings } from '../src/project/stack-settings.ts';
 
@@ -47,6 +47,8 @@ test('a variable that 0.5.0 gave to every file stays there after other changes, 
   const lacking = (settings: StackSettings) => filesWithout(settings, settingsValues(settings), 'KEY');
   expect(lacking(changed)).toEqual([]);
   expect(lacking(withValues(changed, new Map([['KEY', 'k']]), 'a.env'))).toEqual(['b.env', '.env']);
+  const imported = withImport(changed, 'a.env', { text: 'KEY=new' }).settings;
+  expect(settingsValues(imported).project.get('KEY')).toBe('new');
 });
 
 /** `prod.env` is the project file, and services read the others. */

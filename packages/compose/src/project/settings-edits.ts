@@ -92,6 +92,13 @@ function withoutLines(settings: StackSettings, names: readonly string[]): StackS
   return { ...settings, lines: withoutNames(settings.lines, 'default', names), earlierNames };
 }
 
+/** Variables of no file get this one. Other files lose the copies that 0.5.0 gave them. */
+function movedTo(settings: StackSettings, path: string, names: readonly string[]): StackSettings {
+  const copied = names.filter((name) => settings.earlierNames?.includes(name));
+  const others = [...settings.envFiles].filter(([each, { isQuoted }]) => isQuoted && each !== path);
+  return others.reduce((edited, [each]) => withoutVariables(edited, copied, each), withoutLines(settings, names));
+}
+
 /** Changes each value where it is defined. A new variable belongs to no file. `choice` is the flag that names a file. */
 function withAssignments(settings: StackSettings, assignments: readonly Assignment[], choice: string): StackSettings {
   const values = allValues(settingsValues(settings));
@@ -122,11 +129,7 @@ export function withValues(settings: StackSettings, values: ReadonlyMap<string, 
     const { name } = assignment;
     // The Compose files do not get the variables of a service file.
     const isNeeded = isServiceFile(edited, into) && named.includes(name) && definedNames(edited).has(name);
-    const isCopied = edited.earlierNames?.includes(name);
-    const others = isCopied
-      ? filesWith(edited, name).filter((path) => path !== into && edited.envFiles.get(path)?.isQuoted)
-      : [];
-    const moved = others.reduce((each, path) => withoutVariables(each, [name], path), withoutLines(edited, [name]));
+    const moved = movedTo(edited, into, [name]);
     return withFileValue(isNeeded ? withLine(moved, assignment) : moved, into, assignment);
   }, start);
 }
@@ -203,7 +206,7 @@ export function withImport(settings: StackSettings, path: string, file: StoredFi
   const whole = withFile(imported, path, { text });
   const loose = definedNames(settings);
   return {
-    settings: isServiceFile(settings, path) ? whole : withoutLines(whole, [...names]),
+    settings: isServiceFile(settings, path) ? whole : movedTo(whole, path, [...names]),
     kept: [...new Set(kept.map(({ name }) => name))].filter((name) => !loose.has(name)),
   };
 }
