@@ -185,6 +185,14 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: ['compose/test/release-order.test.ts'],
     },
     {
+      name: 'stored variables of a release',
+      code: {
+        'compose/src/project/stack-settings.ts': { only: ['storedEnvOf', 'sourcesOf', 'isServiceFile'] },
+        'compose/src/project/settings-edits.ts': { only: ['withRole'] },
+      },
+      tests: ['compose/test/stored-files.test.ts', 'compose/test/parsed-settings.test.ts'],
+    },
+    {
       name: 'ports of revisions',
       code: {
         'compose/src/convert/revision-ports.ts': { only: ['withRevisionPorts', 'revisionPolicies', 'withIndex'] },

@@ -11,7 +11,7 @@ test('settings of 0.5.0 give the texts and variables that it gave', () => {
     files: [],
     profiles: [],
     variables: Object.entries({ X: 'a $b', PORT: '3000', Y: '2', SITE: 'hunter2', Z: '3' }),
-    imports: Object.entries({ 'a.env': ['X', 'Z'], 'b.env': ['Y'], 'web.env': ['PORT'] }),
+    imports: Object.entries({ 'a.env': ['X', 'Z'], '.env': ['Y'], 'web.env': ['PORT'] }),
   });
   const text = `
     services: {web: {image: a, env_file: [.env, {path: web.env, format: raw}]}}

@@ -170,7 +170,9 @@ export function withRole(settings: StackSettings, path: string, deployed: Deploy
   const isReplaced = used.length > 0 && deployed?.hasStoredSettings === false;
   const isDefault = path === dotEnv && !isReplaced && !settings.envFiles.has(path);
   if (readings.has(path) && !used.includes(path) && !isDefault) return withFile(settings, path, {});
-  const later = used.includes(path) ? projectEnvFiles.filter((each) => used.indexOf(each) > used.indexOf(path)) : [];
+  const later = used.includes(path)
+    ? projectEnvFiles.filter((each) => used.includes(each, used.lastIndexOf(path)))
+    : [];
   const order = [...projectEnvFiles.filter((each) => !later.includes(each)), path, ...later];
   return withFile({ ...settings, projectEnvFiles: order }, path, {});
 }

@@ -151,7 +151,7 @@ export function storedEnvOf(settings: StackSettings, path: string, variables: Va
   const sources = sourcesOf(settings, path);
   const parts = sources.map((each) => {
     const part = partOf(settings, each);
-    const isWhole = each === path || part.isQuoted || !secret.some((name) => definedNames(settings, each).has(name));
+    const isWhole = each === path || part.isQuoted;
     return isWhole ? part : { ...part, text: withoutNames(part.text, 'default', secret) };
   });
   const omitted = new Set([
