@@ -54,7 +54,7 @@ mount -n -o remount,bind,nodev,nosuid,noexec .root/to
 sed -z -n -E 's|^[^d] [^ ]+ [^ ]+ [^ ]+ |/to/|p' .stale | xargs -0 -r chroot .root /tools/rm -rf --
 code=0
 chroot .root /tools/rsync --archive --hard-links --acls --xattrs --sparse --numeric-ids --delete-before \
-  --modify-window=-1 '--filter=-x system.*' /from/ /to/ >&2 || code=$?
+  --modify-window=-1 '--filter=-x system.*' '--filter=-x trusted.SGI_ACL_*' /from/ /to/ >&2 || code=$?
 case $code in 0 | 23 | 24) echo $code ;; *) exit $code ;; esac
 `;
 

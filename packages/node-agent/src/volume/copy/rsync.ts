@@ -49,8 +49,8 @@ const receiverArguments = [
   ...['--archive', '--hard-links', '--acls', '--xattrs', '--numeric-ids', '--delete', '--inplace'],
   // Compares nanoseconds. Otherwise a second change within the same second would be missed.
   '--modify-window=-1',
-  // ACLs are copied as such, and SELinux labels belong to the node.
-  ...['--filter=-x system.*', '--filter=-x security.selinux'],
+  // ACLs are copied as such, also on XFS, which shows them under a second name. SELinux labels belong to the node.
+  ...['--filter=-x system.*', '--filter=-x trusted.SGI_ACL_*', '--filter=-x security.selinux'],
   ...['--info=progress2', '--no-human-readable', '--out-format=change %i', '--blocking-io', '--rsh=/tools/sh /connect'],
 ];
 
