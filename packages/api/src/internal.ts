@@ -19,6 +19,16 @@ export {
   type ServiceStep,
   type StackReleaseStatus,
 } from './berth/v1/stack-release-status.ts';
+export {
+  type ConversionPhase,
+  type ConversionPlan,
+  type ConversionReport,
+  isConversionFinished,
+  type StorageConversion,
+  type StorageConversionSpec,
+  type StorageConversionStatus,
+} from './berth/v1/storage-conversion.ts';
+export { isCount } from './berth/v1/task-report.ts';
 export { digestsOf, type ImageOrigin, imageOrigin } from './core/v1/image-origin.ts';
 export {
   abbreviatedImage,
@@ -60,5 +70,15 @@ export { releaseImages } from './images/release-images.ts';
 export { localityTest } from './restore/claim-locality.ts';
 export { savedClaims } from './restore/saved-claims.ts';
 export { rolloutStateOf } from './rollout/rollout-state.ts';
+export type { ConversionTask, SwitchResult } from './storage/v1/conversion-task.ts';
+export {
+  conversionStallMs,
+  describeFileSystem,
+  fileSystemSection,
+  oldDataRemedy,
+  storageCommand,
+  type VolumeFileSystem,
+  volumeFileSystemOf,
+} from './storage/v1/volume-file-system.ts';
 export { isSecretName, masked, secretsOf } from './text/secret-masking.ts';
 export { shellWord } from './text/shell-word.ts';

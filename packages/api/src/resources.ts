@@ -31,6 +31,7 @@ export { nodeMaintenance as nodeMaintenances } from './berth/v1/node-maintenance
 export { restore as restores } from './berth/v1/restore.ts';
 export { routeMiddleware as routeMiddlewares } from './berth/v1/route-middleware.ts';
 export { stackRelease as stackReleases } from './berth/v1/stack-release.ts';
+export { storageConversion as storageConversions } from './berth/v1/storage-conversion.ts';
 export { certificateSigningRequest as certificateSigningRequests } from './certificates/v1/certificate-signing-request.ts';
 export { clusterTrustBundle as clusterTrustBundles } from './certificates/v1/cluster-trust-bundle.ts';
 export { podCertificateRequest as podCertificateRequests } from './certificates/v1/pod-certificate-request.ts';

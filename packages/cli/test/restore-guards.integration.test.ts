@@ -160,7 +160,7 @@ async function agentOf(nodeName: string): Promise<(assigned: AssignedTask) => Pr
     },
     { run: async () => undefined, resourceOf: () => '', report: () => undefined, timers: realWorld.timers },
   );
-  return ({ id, task }) => run(task, { id, signal, progress: () => undefined });
+  return ({ id, task }) => run(task as Parameters<typeof run>[0], { id, signal, progress: () => undefined });
 }
 
 describe('a Restore', () => {

@@ -58,6 +58,7 @@ import { localSources } from './snapshot/claim-filling.ts';
 import { snapshotContentController } from './snapshot/content-controller.ts';
 import { snapshotController } from './snapshot/snapshot-controller.ts';
 import { statefulSetController } from './stateful-set/stateful-set-controller.ts';
+import { storageConversionController } from './storage-conversion/conversion-controller.ts';
 import { attachmentController } from './volume/attachment-controller.ts';
 import { claimController } from './volume/claim-controller.ts';
 import { defaultClassController } from './volume/default-class.ts';
@@ -125,6 +126,7 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     standbyController,
     copyCleanupController,
     adoptionController,
+    storageConversionController,
     snapshotController,
     snapshotContentController,
     endpointSliceController,

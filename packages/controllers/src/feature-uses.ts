@@ -26,7 +26,7 @@ import {
 import { wakesOnRequest } from '@berth/api/autoscaling';
 import { hostDirectoriesOf, isRestoreFinished, restoreSourceOf } from '@berth/api/backup';
 import { isNotificationSecret } from '@berth/api/health';
-import { isReleaseFinished } from '@berth/api/internal';
+import { isConversionFinished, isReleaseFinished } from '@berth/api/internal';
 import { canaryStateOf, earlierTargetsAnnotation, targetPort, targetPortsAnnotation } from '@berth/api/rollout';
 import { hasDockerResolver } from '@berth/api/stack';
 import { awaitsClone, snapshotResources } from '@berth/api/volume-copy';
@@ -122,6 +122,7 @@ export const usedBy: Readonly<
   dockerNames: [use(resources.pods, (pod) => hasDockerResolver(pod) && !isFinalPhase(pod.status?.phase))],
   stackReleases: [use(resources.stackReleases, (each) => !isReleaseFinished(each), 'spec')],
   currentSettings: [],
+  storageConversions: [use(resources.storageConversions, (each) => !isConversionFinished(each), 'spec')],
 };
 
 /** The features in use that a version lacks, each with the names of its objects. */

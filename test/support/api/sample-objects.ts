@@ -113,6 +113,7 @@ const sampleBodies: Readonly<Record<string, object>> = {
   },
   BackupTarget: { spec: { url: '/backups', secretName: 'backups' } },
   StackRelease: { spec: { stack: 'sample', sequence: 1, planSecrets: ['plan'], planSha256: '0' } },
+  StorageConversion: { spec: { action: 'UseLoopFile' } },
   NodeMaintenance: { spec: { nodeName: 'node-1' } },
   Drill: { spec: { steps: [{ wait: '1s' }] } },
   HealthReport: { spec: { subject: { kind: 'Deployment', name: 'web' }, state: 'Warning' } },

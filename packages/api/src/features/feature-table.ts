@@ -182,6 +182,12 @@ const rows = {
     needs: 'servers',
     earlier: 'harmless',
   },
+  storageConversions: {
+    title: 'conversions of the volume file system',
+    since: '0.6.0',
+    needs: 'both',
+    earlier: 'removes a protection',
+  },
 } as const;
 
 export type Feature = keyof typeof rows;

@@ -6,6 +6,7 @@ import type { RouteTraffic } from '../ingress/proxy-section.ts';
 import type { Kind } from '../kind/kind.ts';
 import * as resources from '../resources.ts';
 import { volumeFaultOf } from '../storage/v1/volume-faults.ts';
+import type { VolumeFileSystem } from '../storage/v1/volume-file-system.ts';
 import { formatTime } from '../text/time.ts';
 import { backupProblems, withLastBackup } from './backup-health.ts';
 import { certificateProblems } from './certificate-health.ts';
@@ -102,6 +103,8 @@ export interface NodeHealth {
   readonly zone: string;
   readonly ready: boolean;
   readonly state: HealthState;
+  /** Absent while its agent does not report it. */
+  readonly volumeFileSystem?: VolumeFileSystem;
 }
 
 export interface ZoneHealth {

@@ -33,6 +33,7 @@ import { placementRoutes } from '../rest/placement-routes.ts';
 import type { ApiServerOptions, RouteExtension } from '../rest/server-options.ts';
 import type { SchedulerConfig } from '../scheduling/placement-engine.ts';
 import { PlacementQuestions } from '../scheduling/placement-questions.ts';
+import type { NodeReports } from '../sections/node-reports.ts';
 import { CustomMetrics } from '../usage/custom-metrics.ts';
 import type { UsageDirectory } from '../usage/usage-directory.ts';
 import { HistoryQueries } from '../usage-history/history-queries.ts';
@@ -58,6 +59,7 @@ export interface CoreApiPorts
   readonly authenticator: ApiAuthenticator;
   readonly usage: UsageDirectory;
   readonly usageHistory: UsageHistory;
+  readonly feeds?: { readonly reports: NodeReports };
   readonly monitor: Pick<ControlPlaneMonitor, 'check'>;
   readonly schedulers: readonly SchedulerConfig[];
   readonly timings: ExportedTimings;
@@ -126,6 +128,7 @@ function coreRoutes(app: FastifyInstance, server: HandlerDependencies, core: Cor
     authorize,
     monitor,
     traffic,
+    reports: ports.feeds?.reports,
     clock,
     clusterId: store.clusterId,
     serverName: self.name,

@@ -7,6 +7,7 @@ import { poolAddressProvider } from '../overlay/pool-address-provider.ts';
 import { PolicyProvider } from '../policy/policy-provider.ts';
 import { publicDnsProvider } from '../public-dns/public-dns-provider.ts';
 import type { OpenSectionProvider } from '../sections/section-provider.ts';
+import { fileSystemProvider } from '../storage-conversion/conversion-tasks.ts';
 import { directoryProvider } from '../volume-copy/directory-section.ts';
 import { volumeTaskProvider } from '../volume-copy/volume-task-section.ts';
 
@@ -17,6 +18,7 @@ export const sectionProviders: readonly OpenSectionProvider[] = [
   ({ cache }) => new PolicyProvider(cache),
   volumeTaskProvider,
   directoryProvider,
+  fileSystemProvider,
   imageProvider,
   proxyProvider(routeCompiler),
   publicDnsProvider,

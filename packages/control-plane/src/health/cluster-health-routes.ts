@@ -7,17 +7,21 @@ import {
   type ListObjects,
 } from '@berth/api/health';
 import type { RouteTraffic } from '@berth/api/ingress';
+import { fileSystemSection, volumeFileSystemOf } from '@berth/api/internal';
 import { type ObjectCache, type Query, queryText, type Requester } from '@berth/registry';
 import type { Clock } from '@berth/world';
 import type { FastifyInstance } from 'fastify';
 import type { Authorize } from '../authz/access.ts';
 import { stateOf } from '../http/request-state.ts';
+import type { NodeReports } from '../sections/node-reports.ts';
 import type { ControlPlaneMonitor } from './control-plane-monitor.ts';
 
 export interface ClusterHealthRoutesOptions {
   readonly cache: Pick<ObjectCache, 'of' | 'revision'>;
   readonly monitor: Pick<ControlPlaneMonitor, 'check'>;
   readonly traffic: () => readonly RouteTraffic[];
+  /** Forks have no agents that report. */
+  readonly reports?: Pick<NodeReports, 'get'> | undefined;
   readonly authorize: Authorize;
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly clusterId: string;
@@ -38,7 +42,11 @@ export function clusterHealthRoutes(app: FastifyInstance, options: ClusterHealth
     ]);
     const visible = seesServers ? controlPlane : withoutDetails(controlPlane);
     const health = clusterHealth(list, visible, clock.wallMs(), options.traffic());
-    return { clusterId, servedBy: serverName, revision: cache.revision, hidden, ...health };
+    const nodes = health.nodes.map((node) => {
+      const volumeFileSystem = volumeFileSystemOf(options.reports?.get(fileSystemSection, node.name)?.report);
+      return volumeFileSystem === undefined ? node : { ...node, volumeFileSystem };
+    });
+    return { clusterId, servedBy: serverName, revision: cache.revision, hidden, ...health, nodes };
   });
 }
 

@@ -6,7 +6,7 @@ import {
   recoveryRetentionDays,
   restoreSourceOf,
 } from '@berth/api/backup';
-import { isReleaseFinished, releaseTitle } from '@berth/api/internal';
+import { isConversionFinished, isReleaseFinished, releaseTitle } from '@berth/api/internal';
 import {
   awaitsClone,
   cloneRecordOf,
@@ -34,6 +34,7 @@ export function stopUnfinishedWork(state: StateChanges, nowMs: number): readonly
     ...keepBackups(state, nowMs),
     ...abortRestores(state),
     ...endReleases(state, nowMs),
+    ...endConversions(state),
   ];
 }
 
@@ -135,5 +136,14 @@ function* endReleases(state: StateChanges, nowMs: number): Generator<string> {
     const end = { phase: 'Failed', error: message, message, finishedAt: formatTime(nowMs) } as const;
     state.put(resources.stackReleases, { ...release, status: { ...release.status, ...end } });
     yield `${releaseTitle(release)} of the stack ${release.spec.stack} was not finished, and does not continue: deploy the stack again, or roll it back`;
+  }
+}
+
+/** It may have been cancelled since, or its services may have failed. The node keeps the old data if it has switched. */
+function* endConversions(state: StateChanges): Generator<string> {
+  for (const conversion of state.list(resources.storageConversions).filter((each) => !isConversionFinished(each))) {
+    const { name } = conversion.metadata;
+    state.delete(resources.storageConversions, conversion);
+    yield `the conversion of the volumes of node ${name} was not finished, and does not continue. "berth node storage ${name}" shows where they are`;
   }
 }

@@ -25,6 +25,7 @@ import type { DirectTasks } from '../earlier-releases/direct-tasks.ts';
 import { groups } from '../pki/identity.ts';
 import type { NodeReports } from '../sections/node-reports.ts';
 import type { OpenSectionProvider } from '../sections/section-provider.ts';
+import { conversionTaskSource } from '../storage-conversion/conversion-tasks.ts';
 import { findingWriter } from './directory-section.ts';
 
 /** Reports that could not be written, or that arrived before this server became the leader, wait at most this long. */
@@ -45,12 +46,13 @@ const copySource: TaskSource<PersistentVolume> = {
 
 const sources: readonly TaskSource[] = [
   copySource,
+  conversionTaskSource,
   ...cloneTaskSources,
   ...resticTaskSources.map(({ source }) => source),
 ];
 const sourcesByResource = Map.groupBy(sources, ({ kind }) => kind.resource);
 
-/** Sends each node its tasks for volume moves, standby copies, snapshots, backups and restores. */
+/** Sends each node its tasks for volume moves, standby copies, snapshots, backups, restores and conversions. */
 export const volumeTaskProvider: OpenSectionProvider = ({ cache }) => ({
   section: nodeTasksSection,
   concerns({ after, before, resource }) {

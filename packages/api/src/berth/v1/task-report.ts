@@ -40,6 +40,6 @@ export function taskReportsOf(message: unknown): ReadonlyMap<string, TaskReport>
   return reports;
 }
 
-function isCount(value: unknown): value is number {
+export function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;
 }

@@ -5,6 +5,7 @@ import type { ApiObject } from '../../kind/api-object.ts';
 import type { Kind } from '../../kind/kind.ts';
 import type { Section } from '../../section/section.ts';
 import type { SnapshotTask, TaskOwner } from './clone-record.ts';
+import type { ConversionTask } from './conversion-task.ts';
 import { type VolumeTask, volumeTasksSection } from './volume-tasks.ts';
 
 /** The repository of a namespace's volumes in a BackupTarget. The agent gets its credentials when it starts the task. */
@@ -86,7 +87,7 @@ export type ResticTask<Repository = RepositoryName> =
     }
   | { readonly kind: 'discard'; readonly directory: string; readonly host?: HostRestore };
 
-export type NodeTask = VolumeTask | SnapshotTask | ResticTask;
+export type NodeTask = VolumeTask | SnapshotTask | ResticTask | ConversionTask;
 
 export function isResticTask(task: NodeTask): task is ResticTask {
   return ['backup', 'verify', 'stage', 'stage-local', 'commit', 'discard'].includes(task.kind);
