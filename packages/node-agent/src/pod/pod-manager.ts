@@ -27,6 +27,7 @@ export class PodManager implements Disposable {
   #hasFullList = false;
   #closed = false;
   #admitsPods = true;
+  #isHeld: ((pod: Pod) => boolean) | undefined;
 
   constructor(options: PodManagerOptions) {
     this.#options = options;
@@ -48,6 +49,26 @@ export class PodManager implements Disposable {
     const rejection = isKnown ? undefined : this.#rejectionOf(uid, pod);
     this.#worker(uid).assign(rejection === undefined ? pod : { ...pod, status: { ...pod.status, ...rejection } });
     if (!isKnown && !this.#admitsPods) this.shutDown(uid, 'stop');
+    if (this.#isHeld?.(pod) === true) this.#worker(uid).hold({ isHeld: true });
+  }
+
+  get hasFullList(): boolean {
+    return this.#hasFullList;
+  }
+
+  /** Stops these pods, also those that are assigned later, until the result is disposed of. They keep their phase. */
+  hold(isHeld: (pod: Pod) => boolean): Disposable & { isAtRest(): boolean } {
+    // A pod of which only containers are left may be one of them.
+    const held = () => [...this.#workers.values()].filter(({ pod }) => pod === undefined || isHeld(pod));
+    this.#isHeld = isHeld;
+    for (const worker of held()) worker.hold({ isHeld: true });
+    return {
+      isAtRest: () => held().every(({ isAtRest }) => isAtRest),
+      [Symbol.dispose]: () => {
+        this.#isHeld = undefined;
+        for (const worker of this.#workers.values()) worker.hold({ isHeld: false });
+      },
+    };
   }
 
   /** Pods that are assigned from now on do not start, because the host shuts down. */

@@ -7,6 +7,17 @@ export type ShutdownStep = 'stop' | 'kill';
 
 export const shutdownMessage = 'Pod was terminated in response to imminent node shutdown.';
 
+/** Why a pod is not ready while it is stopped without a final phase. */
+interface StopCause {
+  readonly reason: string;
+  readonly message: string;
+}
+
+export const holdCause: StopCause = {
+  reason: 'StorageConversion',
+  message: "Pod is stopped while the node's volumes move to another file system.",
+};
+
 export function isDaemonPod({ metadata }: Pod): boolean {
   return metadata.ownerReferences?.some(({ controller, kind }) => controller && kind === 'DaemonSet') === true;
 }
@@ -26,14 +37,17 @@ export function podInShutdown(pod: Pod, step: ShutdownStep): Pod {
 }
 
 /** The last status, but not ready. A final phase would let a controller replace a pod that still runs. */
-export function stoppingStatus(last: PodStatus, wallMs: number): PodStatus {
+export function stoppingStatus(
+  last: PodStatus,
+  wallMs: number,
+  cause: StopCause = { reason: 'NodeShutdown', message: shutdownMessage },
+): PodStatus {
   const conditions = (last.conditions ?? []).map((condition) =>
     condition.status === 'True' && (condition.type === 'Ready' || condition.type === 'ContainersReady')
       ? {
           ...condition,
           status: 'False',
-          reason: 'NodeShutdown',
-          message: shutdownMessage,
+          ...cause,
           lastTransitionTime: formatTime(wallMs),
         }
       : condition,

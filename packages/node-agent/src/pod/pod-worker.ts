@@ -21,7 +21,14 @@ import { dockerConditions } from '../status/docker-conditions.ts';
 import { memoryKillEvents } from '../status/memory-kills.ts';
 import { podStatus } from '../status/pod-status.ts';
 import { adoptPod } from './adoption.ts';
-import { failsOnShutdown, podInShutdown, type ShutdownStep, shutdownMessage, stoppingStatus } from './pod-shutdown.ts';
+import {
+  failsOnShutdown,
+  holdCause,
+  podInShutdown,
+  type ShutdownStep,
+  shutdownMessage,
+  stoppingStatus,
+} from './pod-shutdown.ts';
 import { type AdmitResize, PodSizing } from './pod-sizing.ts';
 import { PodWorkerState } from './pod-worker-state.ts';
 import { recordRuns } from './run-tracking.ts';
@@ -64,6 +71,7 @@ export class PodWorker implements Disposable {
   #closed = false;
   #adopted = false;
   #shutdown: ShutdownStep | undefined;
+  #isHeld = false;
   /** By container name, the last exit whose back-off was reported. */
   readonly #reportedBackoffs = new Map<string, string>();
 
@@ -134,6 +142,26 @@ export class PodWorker implements Disposable {
     this.wake();
   }
 
+  /** Stops the pod as for a reboot, and unmounts its volumes. It starts again when it is no longer held. */
+  hold({ isHeld }: { readonly isHeld: boolean }): void {
+    if (isHeld === this.#isHeld) return;
+    const { pod } = this.#goal;
+    this.#isHeld = isHeld;
+    if (pod !== undefined && this.#isStoppedByHold(pod))
+      this.#options.ports.events.emit(pod, { type: 'Normal', container: '', role: 'container', ...holdCause });
+    if (isHeld) this.wake();
+    else this.refreshFiles();
+  }
+
+  /** Whether no container runs, and no step is under way or due. */
+  get isAtRest(): boolean {
+    return !this.#woken && !this.isRunning && this.#workerState.busy.size === 0;
+  }
+
+  #isStoppedByHold(pod: Pod): boolean {
+    return this.#isHeld && this.#shutdown === undefined && !isBeingDeleted(pod) && !isFinalPhase(pod.status?.phase);
+  }
+
   /** The pod object was deleted, so its containers are terminated. */
   unassign(): void {
     this.#requested = undefined;
@@ -194,7 +222,10 @@ export class PodWorker implements Disposable {
     this.#workerState.prune((id) => ports.containers.get(id) !== undefined);
     if (this.#shutdown !== undefined && this.#goal.kind === 'assigned')
       this.#goal = { kind: 'assigned', pod: podInShutdown(this.#goal.pod, this.#shutdown) };
-    const situation = podSituation(uid, this.#goal, containers, this.#workerState, time);
+    const { kind, pod } = this.#goal;
+    const isHeld = kind === 'assigned' && this.#isStoppedByHold(pod);
+    const goal: PodGoal = isHeld ? { kind, pod: podInShutdown(pod, 'stop') } : this.#goal;
+    const situation = podSituation(uid, goal, containers, this.#workerState, time);
     this.#trackServiceTraffic(situation);
     const plan = planPod(situation);
     if (isTerminating(situation)) this.#ending.abort();
@@ -242,16 +273,18 @@ export class PodWorker implements Disposable {
 
   /** Reports status changes. A container's exit is reported only together with its termination message. */
   #report(situation: PodSituation): void {
-    const { goal } = situation;
+    const goal = this.#goal;
     if (goal.kind !== 'assigned') return;
-    this.#reportBackoffs(situation, goal.pod);
+    const isHeld = this.#isStoppedByHold(goal.pod);
+    if (!isHeld) this.#reportBackoffs(situation, goal.pod);
     if (unreadTerminationMessages(situation).length > 0) return;
     this.#workerState.resumeFailure = this.#options.ports.resumeFailureOf?.(this.#options.uid);
     const keepsPhase =
       this.#shutdown !== undefined && (this.isRunning || !failsOnShutdown(goal.pod, this.#options.ports));
-    const status = keepsPhase
-      ? stoppingStatus(this.#status, situation.wallMs)
-      : podStatus(situation, goal.pod, this.#status, this.#options.hostIps());
+    const status =
+      keepsPhase || isHeld
+        ? stoppingStatus(this.#status, situation.wallMs, isHeld ? holdCause : undefined)
+        : podStatus(situation, goal.pod, this.#status, this.#options.hostIps());
     const text = JSON.stringify(status);
     if (text === this.#statusText) return;
     for (const event of memoryKillEvents(goal.pod, this.#status, status))
@@ -283,7 +316,7 @@ export class PodWorker implements Disposable {
     if (this.#goal.kind === 'gone') return;
     const { pod } = this.#goal;
     const isRestarting = specifiedContainers(pod).some((container) => isRestartRequested(situation, pod, container));
-    if (!isRestarting && !isBeingDeleted(pod) && this.#shutdown === undefined) {
+    if (!isRestarting && !isBeingDeleted(pod) && this.#shutdown === undefined && !this.#isHeld) {
       this.#workerState.deletionSeenMs = undefined;
       this.#workerState.lastServedMs = undefined;
       return;
