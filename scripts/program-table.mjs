@@ -69,6 +69,8 @@ const programs = {
   restic: { packages: ['restic'] },
   rsync: { packages: ['rsync'] },
   script: { packages: ['util-linux'], apt: ['bsdutils'], fedora: ['/usr/bin/script'] },
+  setfacl: { packages: ['acl'] },
+  setfattr: { packages: ['attr'] },
   socat: { packages: ['socat'] },
   sqlite3: { packages: ['sqlite3'], fedora: ['sqlite'], arch: ['sqlite'] },
   ssh: { packages: ['openssh-clients'], apt: ['openssh-client'], arch: ['openssh'] },

@@ -103,6 +103,17 @@ export function bundleChecks(home: string): void {
       table: { services: [], routes: [] },
     };
     expect(await answer('dns/temporary-server-program.js', [directory.path], dns)).toBe('listening');
+    const comparison = join(packages, 'node-agent/lib/volume/file-system/block-comparison-program.js');
+    await run(process.execPath, [
+      comparison,
+      'check',
+      directory.path,
+      directory.path,
+      '/dev/null',
+      '/dev/null',
+      '/dev/null',
+      '0',
+    ]);
     const connect = join(packages, 'node-agent/lib/policy/connect-program.js');
     expect(await run(process.execPath, [connect, 'TCP', '127.0.0.1', String(await freePort())])).toBe('refused');
   });

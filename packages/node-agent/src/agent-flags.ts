@@ -126,6 +126,10 @@ export const agentFlags: FlagTable = {
     value: 'DURATION',
     help: 'how long deleted volumes and the data that a restore has replaced are kept; off or 0 for none (default: 24h)',
   },
+  'loop-file': {
+    value: '',
+    help: 'on a new node, keep the volumes in a loop file with XFS, unless their file system has reflinks',
+  },
   'reboot-command': {
     value: 'PROGRAM',
     help: 'program that reboots the machine (default: systemctl reboot for the service berth-agent, otherwise none)',
@@ -181,6 +185,7 @@ export function parseAgentOptions(args: readonly string[]): AgentOptions {
     ...(spareSandboxes === undefined ? {} : { spareSandboxes }),
     ...(podPidsMax === undefined ? {} : { podPidsMax }),
     ...(flags.has('verify-image-credentials') ? { verifiesImageCredentials: true } : {}),
+    ...(flags.has('loop-file') ? { wantsLoopFile: true } : {}),
     ...parseEvictionMemory(flags),
     ...parseShutdownGrace(flags),
     ...parseOfflineStart(flags),

@@ -12,6 +12,8 @@ export interface AgentOptions {
   readonly name: string;
   /** Absolute path for the node identity and disk-backed volumes. */
   readonly dataDir: string;
+  /** A new node gets a loop file for its volumes, unless they have reflinks. */
+  readonly wantsLoopFile?: boolean;
   readonly reboot?: RebootOptions;
   /** Absolute path for memory-backed volumes and the checkpoint. A tmpfs is mounted there if it is not one already. */
   readonly runtimeDir: string;

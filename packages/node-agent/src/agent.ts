@@ -44,6 +44,7 @@ import { ServerDiscovery } from './session/server-discovery.ts';
 import { tlsHandshake } from './session/server-handshake.ts';
 import { ServerLocator } from './session/server-locator.ts';
 import { SessionClient } from './session/session-client.ts';
+import { requireLoopFile } from './volume/file-system/machine-setup.ts';
 
 /** A running agent. Disposing of it stops only the agent: the node's containers and services keep running. */
 export interface Agent extends AsyncDisposable {
@@ -77,11 +78,13 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   // Check before locking: if the directory belongs to another node, that error is more specific than a held lock.
   await loadOwnIdentity(options, files);
   stack.use(await lockDataDirectory(options.dataDir));
+  if (options.wantsLoopFile) await requireLoopFile(options);
   const identityRef: IdentityRef = { current: await findIdentity(options, { files, world, log, signal: stop.signal }) };
   const known = stack.use(await KnownServers.open(files, identityRef.current.servers, log));
   const handshake = tlsHandshake(() => identityRef.current, world.timers);
   const servers = stack.use(new ServerLocator({ known, urls: options.servers, handshake, timers: world.timers, log }));
   const plainHost = await openHost(options, world, log, stop.signal);
+  stack.use(plainHost.fileSystem);
   const { nodeName, clusterId } = identityRef.current;
   const scope = { clusterId, nodeName };
   const epoch = new NodeEpoch({
@@ -185,7 +188,8 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     images,
     endedRuns: (request, response) => void serveEndedRuns(work.retainedLogs, request, response),
     eraseDirectory: (directory) => work.storage.localVolumes.erase(directory),
-    backups: (request, response) => void serveVolumeTask(volumeTasks, world.timers, request, response),
+    backups: (request, response) =>
+      void work.storage.gate.use(() => serveVolumeTask(volumeTasks, world.timers, request, response)),
   });
   const linked = { identity: () => identityRef.current, work, world, log };
   const { sender } = stack.use(

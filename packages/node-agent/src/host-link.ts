@@ -47,7 +47,7 @@ export function openHostLink({
     pages: endpoints,
     async sendVolume(client, request) {
       await beforeCopy(request.directory);
-      await sender.serve(client, request);
+      await storage.gate.use(() => sender.serve(client, request));
     },
     identity,
     world,

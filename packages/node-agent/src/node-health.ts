@@ -1,3 +1,4 @@
+import { describeFileSystem } from '@berth/api/internal';
 import type { NodeContext } from './host-pod-ports.ts';
 import { ipv6Problem } from './ipv6/host-ipv6.ts';
 import { DiskWatch } from './node/disk-watch.ts';
@@ -6,6 +7,7 @@ import { NodeWatch, type NodeWatchOptions } from './node/node-watch.ts';
 import { refreshFacts } from './node-facts.ts';
 import type { NodeStorage } from './node-storage.ts';
 import type { RetainedLogs } from './retained-logs/retained-logs.ts';
+import { SteadyFacts } from './volume/file-system/file-system-facts.ts';
 
 interface WatchContext extends Pick<NodeContext, 'facts' | 'host' | 'options' | 'world'> {
   readonly retainedLogs?: Pick<RetainedLogs, 'measure'>;
@@ -30,6 +32,8 @@ export function openNodeWatch(
     ...(imageDirectory === rootDirectory ? [] : [{ path: imageDirectory, holds: 'images' }]),
   ];
   const measure = (path: string) => retainedLogs?.measure(path) ?? diskSpace(path);
+  // Each change is a write to the store, so the figures change only by a fifth.
+  const described = new SteadyFacts(0.2);
   return new NodeWatch({
     engine,
     world,
@@ -37,6 +41,10 @@ export function openNodeWatch(
     memoryAvailableBytes,
     pidsFreeShare: async () => 1 - (await pidsInUse()) / host.pidsMax,
     volumeProblems: () => storage.disk.problems(),
+    fileSystem() {
+      const steady = described.update(host.fileSystem.facts);
+      return steady && describeFileSystem(steady);
+    },
     unresponsiveVolumes: () => storage.access.unresponsivePaths(),
     ipv6Address: async () => (nodeIpv6 && (await ipv6Problem(nodeIpv6)) === undefined ? nodeIpv6 : undefined),
     readFacts: () => refreshFacts(options, host, facts),

@@ -1,4 +1,4 @@
-import { isResticTask, type NodeTask, nodeTaskPath, resticSupportId, type VolumeTask } from '@berth/api';
+import { isResticTask, nodeTaskPath, type ResticTask, resticSupportId, type VolumeTask } from '@berth/api';
 import type { TaskFailure } from '@berth/api/backup';
 import type { SnapshotTask } from '@berth/api/volume-copy';
 import type { ResticError, VolumeTask as TaskWithCredentials } from '@berth/restic';
@@ -24,7 +24,7 @@ export interface ResticTaskOptions {
 export function withResticTasks(
   options: ResticTaskOptions,
   copies: TaskRunnerOptions<VolumeTask | SnapshotTask>,
-): TaskRunnerOptions<NodeTask> {
+): TaskRunnerOptions<VolumeTask | SnapshotTask | ResticTask> {
   return {
     ...copies,
     async run(task, context) {

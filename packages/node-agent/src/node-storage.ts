@@ -9,6 +9,7 @@ import { DriverMounter, type DriverMounterOptions } from './volume/csi/driver-mo
 import { DriverRegistry } from './volume/csi/driver-registry.ts';
 import { DriverVolumes } from './volume/csi/driver-volumes.ts';
 import { DirectoryQuota } from './volume/directory-quota.ts';
+import { VolumeGate } from './volume/file-system/volume-gate.ts';
 import { VolumeWorker } from './volume/files/volume-worker.ts';
 import { ImageVolumes } from './volume/image-volumes.ts';
 import { KubeletPods } from './volume/kubelet-pods.ts';
@@ -21,7 +22,7 @@ import { VolumeMounter } from './volume/volume-mounter.ts';
 const expiryCheckMs = 600_000;
 
 export interface NodeStorageOptions extends Pick<DriverMounterOptions, 'onDue' | 'tokens'> {
-  readonly host: Pick<Host, 'commands' | 'engine' | 'directories' | 'mounts'>;
+  readonly host: Pick<Host, 'commands' | 'engine' | 'directories' | 'fileSystem' | 'mounts'>;
   /** The labels that every container of this node has. */
   readonly labels: Readonly<Record<string, string>>;
   readonly kubeletDir: string;
@@ -41,6 +42,8 @@ export interface NodeStorage extends Disposable {
   readonly access: VolumeWorker;
   readonly disk: VolumeDisk;
   readonly space: VolumeSpace;
+  /** All long work on the volumes runs inside it. */
+  readonly gate: VolumeGate;
   readonly imageVolumes: ImageVolumes;
   readonly localVolumes: LocalVolumes;
   readonly drivers: DriverMounter;
@@ -55,7 +58,7 @@ export function createNodeStorage(options: NodeStorageOptions): NodeStorage {
   const { directories, mounts } = host;
   const space = hostSpace({ ...host, logs: options.retainedLogs, world, log });
   const access = new VolumeWorker({ world });
-  const disk = new VolumeDisk(directories, world.timers);
+  const disk = new VolumeDisk(directories, world.timers, host.fileSystem);
   const localVolumes = new LocalVolumes({
     directories,
     disk,
@@ -94,6 +97,7 @@ export function createNodeStorage(options: NodeStorageOptions): NodeStorage {
     access,
     disk,
     space,
+    gate: new VolumeGate(),
     imageVolumes: new ImageVolumes({ ...host, labels: options.labels }),
     localVolumes,
     drivers,

@@ -10,6 +10,7 @@ import { containerProcesses, killProcess } from './host/container-processes.ts';
 import type { AdmitServer } from './identity/cluster-request.ts';
 import type { KnownServer, NodeIdentity } from './identity/node-identity.ts';
 import type { Log } from './logging/log.ts';
+import { openConversions } from './node-conversions.ts';
 import { type ResticTaskOptions, withResticTasks } from './node-restic-tasks.ts';
 import type { NodeWork } from './node-work.ts';
 import { isMember } from './pod-model/observed-container.ts';
@@ -90,8 +91,9 @@ export async function openVolumeCopies(options: VolumeCopiesOptions): Promise<Vo
     report: (reports) => sections.report(volumeTasksSection, reports),
     timers,
   };
-  const runner = new TaskRunner(withResticTasks(options, copies));
   const stack = new DisposableStack();
+  const conversions = stack.use(openConversions(work, world, log));
+  const runner = new TaskRunner(conversions.around(withResticTasks(options, copies)));
   stack.defer(() => closing.abort());
   stack.use(runner);
   stack.use(reportDirectories(options));
@@ -104,6 +106,7 @@ export async function openVolumeCopies(options: VolumeCopiesOptions): Promise<Vo
       // A lease is renewed until the agent notices that its session is lost.
       options.session.needsShortTimeout = fences.length > 0;
       fence.assign(fences);
+      conversions.assign(tasks);
       runner.assign(tasks);
     }),
   );

@@ -9,10 +9,12 @@ import type { Engine } from './engine/engine.ts';
 import { messageOf } from './engine/engine-error.ts';
 import { PulledImages } from './engine/pulled-images.ts';
 import { HostCommands } from './host/host-commands.ts';
+import { readKernelFile } from './host/kernel-files.ts';
 import type { Log } from './logging/log.ts';
 import { NftTool } from './network/nft-tool.ts';
 import { EngineFacts, type EngineReading } from './node/engine-facts.ts';
 import { hostPidsMax, imageDirectoryOf } from './node/host-facts.ts';
+import { NodeFileSystem } from './volume/file-system/node-file-system.ts';
 import { MountTool } from './volume/mount-tool.ts';
 import { PodDirectories } from './volume/pod-directories.ts';
 
@@ -25,6 +27,8 @@ export interface Host {
   readonly commands: HostCommands;
   readonly directories: PodDirectories;
   readonly mounts: MountTool;
+  /** The agent disposes of it. */
+  readonly fileSystem: NodeFileSystem;
   readonly nft: NftTool;
   readonly devices: NodeDevices;
   /** The kernel's limit for processes and threads. */
@@ -64,6 +68,13 @@ export async function openHost(options: AgentOptions, world: World, log: Log, si
       log.warn({ resource, device }, 'a device given with --device does not exist and is not advertised'),
   });
   await devices.refresh(engineFacts.current);
+  const pidsMax = await hostPidsMax();
+  const fileSystem = await NodeFileSystem.open({
+    ...{ commands, dataDir, world, log },
+    nodeName: options.name,
+    // The nodes of a local cluster share the user's machine, and must not change its boot.
+    usesSystemd: /\/berth-agent\.service$/m.test(await readKernelFile('/proc/self/cgroup')),
+  });
   return {
     engine: new DockerEngine(engineOptions),
     engineOptions,
@@ -71,9 +82,10 @@ export async function openHost(options: AgentOptions, world: World, log: Log, si
     commands,
     directories,
     mounts,
+    fileSystem,
     nft: new NftTool(commands, directories.own(runtimeDir)),
     devices,
-    pidsMax: await hostPidsMax(),
+    pidsMax,
   };
 }
 

@@ -52,6 +52,11 @@ export type { CopyResult } from './volume/copy/copy-records.ts';
 export { FailoverSource, type FailoverSourceOptions } from './volume/copy/failover-source.ts';
 export { describeCapture, RefreshCaptures } from './volume/copy/refresh-captures.ts';
 export { fenceTickMs, VolumeFence } from './volume/copy/volume-fence.ts';
+export { type ConversionMachine, ConversionRunner } from './volume/file-system/conversion-runner.ts';
+export { FileSystemJournal, type Places } from './volume/file-system/file-system-journal.ts';
+export type { FileSystemRecord, Observation, VolumePlace } from './volume/file-system/file-system-record.ts';
+export { VolumeGate } from './volume/file-system/volume-gate.ts';
+export { VolumeUsers } from './volume/file-system/volume-users.ts';
 export { DirectoryReporter, directoryCheckMs } from './volume/records/directory-reporter.ts';
 export {
   type DirectoryRecord,

@@ -82,6 +82,8 @@ export interface NodeHealth {
   readonly kubeletPort?: number;
   /** Only while an interface has it, because statuses and public DNS send clients there. */
   readonly ipv6Address?: string | undefined;
+  /** Describes the volume file system. */
+  readonly fileSystem?: string | undefined;
 }
 
 /** The Node object as the agent describes it in its hello. */
@@ -148,6 +150,7 @@ function byName(a: string, b: string): number {
 /** The servers set Ready while the session is up. The agent reports it only when the node cannot run pods. */
 function nodeConditions({
   engineResponds,
+  fileSystem,
   isNetworkPending,
   isShuttingDown,
   problems,
@@ -157,7 +160,8 @@ function nodeConditions({
     // The servers keep an omitted condition, so a restart does not remove the taint.
     if (type === 'NetworkUnavailable' && isNetworkPending && problem === undefined) return [];
     const { message, reason } = problem ?? healthy;
-    return [{ type, status: problem === undefined ? 'False' : 'True', reason, message }];
+    const note = type === 'VolumesUnavailable' && !problem && fileSystem ? `. The volumes are on ${fileSystem}` : '';
+    return [{ type, status: problem === undefined ? 'False' : 'True', reason, message: message + note }];
   });
   if (isShuttingDown === true)
     return [

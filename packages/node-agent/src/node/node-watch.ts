@@ -33,6 +33,7 @@ export interface NodeWatchOptions {
   readonly pidsFreeShare: () => Promise<number>;
   /** Problems with the directory of persistent volumes. */
   readonly volumeProblems: () => Promise<NodeProblems>;
+  readonly fileSystem?: () => NodeHealth['fileSystem'];
   /** Volumes whose file system has recently been unresponsive. */
   readonly unresponsiveVolumes: () => readonly string[];
   readonly ipv6Address?: () => Promise<NodeHealth['ipv6Address']>;
@@ -123,7 +124,7 @@ export class NodeWatch implements Disposable {
       ...(await volumeProblems()),
       ...this.#workProblems(),
     };
-    this.#change({ problems, ipv6Address });
+    this.#change({ problems, ipv6Address, fileSystem: this.#options.fileSystem?.() });
   }
 
   #workProblems(): NodeProblems {

@@ -39,6 +39,8 @@ export interface StorageStatsOptions {
   /** The engine's data root. */
   readonly engineDirectory: string;
   readonly directories: PodDirectories;
+  /** The space by which the volume file system can grow is available to local volumes. */
+  readonly fileSystem?: { growableBytes(): Promise<number> };
   readonly config: ConfigView;
   readonly world: World;
   /** A value is kept at least this many times as long as it took to measure. */
@@ -121,8 +123,9 @@ export class StorageStats {
       if (whole.capacityBytes <= sizeBytes && Number.isFinite(sizeBytes) && whole.capacityBytes > sizeBytes * 0.99)
         return whole;
       const usedBytes = await this.#countBytes(path);
-      const capacityBytes = Math.min(sizeBytes, whole.capacityBytes);
-      const availableBytes = Math.max(0, Math.min(whole.availableBytes, capacityBytes - usedBytes));
+      const more = Number.isFinite(sizeBytes) ? ((await this.#options.fileSystem?.growableBytes()) ?? 0) : 0;
+      const capacityBytes = Math.min(sizeBytes, whole.capacityBytes + more);
+      const availableBytes = Math.max(0, Math.min(whole.availableBytes + more, capacityBytes - usedBytes));
       return { ...whole, capacityBytes, availableBytes, usedBytes };
     });
   }

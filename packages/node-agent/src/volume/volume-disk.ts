@@ -7,15 +7,23 @@ import { boundedCall } from '../concurrency/bounded-call.ts';
 import { messageOf } from '../engine/engine-error.ts';
 import type { NodeProblem, NodeProblems } from '../node/node-status.ts';
 import { someOf } from '../node/node-watch.ts';
+import { VolumeGate } from './file-system/volume-gate.ts';
 import { ensureFile, listNames, readText, removeFile, writeInPlace } from './files/agent-files.ts';
 import type { PodDirectories } from './pod-directories.ts';
 import { replacedMsOf } from './records/data-removal.ts';
 
 /** In `volumes`. No volume has a name that begins with a dot. */
-const markerName = '.berth-volumes';
+export const markerName = '.berth-volumes';
 const claimsName = '.claims';
 
 type Claim = Pick<agentV1.NodeVolume, 'claimName' | 'claimNamespace'>;
+
+/** What the owner of the file system knows beyond its files. */
+interface FileSystemState {
+  /** Why no pod may use what is at `volumes`. */
+  readonly obstacle?: string | undefined;
+  readonly oldDataProblem?: NodeProblem | undefined;
+}
 
 interface DiskState {
   /** Why no volume may be created, opened or removed; undefined when the disk is there. */
@@ -38,7 +46,12 @@ export class VolumeDisk {
   /** What was written to the claim files, by directory. */
   readonly #claimTexts = new Map<string, string>();
 
-  constructor(directories: PodDirectories, timers: Timers) {
+  readonly #fileSystem: FileSystemState;
+  readonly #calls = new VolumeGate();
+  #problems: NodeProblems = {};
+
+  constructor(directories: PodDirectories, timers: Timers, fileSystem: FileSystemState = {}) {
+    this.#fileSystem = fileSystem;
     this.#directories = directories;
     this.#state = boundedCall(timers, () => this.#inspect());
   }
@@ -74,6 +87,17 @@ export class VolumeDisk {
     await ensureFile(this.#directories.own(this.#directories.volumesRecord), 0o600);
   }
 
+  /** A conversion needs the marker, because `volumes` is empty for a moment. Rejects unless the disk is there. */
+  async prepareSwitch(): Promise<void> {
+    await this.require();
+    await this.mark();
+  }
+
+  /** Until the result is disposed of, `require` and `list` wait, and the problems stay as they are. */
+  pause(): Disposable {
+    return this.#calls.close();
+  }
+
   /** Writes the claim's namespace and name beside a directory, so that its data can be identified without the cluster. */
   async recordClaim(directory: string, { claimName, claimNamespace }: Claim): Promise<void> {
     const text = `${claimNamespace}/${claimName}\n`;
@@ -89,6 +113,11 @@ export class VolumeDisk {
 
   /** Never rejects. */
   async problems(): Promise<NodeProblems> {
+    if (!this.#calls.isClosed) this.#problems = await this.#findProblems();
+    return this.#problems;
+  }
+
+  async #findProblems(): Promise<NodeProblems> {
     // Read before the directories: a volume is listed as made only after its directory exists.
     const listed = this.#volumes;
     const { directories, problem } = await this.#currentState();
@@ -99,7 +128,8 @@ export class VolumeDisk {
     const missing = listed.filter(({ folder, made, removing }) => made && !removing && !directories.includes(folder));
     return {
       VolumesUnavailable: this.#missingProblem(missing),
-      OrphanedVolumes: await this.#orphanProblem(directories.filter((name) => !known.has(name))),
+      OrphanedVolumes:
+        (await this.#orphanProblem(directories.filter((name) => !known.has(name)))) ?? this.#fileSystem.oldDataProblem,
     };
   }
 
@@ -108,7 +138,11 @@ export class VolumeDisk {
       const message = `${this.#directories.persistent} cannot be used: ${why}. Check its disk`;
       return { problem: { reason: 'DiskError', message }, directories: [] };
     };
-    const state = await this.#state().catch((error: unknown) => unreadable(messageOf(error)));
+    const state = await this.#calls.use(async () => {
+      const { obstacle } = this.#fileSystem;
+      if (obstacle !== undefined) return unreadable(obstacle);
+      return await this.#state().catch((error: unknown) => unreadable(messageOf(error)));
+    });
     return state ?? unreadable('its file system is not responding');
   }
 

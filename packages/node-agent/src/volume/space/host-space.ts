@@ -19,6 +19,7 @@ timeout 600 nice find "$1/" -xdev -printf '%y %n %i %k %s\n' 2>/dev/null | awk '
 interface HostSpaceOptions extends Pick<VolumeSpaceOptions, 'log' | 'world'> {
   readonly commands: Pick<HostCommands, 'startOnHost'>;
   readonly directories: PodDirectories;
+  readonly fileSystem?: { growableBytes(): Promise<number>; makeRoom(neededBytes: number): Promise<void> };
   /** The node's retained logs, which give way to everything else on their file system. */
   readonly logs?: {
     measure(path: string): Promise<DiskSpace>;
@@ -28,7 +29,7 @@ interface HostSpaceOptions extends Pick<VolumeSpaceOptions, 'log' | 'world'> {
 }
 
 /** The owner of the free space in this node's directory of volumes. An agent has one. */
-export function hostSpace({ commands, directories, log, logs, world }: HostSpaceOptions): VolumeSpace {
+export function hostSpace({ commands, directories, fileSystem, log, logs, world }: HostSpaceOptions): VolumeSpace {
   const own = directories.own(directories.persistent);
   // The directory is created with the first volume. Until then, its nearest parent is measured.
   let measured = own;
@@ -39,9 +40,12 @@ export function hostSpace({ commands, directories, log, logs, world }: HostSpace
         const found = await (logs?.measure(path) ?? diskSpace(path));
         if (found.totalBytes === 0 && path !== dirname(path)) continue;
         measured = path;
-        return found;
+        const more = (await fileSystem?.growableBytes()) ?? 0;
+        // A file system that grows also gets more inodes.
+        return more === 0 ? found : { totalBytes: found.totalBytes + more, freeBytes: found.freeBytes + more };
       }
     },
+    grow: async (neededBytes) => await fileSystem?.makeRoom(neededBytes),
     logs: logs && { bytes: () => logs.bytesOn(measured), release: (bytes) => logs.release(measured, bytes) },
     async sizeOf(path, signal) {
       const child = commands.startOnHost('sh', ['-c', sizeScript, 'sh', path]);

@@ -8,7 +8,10 @@ import { type Turn, TurnQueue } from './turn-queue.ts';
 export interface VolumeSpaceOptions {
   /** The directory of the volumes, for messages. */
   readonly path: string;
+  /** Includes the space by which the file system can grow. */
   measure(): Promise<DiskSpace>;
+  /** Grows the file system, if it has to, so that this much can be written at once. */
+  grow?(neededBytes: number): Promise<void>;
   /** The space that the files below a path on the host take, without holes. 0 if it does not exist. */
   sizeOf(path: string, signal?: AbortSignal): Promise<number>;
   /** The retained container logs on this file system. They are removed before anything else. */
@@ -125,7 +128,7 @@ export class VolumeSpace {
   }
 
   async #admit(work: RunningWork): Promise<void> {
-    const { logs, measure, world } = this.#options;
+    const { grow, logs, measure, world } = this.#options;
     const { request } = work;
     const { bytes = 0, isUrgent, retryKey, signal } = request;
     for (const [key, { restMs, stoppedMs }] of this.#stopped)
@@ -140,6 +143,9 @@ export class VolumeSpace {
       if (!isUrgent) await this.#reclaim(neededBytes);
       else if (logs !== undefined && missingBytes <= (await logs.bytes())) await logs.release(withMargin(missingBytes));
     }
+    // After a failure, `measure` no longer counts the growth, so the work is refused if it does not fit without it.
+    if (grow !== undefined && neededBytes > 0 && neededBytes <= this.#availableBytes(await measure()))
+      await grow(neededBytes + this.#promisedBytes()).catch((error) => this.#warn(error));
     const disk = await measure();
     signal.throwIfAborted();
     if (lacksInodes(disk) || (disk.freeInodes ?? 0) < (earlier?.freeInodes ?? 0) * 1.1)

@@ -1,0 +1,1 @@
+export { releaseVolumes, type SetupResult, setUpVolumes } from './volume/file-system/machine-setup.ts';
