@@ -41,6 +41,7 @@ export class TestMachine implements AsyncDisposable {
     return {
       parentDirectories: [],
       agentDataDir: join(directory, 'agent'),
+      setUpVolumes: async () => ({ outcome: 'unavailable', text: 'the machine has no loop devices' }),
       files: new ServiceFiles({ units, packagedUnits: join(directory, 'packaged'), settings }),
       manager: new ServiceManager(join(directory, hasSystemd ? 'units' : 'nowhere')),
       program: berthProgram,

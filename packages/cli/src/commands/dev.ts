@@ -63,6 +63,7 @@ interface UpFlags {
   readonly optionalPrograms: boolean;
   readonly schedulerConfig?: string;
   readonly offlineStart?: string;
+  readonly loopFile?: boolean;
 }
 
 function addLifecycle(dev: Command, terminal: Terminal, context: DevContext): void {
@@ -108,11 +109,16 @@ function addLifecycle(dev: Command, terminal: Terminal, context: DevContext): vo
     .option('--port <port>', 'loopback port for kubectl; 0 picks a free port (default 6443 if free)', wholeNumber)
     .option('--scheduler-config <file>', 'scheduler profiles for all servers')
     .option('--offline-start <duration>', offlineStartHelp, offlineDuration)
+    .option(
+      '--loop-file',
+      "keep each node's volumes in a loop file with XFS, as on a server; each takes up to 9 GiB at first",
+    )
     .option('--demo', 'deploy a small web application and wait until it responds', false)
     .addOption(new Option('--no-optional-programs').hideHelp())
     .action(async (flags: UpFlags) => {
-      if (flags.simulated === true && flags.offlineStart !== undefined)
-        throw new Error('--offline-start cannot be used with --simulated, because simulated nodes have no disk');
+      const diskFlag = flags.loopFile === true ? '--loop-file' : flags.offlineStart && '--offline-start';
+      if (flags.simulated === true && diskFlag !== undefined)
+        throw new Error(`${diskFlag} cannot be used with --simulated, because simulated nodes have no disk`);
       selectLocalCluster(context.directory.kubeconfig);
       if (flags.simulated === true) return await (await loadSimulated()).upSimulated(terminal, context, flags);
       if (isSimulated(context.directory))
@@ -194,7 +200,17 @@ async function explained<T>(
   }
 }
 
-function upOptions({ dcs, demo, isolated, nodes, offlineStart, port, schedulerConfig, servers }: UpFlags): UpOptions {
+function upOptions({
+  dcs,
+  demo,
+  isolated,
+  loopFile,
+  nodes,
+  offlineStart,
+  port,
+  schedulerConfig,
+  servers,
+}: UpFlags): UpOptions {
   return {
     topology: {
       ...(isolated === undefined ? {} : { isolated }),
@@ -203,6 +219,7 @@ function upOptions({ dcs, demo, isolated, nodes, offlineStart, port, schedulerCo
       ...(servers === undefined ? {} : { servers }),
       ...(schedulerConfig === undefined ? {} : { schedulerConfig: resolve(schedulerConfig) }),
       ...(offlineStart === undefined ? {} : { offlineStart }),
+      ...(loopFile === undefined ? {} : { loopFile }),
     },
     proxyPort: port,
     demo,

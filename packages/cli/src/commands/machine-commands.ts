@@ -8,11 +8,12 @@ import type { BundleFlags } from '../support/support-bundle.ts';
 import { accessOptions } from './backup-command.ts';
 import { checkedBy, collected, offlineDuration, offlineStartHelp, seconds } from './flag-values.ts';
 import type { ObjectCommands } from './object-commands.ts';
+import { withVolumeFlags } from './service-commands.ts';
 
 const sshOptionHelp = 'option for ssh -o, such as Port=2222; can be repeated';
 
 function withMachineFlags(command: Command): Command {
-  return command
+  return withVolumeFlags(command)
     .option('--name <name>', 'name of the machine in the cluster (default: its host name)')
     .option(
       '--package <file>',

@@ -6,6 +6,14 @@ import type { ServiceRole } from '../service/service-files.ts';
 import type { UninstallFlags } from '../service/uninstall.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
+/** The flags that choose the volume file system of a new node. */
+export function withVolumeFlags(command: Command): Command {
+  return command
+    .addOption(new Option('--loop-file').hideHelp())
+    .option('--no-loop-file', 'keep the volumes of a new node in a plain directory, also without reflinks')
+    .option('--volume-disk <device>', 'format this empty disk, and keep the volumes of a new node on it');
+}
+
 /** `berth server install`, `berth agent install` and `berth uninstall`. */
 export function serviceCommands(
   { agent, berth, server }: Readonly<Record<'berth' | 'server' | 'agent', Command>>,
@@ -13,8 +21,7 @@ export function serviceCommands(
   world: World,
 ): void {
   const add = (command: Command, role: ServiceRole): Command =>
-    command
-      .command('install')
+    withVolumeFlags(command.command('install'))
       .usage(`[options] [flags of berth ${role}]`)
       .description(`install berth ${role} as a system service and wait until it is ready (requires root)`)
       .option('--check', 'only run the preflight checks')

@@ -1,6 +1,6 @@
 import { formatAge, formatDuration, parseTime } from '@berth/api';
 import { type HealthProblem, type HealthResponse, type HealthState, healthKinds, subjectText } from '@berth/api/health';
-import { problemTexts } from '@berth/api/internal';
+import { describeFileSystem, problemTexts } from '@berth/api/internal';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { evaluateLocally } from '../earlier-releases/local-health.ts';
 import { continuedText } from '../terminal/plain-text.ts';
@@ -91,6 +91,7 @@ function printSummary(terminal: Terminal, health: HealthResponse, limit: number)
   }
   const counts = Object.entries(pods).map(([state, count]) => `${count} ${state}`);
   terminal.line(`Pods: ${counts.length === 0 ? 'none' : counts.join(', ')}`);
+  printFileSystems(terminal, health, limit);
   printStandbys(terminal, health, limit);
   const rollouts = workloads.filter(({ rollout }) => rollout !== undefined);
   if (rollouts.length > 0) terminal.line('Rollouts:');
@@ -98,6 +99,18 @@ function printSummary(terminal: Terminal, health: HealthResponse, limit: number)
     terminal.line(continuedText(`  ${subjectText(workload)} waits ${workload.rollout}`));
   if (rollouts.length > limit) terminal.line(`  ${rollouts.length - limit} more rollouts`);
   if (hidden.length > 0) terminal.line(`Not checked: ${hidden.join(', ')}`);
+}
+
+/** The nodes with the least space first. */
+function printFileSystems(terminal: Terminal, { nodes }: HealthResponse, limit: number): void {
+  const reported = nodes.flatMap(({ name, volumeFileSystem: found }) =>
+    found === undefined ? [] : { name, ...found },
+  );
+  const spaceOf = ({ freeBytes, growableBytes = 0 }: (typeof reported)[number]): number => freeBytes + growableBytes;
+  if (reported.length > 0) terminal.line('Volume file systems:');
+  for (const each of reported.toSorted((a, b) => spaceOf(a) - spaceOf(b)).slice(0, limit))
+    terminal.line(continuedText(`  ${each.name}: ${describeFileSystem(each)}`));
+  if (reported.length > limit) terminal.line(`  ${reported.length - limit} more nodes`);
 }
 
 /** The oldest copies first. */

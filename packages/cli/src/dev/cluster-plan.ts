@@ -27,6 +27,8 @@ export interface ClusterPlan {
   readonly schedulerConfig?: string;
   /** The agents' `--offline-start`. */
   readonly offlineStart?: string;
+  /** The agents' `--loop-file`. */
+  readonly loopFile?: boolean;
   /** The address of the API proxy, if it is not loopback. */
   readonly doorAddress?: string;
 }
@@ -43,6 +45,7 @@ export interface ClusterTopology {
   /** The absolute path of the file with the scheduler profiles. */
   readonly schedulerConfig?: string;
   readonly offlineStart?: string;
+  readonly loopFile?: boolean;
 }
 
 export const defaultTopology: ClusterTopology = { isolated: false, dataCenters: 2, nodesPerDataCenter: 2, servers: 3 };
@@ -93,6 +96,7 @@ export function planCluster(topology: ClusterTopology, networks: ClusterNetworks
     serviceCidr: networks.serviceCidr,
     ...(topology.schedulerConfig === undefined ? {} : { schedulerConfig: topology.schedulerConfig }),
     ...(topology.offlineStart === undefined ? {} : { offlineStart: topology.offlineStart }),
+    ...(topology.loopFile === undefined ? {} : { loopFile: topology.loopFile }),
   };
 }
 
@@ -115,6 +119,7 @@ export function topologyOf(plan: ClusterPlan): ClusterTopology {
     servers: serversOf(plan).length,
     ...(plan.schedulerConfig === undefined ? {} : { schedulerConfig: plan.schedulerConfig }),
     ...(plan.offlineStart === undefined ? {} : { offlineStart: plan.offlineStart }),
+    ...(plan.loopFile === undefined ? {} : { loopFile: plan.loopFile }),
   };
 }
 
@@ -128,6 +133,7 @@ export function expectTopology(plan: ClusterPlan, asked: Partial<ClusterTopology
   for (const [field, flag] of [
     ['schedulerConfig', '--scheduler-config'],
     ['offlineStart', '--offline-start'],
+    ['loopFile', '--loop-file'],
   ] as const) {
     if (asked[field] === undefined || asked[field] === topology[field]) continue;
     const has = topology[field] === undefined ? 'without' : 'with a different';

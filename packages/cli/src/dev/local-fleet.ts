@@ -55,10 +55,15 @@ export function localFleet(plan: ClusterPlan, directory: DevDirectory): Fleet {
     async remove({ keepData }) {
       // Load the large package lazily, so that other commands start faster.
       const { cleanup } = await import('@berth/node-agent');
+      const { releaseVolumes } = await import('@berth/node-agent/internal');
       const pid = await machinePid(socket);
       const hostAccess = pid === undefined ? {} : { machinePid: pid };
       await Promise.all(
-        nodesOf(plan).map(({ name }) => cleanup({ nodeName: name, dataDir: directory.dataOf(name), ...hostAccess })),
+        nodesOf(plan).map(async ({ name }) => {
+          const node = { dataDir: directory.dataOf(name), ...hostAccess };
+          await cleanup({ nodeName: name, ...node });
+          await releaseVolumes(node);
+        }),
       );
       if (bridgeOwner(bridge) === directory.path) await run('ip', 'link', 'delete', bridge);
       // Another cluster's agents may still have directories in it.

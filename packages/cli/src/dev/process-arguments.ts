@@ -91,6 +91,7 @@ function agentArguments(
       // Disable image GC: a local cluster's images are built here and may not be available elsewhere.
       'image-gc-high-threshold': '100',
     }),
+    ...(plan.loopFile === true ? ['--loop-file'] : []),
     ...serversOf(plan).flatMap((server) => ['--server', apiUrl(server)]),
     ...(joining === undefined ? [] : ['--token-file', joining.tokenFile]),
   ];

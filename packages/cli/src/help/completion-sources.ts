@@ -121,6 +121,7 @@ export const argumentSources: Readonly<Record<string, readonly Source[]>> = {
   'node drain': [nodes],
   'node cordon': [nodes],
   'node uncordon': [nodes],
+  'node storage': [nodes],
   'node remove': [nodes],
   'node reboot': [nodes],
   'member promote': [members],

@@ -149,6 +149,11 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'node drain': ['berth node drain node-1', 'berth node drain node-1 --move-volumes # Also move its local volumes'],
   'node uncordon': ['berth node uncordon node-1'],
   'node cordon': ['berth node cordon node-1'],
+  'node storage': [
+    'berth node storage node-1 # Show its file system and free space',
+    'berth node storage node-1 --loop-file',
+    'berth node storage node-1 --disk /dev/sdb',
+  ],
   'node remove': ['berth node remove node-1 --drain'],
   'node reboot': ['berth node reboot node-1 node-2 node-3 --slots 2 # Reboot at most two at a time'],
   'member list': ['berth member list'],

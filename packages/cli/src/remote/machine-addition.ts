@@ -6,6 +6,7 @@ import { createToken } from '../client/token.ts';
 import { waitFor } from '../machine/waiting.ts';
 import { flagValue, serviceFlagTable } from '../service/flag-value.ts';
 import { type ServiceRole, serviceRoles, unitName } from '../service/service-files.ts';
+import { conversionCommand, type VolumeFlags, volumeArguments } from '../service/volume-setup.ts';
 import { type Steps, terminalSteps } from '../terminal/steps.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { closedPaths, openPorts, type Peer } from './cluster-ports.ts';
@@ -16,7 +17,7 @@ import { SshHost, type SshOptions } from './ssh.ts';
 // The steps of `berth server add` and `berth node add`. Each does only what the machine lacks, so that both commands
 // can be repeated after an interruption.
 
-export interface AdditionFlags extends PackageFlags, SshOptions {
+export interface AdditionFlags extends PackageFlags, SshOptions, VolumeFlags {
   readonly name?: string;
   readonly reinstall?: boolean;
   /** How long to wait for each service, in seconds. */
@@ -234,6 +235,10 @@ export async function ensureService(
   if (isSetUp(addition, role)) {
     if (role === addition.role && given.some((flag) => !machine[role].flags?.includes(flag)))
       terminal.error(`Warning: the ${role} is already installed, and keeps its flags in /etc/berth/${role}.env`);
+    if (role === 'agent' && flags.volumeDisk !== undefined)
+      terminal.error(
+        `Warning: the agent is already installed, so its volumes stay where they are. To move them, run: ${conversionCommand(name, flags)}`,
+      );
     await steps.run(`${unitName(role)} is already installed`, () =>
       host.run('systemctl enable --now "$1"', [unitName(role)]),
     );
@@ -246,6 +251,7 @@ export async function ensureService(
     `--remote-wait=${flags.timeout}`,
     '--name',
     machine[role].memberName ?? name,
+    ...(role === 'agent' ? volumeArguments(flags) : []),
     ...args,
   ];
   const onLine = (line: string): void => terminal.line(`  ${line}`);

@@ -4,6 +4,7 @@ import { hostname } from 'node:os';
 import { resolve as resolvePath } from 'node:path';
 import { adminKubeconfigPath, parseServerOptions, type ServerOptions, serverFlags } from '@berth/control-plane';
 import { type AgentOptions, agentFlags, parseAgentOptions } from '@berth/node-agent';
+import { setUpVolumes } from '@berth/node-agent/internal';
 import type { World } from '@berth/world';
 import { ApiClient } from '../client/api-client.ts';
 import { loadKubeconfig } from '../client/kubeconfig.ts';
@@ -22,13 +23,15 @@ import {
   checkOverlay,
   checkPorts,
   checkPrograms,
+  checkXfs,
 } from './machine-checks.ts';
 import { checkFirewall, checkGateway, checkIpv6, checkServers } from './network-checks.ts';
 import { type Check, printCheckResults, runChecks } from './preflight.ts';
 import { ServiceFiles, type ServiceRole, unitName } from './service-files.ts';
 import { ServiceManager } from './service-manager.ts';
+import { setupReport, type VolumeFlags } from './volume-setup.ts';
 
-export interface InstallFlags {
+export interface InstallFlags extends VolumeFlags {
   /** Only run the preflight checks. */
   readonly check?: boolean;
   /** Install even if a check fails. */
@@ -54,6 +57,7 @@ export interface ServiceMachine {
   readonly parentDirectories: readonly string[];
   /** The default data directory of an agent. */
   readonly agentDataDir: string;
+  readonly setUpVolumes: typeof setUpVolumes;
 }
 
 export function thisMachine(program: string): ServiceMachine {
@@ -64,6 +68,7 @@ export function thisMachine(program: string): ServiceMachine {
     isRoot: process.geteuid?.() === 0,
     parentDirectories: ['/var/lib/berth', '/run/berth'],
     agentDataDir: '/var/lib/berth/agent',
+    setUpVolumes,
   };
 }
 
@@ -96,8 +101,10 @@ export async function install(
   world: World,
   role: ServiceRole,
   flags: readonly string[],
-  { check = false, force = false, remoteWait, withAgent = false }: InstallFlags,
+  { check = false, force = false, remoteWait, withAgent = false, ...volumes }: InstallFlags,
 ): Promise<number> {
+  if (role === 'server' && !withAgent && volumes.volumeDisk !== undefined)
+    throw new Error('--volume-disk needs --with-agent, because only a node has volumes');
   const { manager } = machine;
   const isRunning = async (each: ServiceRole) => manager.isAvailable && (await manager.isRunning(each));
   const service = (role === 'server' ? serverService : agentService)(flags, world, await isRunning(role));
@@ -123,6 +130,11 @@ export async function install(
     return 1;
   }
   if (!machine.isRoot) throw new Error(`installing a service requires root: sudo ${machine.program} ${role} install …`);
+  const node = role === 'agent' ? service : agent;
+  if (node !== undefined && (volumes.loopFile !== false || volumes.volumeDisk !== undefined)) {
+    const result = await machine.setUpVolumes({ dataDir: node.dataDir, disk: volumes.volumeDisk, usesSystemd: true });
+    printCheckResults(terminal, [setupReport(result, node.name, volumes)]);
+  }
   await startService(machine, terminal, world, role, service, remoteWait);
   if (server && agent)
     await joinLocalAgent(server, agent, world, (joining) => startService(machine, terminal, world, 'agent', joining));
@@ -271,6 +283,7 @@ function agentService(given: readonly string[], world: World, isRunning: boolean
       checkKernelModules,
       checkOverlay,
       checkIngressProxy,
+      checkXfs,
       ...(nodeIpv6 === undefined ? [] : [() => checkIpv6(nodeIpv6)]),
       () => checkEngine(engineSocket, options.devices),
       ...(isRunning ? [] : [() => checkPorts([{ host, port: Number(port), flag: '--metrics-listen' }])]),

@@ -76,6 +76,14 @@ export async function checkIngressProxy(): Promise<CheckResult> {
   return { title, state: 'warning', detail, remedy: `${command} haproxy` };
 }
 
+/** Reports only the lack. Without these tools, a node can neither get a loop file nor grow one. */
+export async function checkXfs(): Promise<readonly CheckResult[]> {
+  if (isOnPath('mkfs.xfs')) return [];
+  const [, command] = installers.find(([manager]) => isOnPath(manager)) ?? ['', 'install the package'];
+  const detail = 'mkfs.xfs is missing, so this node cannot create a volume file system';
+  return [{ title: 'XFS', state: 'warning', detail, remedy: `${command} xfsprogs` }];
+}
+
 /** Also searches the sbin directories, which a user's PATH may lack. */
 function isOnPath(program: string): boolean {
   const directories = [...(process.env['PATH'] ?? '').split(delimiter), '/usr/local/sbin', '/usr/sbin', '/sbin'];

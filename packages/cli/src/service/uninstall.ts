@@ -1,6 +1,7 @@
 import { existsSync, rmSync } from 'node:fs';
 import { markerFileOf, parseServerOptions } from '@berth/control-plane';
 import { cleanup, lockDataDirectory, parseAgentOptions, readNodeRecord, removeOwnImages } from '@berth/node-agent';
+import { releaseVolumes } from '@berth/node-agent/internal';
 import { messageOf, type World } from '@berth/world';
 import { removeEmptyDirectory } from '../machine/empty-directory.ts';
 import { confirmed } from '../terminal/confirmation.ts';
@@ -65,6 +66,7 @@ export async function uninstall(
     if (role === 'agent') await removeNode(steps, terminal, { name, dataDir });
     files.remove(role);
     if (keepData) continue;
+    if (role === 'agent') await releaseVolumes({ dataDir, emptiesDisk: true });
     rmSync(dataDir, { recursive: true, force: true });
     if (role === 'server') rmSync(markerFileOf(dataDir), { force: true });
   }
