@@ -20,6 +20,7 @@ usage: npm run sim -- --cluster [OPTION]
   --short           draw short scenarios, as the tests do
   --operations      add a database and overlapping operations to each scenario
   --recoveries      like --operations, and end with recoveries and restores of the cluster
+  --conversions     like --operations, and move the volumes of the database's node to other file systems
   --canaries        add a Deployment with canary and zone steps, and a release that fails
   --deletions       add applications whose claims or namespaces are deleted, and restore some
   --wakes           add a workload that scales to zero, and requests for it
@@ -63,7 +64,8 @@ async function runCluster(values: ReturnType<typeof parse>['values'], from: numb
   const options = {
     traces: values.trace === true,
     isShort: values.short === true,
-    hasOperations: values.operations === true || values.recoveries === true,
+    hasOperations: values.operations === true || values.recoveries === true || values.conversions === true,
+    hasConversions: values.conversions === true,
     hasRecoveries: values.recoveries === true,
     hasCanaries: values.canaries === true,
     hasOverload: values.overload === true,
@@ -106,6 +108,7 @@ function parse() {
         replay: { type: 'string', multiple: true },
         operations: { type: 'boolean' },
         recoveries: { type: 'boolean' },
+        conversions: { type: 'boolean' },
         canaries: { type: 'boolean' },
         deletions: { type: 'boolean' },
         wakes: { type: 'boolean' },

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { ApiError, type ApiObject, type Kind, moveFromAnnotation, resources } from '@berth/api';
+import { isConversionFinished } from '@berth/api/internal';
 import { cordonHoldersAnnotation } from '@berth/api/maintenance';
 import { marksOf, revisionMarksPatch } from '@berth/api/rollout';
 import type { Registry, WriteContext } from '@berth/registry';
@@ -21,6 +22,7 @@ import {
   type Workload,
 } from './scenario/scenario.ts';
 import { DataDeleter } from './volumes/data-deleter.ts';
+import { databaseVolumes } from './volumes/database.ts';
 import {
   backupSchedule,
   backupTarget,
@@ -106,6 +108,7 @@ export class User {
       else if (change.kind === 'orphan') await this.#orphan(change.workload);
       else if (change.kind === 'maintain') await this.#maintain(change);
       else if (change.kind === 'delete-data') await this.#deleteData(change);
+      else if (change.kind === 'convert') await this.#convert(change);
       else if (change.kind === 'operate') await this.#operate(change);
       else if ('node' in change) await this.#cordon(change.node, { isCordoned: change.kind === 'cordon' });
       else await this.#disrupt(change);
@@ -166,6 +169,25 @@ export class User {
     // A move waits for as long as its target is cordoned or full, so the user cancels it at some time.
     await this.#cluster.environment.virtual.timers.sleep(1_000 + 100 * change.pick);
     await this.#request((registry) => moveCancellation(change)(registry, context));
+  }
+
+  async #convert({ rounds }: Change & { readonly kind: 'convert' }): Promise<void> {
+    const { storageConversions } = resources;
+    const { state } = this.#observer;
+    const name = databaseVolumes(state)[0]?.location.nodeName ?? 'node-1';
+    for (const { action, forMs } of rounds) {
+      const spec = { action, confirmed: true, ...(action === 'UseDisk' && { disk: '/dev/sdb' }) };
+      await this.#request(
+        (registry) => registry.create(storageConversions, undefined, { metadata: { name }, spec }, context),
+        409,
+      );
+      const status = () => state.of(storageConversions).get(name)?.status;
+      for (let waitedMs = 0; waitedMs < forMs && !isConversionFinished({ status: status() }); waitedMs += 250)
+        await this.#cluster.environment.virtual.timers.sleep(250);
+      const { message, phase } = status() ?? {};
+      this.#observer.note(() => `CONVERSION ${action} of ${name} is ${phase}: ${message}`);
+      await this.#request((registry) => registry.delete(storageConversions, { name }, {}, context), 404);
+    }
   }
 
   /** The user repeats each interrupted restore, also one that a recovery has brought back. */

@@ -17,10 +17,11 @@ const additions = Object.entries({
   deletions: 'hasDeletions',
   wakes: 'hasWakes',
   recoveries: 'hasRecoveries',
+  conversions: 'hasConversions',
   overload: 'hasOverload',
 } as const);
 const hashLine =
-  /^(\d+) (short|full)((?:\+(?:operations|canaries|deletions|wakes|recoveries|overload))*) ([0-9a-f]{16})$/;
+  /^(\d+) (short|full)((?:\+(?:operations|canaries|deletions|wakes|recoveries|conversions|overload))*) ([0-9a-f]{16})$/;
 
 export interface ClusterOptions extends ScenarioOptions {
   readonly traces: boolean;
@@ -129,8 +130,9 @@ export async function runClusterSeed(seed: number, { traces, ...options }: Clust
   const scenario = generateScenario(seed, options);
   print(formatScenario(scenario));
   const first = await runScenario(scenario, { traces });
-  const code = report(`seed ${seed}`, first);
+  // A long trace would still be on its way into a pipe during the second run, which counts as an escape.
   const { hash } = await runScenario(scenario);
+  const code = report(`seed ${seed}`, first);
   if (hash === first.hash) return code;
   print(`not deterministic: the second run has the hash ${hash}`);
   return 1;

@@ -126,7 +126,18 @@ export class NodeHost implements ClusterHost {
     const disk = this.#disk;
     const volumes: VolumeAgent | undefined =
       disk &&
-      new VolumeAgent({ disk, process, engine, containers, sections, session, offline, log, pods: () => podManager });
+      new VolumeAgent({
+        disk,
+        process,
+        engine,
+        containers,
+        sections,
+        session,
+        offline,
+        config,
+        log,
+        pods: () => podManager,
+      });
     const plainChecker = new agentParts.HostHealthChecker(engine, world);
     const checker = volumes ? agentParts.pauseAwareChecker(plainChecker, volumes.suspension.gate) : plainChecker;
     const files = modelFiles(config, reports, this.podDirectories, disk);
@@ -170,8 +181,11 @@ export class NodeHost implements ClusterHost {
           podManager.networkChanged();
         },
         onRemoveFolder({ folder, name, uid }) {
-          disk?.release(folder, uid, world.clock.wallMs());
-          reports.folder({ name, uid, gone: true });
+          const release = async (): Promise<void> => {
+            disk?.release(folder, uid, world.clock.wallMs());
+            reports.folder({ name, uid, gone: true });
+          };
+          void (volumes?.calls.use(release) ?? release());
         },
         leftovers: () => process.later(1, () => [...this.podDirectories]),
       },
@@ -189,10 +203,13 @@ export class NodeHost implements ClusterHost {
   #facts(): agentParts.NodeFacts {
     const { ip, name, zone } = this.host;
     const capacity = { cpu: `${this.#environment.scenario.settings.nodeCpuMillis}m`, memory: '16Gi', pods: '110' };
+    const converts = this.#environment.scenario.steps.some(
+      (step) => 'change' in step && step.change.kind === 'convert',
+    );
     return {
       name,
       labels: { [api.hostnameLabel]: name, [api.zoneLabel]: zone },
-      annotations: { [api.buildVersionAnnotation]: '0.3.0' },
+      annotations: { [api.buildVersionAnnotation]: converts ? '0.6.0' : '0.3.0' },
       taints: [],
       addresses: [ip],
       capacity,

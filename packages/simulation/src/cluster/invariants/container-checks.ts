@@ -124,7 +124,9 @@ export class ContainerChecks {
         fail(8, `${node} started ${container.name} again in spite of the restart policy Never`);
       if (isFinished(pod) && !isDeleting(pod)) fail(7, `${node} started ${container.name}, whose pod has finished`);
       const sinceMs = nowMs() - (restartedMs.get(identity.container) ?? Number.NEGATIVE_INFINITY);
-      if (identity.attempt > 1 && sinceMs < backoffMs && !faults.hasOccurred('power-loss', 'skew', 'engine-down'))
+      const mayBeEarly =
+        this.#ports.fenced.has(identity.uid) || faults.hasOccurred('power-loss', 'skew', 'engine-down');
+      if (identity.attempt > 1 && sinceMs < backoffMs && !mayBeEarly)
         fail(10, `${node} started ${container.name} ${Math.round(sinceMs)} ms after its last restart`);
       restartedMs.set(identity.container, nowMs());
     }

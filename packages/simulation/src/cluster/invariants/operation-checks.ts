@@ -61,6 +61,9 @@ export function* operationProblems({ cluster, state }: Expectation): Generator<P
   for (const { metadata, status } of [...state.of(resources.backups).list(), ...state.of(resources.restores).list()])
     if (status?.finishedAt === undefined)
       yield { invariant: 20, message: `${metadata.name} stays ${status?.phase}: ${status?.message}` };
+  for (const { fileSystems, node } of cluster.environment.volumes?.disks.values() ?? [])
+    if (fileSystems.record.conversion !== undefined || fileSystems.attached === undefined)
+      yield { invariant: 33, message: `a conversion of ${node} does not end` };
   yield* claimProblems(state);
 }
 

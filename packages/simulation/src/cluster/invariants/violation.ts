@@ -33,6 +33,7 @@ export const invariantNames = {
   30: 'copies leave space for the pods',
   31: 'overload ends, and replaces no healthy pod',
   32: 'deleted data returns, and only by its restore',
+  33: 'a conversion ends, and never erases the volumes',
 } as const;
 
 export type Invariant = keyof typeof invariantNames;

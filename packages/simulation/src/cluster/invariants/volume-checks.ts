@@ -96,6 +96,14 @@ export class VolumeChecks implements VolumeObserver {
     fencedPods.add(uid);
   }
 
+  held(uid: string): void {
+    this.#observer.fencedPods.add(uid);
+  }
+
+  erased(node: string): void {
+    this.#observer.fail(33, `a conversion has erased the volumes of ${node}`);
+  }
+
   #contentAt(location: LocalVolumeLocation | undefined): Content | undefined {
     return location && this.world.disks.get(location.nodeName)?.directories.get(location.directory)?.content;
   }

@@ -143,3 +143,25 @@ export function drawDeletions(seed: number, durationMs: number): Step[] {
     return { atMs: random.between(0, durationMs / 2), change: { kind: 'delete-data', name: `team-${index}`, rounds } };
   });
 }
+
+/** Draws conversions of the database's node, and kills and power losses during the first. */
+export function drawConversions(seed: number): Step[] {
+  const random = new SeededRandom(seed, 'conversions');
+  const atMs = random.between(2_000, 8_000);
+  const later = Array.from({ length: random.between(0, 2) }, () =>
+    random.pick(['UseDisk', 'Return', 'Return', 'RemoveOldData'] as const),
+  );
+  const rounds = ['UseDisk' as const, ...later].map((action) => ({
+    action,
+    forMs: random.pick([random.between(500, 12_000), 50_000]),
+  }));
+  const faults = Array.from(
+    { length: random.between(0, 3) },
+    (): Step => ({
+      atMs: atMs + random.between(0, 12_000),
+      fault: { kind: random.pick(['kill', 'power-loss'] as const), hosts: [databaseHost] },
+      forMs: random.between(200, 2_000),
+    }),
+  );
+  return [{ atMs, change: { kind: 'convert', name: 'conversions', rounds } }, ...faults];
+}

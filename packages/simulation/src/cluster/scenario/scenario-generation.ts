@@ -1,6 +1,13 @@
 import { SeededRandom } from '@berth/world';
 import { drawCanary } from './canary-generation.ts';
-import { drawDatabase, drawDeletions, drawOperations, drawRecoveries, drawShortages } from './operation-generation.ts';
+import {
+  drawConversions,
+  drawDatabase,
+  drawDeletions,
+  drawOperations,
+  drawRecoveries,
+  drawShortages,
+} from './operation-generation.ts';
 import { withOverload } from './overload-generation.ts';
 import {
   type Fault,
@@ -20,6 +27,7 @@ export interface ScenarioOptions {
   readonly isShort?: boolean;
   readonly hasOperations?: boolean;
   readonly hasCanaries?: boolean;
+  readonly hasConversions?: boolean;
   readonly hasDeletions?: boolean;
   readonly hasOverload?: boolean;
   readonly hasWakes?: boolean;
@@ -37,6 +45,7 @@ export function generateScenario(
   seed: number,
   {
     hasCanaries = false,
+    hasConversions = false,
     hasDeletions = false,
     hasOperations = false,
     hasOverload = false,
@@ -60,6 +69,7 @@ export function generateScenario(
     ...(hasOperations ? drawDatabase(seed, settings, durationMs) : []),
     ...(hasRecoveries ? drawRecoveries(seed, settings, durationMs) : []),
     ...(hasRecoveries ? drawShortages(seed, settings, durationMs) : []),
+    ...(hasConversions ? drawConversions(seed) : []),
     ...(hasCanaries ? drawCanary(seed, durationMs) : []),
     ...(hasDeletions ? drawDeletions(seed, durationMs) : []),
     ...(hasWakes ? drawWakes(seed, settings, durationMs) : []),

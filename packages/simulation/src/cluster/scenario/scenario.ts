@@ -152,8 +152,16 @@ export interface VolumeOperation {
   readonly pick: number;
 }
 
+/** The user starts each action on the node of the database, and cancels it if it has not ended after its time. */
+export interface Conversions {
+  readonly kind: 'convert';
+  readonly name: string;
+  readonly rounds: readonly { readonly action: 'UseDisk' | 'Return' | 'RemoveOldData'; readonly forMs: number }[];
+}
+
 /** What the user does. The user retries until a server acknowledges it, and keeps the order for each workload and node. */
 export type Change =
+  | Conversions
   | DataDeletion
   | VolumeOperation
   | { readonly kind: 'apply'; readonly workload: Workload }

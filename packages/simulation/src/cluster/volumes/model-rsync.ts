@@ -29,7 +29,9 @@ export async function receiveCopy(
     throw new Error(`${task.directory} is not overwritten, because pods have used it`);
   directories.set(task.directory, { content: undefined, record: { state: 'incomplete' } });
   const { content, result } = await world.call(process, server, () =>
-    world.callAgent(server, source.nodeName, (agent) => send(agent, source.directory, task, signal)),
+    world.callAgent(server, source.nodeName, (agent) =>
+      agent.gate.use(() => send(agent, source.directory, task, signal)),
+    ),
   );
   await copyDelay(process, signal);
   directories.set(task.directory, { content, record: { state: 'complete', taskId }, result });

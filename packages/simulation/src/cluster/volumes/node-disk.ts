@@ -3,6 +3,7 @@ import { directoryCreatedAnnotation, localVolumeLocation, type PersistentVolume,
 import { agentParts } from '@berth/node-agent';
 import type { NodeEngine } from '../hosts/node-engine.ts';
 import type { SimProcess } from '../machine/host.ts';
+import { ModelFileSystems } from './model-file-system.ts';
 import { type Content, emptyContent, type VolumeWorld } from './volume-world.ts';
 
 export interface Directory {
@@ -43,6 +44,7 @@ export class NodeDisk {
   isAlmostFull = false;
   /** By the UID of the pod. */
   readonly mounts: Map<string, readonly Mount[]> = new Map();
+  readonly fileSystems: ModelFileSystems = new ModelFileSystems(this);
   readonly #records = new Map<string, string>();
 
   constructor(world: VolumeWorld, node: string, engine: NodeEngine) {
@@ -70,6 +72,7 @@ export class NodeDisk {
 
   losePower(): void {
     this.mounts.clear();
+    this.fileSystems.losePower();
     for (const path of this.#records.keys()) if (path.startsWith('/run/')) this.#records.delete(path);
   }
 
@@ -79,6 +82,7 @@ export class NodeDisk {
     const mounts = this.mounts.get(uid) ?? [];
     if (mounts.some((each) => each.volume === volume)) return;
     const refused = (why: string): Error => new agentParts.PodStepError('FailedMount', `volume ${volume} ${why}`);
+    if (this.fileSystems.record.conversion?.step === 'switching') throw refused('is being switched');
     const name = localVolumeLocation(stored)?.directory ?? '';
     const refusal = agentParts.mountRefusal(this.directories.get(name)?.record, stored);
     if (refusal !== undefined) throw refused(refusal);

@@ -15,6 +15,7 @@ export interface VolumeAgentPorts {
   readonly sections: agentParts.NodeSections;
   readonly session: agentParts.SessionClient;
   readonly offline: agentParts.OfflineStart | undefined;
+  readonly config: agentParts.ConfigStore;
   readonly log: agentParts.Log;
   /** Available from `start` on. */
   pods(): ReturnType<typeof agentParts.openPodRuntime>['podManager'];
@@ -29,6 +30,9 @@ export class VolumeAgent {
   readonly space: agentParts.VolumeSpace;
   readonly refreshes: agentParts.RefreshCaptures;
   readonly restic: ModelRestic = new ModelRestic(this);
+  /** The long work on the volumes, and the short calls. */
+  readonly gate: agentParts.VolumeGate = new agentParts.VolumeGate();
+  readonly calls: agentParts.VolumeGate = new agentParts.VolumeGate();
   readonly #fence: agentParts.VolumeFence;
   readonly #source: agentParts.FailoverSource;
 
@@ -84,23 +88,51 @@ export class VolumeAgent {
     const { timers } = process.world;
     void this.suspension.recover();
     await this.#fence.load();
-    const runner = new agentParts.TaskRunner<NodeTask>({
-      run: (task, context) => this.#run(task, context),
-      resourceOf(task) {
-        if (isResticTask(task)) return JSON.stringify(task);
-        return task.kind === 'check' || task.kind === 'release' ? `${task.kind}/${task.directory}` : task.directory;
-      },
-      report: (reports) => sections.report(nodeTasksSection, reports),
-      timers,
-    });
+    const conversions = await this.#openConversions();
+    const runner = new agentParts.TaskRunner(
+      conversions.around({
+        run: (task, context) => this.#run(task, context),
+        resourceOf(task) {
+          if (isResticTask(task)) return JSON.stringify(task);
+          return task.kind === 'check' || task.kind === 'release' ? `${task.kind}/${task.directory}` : task.directory;
+        },
+        report: (reports) => sections.report(nodeTasksSection, reports),
+        timers,
+      }),
+    );
     timers.every(agentParts.fenceTickMs, () => this.#fence.tick());
     sections.subscribe(nodeTasksSection, (tasks) => {
       this.#fence.assign([...tasks.values()].filter((task) => task.kind === 'fence'));
+      conversions.assign(tasks);
       runner.assign(tasks);
     });
     containers.subscribe({ onChange: () => this.#fence.enforce(), onHealth: () => undefined });
-    reportDirectories(this.ports);
+    reportDirectories(this.ports, this.calls);
     disk.world.agents.set(disk.node, this);
+  }
+
+  async #openConversions(): Promise<agentParts.ConversionRunner> {
+    const { config, disk, log, process } = this.ports;
+    const pods = this.ports.pods();
+    const machine = disk.fileSystems.machineOf(process);
+    if (disk.fileSystems.record.conversion !== undefined) await machine.journal.recover();
+    const users = new agentParts.VolumeUsers({
+      config,
+      path: '/volumes',
+      pods: {
+        get hasFullList() {
+          return pods.hasFullList;
+        },
+        reported: () => pods.reported(),
+        hold: (isHeld) =>
+          pods.hold((pod) => {
+            if (isHeld(pod)) disk.world.observer.held(pod.metadata.uid ?? '');
+            return isHeld(pod);
+          }),
+      },
+    });
+    const calls = { pause: () => this.calls.close(), prepareSwitch: async () => undefined };
+    return new agentParts.ConversionRunner({ machine, users, gate: this.gate, disk: calls, world: process.world, log });
   }
 
   async #run(task: NodeTask, context: agentParts.TaskContext): Promise<unknown> {
@@ -139,9 +171,9 @@ function faultOf({ containers, disk }: VolumeAgentPorts, { asOfMs, directory }: 
   return record === undefined ? 'the directory is missing' : undefined;
 }
 
-function reportDirectories({ disk, process, sections }: VolumeAgentPorts): void {
+function reportDirectories({ disk, process, sections }: VolumeAgentPorts, calls: agentParts.VolumeGate): void {
   const reporter = new agentParts.DirectoryReporter({
-    list: () => process.later(1, () => [...disk.directories.keys()]),
+    list: () => calls.use(() => process.later(1, () => [...disk.directories.keys()])),
     async update(name, change) {
       const directory = disk.directories.get(name);
       if (directory !== undefined) directory.record = change(directory.record) ?? directory.record;

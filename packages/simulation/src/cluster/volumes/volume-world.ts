@@ -22,6 +22,10 @@ export interface VolumeObserver {
   writing(node: string, mounts: readonly Mount[], next: Content): void;
   /** The agent or its watchdog stops a pod, because its volume may fail over. */
   fenced(node: string, uid: string): void;
+  /** A conversion stops a pod. */
+  held(uid: string): void;
+  /** A conversion has erased the file system that has the volumes. */
+  erased(node: string): void;
   /** Work of the agent has taken the last free space. */
   filled(node: string, work: string): void;
   /** A schedule has removed something that must stay. */
