@@ -9,8 +9,9 @@ const packages = `systemd-sysv systemd-resolved libpam-systemd udev dbus kmod pr
   linux-image-cloud-amd64 tiny-initramfs apparmor busybox-static ca-certificates ufw firewalld`;
 /** What Berth's package needs besides. The machines have no way out, so apt finds these in a directory. */
 const dependencies =
-  'docker.io docker-cli nftables conntrack wireguard-tools wireguard-go iputils-arping haproxy restic rsync';
+  'docker.io docker-cli nftables conntrack wireguard-tools wireguard-go iputils-arping haproxy restic rsync xfsprogs';
 
+/** xfsprogs asks for a new initramfs, which cannot be built without a root device. So `update-tirfs` does nothing. */
 const build = `set -e
 source=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p)
 [ -n "$source" ] || { echo 'apt has no source of Debian packages: add one, and run apt-get update' >&2; exit 1; }
@@ -20,6 +21,7 @@ mkdir -p "$(dirname "$ROOT")"
 rm -rf --one-file-system "$ROOT.partial"
 unshare --mount mmdebstrap --quiet --variant=apt --include='${packages.split(/\s+/).join(',')}' --dpkgopt=force-unsafe-io \\
   --customize-hook='chroot "$1" sh -c "mktirfs -o /boot/initrd -m no -M no --include-modules=virtio_pci,virtio_blk,ext4 \\$(ls /lib/modules)"' \\
+  --customize-hook='ln -sf /bin/true "$1/usr/sbin/update-tirfs"' \\
   --customize-hook='chroot "$1" sh -c "useradd -m -s /bin/bash debian && systemctl enable systemd-networkd && systemctl disable firewalld"' \\
   --customize-hook='chroot "$1" env -u APT_CONFIG sh -c "apt-get clean && apt-get -qq --download-only --no-install-recommends install ${dependencies}"' \\
   --customize-hook='mkdir "$1/opt/packages" && mv "$1"/var/cache/apt/archives/*.deb "$1/opt/packages"' \\

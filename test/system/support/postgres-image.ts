@@ -40,15 +40,25 @@ chmod 1777 tmp
 tar -c . | docker import -c "ENV PATH=/bin:$(dirname "$1") PGDATA=/data/pg PGHOST=/tmp" -c 'CMD ["/start"]' - "$0"
 `;
 
-/** Builds an image from the distribution's PostgreSQL in this machine's engine, because a registry may not be available. */
-export async function buildPostgresImage(): Promise<void> {
+/** The directory of the programs of the distribution's PostgreSQL. */
+export function postgresDirectory(): string {
   const onPath = (process.env['PATH'] ?? '').split(':').map((directory) => join(directory, 'postgres'));
   const server = [...onPath, ...globSync('/usr/lib/postgresql/*/bin/postgres').sort().reverse()].find(existsSync);
   if (server === undefined) throw new Error('PostgreSQL is not installed: npm run test:system installs it');
-  const files = [
-    ...programs.map((name) => join(dirname(realpathSync(server)), name)),
+  return dirname(realpathSync(server));
+}
+
+/** Its programs, the server first, and the extensions that the tests use. */
+export function postgresFiles(): readonly string[] {
+  return [
+    ...programs.map((name) => join(postgresDirectory(), name)),
     ...globSync('/usr/{lib,lib64}/{postgresql*,pgsql}/**/{amcheck,plpgsql,dict_snowball}.so'),
   ];
+}
+
+/** Builds an image from the distribution's PostgreSQL in this machine's engine, because a registry may not be available. */
+export async function buildPostgresImage(): Promise<void> {
+  const files = postgresFiles();
   await using directory = await temporaryDirectory('postgres-image');
   writeFileSync(join(directory.path, 'start'), entrypoint, { mode: 0o755 });
   await removePostgresImage();
