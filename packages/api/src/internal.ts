@@ -45,7 +45,9 @@ export {
   withDefaultTag,
   withDigest,
 } from './core/v1/image-reference.ts';
+export { shortListLengthMax } from './core/v1/json-annotation.ts';
 export { isOwnerTag, withoutNamespace } from './core/v1/namespace-images.ts';
+export { dependenciesError } from './core/v1/pod-dependencies.ts';
 export { configSecrets, podSecrets, secretContents } from './core/v1/pod-secrets.ts';
 export {
   type AttachedPath,
@@ -59,14 +61,17 @@ export {
   projectPathsOf,
 } from './core/v1/stack-data-records.ts';
 export { deployedDigests, imageIdAnnotation } from './core/v1/stack-images.ts';
+export { extraHostsAnnotation, extraHostsOf, isExtraHost } from './core/v1/stack-names.ts';
 export { composeVolumeAnnotation, pathLabel, volumeLabelOf } from './core/v1/volume-labels.ts';
 export { holdsData, type NamedVolume, namedVolumes, resolveVolume } from './core/v1/volume-lookup.ts';
 export { type VolumeNames, volumeNamesOf, withVolumeNames } from './core/v1/volume-wording.ts';
+export { hasLongLists } from './earlier-releases/long-lists.ts';
 export { type ExpiringCertificate, expiringCertificateAnnotation, expiryMessage } from './health/certificate-health.ts';
 export { releaseProblem, releaseTitle } from './health/release-health.ts';
 export { overdueSchedule } from './health/schedule-health.ts';
 export { problemTexts } from './health/volume-problems.ts';
 export { releaseImages } from './images/release-images.ts';
+export { annotationsBytesMax, annotationsFit } from './meta/v1/object-meta-validation.ts';
 export { localityTest } from './restore/claim-locality.ts';
 export { savedClaims } from './restore/saved-claims.ts';
 export { rolloutStateOf } from './rollout/rollout-state.ts';

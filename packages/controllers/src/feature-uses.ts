@@ -11,6 +11,7 @@ import {
   type Kind,
   networkSettings,
   networkSettingsKey,
+  type ObjectMeta,
   oneOffLabel,
   type Pod,
   type PodSpec,
@@ -26,7 +27,7 @@ import {
 import { wakesOnRequest } from '@berth/api/autoscaling';
 import { hostDirectoriesOf, isRestoreFinished, restoreSourceOf } from '@berth/api/backup';
 import { isNotificationSecret } from '@berth/api/health';
-import { isConversionFinished, isReleaseFinished } from '@berth/api/internal';
+import { extraHostsAnnotation, hasLongLists, isConversionFinished, isReleaseFinished } from '@berth/api/internal';
 import { canaryStateOf, earlierTargetsAnnotation, targetPort, targetPortsAnnotation } from '@berth/api/rollout';
 import { hasDockerResolver } from '@berth/api/stack';
 import { awaitsClone, snapshotResources } from '@berth/api/volume-copy';
@@ -123,6 +124,11 @@ export const usedBy: Readonly<
   stackReleases: [use(resources.stackReleases, (each) => !isReleaseFinished(each), 'spec')],
   currentSettings: [],
   storageConversions: [use(resources.storageConversions, (each) => !isConversionFinished(each), 'spec')],
+  longLists: [
+    ...podMetadata(hasLongLists),
+    use(resources.services, ({ metadata }) => hasLongLists(metadata), 'metadata.annotations'),
+  ],
+  extraHosts: podMetadata(({ annotations }) => annotations?.[extraHostsAnnotation] !== undefined),
 };
 
 /** The features in use that a version lacks, each with the names of its objects. */
@@ -140,6 +146,22 @@ export function lostFeatures(view: Objects, version: string): readonly (readonly
 
 function use<T extends ApiObject>(kind: Kind<T>, value: (object: T) => unknown, field?: string): StoredUse {
   return { kind, value, field };
+}
+
+/** A use in the annotations of pods and pod templates. A workload can always replace its pods. */
+function podMetadata(uses: (metadata: ObjectMeta) => boolean): readonly StoredUse[] {
+  const { cronJobs, daemonSets, deployments, jobs, pods, statefulSets } = resources;
+  const inTemplate = (kind: StoredUse['kind'], path = 'spec.template.metadata'): StoredUse => ({
+    kind,
+    value: (object) => !isFromTemplate(object) && (valuesAtFields(object, path) as readonly ObjectMeta[]).some(uses),
+    field: `${path}.annotations`,
+    needsAgents: true,
+  });
+  return [
+    use(pods, ({ metadata, status }) => !isFinalPhase(status?.phase) && uses(metadata)),
+    ...[daemonSets, deployments, jobs, statefulSets].map((kind) => inTemplate(kind)),
+    inTemplate(cronJobs, 'spec.jobTemplate.spec.template.metadata'),
+  ];
 }
 
 function driverField(field: 'serviceAccountTokenInSecrets' | 'preventPodSchedulingIfMissing'): StoredUse {

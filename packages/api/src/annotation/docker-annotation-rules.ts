@@ -6,8 +6,10 @@ import { awaitsAttachAnnotation, clientSeenAnnotation } from '../core/v1/one-off
 import {
   addressRecordAnnotation,
   containerNameAnnotation,
+  extraHostsAnnotation,
   hostGatewayAnnotation,
   isContainerName,
+  isExtraHost,
   isStaticAddress,
   networkNamesAnnotation,
   stackList,
@@ -96,6 +98,18 @@ export const dockerRules: readonly AnnotationRule[] = [
     'The pods of the stack reach its service at these addresses.',
   ),
   nameRule(hostGatewayAnnotation, 'Pod', hostNames, "`/etc/hosts` has the node's address under these names."),
+  nameRule(
+    extraHostsAnnotation,
+    'Pod',
+    {
+      description: '`NAME=ADDRESS`, separated by commas',
+      validate: (value) =>
+        value.split(',').every(isExtraHost)
+          ? undefined
+          : 'must be NAME=ADDRESS, separated by commas, such as "my_db=10.0.0.5"',
+    },
+    '`/etc/hosts` has these names, which `hostAliases` does not allow.',
+  ),
   state(addressRecordAnnotation, ['EndpointSlice'], "The pod addresses that belong to a stack's service."),
   state(
     'berth.dev/image-facts',

@@ -188,6 +188,8 @@ const rows = {
     needs: 'both',
     earlier: 'removes a protection',
   },
+  longLists: { title: 'long lists in the settings of stacks', since: '0.6.0', needs: 'both', earlier: 'stops serving' },
+  extraHosts: { title: 'extra hosts with underscores', since: '0.6.0', needs: 'both', earlier: 'stops serving' },
 } as const;
 
 export type Feature = keyof typeof rows;

@@ -62,6 +62,7 @@ export const annotationValues: Annotations = {
   'container.apparmor.security.beta.kubernetes.io/': 'runtime/default',
   'docker.berth.dev/behavior': 'true',
   'docker.berth.dev/container-name': `web.${first}`,
+  'docker.berth.dev/extra-hosts': `web.${first}=192.0.2.1`,
   'docker.berth.dev/host-gateway': [`web.${first}`, 'shop.test'].join(),
   'docker.berth.dev/networks': first,
   'docker.berth.dev/static-addresses': '192.0.2.1',

@@ -76,7 +76,8 @@ export async function withDockerMounts(
   const hasIpcSysctls = pod.spec.securityContext?.sysctls?.some((each) => !each.name.startsWith('net.')) === true;
   const isShared = sharesIpc || hasIpcSysctls || spec.ipc.kind === 'host';
   // The engine removes a variable of the image that is listed without a value.
-  const removed = unset.filter((name) => !spec.environment.some((each) => each.startsWith(`${name}=`)));
+  const given = new Set(spec.environment.map((each) => each.split('=', 1)[0]));
+  const removed = unset.filter((name) => !given.has(name));
   return {
     ...spec,
     environment: [...spec.environment, ...removed],

@@ -1,4 +1,5 @@
 import type { Pod } from '@berth/api';
+import { extraHostsOf } from '@berth/api/internal';
 import { defaultHostname, hostGatewayNamesOf, ownNamesOf } from '@berth/api/stack';
 
 /** What `hostname` prints in the pod's containers: at most 64 characters, the kernel's limit. */
@@ -54,7 +55,11 @@ export function hostNetworkHostsFile(pod: Pod, machineHosts: string, podIp = '',
 
 function aliasLines(pod: Pod, nodeIp: string): readonly string[] {
   const ofNode = nodeIp === '' ? [] : hostGatewayNamesOf(pod.metadata);
-  const aliases = [...(pod.spec.hostAliases ?? []), ...(ofNode.length > 0 ? [{ ip: nodeIp, hostnames: ofNode }] : [])];
+  const aliases = [
+    ...(pod.spec.hostAliases ?? []),
+    ...extraHostsOf(pod.metadata),
+    ...(ofNode.length > 0 ? [{ ip: nodeIp, hostnames: ofNode }] : []),
+  ];
   if (aliases.length === 0) return [];
   return [
     '',

@@ -136,3 +136,8 @@ test('the names for host-gateway are in /etc/hosts', () => {
   for (const file of [hostsFile(pod, '10.244.1.2', 'c', '192.0.2.1'), hostNetworkHostsFile(pod, '', '', '192.0.2.1')])
     expect(file).toContain('\n192.0.2.1\thost.docker.internal\tdb.test\n');
 });
+
+test('the extra hosts that hostAliases does not allow are in /etc/hosts', () => {
+  const pod = podOf('web', {}, { 'docker.berth.dev/extra-hosts': 'my_db=10.0.0.2,bad\nname=10.0.0.3,a_6=::1' });
+  expect(hostsFile(pod, '10.244.1.2', 'c', '192.0.2.1')).toMatch(/HostAliases\.\n10\.0\.0\.2\tmy_db\n::1\ta_6\n$/);
+});

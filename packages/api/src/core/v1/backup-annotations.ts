@@ -1,7 +1,7 @@
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 import { recordedState } from '../../text/recorded-state.ts';
 import { type HostDirectoryCopy, isHostDirectoryCopy, lastHostBackupsAnnotation } from './host-directories.ts';
-import { isFields, isListOf, isText } from './json-annotation.ts';
+import { isFields, isShortListOf, isText, shortListLengthMax } from './json-annotation.ts';
 import { isPlacement, type VolumePlacement, volumePlacementAnnotation, volumePlacementOf } from './volume-placement.ts';
 
 /** On a pod, followed by a container name. */
@@ -104,12 +104,12 @@ export function backupPauseSecondsOf(pods: readonly Annotated[]): number {
 
 export function backupHookError(text: string): string | undefined {
   return recordedState(text, isCommand) === undefined
-    ? 'must be a command as a JSON list of strings, such as ["sh", "-c", "sync"]'
+    ? `must be a command as a JSON list of strings, such as ["sh", "-c", "sync"], with at most ${shortListLengthMax} items`
     : undefined;
 }
 
 function isCommand(value: unknown): value is readonly string[] {
-  return isListOf(value, isText) && value.length > 0;
+  return isShortListOf(value, isText) && value.length > 0;
 }
 
 /** What a user has to know before the copy of a claim is restored. */
@@ -183,10 +183,10 @@ export function restoreSourceOf(text: string | undefined): RestoreSource | undef
       typeof value['bytes'] === 'number' &&
       texts.every((key) => typeof value[key] === 'string') &&
       ['backupTime', 'inconsistency'].every((key) => typeof (value[key] ?? '') === 'string') &&
-      isListOf(value['hostDirectories'] ?? [], isHostDirectoryCopy) &&
+      isShortListOf(value['hostDirectories'] ?? [], isHostDirectoryCopy) &&
       (value['local'] === undefined || isLocalSource(value['local'])) &&
       isPlacement(value['needs'] ?? {}) &&
-      ['usedWith', 'placedWith'].every((key) => isListOf(value[key] ?? [], isText))
+      ['usedWith', 'placedWith'].every((key) => isShortListOf(value[key] ?? [], isText))
     );
   });
 }

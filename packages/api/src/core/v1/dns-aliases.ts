@@ -3,8 +3,6 @@ import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 /** On a Service: more names for it within its namespace, separated by commas. They may contain dots. */
 export const dnsAliasesAnnotation = 'berth.dev/dns-aliases';
 
-/** Every node holds the aliases of all Services. */
-const aliasesMax = 32;
 /** Leaves space for the namespace and the cluster domain. */
 const aliasLengthMax = 160;
 
@@ -14,8 +12,8 @@ export function isDnsAlias(name: string): boolean {
 
 export function dnsAliasesError(text: string): string | undefined {
   const names = text.split(',').map((name) => name.trim());
-  if (names.length <= aliasesMax && names.every(isDnsAlias)) return undefined;
-  return `must be at most ${aliasesMax} lower-case host names, separated by commas, such as "db.shop.internal"`;
+  if (names.every(isDnsAlias)) return undefined;
+  return 'must be lower-case host names, separated by commas, such as "db.shop.internal"';
 }
 
 /** Empty when the annotation is not valid. */

@@ -1,6 +1,6 @@
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 import { recordedState } from '../../text/recorded-state.ts';
-import { isFields, isListOf, isText } from './json-annotation.ts';
+import { isFields, isShortListOf, isText } from './json-annotation.ts';
 import type { PersistentVolumeClaim } from './persistent-volume-claim.ts';
 import type { PodSpec } from './pod-spec.ts';
 
@@ -57,7 +57,7 @@ export function outermostPaths(paths: readonly string[]): readonly string[] {
 }
 
 export function parseHostDirectories(text: string | undefined): readonly string[] | undefined {
-  return recordedState(text, (value): value is readonly string[] => isListOf(value, isHostDirectory));
+  return recordedState(text, (value): value is readonly string[] => isShortListOf(value, isHostDirectory));
 }
 
 export function hostDirectoriesOf({ metadata }: Annotated): readonly string[] {

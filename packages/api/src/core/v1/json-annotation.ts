@@ -2,12 +2,17 @@ export function isFields(value: unknown): value is Readonly<Record<string, unkno
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
+/** Only the size of the annotation limits its length. */
 export function isListOf<T>(value: unknown, isItem: (item: unknown) => item is T): value is readonly T[] {
-  return Array.isArray(value) && value.length <= itemsMax && value.every(isItem);
+  return Array.isArray(value) && value.every(isItem);
 }
 
-/** The maximum length of a list in an annotation. */
-const itemsMax = 100;
+/** For the lists whose items servers compare with each other, or with many objects. */
+export function isShortListOf<T>(value: unknown, isItem: (item: unknown) => item is T): value is readonly T[] {
+  return Array.isArray(value) && value.length <= shortListLengthMax && value.every(isItem);
+}
+
+export const shortListLengthMax = 100;
 
 export function isText(value: unknown): value is string {
   return typeof value === 'string' && value !== '';

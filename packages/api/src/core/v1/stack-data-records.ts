@@ -1,6 +1,6 @@
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 import { isAmount, recordedState } from '../../text/recorded-state.ts';
-import { isFields, isListOf, isText } from './json-annotation.ts';
+import { isFields, isShortListOf, isText } from './json-annotation.ts';
 
 /** On the claim that pins a service, or else on its workload: by path within the project, the path on the node. */
 export const projectPathsAnnotation = 'berth.dev/project-paths';
@@ -52,5 +52,5 @@ export function copiedFilesOf({ annotations }: ObjectMeta): CopiedFiles | undefi
 export function copyWritersOf({ annotations }: ObjectMeta): readonly CopyWriter[] {
   const isWriter = (value: unknown): value is CopyWriter =>
     isFields(value) && [value['image'], value['user'] ?? '-', value['subPath'] ?? '-'].every(isText);
-  return recordedState<CopyWriter[]>(annotations?.[copyWritersAnnotation], (all) => isListOf(all, isWriter)) ?? [];
+  return recordedState<CopyWriter[]>(annotations?.[copyWritersAnnotation], (all) => isShortListOf(all, isWriter)) ?? [];
 }

@@ -1,9 +1,10 @@
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
-import { isIpv4 } from '../../text/ip-address.ts';
+import { isIpAddress, isIpv4 } from '../../text/ip-address.ts';
 import { recordedState } from '../../text/recorded-state.ts';
 import { isDnsAlias } from './dns-aliases.ts';
 import { behavesAsDocker } from './docker-behavior.ts';
 import type { Pod } from './pod.ts';
+import type { HostAlias } from './pod-dns.ts';
 import type { Service } from './service.ts';
 
 /** The label with the stack name, on every object of a stack. */
@@ -86,6 +87,21 @@ export function staticAddressesOf({ annotations }: ObjectMeta): readonly string[
 
 export function hostGatewayNamesOf({ annotations }: ObjectMeta): readonly string[] {
   return stackList(annotations?.[hostGatewayAnnotation] ?? '', isDnsAlias) ?? [];
+}
+
+/** On a pod: `NAME=ADDRESS`, separated by commas, for the names that `hostAliases` does not allow, such as `my_db`. */
+export const extraHostsAnnotation = 'docker.berth.dev/extra-hosts';
+
+export function isExtraHost(entry: string): boolean {
+  const [, address = ''] = /^\w[\w.-]{0,252}=(.+)$/.exec(entry) ?? [];
+  return isIpAddress(address);
+}
+
+export function extraHostsOf({ annotations }: ObjectMeta): readonly HostAlias[] {
+  return (annotations?.[extraHostsAnnotation]?.split(',') ?? []).filter(isExtraHost).map((entry) => {
+    const [name = '', ip = ''] = entry.split('=');
+    return { ip, hostnames: [name] };
+  });
 }
 
 /** On the EndpointSlices of a service's own Service, which the role `edit` cannot write and a restore leaves out. */

@@ -1,6 +1,6 @@
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 import { recordedState } from '../../text/recorded-state.ts';
-import { isFields, isListOf, isText } from './json-annotation.ts';
+import { isFields, isShortListOf, isText, shortListLengthMax } from './json-annotation.ts';
 import type { NodeSelectorRequirement } from './node-affinity.ts';
 
 /** On a claim: a `VolumePlacement` as JSON. */
@@ -24,7 +24,7 @@ export function volumePlacementOf({ metadata }: { readonly metadata: ObjectMeta 
 
 export function volumePlacementError(text: string): string | undefined {
   if (recordedState(text, isPlacement) !== undefined) return undefined;
-  return 'must be {"group": "NAME", "node": "NAME", "requests": {"cpu": "500m", "memory": "1Gi"}, "requirements": [{"key": "LABEL", "operator": "In", "values": ["VALUE"]}]} or a subset of these keys';
+  return `must be {"group": "NAME", "node": "NAME", "requests": {"cpu": "500m", "memory": "1Gi"}, "requirements": [{"key": "LABEL", "operator": "In", "values": ["VALUE"]}]} or a subset of these keys, with at most ${shortListLengthMax} requirements`;
 }
 
 export function isPlacement(value: unknown): value is VolumePlacement {
@@ -35,7 +35,7 @@ export function isPlacement(value: unknown): value is VolumePlacement {
     isText(node) &&
     isFields(requests) &&
     Object.entries(requests).every(isRequest) &&
-    isListOf(requirements, isRequirement) &&
+    isShortListOf(requirements, isRequirement) &&
     Object.keys(others).length === 0
   );
 }
@@ -47,5 +47,7 @@ function isRequest([resource, amount]: readonly [string, unknown]): boolean {
 function isRequirement(value: unknown): value is NodeSelectorRequirement {
   if (!isFields(value)) return false;
   const { key, operator, values } = value;
-  return isText(key) && (operator === 'In' || operator === 'NotIn') && isListOf(values, isText) && values.length > 0;
+  return (
+    isText(key) && (operator === 'In' || operator === 'NotIn') && isShortListOf(values, isText) && values.length > 0
+  );
 }

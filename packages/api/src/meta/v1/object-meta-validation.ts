@@ -4,7 +4,7 @@ import { checkLabelValue, checkQualifiedName } from '../../text/name-format.ts';
 import type { ObjectMeta, OwnerReference } from './object-meta.ts';
 
 /** The maximum total size of the annotation keys and values of one object. */
-const annotationsBytesMax = 256 * 1024;
+export const annotationsBytesMax: number = 256 * 1024;
 const plainFinalizers: ReadonlySet<string> = new Set([
   'customresourcecleanup.apiextensions.k8s.io',
   'foregroundDeletion',

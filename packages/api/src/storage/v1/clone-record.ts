@@ -1,5 +1,5 @@
 import { isHostDirectory } from '../../core/v1/host-directories.ts';
-import { isFields, isListOf, isText } from '../../core/v1/json-annotation.ts';
+import { isFields, isShortListOf, isText } from '../../core/v1/json-annotation.ts';
 import type { ApiObject } from '../../kind/api-object.ts';
 import { recordedState } from '../../text/recorded-state.ts';
 
@@ -38,7 +38,7 @@ export function parseSnapshotGroup(text: string | undefined): SnapshotGroup | un
   return recordedState(
     text,
     (value): value is SnapshotGroup =>
-      isFields(value) && Object.values(value).every((paths) => isListOf(paths, isHostDirectory)),
+      isFields(value) && Object.values(value).every((paths) => isShortListOf(paths, isHostDirectory)),
   );
 }
 
