@@ -8,6 +8,7 @@ import {
   outermostPaths,
   usesHostDirectory,
 } from '@berth/api/backup';
+import { shortListLengthMax } from '@berth/api/internal';
 import { resolvePath } from '../syntax/file-path.ts';
 import { objectName } from './object-parts.ts';
 import { keyBelow, localPath, pathOfKey, projectPath } from './project-paths.ts';
@@ -49,6 +50,14 @@ export function listBackupDirectories(pods: readonly PinnedPod[], storage: Stack
     const claim = storage.claims.get(claimName);
     const own = roots.filter((root) => usesHostDirectory({ metadata: { namespace }, spec }, namespace, root));
     if (claim === undefined || own.length === 0) continue;
+    if (own.length > shortListLengthMax) {
+      const { problems, project } = storage.conversion;
+      const [, fields] = [...project.services].find(([name]) => objectName(name) === spec.containers[0]?.name) ?? [];
+      problems.error(
+        (fields ?? project.top).at('volumes'),
+        `backups would include ${own.length} directories of this service, and the limit is ${shortListLengthMax}; mount a common parent, or leave some out with ${backupKey}`,
+      );
+    }
     const annotations = { ...claim.metadata.annotations, [hostDirectoriesAnnotation]: JSON.stringify(own) };
     storage.claims.set(claimName, { ...claim, metadata: { ...claim.metadata, annotations } });
   }

@@ -22,6 +22,7 @@ interface Content {
 }
 
 const bytesMax = 1024 * 1024;
+const escapeBytesMax = 480 * 1024;
 const defaultMode = 0o444;
 export const secretsDirectory = '/run/secrets';
 
@@ -45,8 +46,11 @@ export function contentObjects(
       if (section === 'secrets')
         return [{ apiVersion: 'v1', kind: 'Secret', metadata, data: { [content.key]: base64Encode(bytes) } }];
       const text = textOf(bytes);
+      // The escapes of JSON can make a text larger than an object may be.
       const data =
-        text === undefined ? { binaryData: { [content.key]: base64Encode(bytes) } } : { data: { [content.key]: text } };
+        text === undefined || JSON.stringify(text).length > text.length + escapeBytesMax
+          ? { binaryData: { [content.key]: base64Encode(bytes) } }
+          : { data: { [content.key]: text } };
       return [{ apiVersion: 'v1', kind: 'ConfigMap', metadata, ...data }];
     });
   });

@@ -33,6 +33,8 @@ function limitsOf(fields: Fields): Readonly<Record<string, ProcessLimit>> {
       both?.kind === 'map'
         ? [limits?.fields(name)?.whole('soft'), limits?.fields(name)?.whole('hard')]
         : [parseInteger(limits?.text(name) ?? ''), undefined];
+    if (!/^[a-z]{1,20}$/.test(name)) limits?.error(name, 'expected the name of a limit, such as nofile');
+    else if (Math.min(soft ?? 0, hard ?? 0) < -1) limits?.error(name, 'expected at least -1, which means no limit');
     if (soft !== undefined) return [[name, { soft, hard: hard ?? soft }]];
     limits?.error(name, 'expected a number, or soft and hard');
     return [];

@@ -1,4 +1,5 @@
-import type { Service } from '@berth/api';
+import { checkDnsSubdomain, type HostAlias, type Service } from '@berth/api';
+import { extraHostsAnnotation, isExtraHost } from '@berth/api/internal';
 import {
   containerNameAnnotation,
   dnsAliasesAnnotation,
@@ -31,7 +32,7 @@ interface Name {
 }
 
 /** In `extra_hosts`: the address of the machine that the container runs on. */
-export const hostGateway = 'host-gateway';
+const hostGateway = 'host-gateway';
 /** The name that resolves to the local node's address on every node. */
 const nodeName = 'host.docker.internal';
 
@@ -94,9 +95,16 @@ export function nameServices(
 type Lists = Readonly<Record<string, readonly string[]>>;
 
 function withLists(service: Service, lists: Lists): Service {
-  const entries = Object.entries(lists).flatMap(([key, items]) => (items.length > 0 ? [[key, items.join(',')]] : []));
-  if (entries.length === 0) return service;
-  return { ...service, metadata: { ...service.metadata, annotations: Object.fromEntries(entries) } };
+  const annotations = joined(lists);
+  return Object.keys(annotations).length === 0
+    ? service
+    : { ...service, metadata: { ...service.metadata, annotations } };
+}
+
+function joined(lists: Lists): Readonly<Record<string, string>> {
+  return Object.fromEntries(
+    Object.entries(lists).flatMap(([key, items]) => (items.length > 0 ? [[key, items.join(',')]] : [])),
+  );
 }
 
 /** A name that DNS cannot carry does not resolve in Docker either. */
@@ -123,10 +131,41 @@ function warnOfIpv6Servers(fields: Fields): void {
       fields.problems.warn(at, `the name server ${text} is unreachable: pods have no IPv6 address`);
 }
 
-/** The pod annotation for the names of `host-gateway`, which the node writes into /etc/hosts. */
-export function hostGatewayNames(fields: Fields): Readonly<Record<string, string>> {
-  const names = hostNames(extraHosts(fields).flatMap(({ address, host }) => (address === hostGateway ? host : [])));
-  return names.length === 0 ? {} : { [hostGatewayAnnotation]: names.join(',') };
+interface HostsFile {
+  readonly hostAliases: readonly HostAlias[] | undefined;
+  /** For the names of `host-gateway`, and for those that `hostAliases` does not allow. */
+  readonly annotations: Readonly<Record<string, string>>;
+}
+
+/** What `extra_hosts` adds to /etc/hosts. */
+export function hostsFileOf(fields: Fields): HostsFile {
+  const {
+    gateway = [],
+    plain = [],
+    other = [],
+  } = Object.groupBy(resolvableHosts(fields), ({ address, host }) =>
+    address === hostGateway ? 'gateway' : checkDnsSubdomain(host) === undefined ? 'plain' : 'other',
+  );
+  const byAddress = [...Map.groupBy(plain, ({ address }) => address)];
+  const lists = {
+    [hostGatewayAnnotation]: hostNames(gateway.map(({ host }) => host)),
+    [extraHostsAnnotation]: other.map(({ address, host }) => `${host}=${address}`),
+  };
+  return {
+    hostAliases:
+      plain.length === 0 ? undefined : byAddress.map(([ip, own]) => ({ ip, hostnames: own.map(({ host }) => host) })),
+    annotations: joined(lists),
+  };
+}
+
+/** In lower case and without a final dot. Docker accepts any name, but no program can look the others up. */
+function resolvableHosts(fields: Fields): ReturnType<typeof extraHosts> {
+  return extraHosts(fields).flatMap(({ address, host: written }) => {
+    const host = written.toLowerCase().replace(/\.$/, '');
+    if (address === hostGateway ? isDnsAlias(host) : isExtraHost(`${host}=0.0.0.0`)) return { address, host };
+    fields.warn('extra_hosts', `ignored: ${written} is not a valid host name`);
+    return [];
+  });
 }
 
 /** Every address of every host in `extra_hosts`. */
@@ -143,8 +182,8 @@ export function extraHosts(fields: Fields): readonly { readonly host: string; re
 /** The node's address is not known in advance, so names for `host-gateway` are aliases of `host.docker.internal`. */
 function gatewayService(services: readonly ComposeService[], conversion: Conversion): readonly Service[] {
   const hosts = services
-    .flatMap(({ fields }) => extraHosts(fields))
-    .flatMap(({ address, host }) => (address === hostGateway && host !== nodeName ? [host.toLowerCase()] : []));
+    .flatMap(({ fields }) => resolvableHosts(fields))
+    .flatMap(({ address, host }) => (address === hostGateway && host !== nodeName ? [host] : []));
   if (hosts.length === 0) return [];
   const metadata = metadataOf(conversion, serviceObjectName(`${conversion.stack.slice(0, 48)}-${hostGateway}`));
   const spec = { type: 'ExternalName', externalName: nodeName };

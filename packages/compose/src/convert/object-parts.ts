@@ -1,4 +1,5 @@
 import type { ObjectMeta } from '@berth/api';
+import { checkQualifiedName } from '@berth/api';
 import { stackLabel } from '@berth/api/stack';
 import type { Origin } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
@@ -130,8 +131,6 @@ export function metadataOf(
   };
 }
 
-const annotationKey = /^(?:[a-z0-9](?:[-a-z0-9.]*[a-z0-9])?\/)?[A-Za-z0-9](?:[-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$/;
-
 /**
  * Compose labels may hold any string, so they become annotations. Keys that are invalid for annotations are dropped
  * with a warning.
@@ -141,7 +140,7 @@ export function annotationsOf(
   problems: Problems,
 ): Readonly<Record<string, string>> {
   const fitting = pairs.filter(([key, , at]) => {
-    const fits = annotationKey.test(key);
+    const fits = checkQualifiedName(key) === undefined;
     // Traefik's labels take effect through other objects, and password hashes belong only in a Secret.
     if (/^traefik\./i.test(key)) return fits && !/auth\.users$/i.test(key);
     if (!fits) problems.warn(at, `ignored: ${JSON.stringify(key)} is not a valid annotation key`);

@@ -1,7 +1,6 @@
 import {
   type Container,
   checkDnsSubdomain,
-  type HostAlias,
   hostnameLengthMax,
   type PodDNSConfig,
   type PodSpec,
@@ -19,7 +18,7 @@ import { containersAnnotation } from './docker-containers.ts';
 import { engineAnnotations } from './engine-settings.ts';
 import { calledNames, probesOf } from './health.ts';
 import { mountsOf } from './mounts.ts';
-import { extraHosts, hostGateway, hostGatewayNames, namesOf } from './names.ts';
+import { hostsFileOf, namesOf } from './names.ts';
 import { networkLabels } from './networks.ts';
 import {
   annotationsOf,
@@ -94,6 +93,7 @@ export function podTemplate({ main, members }: PodGroup, context: PodContext): P
       tty: fields.flag('tty') === true ? true : undefined,
     });
   });
+  const hosts = hostsFileOf(main.fields);
   const spec: PodSpec = present({
     containers,
     volumes: volumes.volumes.length === 0 ? undefined : volumes.volumes,
@@ -107,7 +107,7 @@ export function podTemplate({ main, members }: PodGroup, context: PodContext): P
       ? [{ name: pullSecret?.name ?? '' }]
       : undefined,
     ...hostnameOf(main.fields),
-    hostAliases: hostAliasesOf(main.fields),
+    hostAliases: hosts.hostAliases,
     ...namespacesOf(main.fields, services),
     ...processesOf(services),
     ...dnsOf(main.fields),
@@ -116,7 +116,7 @@ export function podTemplate({ main, members }: PodGroup, context: PodContext): P
     // `stopSignal` requires `os.name`.
     os: containers.some(({ lifecycle }) => lifecycle?.stopSignal !== undefined) ? { name: 'linux' } : undefined,
   });
-  Object.assign(annotations, hostGatewayNames(main.fields));
+  Object.assign(annotations, hosts.annotations);
   Object.assign(annotations, containersAnnotation(services, sharingIpc(services), storage));
   const called = calledNames(containers, services.flatMap(namesOf));
   if (called.length > 0) annotations[ownNamesAnnotation] = called.join(',');
@@ -177,13 +177,6 @@ function hostnameOf(fields: Fields): Pick<PodSpec, 'hostname' | 'hostnameOverrid
   return { hostname };
 }
 
-function hostAliasesOf(fields: Fields): readonly HostAlias[] | undefined {
-  const names = new Map<string, string[]>();
-  for (const { address, host } of extraHosts(fields))
-    if (address !== hostGateway) names.set(address, [...(names.get(address) ?? []), host]);
-  return names.size === 0 ? undefined : [...names].map(([ip, hostnames]) => ({ ip, hostnames }));
-}
-
 /** The network and IPC namespaces that the pod shares with its node. */
 function namespacesOf(fields: Fields, group: readonly ComposeService[]): Partial<PodSpec> {
   const [network, ipc] = ['network_mode', 'ipc'].map((name) => fields.text(name) ?? '');
@@ -230,8 +223,10 @@ export function sharedService(text: string, services: readonly ComposeService[])
 }
 
 function dnsOf(fields: Fields): Pick<PodSpec, 'dnsConfig'> {
-  const texts = (name: string): readonly string[] => fields.texts(name).map(({ text }) => text);
-  const [servers, searches] = [[...new Set(texts('dns'))], texts('dns_search').filter((domain) => domain !== '.')];
+  // An empty entry comes from a variable that is not set.
+  const texts = (name: string): readonly string[] => fields.texts(name).flatMap(({ text }) => text || []);
+  const servers = [...new Set(texts('dns'))];
+  const searches = texts('dns_search').flatMap((domain) => (domain === '.' ? [] : domain.toLowerCase()));
   if (servers.length > nameserversMax)
     fields.warn(
       'dns',

@@ -23,6 +23,9 @@ const shortRangeMax = 1_000;
 /** More would not fit into the last-applied annotation of a Service. */
 const rangePortsMax = 3_000;
 
+/** One write allocates or frees little more than this. More ports get Services of half this size, which can change all theirs. */
+const nodePortsMax = 100;
+
 const everywhere: ReadonlySet<string> = new Set(['', '0.0.0.0', '::']);
 
 function publishedPorts(fields: Fields): readonly PublishedPort[] {
@@ -49,14 +52,20 @@ function publishedPorts(fields: Fields): readonly PublishedPort[] {
       if (port === range[0]) port.error('target', `the range has ${range.length} ports; ${limit}`);
       return [];
     }
+    const published = port.has('published') ? portOf(port, 'published') : undefined;
+    const onOneNode = !isEverywhere || port.oneOf('mode', ['host', 'ingress']) === 'host';
+    if (onOneNode && published !== target && fields.text('network_mode') === 'host') {
+      port.warn('target', 'ignored: with network_mode: host, a service listens directly on the ports of its node');
+      return [];
+    }
     return [
       {
         isInLongRange,
         target,
         protocol: protocolOf(port),
-        published: port.has('published') ? portOf(port, 'published') : undefined,
+        published,
         hostIp: isEverywhere ? '' : hostIp,
-        onOneNode: !isEverywhere || port.oneOf('mode', ['host', 'ingress']) === 'host',
+        onOneNode,
         appProtocol: port.text('app_protocol'),
       },
     ];
@@ -90,6 +99,8 @@ export function containerPorts(
   { namespace, stack }: Conversion,
 ): readonly ContainerPort[] {
   const ports = new Map<string, ContainerPort>();
+  /** The target of each `ADDRESS:PORT/PROTOCOL` of the node. */
+  const hostPorts = new Map<string, number>();
   for (const { protocol, target } of exposedPorts(fields))
     ports.set(`${target}/${protocol}`, { containerPort: target, protocol });
   for (const port of declaredPorts(fields)) {
@@ -97,7 +108,11 @@ export function containerPorts(
     const key = `${target}/${protocol}`;
     if (!onOneNode) ports.set(key, ports.get(key) ?? { containerPort: target, protocol });
     else {
-      const hostPort = published ?? anyHostPort([namespace, stack, name, key]);
+      const isTaken = (each: number): boolean => hostPorts.has(`${hostIp}:${each}/${protocol}`);
+      const hostPort = published ?? anyHostPort([namespace, stack, name, key], isTaken);
+      // A file may repeat a port, for example through an anchor.
+      if (hostPorts.get(`${hostIp}:${hostPort}/${protocol}`) === target) continue;
+      hostPorts.set(`${hostIp}:${hostPort}/${protocol}`, target);
       const opened = present({ containerPort: target, protocol, hostPort, hostIP: hostIp === '' ? undefined : hostIp });
       const isFree = ports.get(key)?.hostPort === undefined;
       ports.set(isFree ? key : `${key}/${hostPort}/${hostIp}`, opened);
@@ -113,8 +128,12 @@ const anyPorts = { first: 61_000, count: 4_536 };
  * Picks a host port if the file specifies none. It is derived from the service, so that it is stable across deploys;
  * the scheduler picks a node where it is free.
  */
-function anyHostPort(identity: readonly string[]): number {
-  return anyPorts.first + (Number.parseInt(podTemplateHash(identity), 36) % anyPorts.count);
+function anyHostPort(identity: readonly string[], isTaken: (port: number) => boolean): number {
+  const start = Number.parseInt(podTemplateHash(identity), 36) % anyPorts.count;
+  const portAt = (step: number): number => anyPorts.first + ((start + step) % anyPorts.count);
+  let step = 0;
+  while (step < anyPorts.count && isTaken(portAt(step))) step += 1;
+  return portAt(step);
 }
 
 function exposedPorts(fields: Fields): readonly { readonly target: number; readonly protocol: Protocol }[] {
@@ -195,9 +214,12 @@ export function publishingServices(
     ranges,
     ({ port, protocol = 'TCP' }) => `${protocol.toLowerCase()}-${port - (port % rangePortsMax)}`,
   );
+  const unnumbered = portsOf(shared.filter(({ published }) => published === undefined));
+  const partSize = unnumbered.length <= nodePortsMax ? nodePortsMax : nodePortsMax / 2;
+  const anywhere = Map.groupBy(unnumbered, (_, index) => Math.floor(index / partSize));
   return [
     ...make('published', 'LoadBalancer', single),
     ...[...parts].flatMap(([block, ports]) => make(`published-${block}`, 'LoadBalancer', ports)),
-    ...make('anywhere', 'NodePort', portsOf(shared.filter(({ published }) => published === undefined))),
+    ...[...anywhere].flatMap(([part, ports]) => make(part > 0 ? `anywhere-${part}` : 'anywhere', 'NodePort', ports)),
   ];
 }

@@ -23,9 +23,14 @@ export function securityOf(fields: Fields, { problems }: Conversion): SecurityCo
   const privileged = fields.flag('privileged') === true ? true : undefined;
   const add = capabilities(fields, 'cap_add');
   const drop = capabilities(fields, 'cap_drop');
+  const options = securityOptions(fields, problems);
+  if (privileged && options.allowPrivilegeEscalation === false) {
+    fields.warn('security_opt', 'ignored: a privileged container cannot have no-new-privileges');
+    delete options.allowPrivilegeEscalation;
+  }
   const context = present({
     ...userOf(fields),
-    ...securityOptions(fields, problems),
+    ...options,
     privileged,
     capabilities:
       add.length + drop.length === 0 ? undefined : { ...(add.length > 0 && { add }), ...(drop.length > 0 && { drop }) },

@@ -1,4 +1,4 @@
-import { type ApiObject, deepEqual, type PodTemplateSpec } from '@berth/api';
+import type { ApiObject, PodTemplateSpec } from '@berth/api';
 import type { ComposeValue } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
 import { originText } from '../document/problems.ts';
@@ -16,7 +16,7 @@ import { checkDistinctNames, type ExternalObjects, externalObjects } from './exp
 import { nameServices } from './names.ts';
 import { networkPolicies } from './networks.ts';
 import { placeWithData } from './node-groups.ts';
-import { objectErrors } from './object-check.ts';
+import { checkObjects } from './object-check.ts';
 import {
   type ComposeService,
   type Conversion,
@@ -126,7 +126,7 @@ export function stackOf(given: Conversion): Stack {
   const { converted, autoscalers } = withRequestHandling(unscaled, groups, objects, conversion);
   const shared = [...withTrafficDistribution(objects, services), ...autoscalers];
   const workloads = converted.map(({ workload }) => workload);
-  if (problems.errors.length === 0) checkObjects(conversion, services, [...shared, ...workloads]);
+  if (problems.errors.length === 0) checkObjects(conversion, services, shared, workloads);
   if (problems.errors.length === 0) {
     warnOfDifferences(services, workloads, storage);
     warnOfStandbyGaps(services, workloads, storage);
@@ -294,23 +294,5 @@ function checkProjectKeys({ problems, project }: Conversion): void {
       const member = members?.fields(name);
       if (member !== undefined) checkKeys(member.value, table, problems, section);
     }
-  }
-}
-
-/** Reports API validation errors at the service that caused them. */
-function checkObjects(
-  { problems, project }: Conversion,
-  services: readonly ComposeService[],
-  objects: readonly ApiObject[],
-): void {
-  const seen = new Map<string, ApiObject>();
-  for (const object of objects) {
-    const title = `${object.kind} ${object.metadata.name}`;
-    const errors = deepEqual(seen.get(title) ?? object, object)
-      ? objectErrors(object)
-      : ['two parts of the file need this name; rename one of them'];
-    seen.set(title, object);
-    const own = services.find(({ name }) => objectName(name) === object.metadata.name);
-    for (const error of errors) problems.error((own?.fields ?? project.top).value.at, `${title}: ${error}`);
   }
 }
