@@ -278,7 +278,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
     {
       name: 'issuers of certificates',
       code: { 'controllers/src/routes/certificates/secret-issuers.ts': {} },
-      tests: ['controllers/test/routes/secret-issuers.test.ts'],
+      tests: ['controllers/test/routes/secret-issuers.test.ts', 'controllers/test/routes/certificate-expiry.test.ts'],
     },
   ],
   'grant access': accessGuards,

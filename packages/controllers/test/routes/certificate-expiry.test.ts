@@ -68,6 +68,10 @@ test("automatic HTTPS does not hide a route's own certificate, but cert-manager'
   expect(site.after(0)).toEqual([]);
 });
 
+test("cert-manager's annotation renews nothing while cert-manager is not installed", () => {
+  expect(new Site({ annotations: { 'cert-manager.io/issuer': 'private' } }).after(10)).toHaveLength(1);
+});
+
 test('the remedy for a stack has its commands', () => {
   const [{ action } = { action: '' }] = new Site(ofStack, ofStack).after(10);
   expect(action).toMatch(/"berth stack deploy shop -n a".*"berth stack env set shop NAME -n a < FILE"/);

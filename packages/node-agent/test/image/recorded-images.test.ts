@@ -125,6 +125,13 @@ test.each([
     'old',
     1,
   ],
+  ...[`web@${wrongId}`, 'berth.local/default:other'].map((other) => [
+    `with another ID stays if it is also named ${other}`,
+    'wrong',
+    ({ engine }: TestNode) => engine.names.set(other, wrongId),
+    'old',
+    2,
+  ]),
   [
     'succeeds beside a load of the same image',
     'right',
@@ -190,6 +197,7 @@ test.each([
   [[name], true],
   [[name, 'berth.local/default:u-old', 'berth.local/default/web@sha256:a'], true],
   [[name, 'web:1'], false],
+  [[name, 'web@sha256:a'], false],
   [['berth.local/default:u-old'], false],
 ])('an image with the names %j has expired with its release: %s', (names, isExpired) => {
   expect(nodeWith({ contentId: 'old', isExpired: true }).recorded.isExpired({ names })).toBe(isExpired);
