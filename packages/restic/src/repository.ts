@@ -231,6 +231,8 @@ export class Repository {
     onWritten?: (bytes: number) => void,
   ): Promise<void> {
     const sparse = (await this.restoresHoles()) ? ['--sparse'] : [];
+    // XFS also shows an ACL under this name. restic would remove that attribute as unexpected, and so the ACL.
+    const acls = (await this.#isAtLeast(18)) ? ['--exclude-xattr', 'trusted.SGI_ACL_*'] : [];
     using polling = new DisposableStack();
     // restic 0.14 reports no progress of a restore.
     const poll = async (pid: number): Promise<void> => {
@@ -239,7 +241,7 @@ export class Repository {
     };
     const finished = await runRestic(this.#host, this.access, {
       wrapper,
-      args: ['restore', ...reading, ...sparse, '--verify', '--target', path, '--', snapshot],
+      args: ['restore', ...reading, ...sparse, ...acls, '--verify', '--target', path, '--', snapshot],
       signal: this.#signal,
       onStart: (pid) => void polling.use(this.#host.world.timers.every(progressMs, () => void poll(pid))),
     });

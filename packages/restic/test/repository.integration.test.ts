@@ -1,4 +1,4 @@
-// Requires: root, restic
+// Requires: root, restic, mkfs.xfs, setfacl
 
 import { execFile, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -9,6 +9,7 @@ import { promisify } from 'node:util';
 import { temporaryDirectory } from '@berth/testing';
 import { messageOf, realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
+import { mountSmallXfs } from '../../../test/support/node-agent/small-xfs.ts';
 import { Repository, type ResticHost } from '../src/index.ts';
 
 const run = promisify(execFile);
@@ -49,6 +50,18 @@ test('a full target is named at once, and its earlier backup stays restorable', 
   await repository.restore(snapshot, join(path, 'restored'));
   expect(await readdir(join(path, 'restored/data'))).toEqual(['link']);
   expect(await readlink(join(path, 'restored/data/link'))).toBe('/etc');
+});
+
+test('a restore onto XFS keeps the ACLs of a backup from another file system', async () => {
+  await using directory = await temporaryDirectory('restic');
+  const { path } = directory;
+  using _xfs = mountSmallXfs(join(path, 'xfs'));
+  await run('sh', ['-ec', 'mkdir data; touch data/file; setfacl -m u:123:rw data/file'], { cwd: path });
+  const repository = repositoryIn(path);
+  await repository.create();
+  const { snapshot } = await repository.backup(join(path, 'data'), { tags: [], isUntrusted: true });
+  await repository.restore(snapshot, join(path, 'xfs'));
+  expect((await run('getfacl', ['-n', join(path, 'xfs/data/file')])).stdout).toContain('user:123:rw-');
 });
 
 test('without restic, the error names the package to install', async () => {

@@ -1,4 +1,4 @@
-// Requires: root, rsync
+// Requires: root, rsync, mkfs.xfs, setfacl
 
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
@@ -10,6 +10,7 @@ import { type ChannelEnd, ChannelSocket, channel } from '@berth/wire';
 import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { localEngine, testCaptures, testSpace } from '../../../../test/support/node-agent/capture-fixture.ts';
+import { mountSmallXfs } from '../../../../test/support/node-agent/small-xfs.ts';
 import { HostCommands } from '../../src/host/host-commands.ts';
 import type { Log } from '../../src/logging/log.ts';
 import { statusBytes } from '../../src/tunnel/log-source.ts';
@@ -160,6 +161,15 @@ describe('copying a volume with rsync', () => {
     expect(shell(nodes.copy, 'tar -c --xattrs attributed')).toContain('user.color=blue');
     expect(statSync(join(nodes.copy, 'sparse')).blocks).toBeLessThan(1024);
     expect(bytes.at(-1)).toBeGreaterThanOrEqual(300_000);
+  });
+
+  test('a move from ext4 to XFS keeps ACLs', async () => {
+    using _xfs = mountSmallXfs(join(scratch.path, 'target'));
+    const nodes = new TwoNodes();
+    shell(nodes.data, 'touch file; setfacl -m u:123:rw file');
+    await nodes.run({ mode: 'first' });
+    await nodes.run({ mode: 'final' });
+    expect(shell(nodes.copy, 'getfacl -n file')).toContain('user:123:rw-');
   });
 
   test('the final copy finds a change that keeps size and time, a deletion, and a hard link that was broken', async () => {
