@@ -21,8 +21,9 @@ export function mountFields(place: Exclude<VolumePlace, { kind: 'Directory' }>, 
     return { source, type, options };
   }
   const quotas = place.hasQuotas ? ',prjquota' : '';
+  // Without allocsize, XFS reserves up to the size of a growing file again, and the loop file would grow for that.
   return place.kind === 'LoopFile'
-    ? { source: paths.loopFile, type: 'xfs', options: `loop,X-fstrim.notrim${quotas}` }
+    ? { source: paths.loopFile, type: 'xfs', options: `loop,allocsize=1m,X-fstrim.notrim${quotas}` }
     : { source: `UUID=${place.uuid}`, type: 'xfs', options: `defaults${quotas}` };
 }
 
