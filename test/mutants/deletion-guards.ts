@@ -20,6 +20,32 @@ export const deletionGuards: readonly GuardGroup[] = [
     tests: ['node-agent/test/volume/pod-files.test.ts'],
   },
   {
+    name: 'switches of the volume file system',
+    code: {
+      'node-agent/src/volume/file-system/file-system-record.ts': { only: ['isOwn', 'isAt', 'mayErase'] },
+      'node-agent/src/volume/file-system/file-system-journal.ts': {},
+      'node-agent/src/volume/file-system/conversion-runner.ts': {},
+      'node-agent/src/volume/file-system/empty-disk.ts': { only: ['diskObstacle'] },
+    },
+    tests: [
+      'node-agent/test/volume/file-system/file-system-rules.test.ts',
+      'node-agent/test/volume/file-system/conversion-runner.test.ts',
+    ],
+  },
+  {
+    name: 'pods that a conversion stops',
+    code: { 'node-agent/src/volume/file-system/volume-users.ts': {} },
+    tests: ['node-agent/test/pod/pod-holds.test.ts'],
+  },
+  {
+    name: 'old data of conversions',
+    code: {
+      'controllers/src/storage-conversion/conversion-controller.ts': { except: ['watches'] },
+      'controllers/src/storage-conversion/awaited-services.ts': {},
+    },
+    tests: ['controllers/test/storage-conversion/conversion-controller.test.ts'],
+  },
+  {
     name: 'releases of stacks',
     code: { 'compose/src/deploy/release-retention.ts': {} },
     tests: ['compose/test/releases.test.ts', 'compose/test/release-snapshots.test.ts'],

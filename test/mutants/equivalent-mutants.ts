@@ -4,6 +4,17 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'parent: parent === undefined -> false':
       'Only a concurrent removal reaches it, and the step then fails either way.',
   },
+  'node-agent/src/volume/file-system/file-system-journal.ts': {
+    'recover: Math.floor -> ceil': 'Only whole seconds of this time are stored.',
+    'begin: isOwn(target) -> true': 'Narrows the type: only old data can be another kind of target.',
+  },
+  'node-agent/src/volume/file-system/conversion-runner.ts': {
+    'assign: this.#assigned.length === 0 -> true': 'The cleanup then waits for the task, and finds nothing to do.',
+    'switch: world.clock.monotonicMs() > deadlineMs -> >=': 'The limit changes by one poll.',
+  },
+  'node-agent/src/volume/file-system/volume-users.ts': {
+    'obstacle: pods .reported() .find -> findLast': 'Any of these pods may be named.',
+  },
   'api/src/images/image-placement.ts': {
     'chosenNodes: first === undefined -> false': 'Narrows the type: without a first zone there is no second.',
     'awaitedCopy: { usedBy } -> true': 'The message depends only on whether there is a use.',

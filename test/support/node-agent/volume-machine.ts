@@ -18,7 +18,6 @@ import { PodDirectories } from '../../../packages/node-agent/src/volume/pod-dire
 import { VolumeDisk } from '../../../packages/node-agent/src/volume/volume-disk.ts';
 
 const ignore = (): undefined => undefined;
-const log = { debug: ignore, info: ignore, warn: ignore, error: ignore } as unknown as Log;
 
 /** Returns the output without its last line break. The arguments are `$0` and so on. */
 export function shell(script: string, ...args: readonly string[]): string {
@@ -41,6 +40,7 @@ export interface AgentSettings {
   /** Called when the pods would stop. Its result is disposed of when they would start again. */
   readonly hold?: () => Disposable | undefined;
   readonly progress?: (text: string) => void;
+  readonly warn?: (text: string) => void;
 }
 
 /** A data directory and an `/etc` of its own. With a size, the directory is on an ext4 in a sparse file. */
@@ -114,8 +114,10 @@ export class VolumeMachine implements Disposable {
     commands = new HostCommands(undefined),
     hold,
     progress = ignore,
+    warn = ignore,
   }: AgentSettings = {}): Promise<MachineAgent> {
     const world = withFailureRegistry(realWorld);
+    const log = { warn: ({ error }: { readonly error?: string }, text: string) => warn(`${text}: ${error}`) } as Log;
     const options = { commands, dataDir: this.paths.dataDir, etc: this.etc, usesSystemd: true, nodeName: 'node-1' };
     const fileSystem = await NodeFileSystem.open({ ...options, world, log });
     const disk = new VolumeDisk(this.directories, world.timers, fileSystem);

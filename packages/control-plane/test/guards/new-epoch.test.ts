@@ -194,6 +194,13 @@ test.each([
 });
 
 test.each([
+  ['Starting', ['deleted']],
+  ['Completed', []],
+])('a StorageConversion in the phase %s is %j', (phase, expected) => {
+  expect(begin({ [`${resources.storageConversions.resource} a`]: { status: { phase } } }).written).toEqual(expected);
+});
+
+test.each([
   [undefined, 'claim', 'new', true],
   ['Stopping', 'claim', 'd', true],
   ['Committing', 'claim', 'new', true],

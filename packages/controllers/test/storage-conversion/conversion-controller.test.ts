@@ -39,9 +39,10 @@ function converting(spec: object = { action: 'UseLoopFile', confirmed: true }, v
     const [kind, ownerName] = owner.split('/');
     const ownerReferences = owner === '' ? [] : [{ kind, name: ownerName, uid: owner, controller: true }];
     const metadata = { name, namespace: 'shop', ownerReferences, labels: { 'pod-template-hash': name.split('-')[1] } };
+    const volumes = [claimName, 'nfs'].map((each) => ({ name: each, persistentVolumeClaim: { claimName: each } }));
     cluster.create('pods', {
       metadata,
-      spec: { nodeName: 'n1', volumes: [{ name: 'data', persistentVolumeClaim: { claimName } }], ...more },
+      spec: { nodeName: 'n1', volumes, ...more },
     });
     setReady(name);
   };
@@ -78,6 +79,23 @@ test('each phase waits for its own report, and shows its progress or that the no
   });
 });
 
+test('a refused plan says that nothing was changed, and a deleted conversion needs no work', () => {
+  const { cluster, loops, report } = converting();
+  expect(report('Failed', 'no space').message).toBe('nothing was changed: no space');
+  cluster.delete(resource, 'n1');
+  loops.settle();
+  expect(loops.hasTimers).toBe(false);
+});
+
+test.each([
+  [10, 'shop/db-9 has'],
+  [11, 'shop/db-8 and more has'],
+])('the message about %i services names ten', (count, end) => {
+  const { addPod, switchOver } = converting();
+  for (let at = 0; at < count; at += 1) addPod(`db-${at}`);
+  expect(switchOver().message).toContain(end);
+});
+
 test('a node that is missing or too old fails the conversion', () => {
   expect(converting(undefined, '0.5.0').wait()).toMatchObject({
     phase: 'Failed',
@@ -102,6 +120,7 @@ test('only the healthy services with local volumes on the node are waited for', 
   addPod('deleted');
   cluster.delete('pods', 'shop/deleted');
   report('Done');
+  expect(wait(2).services).toBeUndefined();
   expect(report('Done').services).toEqual(['shop/db-0', 'shop/web']);
   setReady('db-0', 'False');
   addPod('late');

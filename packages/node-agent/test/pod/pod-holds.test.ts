@@ -115,6 +115,13 @@ test.each(['Never', 'OnFailure'])('a running job with the restart policy %s is w
   expect(users.obstacle()).toBeUndefined();
 });
 
+test('an init container that runs is waited for if it would not start again', async () => {
+  await using node = new FakeNode({ images });
+  const containers = [{ name: 'main', image: 'web', restartPolicy: 'Always' }];
+  const spec = { restartPolicy: 'Never', initContainers: [{ name: 'init', image: 'web' }], containers };
+  expect((await nodeWith(node, podOf('job', 'local', spec))).obstacle()).toContain('/job');
+});
+
 test('nothing is stopped before the node knows all its pods', async () => {
   await using node = new FakeNode({ images });
   await node.boot();

@@ -25,6 +25,8 @@ class Agent {
   readonly passes: string[] = [];
   readonly texts: string[] = [];
   pod: 'running' | 'stopping' | 'stopped' = 'running';
+  /** A new copy compares all files again. */
+  copies = 0;
   stopMs = 1_000;
   obstacle: string | undefined;
   mounts: readonly string[] = [];
@@ -69,7 +71,10 @@ class Agent {
       machine: {
         exclusively: (work) => work(journal),
         prepare: async () => ({ plan: 'the plan' as never, source, target, neededBytes: 0 }),
-        copyTo: (to) => ({ runningPass: pass('running', to), stoppedPass: pass('stopped', to) }),
+        copyTo: (to) => {
+          this.copies += 1;
+          return { runningPass: pass('running', to), stoppedPass: pass('stopped', to) };
+        },
         volumeMounts: async () => this.mounts,
         removalText: (place) => `${nameOf(place)} was removed`,
       },
@@ -194,6 +199,35 @@ test('the plan changes nothing, and the pods run until the last pass', async () 
     false,
   ]);
   expect([await agent.run('switch'), agent.passes.length]).toEqual([result, 3]);
+});
+
+test('the target is formatted once, also after a restart, and never for a return', async () => {
+  const machine = new ModelMachine(disk);
+  const written = { last: 'data' };
+  await new Agent(machine, disk, loop, written).run('copy');
+  const restarted = new Agent(machine, disk, loop, written);
+  await restarted.run('copy');
+  await restarted.run('switch');
+  await new Agent(machine, loop, disk, written).run('switch', 'return');
+  expect([machine.formatted, restarted.copies, machine.visible]).toEqual([['loop'], 1, 'disk']);
+});
+
+test('the tasks of conversions run one at a time, and beside those of volumes', async () => {
+  const { agent } = converting();
+  const tasks = agent.runner.around({
+    run: async () => 'another task',
+    resourceOf: () => 'a volume',
+    report: () => undefined,
+    timers: agent.world.timers,
+  });
+  const plan = { kind: 'convert-storage', step: 'plan', conversion: 'first', action: 'UseDisk' } as const;
+  expect([tasks.resourceOf(plan), tasks.resourceOf({ kind: 'discard', directory: 'a' })]).toEqual([
+    '/convert-storage',
+    'a volume',
+  ]);
+  expect(
+    await agent.world.run(tasks.run(plan, { id: 'a', signal: agent.stop.signal, progress: () => undefined })),
+  ).toBe('the plan');
 });
 
 test('only the task of its own conversion removes the old data', async () => {

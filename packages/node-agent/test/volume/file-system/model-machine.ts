@@ -12,6 +12,7 @@ export class ModelMachine {
   /** Undefined without systemd. */
   atBoot: VolumePlace | undefined;
   isCopyOpen = false;
+  readonly formatted: string[] = [];
   /** Called before and after each change. */
   interrupt: () => Promise<void> | void = () => undefined;
 
@@ -53,7 +54,11 @@ export class ModelMachine {
         hasMarker: this.content !== undefined,
         hasOldDirectory: this.contents.has('Directory') && !this.isDirectoryInPlace,
       }),
-      create: (place) => change(() => this.contents.set(nameOf(place), 'empty')),
+      create: (place) =>
+        change(() => {
+          this.formatted.push(nameOf(place));
+          this.contents.set(nameOf(place), 'empty');
+        }),
       closeCopy: () => change(() => Object.assign(this, { isCopyOpen: false })),
       detach: ({ kind }) =>
         change(() =>

@@ -51,7 +51,8 @@ test('the loop file grows for pods and copies, leaves room on its disk, and need
   using machine = new VolumeMachine(20);
   const { dataDir, loopFile, volumes } = machine.paths;
   await machine.setUp();
-  using agent = await machine.startAgent();
+  const warnings: string[] = [];
+  using agent = await machine.startAgent({ warn: (text) => warnings.push(text) });
   shell('fallocate -l 3G "$0/database"', volumes);
   await expect.poll(() => freeBytes(volumes), { timeout: 20_000 }).toBeGreaterThan(3.5 * GiB);
 
@@ -81,6 +82,8 @@ test('the loop file grows for pods and copies, leaves room on its disk, and need
     volumes,
     blocks,
   );
+  const problem = /running out of room to grow.*"berth node storage node-1 --disk DEVICE"/;
+  await expect.poll(() => warnings, { timeout: 20_000 }).toContainEqual(expect.stringMatching(problem));
   const sums = () =>
     shell('cd "$0"; cksum new; dd if=database bs=4k skip=511744 count=1 status=none | tr -d a | wc -c', volumes);
   const before = sums();
