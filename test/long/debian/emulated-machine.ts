@@ -26,6 +26,7 @@ if [ -n "$PACKAGE" ]; then
 fi
 cp merged/boot/vmlinuz-* vmlinuz; cp merged/boot/initrd initrd
 mkfs.ext4 -q -d merged disk 20G
+truncate -s 2G empty
 `;
 
 /** Emulation is slow, so the checks and mitigations that cost most are off, and so are the time limits of systemd. */
@@ -50,7 +51,7 @@ export async function bootEmulatedMachine(lan: Lan, identity: MachineIdentity): 
   return await emulate(stack.move(), emulation);
 }
 
-/** The same machine with sshd and without Berth. It keeps its disk when it reboots or loses power. */
+/** The same machine with sshd and without Berth. It keeps its disks when it reboots or loses power. `/dev/vdb` is empty. */
 export async function bootEmulatedServer(
   lan: Lan,
   identity: MachineIdentity,
@@ -98,7 +99,7 @@ async function prepare(path: string, lan: Lan, identity: MachineIdentity, conten
   const input = 'tuntap add tap0 mode tap\nlink set tap0 master lan up\n';
   await run('ip', ['-netns', lan.namespace, '-batch', '-'], { input });
   const devices = `-nodefaults -cpu Nehalem -m 2048 -kernel vmlinuz -initrd initrd -device virtio-rng-pci
-    -drive file=disk,format=raw,if=virtio,cache=unsafe
+    -drive file=disk,format=raw,if=virtio,cache=unsafe -drive file=empty,format=raw,if=virtio,cache=unsafe
     -netdev tap,id=lan,ifname=tap0,script=no,downscript=no -device virtio-net-pci,netdev=lan,romfile=`;
   const args = [...devices.split(/\s+/), '-append', kernelOptions.replaceAll(/\s+/g, ' ')];
   return { directory: path, args, launcher: lan.launcher };
