@@ -47,7 +47,7 @@ export const deletionGuards: readonly GuardGroup[] = [
   },
   {
     name: 'releases of stacks',
-    code: { 'compose/src/deploy/release-retention.ts': {} },
+    code: { 'compose/src/records/release-retention.ts': {} },
     tests: ['compose/test/releases.test.ts', 'compose/test/release-snapshots.test.ts'],
   },
   {
@@ -144,7 +144,7 @@ export const deletionGuards: readonly GuardGroup[] = [
   },
   {
     name: 'snapshots of deploys',
-    code: { 'compose/src/deploy/release-snapshots.ts': {} },
+    code: { 'compose/src/records/release-snapshots.ts': {} },
     tests: ['compose/test/release-snapshots.test.ts'],
   },
   {
@@ -217,14 +217,14 @@ export const deletionGuards: readonly GuardGroup[] = [
       'client/src/apply-set.ts': { except: ['place'] },
       'client/src/prune-decision.ts': {},
       'client/src/pruner.ts': { except: ['remedies', 'surplusText'] },
-      'compose/src/deploy/stack-pruning.ts': { except: ['pruneStack'] },
-      'compose/src/deploy/stack-transition.ts': { only: ['displacedObjects', 'exclusiveNeeds', 'writtenData'] },
+      'compose/src/planning/stack-pruning.ts': { except: ['pruneStack'] },
+      'compose/src/planning/stack-transition.ts': { only: ['displacedObjects', 'exclusiveNeeds', 'writtenData'] },
     },
     tests: ['client/test/apply-set.test.ts', 'client/test/pruner.test.ts', 'compose/test/stack-pruning.test.ts'],
   },
   {
     name: 'completion of a deploy',
-    code: { 'compose/src/deploy/stack-completion.ts': { except: ['warn'] } },
+    code: { 'compose/src/phases/stack-completion.ts': { except: ['warn'] } },
     tests: ['compose/test/stack-completion.test.ts'],
   },
   {

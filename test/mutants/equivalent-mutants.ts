@@ -35,7 +35,7 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'covers: verbs.every -> some': 'A single permission has one verb.',
     'covers: resourceNames.every -> some': 'A single permission has at most one name, and none is handled before.',
   },
-  'compose/src/deploy/stack-completion.ts': {
+  'compose/src/phases/stack-completion.ts': {
     'isUpdated: before -> true': 'Narrows the type: only workloads that existed before are compared.',
     'restoreDisplaced: before !== undefined -> true': 'Narrows the type: the plan has the state of each workload.',
   },
@@ -46,16 +46,16 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'configRetention: mountable -> true': 'An undefined annotation is not encoded.',
     'protectedRevisions: isDeployment -> false (2)': 'Saves a read: ReplicaSets count their pods.',
   },
-  'compose/src/deploy/stack-pruning.ts': {
+  'compose/src/planning/stack-pruning.ts': {
     'planRemoval: objects.some(isVersion) -> true': 'Saves a request: releases keep only versions.',
   },
-  'compose/src/release/release-order.ts': {
+  'compose/src/phases/release-order.ts': {
     'releaseOrder: spec.sequence > sequence -> >=': 'The name of a release has its sequence number, so that is unique.',
   },
   'wire/src/balancer-addresses.ts': {
     'withBalancerIps: known.has(key) -> false': 'Without the cache, an equal list is built.',
   },
-  'compose/src/deploy/stack-transition.ts': {
+  'compose/src/planning/stack-transition.ts': {
     'displacedObjects: before -> true': 'Narrows the type: a missing workload has no needs.',
   },
   'api/src/rollout/retained-config.ts': {

@@ -8,7 +8,7 @@ export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string
     'nameKnownImage: (await listedImages(engine, sender)).find -> findLast':
       'All images with one content ID have the same content.',
   },
-  'compose/src/release/release-order.ts': {
+  'compose/src/phases/release-order.ts': {
     'releaseOrder: begun.find -> findLast': 'At most one release of a stack is active.',
     'releaseOrder: begun.find -> findLast (2)': uniqueKey,
   },

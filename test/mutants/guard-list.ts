@@ -181,7 +181,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
     },
     {
       name: 'order of the releases of a stack',
-      code: { 'compose/src/release/release-order.ts': {} },
+      code: { 'compose/src/phases/release-order.ts': {} },
       tests: ['compose/test/release-order.test.ts'],
     },
     {

@@ -1,8 +1,8 @@
 import type { Pod } from '@berth/api';
 import { expect, test } from 'vitest';
 import { convert } from '../../../test/support/compose/converted.ts';
+import { serviceState } from '../src/cluster/service-state.ts';
 import type { Workload } from '../src/convert/workloads.ts';
-import { serviceState } from '../src/deploy/service-state.ts';
 
 const taken = "node(s) didn't have free ports for the requested pod ports";
 

@@ -3,10 +3,10 @@ import { convert } from '../../../test/support/compose/converted.ts';
 import { formsIn, imageForms, otherDigest } from '../../../test/support/image-forms.ts';
 import { isTraefik } from '../src/convert/traefik-stack.ts';
 import { withPodAnnotations } from '../src/convert/workloads.ts';
-import { withFoundImages } from '../src/deploy/image-digests.ts';
-import { releaseCells } from '../src/deploy/release-history.ts';
-import { withRecordedImages } from '../src/deploy/rollback-images.ts';
 import { type DeployContext, type LiveService, registryAuth, templateOf } from '../src/index.ts';
+import { withFoundImages } from '../src/planning/image-digests.ts';
+import { withRecordedImages } from '../src/planning/rollback-images.ts';
+import { releaseCells } from '../src/records/release-history.ts';
 
 describe.each(imageForms)('$image', ({ digest, image, name, registry }) => {
   const converted = (keys = {}) => convert(JSON.stringify({ services: { web: { image, ...keys } } }));

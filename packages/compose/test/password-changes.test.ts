@@ -1,6 +1,6 @@
 import type { ApiObject } from '@berth/api';
 import { expect, test } from 'vitest';
-import { passwordChanges } from '../src/deploy/password-changes.ts';
+import { passwordChanges } from '../src/review/password-changes.ts';
 
 /** A route is written as `HOST/PATH`, and begins with `!` if it has a password. */
 function ingressOf(route: string): ApiObject {

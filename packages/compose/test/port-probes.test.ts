@@ -1,10 +1,10 @@
 import { type Deployment, healthCheckCondition, type Pod, withLastApplied } from '@berth/api';
 import { expect, test } from 'vitest';
 import { convert } from '../../../test/support/compose/converted.ts';
+import { podProblem } from '../src/cluster/pod-problem.ts';
 import type { Workload } from '../src/convert/workloads.ts';
-import { podProblem } from '../src/deploy/pod-problem.ts';
-import { withDeployedPortProbes } from '../src/deploy/port-probes.ts';
 import { templateOf } from '../src/index.ts';
+import { withDeployedPortProbes } from '../src/planning/port-probes.ts';
 
 const hosts = (...ports: number[]) => ({ 'x-berth-host': ports.map((port) => ({ host: `h${port}.test`, port })) });
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { serviceState } from '../src/deploy/service-state.ts';
+import { serviceState } from '../src/cluster/service-state.ts';
 
 test.each([
   ['Deployment', { replicas: 3, updatedReplicas: 1, availableReplicas: 2 }],

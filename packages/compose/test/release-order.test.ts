@@ -1,6 +1,6 @@
 import type { ReleasePhase, StackRelease, StackReleaseStatus } from '@berth/api/internal';
 import { expect, test } from 'vitest';
-import { nextPhase, releaseOrder } from '../src/release/release-order.ts';
+import { nextPhase, releaseOrder } from '../src/phases/release-order.ts';
 
 /** Its name is its sequence number. */
 function release(sequence: number, phase?: ReleasePhase, more: { replaces?: string; replaceable?: true } = {}) {

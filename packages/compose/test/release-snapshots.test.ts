@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { expiredReleases } from '../src/deploy/release-retention.ts';
-import { snapshotSets } from '../src/deploy/release-snapshots.ts';
+import { expiredReleases } from '../src/records/release-retention.ts';
+import { snapshotSets } from '../src/records/release-snapshots.ts';
 
 /** One letter for each release: served or failed, and in upper case if it was deployed with snapshots. */
 const releasesOf = (letters: string) =>

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { templateOf } from '../src/convert/workload-template.ts';
 import type { Workload } from '../src/convert/workloads.ts';
-import { expiredReleases } from '../src/deploy/release-retention.ts';
-import { withRecordedImages } from '../src/deploy/rollback-images.ts';
+import { withRecordedImages } from '../src/planning/rollback-images.ts';
+import { expiredReleases } from '../src/records/release-retention.ts';
 
 test.each([
   ['ssssssssss', []],

@@ -1,7 +1,7 @@
 import { formatTime, type Pod, repeatedCrashesCondition } from '@berth/api';
 import { expect, test } from 'vitest';
-import type { RolledOutWorkload } from '../src/deploy/service-state.ts';
-import { RolloutProgress, verdictOf } from '../src/release/rollout-progress.ts';
+import type { RolledOutWorkload } from '../src/cluster/service-state.ts';
+import { RolloutProgress, verdictOf } from '../src/phases/rollout-progress.ts';
 
 const workload: RolledOutWorkload = {
   apiVersion: 'apps/v1',

@@ -1,13 +1,13 @@
 import { type ApiObject, canaryWaitReasons, kindOfName, restartWithAnnotation, withLastApplied } from '@berth/api';
 import { ApiFailure, type JsonRequest, type RolloutOutcome } from '@berth/client';
 import { expect, test } from 'vitest';
+import type { DeployContext } from '../src/cluster/deploy-context.ts';
+import { liveServices } from '../src/cluster/stack-view.ts';
 import { serviceLabel } from '../src/convert/object-parts.ts';
-import type { DeployContext } from '../src/deploy/deploy-context.ts';
-import { releaseSelector } from '../src/deploy/release-records.ts';
-import type { StackPlan } from '../src/deploy/stack-plan.ts';
-import { earlierCopies } from '../src/deploy/stack-transition.ts';
-import { liveServices } from '../src/deploy/stack-view.ts';
-import { finishDeploy } from '../src/release/client-completion.ts';
+import { finishDeploy } from '../src/phases/client-completion.ts';
+import type { StackPlan } from '../src/planning/stack-plan.ts';
+import { earlierCopies } from '../src/planning/stack-transition.ts';
+import { releaseSelector } from '../src/records/release-records.ts';
 
 function object(kind: string, name: string, fields: object = {}): ApiObject {
   const metadata = { name, uid: `${kind}/${name}`, labels: { [serviceLabel]: name } };

@@ -1,13 +1,13 @@
 import { kindOfName } from '@berth/api';
 import type { JsonRequest } from '@berth/client';
 import { expect, test } from 'vitest';
+import type { DeployContext } from '../src/cluster/deploy-context.ts';
+import { stackMembers } from '../src/cluster/stack-kinds.ts';
 import { serviceLabel, stackLabel } from '../src/convert/object-parts.ts';
-import type { DeployContext } from '../src/deploy/deploy-context.ts';
-import { stackMembers } from '../src/deploy/stack-kinds.ts';
-import type { StackPlan } from '../src/deploy/stack-plan.ts';
-import { planRemoval, releaseExternal, stackSurplus, surplusObjects } from '../src/deploy/stack-pruning.ts';
-import { displacedObjects } from '../src/deploy/stack-transition.ts';
 import { removals } from '../src/index.ts';
+import type { StackPlan } from '../src/planning/stack-plan.ts';
+import { planRemoval, releaseExternal, stackSurplus, surplusObjects } from '../src/planning/stack-pruning.ts';
+import { displacedObjects } from '../src/planning/stack-transition.ts';
 
 function object(kind: string, name: string, labels: object = {}) {
   return {

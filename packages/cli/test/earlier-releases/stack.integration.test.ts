@@ -1,7 +1,7 @@
 import { buildVersionAnnotation, type Deployment, type EndpointSlice, type Pod, type Service } from '@berth/api';
 import { realWorld as world } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { applyObject } from '../../../compose/src/deploy/stack-objects.ts';
+import { applyObject } from '../../../compose/src/cluster/stack-objects.ts';
 import { loadKubeconfig } from '../../src/client/kubeconfig.ts';
 import { deploy } from '../../src/stack/deploy.ts';
 import { readStack } from '../../src/stack/stack-project.ts';

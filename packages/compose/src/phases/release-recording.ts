@@ -1,0 +1,107 @@
+import { deepEqual, formatTime } from '@berth/api';
+import { ApiFailure } from '@berth/client';
+import { isVersion } from '../cluster/content-versions.ts';
+import type { DeployContext } from '../cluster/deploy-context.ts';
+import { templateOf } from '../convert/workload-template.ts';
+import { objectsIn, type StackPlan } from '../planning/stack-plan.ts';
+import { surplusObjects } from '../planning/stack-pruning.ts';
+import { asApplied, isSameContent, type ReleaseContent, releaseContent } from '../records/release-content.ts';
+import { stackReleases } from '../records/release-history.ts';
+import { releaseWithInputs } from '../records/release-inputs.ts';
+import {
+  createRecord,
+  type Release,
+  type ReleaseDetails,
+  type ReleaseSummary,
+  removeRecord,
+  type StackAccess,
+  updateRecord,
+} from '../records/release-records.ts';
+import { isDeployed, observed, workloadsOf } from '../records/release-results.ts';
+import { expiredReleases } from '../records/release-retention.ts';
+
+/**
+ * Records a plan before its first write, and returns the number of its release. A plan that changes nothing continues
+ * the newest release. Undefined if the server refuses the record, for example because of a quota.
+ */
+export async function recordRelease(
+  context: DeployContext,
+  plan: StackPlan,
+  details: ReleaseDetails = {},
+  operation?: string,
+): Promise<number | undefined> {
+  try {
+    const releases = await withRunningRelease(context, plan, await stackReleases(context));
+    if (operation !== undefined && releases.at(-1)?.operation === operation) return releases.at(-1)?.number;
+    const surplus = surplusObjects(context, plan, plan.members);
+    const remaining = plan.members.filter((each) => isVersion(each) || !surplus.includes(each));
+    const content = releaseContent([...objectsIn(plan), ...asApplied(remaining)]);
+    const newest = releases.at(-1);
+    const isRepeated = newest && !newest.isIncomplete && isSameContent(newest.content, content);
+    const { returnsTo } = plan;
+    // Most of the stack is still from the earlier inputs after a deploy of some services.
+    const inputs = returnsTo ? returnsTo.inputs : plan.selected ? releaseWithInputs(releases)?.inputs : details.inputs;
+    const { settingsVersion } = returnsTo ?? details;
+    if (isRepeated && isDeployed(newest, plan.live) && !details.snapshots) {
+      const retry = newest.result === 'served' ? {} : { result: 'pending' as const, ...(operation && { operation }) };
+      const continued = { ...newest, ...(inputs && { inputs }), ...(settingsVersion && { settingsVersion }), ...retry };
+      if (!deepEqual(continued, newest)) await updateRecord(context, continued);
+      return newest.number;
+    }
+    const summary: ReleaseSummary = {
+      ...nextSummary(releases, content),
+      ...details,
+      inputs,
+      settingsVersion,
+      operation,
+      user: await userName(context),
+      time: formatTime(context.world.clock.wallMs()),
+      ...(returnsTo && {
+        rollbackOf: returnsTo.rollbackOf ?? returnsTo.number,
+        commit: returnsTo.commit,
+        oneOff: returnsTo.oneOff,
+      }),
+    };
+    const release = await createRecord(context, summary, content);
+    for (const each of expiredReleases([...releases, release])) await removeRecord(context, each);
+    return release.number;
+  } catch (error) {
+    // Without a record, nothing would lead to the snapshots.
+    if (!(error instanceof ApiFailure && [403, 413, 422].includes(error.code)) || details.snapshots) throw error;
+    context.terminal.error(`Warning: the release history of this stack cannot be updated: ${error.message}`);
+    return undefined;
+  }
+}
+
+/** Adds a record for a stack that serves without one, as after a deploy with 0.3.0. */
+async function withRunningRelease(
+  context: StackAccess,
+  { live, members }: StackPlan,
+  releases: readonly Release[],
+): Promise<readonly Release[]> {
+  if (live.size === 0 || releases.some((each) => isDeployed(each, live))) return releases;
+  const content = releaseContent(asApplied(members));
+  const { content: _content, ...summary } = observed({ ...nextSummary(releases, content), content }, live, releases);
+  const isUseful = workloadsOf({ content }).length > 0 && (summary.result === 'served' || releases.length === 0);
+  return isUseful ? [...releases, await createRecord(context, summary, content)] : releases;
+}
+
+function nextSummary(releases: readonly Release[], content: ReleaseContent): ReleaseSummary {
+  const containers = workloadsOf({ content }).flatMap((each) => templateOf(each).spec?.containers ?? []);
+  return {
+    number: (releases.at(-1)?.number ?? 0) + 1,
+    result: 'pending',
+    images: Object.fromEntries(containers.map(({ image = '' }) => [image, ''])),
+    oneOff: [],
+    versions: [...new Set(Object.values(content.dataFrom))],
+  };
+}
+
+async function userName({ client }: StackAccess): Promise<string | undefined> {
+  const { status } = await client.json<{ readonly status?: { readonly userInfo?: { readonly username?: string } } }>({
+    method: 'POST',
+    path: '/apis/authentication.k8s.io/v1/selfsubjectreviews',
+    body: { apiVersion: 'authentication.k8s.io/v1', kind: 'SelfSubjectReview' },
+  });
+  return status?.userInfo?.username;
+}

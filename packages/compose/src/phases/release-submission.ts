@@ -1,0 +1,172 @@
+// How the command and the dashboard hand a release to the cluster.
+import { base64Encode, resources, type Secret } from '@berth/api';
+import { serversLack } from '@berth/api/backup';
+import {
+  type ActiveReleasePhase,
+  currentRelease,
+  isReleaseFinished,
+  planSecretsMax,
+  releaseActivities,
+  releasePlanType,
+  releaseTitle,
+  type StackRelease,
+} from '@berth/api/internal';
+import { ApiFailure, found, pathOf } from '@berth/client';
+import type { DeployContext } from '../cluster/deploy-context.ts';
+import { beginRemoval, created, objectsOf, resourceOf, type StackObject } from '../cluster/stack-objects.ts';
+import { stackLabel } from '../convert/object-parts.ts';
+import { notPrepared } from '../planning/plan-checks.ts';
+import { type StackAccess, secretPath, streamCodec } from '../records/release-records.ts';
+import { type ReleaseRequest, requestBytesMax, requestText } from './release-request.ts';
+
+/** The place of a release in the order of its stack. It must be taken before the release is planned. */
+export interface Turn {
+  readonly sequence: number;
+  readonly replaces: string | undefined;
+  /** Whether another release has changed the stack since the command began. */
+  readonly hasWaited: boolean;
+}
+
+/** Another release was still active at the end of the timeout. */
+export class StackBusy extends Error {}
+
+const pollMs = 500;
+/** A Secret holds at most 1 MiB. */
+const chunkBytes = 1_000_000;
+
+export function stackReleasePath({ namespace }: Pick<StackAccess, 'namespace'>, name?: string): string {
+  return pathOf(resourceOf(resources.stackReleases), namespace, name);
+}
+
+/** Undefined if the servers lack the kind, or the user may not list it. */
+export async function releaseObjects(context: StackAccess): Promise<readonly StackRelease[] | undefined> {
+  try {
+    const all = await objectsOf<StackObject & StackRelease>(context, resources.stackReleases);
+    return all.filter(({ spec }) => spec.stack === context.stack);
+  } catch (error) {
+    if (error instanceof ApiFailure && (error.code === 403 || error.code === 404)) return undefined;
+    throw error;
+  }
+}
+
+/** For example `release 5 by ann is rolling out`. */
+export function activityOf(release: StackRelease): string {
+  const { migration, phase = 'Preparing' } = release.status ?? {};
+  const activity = migration ? `running its migration ${migration}` : releaseActivities[phase as ActiveReleasePhase];
+  return `${releaseTitle(release)} is ${activity}`;
+}
+
+/**
+ * Waits until the stack has no active release, or one that may be replaced. Undefined if the cluster cannot carry out
+ * this user's releases.
+ */
+export async function awaitTurn(context: DeployContext, timeoutSeconds: number): Promise<Turn | undefined> {
+  const { client, namespace, stack, terminal, world } = context;
+  const deadlineMs = world.clock.wallMs() + timeoutSeconds * 1_000;
+  const [first, isLacking] = await Promise.all([releaseObjects(context), serversLack(client, 'stackReleases')]);
+  if (isLacking) return undefined;
+  const cancel = `berth stack cancel ${stack}${namespace === stack ? '' : ` -n ${namespace}`}`;
+  let said: string | undefined;
+  for (let all = first; all !== undefined; all = await releaseObjects(context)) {
+    const active = all.filter((each) => !isReleaseFinished(each));
+    const holder = active.find(({ status }) => status?.phase !== undefined) ?? currentRelease(active);
+    if (holder === undefined || (active.length === 1 && holder.status?.replaceable)) {
+      if (holder !== undefined) terminal.error(`${releaseTitle(holder)} has not succeeded, and this one supersedes it`);
+      const sequence = Math.max(0, ...all.map(({ spec }) => spec.sequence)) + 1;
+      return { sequence, replaces: holder?.metadata.name, hasWaited: said !== undefined };
+    }
+    const activity = activityOf(holder);
+    if (world.clock.wallMs() >= deadlineMs)
+      throw new StackBusy(`nothing was changed: ${activity} after ${timeoutSeconds} s. To end it, run "${cancel}"`);
+    if (activity !== said) terminal.error(`waiting: ${activity}${said ? '' : `. To end it, run "${cancel}"`}`);
+    said = activity;
+    await world.timers.sleep(pollMs);
+  }
+  terminal.error(unmanagedWarning('you may not list stackreleases.berth.dev'));
+  return undefined;
+}
+
+function unmanagedWarning(cause: string): string {
+  return `Warning: the cluster cannot carry out this release, so do not interrupt it, and start no other: ${cause}`;
+}
+
+/**
+ * Stores the plan, which changes nothing, and then starts the release with one write. `outdated`: another release has
+ * taken the turn. `refused`: a quota or the user's role does not allow these objects.
+ */
+export async function submitRelease(
+  context: DeployContext,
+  request: ReleaseRequest,
+  { replaces, sequence, timeoutSeconds }: Turn & { readonly timeoutSeconds: number },
+): Promise<StackRelease | 'outdated' | 'refused'> {
+  const { client, stack, terminal, world } = context;
+  const { secrets, sha256 } = await planSecretsOf(context, requestText(request, world));
+  const planSecrets = secrets.map(({ metadata }) => metadata.name ?? '');
+  const name = `${stack}.${sequence}`;
+  const spec = {
+    stack,
+    sequence,
+    planSecrets,
+    planSha256: sha256,
+    replaces,
+    timeoutSeconds: Math.ceil(timeoutSeconds),
+  };
+  const body = {
+    apiVersion: 'berth.dev/v1',
+    kind: 'StackRelease',
+    metadata: { name, labels: { [stackLabel]: stack } },
+    spec,
+  };
+  let result: 'outdated' | 'refused' = 'outdated';
+  try {
+    await Promise.all(secrets.map((secret) => created(client, { path: secretPath(context), body: secret })));
+    // A request may arrive twice.
+    const stored =
+      (await created<StackRelease>(client, { path: stackReleasePath(context), body })) ??
+      (await found<StackRelease>(client, stackReleasePath(context, name)));
+    if (stored?.spec.planSha256 === sha256) return stored;
+  } catch (error) {
+    if (!(error instanceof ApiFailure && error.code === 403)) throw error;
+    terminal.error(unmanagedWarning(error.message));
+    result = 'refused';
+  }
+  // The leader deletes a plan that is left.
+  await Promise.allSettled(planSecrets.map((each) => beginRemoval(client, secretPath(context, each))));
+  return result;
+}
+
+async function planSecretsOf(
+  { stack }: DeployContext,
+  text: string,
+): Promise<{ readonly secrets: readonly Secret[]; readonly sha256: string }> {
+  const bytes = await streamCodec.compress(text);
+  const count = Math.ceil(bytes.length / chunkBytes);
+  const size = new Blob([text]).size;
+  if (size > requestBytesMax || count > planSecretsMax)
+    throw notPrepared([
+      `the deployed and the new objects of the stack have ${size} bytes, and ${bytes.length} when compressed; expected at most ${requestBytesMax} and ${planSecretsMax * chunkBytes}. Move large configs into an image`,
+    ]);
+  // biome-ignore lint/style/noRestrictedGlobals: a digest needs no randomness.
+  const digest = new Uint8Array(await crypto.subtle.digest('SHA-256', bytes.slice()));
+  const sha256 = Array.from(digest, (byte) => byte.toString(16).padStart(2, '0')).join('');
+  const secrets = Array.from(
+    { length: count },
+    (_, index): Secret => ({
+      apiVersion: 'v1',
+      kind: 'Secret',
+      metadata: { name: `${stack}.plan.${sha256.slice(0, 12)}.${index}`, labels: { [releasePlanType]: stack } },
+      type: releasePlanType,
+      data: { plan: base64Encode(bytes.subarray(index * chunkBytes, (index + 1) * chunkBytes)) },
+    }),
+  );
+  return { secrets, sha256 };
+}
+
+/** Ends the releases of a stack that is being removed. */
+export async function removeReleaseObjects(context: StackAccess): Promise<void> {
+  for (const { metadata, spec } of (await releaseObjects(context)) ?? []) {
+    await beginRemoval(context.client, stackReleasePath(context, metadata.name));
+    for (const name of spec.planSecrets.filter((each) => each.startsWith(`${context.stack}.plan.`)))
+      await beginRemoval(context.client, secretPath(context, name));
+  }
+}

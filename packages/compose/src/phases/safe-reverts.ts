@@ -1,0 +1,65 @@
+// Which failed services return to their last version without being asked.
+import { deepEqual, type PodTemplateSpec } from '@berth/api';
+import { imageIdAnnotation } from '@berth/api/internal';
+import { hasAutoRollback } from '@berth/api/rollout';
+import { isRolledOut, serviceState } from '../cluster/service-state.ts';
+import type { LiveService } from '../cluster/stack-view.ts';
+import { hasSameTemplate } from '../cluster/stack-view.ts';
+import { isIdle } from '../convert/idle-workloads.ts';
+import type { StackService } from '../convert/stack.ts';
+import { templateOf } from '../convert/workload-template.ts';
+import type { Workload } from '../convert/workloads.ts';
+import type { StackPlan } from '../planning/stack-plan.ts';
+import { previous, writtenData } from '../planning/stack-transition.ts';
+import { restartReason } from '../planning/unchanged-services.ts';
+import { hostRoutes } from './host-verdicts.ts';
+import type { ReleaseRequest } from './release-request.ts';
+
+/** Whether the release starts new pods of the service. */
+function isStartedBy({ plan, unchanged }: ReleaseRequest, service: StackService): boolean {
+  const { workload } = service;
+  if (isIdle(workload) || workload.kind === 'CronJob') return false;
+  return !unchanged.has(workload.metadata.name ?? '') || restartReason(plan, service) !== undefined;
+}
+
+/** Whether it has a host name, a version that worked until this release, and no key that turns the return off. */
+export function mayRevert({ plan }: ReleaseRequest, { failureAction, workload }: StackService): boolean {
+  const { name = '' } = workload.metadata;
+  const before = plan.live.get(name);
+  if (failureAction !== undefined || plan.returnsTo !== undefined || workload.kind === 'Job') return false;
+  if (!isRolledOut(before) || hasSameTemplate(workload, before?.workload) || !previous(workload, plan)) return false;
+  return hostRoutes([...plan.shared, ...plan.members]).some((route) => route.workload === name);
+}
+
+/** Why the earlier version must not run without a user's decision. Undefined if that is safe. */
+export function revertObstacle(
+  request: ReleaseRequest,
+  { workload }: StackService,
+  live: ReadonlyMap<string, LiveService>,
+): string | undefined {
+  // The file asks for a rollback in any case.
+  if (workload.kind !== 'CronJob' && hasAutoRollback(workload)) return undefined;
+  const migration = request.plan.services.find((each) => {
+    const own = live.get(each.workload.metadata.name ?? '');
+    const ends = each.workload.kind === 'Job' || (own && serviceState(own.workload, own.pods).isCompleted);
+    return ends && isStartedBy(request, each);
+  });
+  if (migration !== undefined) return `${migration.name} may have migrated its data`;
+  const earlier = previous(workload, request.plan) ?? workload;
+  const isSameImage = deepEqual(imagesOf(templateOf(earlier)), imagesOf(templateOf(workload)));
+  return isSameImage || writtenData(workload).length === 0 ? undefined : 'its new image may have changed its data';
+}
+
+function imagesOf({ metadata, spec }: PodTemplateSpec): unknown {
+  return [metadata?.annotations?.[imageIdAnnotation] ?? '', spec?.containers.map(({ image }) => image)];
+}
+
+/** The plan in which these services have their earlier workloads. The schedules return with them. */
+export function withReverted(plan: StackPlan, names: readonly string[] = []): StackPlan {
+  const returns = ({ name, workload }: StackService): boolean =>
+    names.includes(name) || (names.length > 0 && workload.kind === 'CronJob');
+  const services = plan.services.map((each) =>
+    returns(each) ? { ...each, workload: previous<Workload>(each.workload, plan) ?? each.workload } : each,
+  );
+  return { ...plan, services };
+}
