@@ -210,6 +210,21 @@ const recoveryBugs: readonly Mutant[] = [
   ]),
 ].map((each) => ({ ...each, searchArguments: ['--recoveries'] }));
 
+const conversionRunner = 'node-agent/src/volume/file-system/conversion-runner.ts';
+const conversionBugs: readonly Mutant[] = [
+  mutant('X1', 'a conversion switches without its last pass', [
+    conversionRunner,
+    'await passes.stoppedPass(',
+    'if (false) await passes.stoppedPass(',
+  ]),
+  mutant(
+    'X2',
+    'the pods keep running during a switch',
+    ['node-agent/src/volume/file-system/volume-users.ts', 'hold((pod) => this.#usesVolumes(pod))', 'hold(() => false)'],
+    [conversionRunner, 'if (mount !== undefined)', 'if (false)'],
+  ),
+].map((each) => ({ ...each, searchArguments: ['--conversions'] }));
+
 const partSender = 'control-plane/src/sections/part-sender.ts';
 const overloadBugs: readonly Mutant[] = [
   {
@@ -245,5 +260,6 @@ export const clusterMutants: readonly Mutant[] = [
   ...canaryBugs,
   ...wakeBugs,
   ...recoveryBugs,
+  ...conversionBugs,
   ...overloadBugs,
 ];
