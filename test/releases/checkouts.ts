@@ -48,12 +48,15 @@ export class Checkouts {
   }
 
   /** With an answer, the deploy has a terminal on which the user types it. */
-  async deploy(flags: Flags = {}, answer?: string): Promise<number> {
-    const { context } = this.user;
+  async deploy(flags: Flags = {}, answer?: string, user?: string): Promise<number> {
+    const client = user && this.user.cluster.contextOf({ user }).client;
+    const context = { ...this.user.context, ...(client && { client }) };
     this.user.reset();
     const options = { dryRun: false, push: false, registryAuth: false, timeoutSeconds: 90, wait: true, yes: false };
     if (answer === undefined) return await deployCheckout(context, { ...options, ...flags });
-    return await this.answering(answer, (onTerminal) => deployCheckout(onTerminal, { ...options, ...flags }));
+    return await this.answering(answer, ({ terminal }) =>
+      deployCheckout({ ...context, terminal }, { ...options, ...flags }),
+    );
   }
 
   async answering(answer: string, command: (context: StackContext) => Promise<number>): Promise<number> {

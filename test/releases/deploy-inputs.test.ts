@@ -23,16 +23,16 @@ test('a deploy that forgets its files is refused without a terminal, and prints 
     variables: ['PASSWORD'],
   });
   await expect(team.deploy()).rejects.toThrow(/nothing was changed.*--yes/);
-  expect(team.user.output).toBe(`Warning: the inputs of this deploy differ from those of release 1:
-  Compose files: compose.yaml, compose.override.yaml (before: compose.yaml, compose.prod.yaml)
-  environment files: .env (before: prod.env)
-These host names would no longer be served: blog.test
-These ports would open: port 3306 of db
-Release 1 was deployed with: berth stack deploy shop -c compose.yaml -c compose.prod.yaml --env-file prod.env
-`);
-  await expect(team.deploy({ envFile: ['prod.env'] })).rejects.toThrow('no Compose file was chosen');
+  expect(
+    team.user.output,
+  ).toContain(`Warning: the inputs of this deploy differ from those of release 1: Compose files: compose.yaml, compose.override.yaml (before: compose.yaml, compose.prod.yaml); environment files: .env (before: prod.env). Release 1 was deployed with: berth stack deploy shop -c compose.yaml -c compose.prod.yaml --env-file prod.env
+
+!! This can break a site or lose data:
+Warning: the host name blog.test would no longer be served. No Compose file was chosen: choose the files with -c
+Warning: these ports would open, also through a firewall on the machine: port 3306 of db. No Compose file was chosen`);
+  await expect(team.deploy({ envFile: ['prod.env'] })).rejects.toThrow(/--accept (?:lost-host|opened-port)/);
   team.enter('laptop', { '.env': 'COMPOSE_FILE=compose.yaml\n' });
-  await expect(team.deploy()).rejects.toThrow('no Compose file was chosen');
+  await expect(team.deploy()).rejects.toThrow(/--accept (?:lost-host|opened-port)/);
   expect(await team.deploy({ dryRun: true })).toBe(0);
   await diffCheckout(team.user.context, { registryAuth: false });
   expect(team.user.output.match(/was deployed with/g)).toHaveLength(2);
@@ -46,7 +46,7 @@ test('a new stack whose override file opens a port asks on a terminal, and warns
   team.enter('laptop', blogFiles);
   expect([await team.deploy({}, 'no'), await stackReleases(team.user.context)]).toEqual([1, []]);
   expect(await team.deploy()).toBe(0);
-  expect(team.user.output).toMatch(/there is no stack shop yet.*compose.override.yaml.*port 3306 of db/);
+  expect(team.user.output).toMatch(/port 3306 of db. There is no stack shop yet.*compose.override.yaml/);
 });
 
 test('a terminal asks about any other inputs, and a script that chooses its files continues', async () => {
@@ -58,7 +58,7 @@ test('a terminal asks about any other inputs, and a script that chooses its file
   expect(await team.deploy({ composeFile: production.composeFile }, 'yes')).toBe(0);
   vi.stubEnv('COMPOSE_FILE', 'compose.yaml');
   expect(await team.deploy()).toBe(0);
-  expect(team.user.output).toContain('no longer be served: blog.test');
+  expect(team.user.output).toContain('- host blog.test');
 });
 
 test('the same files may remove a host name and open a port, from any clone', async () => {
@@ -82,14 +82,14 @@ test('the same files may remove a host name and open a port, from any clone', as
 test('a deploy of one service, a failed deploy and a rollback leave production as the reference', async () => {
   const team = await inProduction();
   expect(await team.deploy({ services: ['db'], yes: true })).toBe(0);
-  await expect(team.deploy()).rejects.toThrow('no Compose file was chosen');
+  await expect(team.deploy()).rejects.toThrow(/--accept (?:lost-host|opened-port)/);
   expect(await team.deploy({ yes: true })).toBe(0);
   expect(await team.user.rollBack({ number: 1, yes: true })).toBe(0);
-  await expect(team.deploy()).rejects.toThrow('no Compose file was chosen');
+  await expect(team.deploy()).rejects.toThrow(/--accept (?:lost-host|opened-port)/);
   team.enter('laptop', { 'compose.override.yaml': { services: { db: { image: 'db:crash', ports: ['3306:3306'] } } } });
   await team.deploy({ yes: true, timeoutSeconds: 900 });
   expect(await team.user.history()).toMatch(/failed$/);
-  await expect(team.deploy()).rejects.toThrow('no Compose file was chosen');
+  await expect(team.deploy()).rejects.toThrow(/--accept (?:lost-host|opened-port)/);
 });
 
 test('a release without recorded inputs is protected too, and an unchanged deploy records them', async () => {
@@ -98,14 +98,14 @@ test('a release without recorded inputs is protected too, and an unchanged deplo
   const web = { ...server, image: 'web:1', 'x-berth-host': { host: 'blog.test', port: 80 } };
   await team.user.deploy({ services: { web, db: { ...server, image: 'db:1' } } });
   team.enter('laptop', blogFiles);
-  await expect(team.deploy()).rejects.toThrow('no Compose file was chosen');
+  await expect(team.deploy()).rejects.toThrow(/--accept (?:lost-host|opened-port)/);
   expect(team.user.output).toContain('no record of its files');
   expect([await team.deploy(production, 'no'), team.user.started]).toEqual([0, []]);
-  await expect(team.deploy()).rejects.toThrow('no Compose file was chosen');
+  await expect(team.deploy()).rejects.toThrow(/--accept (?:lost-host|opened-port)/);
   expect(team.user.output).toContain('Release 1 was deployed with: berth stack deploy shop -c compose.yaml');
 });
 
-test('a clone that lacks the deployed commit asks on a terminal, and warns without one', async () => {
+test('a clone that has diverged from the deployed commit asks on a terminal, and warns without one', async () => {
   const team = await Checkouts.open();
   const commit = (image: string): void => {
     team.enter('ann', { 'compose.yaml': { services: { web: { image, restart: 'always' } } } });
@@ -119,6 +119,8 @@ test('a clone that lacks the deployed commit asks on a terminal, and warns witho
   commit('web:2');
   await team.deploy();
   team.enter('bob');
+  await expect(team.deploy()).rejects.toThrow('--accept older-commit:');
+  team.git('commit', '--allow-empty', '-m', 'own');
   expect([await team.deploy({}, 'no'), team.user.running]).toEqual([1, ['web:2']]);
   expect(team.user.output).toMatch(/does not contain the commit \w{8}, which admin deployed as release 1/);
   await team.deploy({ dryRun: true });
@@ -129,6 +131,6 @@ test('a clone that lacks the deployed commit asks on a terminal, and warns witho
   await team.deploy({ dryRun: true });
   expect(team.user.output).not.toContain('does not contain the commit');
   team.enter('bob');
-  team.git('pull');
+  team.git('pull', '--rebase');
   expect([await team.deploy({}, 'no'), team.user.running]).toEqual([0, ['web:3']]);
 });

@@ -67,7 +67,7 @@ test('a change without a restart, and a restart without a change, have their rea
   ]);
 });
 
-test('--verbose adds the objects, and a script gets only those', async () => {
+test('--verbose adds the objects, and a script gets both', async () => {
   const team = await Checkouts.open();
   expect(await deployed(team, { services: { web } }, { verbose: true })).toMatch(
     /\+ service web.*^service\/web created/ms,
@@ -75,7 +75,7 @@ test('--verbose adds the objects, and a script gets only those', async () => {
   team.enter('laptop', { 'compose.yaml': { services: { web, worker } } });
   await team.deploy();
   expect([changesIn(team.user.output), team.user.output]).toEqual([
-    [],
+    ['+ service worker'],
     expect.stringMatching(/^service\/worker created/m),
   ]);
 });
@@ -91,7 +91,7 @@ test('a typical file gets one note and no warning, and --verbose has the details
   );
 });
 
-test('a warning of a broken site comes last, under a heading, with one remedy', async () => {
+test('a warning of a broken site comes before the first change, under a heading, with one remedy', async () => {
   const team = await Checkouts.open();
   const proxy = { ...server, image: 'traefik:v3', volumes: ['/var/run/docker.sock:/var/run/docker.sock'] };
   const app = {
@@ -103,7 +103,7 @@ test('a warning of a broken site comes last, under a heading, with one remedy', 
   const output = await deployed(team, { services: { proxy, app } }, { wait: false });
   expect(output).toMatch(/^Warning: .*domainname/m);
   expect(output).toMatch(
-    /\n\n!! This can break a site or lose data:\nWarning: .*will be down.*remove that service.*\n$/,
+    /\n\n!! This can break a site or lose data:\nWarning: .*will be down.*remove that service.*\nThe rollout has begun/,
   );
   expect(output).not.toContain('engine-containers');
 });
@@ -124,12 +124,12 @@ test('a password that comes or goes is named, and its loss is a danger of a depl
   const onTerminal = { ...context, terminal: { ...context.terminal, isInteractive: true } };
   team.user.reset();
   await rollBackStack(onTerminal, { dryRun: true, isBrief: true, timeoutSeconds: 90, wait: true, yes: false });
-  expect(team.user.output).toMatch(/- password of blog\.test.*!! .*blog\.test will no longer ask for a password/s);
+  expect(team.user.output).toMatch(/- password of blog\.test.*!! .*blog\.test would be served without its password/s);
   expect(team.user.output).not.toContain('nginx.ingress');
 
   team.enter('laptop', { 'compose.yaml': { services: { web } } });
   await team.deploy({ yes: true });
-  expect(team.user.output).toMatch(/!! .*\nWarning: this deploy removes the password of blog\.test.*\n$/);
+  expect(team.user.output).toMatch(/!! .*\nWarning: blog\.test would be served without its password/);
 });
 
 test('a removal on a terminal names the services and volumes', async () => {

@@ -65,7 +65,8 @@ test("a service's file keeps its own values, and serves the Compose files only o
     'in app.env and db.env; choose a file with --into',
   );
   await setVariables(context, ['PASSWORD=new'], undefined, 'db.env');
-  await team.deploy();
+  await expect(team.deploy()).rejects.toThrow('--accept empty-variable:NAME');
+  await team.deploy({ accept: ['empty-variable:NAME'] });
   expect(team.user.output).toMatch(new RegExp(`refer to NAME, which only app.env has.*${advice}`));
   expect(team.variablesOf('db')).toEqual({ PASSWORD: 'new', PORT: '8080' });
   await useFiles(context, useAsEnvFile('app.env'));

@@ -120,7 +120,7 @@ test('the first settings of a deployed stack keep its files, and cannot drop its
   expect(team.user.output).toContain('variables that are no longer set: PASSWORD');
   await expect(deleteSettings(context, { yes: false })).rejects.toThrow('--yes');
   await deleteSettings(context, { yes: true });
-  await expect(team.deploy()).rejects.toThrow('no Compose file was chosen');
+  await expect(team.deploy()).rejects.toThrow(/--accept (?:lost-host|opened-port)/);
 });
 
 test('settings that cannot be read stop a deploy', async () => {
@@ -148,7 +148,7 @@ test('first settings that lack a part of a stack of 0.4.0 are not deployed unnot
   const files = { 'compose.yaml': { services: { web }, volumes }, 'compose.override.yaml': { services: more } };
   team.enter('server', { ...files, 'prod.env': 'PASSWORD=hunter2' });
   await useFiles(context, { files: ['compose.yaml'], profiles: undefined });
-  await expect(team.deploy()).rejects.toThrow('the stored settings may be incomplete');
+  await expect(team.deploy()).rejects.toThrow('--accept incomplete-settings');
   expect(team.user.output).toContain('the mount /data of web, the value of PASSWORD in web, the service worker');
   await useFiles(context, { files: Object.keys(files), profiles: ['tols'] });
   await importVariables(context, 'prod.env');
@@ -179,7 +179,7 @@ test("staging does not get production's env_file unnoticed, and the advice gives
   const services = { app: serverWith({ env_file: '.env.prod' }) };
   team.enter('ann', { 'compose.yaml': { services }, '.env.prod': 'KEY=live\nBUCKET=live', 'staging.env': 'KEY=test' });
   await importVariables(team.user.context, 'staging.env');
-  await expect(team.deploy()).rejects.toThrow('the stored settings may be incomplete');
+  await expect(team.deploy()).rejects.toThrow('--accept incomplete-settings');
   expect(await team.deploy({}, 'no')).toBe(1);
   expect(team.user.output).toMatch(/get KEY from this machine's .env.prod.*env import shop FILE --as .env.prod"/);
   await importVariables(team.user.context, 'staging.env', undefined, '.env.prod');

@@ -229,6 +229,7 @@ test('a script without `restart` that has succeeded runs again if it has bind mo
   using _nodes = fakeNodes(cluster.background, stack, () => 'exited');
   await deployed(file, { wait: true });
   expect((await deployed(file)).out.filter((line) => line.includes('runs again'))).toEqual([
+    '  ~ service fetch runs again, because the files in its bind mounts may have changed',
     'deployment.apps/fetch runs again, because the files in its bind mounts may have changed',
   ]);
 });
@@ -241,6 +242,7 @@ test('a service that has exited with code 0 is started again if its image expose
   );
   await deployed(file, { wait: true });
   expect((await deployed(file)).out.filter((line) => line.includes('again'))).toEqual([
+    '  ~ service cache is unchanged but was not running: it is started again',
     'deployment.apps/cache is unchanged but was not running: it is started again',
   ]);
 });

@@ -81,6 +81,9 @@ test('a dry run changes nothing', async () => {
   const { code, out } = await deployed('late', 'services: {web: {image: b}, other: {image: c}}', { dryRun: true });
   expect(code).toBe(0);
   expect(out).toEqual([
+    'Changes to late (dry run):',
+    '  ~ service web restarts: new image b',
+    '  + service other',
     'networkpolicy.networking.k8s.io/web-networks unchanged (dry run)',
     'networkpolicy.networking.k8s.io/other-networks created (dry run)',
     'service/web unchanged (dry run)',

@@ -102,7 +102,7 @@ export {
   summaryOf,
 } from './records/release-records.ts';
 export { type SnapshotSet, snapshotSets } from './records/release-snapshots.ts';
-export { rollbackNotes } from './review/rollback-notes.ts';
+export { rollbackNotes } from './review/plan-review.ts';
 export { createOneOff } from './services/one-off-pod.ts';
 export {
   missingService,

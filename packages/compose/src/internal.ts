@@ -1,5 +1,7 @@
 export type { Codec } from './cluster/deploy-context.ts';
+export { stackCommandLine } from './cluster/stack-scope.ts';
 export { isBuildOf, isRemoteContext } from './convert/build-plan.ts';
+export { type FileValue, fileValues } from './convert/file-facts.ts';
 export { isIdle } from './convert/idle-workloads.ts';
 export type { HostCryptography } from './convert/object-parts.ts';
 export { type OtherProfiles, otherProfilesOf } from './convert/profile-groups.ts';
@@ -42,6 +44,7 @@ export { deferredObjects } from './phases/stack-writes.ts';
 export { deployedBuild } from './planning/image-references.ts';
 export { warnOfOmission, withOtherProfiles } from './planning/other-profiles.ts';
 export { plannedLogins } from './planning/registry-auth.ts';
+export { planRollback } from './planning/rollback-plan.ts';
 export { newStackOf } from './planning/stack-plan.ts';
 export { envText } from './project/env-reading.ts';
 export { canonicalPath, checkoutRoot, projectRoots } from './project/project-root.ts';
@@ -77,8 +80,10 @@ export {
   type StackSettings,
   type StoredFile,
 } from './project/stack-settings.ts';
+export { userName } from './records/release-history.ts';
 export {
-  inputChanges,
+  commitOf,
+  type GitCommit,
   inputsOf,
   type PresentInputs,
   type ReleaseInputs,
@@ -101,6 +106,19 @@ export {
   settingsVersion,
   storedSettings,
 } from './records/settings-record.ts';
-export { changesOfNewStack, changesOfPlan, openedPlaces, type StackChange } from './review/change-summary.ts';
-export { exposureChanges } from './review/exposure-changes.ts';
+export type { StackChange } from './review/change-summary.ts';
+export type { CheckoutFacts, GitFacts, ReviewFacts } from './review/comparison.ts';
+export {
+  acceptanceFault,
+  acceptanceOf,
+  acceptFlags,
+  accepts,
+  decide,
+  type Finding,
+  finding,
+  findingText,
+  harms,
+} from './review/findings.ts';
+export { type ReviewedPlan, type ReviewRequest, reviewNewStack, reviewPlan } from './review/plan-review.ts';
+export { review, type StackReview } from './review/stack-review.ts';
 export { shellWord } from './syntax/shell-words.ts';

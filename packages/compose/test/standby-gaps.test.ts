@@ -19,7 +19,7 @@ test.each(['/data', './init:/data'])('the remedy for %s gives the same claim a s
   const claim = /`name: (\S+)`/.exec(gapsOf(first).join())?.[1] ?? '';
   const volumes = `rows: { ${standby} }, kept: { name: ${claim}, ${standby} }`;
   const second = convert(file('kept:/data', volumes), { ...remote, cluster: deployed(first) });
-  expect([second.errors, gapsOf(second), second.stack.emptyVolumes]).toEqual([[], [], []]);
+  expect([second.errors, gapsOf(second)]).toEqual([[], []]);
   expect(second.find('PersistentVolumeClaim', claim)).toMatchObject({
     metadata: { annotations: { 'berth.dev/standby-interval': '5m' } },
   });

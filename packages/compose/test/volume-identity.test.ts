@@ -96,55 +96,6 @@ test('an external volume does not get the claim of another volume of the file', 
   ]);
 });
 
-describe('a service that gets an empty volume', () => {
-  const service = (mount: string, keys = '', name = 'db') =>
-    `services:\n  ${name}: {image: a, ${keys} volumes: ["${mount}"]}\nvolumes: {old: , new: }`;
-  const withData = (text: string) => ({ 'compose.yaml': text, '/srv/shop/rows/table': 'data' });
-  const update = (before: string, next: string) =>
-    convert(withData(next), { cluster: deployed(convert(withData(before), { cluster: {} })) });
-
-  test.each([
-    [service('old:/data'), service('new:/data'), 'Its data stays in the claim old.'],
-    [service('/data'), service('new:/data'), 'Its data stays in the claim db-data-'],
-    [service('/data'), service('/data', '', 'pg'), 'The data of the removed service db stays in the claim db-data-'],
-    [service('/data'), service('/data', 'scale: 2,'), 'Its data stays in the claim db-data-'],
-    [service('old:/data'), service('new:/'), 'Its data stays in the claim old.'],
-    [service('old:/data'), service('./missing:/data'), 'Its data stays in the claim old.'],
-    [service('./rows:/data'), service('new:/data'), 'Its data stays in /srv/shop/rows on its node.'],
-    [service('./rows:/data'), service('./missing:/data'), 'Its data stays in /srv/shop/rows on its node.'],
-  ])('is reported, with a remedy that works (%#)', (before, next, place) => {
-    const { stack, warnings } = update(before, next);
-    const [warning = ''] = stack.emptyVolumes;
-    expect(warning).toMatch(/^compose\.yaml:2:\d+: services\.\w+\.volumes\[0\]: \w+ gets an empty volume at \/data\. /);
-    expect([warning, warnings]).toEqual([expect.stringContaining(place), expect.arrayContaining([warning])]);
-    const [, name, mount = 'kept:/data'] = /`(?:name: (.+?)|(.+?))`/.exec(warning) ?? [];
-    const remedied = next.replace(/\[".*"\]/, `["${mount}"]`).replace('old: , new: ', `kept: {name: ${name}}`);
-    const sources = ({ stack: { services } }: Converted) =>
-      templateOf(services[0]?.workload as Workload).spec?.volumes?.map(({ name: _, ...source }) => source);
-    expect(sources(update(before, remedied))).toEqual(sources(convert(withData(before))));
-  });
-
-  test('is reported after the removal of the stack, until it mounts the kept volume', () => {
-    const cluster = { ...deployed(convert(service('old:/data'), { cluster: {} })), workloads: new Map() };
-    const warnings = (text: string) => convert(text, { cluster }).stack.emptyVolumes;
-    const [warning = ''] = warnings(service('new:/data'));
-    expect(warning).toContain('db gets an empty volume at /data, and the stack has data that no service mounts');
-    const [, name] = /`(name: .+?)`/.exec(warning) ?? [];
-    expect(warnings(service('new:/data').replace('old: , new: ', `new: {${name}}`))).toEqual([]);
-    expect(warnings(service('old:/data'))).toEqual([]);
-  });
-
-  test.each([
-    [service('old:/data'), service('old:/data', '', 'pg')],
-    [service('old:/data'), service('new:/other')],
-    [service('old:/data'), service('./rows:/data')],
-    [service('./rows:/data:ro'), service('new:/data')],
-    [service('/data', 'scale: 2,'), service('new:/data')],
-  ])('is not reported if no data is left behind at that path (%#)', (before, next) => {
-    expect(update(before, next).stack.emptyVolumes).toEqual([]);
-  });
-});
-
 test('each claim gives the name of its volume in the file', () => {
   const text = JSON.stringify({
     services: { db: { image: 'a', volumes: ['pg_data:/a', 'wal:/b', './data/chat/:/c', '../shared:/d', '/e'] } },

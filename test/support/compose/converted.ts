@@ -13,6 +13,7 @@ import {
 
 export interface Converted {
   readonly stack: Stack;
+  readonly conversion: Parameters<typeof stackOf>[0];
   readonly errors: readonly string[];
   /** Without those of `differences`. */
   readonly warnings: readonly string[];
@@ -29,6 +30,7 @@ export interface ConversionOptions {
   readonly envFiles?: readonly string[];
   readonly hasLocalNodes?: boolean;
   readonly repeatsWarnings?: boolean;
+  readonly cryptography?: Converted['conversion']['cryptography'];
   /** Of every file. */
   readonly attributes?: FileAttributes;
   /** Absent: as for `berth stack convert`. */
@@ -67,7 +69,7 @@ export function convertFiles(files: ProjectFiles, options: ConversionOptions = {
     ...(envFiles && { envFiles }),
   };
   const project = loadProject(request, files, problems);
-  const stack = stackOf({
+  const conversion: Converted['conversion'] = {
     stack: 'shop',
     namespace: 'shop',
     project,
@@ -75,6 +77,7 @@ export function convertFiles(files: ProjectFiles, options: ConversionOptions = {
     problems,
     directory: '/srv/shop',
     hasLocalNodes,
+    ...(options.cryptography && { cryptography: options.cryptography }),
     repeatsWarnings: options.repeatsWarnings ?? false,
     ...(options.cluster && {
       cluster: {
@@ -85,10 +88,12 @@ export function convertFiles(files: ProjectFiles, options: ConversionOptions = {
         ...options.cluster,
       },
     }),
-  });
+  };
+  const stack = stackOf(conversion);
   const objects = [...stack.shared, ...stack.services.map(({ workload }) => workload)];
   return {
     stack,
+    conversion,
     errors: problems.errors.map(problemText),
     warnings: problems.warnings.filter((each) => idOf(each) === undefined).map(problemText),
     differences: problems.warnings.flatMap((each) => {

@@ -138,20 +138,23 @@ async function stackSteps(
   stack: string,
   flags: PlanFlags,
 ): Promise<readonly object[]> {
-  const [{ readStack }, { readCheckout }, { knownNodes, planLocally }, { namespaceOf }] = await Promise.all([
+  const [{ readStack }, { readCheckout }, { reviewLocally }, { printFindings }, { namespaceOf }] = await Promise.all([
     import('../stack/stack-project.ts'),
     import('../stack/checkout-deploy.ts'),
     import('../stack/local-plan.ts'),
+    import('../stack/review-dialogue.ts'),
     import('../stack/stack-context.ts'),
   ]);
-  const { hasNamespace, objectsOfNewStack, objectsWithRetries, stackSurplus } = await import('@berth/compose');
+  const { objectsIn, objectsOfNewStack, objectsWithRetries, stackSurplus } = await import('@berth/compose');
   const { withOtherProfiles } = await import('@berth/compose/internal');
   const namespace =
     client === undefined ? (flags.namespace ?? stack) : await namespaceOf(client, stack, flags.namespace);
-  const nodes = client === undefined ? undefined : await knownNodes({ client, namespace });
   const read =
     client === undefined
-      ? await readStack(stack, { ...flags, namespace, verbose: true }, terminal, { hasLocalNodes: false })
+      ? await readStack(stack, { ...flags, namespace, verbose: true }, terminal, {
+          hasLocalNodes: false,
+          isFinal: true,
+        })
       : await readCheckout({ client, terminal, world, stack, namespace }, flags);
   if (read === undefined) throw new Error('the Compose files have errors');
   const apply = (objects: readonly ApiObject[]): object => ({
@@ -160,17 +163,14 @@ async function stackSteps(
       objects: objects.map((object) => ({ ...object, metadata: { ...object.metadata, namespace } })),
     },
   });
-  if (client === undefined || !(await hasNamespace({ client, namespace }))) {
-    const created = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } };
-    return [{ apply: { objects: [created] } }, apply(objectsOfNewStack(read))];
-  }
+  const creation = { apply: { objects: [{ apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } }] } };
+  if (client === undefined) return [creation, apply(objectsOfNewStack(read))];
   const context = { client, terminal, world, stack, namespace };
-  const plan = await planLocally(context, await withOtherProfiles(context, read), {
-    nodes: nodes ?? [],
-    registryAuth: true,
-  });
-  if (plan === undefined) throw new Error('the Compose files have errors');
-  for (const obstacle of plan.obstacles) terminal.error(`Warning: deploy would fail: ${obstacle}`);
+  const reviewed = await reviewLocally(context, await withOtherProfiles(context, read), { validates: false });
+  if (reviewed === undefined) throw new Error('the Compose files have errors');
+  const { findings, plan } = reviewed;
+  printFindings(terminal, [...read.findings, ...findings]);
+  if (plan === undefined) return [creation, apply(objectsIn(reviewed.stack))];
   return [apply(objectsWithRetries(context, plan)), ...deletionSteps(terminal, await stackSurplus(context, plan))];
 }
 

@@ -1,7 +1,7 @@
 // The commands that read a stack from the user's checkout and the cluster's settings.
 import { statSync } from 'node:fs';
 import { basename, relative, resolve } from 'node:path';
-import { checkStackName, type Release } from '@berth/compose';
+import { checkStackName } from '@berth/compose';
 import {
   type CurrentSettings,
   keepVersion,
@@ -9,20 +9,19 @@ import {
   type StackSettings,
   settingsStamp,
   shellWord,
-  storedReleases,
   storedSettings,
   valueChanges,
   withImport,
 } from '@berth/compose/internal';
 import { showingPresentVolumes } from '../volume/volume-names.ts';
+import { deploySource } from './checkout-facts.ts';
 import type { DeployOptions } from './deploy.ts';
 import { removeExpiredTags } from './expired-tags.ts';
-import { gitCommit, ignoredFiles } from './git-commit.ts';
-import { acceptInputs, reviewInputs } from './input-review.ts';
+import { ignoredFiles } from './git-commit.ts';
 import { areLocal, knownNodes } from './local-plan.ts';
+import { ReviewDialogue } from './review-dialogue.ts';
 import { type StackContext, stackCommandLine } from './stack-context.ts';
 import { type LocalStack, type ProjectFlags, readStack } from './stack-project.ts';
-import { StackWarnings } from './stack-warnings.ts';
 import { fileToImport } from './variable-input.ts';
 
 type CheckoutOptions = ProjectFlags & DeployOptions & { readonly yes: boolean };
@@ -45,10 +44,6 @@ export async function readCheckout(given: StackContext, flags: ProjectFlags): Pr
   const options = { hasLocalNodes: areLocal(nodes), settings: stored?.settings };
   const read = await readStack(stack, { ...flags, namespace }, terminal, options);
   const { overruled = [], unstored = [] } = read?.inputs ?? {};
-  for (const { names, path } of overruled)
-    terminal.error(
-      `Warning: the services get ${names.join(', ')} from this machine's ${path}, and not the stored values. To replace that file with one for this stack, run "${stackCommandLine('env import', context)} FILE --as ${shellWord(path)}"`,
-    );
   for (const path of await ignoredFiles(unstored.filter((each) => !overruled.some(({ path }) => path === each))))
     terminal.error(
       `Warning: ${path} is neither in Git nor in the stored settings, so the services get this machine's values. To store them, run "${stackCommandLine('env import', context)} ${shellWord(path)}". For other values, import another file with --as ${shellWord(path)}`,
@@ -79,13 +74,14 @@ async function editedVariables(settings: StackSettings, name: string, path: stri
   return [...added, ...changed];
 }
 
-/** `berth stack deploy`. Its inputs are compared with those of the deployed release before anything is built. */
+/** `berth stack deploy`. */
 export async function deployCheckout(context: StackContext, options: CheckoutOptions): Promise<number> {
   checkStackName(context.stack);
   return await showingPresentVolumes(withRetries(context), context.namespace, async (terminal) => {
+    const dialogue = new ReviewDialogue({ ...context, terminal }, options);
     for (;;)
       try {
-        return await reviewAndDeploy({ ...context, terminal }, options);
+        return await readAndDeploy({ ...context, terminal }, { ...options, dialogue });
       } catch (error) {
         if (!(error instanceof SettingsChanged)) throw error;
         terminal.error('the stored settings have changed meanwhile, so this deploy begins again with them');
@@ -93,37 +89,22 @@ export async function deployCheckout(context: StackContext, options: CheckoutOpt
   });
 }
 
-async function reviewAndDeploy(context: StackContext, options: CheckoutOptions): Promise<number> {
-  const { composeFile, dryRun, services = [], verbose = false, yes } = options;
-  using warnings = new StackWarnings(context.terminal, verbose);
-  const [read, releases, commit, { deploy }] = await Promise.all([
-    readCheckout(context, { ...options, warnings, repeatsWarnings: verbose || dryRun !== false }),
-    storedReleases(withRetries(context)),
-    gitCommit(composeFile?.[0]),
+async function readAndDeploy(context: StackContext, options: CheckoutOptions): Promise<number> {
+  const { dryRun, verbose = false } = options;
+  const [read, { deploy }] = await Promise.all([
+    readCheckout(context, { ...options, repeatsWarnings: verbose || dryRun !== false }),
     import('./deploy.ts'),
   ]);
   if (read === undefined) return 1;
-  const review = async (releases: readonly Release[]): Promise<boolean> => {
-    const request = { releases, services, namesProfiles: options.profile !== undefined };
-    const verdict = await reviewInputs(withRetries(context), read, request);
-    return dryRun !== false || yes || (await acceptInputs(context, verdict));
-  };
-  if (!(await review(releases))) return 1;
-  const reviewAgain = async (): Promise<boolean> => {
-    const present = await storedReleases(withRetries(context));
-    return present.at(-1)?.number === releases.at(-1)?.number || (await review(present));
-  };
+  const { details, factsFor } = await deploySource(withRetries(context), read, options);
   const { stored } = read;
-  if (stored !== undefined && dryRun === false) await keepVersion(withRetries(context), stored);
-  const details = { commit, inputs: read.inputs.recorded, settingsVersion: stored?.version };
-  const isBrief = context.terminal.isInteractive && !verbose;
   const code = await deploy({ ...context, checkout: read }, read, {
     ...options,
-    reviewAgain,
-    details,
-    isBrief,
-    warnings,
+    factsFor,
+    details: { ...details, settingsVersion: stored?.version },
+    isBrief: context.terminal.isInteractive && !verbose,
     settingsStamp: settingsStamp(stored?.secret),
+    onConfirmed: async () => stored && (await keepVersion(withRetries(context), stored)),
   });
   if (dryRun === false) await removeExpiredTags(context);
   return code;
@@ -135,9 +116,8 @@ export async function diffCheckout(
   flags: ProjectFlags & { readonly registryAuth: boolean },
 ): Promise<number> {
   const context = withRetries(given);
-  using warnings = new StackWarnings(given.terminal, flags.verbose);
-  const read = await readCheckout(given, { ...flags, warnings });
+  const read = await readCheckout(given, flags);
   if (read === undefined) return 1;
-  await reviewInputs(context, read, { releases: await storedReleases(context), services: [] });
-  return await (await import('./stack-changes.ts')).showChanges(context, read, flags);
+  const { factsFor } = await deploySource(context, read, flags);
+  return await (await import('./stack-changes.ts')).showChanges(context, read, { ...flags, factsFor });
 }

@@ -11,17 +11,18 @@ import {
   claimsOf,
   type DataReturn,
   dataNames,
+  finding,
   finishingLabel,
   podSpecsOf,
   type ReleaseRequest,
   uncoveredMounts,
   writableMounts,
 } from '@berth/compose/internal';
-import { confirmed } from '../terminal/confirmation.ts';
 import { requireLocalRestores } from '../volume/archive-transfer.ts';
 import { itemsOf } from '../volume/volume-access.ts';
 import { showingPresentVolumes } from '../volume/volume-names.ts';
 import { release } from './release.ts';
+import { ReviewDialogue } from './review-dialogue.ts';
 import {
   chosenSet,
   otherSetLines,
@@ -31,9 +32,8 @@ import {
   type SetChoice,
 } from './rollback-snapshots.ts';
 import { namesText, volumesOf, withChosenVolumes } from './rollback-volumes.ts';
-import { exitCodes } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';
-import { type RollbackOptions, showRollback } from './stack-rollback.ts';
+import { type RollbackOptions, reviewRollback } from './stack-rollback.ts';
 
 interface DataRollbackOptions extends RollbackOptions, SetChoice {
   /** Default: all volumes of the snapshots. */
@@ -48,7 +48,8 @@ export async function rollBackData(given: StackContext, options: DataRollbackOpt
   if (!(await canHoldVolumes(client, namespace)))
     throw new Error('nothing was changed: --data needs the permissions create, list and patch on restores.berth.dev');
   return await showingPresentVolumes(context, namespace, async (terminal) => {
-    const planner = () => planDataRollback({ ...context, terminal }, options);
+    const dialogue = new ReviewDialogue({ ...context, terminal }, options);
+    const planner = () => planDataRollback({ ...context, terminal }, options, dialogue);
     return options.dryRun ? Number(await planner()) : await release({ ...given, terminal }, options, planner);
   });
 }
@@ -56,6 +57,7 @@ export async function rollBackData(given: StackContext, options: DataRollbackOpt
 async function planDataRollback(
   context: StackContext,
   options: DataRollbackOptions,
+  dialogue: ReviewDialogue,
 ): Promise<Omit<ReleaseRequest, 'wait'> | number> {
   const { terminal } = context;
   const releases = await stackReleases(context, { dryRun: true });
@@ -63,24 +65,27 @@ async function planDataRollback(
   const set = chosenSet(context, releases, options, interrupted);
   const whole = await rollbackData(context, releases, set);
   const { chosen: data, kept } = withChosenVolumes(context, whole, options.volume);
-  const { checked, summary } = await showRollback(context, { ...options, number: set.served.number, withData: true });
+  const { plan, reviewed, summary } = await reviewRollback(context, {
+    ...options,
+    number: set.served.number,
+    withData: true,
+  });
   const isSame =
     interrupted &&
     restoresSet(interrupted, set) &&
     String(namesOf(interrupted.spec.claims)) === String(namesOf(data.claims.map(({ metadata }) => metadata)));
   // The services may have written to the restored data since.
   const done = isSame && !hasUnwrittenObjects(interrupted) ? interrupted : undefined;
-  if (done === undefined)
-    for (const line of await dataNotes(context, releases, whole, checked.plan)) terminal.line(line);
+  if (done === undefined) for (const line of await dataNotes(context, releases, whole, plan)) terminal.line(line);
   if (kept !== '') terminal.line(`These volumes are not chosen, and keep their present data: ${kept}`);
   const names = terminal.isInteractive ? namesText(volumesOf(data)) : dataNames(data.claims, data.group);
   const effect = done
-    ? 'An interrupted command has restored its data, which stays as it is now.'
-    : `Its data returns to the snapshots from before release ${set.release.number}, and the services that mount it restart. All writes since ${data.time} are set aside: ${names}.`;
-  if (options.dryRun) terminal.line(`${summary} ${effect} (dry run)`);
-  if (options.dryRun) return exitCodes.ready;
-  if (!(await confirmed(terminal, `${summary} ${effect}`, options.yes))) return exitCodes.failed;
-  return { ...checked, data: dataReturnOf(data, done) };
+    ? `An interrupted command has restored the data of ${context.stack}, which stays as it is now`
+    : `The data of ${context.stack} returns to the snapshots from before release ${set.release.number}, and the services that mount it restart. All writes since ${data.time} are set aside: ${names}`;
+  const findings = [...reviewed.findings, finding('earlier-data', String(set.release.number), effect)];
+  const isConfirmed = await dialogue.confirm({ ...reviewed, findings }, summary);
+  if (!isConfirmed || !reviewed.checked) return Number(!options.dryRun);
+  return { ...reviewed.checked, data: dataReturnOf(data, done), details: dialogue.details };
 }
 
 function namesOf(claims: readonly { readonly name?: string }[]): readonly (string | undefined)[] {

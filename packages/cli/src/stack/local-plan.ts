@@ -1,6 +1,15 @@
 import { networkInterfaces } from 'node:os';
 import type { ImageNode } from '@berth/api';
-import { type DeployingProgram, type PlanOptions, planStack, type ReadStack, type StackPlan } from '@berth/compose';
+import {
+  type DeployingProgram,
+  hasNamespace,
+  type PlanOptions,
+  planStack,
+  type ReadStack,
+  type Stack,
+  type StackPlan,
+} from '@berth/compose';
+import { newStackOf, type ReviewedPlan, type ReviewRequest, reviewNewStack, reviewPlan } from '@berth/compose/internal';
 import { localImage } from '../image/local-images.ts';
 import { isForbidden, NamespaceImages } from '../image/node-images.ts';
 import { terminalSteps } from '../terminal/steps.ts';
@@ -38,6 +47,35 @@ export async function planLocally(
   const { existing, local, obstacles } = await chooseImages(context, { ...read, builds: needed }, request);
   const plan = await planStack(context, read, { built: local, existing, ...request });
   return plan && { ...plan, obstacles: [...obstacles, ...plan.obstacles] };
+}
+
+interface LocalReview extends ReviewedPlan {
+  /** Undefined if the namespace does not exist yet. */
+  readonly plan?: StackPlan;
+  readonly stack: Stack;
+}
+
+/** Plans and reviews a deploy without a build, a pull or any write. Undefined after errors in the files. */
+export async function reviewLocally(
+  context: StackContext,
+  read: ReadStack,
+  options: Partial<PlanOptions> & BuildFlags & ReviewRequest,
+): Promise<LocalReview | undefined> {
+  if (!(await hasNamespace(context))) {
+    const stack = newStackOf(read);
+    const facts = {
+      stack: context.stack,
+      namespace: context.namespace,
+      ...(await options.factsFor?.([], stack.shared)),
+    };
+    return { ...reviewNewStack(stack, facts), stack, checked: undefined };
+  }
+  const plan = await planLocally(context, read, {
+    nodes: (await knownNodes(context)) ?? [],
+    registryAuth: true,
+    ...options,
+  });
+  return plan && { ...(await reviewPlan(context, plan, options)), plan, stack: plan };
 }
 
 export function localProgram(context: StackContext, nodes: readonly ImageNode[]): DeployingProgram {

@@ -1,5 +1,6 @@
+import { restoreCommandOf } from '@berth/api/backup';
 import type { ReleaseEnd } from '@berth/api/internal';
-import { withSharedReads } from '@berth/compose';
+import { snapshotSets, stackReleases, withSharedReads } from '@berth/compose';
 import { omissionLines, omittedMounts } from '../client/omitted-mounts.ts';
 import type { WatchResult } from './release-display.ts';
 import type { RolloutResult } from './rollout.ts';
@@ -41,4 +42,26 @@ export async function reportRelease(
       `The migration ${status.migration} is still running, and other deploys wait for it. To stop it, run "${stackCommandLine('cancel', context)}"`,
     );
   return code;
+}
+
+/** After a deploy or rollback that has ended with this exit code, prints the way back if there is a need for one. */
+export async function suggestRollbacks(
+  context: StackContext,
+  code: number,
+  { snapshot }: { readonly snapshot?: boolean },
+): Promise<void> {
+  const { namespace, stack, terminal } = context;
+  if (code === exitCodes.ready || code === exitCodes.manualStep) return;
+  // An unreachable cluster must not change the exit code of a timeout.
+  const releases = await stackReleases(context, { dryRun: true }).catch(() => []);
+  const served = releases.findLast(({ result }) => result === 'served');
+  // If the deployed release has served, it is not known to be the cause.
+  if (code !== exitCodes.rolledBack && served !== undefined && served !== releases.at(-1))
+    terminal.error(
+      `To return to release ${served.number} and keep the present data, run "${stackCommandLine('rollback', context)}"`,
+    );
+  if (snapshot && snapshotSets(releases).length > 0)
+    terminal.error(
+      `To return to the code and the data from before this update, run "${restoreCommandOf({ stack }, namespace)}"`,
+    );
 }

@@ -14,7 +14,7 @@ import { exitCodes, type WaitOptions } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';
 
 /** Plans a release for the present state of the stack. A number is the exit code of a command that ends without one. */
-type Planner = (isRepeated: boolean) => Promise<Omit<ReleaseRequest, 'wait'> | number>;
+type Planner = () => Promise<Omit<ReleaseRequest, 'wait'> | number>;
 
 /**
  * Waits for the stack's active release, plans, hands the plan to the cluster, and watches it. If another release gets
@@ -40,9 +40,8 @@ export async function release(
       context.terminal.error(`berth: ${error.message}`);
       return exitCodes.timedOut;
     }
-    const isLate = isRepeated || turn?.hasWaited === true;
-    if (isLate) await checkSettings();
-    const planned = await planner(isLate);
+    if (isRepeated || turn?.hasWaited) await checkSettings();
+    const planned = await planner();
     if (typeof planned === 'number') return planned;
     // A leader of 0.5.0 does not check them.
     await checkSettings();

@@ -4,7 +4,10 @@ import type { Project } from '@berth/compose';
 import {
   allValues,
   definedNames,
+  type Finding,
   filesWithout,
+  finding,
+  findingText,
   isServiceFile,
   type StackSettings,
   settingsValues,
@@ -42,7 +45,7 @@ export function changeLines(before: StackSettings, after: StackSettings, changes
 }
 
 /** For a project that has been converted. */
-export function settingsWarnings(stack: StackName, { settings, sources, variables }: Project): readonly string[] {
+export function settingsWarnings({ settings, sources, variables }: Project): readonly string[] {
   if (settings === undefined) return [];
   const isOverruled = (name: string): boolean =>
     sources.stored?.variables.has(name) === true &&
@@ -50,11 +53,11 @@ export function settingsWarnings(stack: StackName, { settings, sources, variable
   const overruled = new Set([...[...sources.usedVariables].filter(isOverruled), ...(sources.stored?.overruled ?? [])]);
   // In Compose, the shell's value would count.
   const shell = `Warning: the stored value of ${[...overruled].join(', ')} is used, not that of your shell. Change it with \`berth stack env set\`, or let the shell decide with \`berth stack env unset\``;
-  return [...(overruled.size > 0 ? [shell] : []), ...serviceFileWarnings(stack, settings, sources.unsetVariables)];
+  return overruled.size > 0 ? [shell] : [];
 }
 
 /** `unset` are variables that the Compose files name, and that have no value. */
-function serviceFileWarnings(stack: StackName, settings: StackSettings, unset: Iterable<string>): string[] {
+export function emptyVariables(stack: StackName, settings: StackSettings, unset: Iterable<string>): Finding[] {
   const wanted = new Set(unset);
   const chosen = settings.projectEnvFiles.filter(
     (path) => path !== settings.uses?.dotEnv && settings.uses?.readings.has(path),
@@ -64,7 +67,12 @@ function serviceFileWarnings(stack: StackName, settings: StackSettings, unset: I
     const flags = [...chosen, path].map((each) => `--env-file ${shellWord(each)}`).join(' ');
     return names.length === 0
       ? []
-      : `Warning: the Compose files refer to ${names.join(', ')}, which only ${path} has. As in Compose, a service's file gives its variables only to that service. To use them in the Compose files too, run "${stackCommandLine('env use', stack)} ${flags}"`;
+      : finding(
+          'empty-variable',
+          names.join(),
+          `the Compose files refer to ${names.join(', ')}, which only ${path} has. As in Compose, a service's file gives its variables only to that service`,
+          `To use them in the Compose files too, run "${stackCommandLine('env use', stack)} ${flags}"`,
+        );
   });
 }
 
@@ -80,7 +88,7 @@ export function reachWarnings(stack: StackName, settings: StackSettings, names: 
   const shared = names.filter((name) => loose.has(name) && !named.has(name) && !secret.has(name));
   const paths = [...settings.envFiles.keys()];
   return [
-    ...serviceFileWarnings(stack, settings, unset),
+    ...emptyVariables(stack, settings, unset).map((each) => `Warning: ${findingText(each)}`),
     ...[...groups].map(
       ([files, each]) =>
         `Only the places that name ${each.join(', ')} get the value, and not the env_file ${files}. To add it to one, run "${stackCommandLine('env set', stack)} NAME --into FILE"`,

@@ -3,20 +3,19 @@ import type { ComparedObject } from '@berth/api/backup';
 import { type LiveObject, surplusText } from '@berth/client';
 import {
   applyObject,
-  hasNamespace,
   isVersion,
   manifestOf,
   nameOf,
   objectsIn,
-  objectsOfNewStack,
   plannedRestarts,
   type ReadStack,
   type StackPlan,
   stackSurplus,
 } from '@berth/compose';
-import { withOtherProfiles } from '@berth/compose/internal';
+import { type ReviewRequest, withOtherProfiles } from '@berth/compose/internal';
 import { objectDiff, printDiff } from '../apply/object-difference.ts';
-import { knownNodes, planLocally } from './local-plan.ts';
+import { reviewLocally } from './local-plan.ts';
+import { printFindings } from './review-dialogue.ts';
 import type { StackContext } from './stack-context.ts';
 
 /**
@@ -25,20 +24,16 @@ import type { StackContext } from './stack-context.ts';
 export async function showChanges(
   context: StackContext,
   enabled: ReadStack,
-  { registryAuth = true }: { readonly registryAuth?: boolean } = {},
+  options: ReviewRequest & { readonly registryAuth?: boolean } = {},
 ): Promise<number> {
-  const { terminal } = context;
   const read = await withOtherProfiles(context, enabled);
-  if (!(await hasNamespace(context))) {
-    for (const object of objectsOfNewStack(read)) terminal.line(`${nameOf(object, context)} is new`);
-    return 1;
-  }
-  const plan = await planLocally(context, read, { nodes: (await knownNodes(context)) ?? [], registryAuth });
-  if (plan === undefined) return 1;
-  for (const obstacle of plan.obstacles) terminal.error(`Warning: deploy would fail: ${obstacle}`);
-  return Number(
-    await printChanges(context, plan, { label: 'after deploy', source: 'the file', isLiteral: read.isLiteral }),
-  );
+  const reviewed = await reviewLocally(context, read, { ...options, validates: false });
+  if (reviewed === undefined) return 1;
+  const { findings, plan, stack } = reviewed;
+  if (!plan) for (const object of objectsIn(stack)) context.terminal.line(`${nameOf(object, context)} is new`);
+  const shown = { label: 'after deploy', source: 'the file', isLiteral: read.isLiteral };
+  printFindings(context.terminal, findings);
+  return Number(plan === undefined || (await printChanges(context, plan, shown)));
 }
 
 /** Prints the difference between the cluster and a plan from `source`. Returns whether there is one. */

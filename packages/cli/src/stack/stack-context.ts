@@ -42,10 +42,4 @@ export async function namespaceOf(client: ApiClient, stack: string, named: strin
   return (await isAllowed(client.namespace)) ? client.namespace : stack;
 }
 
-/** A command for this stack, such as `berth stack env ls shop -n team`. */
-export function stackCommandLine(
-  command: string,
-  { namespace, stack }: Pick<StackContext, 'namespace' | 'stack'>,
-): string {
-  return `berth stack ${command} ${stack}${namespace === stack ? '' : ` -n ${namespace}`}`;
-}
+export { stackCommandLine } from '@berth/compose/internal';

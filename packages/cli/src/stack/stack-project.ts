@@ -8,6 +8,7 @@ import {
   type FileKind,
   literalValues,
   loadProject,
+  type Problem,
   Problems,
   type Project,
   type ProjectFiles,
@@ -17,20 +18,25 @@ import {
   stackOf,
 } from '@berth/compose';
 import {
+  type FileValue,
+  type Finding,
+  fileValues,
+  finding,
   inputsOf,
   type OtherProfiles,
   otherProfilesOf,
   type PresentInputs,
   type StackSettings,
 } from '@berth/compose/internal';
+import { manualPage } from '@berth/upgrade';
 import type { Terminal } from '../terminal/terminal.ts';
 import { composeVolumeNames } from './compose-names.ts';
 import { measure, realPath } from './directory-copies.ts';
 import { pathInCheckout } from './git-commit.ts';
 import { hostCryptography } from './host-cryptography.ts';
-import { settingsWarnings } from './settings-report.ts';
+import { printFindings } from './review-dialogue.ts';
+import { emptyVariables, settingsWarnings } from './settings-report.ts';
 import { projectSecrets } from './stack-secrets.ts';
-import { StackWarnings } from './stack-warnings.ts';
 
 /** The Compose files of a stack and the options for reading them. */
 export interface ProjectFlags {
@@ -43,8 +49,6 @@ export interface ProjectFlags {
   readonly repeatsWarnings?: boolean;
   /** Prints each difference from Compose with its places. */
   readonly verbose?: boolean;
-  /** Holds the dangers until its owner prints them. Without it, they are printed at once. */
-  readonly warnings?: StackWarnings;
 }
 
 interface Converted {
@@ -52,6 +56,8 @@ interface Converted {
   readonly project: Project;
   readonly otherProfiles: OtherProfiles;
   readonly isLiteral: IsLiteral;
+  readonly findings: readonly Finding[];
+  values(): readonly FileValue[];
 }
 
 const fileBytesMax = 16 * 1024 * 1024;
@@ -70,12 +76,15 @@ export interface LocalStack extends ReadStack {
   readonly root: string;
   /** The values to mask in the output of its programs. */
   readonly secrets: readonly string[];
+  readonly values: readonly FileValue[];
+  /** Of the stored settings. */
+  readonly findings: readonly Finding[];
 }
 
 /**
  * Reads the stack from its Compose files. If they contain errors or unsupported settings, prints each with its position
  * and returns undefined, before anything is changed. Warnings that may depend on the cluster are printed by
- * `convertFor`.
+ * `convertFor`, and dangers by the review.
  */
 export async function readStack(
   name: string,
@@ -91,6 +100,7 @@ export async function readStack(
   const environment = shellOf(name);
   const directory = resolve('.');
   const cryptography = hostCryptography();
+  const printed = new Set<string>();
   const convert = (cluster?: ClusterFacts): Converted | undefined => {
     const problems = new Problems();
     const request = { files, environment, profiles, directory, settings, ...(envFiles && { envFiles }) };
@@ -113,20 +123,33 @@ export async function readStack(
     const composeNames = () => composeVolumeNames(name, { ...request, environment: own }, port);
     const stack = { ...stackOf(conversion), composeVolumeNames: composeNames };
     const { errors, warnings } = problems;
-    const printer = flags.warnings ?? new StackWarnings(terminal, flags.verbose);
-    if (isFinal || cluster !== undefined || errors.length > 0) printer.report(warnings);
-    if (flags.warnings === undefined || errors.length > 0) printer.flush();
-    if (cluster === undefined)
-      for (const line of settingsWarnings({ stack: name, namespace }, project)) terminal.error(line);
+    const isLast = isFinal || errors.length > 0;
+    const lines = [...(isLast || cluster ? warningLines(warnings, flags) : []), ...settingsWarnings(project)];
+    // A deploy may convert the stack before and after its builds.
+    for (const line of lines.filter((each) => !printed.has(each))) terminal.error(line);
+    for (const line of lines) printed.add(line);
+    const findings = project.settings
+      ? emptyVariables(conversion, project.settings, project.sources.unsetVariables)
+      : [];
+    const dangers = (stack.fileFacts?.dangers ?? []).map((text) => finding('file-danger', '', text));
+    if (isLast) printFindings(terminal, [...findings, ...dangers]);
+    const values = () => fileValues(conversion);
     if (errors.length === 0)
-      return { stack, project, otherProfiles: otherProfilesOf(conversion), isLiteral: literalValues(conversion) };
+      return {
+        stack,
+        project,
+        findings,
+        values,
+        otherProfiles: otherProfilesOf(conversion),
+        isLiteral: literalValues(conversion),
+      };
     for (const problem of errors) terminal.error(problemText(problem));
     terminal.error(`berth: nothing was changed: ${errors.length} of the problems above must be fixed first`);
     return undefined;
   };
   const read = convert();
   if (read === undefined) return undefined;
-  const { isLiteral, otherProfiles, project, stack } = read;
+  const { findings, isLiteral, otherProfiles, project, stack } = read;
   const [root] = project.place.roots;
   const inputs = inputsOf(project, (path) => (path === '-' ? path : pathInCheckout(path, root)));
   return {
@@ -136,9 +159,19 @@ export async function readStack(
     inputs,
     root,
     secrets: projectSecrets(project, stack),
+    values: read.values(),
+    findings,
     hasStoredSettings: settings !== undefined,
     convertFor: (cluster) => convert(cluster)?.stack,
   };
+}
+
+/** General differences from Compose become one line. */
+function warningLines(problems: readonly Problem[], { verbose }: ProjectFlags): readonly string[] {
+  const topics = new Set(verbose ? [] : problems.flatMap(({ topic }) => topic ?? []));
+  const note = `Note: Berth differs from Compose in ${new Intl.ListFormat('en-GB').format(topics)}. Pass --verbose, or see ${manualPage('reference/stacks.md')}`;
+  const shown = problems.filter(({ isDanger, topic }) => !isDanger && (verbose || topic === undefined));
+  return [...(topics.size > 0 ? [note] : []), ...shown.map((each) => `Warning: ${problemText(each)}`)];
 }
 
 /** The variables of the shell, as a deploy of this stack gives them to its files. */
@@ -158,8 +191,7 @@ function typedFile(input: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
 /** `berth stack convert`: prints the objects in the order in which `deploy` creates them. */
 export async function convertStack(name: string, flags: ProjectFlags, terminal: Terminal): Promise<number> {
   // The output may be applied from any machine.
-  using warnings = new StackWarnings(terminal, flags.verbose);
-  const stack = await readStack(name, { ...flags, warnings }, terminal, { hasLocalNodes: false, isFinal: true });
+  const stack = await readStack(name, flags, terminal, { hasLocalNodes: false, isFinal: true });
   if (stack === undefined) return 1;
   const objects = [...stack.shared, ...stack.services.map(({ workload }) => workload)];
   terminal.line(

@@ -2,8 +2,8 @@ import { createInterface } from 'node:readline/promises';
 import type { Terminal } from './terminal.ts';
 
 /** Prints a warning and asks for confirmation. Without an interactive terminal, `yes` is required. */
-export async function confirmed(terminal: Terminal, warning: string, yes: boolean): Promise<boolean> {
-  terminal.line(warning);
+export async function confirmed(terminal: Terminal, warning: string | undefined, yes: boolean): Promise<boolean> {
+  if (warning !== undefined) terminal.line(warning);
   if (yes) return true;
   if (!canAsk(terminal)) throw new Error('nothing was changed: pass --yes to continue without confirmation');
   const asking = createInterface({ input: process.stdin, output: process.stdout });

@@ -20,3 +20,11 @@ export function selectorOf(stack: string): string {
 export function isRun({ metadata }: ApiObject): boolean {
   return metadata.ownerReferences?.[0]?.kind === 'CronJob';
 }
+
+/** A command for this stack, such as `berth stack env ls shop -n team`. */
+export function stackCommandLine(
+  command: string,
+  { namespace, stack }: Pick<DeployContext, 'namespace' | 'stack'>,
+): string {
+  return `berth stack ${command} ${stack}${namespace === stack ? '' : ` -n ${namespace}`}`;
+}

@@ -13,7 +13,7 @@ export function literalValues(conversion: Conversion): IsLiteral {
     new Set(
       services
         .flatMap((fields) => fields.pairs(key))
-        .flatMap(([name, text, at]) => (text === undefined || at.hasVariables ? [] : `${name}=${escaped(text)}`)),
+        .flatMap(([name, text, at]) => (text === undefined || at.variables ? [] : `${name}=${escaped(text)}`)),
     );
   const known = { variable: pairs('environment', literalText), label: pairs('labels', String) };
   const commands = new Set(services.flatMap(literalCommands));
@@ -26,7 +26,7 @@ export function literalValues(conversion: Conversion): IsLiteral {
 }
 
 function isLiteral(value: ComposeValue | undefined): boolean {
-  return value?.kind === 'list' ? value.items.every(isLiteral) : value?.kind === 'text' && !value.at.hasVariables;
+  return value?.kind === 'list' ? value.items.every(isLiteral) : value?.kind === 'text' && !value.at.variables;
 }
 
 /** Each command with spaces between its words. */

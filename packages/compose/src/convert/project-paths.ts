@@ -36,7 +36,7 @@ export function keyOf({ isRelative, item, path }: BindMount, conversion: Convers
   const own = projectPath(path, conversion);
   if (isRelative) return own;
   const isInHome = item.text('source')?.startsWith('~') === true;
-  if (!isInHome && item.at('source').hasVariables !== true) return undefined;
+  if (!isInHome && item.at('source').variables === undefined) return undefined;
   if (!isInHome && keyBelow('.', own) !== undefined) return own;
   const rest = pathBelow(homeOf(conversion), path);
   return rest === undefined ? undefined : resolvePath('~', rest);

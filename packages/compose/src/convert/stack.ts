@@ -11,8 +11,8 @@ import { canaryKey } from './canary.ts';
 import { imageFactsAnnotation, imageFactsOf } from './cluster-facts.ts';
 import { contentObjects } from './contents.ts';
 import { warnOfDifferences } from './difference-warnings.ts';
-import { warnOfEmptyVolumes } from './empty-volumes.ts';
 import { checkDistinctNames, type ExternalObjects, externalObjects } from './expected-objects.ts';
+import { type FileFacts, fileFactsOf } from './file-facts.ts';
 import { nameServices } from './names.ts';
 import { networkPolicies } from './networks.ts';
 import { placeWithData } from './node-groups.ts';
@@ -84,8 +84,8 @@ export interface Stack extends ExternalObjects {
   readonly builds: readonly BuildPlan[];
   readonly copies: readonly DirectoryCopy[];
   readonly handovers: readonly Handover[];
-  /** The warnings about services that get an empty volume at a path where they had data. */
-  readonly emptyVolumes: readonly string[];
+  /** Absent for a stored release. */
+  readonly fileFacts?: FileFacts;
   /** Values of the service label for the services of other profiles, whose objects a deploy leaves alone. */
   readonly inactive: ReadonlySet<string>;
   /** If only some services are deployed, the values of their service label. */
@@ -138,10 +138,10 @@ export function stackOf(given: Conversion): Stack {
     builds,
     copies: [...storage.copies.values()],
     handovers: [...storage.handovers.values()],
-    emptyVolumes: warnOfEmptyVolumes(services, converted, storage),
     inactive: new Set([...project.inactive.keys()].map(objectName)),
     project: { name: project.top.text('name'), dir: project.dir },
     ...externalObjects(services, storage),
+    fileFacts: fileFactsOf(conversion),
   };
 }
 

@@ -82,7 +82,7 @@ export function traefikLabels(services: readonly ComposeService[], conversion: C
           at,
         });
       else if (!needlessKey.test(full)) {
-        problems.warn(at, `ignored: ${remedyFor(full)}`);
+        problems.warn(at, `ignored: ${remedyFor(full)}`, { isStrayKey: /^traefik\.https?\./i.test(full) });
         ignored.push({ service: owner.name, at, message: `the label ${full} is ignored: ${remedyFor(full)}` });
         if (/^traefik\.https?\..*(?:middleware|entrypoint|\.rule$)/i.test(full))
           faults.set(owner, `the label ${full} is unknown and may be meant to restrict it; correct its name`);

@@ -16,8 +16,8 @@ export interface Origin {
   readonly start: number;
   /** `services.web.ports[0]`. */
   readonly path: string;
-  /** A variable was substituted into the text at this location. */
-  readonly hasVariables?: boolean;
+  /** The variables that the text at this location refers to. Absent if it has none. */
+  readonly variables?: readonly string[];
 }
 
 /** The YAML tags `!reset` and `!override`, which control how a value is merged. */

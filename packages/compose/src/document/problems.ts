@@ -4,6 +4,8 @@ import type { Origin } from './compose-value.ts';
 export interface Weight {
   /** It predicts a broken site or lost data. Its message has one remedy. */
   readonly isDanger?: boolean;
+  /** It is about a key that looks like one of Berth's or Traefik's, and has no effect. */
+  readonly isStrayKey?: boolean;
   /** It is a general difference from Compose in this subject, such as `health checks`, and needs no action. */
   readonly topic?: string;
 }
@@ -50,7 +52,7 @@ export class Problems {
   warn(at: Origin, message: string, weight: Weight = {}): void {
     const [place, first] = [placeOf(at), this.#warnings.get(message)];
     if (first !== undefined) first.otherPlaces.push(place);
-    else if (this.#warnings.size < this.#countMax || weight.isDanger)
+    else if (this.#warnings.size < this.#countMax || weight.isDanger || weight.isStrayKey)
       this.#warnings.set(message, { place, path: at.path, message, otherPlaces: [], ...weight });
   }
 

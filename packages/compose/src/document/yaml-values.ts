@@ -1,6 +1,6 @@
 import type { YamlNode } from '@berth/api';
 import { below, type ComposeValue, type Mark, type Origin, type SourceFile } from './compose-value.ts';
-import { InterpolationError, interpolate, type Variables } from './interpolation.ts';
+import { InterpolationError, interpolate, referencedNames, type Variables } from './interpolation.ts';
 import type { Problems } from './problems.ts';
 
 interface Reading {
@@ -38,12 +38,7 @@ function composeValue(node: YamlNode, at: Origin, reading: Reading): ComposeValu
       if (node.isPlain && nothing.has(node.text)) return { ...marked, kind: 'nothing' };
       if (node.isPlain && !node.text.includes('$'))
         return { ...marked, kind: 'text', text: node.text, isUnquoted: true };
-      return {
-        ...marked,
-        ...(node.text.replaceAll('$$', '').includes('$') && { at: { ...at, hasVariables: true } }),
-        kind: 'text',
-        text: textOf(node.text, at, reading),
-      };
+      return { ...marked, kind: 'text', ...textOf(node.text, at, reading) };
   }
 }
 
@@ -51,15 +46,23 @@ function markOf(tag: string | undefined): Mark | undefined {
   return tag === '!reset' ? 'reset' : tag === '!override' ? 'override' : undefined;
 }
 
-function textOf(text: string, at: Origin, { problems, variables }: Reading): string {
+function textOf(
+  written: string,
+  at: Origin,
+  { problems, variables }: Reading,
+): { readonly text: string; readonly at: Origin } {
   try {
-    return interpolate(text, variables, (name) =>
+    const text = interpolate(written, variables, (name) =>
       problems.warn({ ...at, path: '' }, `the variable ${name} is not set: using an empty string`),
     );
+    return {
+      text,
+      at: written.replaceAll('$$', '').includes('$') ? { ...at, variables: referencedNames(written) } : at,
+    };
   } catch (error) {
     if (!(error instanceof InterpolationError)) throw error;
     problems.error(at, error.message);
-    return '';
+    return { text: '', at };
   }
 }
 

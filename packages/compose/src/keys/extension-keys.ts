@@ -19,5 +19,7 @@ export function extensionProblem(name: string, section: string | undefined): str
   const known = [...places.keys()];
   const suggestion = nameSuggestion(name, known);
   if (suggestion !== '') return `unknown key${suggestion}`;
-  return name.startsWith('x-berth') ? `unknown key; expected one of ${known.join(', ')}` : undefined;
+  return /^x-berth|^x-+b[ehrt]{3,4}[-_]+host/i.test(name)
+    ? `unknown key; expected one of ${known.join(', ')}`
+    : undefined;
 }

@@ -2,11 +2,12 @@ import { deepEqual, formatTime } from '@berth/api';
 import { ApiFailure } from '@berth/client';
 import { isVersion } from '../cluster/content-versions.ts';
 import type { DeployContext } from '../cluster/deploy-context.ts';
+import { present } from '../convert/object-parts.ts';
 import { templateOf } from '../convert/workload-template.ts';
 import { objectsIn, type StackPlan } from '../planning/stack-plan.ts';
 import { surplusObjects } from '../planning/stack-pruning.ts';
 import { asApplied, isSameContent, type ReleaseContent, releaseContent } from '../records/release-content.ts';
-import { stackReleases } from '../records/release-history.ts';
+import { stackReleases, userName } from '../records/release-history.ts';
 import { releaseWithInputs } from '../records/release-inputs.ts';
 import {
   createRecord,
@@ -41,10 +42,11 @@ export async function recordRelease(
     const { returnsTo } = plan;
     // Most of the stack is still from the earlier inputs after a deploy of some services.
     const inputs = returnsTo ? returnsTo.inputs : plan.selected ? releaseWithInputs(releases)?.inputs : details.inputs;
-    const { settingsVersion } = returnsTo ?? details;
+    const { git, settingsVersion } = returnsTo ?? details;
     if (isRepeated && isDeployed(newest, plan.live) && !details.snapshots) {
       const retry = newest.result === 'served' ? {} : { result: 'pending' as const, ...(operation && { operation }) };
-      const continued = { ...newest, ...(inputs && { inputs }), ...(settingsVersion && { settingsVersion }), ...retry };
+      const origin = plan.selected ? undefined : details.origin;
+      const continued = { ...newest, ...present({ inputs, settingsVersion, git, origin }), ...retry };
       if (!deepEqual(continued, newest)) await updateRecord(context, continued);
       return newest.number;
     }
@@ -52,6 +54,7 @@ export async function recordRelease(
       ...nextSummary(releases, content),
       ...details,
       inputs,
+      git,
       settingsVersion,
       operation,
       user: await userName(context),
@@ -95,13 +98,4 @@ function nextSummary(releases: readonly Release[], content: ReleaseContent): Rel
     oneOff: [],
     versions: [...new Set(Object.values(content.dataFrom))],
   };
-}
-
-async function userName({ client }: StackAccess): Promise<string | undefined> {
-  const { status } = await client.json<{ readonly status?: { readonly userInfo?: { readonly username?: string } } }>({
-    method: 'POST',
-    path: '/apis/authentication.k8s.io/v1/selfsubjectreviews',
-    body: { apiVersion: 'authentication.k8s.io/v1', kind: 'SelfSubjectReview' },
-  });
-  return status?.userInfo?.username;
 }

@@ -52,11 +52,11 @@ export const requestBytesMax: number = 24 * 2 ** 20;
 /** The leader's work grows with the square of this number, so a plan with more objects is refused. */
 const objectsMax = 5_000;
 
-const onlyForPlanning = { routers: [], builds: [], copies: [], emptyVolumes: [], expected: [], obstacles: [] };
+const onlyForPlanning = { routers: [], builds: [], copies: [], expected: [], obstacles: [] };
 
 export function requestText(request: ReleaseRequest, { clock, random }: DeployContext['world']): string {
   const { data, details, displaced, plan, settingsStamp, snapshot, unchanged, wait } = request;
-  const { inactive, live, project: _project, returnsTo, selected, ...rest } = plan;
+  const { inactive, live, project: _project, fileFacts: _facts, returnsTo, selected, ...rest } = plan;
   const stored: StoredRequest = {
     ...{
       format,

@@ -17,7 +17,7 @@ import {
   removeObject,
   resourceOf,
 } from '../cluster/stack-objects.ts';
-import { hasNamespace } from '../cluster/stack-scope.ts';
+import { hasNamespace, stackCommandLine } from '../cluster/stack-scope.ts';
 import { isIdle } from '../convert/idle-workloads.ts';
 import { stackLabel } from '../convert/object-parts.ts';
 import type { Stack } from '../convert/stack.ts';
@@ -42,8 +42,17 @@ export interface CheckedPlan {
 const checksAtOnce = 6;
 
 /** The error with which a deploy ends before its first write. */
+export class NotPrepared extends Error {
+  readonly problems: readonly string[];
+
+  constructor(problems: readonly string[], options?: ErrorOptions) {
+    super(`nothing was changed${problems.length > 1 ? ':\n' : ': '}${problems.join('\n')}`, options);
+    this.problems = problems;
+  }
+}
+
 export function notPrepared(problems: readonly string[], options?: ErrorOptions): Error {
-  return new Error(`nothing was changed${problems.length > 1 ? ':\n' : ': '}${problems.join('\n')}`, options);
+  return new NotPrepared(problems, options);
 }
 
 /**
@@ -99,7 +108,7 @@ export async function checkPlan(context: DeployContext, plan: StackPlan): Promis
   };
   const check = async (object: ApiObject): Promise<Applied> => {
     const rejected = (what: string) => (error: unknown) => {
-      throw rejection(error, what, object, plan);
+      throw rejection(error, what, object, plan, context);
     };
     const name = nameOf(object, context);
     const own = isRouting(object) ? quiet : context;
@@ -138,10 +147,24 @@ async function checkPod(context: DeployContext, workload: Workload): Promise<voi
   await checkCreation(context, resourceOf(resources.pods), { apiVersion: 'v1', kind: 'Pod', ...pod });
 }
 
-function rejection(error: unknown, what: string, object: ApiObject, { services }: StackPlan): unknown {
+function rejection(
+  error: unknown,
+  what: string,
+  object: ApiObject,
+  { services }: StackPlan,
+  context: DeployContext,
+): unknown {
   if (!(error instanceof ApiFailure) || error.code >= 500) return error;
   const origin = services.find(({ workload }) => workload.metadata.name === serviceOf(object))?.origin;
-  const remedy = error.code === 403 ? 'Change the file, or ask an administrator to allow this' : 'Correct the file';
+  const ports = podOf(object)
+    ? templateOf(object as Workload).spec?.containers.flatMap((each) => each.ports ?? [])
+    : [];
+  const local = ports?.find(({ hostIP }) => hostIP?.startsWith('127.'));
+  // Without its address, the port would be accepted, and public.
+  const change = local
+    ? `Remove the port ${local.hostPort}, and reach it with "${stackCommandLine('port-forward', context)} ${serviceOf(object)} ${local.containerPort}"`
+    : 'Change the file';
+  const remedy = error.code === 403 ? `${change}, or ask an administrator to allow this` : 'Correct the file';
   const problem = `the server rejects ${what}: ${error.message.replace(/\.$/, '')}. ${remedy}`;
   return notPrepared([origin === undefined ? problem : `${origin}: ${problem}`], { cause: error });
 }

@@ -42,11 +42,20 @@ export interface PreparedRollback {
 
 /** Plans and validates the deploy of a stored release. It changes no object, and throws if the deploy cannot begin. */
 export async function prepareRollback(context: DeployContext, request: RollbackRequest): Promise<PreparedRollback> {
+  const { plan, ...chosen } = await planRollback(context, request);
+  return { ...chosen, checked: await checkPlan(context, plan) };
+}
+
+/** As `prepareRollback`, for a plan that is validated by its review. */
+export async function planRollback(
+  context: DeployContext,
+  request: RollbackRequest,
+): Promise<Omit<PreparedRollback, 'checked'> & { readonly plan: StackPlan }> {
   const releases = await stackReleases(context, { dryRun: true });
   const target = await chosenRelease(context, releases, request.number);
-  const plan = await planRollback(context, target, request);
+  const plan = await planOfRelease(context, target, request);
   await rejectForeignObjects(context, plan);
-  return { target, releases, checked: await checkPlan(context, plan) };
+  return { target, releases, plan };
 }
 
 async function chosenRelease(context: DeployContext, releases: readonly Release[], number?: number): Promise<Release> {
@@ -76,12 +85,11 @@ const withoutFiles = {
   builds: [],
   copies: [],
   handovers: [],
-  emptyVolumes: [],
   expected: [],
   external: [],
 };
 
-async function planRollback(context: DeployContext, target: Release, request: RollbackRequest): Promise<StackPlan> {
+async function planOfRelease(context: DeployContext, target: Release, request: RollbackRequest): Promise<StackPlan> {
   const live = await liveServices(
     context,
     workloadsOf(target).map((workload) => ({ workload })),

@@ -36,6 +36,8 @@ export interface StackPlan extends Stack {
   readonly forceRecreate: boolean;
   /** Why the stack cannot be deployed: missing images and external objects, and data that is being deleted or restored. */
   readonly obstacles: readonly string[];
+  /** A message for each directory of another stack that this one begins to write to. */
+  readonly sharedPaths?: readonly string[];
   /** The write of the registry login removes account tokens that an earlier version of Berth stored. */
   readonly removesTokens?: boolean;
   /** The release that a rollback deploys. */
@@ -107,8 +109,6 @@ export async function planStack(
   const shared: readonly ApiObject[] = [...(auth === undefined ? [] : [auth.secret]), ...own, ...versions];
   const plan = await withDeployedRevisions(context, { ...stack, shared, services, live, members, forceRecreate });
   const sharing = await sharedPathProblems(context, plan, claims);
-  // Scripts of 0.4.0 may share a directory on purpose.
-  if (!read.hasStoredSettings) for (const problem of sharing) context.terminal.error(`Warning: ${problem}`);
   const obstacles = [
     ...(read.hasStoredSettings ? sharing : []),
     ...deletedClaimObstacles([...services, ...live.values()], claims),
@@ -116,7 +116,9 @@ export async function planStack(
     ...(await missingObjects(context, plan.expected)),
     ...(await imageObstacles({ context, plan, inspections, options })),
   ];
-  return { ...plan, obstacles, removesTokens: auth?.removesTokens === true };
+  // Scripts of 0.4.0 may share a directory on purpose.
+  const sharedPaths = read.hasStoredSettings ? [] : sharing;
+  return { ...plan, obstacles, sharedPaths, removesTokens: auth?.removesTokens === true };
 }
 
 function deployedWorkloads(live: ReadonlyMap<string, LiveService>): ClusterFacts['workloads'] {

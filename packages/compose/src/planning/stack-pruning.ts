@@ -13,7 +13,7 @@ const pollIntervalMs = 100;
 
 /** The members that the file no longer has. External objects and the services that are not deployed are not among them. */
 export function surplusObjects(
-  context: DeployContext,
+  context: Pick<DeployContext, 'namespace'>,
   stack: Stack,
   members: readonly StackObject[],
 ): readonly StackObject[] {

@@ -81,3 +81,12 @@ export function releaseCells({
       .join(', '),
   };
 }
+
+export async function userName({ client }: StackAccess): Promise<string | undefined> {
+  const { status } = await client.json<{ readonly status?: { readonly userInfo?: { readonly username?: string } } }>({
+    method: 'POST',
+    path: '/apis/authentication.k8s.io/v1/selfsubjectreviews',
+    body: { apiVersion: 'authentication.k8s.io/v1', kind: 'SelfSubjectReview' },
+  });
+  return status?.userInfo?.username;
+}

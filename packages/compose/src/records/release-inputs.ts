@@ -1,4 +1,4 @@
-// What a release was made from, and how another deploy differs from that.
+// What a release was made from.
 import { wholeFile } from '../document/compose-value.ts';
 import { Problems } from '../document/problems.ts';
 import { readEnvFile } from '../project/env-reading.ts';
@@ -87,37 +87,30 @@ export function releaseWithInputs<T extends Recorded>(releases: readonly T[]): T
   return replacedRelease(releases.filter(({ inputs }) => inputs !== undefined));
 }
 
-export interface InputChanges {
-  /** One line for each difference. */
-  readonly lines: readonly string[];
-  /** False if the only difference is that variables were added, as ordinary development does. */
-  readonly isSuspect: boolean;
+/** What a shallow clone needs in order to compare its commit with this one. IDs have 12 digits. */
+export interface GitCommit {
+  readonly id: string;
+  readonly tree: string;
+  /** Of the committer, in seconds since the Unix epoch. */
+  readonly time: number;
+  /** The nearest ones that the clone knows, and at least the parents. */
+  readonly ancestors: readonly string[];
+  readonly branch?: string | undefined;
 }
 
-export function inputChanges(
-  earlier: ReleaseInputs,
-  { imported, recorded: present, wants }: PresentInputs,
-): InputChanges {
-  const change = (title: string, listOf: (inputs: ReleaseInputs) => readonly string[]): readonly string[] => {
-    const [before, now] = [earlier, present].map((inputs) => listOf(inputs).join(', ') || 'none');
-    return before === now ? [] : [`${title}: ${now} (before: ${before})`];
-  };
-  const list = (title: string, names: readonly string[]): readonly string[] =>
-    names.length === 0 ? [] : [`${title}: ${names.join(', ')}`];
-  const lost = earlier.variables.filter((name) => !present.variables.includes(name) && wants(name));
-  const added = present.variables.filter((name) => !earlier.variables.includes(name));
-  const environmentOf = ({ envFiles, hasStoredSettings }: ReleaseInputs): readonly string[] =>
-    hasStoredSettings ? ['stored settings', ...envFiles] : envFiles;
-  const isImported =
-    present.hasStoredSettings &&
-    present.envFiles.length === 0 &&
-    !earlier.hasStoredSettings &&
-    earlier.envFiles.every((path) => imported.includes(path));
-  const suspect = [
-    ...change('Compose files', ({ files }) => files.map((path) => (path === '-' ? 'standard input' : path))),
-    ...(isImported ? [] : change('environment files', environmentOf)),
-    ...change('profiles', ({ profiles }) => profiles),
-    ...list('variables that are no longer set', lost),
-  ];
-  return { lines: [...suspect, ...list('new variables', added)], isSuspect: suspect.length > 0 };
+/** Who has deployed a release, from where. */
+export interface ReleaseOrigin {
+  readonly user: string | undefined;
+  /** A hash of the machine's name and the path. */
+  readonly checkout: string;
+  /** The names of the values that came from files that Git does not track. */
+  readonly untracked: readonly string[];
+}
+
+/** Any user who may write Secrets can change a record, so only hexadecimal digits are returned. */
+export function commitOf(release?: {
+  readonly commit?: string | undefined;
+  readonly git?: GitCommit | undefined;
+}): string | undefined {
+  return /^[\da-f]{12}/.exec(release?.git?.id ?? release?.commit ?? '')?.[0];
 }

@@ -5,7 +5,7 @@ import type { Codec, DeployContext } from '../cluster/deploy-context.ts';
 import { beginRemoval, created, objectsOf, resourceOf, type StackObject } from '../cluster/stack-objects.ts';
 import { templateOf } from '../convert/workload-template.ts';
 import { isWorkload, type ReleaseContent } from './release-content.ts';
-import type { ReleaseInputs } from './release-inputs.ts';
+import type { GitCommit, ReleaseInputs, ReleaseOrigin } from './release-inputs.ts';
 
 /** Records lack the stack's own label, because a deploy with 0.3.0 would prune them. */
 const releaseLabel = 'berth.dev/release-of';
@@ -18,6 +18,12 @@ export type StackAccess = Pick<DeployContext, 'client' | 'codec' | 'namespace' |
 export interface ReleaseDetails {
   /** The Git commit of the Compose file, with the suffix `-dirty` if there were uncommitted changes. */
   readonly commit?: string | undefined;
+  /** The last commit that was deployed with this content. */
+  readonly git?: GitCommit | undefined;
+  /** Absent for rollbacks, and for releases of 0.5.0 and of the dashboard. */
+  readonly origin?: ReleaseOrigin | undefined;
+  /** The findings that its author has accepted, as `CODE:SUBJECT`. */
+  readonly accepted?: readonly string[] | undefined;
   /** Absent for releases of 0.4.0 and of the dashboard. */
   readonly inputs?: ReleaseInputs | undefined;
   /** The version of the stored settings. Absent without any, and for a deploy by the command of 0.5.0. */

@@ -1,40 +1,18 @@
 // What a deploy changes, in the words of the Compose file. No value of a variable, command or file is shown.
-import {
-  type ApiObject,
-  type Container,
-  deepEqual,
-  imageNamespace,
-  type PersistentVolumeClaim,
-  type PodSpec,
-  resources,
-} from '@berth/api';
-import {
-  abbreviatedImage,
-  parseImage,
-  pathLabel,
-  projectPathsOf,
-  volumeLabelOf,
-  withDigest,
-} from '@berth/api/internal';
+import { type ApiObject, type Container, deepEqual, imageNamespace, type PodSpec } from '@berth/api';
+import { abbreviatedImage, parseImage, withDigest } from '@berth/api/internal';
 import { valuesAt } from '@berth/client';
 import { contentKey, isContent } from '../cluster/content-versions.ts';
-import type { DeployContext } from '../cluster/deploy-context.ts';
 import { isPolicy, isRouting } from '../cluster/stack-kinds.ts';
-import { objectsOf } from '../cluster/stack-objects.ts';
 import { appliedTemplate } from '../convert/cluster-facts.ts';
 import { namesText } from '../convert/local-files.ts';
-import type { Stack, StackService } from '../convert/stack.ts';
-import { mountsIn } from '../convert/workload-mounts.ts';
 import { templateOf } from '../convert/workload-template.ts';
 import type { Workload } from '../convert/workloads.ts';
-import type { CheckedPlan } from '../planning/plan-checks.ts';
-import { objectsIn, type StackPlan } from '../planning/stack-plan.ts';
-import { surplusObjects } from '../planning/stack-pruning.ts';
 import { serviceOf } from '../planning/stack-transition.ts';
-import { restartReason } from '../planning/unchanged-services.ts';
 import { isLogin, isWorkload } from '../records/release-content.ts';
-import { hostsOf, portsOf } from './exposure-changes.ts';
-import { passwordChanges } from './password-changes.ts';
+import { containersIn, type PlannedStack, type RunningStack } from './comparison.ts';
+import { mountsOf, storesOf } from './data-findings.ts';
+import { hostsIn, lostProtections, portsIn, routesIn } from './exposure.ts';
 
 export interface StackChange {
   readonly action: 'added' | 'changed' | 'removed';
@@ -43,71 +21,46 @@ export interface StackChange {
   readonly note?: string;
 }
 
-export function changesOfNewStack(stack: Stack): readonly StackChange[] {
-  return [...stack.services.map(addedService), ...accessChanges([], objectsIn(stack))];
-}
-
-export async function changesOfPlan(context: DeployContext, checked: CheckedPlan): Promise<readonly StackChange[]> {
-  const { plan, results } = checked;
-  const claims = await objectsOf(context, resources.persistentVolumeClaims);
-  const surplus = surplusObjects(context, plan, plan.members);
-  const changed = [
-    ...objectsIn(plan).filter((each) => results.get(contentKey(each))?.outcome !== 'unchanged'),
-    ...surplus,
+export function stackChanges({ objects: before }: RunningStack, planned: PlannedStack): readonly StackChange[] {
+  const { objects: after, written } = planned;
+  const changed = [...before, ...after].filter((each) => written.has(contentKey(each)));
+  const named = (all: readonly ApiObject[], { metadata }: Workload) =>
+    all.filter(isWorkload).find((each) => each.metadata.name === metadata.name);
+  const whole = (action: 'added' | 'removed', { metadata }: Workload) => ({
+    action,
+    subject: `service ${metadata.name}`,
+  });
+  const services = [
+    ...after.filter(isWorkload).flatMap((workload) => {
+      const deployed = named(before, workload);
+      return deployed ? (serviceChange(deployed, workload, planned, changed) ?? []) : whole('added', workload);
+    }),
+    ...before.filter(isWorkload).flatMap((each) => (named(after, each) ? [] : whole('removed', each))),
   ];
-  const removed = surplus
-    .filter((each) => isWorkload(each) && !plan.services.some(({ workload }) => isSameService(workload, each)))
-    .map(({ metadata }): StackChange => ({ action: 'removed', subject: `service ${metadata.name}` }));
-  const services = [...plan.services.flatMap((service) => serviceChange(service, checked, changed) ?? []), ...removed];
   // The networks follow the services that come and go.
   const hasNewNetworks = changed.some(isPolicy) && services.every(({ action }) => action === 'changed');
   return [
     ...services,
-    ...accessChanges([...plan.members, ...claims], objectsAfter(context, plan)),
+    ...accessChanges(before, after),
     ...(hasNewNetworks ? [{ action: 'changed', subject: 'networks' } as const] : []),
   ];
 }
 
-/** The sites and paths that a plan serves without their present password. */
-export function openedPlaces(context: DeployContext, plan: StackPlan): readonly string[] {
-  return passwordChanges(plan.members, objectsAfter(context, plan)).removed;
-}
-
-function objectsAfter(context: DeployContext, plan: StackPlan): readonly ApiObject[] {
-  const surplus = surplusObjects(context, plan, plan.members);
-  const written = new Set(objectsIn(plan).map(contentKey));
-  const untouched = plan.members.filter((each) => !written.has(contentKey(each)) && !surplus.includes(each));
-  return [...objectsIn(plan), ...untouched];
-}
-
-function isSameService(one: ApiObject, other: ApiObject): boolean {
-  return one.metadata.name === other.metadata.name;
-}
-
-function addedService({ name }: StackService): StackChange {
-  return { action: 'added', subject: `service ${name}` };
-}
-
 function serviceChange(
-  service: StackService,
-  { plan, unchanged }: CheckedPlan,
+  deployed: Workload,
+  workload: Workload,
+  { kept }: PlannedStack,
   changed: readonly ApiObject[],
 ): StackChange | undefined {
-  const { name, workload } = service;
-  const deployed = plan.members.find((each) => isWorkload(each) && isSameService(workload, each)) as
-    | Workload
-    | undefined;
-  if (deployed === undefined) return addedService(service);
-  const own = changed.filter(
-    (each) => serviceOf(each) === workload.metadata.name && !isContent(each) && !isLogin(each),
-  );
+  const { name = '' } = workload.metadata;
+  const own = changed.filter((each) => serviceOf(each) === name && !isContent(each) && !isLogin(each));
   const [before, after] = [deployed, workload].map((each) => valuesAt(each, 'spec.replicas')[0]);
-  const isSame = deployed.kind === workload.kind && unchanged.has(workload.metadata.name ?? '');
+  const isSame = deployed.kind === workload.kind && kept.has(name);
   const verb = { Job: 'runs again', CronJob: 'changes for its next run' }[workload.kind as string] ?? 'restarts';
   const isSkipped = workload.kind === 'Job' && workload.spec?.completions === 0;
   const update = isSkipped ? 'changes, but does not run' : `${verb}: ${restartCauses(deployed, workload).join(', ')}`;
   const notes = [
-    isSame ? restartReason(plan, service) : update,
+    isSame ? kept.get(name) : update,
     before !== undefined && after !== undefined && before !== after && `${before} → ${after} replicas`,
     own.some(isRouting) && 'its routes change',
   ].filter((note) => typeof note === 'string');
@@ -166,38 +119,32 @@ function sourceAt({ volumes = [] }: PodSpec, { volumeMounts = [] }: Container, p
   return mount && [mount, volumes.find(({ name }) => name === mount.name)];
 }
 
-/** The host names, passwords, published ports and volumes that come or go. */
+/** The host names, protections, published ports and volumes that come or go. */
 function accessChanges(before: readonly ApiObject[], after: readonly ApiObject[]): readonly StackChange[] {
-  const claims = [...after, ...before].filter(
-    (each): each is PersistentVolumeClaim & ApiObject => each.kind === 'PersistentVolumeClaim',
-  );
-  const recorded = [...before, ...after].flatMap(({ metadata }) => Object.entries(projectPathsOf(metadata) ?? {}));
-  const pathLabels = new Map(recorded.map(([key, { path }]) => [path, pathLabel(key)]));
-  const volumesOf = (object: ApiObject): readonly string[] =>
-    (isWorkload(object) ? mountsIn(object) : []).flatMap(({ isWrittenPath, source }) => {
-      const name = source.persistentVolumeClaim?.claimName;
-      const claim = claims.find(({ metadata }) => metadata.name === name);
-      const path = isWrittenPath ? source.hostPath?.path : undefined;
-      return (claim && volumeLabelOf(claim)) ?? name ?? pathLabels.get(path ?? '') ?? path ?? [];
-    });
-  const differences = (prefix: string, namesOf: typeof volumesOf, note?: string): readonly StackChange[] => {
-    const [old, next] = [new Set(before.flatMap(namesOf)), new Set(after.flatMap(namesOf))];
+  const storeOf = storesOf(before, after);
+  const volumesIn = (objects: readonly ApiObject[]): readonly string[] =>
+    containersIn(objects)
+      .flatMap(mountsOf)
+      .flatMap((mount) => ((mount.isWrittenPath || !mount.source.hostPath) && storeOf(mount)?.label) || []);
+  const differences = (prefix: string, namesIn: typeof volumesIn, note?: string): readonly StackChange[] => {
+    const [old, next] = [new Set(namesIn(before)), new Set(namesIn(after))];
     return [
-      ...[...next]
-        .filter((name) => !old.has(name))
-        .map((name) => ({ action: 'added', subject: prefix + name }) as const),
-      ...[...old]
-        .filter((name) => !next.has(name))
-        .map((name) => ({ action: 'removed', subject: prefix + name, ...(note && { note }) }) as const),
+      ...[...next.difference(old)].map((name) => ({ action: 'added', subject: prefix + name }) as const),
+      ...[...old.difference(next)].map(
+        (name) => ({ action: 'removed', subject: prefix + name, ...(note && { note }) }) as const,
+      ),
     ];
   };
-  const passwords = passwordChanges(before, after);
+  const protections = (action: 'added' | 'removed', having: typeof before, lacking: typeof before) =>
+    lostProtections(routesIn(having), routesIn(lacking)).map(({ place, protection }) => ({
+      action,
+      subject: `${protection} of ${place}`,
+    }));
   return [
-    ...differences('host ', hostsOf),
-    ...(['added', 'removed'] as const).flatMap((action) =>
-      passwords[action].map((place) => ({ action, subject: `password of ${place}` })),
-    ),
-    ...differences('', portsOf),
-    ...differences('volume ', volumesOf, 'is no longer mounted; its data stays'),
+    ...differences('host ', (objects) => hostsIn(routesIn(objects))),
+    ...protections('added', after, before),
+    ...protections('removed', before, after),
+    ...differences('', (objects) => portsIn(objects).map(({ text }) => text)),
+    ...differences('volume ', volumesIn, 'is no longer mounted; its data stays'),
   ];
 }

@@ -1,11 +1,13 @@
 import { maskedPair } from '@berth/api';
-import { prepareRollback, rollbackNotes } from '@berth/compose';
+import type { DeployContext } from '@berth/compose';
+import { planRollback, type StackReview } from '@berth/compose/internal';
 import { type ReactElement, useState } from 'react';
 import { Confirmation } from '../actions/confirmation.tsx';
 import { useTask } from '../cluster/use-task.ts';
 import { Change, Warnings } from '../editor/change-review.tsx';
-import { startRelease } from '../editor/release-start.ts';
+import { startRelease, validPlan } from '../editor/release-start.ts';
 import { type AppliedStep, titleOf } from '../editor/review.ts';
+import { needsConfirmation, StackFindings } from '../editor/stack-findings.tsx';
 import { changesOfPlan, deployContext, imageAccess } from '../editor/stack-review.ts';
 import { Dialog } from '../shell/dialog.tsx';
 import '../style/actions.css';
@@ -17,31 +19,38 @@ interface Rollback {
   readonly number: number;
 }
 
+async function prepare(context: DeployContext, rollback: Rollback, options: { readonly dryRun: boolean }) {
+  const { plan } = await planRollback(context, { ...rollback, ...(await imageAccess(context, options)) });
+  return await validPlan(context, plan);
+}
+
 /** What `berth stack rollback --dry-run` shows. */
 async function reviewRollback(rollback: Rollback, signal: AbortSignal) {
   const warnings = new Set<string>();
   const context = deployContext(rollback, ({ text }) => warnings.add(text), signal);
-  const prepared = await prepareRollback(context, { ...rollback, ...(await imageAccess(context, { dryRun: true })) });
+  const prepared = await prepare(context, rollback, { dryRun: true });
   const changes = (await changesOfPlan(context, prepared.checked)).changes
     .filter(({ outcome }) => outcome !== 'unchanged')
     .map((change) => {
       const [before, after] = maskedPair(change.before, change.after);
       return { ...change, before, after };
     });
-  return { changes, warnings: [...rollbackNotes(prepared), ...warnings] };
+  return { changes, stack: prepared, warnings: [...warnings] };
 }
 
 /** What `berth stack rollback --no-wait` does. Returns its warnings. */
-async function rollBack(rollback: Rollback, onProgress: (text: string) => void): Promise<readonly string[]> {
+async function rollBack(
+  rollback: Rollback,
+  shown: StackReview,
+  onProgress: (text: string) => void,
+): Promise<readonly string[]> {
   const steps: AppliedStep[] = [];
   const context = deployContext(rollback, (step) => {
     steps.push(step);
     onProgress(step.text);
   });
-  await startRelease(context, async () => {
-    const access = await imageAccess(context, { dryRun: false });
-    return (await prepareRollback(context, { ...rollback, ...access })).checked;
-  });
+  if ((await startRelease(context, shown, () => prepare(context, rollback, { dryRun: false }))) === 'outdated')
+    throw new Error('nothing was changed: the stack has changed meanwhile. Open this dialog again to review it');
   return [...new Set(steps.flatMap(({ outcome, text }) => (outcome === 'warning' ? text : [])))];
 }
 
@@ -50,9 +59,10 @@ export function RollbackDialog({ onClose, ...rollback }: Rollback & { onClose():
   const [isWriting, setWriting] = useState(false);
   const [progress, setProgress] = useState('Starting the rollback…');
   const [warnings, setWarnings] = useState<readonly string[]>();
-  const act = async (): Promise<void> => {
+  const [isAccepted, setAccepted] = useState(false);
+  const act = async (shown: StackReview): Promise<void> => {
     setWriting(true);
-    setWarnings(await rollBack(rollback, setProgress).finally(() => setWriting(false)));
+    setWarnings(await rollBack(rollback, shown, setProgress).finally(() => setWriting(false)));
   };
   // The writes cannot be cancelled, so the dialog stays until their result is known.
   const close = (): void => (isWriting ? undefined : onClose());
@@ -69,10 +79,14 @@ export function RollbackDialog({ onClose, ...rollback }: Rollback & { onClose():
         </p>
       )}
       {review.kind === 'done' && warnings === undefined && (
-        <Confirmation label="Roll back" act={act} onCancel={close}>
-          <p>
-            Services, routes, schedules and configuration return to this release. The data in volumes stays as it is.
-          </p>
+        <Confirmation
+          label="Roll back"
+          act={() => act(review.value.stack)}
+          isReady={isAccepted || needsConfirmation(review.value.stack).length === 0}
+          onCancel={close}
+        >
+          <p>Services, routes, schedules and configuration return to this release. No data in a volume is changed.</p>
+          <StackFindings review={review.value.stack} isAccepted={isAccepted} onAccept={setAccepted} />
           <Warnings texts={review.value.warnings} />
           {review.value.changes.map((change) => (
             <Change

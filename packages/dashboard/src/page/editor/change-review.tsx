@@ -7,6 +7,7 @@ import { Mark } from '../shell/mark.tsx';
 import { PlanReport } from '../shell/plan-report.tsx';
 import { ConcurrentSummary } from './conflict-form.tsx';
 import { type ObjectChange, type ReadyReview, titleOf } from './review.ts';
+import { needsConfirmation, StackFindings } from './stack-findings.tsx';
 
 const outcomeTexts = {
   created: 'will be created',
@@ -27,7 +28,8 @@ export function ChangeReview({
   onApply(): void;
   onCancel(): void;
 }): ReactElement {
-  const { changes, concurrent, plan, warnings } = review;
+  const { changes, concurrent, plan, stack, warnings } = review;
+  const [isAccepted, setAccepted] = useState(false);
   const [showSecrets, setShowSecrets] = useState(false);
   const changed = changes.filter(({ outcome }) => outcome !== 'unchanged');
   const counts = [...Map.groupBy(changes, ({ outcome }) => outcome)].map(
@@ -42,6 +44,7 @@ export function ChangeReview({
           The diff below shows the result of merging your edit with these changes.
         </ConcurrentSummary>
       )}
+      {stack && <StackFindings review={stack} isAccepted={isAccepted} onAccept={setAccepted} />}
       <Warnings
         texts={[
           ...warnings,
@@ -57,7 +60,12 @@ export function ChangeReview({
         />
       ))}
       <div className="object-actions review-buttons">
-        <button type="button" className="strong" onClick={onApply}>
+        <button
+          type="button"
+          className="strong"
+          disabled={!isAccepted && needsConfirmation(stack).length > 0}
+          onClick={onApply}
+        >
           Apply
         </button>
         <button type="button" onClick={onCancel}>

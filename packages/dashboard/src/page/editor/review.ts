@@ -1,5 +1,6 @@
 import { type ChangeRecord, deepEqual, type FieldDifference, type ObjectMeta } from '@berth/api';
 import type { JsonClient } from '@berth/client';
+import type { StackReview } from '@berth/compose/internal';
 import { type Autoscaler, autoscalersPath, autoscalerWarning } from '../cluster/autoscaler.ts';
 import type { PlanBody } from '../cluster/plan-request.ts';
 import type { MergeChoices, MergeConflict } from '../model/concurrent-merge.ts';
@@ -34,6 +35,8 @@ export interface ReadyReview {
   readonly kind: 'ready';
   readonly changes: readonly ObjectChange[];
   readonly warnings: readonly string[];
+  /** For a Compose file. */
+  readonly stack?: StackReview;
   readonly concurrent?: ConcurrentChanges | undefined;
   readonly plan: PlanBody;
   /** Reports each write. `outdated`: nothing was written, and a new review is needed. */

@@ -2,7 +2,6 @@ import { type ApiObject, type ImageNode, type InspectedImage, nodeImages } from 
 import { ApiFailure, surplusText } from '@berth/client';
 import {
   type CheckedPlan,
-  checkPlan,
   checkStackName,
   contentKey,
   convertSingleFile,
@@ -12,7 +11,6 @@ import {
   isVersion,
   manifestOf,
   objectsIn,
-  objectsOfNewStack,
   objectsWithRetries,
   type PlanOptions,
   type Problem,
@@ -24,12 +22,12 @@ import {
   type SingleFile,
   stackSurplus,
 } from '@berth/compose';
-import { withOtherProfiles } from '@berth/compose/internal';
+import { newStackOf, reviewNewStack, type StackReview, withOtherProfiles } from '@berth/compose/internal';
 import { messageOf } from '../cluster/api-request.ts';
 import { jsonClient } from '../cluster/json-client.ts';
 import { pause } from '../cluster/use-task.ts';
 import { problemOf, type TextProblem } from '../model/text-problem.ts';
-import { startRelease } from './release-start.ts';
+import { startRelease, type ValidPlan, validPlan } from './release-start.ts';
 import type { AppliedStep, ObjectChange, ReadyReview, Review } from './review.ts';
 
 /** A node pulls each new image before the deploy, to find its `VOLUME`s. After this time the deploy fails. */
@@ -118,23 +116,23 @@ class StackRun {
   read(): ReadStack {
     const convert = (...cluster: Partial<Parameters<ReadStack['convertFor']>>) => {
       const converted = convertSingleFile(this.#file, ...cluster);
-      this.problems = problemsOf(converted);
+      // The review has the dangers.
+      this.problems = problemsOf({ ...converted, warnings: converted.warnings.filter(({ isDanger }) => !isDanger) });
       return converted;
     };
     const { otherProfiles, stack } = convert();
     return { ...(stack ?? this.#fail()), otherProfiles, convertFor: (cluster) => convert(cluster).stack };
   }
 
-  /** The checks and the plan of `berth stack deploy`. Images are pulled only if it is not a dry run. */
-  async prepare({ dryRun }: { readonly dryRun: boolean }): Promise<CheckedPlan> {
-    const read = await withOtherProfiles(this.context, this.read());
-    return (await prepareInNamespace(this.context, read, () => this.#plan(read, dryRun))) ?? this.#fail();
-  }
-
-  async #plan(read: ReadStack, dryRun: boolean): Promise<CheckedPlan | undefined> {
+  /** The plan and the review of `berth stack deploy`. Images are pulled only if it is not a dry run. */
+  async prepare({ dryRun }: { readonly dryRun: boolean }): Promise<ValidPlan> {
     const { context } = this;
-    const plan = await planStack(context, read, { ...(await imageAccess(context, { dryRun })), registryAuth: true });
-    return plan && (await checkPlan(context, plan));
+    const read = await withOtherProfiles(context, this.read());
+    const reviewed = await prepareInNamespace(context, read, async () => {
+      const plan = await planStack(context, read, { ...(await imageAccess(context, { dryRun })), registryAuth: true });
+      return plan && (await validPlan(context, plan));
+    });
+    return reviewed ?? this.#fail();
   }
 
   #fail(): never {
@@ -151,17 +149,19 @@ export async function reviewStack(file: SingleFile, signal: AbortSignal): Promis
   const warnings = new Set<string>();
   const run = new StackRun(file, ({ text }) => warnings.add(text), signal);
   try {
-    const { changes, steps } = (await hasNamespace(run.context))
-      ? await changesOfPlan(run.context, await run.prepare({ dryRun: true }))
+    const reviewed = (await hasNamespace(run.context)) ? await run.prepare({ dryRun: true }) : undefined;
+    const { changes, stack, steps } = reviewed
+      ? { ...(await changesOfPlan(run.context, reviewed.checked)), stack: reviewed }
       : changesOfNewStack(run);
     for (const { message, position } of run.problems)
       warnings.add(position === undefined ? message : `Line ${position.line}: ${message}`);
     return {
       kind: 'ready',
       changes,
+      stack,
       warnings: [...warnings],
       plan: { namespace: file.namespace, steps },
-      apply: (report) => deployStack(file, report),
+      apply: (report) => deployStack(file, stack, report),
     };
   } catch (error) {
     if (hasErrors(run.problems)) return { kind: 'rejected', problems: run.problems };
@@ -176,8 +176,10 @@ function changeOf(object: ApiObject, rest: Pick<ObjectChange, 'outcome' | 'befor
 
 function changesOfNewStack(run: StackRun) {
   const namespace = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: run.context.namespace } };
-  const objects = objectsOfNewStack(run.read());
+  const stack = newStackOf(run.read());
+  const objects = objectsIn(stack);
   return {
+    stack: reviewNewStack(stack, run.context),
     changes: [namespace, ...objects].map((after) => changeOf(after, { outcome: 'created', before: undefined, after })),
     steps: [{ apply: { objects: [namespace] } }, { apply: { mode: 'stack', objects } }],
   };
@@ -207,16 +209,17 @@ export async function changesOfPlan(
   };
 }
 
-async function deployStack(file: SingleFile, report: (step: AppliedStep) => void): Promise<'finished'> {
+async function deployStack(
+  file: SingleFile,
+  shown: StackReview,
+  report: (step: AppliedStep) => void,
+): Promise<'finished' | 'outdated'> {
   const run = new StackRun(file, report);
   const { context } = run;
-  await startRelease(context, async () => {
+  return await startRelease(context, shown, async () => {
     const isNew = !(await hasNamespace(context));
-    const checked = await run.prepare({ dryRun: false });
+    const reviewed = await run.prepare({ dryRun: false });
     if (isNew) context.terminal.line(`namespace/${context.namespace} created`);
-    // The review pulls no image, so it may not have known of a new VOLUME.
-    for (const warning of checked.plan.emptyVolumes) context.terminal.error(warning);
-    return checked;
+    return reviewed;
   });
-  return 'finished';
 }

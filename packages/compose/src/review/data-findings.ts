@@ -1,0 +1,189 @@
+// Which data is behind each mounted path, before and after.
+import { type ApiObject, imageNamespace, type PersistentVolumeClaim } from '@berth/api';
+import { copiedFilesAnnotation, imageBaseName, pathLabel, projectPathsOf, volumeLabelOf } from '@berth/api/internal';
+import { isBound, recordedImageFacts } from '../convert/cluster-facts.ts';
+import { stackLabel } from '../convert/object-parts.ts';
+import { dockerNameOf } from '../convert/volume-claims.ts';
+import { type Mount, mountsIn } from '../convert/workload-mounts.ts';
+import { pathBelow, resolvePath } from '../syntax/file-path.ts';
+import { type Check, containersIn, distinct, type ServiceContainer } from './comparison.ts';
+import { finding } from './findings.ts';
+
+/** A volume, or a directory of a node or an NFS server. */
+interface Store {
+  /** Equal for the same data. */
+  readonly place: string;
+  /** As the Compose file names it. */
+  readonly label: string;
+  /** Unlike the label, it changes with the `name` of a volume. */
+  readonly name: string;
+  readonly text: string;
+  readonly hasData: boolean;
+  /** It is a bind mount, so it may be code that was mounted without `:ro`. */
+  readonly isDirectory: boolean;
+  readonly mountHint: string;
+}
+
+/** A path of a node cannot be inspected, so only its name shows that it is a configuration file. */
+const configFile = /(?:\.(?:conf|cfg|cnf|ini|ya?ml|toml|json|xml|env|sh|sql|py|js|pem|crt|key|sock)|[a-z]file)$/;
+
+/** Finds the store of a mount among these objects. It has data only if `running` uses it for that. */
+export function storesOf(
+  running: readonly ApiObject[],
+  planned: readonly ApiObject[],
+): (mount: Mount) => Store | undefined {
+  const all = [...running, ...planned];
+  const claims = new Map(
+    claimsIn(all)
+      .toReversed()
+      .map((each) => [each.metadata.name, each]),
+  );
+  const recorded = all.flatMap(({ metadata }) => Object.entries(projectPathsOf(metadata) ?? {}));
+  const labels = new Map(recorded.map(([key, { path }]) => [path, pathLabel(key)]));
+  const written = containersIn(running)
+    .flatMap(mountsOf)
+    .flatMap(({ isWrittenPath, source }) => (isWrittenPath && source.hostPath?.path) || []);
+  return ({ source: { hostPath, nfs, persistentVolumeClaim }, subPath }) => {
+    if (persistentVolumeClaim !== undefined) {
+      const { claimName: place } = persistentVolumeClaim;
+      const claim = claims.get(place);
+      const label = claim ? volumeLabelOf(claim) : place;
+      const mountHint = `a volume with \`name: ${dockerNameOf(claim) ?? place}\`${subPath ? ` and \`subpath: ${subPath}\`` : ''}`;
+      const isDirectory = claim?.metadata.annotations?.[copiedFilesAnnotation] !== undefined;
+      const name = dockerNameOf(claim) ?? label;
+      return { place, label, name, text: `the claim ${place}`, hasData: isBound(claim), isDirectory, mountHint };
+    }
+    const place = hostPath?.path ?? (nfs && `${nfs.server}:${nfs.path}`);
+    if (place === undefined) return undefined;
+    const hasData =
+      !hostPath || (written.some((each) => pathBelow(each, place) !== undefined) && !configFile.test(place));
+    const label = labels.get(place) ?? place;
+    return { place, label, name: label, text: place, hasData, isDirectory: !nfs, mountHint: `\`${place}\`` };
+  };
+}
+
+function claimsIn(objects: readonly ApiObject[]): readonly PersistentVolumeClaim[] {
+  return objects.filter(({ kind }) => kind === 'PersistentVolumeClaim') as PersistentVolumeClaim[];
+}
+
+export function mountsOf({ name, workload }: ServiceContainer): readonly Mount[] {
+  return mountsIn(workload).filter(({ container }) => container === name);
+}
+
+/** The mount that has this path, and the path's place within its source. */
+function mountAt(container: ServiceContainer, path: string): (Mount & { readonly inner: string }) | undefined {
+  const [mount] = mountsOf(container)
+    .filter((each) => pathBelow(each.path, path) !== undefined)
+    .toSorted((one, other) => other.path.length - one.path.length);
+  return mount && { ...mount, inner: resolvePath(`/${mount.subPath ?? ''}`, pathBelow(mount.path, path) ?? '') };
+}
+
+const sourceOf = ({ source }: Mount) => source.persistentVolumeClaim?.claimName ?? source.hostPath?.path;
+
+/** Each planned service with the running one that it replaces, which may have another name. */
+export function successions(
+  running: readonly ApiObject[],
+  planned: readonly ApiObject[],
+): readonly Record<'next' | 'old', ServiceContainer>[] {
+  const [before, after] = [containersIn(running), containersIn(planned)];
+  const named = (all: typeof before, { name }: ServiceContainer) => all.find((each) => each.name === name);
+  const added = after.filter((each) => !named(before, each));
+  const removed = before.filter((each) => !named(after, each));
+  const programOf = ({ image = '' }: ServiceContainer) => (imageNamespace(image) ? '' : imageBaseName(image));
+  const shares = (old: ServiceContainer, next: ServiceContainer): boolean =>
+    mountsOf(old).some((mount) => sourceOf(mount) && mountsOf(next).map(sourceOf).includes(sourceOf(mount)));
+  // Unrelated images have `/data`, but a directory in `/var/lib` is named after its program.
+  const resembles = (old: ServiceContainer, next: ServiceContainer): boolean =>
+    programOf(old) === programOf(next)
+      ? mountsOf(old).length === 0 || mountsOf(old).some(({ path }) => mountAt(next, path))
+      : mountsOf(old).some(({ path }) => path.startsWith('/var/lib/') && mountAt(next, path));
+  return after.flatMap((next) => {
+    const similar = removed.filter((each) => resembles(each, next));
+    const old =
+      named(before, next) ??
+      similar.find((each) => shares(each, next)) ??
+      similar.find((each) => !added.some((other) => resembles(each, other) && shares(each, other)));
+    return old ? [{ old, next }] : [];
+  });
+}
+
+/** The paths to compare. The program's data directory may move, with the `VOLUME` of its image or with `PGDATA`. */
+function comparedPaths(old: ServiceContainer, next: ServiceContainer): readonly (readonly [string, string])[] {
+  const volumesOf = ({ workload }: ServiceContainer) =>
+    [...recordedImageFacts(workload).values()].flatMap(({ volumes }) => volumes.map((each) => resolvePath('/', each)));
+  const [gone, added] = [old, next].map((own) =>
+    volumesOf(own).find((path) => !volumesOf(own === old ? next : old).includes(path)),
+  );
+  const [before, after] = [old, next].map(({ env }) => env?.find(({ name }) => name === 'PGDATA')?.value);
+  const usual = (own: ServiceContainer): string => volumesOf(own)[0] ?? '/var/lib/postgresql/data';
+  // A read-only mount within a volume only adds files, such as a config.
+  const mounts = [
+    ...mountsOf(old),
+    ...mountsOf(next).filter((each) => each.isWrittenPath || each.source.persistentVolumeClaim),
+  ];
+  const moved = before || after ? [before ?? usual(old), after ?? usual(next)] : [gone, added];
+  const paths = distinct(mounts.map(({ path }) => path)).map((path) => [path, path] as const);
+  return moved[0] && moved[1] && moved[0] !== moved[1] ? [...paths, [moved[0], moved[1]]] : paths;
+}
+
+export const otherData: Check = (running, planned) => {
+  const storeOf = storesOf(running.objects, planned.objects);
+  return successions(running.objects, planned.objects).flatMap(({ next, old }) =>
+    comparedPaths(old, next).flatMap(([from, to]) => {
+      const [had, gets] = [mountAt(old, from), mountAt(next, to)];
+      const [store, other] = [had && storeOf(had), gets && storeOf(gets)];
+      if (!had || !store?.hasData) return [];
+      const isSame =
+        gets &&
+        other &&
+        resolvePath(`/${store.place}`, `.${had.inner}`) === resolvePath(`/${other.place}`, `.${gets.inner}`);
+      // A deploy follows a project directory that the user has moved on its node.
+      const isMoved =
+        !planned.returnsTo &&
+        had.source.hostPath &&
+        gets?.source.hostPath &&
+        store.label === other?.label &&
+        had.inner === gets.inner;
+      const isCode = store.isDirectory && !other && (gets?.source.configMap || gets?.isSeeded);
+      if (isSame || isMoved || isCode) return [];
+      const part = gets === undefined || gets.inner === '/' ? '' : gets.inner;
+      const isEmpty = gets?.source.persistentVolumeClaim && !other?.hasData && !gets.isSeeded;
+      const effect = !other
+        ? 'no volume'
+        : isEmpty
+          ? 'an empty volume'
+          : `other data (${part && `${part} in `}${other.text})`;
+      const data = old.name === next.name ? 'Its data' : `The data of the removed service ${old.name}`;
+      const undo =
+        from === to ? `mount ${store.mountHint} at ${had.path}` : `keep the image and PGDATA, or move the data`;
+      return finding(
+        'other-data',
+        other ? other.name + part : `${next.name}:${to}`,
+        `${next.name} gets ${effect} at ${to}. ${data} ${from === to ? '' : `from ${from} `}stays in ${store.text}`,
+        `To keep using it, ${planned.returnsTo ? 'deploy the earlier code with the present volumes instead' : undo}`,
+      );
+    }),
+  );
+};
+
+/** After `rm`, only the claims are left, and nothing records where they were mounted. */
+export const unmountedData: Check = (running, planned, { stack }) => {
+  if (containersIn(running.objects).length > 0) return [];
+  const storeOf = storesOf(running.objects, planned.objects);
+  const mounts = containersIn(planned.objects).flatMap(mountsOf);
+  const kept = claimsIn(running.objects)
+    .filter((each) => isBound(each) && each.metadata.labels?.[stackLabel] === stack)
+    .filter(({ metadata }) => !mounts.map(sourceOf).includes(metadata.name))
+    .flatMap((each) => dockerNameOf(each) ?? []);
+  return mounts.flatMap((mount) => {
+    const store = storeOf(mount);
+    if (kept.length === 0 || !mount.source.persistentVolumeClaim || !store || store.hasData || store.isDirectory)
+      return [];
+    return finding(
+      'unmounted-data',
+      store.name,
+      `${mount.container} gets an empty volume at ${mount.path}, and the stack has data that no service mounts`,
+      `To keep using it, mount a volume with ${kept.map((name) => `\`name: ${name}\``).join(' or ')}`,
+    );
+  });
+};

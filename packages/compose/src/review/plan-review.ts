@@ -1,0 +1,113 @@
+// Gathers what a review needs to know of a plan.
+import { type ApiObject, resources } from '@berth/api';
+import { contentKey } from '../cluster/content-versions.ts';
+import type { DeployContext } from '../cluster/deploy-context.ts';
+import { objectsOf } from '../cluster/stack-objects.ts';
+import { hasSameTemplate } from '../cluster/stack-view.ts';
+import type { Stack } from '../convert/stack.ts';
+import { withTemplate } from '../convert/workloads.ts';
+import { type CheckedPlan, checkPlan, NotPrepared } from '../planning/plan-checks.ts';
+import type { PreparedRollback } from '../planning/rollback-plan.ts';
+import { objectsIn, type StackPlan } from '../planning/stack-plan.ts';
+import { surplusObjects } from '../planning/stack-pruning.ts';
+import { restartReason } from '../planning/unchanged-services.ts';
+import { isWorkload } from '../records/release-content.ts';
+import { type Release, storedReleases } from '../records/release-records.ts';
+import type { PlannedStack, ReviewFacts } from './comparison.ts';
+import { finding } from './findings.ts';
+import { review, type StackReview } from './stack-review.ts';
+import { rollbackEffects } from './value-findings.ts';
+
+export interface ReviewedPlan extends StackReview {
+  /** What `submitRelease` takes. Undefined after an obstacle, and without `validates`. */
+  readonly checked: CheckedPlan | undefined;
+}
+
+export interface ReviewRequest {
+  /** False: the server gets no dry runs. */
+  readonly validates?: boolean;
+  /** `created` has the shared objects of the plan, without the claims that exist. */
+  readonly factsFor?:
+    | ((releases: readonly Release[], created: readonly ApiObject[]) => Promise<Partial<ReviewFacts>>)
+    | undefined;
+}
+
+/** Validates and reviews a plan. It changes nothing. */
+export async function reviewPlan(
+  context: DeployContext,
+  plan: StackPlan,
+  { factsFor, validates = true }: ReviewRequest = {},
+): Promise<ReviewedPlan> {
+  const [claims, releases] = await Promise.all([
+    objectsOf(context, resources.persistentVolumeClaims),
+    storedReleases(context),
+  ]);
+  const { namespace, stack } = context;
+  let { obstacles } = plan;
+  const refused = (error: unknown): undefined => {
+    if (!(error instanceof NotPrepared)) throw error;
+    obstacles = error.problems;
+  };
+  const [checked, facts] = await Promise.all([
+    validates ? checkPlan(context, plan).catch(refused) : undefined,
+    factsFor?.(
+      releases,
+      plan.shared.filter((each) => !claims.map(contentKey).includes(contentKey(each))),
+    ),
+  ]);
+  const findings = [
+    ...(facts?.findings ?? []),
+    ...(plan.sharedPaths ?? []).map((text) => finding('shared-directory', '', text)),
+    ...obstacles.map((text) => finding('obstacle', '', text)),
+  ];
+  const running = { objects: [...servingMembers(plan), ...claims], releases };
+  return {
+    ...review(running, plannedStack(context, plan, checked), { stack, namespace, ...facts, findings }),
+    checked,
+  };
+}
+
+/** For a stack whose namespace does not exist yet. */
+export function reviewNewStack(stack: Stack, facts: ReviewFacts): StackReview {
+  const planned = { objects: objectsIn(stack), written: new Set<string>(), kept: new Map(), files: stack.fileFacts };
+  return review({ objects: [], releases: [] }, planned, facts);
+}
+
+/** What a user should know before a rollback, besides its difference. No line contains a value. */
+export function rollbackNotes({ checked, releases }: PreparedRollback): readonly string[] {
+  const facts = { stack: '', namespace: '' };
+  const running = { objects: servingMembers(checked.plan), releases };
+  return rollbackEffects(running, plannedStack(facts, checked.plan, checked), facts).map(({ message }) => message);
+}
+
+function servingMembers({ live, members }: StackPlan): PlannedStack['objects'] {
+  return members.map((each) => {
+    const { serving, workload } = live.get(each.metadata.name) ?? {};
+    return serving && isWorkload(each) && workload?.kind === each.kind
+      ? withTemplate(each, () => serving.template)
+      : each;
+  });
+}
+
+function plannedStack(place: Pick<DeployContext, 'namespace'>, plan: StackPlan, checked?: CheckedPlan): PlannedStack {
+  const surplus = surplusObjects(place, plan, plan.members);
+  const own = new Set(objectsIn(plan).map(contentKey));
+  const untouched = plan.members.filter((each) => !own.has(contentKey(each)) && !surplus.includes(each));
+  // Only the server's dry runs show exactly what is unchanged.
+  const changed = [...(checked?.results ?? [])].flatMap(([key, { outcome }]) => (outcome === 'unchanged' ? [] : key));
+  const kept = plan.services.flatMap((service) => {
+    const { name = '' } = service.workload.metadata;
+    const isKept = checked?.unchanged.has(name) ?? hasSameTemplate(service.workload, plan.live.get(name)?.workload);
+    return isKept ? [[name, restartReason(plan, service)] as const] : [];
+  });
+  return {
+    objects: [...objectsIn(plan), ...untouched],
+    written: new Set([...changed, ...surplus.map(contentKey)]),
+    kept: new Map([
+      ...untouched.filter(isWorkload).map(({ metadata }) => [metadata.name, undefined] as const),
+      ...kept,
+    ]),
+    files: plan.fileFacts,
+    returnsTo: plan.returnsTo,
+  };
+}

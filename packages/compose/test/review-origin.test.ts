@@ -1,0 +1,203 @@
+import { describe, expect, test } from 'vitest';
+import type { Release } from '../src/index.ts';
+import type { GitCommit } from '../src/records/release-inputs.ts';
+import type { GitFacts } from '../src/review/comparison.ts';
+import { acceptanceFault, decide, finding, findingText } from '../src/review/findings.ts';
+import { releaseOf, reviewed, type Situation, type Version } from './reviewed.ts';
+
+const web = (more: object, texts: Record<string, string>, top = {}, name = 'web'): Version => ({
+  services: { [name]: { image: 'a', ...more } },
+  texts,
+  top,
+  hasLocalNodes: false,
+});
+const bob = { checkout: { user: 'bob', id: 'desktop' } };
+const namesIn = (before: Version, next: Version, situation: Situation = bob) =>
+  reviewed(before, next, situation)
+    .found.filter((each) => each.startsWith('values'))
+    .join(' ');
+
+describe('values of untracked files', () => {
+  const dotEnv = (value: string) => ({ '.env': `KEY=${value}` });
+  const plain = (value: string, name?: string) => web({ environment: { A: '$KEY' } }, dotEnv(value), {}, name);
+
+  test.each<[string, (value: string) => Version, string]>([
+    ['a variable', plain, 'KEY'],
+    ['a variable without a value', (value) => web({ environment: ['KEY'] }, dotEnv(value)), 'KEY'],
+    ['a part of a URL', (value) => web({ environment: { A: 'pg://80:${KEY}@db' } }, dotEnv(value)), 'KEY'],
+    ['an env_file', (value) => web({ env_file: 'a.env' }, { 'a.env': `A=${value}\nB=1` }), 'A'],
+    ['a command', (value) => web({ command: 'run --key=$KEY' }, dotEnv(value)), 'KEY'],
+    ['an entrypoint', (value) => web({ entrypoint: ['run', '$KEY'] }, dotEnv(value)), 'KEY'],
+    ['an image', (value) => web({ image: 'a:$KEY' }, dotEnv(value)), 'KEY'],
+    ['a host name', (value) => web({ 'x-berth-host': 'a$KEY.test' }, dotEnv(value)), 'KEY'],
+    ['a port', (value) => web({ ports: ['$KEY:1'] }, dotEnv(value)), 'KEY'],
+    ['a secret from a variable', (value) => web({}, dotEnv(value), { secrets: { a: { environment: 'KEY' } } }), 'KEY'],
+    ['an inline config', (value) => web({}, dotEnv(value), { configs: { a: { content: 'a: $KEY' } } }), 'KEY'],
+    ['a secret from a file', (value) => web({}, { key: value }, { secrets: { a: { file: 'key' } } }), 'a'],
+    ['a config from a file', (value) => web({}, { key: value }, { configs: { a: { file: 'key' } } }), 'a'],
+    ['a mounted file', (value) => web({ volumes: ['./key:/key:ro'] }, { key: value }), '/key'],
+  ])('%s', (_title, version, name) => {
+    expect(namesIn(version('8080'), version('80'))).toBe(`values-of-other-user:${name}:1`);
+    expect(namesIn(version('80'), version('80'))).toBe('');
+  });
+
+  test.each<[string, Version, Version, boolean]>([
+    ['a renamed service', plain('live'), plain('test', 'site'), true],
+    ['an emptied value', plain('live'), plain(''), true],
+    ['a value from the shell', plain('live'), { ...plain('test'), variables: { KEY: 'next' } }, false],
+    ['an exported file', plain('live'), { ...plain('test'), variables: { KEY: 'test' } }, true],
+    ['a new variable', web({}, {}), plain('test'), false],
+    ['a literal of the Compose file', plain('live'), web({ environment: { A: 'next' } }, dotEnv('test')), false],
+    [
+      'other text around the value',
+      web({ command: 'a -k=$KEY' }, dotEnv("'$$1'")),
+      web({ command: 'b -k=$KEY' }, dotEnv("'$$1'")),
+      false,
+    ],
+    [
+      'a further use of the value',
+      web({ command: 'a $KEY' }, dotEnv('1')),
+      web({ command: 'a $KEY -k=$KEY' }, dotEnv('1')),
+      false,
+    ],
+  ])('%s', (_title, before, next, isFound) => {
+    expect(namesIn(before, next)).toBe(isFound ? 'values-of-other-user:KEY:1' : '');
+  });
+
+  const by = (user: string | undefined, checkout: string, untracked = ['KEY']) => ({
+    user,
+    origin: { user, checkout, untracked },
+  });
+  const [live, test2] = [plain('live'), plain('test')];
+  const history = (...all: readonly (readonly [Version, Partial<Release>])[]) =>
+    all.map(([version, more], index) => releaseOf(version, index + 1, more));
+  const [ann, ofBob] = [by('ann', 'laptop'), by('bob', 'desktop')];
+
+  test.each<[string, readonly Release[], string]>([
+    ['the same checkout', history([live, ofBob]), ''],
+    ['another checkout', history([live, by('bob', 'laptop')]), 'checkout:KEY:1'],
+    ['another user in the same checkout', history([live, by('ann', 'desktop')]), 'user:KEY:1'],
+    ['an own release of 0.5.0', history([live, { user: 'bob' }]), 'checkout:KEY:1'],
+    ['a release without an author', history([live, { user: undefined }]), 'checkout:KEY:1'],
+    ['no record', [], 'checkout:KEY:0'],
+    ['a value that no release has', history([plain('other'), ann]), 'user:KEY:1'],
+    ['a value from a shell', history([live, by('ann', 'laptop', [])], [live, by('bob', 'laptop', [])]), 'user:KEY:1'],
+    ['an own deploy of the same value', history([live, ann], [live, ofBob]), ''],
+    ['an own deploy of another service', history([live, ann], [live, by('bob', 'desktop', [])]), 'user:KEY:1'],
+    ['an own rollback', history([live, ann], [test2, ofBob], [live, { user: 'bob', rollbackOf: 1 }]), 'user:KEY:1'],
+    ['a rollback by a colleague', history([live, ofBob], [test2, ann], [live, { user: 'ann', rollbackOf: 1 }]), ''],
+  ])('after %s', (_title, releases, found) => {
+    expect(namesIn(live, test2, { ...bob, releases })).toBe(found && `values-of-other-${found}`);
+  });
+
+  test('a missing file replaces the values that came from an untracked one', () => {
+    const without = web({ environment: { A: '$KEY' } }, {});
+    const after = (more: object, next = without) => namesIn(live, next, { ...bob, releases: history([live, more]) });
+    expect([after(ann), after(by('ann', 'laptop', [])), after(ann, web({}, {}))]).toEqual([
+      'values-of-other-user:KEY:1',
+      '',
+      '',
+    ]);
+  });
+
+  test('the message names the variable, the file and the author, and no value', () => {
+    const text = reviewed(live, test2, bob).findings.map(findingText).join();
+    expect(text).toMatch(/values of KEY, which ann deployed in release 1, with those of this machine's \.env/);
+    expect(text).not.toMatch(/live|test/);
+  });
+});
+
+describe('commits', () => {
+  const version = web({}, {});
+  const id = (name: string) => name.repeat(12);
+  const commit = (name: string, time: number, ancestors = '', more = {}): GitCommit => ({
+    id: id(name),
+    tree: name,
+    time,
+    ancestors: [...ancestors].map(id),
+    ...more,
+  });
+  const recorded = (git: GitCommit) => ({ git });
+  const old = (name: string) => ({ commit: `${name.repeat(40)}-dirty` });
+  const main = { branch: 'main' };
+  const third = [recorded(commit('c', 3, 'b', main))];
+  const full = { isShallow: false };
+
+  test.each<[string, readonly Partial<Release>[], GitCommit, Partial<GitFacts>, string]>([
+    ['the same commit', [old('c')], commit('c', 1), full, ''],
+    ['its child with a wrong clock', third, commit('d', 1, 'c'), {}, ''],
+    ['a later commit', third, commit('e', 5, 'd'), {}, ''],
+    ['its parent', third, commit('b', 4, 'a'), {}, 'older'],
+    ['an earlier time', third, commit('a', 1, '', main), {}, 'older'],
+    ['an earlier time without a branch', third, commit('a', 1), full, 'older'],
+    ['an earlier time than a detached HEAD', [recorded(commit('c', 3))], commit('a', 1, '', main), {}, 'older'],
+    ['an ancestor by Git', [old('c')], commit('a', 1), { ...full, relation: 'behind' }, 'older'],
+    ['an earlier time by Git', [old('c')], commit('a', 1), { deployed: commit('c', 3) }, 'older'],
+    ['an earlier release of 0.5.0', [old('a'), old('c')], commit('a', 1), {}, 'older'],
+    ['an earlier release in the same second', [old('a'), ...third], commit('a', 3), {}, 'older'],
+    ['an unknown commit in the same second', [old('f'), ...third], commit('a', 3), {}, ''],
+    ['an earlier release with a later time', [old('e'), ...third], commit('e', 5), {}, ''],
+    [
+      'the commit that a rollback has undone',
+      [old('a'), old('c'), { ...old('a'), rollbackOf: 1 }],
+      commit('c', 3),
+      {},
+      '',
+    ],
+    ['the commit before a failed release', [old('b'), { ...third[0], result: 'failed' }], commit('b', 2), {}, ''],
+    ['an equal tree', third, commit('a', 1, '', { tree: 'c' }), {}, ''],
+    ['a squash merge', third, commit('e', 5), { ...full, relation: 'contained' }, ''],
+    ['another branch by its name', third, commit('f', 1, '', { branch: 'fix' }), {}, ''],
+    ['another branch by its ancestors', third, commit('f', 1, 'ab'), full, 'missing'],
+    ['another branch by Git', third, commit('f', 1), { ...full, deployed: commit('c', 3) }, 'missing'],
+    ['a release without a commit', [{}], commit('a', 1), full, ''],
+  ])('%s', (_title, records, head, git, found) => {
+    const releases = records.map((more, index) => releaseOf(version, index + 1, more));
+    const codes = reviewed(version, version, { releases, checkout: { git: { head, isShallow: true, ...git } } }).found;
+    expect(codes.map((each) => each.split('-')[0]).join()).toBe(found);
+  });
+});
+
+test('a rollback names the values that return, and the services that it starts or skips', () => {
+  const version = (value: string): Version => {
+    const environment = { A: value, B: 'same' };
+    const services = {
+      web: { image: 'a', environment },
+      job: { image: 'a', environment },
+      [value]: { image: 'a', environment },
+    };
+    return {
+      services,
+      texts: { key: value, same: 'a' },
+      top: { secrets: { key: { file: 'key' }, same: { file: 'same' } }, configs: { c: { content: value } } },
+    };
+  };
+  const returnsTo = releaseOf(version('one'), 1, { oneOff: ['job'] });
+  expect(reviewed(version('two'), version('one'), { returnsTo, checkout: false }).findings.map(findingText)).toEqual([
+    'These secrets return to an earlier value: key',
+    'These variables return to an earlier value: A (web)',
+    'These one-off services are stopped, and do not run before the next deploy: job',
+  ]);
+});
+
+test('an acceptance covers its code or its subject, and never an obstacle', () => {
+  const all = [
+    finding('other-data', 'a', ''),
+    finding('other-data', 'ab', ''),
+    finding('lost-host', 'a', ''),
+    finding('obstacle', '', ''),
+  ];
+  const refused = (consent: object) =>
+    decide(all, { canAsk: false, ...consent }).refuse.map((each) => all.indexOf(each));
+  expect(refused({ accepted: ['other-data:a', 'obstacle'] })).toEqual([1, 2, 3]);
+  expect([refused({ accepted: ['other-data'] }), refused({ yes: true }), refused({ canAsk: true })]).toEqual([
+    [2, 3],
+    [3],
+    [3],
+  ]);
+  expect(['other-data:db:/a', 'other-date', 'obstacle'].map(acceptanceFault)).toEqual([
+    undefined,
+    expect.stringContaining('did you mean other-data?'),
+    expect.stringContaining('expected one of other-data'),
+  ]);
+});
