@@ -186,6 +186,25 @@ test('a Compose file is deployed as a stack, and a second deploy removes a servi
   expect(unexpected(pageErrors)).toEqual([]);
 });
 
+test('a Compose file that gives a service other data is applied only after a confirmation', async () => {
+  const { page } = await dashboard().open('#/editor', { as: 'edit' });
+  const file = (volume: string, more = '') =>
+    `name: blog\nservices:\n  store:\n    image: postgres:17\n    volumes: [${volume}:/data]\n${more}volumes:\n  ${volume}:\n`;
+  await setYaml(page, file('posts'));
+  await reviewAndApply(page);
+  await press(page, 'Back to the editor');
+  await dashboard().advance('1m');
+  await setYaml(page, file('articles', '    ports: ["15432:5432"]\n'));
+  await press(page, 'Review');
+  await shows(page, /store gets an empty volume at \/data/);
+  await shows(page, '+ volume articles');
+  expect(await page.getByRole('button', { name: 'Apply', exact: true }).isDisabled()).toBe(true);
+  await expectAccessible(page, 'stack-findings');
+  await page.getByRole('checkbox', { name: 'This is intended' }).check();
+  await press(page, 'Apply');
+  await page.getByRole('link', { name: 'Open application store' }).waitFor();
+});
+
 test('a click on Apply is not lost when the plan arrives in the middle of it', async () => {
   const { page } = await dashboard().open('#/editor', { as: 'edit' });
   const isPressed = Promise.withResolvers<void>();

@@ -49,6 +49,21 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
   'compose/src/planning/stack-pruning.ts': {
     'planRemoval: objects.some(isVersion) -> true': 'Saves a request: releases keep only versions.',
   },
+  'compose/src/review/data-findings.ts': {
+    'otherData: !had -> false': 'Narrows the type: without a mount there is no store.',
+  },
+  'compose/src/review/exposure.ts': {
+    'routesIn: depth < 10 -> <=': 'The limit only ends a cycle.',
+    "routesIn: kind === 'Ingress' -> true": 'No other kind has rules.',
+    "portsIn: object.kind === 'Service' -> true": 'No other kind has a type that publishes ports.',
+    'portsIn: {} -> false': 'Neither has ports.',
+  },
+  'compose/src/review/commit-findings.ts': {
+    'commitFindings: release === undefined -> false': 'Narrows the type: without a release there is no commit.',
+    'commitFindings: each.number < (release.rollbackOf ?? release.number) -> <=':
+      'That release has the deployed commit, which is no finding.',
+    'commitFindings: head.time < time -> <=': 'Equal times take the other branch.',
+  },
   'compose/src/phases/release-order.ts': {
     'releaseOrder: spec.sequence > sequence -> >=': 'The name of a release has its sequence number, so that is unique.',
   },

@@ -8,6 +8,25 @@ export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string
     'nameKnownImage: (await listedImages(engine, sender)).find -> findLast':
       'All images with one content ID have the same content.',
   },
+  'compose/src/review/data-findings.ts': {
+    'successions: all.find -> findLast': uniqueKey,
+    'successions: similar.find -> findLast': 'Nothing tells which of several similar services was renamed.',
+    'successions: similar.find -> findLast (2)': 'Nothing tells which of several similar services was renamed.',
+    'comparedPaths: volumesOf(own).find -> findLast': 'Nothing tells which of several volumes has moved.',
+    'comparedPaths: env?.find -> findLast': uniqueKey,
+    'comparedPaths: volumesOf(own)[0] -> last': 'The images of PostgreSQL have one volume.',
+  },
+  'compose/src/review/exposure.ts': { 'routesIn: objects.find -> findLast': uniqueKey },
+  'compose/src/review/exposure-findings.ts': {
+    'exposureFindings: strayKeys[0] -> last': anyCause,
+    'exposureFindings: before.find -> findLast': 'A host goes only if each of its services has lost it.',
+  },
+  'compose/src/review/input-findings.ts': { 'firstSettings: containers.find -> findLast': uniqueKey },
+  'compose/src/review/value-findings.ts': {
+    'textsAt: objects.find -> findLast': uniqueKey,
+    'textsAt: containersIn(objects).find -> findLast': uniqueKey,
+    'replacedValues: all[0] -> last': anyCause,
+  },
   'compose/src/phases/release-order.ts': {
     'releaseOrder: begun.find -> findLast': 'At most one release of a stack is active.',
     'releaseOrder: begun.find -> findLast (2)': uniqueKey,

@@ -185,6 +185,29 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: ['compose/test/release-order.test.ts'],
     },
     {
+      name: 'review of the data of a stack',
+      code: { 'compose/src/review/data-findings.ts': {} },
+      tests: ['compose/test/review-data.test.ts', 'compose/test/review-origin.test.ts'],
+    },
+    {
+      name: 'review of the hosts, ports and inputs of a stack',
+      code: {
+        'compose/src/review/exposure.ts': {},
+        'compose/src/review/exposure-findings.ts': { only: ['exposureFindings', 'databasePorts'] },
+        'compose/src/review/input-findings.ts': { except: ['inputFindings'] },
+      },
+      tests: ['compose/test/review-exposure.test.ts', 'compose/test/review-origin.test.ts'],
+    },
+    {
+      name: 'review of the values and the commit of a stack',
+      code: {
+        'compose/src/review/findings.ts': { only: ['decide', 'accepts'] },
+        'compose/src/review/value-findings.ts': { except: ['rollbackEffects'] },
+        'compose/src/review/commit-findings.ts': {},
+      },
+      tests: ['compose/test/review-origin.test.ts'],
+    },
+    {
       name: 'stored variables of a release',
       code: {
         'compose/src/project/stack-settings.ts': { only: ['storedEnvOf', 'sourcesOf', 'isServiceFile'] },

@@ -1,7 +1,9 @@
 import type { HealthResponse } from '@berth/api/health';
 import { expect, test } from 'vitest';
+import { lastLinesOf } from '../../packages/cli/src/stack/stack-logs.ts';
 import { removeStack } from '../../packages/cli/src/stack/stack-removal.ts';
 import { rollBackStack } from '../../packages/cli/src/stack/stack-rollback.ts';
+import { showStack } from '../../packages/cli/src/stack/stack-tables.ts';
 import { digest, otherDigest } from '../support/image-forms.ts';
 import { Checkouts } from './checkouts.ts';
 
@@ -185,4 +187,36 @@ test('a new image is shown with its digest if no tag tells it from the old one',
   expect(await changeTo(`host:5000/web:2@${digest}`)).toBe('host:5000/web:2');
   expect(await changeTo(`host:5000/web:2@${otherDigest}`)).toBe('host:5000/web:2@sha256:5678cdef5678');
   expect(await changeTo(`host:5000/web@${digest}`)).toBe('host:5000/web@sha256:1234abcd1234');
+});
+
+test('after a failed migration, the list of services shows that the previous version serves', async () => {
+  const team = await Checkouts.open();
+  const depends_on = { migrate: { condition: 'service_completed_successfully' } };
+  for (const tag of ['1', 'crash'])
+    await team.user.deploy(
+      {
+        services: { web: { ...server, image: `web:${tag.length}`, depends_on }, migrate: { image: `migrate:${tag}` } },
+      },
+      { timeoutSeconds: 900 },
+    );
+  team.user.reset();
+  await showStack(team.user.context);
+  expect(team.user.output).toMatch(/^web .*the previous version serves with 1/m);
+});
+
+test('a rollback that fails prints the way back', async () => {
+  const team = await Checkouts.open();
+  for (const image of ['web:1', 'web:2']) await team.user.deploy({ services: { web: { ...server, image } } });
+  team.user.cluster.outdatedImage = 'web:1';
+  expect(await team.user.rollBack()).not.toBe(0);
+  expect(team.user.output).toContain(
+    'To return to release 2 and keep the present data, run "berth stack rollback shop"',
+  );
+  expect([await team.user.rollBack(), team.user.running]).toEqual([0, ['web:2']]);
+});
+
+test('the log lines of a failure keep the message above a long stack trace', () => {
+  const frames = Array.from({ length: 80 }, (_, index) => `    at frame${index}`);
+  const text = ['Error: no such table', ...frames, 'Node.js v24'].join('\n');
+  expect(lastLinesOf(text)).toEqual(['Error: no such table', ...frames.slice(0, 3), 'Node.js v24']);
 });

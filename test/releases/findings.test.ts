@@ -167,6 +167,18 @@ test('a rollback to the earlier volume needs a confirmation too', async () => {
   expect((await releases()).at(-1)?.accepted).toEqual(['other-data:shop_old']);
 });
 
+test('a deploy of another service does not make its user the author of the values', async () => {
+  const team = await Checkouts.open();
+  const services = (image: string) => ({
+    services: { web: serverWith({ env_file: '.env' }), worker: serverWith({ image }) },
+  });
+  team.enter('ann', { 'compose.yaml': services('worker:1'), '.env': 'KEY=live' });
+  await team.deploy({}, undefined, 'ann');
+  team.enter('bob', { 'compose.yaml': services('worker:2'), '.env': 'KEY=test' });
+  expect(await team.deploy({ services: ['worker'] })).toBe(0);
+  await expect(team.deploy()).rejects.toThrow('--accept values-of-other-user:KEY:1');
+});
+
 test('an accident is refused before the build, and an unknown code before anything', async () => {
   const { team } = await opened({
     prepare: changing({ volumes: ['old:/data'] }, { build: '.', volumes: ['new:/data'] }),

@@ -19,8 +19,16 @@ const remote = (mounts: string): Version => ({
   hasLocalNodes: false,
   texts: { 'site/index.html': 'a' },
 });
+const large = (mounts: string): Version => ({ ...remote(mounts), texts: { 'site/a': 'a'.repeat(2 ** 20 + 1) } });
+const shared = { network_mode: 'service:a' };
 const pg = '/var/lib/postgresql';
-const images = { 'pg:17': [`${pg}/data`], 'pg:18': [pg], 'pg:both': [`${pg}/data`, '/logs'], 'pg:none': [] };
+const images = {
+  'pg:17': [`${pg}/data`],
+  'pg:18': [pg],
+  'pg:both': ['/logs', `${pg}/data`],
+  'pg:moved': ['/logs', pg],
+  'pg:none': [],
+};
 const postgres = (tag: string, mounts = `old:${pg}/data`, PGDATA?: string): Version => ({
   ...db(mounts, { image: `pg:${tag}`, environment: PGDATA ? { TZ: 'UTC', PGDATA } : { TZ: 'UTC' } }),
   images,
@@ -29,6 +37,7 @@ const built = (name: string, mounts: string) => db(mounts, { image: `berth.local
 const two = (one: object, other: object): Version => ({ services: { ...one, ...other } });
 
 test.each<[string, Version, Version, string]>([
+  ['a volume with the name of its service', db('old:/data', {}, 'old'), db('new:/data', {}, 'old'), 'shop_new'],
   ['a renamed volume', db('old:/data'), db('new:/data'), 'shop_new'],
   ['another `name`', defining({}), defining({ name: 'second' }), 'second'],
   ['an external volume', defining({}), defining({ external: true, name: 'copy' }), 'copy'],
@@ -60,6 +69,55 @@ test.each<[string, Version, Version, string]>([
   ['an image without its VOLUME', postgres('17', ''), postgres('none', ''), `db:${pg}/data`],
   ['a new PGDATA', postgres('17'), postgres('17', undefined, `${pg}/data/pg`), 'shop_old/pg'],
   ['a removed PGDATA', postgres('none', undefined, `${pg}/data/pg`), postgres('none'), 'shop_old'],
+  ['one of several directories', db('/srv/a:/a /srv/seafile:/b'), db('/srv/a:/a /srv/c:/b'), '/srv/c'],
+  ['a directory at the parent of its target', db('./a:/data/db'), db('./a:/data'), './a/db'],
+  ['a copied directory for another one', remote('./a:/data'), remote('./site:/data'), './site'],
+  ['a copy for an NFS export', nfs('/a'), remote('./site:/data:ro'), 'db:/data'],
+  [
+    'a fork with a further volume',
+    db('old:/var/lib/a other:/b'),
+    db('new:/var/lib/a other:/b', { image: 'b' }, 'c'),
+    'shop_new',
+  ],
+  ['an image with a further VOLUME that has moved', postgres('both'), postgres('moved'), `db:${pg}`],
+  [
+    'another volume and PGDATA',
+    postgres('17', `old:${pg}/data other:/a`),
+    postgres('17', `old:${pg}/data`, '/b'),
+    'db:/a db:/b',
+  ],
+  [
+    'another volume with the same PGDATA',
+    postgres('17', undefined, `${pg}/data`),
+    postgres('17', `new:${pg}/data`, `${pg}/data`),
+    'shop_new',
+  ],
+  [
+    'a service that shares a network',
+    two({ a: service('old:/a') }, { b: service('other:/b', shared) }),
+    two({ a: service('old:/a') }, { b: service('', shared) }),
+    'b:/b',
+  ],
+  [
+    'a renamed service beside a reader of its volume',
+    db('old:/data'),
+    two({ pg: service('new:/data') }, { b: service('old:/data', { image: 'b' }) }),
+    'shop_new',
+  ],
+  [
+    'a renamed service beside one that shares its volume',
+    two({ a: service('old:/d') }, { b: service('old:/d') }),
+    two({ a: service('old:/d') }, { c: service('new:/d') }),
+    'shop_new',
+  ],
+  [
+    'another command at the same path',
+    db('old:/data', { command: 'a' }),
+    db('new:/data', { command: 'b' }, 'cache'),
+    '',
+  ],
+  ['`:ro` for large code', large('./site:/data'), large('./site:/data:ro'), ''],
+  ['`:ro` for code on the node', db('./site:/data'), { ...remote('./code:/data:ro'), texts: { 'code/a': 'a' } }, ''],
   ['the same file', db('old:/data ./a:/a /srv/b:/b /c'), db('old:/data/ ./a:/a /srv/b:/b /c'), ''],
   [
     'a renamed key with the old name',
@@ -69,6 +127,18 @@ test.each<[string, Version, Version, string]>([
   ],
   ['the parent of a directory', db('/srv/a/db:/data/db'), db('/srv/a:/data'), ''],
   ['the absolute path of a directory', db('./a:/data'), db('/srv/shop/a:/data'), ''],
+  [
+    'another entrypoint at the same path',
+    db('old:/data', { entrypoint: 'a' }),
+    db('new:/data', { entrypoint: 'b' }, 'cache'),
+    '',
+  ],
+  [
+    'the second of two similar services',
+    two({ a: service('other:/d') }, { b: service('old:/d /srv/a:/a') }),
+    db('old:/d', {}, 'c'),
+    'c:/a',
+  ],
   ['a first volume', db(''), db('new:/data'), ''],
   ['a further volume', db('old:/data'), db('old:/data new:/database'), ''],
   ['a config within the data', db('old:/data'), db('old:/data /srv/a:/data/a:ro', { tmpfs: '/data/tmp' }), ''],
@@ -130,7 +200,7 @@ test('after the removal of a stack, an empty volume is doubtful while a kept one
   const running = <T extends { kind: string }>(all: readonly T[]) =>
     all.filter(({ kind }) => kind === 'PersistentVolumeClaim');
   const found = (next: Version) => reviewed(db('old:/data other:/b'), next, { running }).found;
-  expect(found(db('new:/data other:/b /srv/a:/a'))).toEqual(['unmounted-data:shop_new']);
+  expect(found(db('new:/data other:/b /srv/a:/a:ro', { tmpfs: '/t' }))).toEqual(['unmounted-data:shop_new']);
   expect([found(db('old:/data other:/b new:/c')), found(remote('./site:/data'))]).toEqual([[], []]);
   expect(textOf(db('old:/data'), db('new:/data'), { running })).toContain('mount a volume with `name: shop_old`');
   const foreign = (all: readonly never[]) => JSON.parse(JSON.stringify(running(all)).replaceAll(':"shop"', ':"blog"'));

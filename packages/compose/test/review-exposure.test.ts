@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { inputsOf, type ReleaseInputs } from '../src/records/release-inputs.ts';
+import type { CheckoutFacts } from '../src/review/comparison.ts';
 import { findingText } from '../src/review/findings.ts';
 import { converted, releaseOf, reviewed, type Situation, type Version } from './reviewed.ts';
 
@@ -15,9 +16,11 @@ const key = 'x-berth-host';
 const site = web({ [key]: 'a.test' });
 const login = { user: 'team', secret: 'password' };
 const guarded = (path = '/') => ({ host: 'a.test', path, basic_auth: login });
+const open = (path: string) => ({ host: 'a.test', path, basic_auth: false });
+const rule = 'traefik.http.routers.web.rule';
 const routed = (middlewares: string, variables = {}, more = {}) => {
   const labels = {
-    'traefik.http.routers.web.rule': 'Host(`a.test`)',
+    [rule]: 'Host(`a.test`)',
     'traefik.http.routers.web.middlewares': middlewares,
     'traefik.http.middlewares.office.ipallowlist.sourcerange': '10.0.0.0/8',
     'traefik.http.middlewares.old.ipwhitelist.sourcerange': '10.0.0.0/8',
@@ -55,6 +58,32 @@ test.each<[string, Version, Version, string]>([
   ],
   ['a password beside a typo', web({ [key]: guarded() }), web({ [key]: 'a.test', 'x-berth-auth': 1 }), lost],
   ['an emptied middleware', routed('$USE', { USE: 'office' }), routed('$USE'), lost],
+  [
+    'an unset variable of the second service',
+    web({ [key]: 'b.test' }, {}, { [key]: 'a.test' }),
+    web({ [key]: 'b.test' }, {}, { [key]: '${SUB}c.test' }),
+    lostHost,
+  ],
+  [
+    'HTTPS for one of two hosts',
+    web({ [key]: ['a.test', 'b.test'] }),
+    web({ [key]: [{ host: 'a.test', https: false }, 'b.test'] }),
+    removed,
+  ],
+  ['a route for every host', routed('', {}, { [rule]: 'PathPrefix(`/`)' }), web({ 'x-berth-x': 1 }), ''],
+  [
+    'a chain that contains itself',
+    routed('all', {}, { 'traefik.http.middlewares.all.chain.middlewares': 'all' }),
+    routed(''),
+    '',
+  ],
+  ['a route that no longer needs Berth', routed('', {}, { [rule]: 'Host(`a.test`) && Method(`GET`)' }), routed(''), ''],
+  [
+    'a path below an open one',
+    web({ [key]: [guarded(), open('/a')] }),
+    web({ [key]: [guarded(), open('/a'), open('/a/b')] }),
+    '',
+  ],
   ['a removed host', site, web(), ''],
   ['a removed host beside an unrelated extension', site, web({ 'x-bert-model': 1, environment: { A: '$A' } }), ''],
   ['a variable of another service', web({ [key]: 'a.test' }, {}, {}), web({}, {}, { [key]: '${SUB}b.test' }), ''],
@@ -113,7 +142,7 @@ test.each<[Version, Version, string]>([
 });
 
 describe('other inputs', () => {
-  const open = web({ ports: ['8080:80'] });
+  const published = web({ ports: ['8080:80'] });
   const usual = { files: ['compose.yaml'], isChosen: false };
   /** `earlier` is undefined for a release without recorded inputs. */
   function using(earlier: Partial<ReleaseInputs> | undefined, present: Partial<ReleaseInputs>, more = {}): Situation {
@@ -147,6 +176,11 @@ describe('other inputs', () => {
       asked,
     ],
     ['an imported file without settings', using(prodEnv, {}, { imported: ['prod.env'] }), refused],
+    [
+      'settings that lack a file',
+      using({ envFiles: ['a.env', 'prod.env'] }, stored, { imported: ['prod.env'] }),
+      asked,
+    ],
     ['a forgotten profile', using({ profiles: ['a'] }, {}), refused],
     ['a chosen profile', using({}, { profiles: ['a'] }, { namesProfiles: true }), asked],
     ['a profile for a forgotten environment file', using(prodEnv, {}, { namesProfiles: true }), refused],
@@ -156,7 +190,24 @@ describe('other inputs', () => {
     ['no record, and first settings', using(undefined, { ...stored, isChosen: true }), `${lostHost} opened-port:8080`],
     ['the dashboard', { checkout: false }, ''],
   ])('%s', (_title, situation, found) => {
-    expect(reviewed(site, open, situation).found.join(' ')).toBe(found);
+    expect(reviewed(site, published, situation).found.join(' ')).toBe(found);
+  });
+
+  test('the message names each difference, and the ports', () => {
+    const situation = using({ files: ['-'], variables: ['A', 'B'], ...stored }, { variables: ['B'] });
+    const { inputs } = situation.checkout as CheckoutFacts;
+    const having = { ...situation, checkout: { inputs: { ...inputs, wants: () => true } } };
+    expect(
+      reviewed(web({ [key]: guarded() }), web({ [key]: 'a.test', ports: ['81:80'] }), having).findings.map(
+        ({ message }) => message,
+      ),
+    ).toEqual([
+      'the inputs of this deploy differ from those of release 1: Compose files: compose.yaml (before: standard input); environment files: none (before: stored settings); variables that are no longer set: A',
+      'a.test would be served without its password',
+      'these ports would open, also through a firewall on the machine: port 81 of web',
+    ]);
+    expect(foundIn(undefined, published, using(production, {}))).toBe('opened-port:8080');
+    expect(reviewed(site, site, using(production, {})).findings).toHaveLength(1);
   });
 
   test('a port opens only if its number and protocol were not published at that address', () => {
@@ -175,7 +226,7 @@ describe('other inputs', () => {
   });
 
   test('a new stack is doubtful if an override file that nobody has chosen opens a port', () => {
-    const first = (present: object) => foundIn(undefined, open, { ...using({}, present), releases: [] });
+    const first = (present: object) => foundIn(undefined, published, { ...using({}, present), releases: [] });
     const others = [{}, { ...override, isChosen: true }, { ...override, ...stored }];
     expect([first(override), ...others.map(first)]).toEqual(['development-files:8080', '', '', '']);
   });
@@ -185,9 +236,10 @@ describe('other inputs', () => {
       ...web({ environment: { A: '1', B: '2', C: '' }, volumes: ['/a:/a:ro', '/b:/b:ro'] }, {}, {}),
       images: { a: ['/image'] },
     };
-    const next = web({ environment: { A: '1', B: '1', C: '' }, volumes: ['/a:/a:ro'] });
+    const next = web({ environment: { A: '1', B: '1', C: '', D: '2' }, volumes: ['/a:/a:ro'], image: 'c' });
+    const plain = { ...next, images: { c: [] } };
     const texts = (present: object) =>
-      reviewed(before, next, using(undefined, present)).findings.map(findingText).join();
+      reviewed(before, plain, using(undefined, present)).findings.map(findingText).join();
     expect(texts(stored)).toContain('lost: the mount /b of web, the value of B in web, the service api.');
     expect(texts({})).not.toContain('incomplete');
   });

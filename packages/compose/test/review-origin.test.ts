@@ -6,7 +6,7 @@ import { acceptanceFault, decide, finding, findingText } from '../src/review/fin
 import { releaseOf, reviewed, type Situation, type Version } from './reviewed.ts';
 
 const web = (more: object, texts: Record<string, string>, top = {}, name = 'web'): Version => ({
-  services: { [name]: { image: 'a', ...more } },
+  services: { first: { image: 'b', ports: ['80:1'], 'x-berth-host': 'a80.test' }, [name]: { image: 'a', ...more } },
   texts,
   top,
   hasLocalNodes: false,
@@ -79,6 +79,8 @@ describe('values of untracked files', () => {
     ['another user in the same checkout', history([live, by('ann', 'desktop')]), 'user:KEY:1'],
     ['an own release of 0.5.0', history([live, { user: 'bob' }]), 'checkout:KEY:1'],
     ['a release without an author', history([live, { user: undefined }]), 'checkout:KEY:1'],
+    ['a damaged record', history([live, { ...ann, content: undefined }]), 'user:KEY:1'],
+    ['another checkout and another user', history([live, ann], [live, by('bob', 'laptop')]), 'checkout:KEY:1'],
     ['no record', [], 'checkout:KEY:0'],
     ['a value that no release has', history([plain('other'), ann]), 'user:KEY:1'],
     ['a value from a shell', history([live, by('ann', 'laptop', [])], [live, by('bob', 'laptop', [])]), 'user:KEY:1'],
@@ -127,6 +129,7 @@ describe('commits', () => {
     ['the same commit', [old('c')], commit('c', 1), full, ''],
     ['its child with a wrong clock', third, commit('d', 1, 'c'), {}, ''],
     ['a later commit', third, commit('e', 5, 'd'), {}, ''],
+    ['an earlier time with a history', third, commit('a', 1, '9'), {}, 'older'],
     ['its parent', third, commit('b', 4, 'a'), {}, 'older'],
     ['an earlier time', third, commit('a', 1, '', main), {}, 'older'],
     ['an earlier time without a branch', third, commit('a', 1), full, 'older'],
@@ -156,6 +159,13 @@ describe('commits', () => {
     const codes = reviewed(version, version, { releases, checkout: { git: { head, isShallow: true, ...git } } }).found;
     expect(codes.map((each) => each.split('-')[0]).join()).toBe(found);
   });
+});
+
+test('a checkout without Git is not compared', () => {
+  const version = web({}, {});
+  expect(reviewed(version, version, { releases: [releaseOf(version, 1, { commit: 'a'.repeat(40) })] }).found).toEqual(
+    [],
+  );
 });
 
 test('a rollback names the values that return, and the services that it starts or skips', () => {

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, realpathSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { dirname, join, relative, resolve } from 'node:path';
-import type { Release, ReleaseDetails } from '@berth/compose';
+import { objectName, type Release, type ReleaseDetails } from '@berth/compose';
 import {
   commitOf,
   type Finding,
@@ -28,7 +28,7 @@ export interface DeploySource {
 export async function deploySource(
   context: StackContext,
   read: LocalStack,
-  flags: ProjectFlags,
+  flags: ProjectFlags & { readonly services?: readonly string[] },
 ): Promise<DeploySource> {
   const { inputs, root, values } = read;
   const directory = dirname(flags.composeFile?.[0] ?? '.');
@@ -42,7 +42,9 @@ export async function deploySource(
     .update(`${hostname()}:${realpathSync(root)}`)
     .digest('hex')
     .slice(0, 16);
-  const origin = { user, checkout: id, untracked: [...new Set(untracked.map(({ name }) => name))] };
+  const selected = (flags.services ?? []).map(objectName);
+  const deployed = untracked.filter(({ service = '' }) => selected.length === 0 || selected.includes(service));
+  const origin = { user, checkout: id, untracked: [...new Set(deployed.map(({ name }) => name))] };
   const message = `Git cannot read this checkout, so its commit is not compared with the deployed one: ${refusal}`;
   const findings = [
     ...read.findings,

@@ -29,11 +29,20 @@ export interface StackLogsOptions {
 const colours: readonly Style[] = ['cyan', 'green', 'yellow', 'bold'];
 const pollIntervalMs = 1_000;
 
-const lastLines = 10;
+const readLines = 200;
+/** Enough for the message of an error, its first frames, and the fields that Node.js prints after them. */
+const shownLines = 30;
 const slowStartAdvice =
   'the container has not been healthy yet; if it only starts slowly, raise healthcheck.start_period in the Compose file';
 const closedPortAdvice = (port: number | string): string =>
   `the program must listen on 0.0.0.0:${port}; if it uses another port, set \`port\` in x-berth-host, or the port in the Traefik labels`;
+
+/** Of a stack trace, only the first frames stay, so that the message above it is shown. */
+export function lastLinesOf(text: string): readonly string[] {
+  const lines = text.split('\n').filter((line) => line !== '');
+  const isFrame = (index: number): boolean => /^\s+at /.test(lines[index] ?? '');
+  return lines.filter((_, index) => ![0, 1, 2, 3].every((back) => isFrame(index - back))).slice(-shownLines);
+}
 
 /** The last log lines and probe failure of a failed container, which usually show the cause. */
 export async function logTail(
@@ -47,7 +56,7 @@ export async function logTail(
     client.text({
       path,
       accept: '*/*',
-      query: { container: failingContainer.container, tailLines: lastLines, previous },
+      query: { container: failingContainer.container, tailLines: readLines, previous },
     });
   const { checkFailure, closedPort } = failingContainer;
   // The log of a container that still waits for its check is that of the present run.
@@ -58,7 +67,7 @@ export async function logTail(
     ? undefined
     : (checkFailure ?? (await lastProbeFailure(client, namespace, failingContainer.pod).catch(() => undefined)));
   return [
-    ...text.split('\n').filter((line) => line !== ''),
+    ...lastLinesOf(text),
     ...(probeFailure === undefined ? [] : [probeFailure]),
     ...(closedPort === undefined ? [] : [closedPortAdvice(closedPort)]),
     ...(checkFailure === undefined ? [] : [slowStartAdvice]),
@@ -70,9 +79,9 @@ export async function jobLogTail(place: LogPlace, uid: string | undefined): Prom
   const runs = await endedRuns(place, { labelSelector: `batch.kubernetes.io/controller-uid=${uid}` });
   const last = runs.findLast(({ isDefault }) => isDefault) ?? runs.at(-1);
   if (last === undefined) return [];
-  const query = { container: last.container, run: last.id, tailLines: lastLines };
+  const query = { container: last.container, run: last.id, tailLines: readLines };
   const text = await place.client.text({ path: podPath(place.namespace, last.pod, 'log'), accept: '*/*', query });
-  return text.split('\n').filter((line) => line !== '');
+  return lastLinesOf(text);
 }
 
 /** The message of a pod's most recent probe failure. */

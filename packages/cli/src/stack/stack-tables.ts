@@ -1,4 +1,5 @@
 import { formatAge, podSummary, resources, type Service } from '@berth/api';
+import { isPodReady } from '@berth/api/health';
 import { currentRelease, isReleaseFinished, overdueSchedule, releaseProblem } from '@berth/api/internal';
 import { noneIfForbidden, pathOf } from '@berth/client';
 import {
@@ -143,9 +144,17 @@ function scheduleCells({ cron, lastRun, nextRunTime, timeZone }: ScheduleState):
   return [cron, timeZone, local(lastRun?.startTime), lastRun?.result ?? '<none>', local(nextRunTime)];
 }
 
-function stateOf({ autoscaler, pods, workload }: LiveService): { readonly phase: string; readonly note: string } {
+function stateOf({ autoscaler, pods, serving, workload }: LiveService): {
+  readonly phase: string;
+  readonly note: string;
+} {
   if (isStoppedService(workload)) return { phase: 'stopped', note: '0' };
-  return serviceState(workload, pods, autoscaler);
+  const { note, phase } = serviceState(workload, pods, autoscaler);
+  const earlier = (serving?.pods ?? []).filter((pod) => isPodReady(pod) && !pods.includes(pod)).length;
+  return {
+    phase,
+    note: earlier > 0 && phase !== 'ready' ? `${note}; the previous version serves with ${earlier}` : note,
+  };
 }
 
 /** More published ports are shown as ranges, without their targets. */

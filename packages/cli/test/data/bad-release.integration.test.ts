@@ -35,7 +35,7 @@ async function damaged(options: WorkloadOptions = {}): Promise<Team> {
   return team;
 }
 
-async function deployStack(team: Team, tag: string, more = ''): Promise<string> {
+async function deployStack(team: Team, tag: string, more = '', accept: readonly string[] = []): Promise<string> {
   const text = `volumes: {data: {}}
 services:
   db: {image: "db:1", restart: always, volumes: ["data:/data"], healthcheck: {test: "true"}}
@@ -53,7 +53,8 @@ ${more}`;
   using client = new ClientWithImages(loadKubeconfig(team.kubeconfig));
   const context = { client, terminal, world: realWorld, stack: team.name, namespace: team.name };
   const code =
-    project && (await deploy(context, project, { dryRun: false, push: false, wait: true, timeoutSeconds: 100 }));
+    project &&
+    (await deploy(context, project, { dryRun: false, push: false, wait: true, timeoutSeconds: 100, accept }));
   const output = Object.values(terminal.take()).flat().join('\n');
   expect(code, output).toBe(0);
   return output;
@@ -315,7 +316,9 @@ test.concurrent('a deploy names the claim of a removed bind mount, and never off
   const worker = (mounts: string) =>
     `  worker: {image: "worker:1", restart: always, healthcheck: {test: "true"}, volumes: [${mounts}]}`;
   expect(await deployStack(team, '1', worker('"./media:/media"'))).not.toContain('no service uses');
-  await team.succeed(commandIn(await deployStack(team, '1', worker('')), 'berth delete pvc/worker-node'));
+  await team.succeed(
+    commandIn(await deployStack(team, '1', worker(''), ['other-data']), 'berth delete pvc/worker-node'),
+  );
   await team.backUp();
   expect(await deployStack(team, '1', worker('"./media:/media"'))).not.toContain('berth restore');
 });

@@ -27,6 +27,7 @@ import { NodeSections } from '../../../node-agent/src/session/node-sections.ts';
 import { TunnelHandler } from '../../../node-agent/src/tunnel/tunnel-handler.ts';
 import { volumeInventory } from '../../../node-agent/src/volume/copy/volume-inventory.ts';
 import { DirectoryQuota } from '../../../node-agent/src/volume/directory-quota.ts';
+import { VolumeGate } from '../../../node-agent/src/volume/file-system/volume-gate.ts';
 import { VolumeWorker } from '../../../node-agent/src/volume/files/volume-worker.ts';
 import { LocalVolumes } from '../../../node-agent/src/volume/local-volumes.ts';
 import { PodDirectories } from '../../../node-agent/src/volume/pod-directories.ts';
@@ -170,10 +171,10 @@ async function openStorage({ agent, dataDir, pause, server, started }: DataNodeO
   };
   const work = {
     ...{
-      host: { commands, directories },
+      host: { commands, directories, fileSystem: {} },
       runtimeDir: dataDir,
       sections,
-      storage: { ...storage, localVolumes: volumes },
+      storage: { ...storage, localVolumes: volumes, gate: new VolumeGate() },
     },
     captures: stack.use(testCaptures(dataDir, usersOf, { engine: { ...localEngine, setPaused } })),
     containers: { subscribe: () => undefined },

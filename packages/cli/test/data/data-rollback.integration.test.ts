@@ -104,7 +104,9 @@ test.concurrent('after repeated attempts, code and data return to the state befo
     expect(await deployTag(team, 'bad'), `attempt ${attempt}`).toMatch(/exit 0$/);
   }
   expect(await snapshotsOf(team)).toHaveLength(2);
-  expect(await rollBack(team, { yes: false })).toMatch(/--before 4.*All writes since 20\S+ are set aside.*pass --yes/s);
+  expect(await rollBack(team, { yes: false })).toMatch(
+    /--before 4.*All writes since 20\S+ are set aside.*--accept earlier-data:2, or --yes/s,
+  );
   expect(await rollBack(team, { before: 4, dryRun: true })).toContain('release 2 began before these snapshots');
   expect(rowsOf(team)).toEqual(['damaged', 'damaged', 'later']);
   const output = await rollBack(team);

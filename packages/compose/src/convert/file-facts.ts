@@ -138,7 +138,7 @@ export function fileValues(conversion: Conversion): readonly FileValue[] {
       return ofVariables(part, variable === undefined ? variablesIn(member?.find('content')) : [variable]);
     });
   return [
-    ...[...project.services].flatMap(([name, fields]) => ofService(name, fields)),
+    ...[...project.services, ...project.inactive].flatMap(([name, fields]) => ofService(name, fields)),
     ...ofContents('configs', 'ConfigMap'),
     ...ofContents('secrets', 'Secret'),
   ];

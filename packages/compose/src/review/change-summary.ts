@@ -28,7 +28,7 @@ export function stackChanges({ objects: before }: RunningStack, planned: Planned
     all.filter(isWorkload).find((each) => each.metadata.name === metadata.name);
   const whole = (action: 'added' | 'removed', { metadata }: Workload) => ({
     action,
-    subject: `service ${metadata.name}`,
+    subject: `service ${planned.names?.get(metadata.name) ?? metadata.name}`,
   });
   const services = [
     ...after.filter(isWorkload).flatMap((workload) => {
@@ -49,7 +49,7 @@ export function stackChanges({ objects: before }: RunningStack, planned: Planned
 function serviceChange(
   deployed: Workload,
   workload: Workload,
-  { kept }: PlannedStack,
+  { kept, names }: PlannedStack,
   changed: readonly ApiObject[],
 ): StackChange | undefined {
   const { name = '' } = workload.metadata;
@@ -65,7 +65,11 @@ function serviceChange(
     own.some(isRouting) && 'its routes change',
   ].filter((note) => typeof note === 'string');
   if (notes.length === 0 && own.length === 0) return undefined;
-  return { action: 'changed', subject: `service ${name}`, note: notes.join('; ') || 'changes without a restart' };
+  return {
+    action: 'changed',
+    subject: `service ${names?.get(name) ?? name}`,
+    note: notes.join('; ') || 'changes without a restart',
+  };
 }
 
 const containerParts: readonly (readonly [cause: string, fields: readonly (keyof Container)[]])[] = [

@@ -22,6 +22,8 @@ export interface PlannedStack {
   readonly written: ReadonlySet<string>;
   /** The workloads that keep their pod template, each with the reason why it starts again, if it does. */
   readonly kept: ReadonlyMap<string, string | undefined>;
+  /** By workload, the name of its service in the Compose file. */
+  readonly names?: ReadonlyMap<string | undefined, string>;
   readonly files?: FileFacts | undefined;
   /** The release that a rollback deploys. */
   readonly returnsTo?: ReleaseSummary | undefined;

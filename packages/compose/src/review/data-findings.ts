@@ -1,5 +1,5 @@
 // Which data is behind each mounted path, before and after.
-import { type ApiObject, imageNamespace, type PersistentVolumeClaim } from '@berth/api';
+import { type ApiObject, deepEqual, imageNamespace, type PersistentVolumeClaim } from '@berth/api';
 import { copiedFilesAnnotation, imageBaseName, pathLabel, projectPathsOf, volumeLabelOf } from '@berth/api/internal';
 import { isBound, recordedImageFacts } from '../convert/cluster-facts.ts';
 import { stackLabel } from '../convert/object-parts.ts';
@@ -25,7 +25,7 @@ interface Store {
 }
 
 /** A path of a node cannot be inspected, so only its name shows that it is a configuration file. */
-const configFile = /(?:\.(?:conf|cfg|cnf|ini|ya?ml|toml|json|xml|env|sh|sql|py|js|pem|crt|key|sock)|[a-z]file)$/;
+const configFile = /(?:\.(?:conf|cfg|cnf|ini|ya?ml|toml|xml|env|sh|sql|pem|crt|key|sock)|\/[A-Z][a-z]+file)$/;
 
 /** Finds the store of a mount among these objects. It has data only if `running` uses it for that. */
 export function storesOf(
@@ -42,7 +42,8 @@ export function storesOf(
   const labels = new Map(recorded.map(([key, { path }]) => [path, pathLabel(key)]));
   const written = containersIn(running)
     .flatMap(mountsOf)
-    .flatMap(({ isWrittenPath, source }) => (isWrittenPath && source.hostPath?.path) || []);
+    .filter(({ isWrittenPath }) => isWrittenPath)
+    .flatMap((mount) => sourceOf(mount) ?? []);
   return ({ source: { hostPath, nfs, persistentVolumeClaim }, subPath }) => {
     if (persistentVolumeClaim !== undefined) {
       const { claimName: place } = persistentVolumeClaim;
@@ -89,14 +90,20 @@ export function successions(
   const named = (all: typeof before, { name }: ServiceContainer) => all.find((each) => each.name === name);
   const added = after.filter((each) => !named(before, each));
   const removed = before.filter((each) => !named(after, each));
-  const programOf = ({ image = '' }: ServiceContainer) => (imageNamespace(image) ? '' : imageBaseName(image));
+  const programOf = ({ args, command, image = '' }: ServiceContainer) => [
+    imageNamespace(image) ?? imageBaseName(image),
+    command,
+    args,
+  ];
+  const storedIn = (container: ServiceContainer) => mountsOf(container).filter(sourceOf);
   const shares = (old: ServiceContainer, next: ServiceContainer): boolean =>
-    mountsOf(old).some((mount) => sourceOf(mount) && mountsOf(next).map(sourceOf).includes(sourceOf(mount)));
+    storedIn(old).some((mount) => storedIn(next).map(sourceOf).includes(sourceOf(mount)));
   // Unrelated images have `/data`, but a directory in `/var/lib` is named after its program.
-  const resembles = (old: ServiceContainer, next: ServiceContainer): boolean =>
-    programOf(old) === programOf(next)
-      ? mountsOf(old).length === 0 || mountsOf(old).some(({ path }) => mountAt(next, path))
-      : mountsOf(old).some(({ path }) => path.startsWith('/var/lib/') && mountAt(next, path));
+  const resembles = (old: ServiceContainer, next: ServiceContainer): boolean => {
+    const common = storedIn(old).filter(({ path }) => mountAt(next, path));
+    const isSame = deepEqual(programOf(old), programOf(next)) && (common.length > 0 || storedIn(old).length === 0);
+    return isSame || common.some(({ path }) => path.startsWith('/var/lib/'));
+  };
   return after.flatMap((next) => {
     const similar = removed.filter((each) => resembles(each, next));
     const old =
@@ -121,9 +128,9 @@ function comparedPaths(old: ServiceContainer, next: ServiceContainer): readonly 
     ...mountsOf(old),
     ...mountsOf(next).filter((each) => each.isWrittenPath || each.source.persistentVolumeClaim),
   ];
-  const moved = before || after ? [before ?? usual(old), after ?? usual(next)] : [gone, added];
+  const [from, to] = before || after ? [before ?? usual(old), after ?? usual(next)] : [gone, added];
   const paths = distinct(mounts.map(({ path }) => path)).map((path) => [path, path] as const);
-  return moved[0] && moved[1] && moved[0] !== moved[1] ? [...paths, [moved[0], moved[1]]] : paths;
+  return from && to && from !== to ? [...paths, [from, to]] : paths;
 }
 
 export const otherData: Check = (running, planned) => {
@@ -133,19 +140,12 @@ export const otherData: Check = (running, planned) => {
       const [had, gets] = [mountAt(old, from), mountAt(next, to)];
       const [store, other] = [had && storeOf(had), gets && storeOf(gets)];
       if (!had || !store?.hasData) return [];
-      const isSame =
-        gets &&
-        other &&
-        resolvePath(`/${store.place}`, `.${had.inner}`) === resolvePath(`/${other.place}`, `.${gets.inner}`);
+      const isAt = (key: 'label' | 'place'): boolean =>
+        resolvePath(store[key], `.${had.inner}`) === (other && resolvePath(other[key], `.${gets?.inner}`));
       // A deploy follows a project directory that the user has moved on its node.
-      const isMoved =
-        !planned.returnsTo &&
-        had.source.hostPath &&
-        gets?.source.hostPath &&
-        store.label === other?.label &&
-        had.inner === gets.inner;
+      const isMoved = !planned.returnsTo && had.source.hostPath && isAt('label');
       const isCode = store.isDirectory && !other && (gets?.source.configMap || gets?.isSeeded);
-      if (isSame || isMoved || isCode) return [];
+      if (isAt('place') || isMoved || isCode) return [];
       const part = gets === undefined || gets.inner === '/' ? '' : gets.inner;
       const isEmpty = gets?.source.persistentVolumeClaim && !other?.hasData && !gets.isSeeded;
       const effect = !other
@@ -177,8 +177,7 @@ export const unmountedData: Check = (running, planned, { stack }) => {
     .flatMap((each) => dockerNameOf(each) ?? []);
   return mounts.flatMap((mount) => {
     const store = storeOf(mount);
-    if (kept.length === 0 || !mount.source.persistentVolumeClaim || !store || store.hasData || store.isDirectory)
-      return [];
+    if (kept.length === 0 || !store || store.hasData || store.isDirectory) return [];
     return finding(
       'unmounted-data',
       store.name,

@@ -6,6 +6,7 @@ import {
   refusedRouterAnnotation,
   traefikAnnotationPrefix,
 } from '@berth/api/ingress';
+import { contentKey } from '../cluster/content-versions.ts';
 import { serviceOf } from '../planning/stack-transition.ts';
 import { containersIn, distinct } from './comparison.ts';
 
@@ -30,7 +31,7 @@ export function routesIn(objects: readonly ApiObject[]): readonly Route[] {
   const protectionsOf = (references: readonly string[], depth = 0): readonly string[] =>
     references.flatMap((reference) => {
       const name = middlewareObjectName(reference);
-      const own = objects.find(({ kind, metadata }) => kind === 'RouteMiddleware' && metadata.name === name);
+      const own = objects.find((each) => contentKey(each) === `RouteMiddleware/${name}`);
       // One from outside the stack may be a protection.
       if (own === undefined) return /@(?:file|docker|swarm)$/.test(reference) ? `middleware ${reference}` : [];
       const { chain, ...types } = (own as RouteMiddleware).spec;

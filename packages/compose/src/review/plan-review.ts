@@ -69,7 +69,7 @@ export async function reviewPlan(
 
 /** For a stack whose namespace does not exist yet. */
 export function reviewNewStack(stack: Stack, facts: ReviewFacts): StackReview {
-  const planned = { objects: objectsIn(stack), written: new Set<string>(), kept: new Map(), files: stack.fileFacts };
+  const planned = { objects: objectsIn(stack), written: new Set<string>(), kept: new Map(), ...writtenAs(stack) };
   return review({ objects: [], releases: [] }, planned, facts);
 }
 
@@ -78,6 +78,10 @@ export function rollbackNotes({ checked, releases }: PreparedRollback): readonly
   const facts = { stack: '', namespace: '' };
   const running = { objects: servingMembers(checked.plan), releases };
   return rollbackEffects(running, plannedStack(facts, checked.plan, checked), facts).map(({ message }) => message);
+}
+
+function writtenAs({ fileFacts, services }: Stack): Pick<PlannedStack, 'files' | 'names'> {
+  return { files: fileFacts, names: new Map(services.map(({ name, workload }) => [workload.metadata.name, name])) };
 }
 
 function servingMembers({ live, members }: StackPlan): PlannedStack['objects'] {
@@ -107,7 +111,7 @@ function plannedStack(place: Pick<DeployContext, 'namespace'>, plan: StackPlan, 
       ...untouched.filter(isWorkload).map(({ metadata }) => [metadata.name, undefined] as const),
       ...kept,
     ]),
-    files: plan.fileFacts,
+    ...writtenAs(plan),
     returnsTo: plan.returnsTo,
   };
 }

@@ -1,7 +1,7 @@
 // Compares values with the deployed objects themselves, so that no record needs a hash of one.
-import { type ApiObject, deepEqual, isStopped } from '@berth/api';
+import { type ApiObject, type ConfigMap, deepEqual, isStopped } from '@berth/api';
 import { withDigest } from '@berth/api/internal';
-import { type Content, contentKey, isVersion } from '../cluster/content-versions.ts';
+import { contentKey, isVersion } from '../cluster/content-versions.ts';
 import { stackCommandLine } from '../cluster/stack-scope.ts';
 import type { FileValue } from '../convert/file-facts.ts';
 import { isIdle } from '../convert/idle-workloads.ts';
@@ -20,9 +20,9 @@ function textsAt(
   { part, service }: Pick<FileValue, 'part' | 'service'>,
 ): readonly string[] {
   if (service === undefined) {
-    const content = objects.find((each) => contentKey(each) === part) as Content | undefined;
-    const texts = Object.values({ ...content?.data, ...(content && 'binaryData' in content && content.binaryData) });
-    return content?.kind === 'Secret' ? texts.map((each) => decodeText(each)) : texts;
+    const content = objects.find((each) => contentKey(each) === part) as ConfigMap | undefined;
+    const texts = Object.values({ ...content?.data, ...content?.binaryData });
+    return part.startsWith('Secret/') ? texts.map((each) => decodeText(each)) : texts;
   }
   if (part === 'hosts') return hostsIn(routesIn(objects).filter((each) => each.service === service));
   if (part === 'ports')
@@ -53,10 +53,12 @@ export const replacedValues: Check = (running, planned, facts) => {
   const { checkout } = facts;
   if (checkout === undefined) return [];
   const { objects, releases } = running;
-  const earlierNames = new Map(successions(objects, planned.objects).map(({ next, old }) => [next.name, old.name]));
+  const earlierNames = new Map<string | undefined, string>(
+    successions(objects, planned.objects).map(({ next, old }) => [next.name, old.name]),
+  );
   const deploys = releases.filter(({ rollbackOf }) => rollbackOf === undefined);
   const replaced = checkout.untracked.flatMap((own) => {
-    const place = { ...own, service: own.service && (earlierNames.get(own.service) ?? own.service) };
+    const place = { ...own, service: earlierNames.get(own.service) ?? own.service };
     const before = textsAt(objects, place);
     if (!isReplaced(before, textsAt(planned.objects, own), own.value)) return [];
     const having = deploys.filter(
