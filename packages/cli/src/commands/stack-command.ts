@@ -48,6 +48,11 @@ type WithStack = (
 ) => Promise<void>;
 
 const defaultTimeoutSeconds = 600;
+const acceptFlag = [
+  '--accept <code[:subject]>',
+  'accept one finding, as a refusal names it; may be repeated',
+  collected,
+] as const;
 
 /** `berth stack`: deploys unmodified Compose files. */
 export function stackCommand(stack: Command, commands: ObjectCommands): void {
@@ -89,7 +94,8 @@ function addFileCommands(stack: Command, { terminal }: ObjectCommands, withStack
     .option('--push', 'build the images, whatever their pull_policy, and push them to their registries', false)
     .option('--force-recreate', 'replace the pods of unchanged services too, and run their Jobs again', false)
     .option('--snapshot', 'take snapshots of the data before the first change, for "rollback --data"', false)
-    .option('--yes', 'do not ask, and deploy even if the files differ from those of the deployed release', false)
+    .option('--yes', 'accept every finding that needs a confirmation', false)
+    .option(...acceptFlag)
     .option(...noAuth)
     .action(async (name: string, services: readonly string[], flags: DeployFlags) =>
       withStack(name, flags, async (context) =>
@@ -141,7 +147,8 @@ function addReleases(stack: Command, withStack: WithStack): void {
     )
     .option('--dry-run', 'only show what would change', false)
     .option('--verbose', 'on a terminal, also show the difference of each object', false)
-    .option('--yes', 'do not ask for confirmation', false)
+    .option('--yes', 'do not ask, and accept every finding that needs a confirmation', false)
+    .option(...acceptFlag)
     .action(async (name: string, number: number | undefined, flags: RollbackFlags) =>
       withStack(name, flags, async (context) => {
         const isBrief = context.terminal.isInteractive && !flags.verbose;
