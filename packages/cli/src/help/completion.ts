@@ -36,6 +36,7 @@ async function readWithServiceFlags(berth: Command, words: readonly string[]): P
   if (role !== 'server' && role !== 'agent') return typed;
   const table = await serviceFlagTable(role);
   for (const [name, { help, value }] of Object.entries(table)) {
+    if (command.options.some(({ long }) => long === `--${name}`)) continue;
     const option = new Option(value === '' ? `--${name}` : `--${name} <${value.toLowerCase()}>`, help);
     const choices = /^one of ([\w, ]+\w)/.exec(help)?.[1]?.split(', ');
     command.addOption(choices === undefined ? option : option.choices(choices));
