@@ -7,6 +7,7 @@ import { silentLog as log } from '../../node-agent/src/logging/log.ts';
 import { openVolumeCopies, type VolumeCopiesOptions } from '../../node-agent/src/node-volume-copies.ts';
 import { NodeSections } from '../../node-agent/src/session/node-sections.ts';
 import { DirectoryQuota } from '../../node-agent/src/volume/directory-quota.ts';
+import { VolumeGate } from '../../node-agent/src/volume/file-system/volume-gate.ts';
 import { VolumeWorker } from '../../node-agent/src/volume/files/volume-worker.ts';
 import { LocalVolumes } from '../../node-agent/src/volume/local-volumes.ts';
 import { PodDirectories } from '../../node-agent/src/volume/pod-directories.ts';
@@ -51,10 +52,10 @@ export async function openVolumeNode(agent: ScriptedAgent, dataDir: string): Pro
   const work = {
     ...engine,
     captures,
-    host,
+    host: { ...host, fileSystem: {} },
     runtimeDir: dataDir,
     sections,
-    storage: { ...storage, space: testSpace(dataDir) },
+    storage: { ...storage, space: testSpace(dataDir), gate: new VolumeGate() },
   };
   stack.use(await openVolumeCopies({ work, session: {}, world, log } as unknown as VolumeCopiesOptions));
   const capacity = { cpu: '4', memory: '8Gi', pods: '110' };

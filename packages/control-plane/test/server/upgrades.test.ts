@@ -59,9 +59,9 @@ const content = Buffer.alloc(5_000_000, 'package');
 const digest = createHash('sha256').update(content).digest('hex');
 const upload = { method: 'PUT', body: content, headers: { 'content-type': 'application/octet-stream' } };
 
-test('a new cluster has the highest cluster version, and can return to 0.4.0', async () => {
+test('a new cluster has the highest cluster version, and can return to 0.5.0', async () => {
   await expect.poll(() => readServerFile().version).toBe(3);
-  const previous = { ...build, version: '0.4.0+b2daf1d', clusterVersionMax: 3 };
+  const previous = { ...build, version: '0.5.0+a124d61', clusterVersionMax: 3 };
   const { body } = await post('/berth/v1/upgrade/plan', { build: previous });
   expect(JSON.stringify(body)).toContain('is older than');
   expect(JSON.stringify(body)).not.toMatch(/cluster version|lacks|apart/);

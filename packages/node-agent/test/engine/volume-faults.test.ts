@@ -176,6 +176,7 @@ test.each(['docker', 'containerd', 'agent/volumes'])('a full disk at %s is repor
     directories,
     engineFacts: { fixed: { rootDirectory: '/docker', imageDirectory: '/containerd' } },
     pidsMax: 2 ** 22,
+    fileSystem: {},
   };
   const storage = { disk: { problems: async () => ({}) }, access: { unresponsivePaths: () => [] } };
   using watch = openNodeWatch(
