@@ -4,6 +4,8 @@ import { configSecrets, masked, podSecrets, secretContents } from '../src/intern
 const variables = {
   DATABASE_URL: 'postgres://app:S3cret#P@ss@db/app',
   QUEUE_URL: 'amqp://app:p%40ssw0rd@queue',
+  WEBHOOK: 'https://hooks-eu-central-1-internal.test/incoming-notifications/T01/xoQ7rT2mVb9LkP4sWn8ZcY3d',
+  DSN: 'https://0123456789abcdef0123456789abcdef@errors.test/1',
   PHRASE: 'ä "b" & c/d',
   PRICE: 'co$$t-center',
   KEY: '-----BEGIN KEY-----\nMIIEvQIBADAN\n-----END KEY-----',
@@ -39,6 +41,11 @@ test.each([
   ['\\u00e4 \\"b\\" \\u0026 c\\/d.', '***.'],
   [`?${new URLSearchParams({ q: variables.PHRASE })}&100%`, '?q=***&100%'],
   ['co$t-center', '***'],
+  [
+    'hooks-eu-central-1-internal.test: no response to /incoming-notifications/T01/xoQ7rT2mVb9LkP4sWn8ZcY3d',
+    'hooks-eu-central-1-internal.test: no response to /incoming-notifications/T01/***',
+  ],
+  ['unknown project 0123456789abcdef0123456789abcdef', 'unknown project ***'],
   ['bad key MIIEvQIBADAN in -----BEGIN KEY-----', 'bad key *** in -----BEGIN KEY-----'],
   ['open: reopened', '***: reopened'],
   ['sesame letmein abcdef a1b2c3d4e5f6 of-a-file of-a-config', '*** *** *** *** *** ***'],

@@ -18,7 +18,14 @@ export function secretsOf(value: string, { isCredential }: { readonly isCredenti
     ...significant([value.trim()], isCredential ? lengthMin.credential : lengthMin.other),
     ...significant(lines.length > 1 ? lines.filter((line) => !line.startsWith('-----')) : [], lengthMin.line),
     ...credentialsIn(value),
+    ...urlTokens(value.trim()),
   ];
+}
+
+/** A webhook has its token in the path, and a DSN in the user name. HTTP clients report these parts without the host. */
+function urlTokens(value: string): readonly string[] {
+  const [, user = '', path = ''] = /^https?:\/\/(?:([^\s/@]*)@)?[^\s/]*(\S*)/.exec(value) ?? [];
+  return (`${user} ${path}`.match(/[\w-]{20,}/g) ?? []).filter((word) => /[\dA-Z]/.test(word));
 }
 
 /** Each has a credential as its group. The bounds keep the time linear. */
