@@ -72,6 +72,17 @@ test('a failed pull ends the deploy before it changes anything', async () => {
   );
 });
 
+test.each(['app:', 'app:feature/login', 'App:1', 'app:1@'])(
+  'the remedy for the image %s is another name',
+  async (name) => {
+    await deployed(web('image: a'));
+    client.unpublished.add(name);
+    const message = await refused(web(`image: "${name}"`));
+    expect(message).toContain('Correct the name and the variables in it: expected NAME[:TAG][@DIGEST]');
+    expect(message).not.toContain('image load');
+  },
+);
+
 test('a failed first deploy leaves no namespace behind', async () => {
   await expect(deployed(web('image: typo'))).rejects.toThrow('manifest unknown');
   expect(await refused(web('image: a, secrets: [key]', 'secrets: {key: {external: true}}'))).toContain(

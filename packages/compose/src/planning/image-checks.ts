@@ -1,6 +1,6 @@
-import { deepEqual, type ImageNode, imageNamespace, resources, shortImageName } from '@berth/api';
+import { deepEqual, type ImageNode, imageNamespace, isImageReference, resources, shortImageName } from '@berth/api';
 import { imageRecordKey } from '@berth/api/images';
-import { hasDigest } from '@berth/api/internal';
+import { hasDigest, isImageId } from '@berth/api/internal';
 import { ApiFailure, found, inParallel, pathOf } from '@berth/client';
 import type { DeployContext } from '../cluster/deploy-context.ts';
 import { resourceOf } from '../cluster/stack-objects.ts';
@@ -145,6 +145,8 @@ function isPullable({ name, pull }: ServiceImage): boolean {
 function remedyFor(fault: ImageFault, { name, pull }: ServiceImage, { faults }: ImageInspections): string {
   const load = `send a local image with \`berth image load ${name}\``;
   if (fault.kind === 'unreachable') return 'Deploy again when the node is ready; `berth status` shows its problems';
+  if (!isImageReference(name) && !isImageId(name))
+    return 'Correct the name and the variables in it: expected NAME[:TAG][@DIGEST], with a name in lower case and a tag of letters, digits, `_`, `.` and `-`';
   // An archive does not keep a digest, so `berth image load` is no remedy.
   if (hasDigest(name))
     return pull === 'never'

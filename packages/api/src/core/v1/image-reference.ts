@@ -33,7 +33,7 @@ export function formatImage({ digest, registry, repository, tag }: ImageReferenc
 
 /** An optional registry, a repository in lower case, an optional tag and an optional digest. */
 const imageReference =
-  /^(?:[A-Za-z0-9[][-A-Za-z0-9.:\]]*\/)?[a-z0-9][-a-z0-9._/]*(?::\w[-\w.]{0,127})?(?:@[\w+.-]+:[0-9a-fA-F]+)?$/;
+  /^(?:(?:[A-Za-z0-9][-A-Za-z0-9.]*|\[[0-9A-Fa-f:]+\])(?::\d+)?\/)?[a-z0-9][-a-z0-9._/]*(?::\w[-\w.]{0,127})?(?:@[\w+.-]+:[0-9a-fA-F]+)?$/;
 
 /** False for placeholders such as `$(IMAGE)`, and for the bare id of an image. */
 export function isImageReference(image: string): boolean {
