@@ -142,6 +142,55 @@ test('a value that feeds a secret, or that the Compose files name, joins no othe
   expect(team.user.output).toContain('ONE feeds a secret, but is also in the stored .env');
 });
 
+test.each(['hunter2\n', 'aHVudGVyMg==\n', 'aHVudGVyMjI=', 'hunter2 & more\n'])(
+  'the password %j in the file of a secret is not taken for variables',
+  async (password) => {
+    const secrets = { key: { file: 'key.txt' }, env: { file: 'app.env' } };
+    const project = { services: { web: serverWith({ secrets: ['key', 'env'] }) }, secrets };
+    const { context, team, textOf } = await withStored(project, { 'app.env': 'A=1' });
+    team.enter('ann', { 'key.txt': password });
+    const message = await importVariables(context, 'key.txt').then(String, String);
+    expect(message).toMatch(/key\.txt.*`environment: NAME` instead of `file`/);
+    expect(message + team.user.output).not.toContain(password.slice(0, 7));
+    expect([await textOf('key.txt'), await textOf('app.env')]).toEqual([undefined, 'A=1']);
+  },
+);
+
+test("an import without a checkout warns of the file's role, and its advice leads to a service file", async () => {
+  const services = { web: serverWith({ env_file: ['app.env', 'both.env'], environment: { X: '${PORT:-80}$B' } }) };
+  const { context, team } = await withStored({ services }, { 'both.env': 'B=b' });
+  await useFiles(context, useAsEnvFile('both.env'));
+  expect(team.user.output).not.toContain('no Compose file was found');
+  team.enter('elsewhere', { 'app.env': 'PORT=3000' });
+  await importVariables(context, 'app.env');
+  expect(team.user.output).toMatch(/no Compose file was found, so app.env .* import it again in a checkout/);
+  team.enter('ann', { 'app.env': 'PORT=3000' });
+  await importVariables(context, 'app.env');
+  expect(team.user.output).toMatch(/A service reads app.env, .* run "berth stack env use shop --env-file both.env"/);
+  await useFiles(context, useAsEnvFile('both.env'));
+  await team.deploy();
+  expect(team.variablesOf('web')).toEqual({ B: 'b', PORT: '3000', X: '80b' });
+});
+
+test('a change warns of a reference that loses its value, and not of the places that never had it', async () => {
+  const project = { services: { web: serverWith({ env_file: 'web.env' }) }, secrets: { key: { environment: 'KEY' } } };
+  const files = { '.env': 'KEY=old\nPORT=1\nURL=pg://app:${KEY}@db:${PORT:-5432}', 'web.env': 'A=1' };
+  const { context, team } = await withStored(project, files);
+  team.user.reset();
+  await setVariables(context, ['KEY=new']);
+  expect(team.user.output).not.toContain('--into');
+  await unsetVariables(context, ['KEY', 'PORT']);
+  expect(team.user.output).toContain('other stored values still refer to KEY. They get an empty string');
+});
+
+test("the list of the settings names Compose's variables for files and profiles", async () => {
+  const text = 'COMPOSE_FILE=compose.yaml\nCOMPOSE_PROFILES=live';
+  const { context, team } = await withStored({ services: { web: serverWith({}) } }, { '.env': text });
+  team.user.reset();
+  await listSettings(context, {});
+  expect(team.user.output).toContain('variable COMPOSE_FILE\nProfiles: those of the variable COMPOSE_PROFILES');
+});
+
 test.each([
   ['in a submodule', 'api/.env', ['.', 'api'], 'api'],
   ['beside the submodule that has the Compose file', '../api.env', ['..', '.'], '.'],

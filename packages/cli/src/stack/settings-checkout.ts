@@ -15,6 +15,7 @@ import { pathInCheckout } from './git-commit.ts';
 import { projectFiles, shellOf } from './stack-project.ts';
 
 export interface SettingsCheckout {
+  readonly hasComposeFiles: boolean;
   /** The path under which a file of this machine is, or would be, stored. */
   pathOf(file: string): string;
   /** Adds what the Compose files do with the settings. What they do not name keeps its earlier uses, except `path`. */
@@ -40,6 +41,7 @@ export function settingsCheckout(stack: string, settings: StackSettings, file?: 
     secret: all.flatMap(({ secret }) => secret),
   };
   return {
+    hasComposeFiles: projects.length > 0,
     pathOf(given) {
       const path = resolve(given);
       const fromRoot = relative(place.roots[0], canonicalPath(path, disk));

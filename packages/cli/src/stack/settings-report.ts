@@ -22,15 +22,21 @@ type StackName = Pick<StackContext, 'namespace' | 'stack'>;
 export const serviceFilesOf = (settings: StackSettings): readonly string[] =>
   [...settings.envFiles.keys()].filter((path) => isServiceFile(settings, path));
 
-export const filesLine = ({ files }: StackSettings): string =>
-  `Compose files: ${files.join(', ') || 'the default one, without its override file'}`;
+/** Stored Compose files and profiles take precedence over Compose's variables for them. */
+function choiceOf(settings: StackSettings, chosen: readonly string[], variable: string, otherwise: string): string {
+  if (chosen.length > 0) return chosen.join(', ');
+  return settingsValues(settings).project.get(variable) ? `those of the variable ${variable}` : otherwise;
+}
+
+export const filesLine = (settings: StackSettings): string =>
+  `Compose files: ${choiceOf(settings, settings.files, 'COMPOSE_FILE', 'the default one, without its override file')}`;
 
 /** What is stored besides the values. */
 export function choiceLines(settings: StackSettings): readonly string[] {
   const list = (title: string, paths: readonly string[]) => (paths.length === 0 ? [] : `${title}: ${paths.join(', ')}`);
   return [
     filesLine(settings),
-    `Profiles: ${settings.profiles.join(', ') || 'none'}`,
+    `Profiles: ${choiceOf(settings, settings.profiles, 'COMPOSE_PROFILES', 'none')}`,
     list('Project files (used as with --env-file)', settings.projectEnvFiles),
     list('Service files (used only where they are named)', serviceFilesOf(settings)),
   ].flat();
@@ -77,15 +83,17 @@ export function emptyVariables(stack: StackName, settings: StackSettings, unset:
 }
 
 /** Where the new values do not arrive, although a user may expect them there. */
-export function reachWarnings(stack: StackName, settings: StackSettings, names: readonly string[]): readonly string[] {
+export function reachWarnings(stack: StackName, settings: StackSettings, changes: ValueChanges): readonly string[] {
+  const names = [...changes.added, ...changes.changed];
   const values = settingsValues(settings);
   const [named, secret] = [new Set(settings.uses?.named), new Set(settings.uses?.secret)];
   const loose = definedNames(settings);
   const unset = names.filter((name) => named.has(name) && !values.project.has(name) && process.env[name] === undefined);
-  const withheld = names.filter((name) => values.project.has(name) && (loose.has(name) || secret.has(name)));
+  // A changed value arrives where the earlier one did.
+  const withheld = changes.added.filter((name) => values.project.has(name) && (loose.has(name) || secret.has(name)));
   const groups = Map.groupBy(withheld, (name) => filesWithout(settings, values, name).join(', '));
   groups.delete('');
-  const shared = names.filter((name) => loose.has(name) && !named.has(name) && !secret.has(name));
+  const shared = changes.added.filter((name) => loose.has(name) && !named.has(name) && !secret.has(name));
   const paths = [...settings.envFiles.keys()];
   return [
     ...emptyVariables(stack, settings, unset).map((each) => `Warning: ${findingText(each)}`),
@@ -99,6 +107,39 @@ export function reachWarnings(stack: StackName, settings: StackSettings, names: 
         ]
       : []),
   ];
+}
+
+/**
+ * A project file keeps its role when Berth learns that a service reads it, because the Compose files may need its
+ * variables. `imported` is the file that the change has stored.
+ */
+export function keptRoleWarnings(
+  stack: StackName,
+  before: StackSettings,
+  { projectEnvFiles, uses }: StackSettings,
+  imported?: string,
+): readonly string[] {
+  const read = projectEnvFiles.filter((path) => path !== uses?.dotEnv && uses?.readings.has(path));
+  // 0.5.0 had only project files.
+  const isNews = (path: string): boolean =>
+    !before.uses?.readings.has(path) || (path === imported && before.envFiles.get(path)?.isQuoted === true);
+  const paths = read.filter((path) => before.envFiles.has(path) && isNews(path));
+  const flags = read.flatMap((path) => (paths.includes(path) ? [] : `--env-file ${shellWord(path)}`));
+  return paths.map(
+    (path) =>
+      `A service reads ${path}, which stays a project file, so the Compose files get its variables too. To give them only to the service, run "${stackCommandLine('env use', stack)} ${flags.join(' ') || '--no-env-files'}"`,
+  );
+}
+
+/** The removed variables to which a stored value still refers without a default. */
+export function lostReferenceWarnings(settings: StackSettings, removed: readonly string[]): readonly string[] {
+  const { unset } = settingsValues(settings);
+  const names = removed.filter((name) => unset.has(name));
+  return names.length === 0
+    ? []
+    : [
+        `Warning: other stored values still refer to ${names.join(', ')}. They get an empty string in its place, unless you store it again or the shell of the deploy has it`,
+      ];
 }
 
 /** The variables of a project file for which a later one has another value. */

@@ -74,7 +74,7 @@ export async function storeSettings(context: StackContext, edit: Edit): Promise<
   for (const line of lines) terminal.line(line);
   const warnings = [
     ...(edit.warnings?.(before, after) ?? []),
-    ...reachWarnings(context, after, [...changes.added, ...changes.changed]),
+    ...reachWarnings(context, after, changes),
     ...staleCopyWarnings(before, after, changes.changed),
   ];
   const wasShared = stored.before === undefined ? situation.hasReleases : isSharedFormat(stored.before);

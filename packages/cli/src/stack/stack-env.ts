@@ -28,7 +28,14 @@ import { type OutputFlags, printJson } from '../terminal/list-output.ts';
 import { formatTable } from '../terminal/table.ts';
 import { pathInCheckout } from './git-commit.ts';
 import { type SettingsCheckout, settingsCheckout } from './settings-checkout.ts';
-import { choiceLines, overriddenWarnings, referenceWarnings, serviceFilesOf } from './settings-report.ts';
+import {
+  choiceLines,
+  keptRoleWarnings,
+  lostReferenceWarnings,
+  overriddenWarnings,
+  referenceWarnings,
+  serviceFilesOf,
+} from './settings-report.ts';
 import { situationOf, storeSettings } from './settings-store.ts';
 import { type StackContext, stackCommandLine } from './stack-context.ts';
 import { projectFiles, shellOf } from './stack-project.ts';
@@ -62,6 +69,7 @@ export async function importVariables(
   if (isPipe && text.trim() === '') throw refusal(`expected NAME=value lines in ${title}, got none`);
   let path = place;
   let kept: readonly string[] = [];
+  let isRoleGuessed = false;
   return await storeSettings(context, {
     asks: !yes && file !== '-',
     apply(settings, { deployed }) {
@@ -72,6 +80,7 @@ export async function importVariables(
         path,
       );
       const placed = withRole({ ...settings, uses: known.uses }, path, deployed);
+      isRoleGuessed = !checkout.hasComposeFiles && !settings.envFiles.has(path) && !deployed?.envFiles.includes(path);
       const stored = { text, modifiedAtMs: place === file ? modifiedAtMs : undefined };
       const result = discreetly(title, () => withImport(placed, path, stored));
       kept = result.kept;
@@ -82,6 +91,12 @@ export async function importVariables(
       const unset = `${stackCommandLine('env unset', context)} ${kept.join(' ')}${from}`;
       return [
         ...(kept.length > 0 ? [`${title} no longer has these variables; to remove them, run "${unset}"`] : []),
+        ...(isRoleGuessed && path !== (after.uses?.dotEnv ?? '.env')
+          ? [
+              `Warning: no Compose file was found, so ${path} is stored as a project file, which acts as --env-file. If it is the env_file of a service, import it again in a checkout`,
+            ]
+          : []),
+        ...keptRoleWarnings(context, before, after, path),
         ...referenceWarnings(before, after, title),
         ...overriddenWarnings(after, path),
       ];
@@ -136,6 +151,7 @@ function storedPath(flag: string, file: string, checkout: SettingsCheckout, path
 export async function unsetVariables(context: StackContext, names: readonly string[], from?: string): Promise<number> {
   await existingSettings(context);
   return await storeSettings(context, {
+    warnings: (_before, after) => lostReferenceWarnings(after, names),
     apply(stored) {
       const checkout = settingsCheckout(context.stack, stored);
       const settings = checkout.withUses(stored);
@@ -181,14 +197,7 @@ export async function useFiles(context: StackContext, { envFiles, files, profile
       const named = envFiles?.map((file) => storedPath('--env-file', file, checkout, settings.envFiles.keys()));
       return named === undefined ? settings : checkout.withUses(withProjectEnvFiles(settings, named));
     },
-    warnings: (before, { projectEnvFiles, uses }) =>
-      projectEnvFiles
-        .filter((path) => envFiles === undefined && path !== uses?.dotEnv)
-        .filter((path) => uses?.readings.has(path) && !before.uses?.readings.has(path))
-        .map(
-          (path) =>
-            `A service reads ${path}, which stays a project file, so the Compose files get its variables too. To give them only to the service, run "${stackCommandLine('env use', context)} --no-env-files"`,
-        ),
+    warnings: (before, after) => (envFiles === undefined ? keptRoleWarnings(context, before, after) : []),
   });
 }
 

@@ -38,7 +38,7 @@ export function fileUses(top: Fields, services: Iterable<Fields>, variables: Var
   return [
     ...[...services].map(quiet).flatMap(ofService),
     ...membersOf(top, 'configs').flatMap((config) => uses(config, 'file', 'mount')),
-    ...membersOf(top, 'secrets').flatMap((secret) => uses(secret, 'file', 'other')),
+    ...membersOf(top, 'secrets').flatMap((secret) => uses(secret, 'file', 'secret')),
   ];
 }
 

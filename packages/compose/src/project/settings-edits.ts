@@ -183,9 +183,29 @@ export interface Import {
   readonly kept: readonly string[];
 }
 
+/**
+ * The file of a secret often has only a password. As an environment file, its text would be shown as the name of a
+ * variable, and other variables would be added to it.
+ */
+function checkIsEnvFile(settings: StackSettings, path: string): void {
+  const readings = settings.uses?.readings.get(path) ?? [];
+  if (!readings.includes('secret') || envFormatsOf(settings, path).length > 0) return;
+  const remedy = `To store the content of a secret, give it \`environment: NAME\` instead of \`file\`, and run \`berth stack env set STACK NAME < FILE\``;
+  try {
+    const entries = envEntries(textOf(settings, path));
+    // Base64 ends with up to two equals signs.
+    if (entries.length === 0 || entries.some(({ value = '' }) => value !== '' && value !== '=')) return;
+  } catch (error) {
+    if (!(error instanceof EnvFileError)) throw error;
+    throw new SettingsRefusal(`${path}:${error.line}: ${error.discreetMessage}. ${remedy}`);
+  }
+  throw new SettingsRefusal(`expected NAME=value lines in ${path}, got none. ${remedy}`);
+}
+
 /** Stores the text of a file, after `withRole`. It throws an `EnvFileError` for an invalid text. */
 export function withImport(settings: StackSettings, path: string, file: StoredFile): Import {
   const imported = withFile(settings, path, { isQuoted: undefined, modifiedAtMs: undefined, ...file });
+  checkIsEnvFile(imported, path);
   checkSyntax(imported, path, file.text);
   const entries = envEntries(file.text, formatOf(imported, path));
   const [names, references] = [definedNames(imported, path), new Set(entries.flatMap(referencesOf))];

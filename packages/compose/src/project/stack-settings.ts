@@ -29,8 +29,8 @@ export interface StoredFile extends Omit<EnvText, 'path'> {
   readonly modifiedAtMs?: number | undefined;
 }
 
-/** A format stands for `env_file`. `other` is a secret, a `label_file`, or a file of an included project. */
-export type FileReading = EnvFormat | 'mount' | 'other';
+/** A format stands for `env_file`. `other` is a `label_file`, or a file of an included project. */
+export type FileReading = EnvFormat | 'mount' | 'secret' | 'other';
 
 /** What the Compose files do with the settings. */
 export interface SettingsUses {
