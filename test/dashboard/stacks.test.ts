@@ -2,6 +2,7 @@
 
 import type { CronJob, Deployment } from '@berth/api';
 import { expect, test } from 'vitest';
+import { recordedWeek, serveRequestsOf } from './support/recorded-week.ts';
 import { expectAccessible, simulatedDashboard } from './support/simulated-dashboard.ts';
 import { reviewAndApply, setYaml } from './support/yaml-editor.ts';
 
@@ -45,6 +46,7 @@ test('a stack is one application, which a team can roll back and a viewer can se
   await entry.click();
   await page.getByRole('link', { name: /wiki\.example\.com/ }).waitFor();
   await page.getByRole('row', { name: /^2 served/ }).waitFor();
+  await page.getByText('No request was recorded in this time.').waitFor();
   const changes = page
     .getByRole('row', { name: /^2 served/ })
     .getByRole('cell')
@@ -87,4 +89,38 @@ test('a stack is one application, which a team can roll back and a viewer can se
   await viewer.page.getByRole('link', { name: 'Stack wiki' }).waitFor();
   // Chromium also logs every 4xx response.
   expect(viewer.pageErrors.filter((text) => !text.startsWith('Failed to load resource'))).toEqual([]);
+});
+
+test("a stack's page shows a week of requests, and a click on a peak lists those that failed", async () => {
+  using node = recordedWeek();
+  const { page } = await dashboard().open('#/applications', { as: 'view' });
+  await serveRequestsOf(node, page);
+  await page.getByRole('link', { name: /^wiki Stack/ }).click();
+  const paths = page.getByRole('table', { name: 'Paths that fail or are slow' });
+  await paths.waitFor();
+  expect(await paths.locator('td.name').allTextContents()).toEqual([
+    'POST wiki.example.com/articles/*/<b>save</b>',
+    'GET wiki.example.com/search',
+  ]);
+  expect(await page.getByRole('list', { name: 'Marked releases' }).getByRole('listitem').count()).toBe(4);
+
+  // The errors are 60 hours old, and the click misses them by some pixels.
+  const plot = page.getByRole('slider', { name: /^Errors/ }).locator('.u-over');
+  const { width = 0 } = (await plot.boundingBox()) ?? {};
+  await plot.click({ position: { x: width * (1 - 60.5 / 168) + 3, y: 40 } });
+  const chosen = page.getByRole('table', { name: 'Chosen requests' });
+  await chosen
+    .getByRole('row', { name: /POST wiki\.example\.com\/articles\/17\/<b>save<\/b> 500/ })
+    .first()
+    .waitFor();
+  expect(await chosen.getByRole('row', { name: / 200 / }).count()).toBe(0);
+  await expectAccessible(page, 'stack-requests');
+  await page.emulateMedia({ colorScheme: 'dark' });
+  await page.getByRole('button', { name: 'Show requests for GET wiki.example.com/search' }).click();
+  await chosen
+    .getByRole('row', { name: /GET wiki\.example\.com\/search 200/ })
+    .first()
+    .waitFor();
+  await page.evaluate('scrollTo(0, 0)');
+  await expectAccessible(page, 'stack-requests-dark');
 });

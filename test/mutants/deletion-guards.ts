@@ -59,6 +59,16 @@ export const deletionGuards: readonly GuardGroup[] = [
     tests: ['node-agent/test/retained-logs/log-retention.test.ts'],
   },
   {
+    name: 'request log',
+    code: {
+      'node-agent/src/request-log/site-store.ts': { only: ['excess'] },
+      'node-agent/src/request-log/log-space.ts': { only: ['logBudgetBytes'] },
+      'node-agent/src/request-log/request-owners.ts': { only: ['releaseOf'] },
+      'node-agent/src/request-log/request-answers.ts': { only: ['answerQuestion'] },
+    },
+    tests: ['node-agent/test/request-log/request-recorder.test.ts'],
+  },
+  {
     name: 'images on a node',
     code: {
       'node-agent/src/image/recorded-images.ts': { only: ['isKept', 'isExpired'] },

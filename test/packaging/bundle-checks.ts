@@ -70,8 +70,8 @@ export function bundleChecks(home: string): void {
   });
 
   test("the agent's threads answer", async () => {
-    async function answer(path: string, message: object): Promise<unknown> {
-      await using thread = new Worker(join(packages, 'node-agent/lib', path), { execArgv: [] });
+    async function answer(path: string, message: object, workerData?: object): Promise<unknown> {
+      await using thread = new Worker(join(packages, 'node-agent/lib', path), { execArgv: [], workerData });
       thread.postMessage(message);
       return (await once(thread, 'message'))[0];
     }
@@ -81,6 +81,10 @@ export function bundleChecks(home: string): void {
     expect(await answer('ingress/plan-worker.js', { job, cpuMsMax: 10_000 })).toMatchObject({ plan: { ports: [] } });
     const update = { addresses: [], changes: [['c', { kind: 'challenge', name: 'a', value: 'text' }]] };
     expect(await answer('public-dns/listener-worker.js', update)).toMatchObject({ challenges: ['text'] });
+    await using directory = await temporaryDirectory('requests');
+    const call = { kind: 'answer', question: { view: 'pages', filter: {} } };
+    const files = { path: directory.path };
+    expect(await answer('request-log/request-log-worker.js', call, files)).toMatchObject({ result: { pages: [] } });
   });
 
   test("the agent's child processes answer", async () => {

@@ -198,6 +198,12 @@ test('the objects, network and usage of a cluster with applications', async () =
     getPodUsage: pod,
     getClaimUsage: { namespace, name: 'data' },
     getRouteTraffic: { namespace },
+    listRequests: { namespace },
+    summarizeRequests: { namespace },
+    getRequestHistory: { namespace },
+    listUsualPages: { namespace },
+    listUnroutedRequests: {},
+    summarizeUnroutedRequests: {},
     getRevisionTraffic: { namespace, replicaSets: 'web' },
   };
   for (const [id, values] of Object.entries(calls)) await call(simulated, id, values);

@@ -72,6 +72,57 @@ export { overdueSchedule } from './health/schedule-health.ts';
 export { problemTexts } from './health/volume-problems.ts';
 export { releaseImages } from './images/release-images.ts';
 export { annotationsBytesMax, annotationsFit } from './meta/v1/object-meta-validation.ts';
+export {
+  type FailureMinute,
+  failureMinutesMax,
+  type LoggedNamespace,
+  type LoggedRelease,
+  type MissingRecords,
+  type NodeAnswer,
+  type NodeQuestion,
+  nodeRequestsPath,
+  type RequestLogSettings,
+  type RouteFailures,
+} from './requests/node-requests.ts';
+export {
+  addTotals,
+  detached,
+  figuresOf,
+  latencyBucket,
+  noTotals,
+  otherKey,
+  pathRank,
+  type RequestFigures,
+  type RequestTotals,
+  requestsOf,
+  statusClass,
+  type TotalsByKey,
+  TotalsTable,
+} from './requests/request-counts.ts';
+export { type RequestFilter, type RequestTest, requestTests } from './requests/request-filter.ts';
+export {
+  type RequestReason,
+  type RequestRecord,
+  recordText,
+  requestReasons,
+  requestRetentionMs,
+} from './requests/request-record.ts';
+export {
+  gapTexts,
+  type NodeRequestRecord,
+  type PathFigures,
+  type ReleaseMark,
+  type RequestGaps,
+  type RequestHistory,
+  type RequestList,
+  type RequestSummary,
+  type RequestView,
+  requestRecordsMax,
+  requestsPath,
+  type UsualPage,
+  type UsualPageList,
+  usualPages,
+} from './requests/request-responses.ts';
 export { localityTest } from './restore/claim-locality.ts';
 export { savedClaims } from './restore/saved-claims.ts';
 export { rolloutStateOf } from './rollout/rollout-state.ts';

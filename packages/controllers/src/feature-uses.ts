@@ -129,6 +129,10 @@ export const usedBy: Readonly<
     use(resources.services, ({ metadata }) => hasLongLists(metadata), 'metadata.annotations'),
   ],
   extraHosts: podMetadata(({ annotations }) => annotations?.[extraHostsAnnotation] !== undefined),
+  requestLog: [],
+  requestLogSettings: [
+    use(entrances, ({ spec }) => spec?.requestLog?.disabled || spec?.requestLog?.shortenClients, 'spec.requestLog'),
+  ],
 };
 
 /** The features in use that a version lacks, each with the names of its objects. */

@@ -21,6 +21,7 @@ import type { NamedDevice } from './device/device-inventory.ts';
 import { isMember } from './identity/node-identity.ts';
 import type { ImageCleaningOptions } from './image/image-cleaner.ts';
 import type { ResourceList } from './node/node-resources.ts';
+import { requestLogBytesMin } from './request-log/log-space.ts';
 import { logRetentionDefault } from './retained-logs/log-retention.ts';
 import { defaultLogDir } from './volume/pod-directories.ts';
 
@@ -122,6 +123,7 @@ export const agentFlags: FlagTable = {
     help: 'how long the logs of removed containers are kept; off for none (default: 24h)',
   },
   'log-retention-size': { value: 'AMOUNT', help: 'disk space for the logs of removed containers (default: 1Gi)' },
+  'request-log-size': { value: 'AMOUNT', help: 'disk space for the requests of the ingress proxy (default: 1Gi)' },
   'volume-retention': {
     value: 'DURATION',
     help: 'how long deleted volumes and the data that a restore has replaced are kept; off or 0 for none (default: 24h)',
@@ -190,6 +192,7 @@ export function parseAgentOptions(args: readonly string[]): AgentOptions {
     ...parseShutdownGrace(flags),
     ...parseOfflineStart(flags),
     ...parseLogRetention(flags),
+    ...parseRequestLogSize(flags),
     ...parseVolumeRetention(flags),
     imageCleaning: parseImageCleaning(flags),
     metricsListen,
@@ -296,6 +299,13 @@ function parseLogRetention(flags: Flags): Pick<AgentOptions, 'logRetention'> {
   if (retentionMs === undefined && size === undefined) return {};
   const bytesMax = size ?? logRetentionDefault.bytesMax;
   return { logRetention: { retentionMs: retentionMs ?? logRetentionDefault.retentionMs, bytesMax } };
+}
+
+function parseRequestLogSize(flags: Flags): Pick<AgentOptions, 'requestLogBytes'> {
+  const requestLogBytes = flags.bytes('request-log-size');
+  if (requestLogBytes !== undefined && requestLogBytes < requestLogBytesMin)
+    throw new UsageError(`--request-log-size: expected at least 16Mi, got ${flags.raw('request-log-size')}`);
+  return requestLogBytes === undefined ? {} : { requestLogBytes };
 }
 
 function parseVolumeRetention(flags: Flags): Pick<AgentOptions, 'volumeRetentionMs'> {

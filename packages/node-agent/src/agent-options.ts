@@ -63,6 +63,8 @@ export interface AgentOptions {
   /** Absolute path under which container logs are written, in `pods` and `containers`. Disabled if absent. */
   readonly containerLogDir?: string | undefined;
   readonly logRetention?: LogRetention;
+  /** The disk space for the requests of the ingress proxy. */
+  readonly requestLogBytes?: number;
   /** How long the data of deleted volumes, and data that a restore has replaced, stays. */
   readonly volumeRetentionMs?: number;
   readonly logLevel: LogLevel;

@@ -24,6 +24,7 @@ import { openVolumeTasks } from './node-backups.ts';
 import { nodeEndpoints } from './node-endpoints.ts';
 import { describeNode } from './node-facts.ts';
 import { nodeImages } from './node-images.ts';
+import { openRequestLog } from './node-logs.ts';
 import { openOfflineStart, registerOfflineMetrics } from './node-offline-start.ts';
 import { openMemoryGuard, shutDownNode } from './node-protection.ts';
 import { readNodeRecord, writeNodeRecord } from './node-record.ts';
@@ -33,6 +34,7 @@ import { openVolumeCopies } from './node-volume-copies.ts';
 import { openNodeWork } from './node-work.ts';
 import { type Host, openHost } from './open-host.ts';
 import type { NodeScope } from './pod-model/container-identity.ts';
+import { serveRequests } from './request-log/request-endpoint.ts';
 import { serveEndedRuns } from './retained-logs/run-endpoints.ts';
 import { ensureSandboxImage } from './sandbox/sandbox-image.ts';
 import { openServerLink } from './server-link.ts';
@@ -127,6 +129,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   });
   const [nodeIp = ''] = facts.addresses;
   const kubeletAddresses = options.kubeletPort === undefined ? [] : [{ ip: nodeIp, port: options.kubeletPort }];
+  const requestLog = stack.use(openRequestLog({ options, host, world, log }));
   const work = stack.use(
     await openNodeWork({
       options,
@@ -139,6 +142,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
       offline,
       metrics: instruments,
       reports,
+      requestLog,
       reservedAddresses: () => [...serverAddresses(known.list), ...kubeletAddresses],
       apiAddresses: servers,
       hasContact,
@@ -187,6 +191,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     policies,
     images,
     endedRuns: (request, response) => void serveEndedRuns(work.retainedLogs, request, response),
+    requests: (request, response) => void serveRequests(requestLog, request, response),
     eraseDirectory: (directory) => work.storage.localVolumes.erase(directory),
     backups: (request, response) =>
       void work.storage.gate.use(() => serveVolumeTask(volumeTasks, world.timers, request, response)),

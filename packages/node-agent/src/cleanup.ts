@@ -34,6 +34,7 @@ import { generationFile } from './offline/generation-file.ts';
 import { removeOverlay } from './overlay/overlay-removal.ts';
 import { label, type NodeScope, scopeLabels, spareRole } from './pod-model/container-identity.ts';
 import { deleteAddresses, listPoolAddresses, removePoolRules } from './pool/pool-kernel.ts';
+import { requestLogPath } from './request-log/request-log.ts';
 import { claimsDirectory } from './sandbox/sandbox-claims.ts';
 import { sandboxRepository } from './sandbox/sandbox-image.ts';
 import { listNames, removeFile } from './volume/files/agent-files.ts';
@@ -114,6 +115,7 @@ export async function cleanup({ nodeName, dataDir, machinePid }: CleanupOptions)
       await removeTree(directories.own(path));
     });
   }
+  await attempt(() => removeTree(directories.own(requestLogPath(dataDir))));
   await attempt(() => removeTree(`${dataDir}/${claimsDirectory}`));
   if (failures.length > 0)
     throw new AggregateError(failures, `node ${nodeName} could not be removed completely: ${failures.join('; ')}`);

@@ -6,11 +6,16 @@ import { bridgedNetwork, proxyDirectory } from './ingress/proxy-network.ts';
 import type { Ipv6Ingress } from './ipv6/ipv6-ingress.ts';
 import type { ReachSource } from './network/node-reach.ts';
 import type { ContainerTable } from './pod-model/container-table.ts';
+import type { RequestLog } from './request-log/request-log.ts';
 import type { NodeSections } from './session/node-sections.ts';
+
+export interface IngressContext extends NodeContext {
+  readonly requestLog: RequestLog;
+}
 
 /** Runs the node's ingress proxy by the routes that the servers send. `podCidr` resolves when the bridge is set up. */
 export function openNodeIngress(
-  { host: { commands }, identity, scope, metrics, world, log }: NodeContext,
+  { host: { commands }, identity, scope, metrics, requestLog, world, log }: IngressContext,
   parts: {
     readonly sections: NodeSections;
     readonly containers: ContainerTable;
@@ -34,6 +39,7 @@ export function openNodeIngress(
       ),
       clusterDomain: identity.settings.clusterDomain,
       reach: parts.reach,
+      requestLog,
       metrics,
       world,
       log,

@@ -2,6 +2,7 @@ import type { ContainerLogs } from './container-logs/container-logs.ts';
 import type { NodeContext } from './host-pod-ports.ts';
 import { diskSpace } from './node/host-facts.ts';
 import type { ContainerTable } from './pod-model/container-table.ts';
+import { RequestLog, requestLogPath } from './request-log/request-log.ts';
 import { logRetentionDefault } from './retained-logs/log-retention.ts';
 import { RetainedLogs } from './retained-logs/retained-logs.ts';
 
@@ -26,4 +27,14 @@ export function openLogRetention(
       await Promise.all([shipped?.hold(containerId), retainedLogs.keep(containerId)]);
     },
   };
+}
+
+export function openRequestLog({
+  host: { commands, directories },
+  log,
+  options,
+  world,
+}: Pick<NodeContext, 'host' | 'log' | 'options' | 'world'>): RequestLog {
+  const path = directories.own(requestLogPath(options.dataDir));
+  return new RequestLog({ path, bytesMax: options.requestLogBytes, commands, world, log });
 }

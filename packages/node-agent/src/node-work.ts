@@ -8,7 +8,7 @@ import { CgroupUsage } from './cgroup/usage-source.ts';
 import { openContainerLogs } from './container-logs/open-container-logs.ts';
 import { hostResolver } from './dns/host-resolver.ts';
 import { killOrphans } from './host/orphan-processes.ts';
-import { hostPodPorts, keepOomGroups, type NodeContext } from './host-pod-ports.ts';
+import { hostPodPorts, keepOomGroups } from './host-pod-ports.ts';
 import { ImageCleaner } from './image/image-cleaner.ts';
 import { EngineImageProvider } from './image/image-provider.ts';
 import { ImageUse } from './image/image-use.ts';
@@ -21,7 +21,7 @@ import type { NodeWatch } from './node/node-watch.ts';
 import { createNodeCaptures } from './node-captures.ts';
 import { openDiskGuard } from './node-disk-guard.ts';
 import { openNodeWatch } from './node-health.ts';
-import { openNodeIngress } from './node-ingress.ts';
+import { type IngressContext, openNodeIngress } from './node-ingress.ts';
 import { openLogRetention } from './node-logs.ts';
 import { NodeNetwork, type NodeNetworkOptions } from './node-network.ts';
 import { openNodePublicDns } from './node-public-dns.ts';
@@ -53,7 +53,7 @@ import { PodCertificateManager, type RequestCertificate } from './volume/pod-cer
 import { HostPodFiles } from './volume/pod-files.ts';
 import { type RequestToken, TokenManager } from './volume/token-manager.ts';
 
-export interface NodeWorkOptions extends NodeContext {
+export interface NodeWorkOptions extends IngressContext {
   readonly reports: ReportQueue;
   readonly reservedAddresses: NodeNetworkOptions['reservedAddresses'];
   /** Whether the agent has a session with a server that reaches the leader. */

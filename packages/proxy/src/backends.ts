@@ -18,6 +18,7 @@ import { filterRules, streamRules } from './filter-rules.ts';
 import type { HeldRequests } from './held-requests.ts';
 import type { NamespaceShares } from './namespace-shares.ts';
 import { checksAddedServers, countsBodies, type ProxySettings } from './proxy-settings.ts';
+import { reasonRules } from './request-log.ts';
 import { keepsPath } from './route-filters.ts';
 import { keptPathRule, redirectRules } from './url-rules.ts';
 
@@ -52,6 +53,8 @@ export interface BackendInput {
   readonly held: HeldRequests;
   /** Undefined if the route is missing or faulty. */
   route(key: string): ProxyRoute | undefined;
+  /** Also of a faulty route. */
+  sourceOf(key: string): RouteSource | undefined;
   endpoints(service: ServicePortReference): ChosenEndpoints | undefined;
 }
 
@@ -84,6 +87,10 @@ export class Backends {
   /** Undefined if the route is missing or faulty. */
   route(key: string): ProxyRoute | undefined {
     return this.#input.route(key);
+  }
+
+  sourceOf(key: string): RouteSource | undefined {
+    return this.#input.sourceOf(key);
   }
 
   get refusals(): ReadonlyMap<string, string> {
@@ -148,6 +155,7 @@ export class Backends {
       authSocket,
       passwordSocket: `unix@${settings.passwordSocket ?? '/none'}`,
       countsBodies: countsBodies(settings),
+      logsRequests: settings.logsRequests,
       list: (lines) => this.#out.list(lines),
       authBackend: (auth) => this.#writeAuthBackend(key, route, auth, authServers++),
       concurrencyTable: () => this.#concurrencyTable(route.source.namespace),
@@ -235,15 +243,21 @@ export class Backends {
 export function targetRules(route: ProxyRoute, target: RouteTarget, context: RouteContext): string[] {
   const { action, timeoutMs } = route;
   const path = keepsPath(route) ? [keptPathRule()] : [];
-  if (action.type === 'redirect') return [...(action.path === undefined ? path : []), ...redirectRules(action)];
-  if (action.type === 'respond') return [`http-request return status ${action.status}`];
+  if (action.type === 'redirect')
+    return [...reasonRules(context, 'redirect'), ...(action.path === undefined ? path : []), ...redirectRules(action)];
+  if (action.type === 'respond') {
+    const reason = action.status >= 500 ? 'closed-route' : action.status === 404 ? 'no-route' : 'fixed-response';
+    return [...reasonRules(context, reason), `http-request return status ${action.status}`];
+  }
   const headers: RouteFilter[] = [
     { ...target.responseHeaders, type: 'responseHeaders' },
     { ...target.requestHeaders, type: 'requestHeaders' },
   ];
   const headerRules = filterRules(headers, context, 't');
-  if ((target.service ?? target.external) === undefined) return [...headerRules, 'http-request return status 500'];
+  if ((target.service ?? target.external) === undefined)
+    return [...headerRules, ...reasonRules(context, 'closed-route'), 'http-request return status 500'];
   return [
+    ...reasonRules(context, target.external === undefined ? 'no-replica' : 'refused-destination'),
     timeoutMs === undefined ? streamTimeoutRule : `timeout server ${Math.min(timeoutMs || timeoutMsMax, timeoutMsMax)}`,
     ...headerRules,
     ...(target.service === undefined ? [] : affinityRules(route.affinity)),

@@ -110,6 +110,9 @@ function checkEntry(entry: ProxySectionEntry): void {
         ...entry.entrances.flatMap(({ addresses }) => addresses),
       ]);
       return;
+    case 'requestLog':
+    case 'loggedNamespace':
+      return;
     default:
       entry satisfies never;
   }

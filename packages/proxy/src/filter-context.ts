@@ -10,6 +10,8 @@ export interface RouteContext {
   readonly passwordSocket: string;
   /** See `countsBodies`. */
   readonly countsBodies: boolean;
+  /** The rules set the reasons for the request log. The budget of a route does not count those lines. */
+  readonly logsRequests?: boolean | undefined;
   /** The name of a file with these lines. */
   list(lines: readonly string[]): string;
   /** The name of the backend that reaches the authentication server. */

@@ -1,4 +1,5 @@
 import { type ProxyRoute, type RouteFilter, type SourcesFilter, unreachable } from '@berth/api';
+import type { RequestReason } from '@berth/api/internal';
 import { basicAuthRules, forwardAuthRules } from './auth-rules.ts';
 import { BoundedExpression, requestStepsMax } from './bounded-expression.ts';
 import { word } from './config-text.ts';
@@ -14,6 +15,7 @@ import {
 } from './filter-context.ts';
 import { corsRules, requestHeaderRules, responseHeaderRules } from './header-rules.ts';
 import { bodyLimitRules, concurrencyLimitRules, rateLimitRules } from './limit-rules.ts';
+import { reasonRules } from './request-log.ts';
 import { isProtection } from './route-filters.ts';
 import { pathFilterRules, schemeRedirectRules, urlRedirectRules } from './url-rules.ts';
 
@@ -25,6 +27,20 @@ const compressedTypes = [
   ),
   'image/svg',
 ];
+
+/** The other filters refuse only invalid requests. */
+const filterReasons: Partial<Record<RouteFilter['type'], RequestReason>> = {
+  sources: 'source-range',
+  basicAuth: 'password',
+  forwardAuth: 'authentication',
+  rateLimit: 'rate-limit',
+  concurrencyLimit: 'concurrency-limit',
+  bodyLimit: 'body-size',
+  cors: 'preflight',
+  redirectScheme: 'redirect',
+  redirectUrl: 'redirect',
+  respond: 'fixed-response',
+};
 
 /** The rules of the filters. `prefix` tells several lists in one backend apart. */
 export function filterRules(filters: readonly RouteFilter[], context: RouteContext, prefix = 'f'): string[] {
@@ -40,6 +56,7 @@ export function filterRules(filters: readonly RouteFilter[], context: RouteConte
     const reached = response.length > 0 && requests.some(({ length }) => length > 0) ? [isSet(id)] : [];
     requests.push(
       reached.map(() => `http-request set-var(txn.${id}) bool(1)`),
+      request.length > 0 ? reasonRules(context, filterReasons[filter.type]) : [],
       request,
       position === lastRewrite ? rewrittenPathRules : [],
     );

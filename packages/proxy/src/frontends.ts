@@ -5,6 +5,7 @@ import type { ConfigWriter } from './config-writer.ts';
 import { hidesParentSegment } from './decoded-paths.ts';
 import { inRanges, isSet } from './filter-context.ts';
 import type { ProxySettings } from './proxy-settings.ts';
+import { logLines } from './request-log.ts';
 import { type HostValue, hostLookup, RouteSelection } from './route-selection.ts';
 import {
   handoverRules,
@@ -153,28 +154,33 @@ function writeHttp(
   const ids = hosts.map(({ host, singleLabel, rules }) => {
     const value = out.name('host');
     selection.addHost(value, rules);
-    return { host, singleLabel, value };
+    return { host, singleLabel, value, rules };
   });
   const successor = writeSuccessor(out, listenPort);
   const passes = { listenPort, routes: selection.routes };
   const counting = writeBodyCount(out, passes, settings);
-  const isBehindProxy = frontend.protocol === 'http' && (frontend.trustedProxies ?? []).length > 0;
+  const hasTrustedProxies = (frontend.trustedProxies ?? []).length > 0;
+  const logged = { backends, routes: selection.routes, hosts: ids, hasTrustedProxies };
+  const isBehindProxy = frontend.protocol === 'http' && hasTrustedProxies;
   const redirects = isBehindProxy ? redirectChoices(out, passes, input.httpsPorts) : [];
   out.section(`frontend http-${listenPort}`, [
     ...binds,
     successor,
     ...counting.binds,
     ...opening,
+    ...(settings.logsRequests ? logLines(out, logged) : []),
+    ...counting.rules,
     ...handoverRules(listenPort),
-    ...normalizationRules,
+    // These precede all refusals, so that the log knows to whom a refused request belongs.
     'http-request set-var(txn.host) req.fhdr(host),lower,field(1,:),rtrim(.)',
     'http-request set-var(txn.host) req.fhdr(host),lower,field(1,]),concat(]) if { var(txn.host) -m beg [ }',
+    ...hostLookup(out, 'txn.vhost', 'var(txn.host)', ids).map((action) => `http-request ${action}`),
+    ...normalizationRules,
     'http-request set-var(txn.path) path',
     'http-request set-var(txn.uri) pathq',
     'http-request set-var(txn.authority) req.fhdr(host)',
     ...challengeRules(out, input),
     ...clientRules(out, frontend),
-    ...hostLookup(out, 'txn.vhost', 'var(txn.host)', ids).map((action) => `http-request ${action}`),
     ...misdirectionRules(out, input),
     `http-request del-header ${sniHeader} if ${isSet('odd_names')}`,
   ]);

@@ -4,6 +4,7 @@ import type { ConfigWriter } from './config-writer.ts';
 import { isSet } from './filter-context.ts';
 import { type HoldSubject, holdScript } from './hold-script.ts';
 import type { ProxySettings } from './proxy-settings.ts';
+import { outcomeReadRules, outcomeReportRule, reasonRules } from './request-log.ts';
 import { serviceKey } from './route-filters.ts';
 import { versionRules } from './second-passes.ts';
 
@@ -17,7 +18,7 @@ const isMoved = '{ var(txn.hold) -m str moved }';
 const isResumed = isSet('resumed');
 
 /**
- * Holding adds a socket and about 17 lines to a backend. The budget of routes cannot count them, because workloads decide
+ * Holding adds a socket and about 22 lines to a backend. The budget of routes cannot count them, because workloads decide
  * what is held. Further backends of a namespace respond with 503 while they have no pod.
  */
 const heldBackendsMax = 2_000;
@@ -85,11 +86,14 @@ export class HeldRequests {
     }
     return [
       ...resumed.map((rule) => rule.replace(' if ', ` if ${isResumed} `)),
-      ...holdRules(backend, `${isResumed} ${isEmpty}`),
+      ...holdRules(this.#settings, backend, `${isResumed} ${isEmpty}`),
       `http-request allow if ${isResumed}`,
+      // The first pass logs the request. An old worker removes the header also if it logs nothing.
+      ...outcomeReadRules(isMoved),
+      ...(this.#settings.logsRequests ? [outcomeReportRule(isResumed)] : []),
       `http-after-response allow if ${isResumed}`,
       ...rules,
-      ...holdRules(backend, isEmpty),
+      ...holdRules(this.#settings, backend, isEmpty),
       `ignore-persist if ${isMoved}`,
       `use-server ${successorPrefix}2 if ${isMoved} { var(txn.version) -m int 2 }`,
       `use-server ${successorPrefix}1 if ${isMoved}`,
@@ -123,13 +127,14 @@ export class HeldRequests {
   }
 }
 
-function holdRules(backend: string, condition: string): string[] {
+function holdRules(settings: ProxySettings, backend: string, condition: string): string[] {
   const refusal = 'content-type text/plain string "The service is starting.\\n" hdr retry-after 5';
-  return [
+  const rules = [
     `lua.hold ${backend} if ${condition}`,
     `return status 503 ${refusal} if ${condition} !${isSet('hold')}`,
     `set-header ${waitedHeader} %[var(txn.waited)] if ${isMoved}`,
     // The timeout of the route applies in the next worker.
     `set-timeout server 24d if ${isMoved}`,
   ].map((action) => `http-request ${action}`);
+  return [...reasonRules(settings, 'hold-timeout', condition), ...rules];
 }

@@ -74,7 +74,8 @@ export function proxyPlan(
   writeDefaults(out, settings);
   const authSocket = `abns@berth-auth-${ports[0]}`;
   const held = new HeldRequests([...of('endpoints').values()], settings);
-  const backends = backendsOf(out, of, { settings, authSocket, held }, choose);
+  const sourceOf = (key: string) => (entries[key] as Partial<ProxyRoute> | undefined)?.source;
+  const backends = backendsOf(out, of, { settings, authSocket, held, sourceOf }, choose);
   const tlsHosts = Map.groupBy(certifiedHosts(out, of), ({ frontend }) => frontend);
   const secure = Map.groupBy(
     bound.filter(({ key, frontend }) => frontend.protocol === 'tls' && tlsHosts.get(key)?.some(isHttps)),
@@ -134,7 +135,7 @@ function validEntries(entries: ProxyEntries, faults: ReadonlyMap<string, string>
 function backendsOf(
   out: ConfigWriter,
   of: Entries,
-  shared: Pick<BackendInput, 'authSocket' | 'held' | 'settings'>,
+  shared: Pick<BackendInput, 'authSocket' | 'held' | 'settings' | 'sourceOf'>,
   choose: Choose,
 ): Backends {
   const { settings } = shared;

@@ -14,6 +14,8 @@ export interface ProxySettings {
     /** At most 64 letters and digits that no other text or proxy has, even if a user chooses the text. */
     digest(text: string): string;
   };
+  /** The master has the file for the request log as `requestLogDescriptor`, and the log is on. */
+  readonly logsRequests?: boolean | undefined;
   readonly listenAddress: string;
   /** Absent on a node without an IPv6 address. */
   readonly ipv6ListenAddress?: string | undefined;

@@ -2,6 +2,7 @@ import type { ProxyRoute } from '@berth/api';
 import type { ConfigWriter } from './config-writer.ts';
 import { chosenBackend, isSet } from './filter-context.ts';
 import { countsBodies, type ProxySettings } from './proxy-settings.ts';
+import { outcomeReadRules, outcomeReportRule } from './request-log.ts';
 import { keptPathRule } from './url-rules.ts';
 
 // Some requests pass an HTTP frontend a second time, through one of its internal sockets.
@@ -50,10 +51,11 @@ export interface PassInput {
 /** The lines that a second pass adds to the frontend. */
 export interface PassLines {
   readonly binds: readonly string[];
+  readonly rules: readonly string[];
   readonly choices: readonly string[];
 }
 
-const noLines: PassLines = { binds: [], choices: [] };
+const noLines: PassLines = { binds: [], rules: [], choices: [] };
 
 /** Undo what the first pass has changed. They do nothing for a request that an old worker passes on at once. */
 const returnRules = [keptPathRule(), `http-request set-header ${sniHeader} %[var(txn.host)] if ${isSet('host')}`];
@@ -124,7 +126,11 @@ export function writeBodyCount(
   if (limits.length === 0 || !countsBodies(settings)) return noLines;
   const limit = `${chosenBackend},map_str(${out.map(limits)})`;
   const [before, after] = [`count-${listenPort}`, `counted-${listenPort}`];
-  const entry = writeInternal(out, before, [...returnRules, `http-request set-header ${limitHeader} %[${limit}]`]);
+  const entry = writeInternal(out, before, [
+    ...returnRules,
+    `http-request set-header ${limitHeader} %[${limit}]`,
+    ...outcomeReadRules(),
+  ]);
   const exit = writeInternal(out, after, []);
   out.section(`frontend ${before}`, [
     `bind ${entry} accept-proxy`,
@@ -138,6 +144,10 @@ export function writeBodyCount(
   const choice = `use_backend ${before}-h%[var(txn.version)] if !${isCounted} !{ req.hdr(content-length) -m found }`;
   return {
     binds: [`bind ${exit} accept-proxy id 3`],
+    // Only the first pass knows whether the filter has refused the body, so it logs the request.
+    rules: settings.logsRequests
+      ? [`http-request set-log-level silent if ${isCounted}`, outcomeReportRule(isCounted)]
+      : [],
     // In HTTP/2, no header shows whether a body follows. The route itself refuses one in a GET or HEAD request.
     choices: ['{ req.hdr(transfer-encoding) -m found }', '{ fc_http_major 2 } !METH_GET'].map(
       (hasBody) => `${choice} ${hasBody} { ${limit} -m found }`,

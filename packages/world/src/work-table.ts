@@ -21,6 +21,7 @@ export const workTable = {
   flows: { effect: 'warning', failure: 'cannot delete outdated conntrack entries' },
   healthCheckPorts: { effect: 'warning', failure: 'cannot open the health check node port of a Service' },
   ingressProxy: { effect: 'warning', failure: 'cannot apply the routes to the ingress proxy' },
+  requestLog: { effect: 'warning', failure: 'cannot record the requests of the ingress proxy' },
   section: { effect: 'warning', failure: "cannot apply a section of the node's state" },
   logFile: { effect: 'warning', failure: 'cannot write the log file of a container' },
   logRetention: { effect: 'warning', failure: 'cannot remove retained container logs' },

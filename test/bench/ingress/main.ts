@@ -1,4 +1,4 @@
-// npm run bench:ingress: the CPU time per request of the ingress proxy and of Traefik, with 200 routes.
+// npm run bench:ingress: the ingress proxy with 200 routes, with and without its request log, and beside Traefik.
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -7,14 +7,15 @@ import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { eventually, freePorts, temporaryDirectory } from '@berth/testing';
-import { type Entries, endpoints, host, ProxyLab, prefix, route } from '../../support/node-agent/proxy-lab.ts';
+import { LoggingLab } from '../../support/node-agent/logging-lab.ts';
+import { type Entries, endpoints, host, prefix, route } from '../../support/node-agent/proxy-lab.ts';
 
-/** Traefik is no Debian package. Set TRAEFIK to its path, or put it on PATH. h2load is in nghttp2-client. */
+/** Traefik is no Debian package. Set TRAEFIK to its path, or put it on PATH, to include it. h2load is in nghttp2-client. */
 const traefik = process.env['TRAEFIK'] ?? 'traefik';
-const hasTools = spawnSync(traefik, ['version']).status === 0 && spawnSync('h2load', ['--version']).status === 0;
+const hasTraefik = spawnSync(traefik, ['version']).status === 0;
 const applications = Array.from({ length: 200 }, (_, index) => `app-${index}-`);
 /** The proxies take many turns, so that both meet the same changes in the machine's speed. */
-const [turns, requestsPerRound] = [8, 8000];
+const [turns, requestsPerRound] = [15, 8000];
 const inFlight = 32;
 const headers = {
   'user-agent': 'Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101 Firefox/128.0',
@@ -26,6 +27,13 @@ const headers = {
 interface Proxy {
   readonly pid: number;
   readonly ports: { readonly http: number; readonly https: number };
+  /** Reads the request log, as the agent does once a second. */
+  record?(): Promise<unknown>;
+}
+
+interface Round {
+  readonly cpuUs: number;
+  readonly wallUs: number;
 }
 
 /** User and system time of all threads. The kernel counts in ticks of 10 ms. */
@@ -47,19 +55,22 @@ const protocols = {
 } as const;
 
 /**
- * Returns the proxy's CPU time for requests to every 40th route. h2load's clients visit the routes in step, so with all
+ * Returns the proxy's CPU time and the elapsed time of one request, for requests to every 40th route. h2load's clients visit the routes in step, so with all
  * routes, most requests would open a backend connection.
  */
-async function round({ pid, ports }: Proxy, protocol: keyof typeof protocols, count: number): Promise<number> {
+async function round({ pid, ports, record }: Proxy, protocol: keyof typeof protocols, count: number): Promise<Round> {
   const [scheme, ...flags] = protocols[protocol];
-  const before = cpuMicroseconds(pid);
+  const [before, startMs] = [cpuMicroseconds(pid), performance.now()];
+  // The agent's thread competes for the CPUs, with the lines of this proxy's previous round.
+  const recording = record?.();
   const { stdout } = await promisify(execFile)('h2load', [
     ...[...flags, `--clients=${inFlight}`, `--requests=${count}`, `--connect-to=127.0.0.1:${ports[scheme]}`],
     ...Object.entries(headers).map(([name, value]) => `--header=${name}: ${value}`),
     ...applications.filter((_, index) => index % 40 === 20).map((name) => `${scheme}://any.test/${name}/page`),
   ]);
   if (!stdout.includes(`status codes: ${count} 2xx`)) throw new Error(`some requests failed:\n${stdout}`);
-  return cpuMicroseconds(pid) - before;
+  await recording;
+  return { cpuUs: (cpuMicroseconds(pid) - before) / count, wallUs: (1000 * (performance.now() - startMs)) / count };
 }
 
 async function startTraefik(stack: AsyncDisposableStack, backendPort: number, certificate: object): Promise<Proxy> {
@@ -102,9 +113,10 @@ async function startTraefik(stack: AsyncDisposableStack, backendPort: number, ce
 }
 
 async function main(): Promise<void> {
-  if (!hasTools) throw new Error('install h2load, and put traefik on PATH or name it in TRAEFIK');
+  if (spawnSync('h2load', ['--version']).status !== 0) throw new Error('install h2load');
   await using stack = new AsyncDisposableStack();
-  const lab = stack.use(await ProxyLab.open());
+  const [logging, silent] = [stack.use(await LoggingLab.open({ polls: false })), stack.use(await LoggingLab.open())];
+  const lab = logging.proxy;
   const response = `HTTP/1.1 200 OK\r\nContent-Type: text/html\r\nContent-Length: 1024\r\n\r\n${'x'.repeat(1024)}`;
   // Each request arrives in one segment. An HTTP server would be slower than the proxies, and leave them idle.
   const backend = createServer((socket) => socket.on('data', () => socket.write(response)).on('error', () => {}));
@@ -116,22 +128,38 @@ async function main(): Promise<void> {
     ...['http', 'tls'].map((frontend) => host('any.test', rules, { frontend })),
   ];
   const tlsHost = { kind: 'tlsHost', frontend: 'tls', host: '*', certificate: 'certificate' };
-  await lab.serve(Object.assign({ certificate, tlsHost }, ...routes));
-  const ours: Proxy = { pid: (await lab.haproxy.worker()).pid, ports: { http: lab.httpPort, https: lab.tlsPort } };
-  const theirs = await startTraefik(stack, backendPort, {
-    certFile: certificate.chainPem,
-    keyFile: certificate.keyPem,
+  const entries = Object.assign({ certificate, tlsHost }, ...routes);
+  await logging.serve(entries);
+  await silent.serve({ ...entries, '+requests': { kind: 'requestLog', isOff: true, shortensClients: false } });
+  const proxyOf = async ({ proxy }: LoggingLab): Promise<Proxy> => ({
+    pid: (await proxy.haproxy.worker()).pid,
+    ports: { http: proxy.httpPort, https: proxy.tlsPort },
   });
-  for (const protocol of Object.keys(protocols) as (keyof typeof protocols)[]) {
-    for (const proxy of [ours, theirs]) await eventually(() => round(proxy, protocol, 1600), 200);
-    let [oursUs, theirsUs] = [0, 0];
-    for (let turn = 0; turn < turns; turn += 1) {
-      oursUs += (await round(ours, protocol, requestsPerRound)) / requestsPerRound / turns;
-      theirsUs += (await round(theirs, protocol, requestsPerRound)) / requestsPerRound / turns;
-    }
-    const memory = `${residentMebibytes(ours.pid)} and ${residentMebibytes(theirs.pid)} MiB`;
-    const figures = `Berth ${oursUs.toFixed(0)} µs, Traefik ${theirsUs.toFixed(0)} µs per request (${(oursUs / theirsUs).toFixed(2)}); ${memory}`;
-    process.stdout.write(`${protocol}: ${figures}; load average ${loadavg()[0]?.toFixed(0)}\n`);
+  const proxies = new Map<string, Proxy>([
+    ['with the log', { ...(await proxyOf(logging)), record: () => logging.ask({ limit: 0, sinceMs: 4e12 - 1 }) }],
+    ['without the log', await proxyOf(silent)],
+  ]);
+  const files = { certFile: certificate.chainPem, keyFile: certificate.keyPem };
+  if (hasTraefik) proxies.set('Traefik', await startTraefik(stack, backendPort, files));
+  for (const protocol of Object.keys(protocols) as (keyof typeof protocols)[]) await compare(proxies, protocol);
+  const { lost } = await logging.ask({ limit: 0, sinceMs: 0, stack: 'none' });
+  process.stdout.write(`lost records: ${lost?.count ?? 0}; load average ${loadavg()[0]?.toFixed(1)}\n`);
+}
+
+/** Prints the medians of the turns. */
+async function compare(proxies: ReadonlyMap<string, Proxy>, protocol: keyof typeof protocols): Promise<void> {
+  const rounds = new Map<string, Round[]>(proxies.keys().map((name) => [name, []]));
+  for (const proxy of proxies.values()) await eventually(() => round(proxy, protocol, requestsPerRound), 200);
+  for (let turn = 0; turn < turns; turn += 1)
+    for (const [name, proxy] of proxies) rounds.get(name)?.push(await round(proxy, protocol, requestsPerRound));
+  const median = (values: readonly number[]): number => values.toSorted((a, b) => a - b)[turns >> 1] ?? 0;
+  process.stdout.write(`${protocol}\n`);
+  for (const [name, own] of rounds) {
+    const share = median(own.map(({ wallUs }, turn) => (rounds.get('without the log')?.[turn]?.wallUs ?? 0) / wallUs));
+    const cpuUs = own.reduce((sum, each) => sum + each.cpuUs, 0) / turns;
+    const rate = `${Math.round(1e6 / median(own.map(({ wallUs }) => wallUs)))} requests/s (${share.toFixed(2)})`;
+    const memory = residentMebibytes(proxies.get(name)?.pid ?? 0);
+    process.stdout.write(`  ${name}: ${rate}, ${cpuUs.toFixed(1)} µs of CPU time per request, ${memory} MiB\n`);
   }
 }
 

@@ -26,6 +26,12 @@ const exportedTypes: Readonly<Record<string, readonly string[]>> = {
     'RouteHistoryResponse',
     'RevisionHistoryResponse',
   ],
+  'packages/api/src/requests/request-responses.ts': [
+    'RequestList',
+    'RequestSummary',
+    'RequestHistory',
+    'UsualPageList',
+  ],
   'packages/rehearsal/src/serve/fork-server.ts': ['SimulationStatus'],
 };
 

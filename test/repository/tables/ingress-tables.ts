@@ -1,3 +1,4 @@
+import { requestReasons } from '@berth/api/internal';
 import { nginxPrefix } from '../../../packages/controllers/src/routes/annotations/annotation-row.ts';
 import { controllerAnnotations } from '../../../packages/controllers/src/routes/annotations/controller-annotations.ts';
 import { securityPolicyFields } from '../../../packages/controllers/src/routes/inputs/security-policy-kinds.ts';
@@ -28,7 +29,7 @@ function otherRows(treatment: string): readonly PageRow[] {
   ]);
 }
 
-export const ingressTables: readonly TableSource[] = Object.entries({
+const annotationTables: readonly TableSource[] = Object.entries({
   'Applied annotations of ingress-nginx': () => appliedRows((key) => key.startsWith(nginxPrefix)),
   'Applied annotations of other controllers': () => appliedRows((key) => !key.startsWith(nginxPrefix)),
   'Refused annotations': () => otherRows('refused'),
@@ -37,3 +38,12 @@ export const ingressTables: readonly TableSource[] = Object.entries({
   'Policies of other Gateway API controllers': () =>
     Object.entries(securityPolicyFields).map(([resource, fields]) => [code(resource), codes(fields) || 'any']),
 }).map(([heading, rows]) => ({ page: 'docs/reference/ingress-annotations.md', heading, rows }));
+
+export const ingressTables: readonly TableSource[] = [
+  ...annotationTables,
+  {
+    page: 'docs/reference/request-log.md',
+    heading: 'Answers of the proxy',
+    rows: () => Object.entries(requestReasons).map(([reason, meaning]) => [code(reason), meaning]),
+  },
+];

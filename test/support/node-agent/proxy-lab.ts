@@ -16,6 +16,7 @@ import type {
   RouteFilter,
   RouteTarget,
 } from '@berth/api';
+import { requestLogDescriptor } from '@berth/proxy/internal';
 import { freePorts, temporaryDirectory } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { HostCommands } from '../../../packages/node-agent/src/host/host-commands.ts';
@@ -39,6 +40,17 @@ export interface Echo {
   readonly url: string;
   readonly headers: Record<string, string>;
 }
+
+/** The proxy runs with the rules of the request log, as in a cluster, but nothing reads the lines. */
+const discardedLog: NonNullable<IngressProxyOptions['requestLog']> = {
+  failures: [],
+  update: () => undefined,
+  loggingOf: async () => ({
+    logsRequests: true,
+    launcher: ['sh', '-c', `exec "$@" ${requestLogDescriptor}>/dev/null`, 'sh'],
+    needsNewMaster: false,
+  }),
+};
 
 /** The agent's supervisor with the real HAProxy on loopback. It has the frontends `http` (80) and `tls` (443). */
 export class ProxyLab implements AsyncDisposable {
@@ -82,6 +94,7 @@ export class ProxyLab implements AsyncDisposable {
       network: Promise.resolve(network),
       clusterDomain: 'cluster.local',
       reach: this.reach,
+      requestLog: discardedLog,
       metrics: this.metrics,
       world: {
         ...realWorld,
@@ -102,9 +115,9 @@ export class ProxyLab implements AsyncDisposable {
     return this.#stack.disposeAsync();
   }
 
-  async restartAgent(): Promise<void> {
+  async restartAgent(change: Partial<IngressProxyOptions> = {}): Promise<void> {
     await this.proxy[Symbol.asyncDispose]();
-    this.proxy = new IngressProxy(this.#options);
+    this.proxy = new IngressProxy({ ...this.#options, ...change });
   }
 
   /** Throws if the proxy does not become ready. */

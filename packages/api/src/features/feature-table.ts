@@ -190,6 +190,13 @@ const rows = {
   },
   longLists: { title: 'long lists in the settings of stacks', since: '0.6.0', needs: 'both', earlier: 'stops serving' },
   extraHosts: { title: 'extra hosts with underscores', since: '0.6.0', needs: 'both', earlier: 'stops serving' },
+  requestLog: { title: 'the request log', since: '0.6.0', needs: 'both', earlier: 'harmless' },
+  requestLogSettings: {
+    title: 'the settings of the request log',
+    since: '0.6.0',
+    needs: 'servers',
+    earlier: 'removes a protection',
+  },
 } as const;
 
 export type Feature = keyof typeof rows;

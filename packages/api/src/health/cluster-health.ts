@@ -4,6 +4,7 @@ import type { Pod } from '../core/v1/pod.ts';
 import { volumeNamesOf } from '../core/v1/volume-wording.ts';
 import type { RouteTraffic } from '../ingress/proxy-section.ts';
 import type { Kind } from '../kind/kind.ts';
+import type { RouteFailures } from '../requests/node-requests.ts';
 import * as resources from '../resources.ts';
 import { volumeFaultOf } from '../storage/v1/volume-faults.ts';
 import type { VolumeFileSystem } from '../storage/v1/volume-file-system.ts';
@@ -120,6 +121,7 @@ export function clusterHealth(
   controlPlane: ControlPlaneHealth,
   nowMs: number,
   traffic: readonly RouteTraffic[] = [],
+  failures: readonly RouteFailures[] = [],
 ): ClusterHealth {
   const outage = controlPlane.problems.find(({ code }) => code === 'NoLeader' || code === 'WritesFailing');
   const inspected = inspectWorkloads(list, nowMs, outage);
@@ -133,7 +135,7 @@ export function clusterHealth(
     ...releaseProblems(list),
     ...networkProblems(list),
     ...certificateProblems(list, nowMs),
-    ...trafficProblems(list, traffic),
+    ...trafficProblems(list, traffic, failures, nowMs),
     ...claimsDeletedInUse(list),
     ...lostClaims(list),
     ...unavailableVolumes(list),

@@ -204,8 +204,8 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
     'Remove the cause in the message. "berth describe {object}" lists all causes.',
   ),
   RequestsFailing: warning(
-    'Ready pods failed at least 1 % and at least 5 of the requests of an Ingress or route in the last 30 seconds.',
-    "Read the logs of the Service's pods, and check the services that they depend on.",
+    'Ready pods failed at least 1 % and at least 5 of the requests of an Ingress or route in the last 30 seconds, or 10 % of its requests or half of those for one path keep failing.',
+    'Run "berth network requests {object} --status 5xx", read the logs of the pods, and check the services that they depend on.',
   ),
   PublicDnsDegraded: warning(
     'The public DNS zone has no name server, or one of them cannot answer.',

@@ -8,10 +8,12 @@ import type { Kind } from '../kind/kind.ts';
 import type { Condition } from '../meta/v1/condition.ts';
 import { gatewayOfService } from '../network/balancer-owner.ts';
 import { policyExcesses } from '../network-policy/policy-budget.ts';
+import type { RouteFailures } from '../requests/node-requests.ts';
 import * as resources from '../resources.ts';
 import { sumOfRequests } from '../rollout/step-traffic.ts';
 import { type HealthProblem, healthProblem, type ListObjects, type ProblemSubject } from './health-problem.ts';
 import { isPodReady } from './pod-health.ts';
+import { siteVerdict } from './site-health.ts';
 import { guestsMax, lostHosts } from './wildcard-health.ts';
 
 /** These kinds have no entry in `resources`. The result has only what is needed to list their objects. */
@@ -71,10 +73,18 @@ const failedShareMin = 0.01;
 
 /**
  * The routes whose requests fail although the pods are ready. Other pods have their own problems, and a pod that was
- * replaced no longer counts. `list` also decides which traffic a user sees.
+ * replaced no longer counts. The counters of the last seconds show a busy site's errors first, and the request logs add
+ * quiet sites and single paths. `list` also decides which traffic a user sees.
  */
-export function trafficProblems(list: ListObjects, traffic: readonly RouteTraffic[]): readonly HealthProblem[] {
-  if (!traffic.some(({ errors }) => errors > 0)) return [];
+export function trafficProblems(
+  list: ListObjects,
+  traffic: readonly RouteTraffic[],
+  failures: readonly RouteFailures[],
+  nowMs: number,
+): readonly HealthProblem[] {
+  if (failures.length === 0 && !traffic.some(({ errors }) => errors > 0)) return [];
+  const reports = Map.groupBy(failures, ({ source }) => `${source.kind} ${source.namespace}/${source.name}`);
+  const releases = Map.groupBy(list(resources.stackReleases), ({ metadata }) => metadata.namespace);
   const keyOf = ({ metadata }: ApiObject) => `${metadata.namespace}/${metadata.name}`;
   const ready = new Set(
     list(resources.pods)
@@ -92,7 +102,17 @@ export function trafficProblems(list: ListObjects, traffic: readonly RouteTraffi
       if (errors < failedRequestsMin || errors < requests * failedShareMin) return [];
       return `ready pods of Service ${service} failed ${Math.round(errors)} of ${Math.round(requests)} requests in the last 30 s`;
     });
-    return messages.length === 0 ? [] : healthProblem('RequestsFailing', subjectOf(route), summaryOf(messages));
+    const own = reports.get(`${route.kind} ${keyOf(route)}`) ?? [];
+    if (messages.length + own.length === 0) return [];
+    const { failure, isExplained, pathsText } = siteVerdict(
+      route,
+      own,
+      releases.get(route.metadata.namespace) ?? [],
+      nowMs,
+    );
+    const message = failure?.message ?? summaryOf(messages);
+    if (isExplained || message === '') return [];
+    return healthProblem('RequestsFailing', subjectOf(route), message + pathsText, failure?.since);
   });
 }
 

@@ -18,7 +18,7 @@ function remedyOf(code: ProblemCode, { service, stack }: StackServiceName, names
     RouteDegraded: cause,
     ContainerFailing: `Run ${look}.`,
     PodNotReady: `Run ${look}.`,
-    RequestsFailing: `Run ${command(`logs ${stack} ${service}`)}, and check the services that it depends on.`,
+    RequestsFailing: `Run ${command(`requests ${stack} --status 5xx`)} and ${command(`logs ${stack} ${service}`)}, and check the services that it depends on.`,
     RolloutStalled: correction,
     RolledBack: correction,
   };

@@ -1,3 +1,4 @@
+import type { LoggedNamespace, RequestLogSettings, RouteFailures } from '../requests/node-requests.ts';
 import type { AttemptCounts } from '../rollout/step-traffic.ts';
 import type { EndpointSplit } from '../rollout/traffic-split.ts';
 import type { Section } from '../section/section.ts';
@@ -16,6 +17,8 @@ export interface ProxyReport {
   readonly revisions?: readonly RevisionReading[];
   /** Absent if the node runs no proxy that can hold requests. */
   readonly demand?: ProxyDemand;
+  /** From the request log. Absent without recent errors. */
+  readonly failures?: readonly RouteFailures[];
 }
 
 export interface ProxyDemand {
@@ -77,7 +80,7 @@ export function judgesBackend(route: Pick<RouteTraffic, 'kind' | 'namespace'>, s
 }
 
 /** The route table, and the entries that the server adds to it. */
-export type ProxySectionEntry = RouteTableEntry | ProxyBinding | ProxyEndpoints;
+export type ProxySectionEntry = RouteTableEntry | ProxyBinding | ProxyEndpoints | RequestLogSettings | LoggedNamespace;
 
 /** The port on which the proxy listens for a frontend. A frontend without a binding is not served yet. */
 export interface ProxyBinding {
@@ -108,6 +111,8 @@ export interface ProxyEndpoint extends Partial<EndpointSplit> {
   readonly pod: string;
   /** The pod's ReplicaSet or ControllerRevision. Empty if it has neither. */
   readonly revision: string;
+  /** Only for the pod of a stack: when its revision was created, from which the request log knows its release. */
+  readonly revisionMs?: number;
   /** This and the following fields are those of the EndpointSlice. Older servers omit them. */
   readonly nodeName?: string;
   readonly zone?: string;

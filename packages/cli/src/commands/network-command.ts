@@ -1,10 +1,13 @@
 import type { Command } from 'commander';
+import type { RouteRequestFlags } from '../requests/route-requests.ts';
 import type { OutputFlags } from '../terminal/list-output.ts';
+import { oneOf } from './flag-values.ts';
 import { withJsonFlag } from './list-flags.ts';
 import type { AcmeOptions } from './network-acme.ts';
 import type { DnsOptions } from './network-dns.ts';
 import type { ObjectCommands } from './object-commands.ts';
 import { policyCommands } from './policy-commands.ts';
+import { withRequestFlags } from './request-flags.ts';
 
 /** `berth network`. */
 export function networkCommand(network: Command, commands: ObjectCommands): void {
@@ -54,6 +57,7 @@ export function networkCommand(network: Command, commands: ObjectCommands): void
     .action(async (ranges: readonly string[]) =>
       withClient(async (client) => (await import('./network-proxies.ts')).trustedProxies(client, terminal, ranges)),
     );
+  requestCommands(network, commands);
   network
     .command('set [settings...]')
     .description(
@@ -61,5 +65,28 @@ export function networkCommand(network: Command, commands: ObjectCommands): void
     )
     .action(async (settings: readonly string[]) =>
       withClient(async (client) => (await import('./network-settings.ts')).setNetwork(client, terminal, settings)),
+    );
+}
+
+function requestCommands(network: Command, { terminal, withClient, world }: ObjectCommands): void {
+  withRequestFlags(network.command('requests [route]').option('-n, --namespace <name>', 'namespace to use'))
+    .description(
+      'print the requests to an Ingress or route, or to all in a namespace; exit code 1 if a node is missing',
+    )
+    .option('--unrouted', 'the requests that belong to no namespace, such as those for unknown hosts')
+    .action(async (route: string | undefined, flags: RouteRequestFlags) =>
+      withClient(async (client) =>
+        (await import('../requests/route-requests.ts')).showRouteRequests({ client, terminal, world }, route, flags),
+      ),
+    );
+  network
+    .command('request-log')
+    .description('set or show whether the nodes record requests, and how much of the client addresses')
+    .argument('[state]', 'on or off', oneOf(['on', 'off']))
+    .option('--clients <form>', 'full addresses, or short ones without their last part', oneOf(['full', 'short']))
+    .action(async (state: 'on' | 'off' | undefined, flags: { readonly clients?: 'full' | 'short' }) =>
+      withClient(async (client) =>
+        (await import('./network-proxies.ts')).requestLogSettings(client, terminal, { ...flags, state }),
+      ),
     );
 }

@@ -1,4 +1,5 @@
 import { type Command, InvalidArgumentError } from 'commander';
+import type { RequestFlags } from '../requests/request-commands.ts';
 import type { StackContext } from '../stack/stack-context.ts';
 import type { StackLogsOptions } from '../stack/stack-logs.ts';
 import type { ProjectFlags } from '../stack/stack-project.ts';
@@ -8,6 +9,7 @@ import { type DryRun, dryRunOf, withDryRunFlag } from './dry-run-flag.ts';
 import { collected, seconds, wholeNumber } from './flag-values.ts';
 import { withJsonFlag, withListFlags } from './list-flags.ts';
 import type { ObjectCommands } from './object-commands.ts';
+import { withRequestFlags } from './request-flags.ts';
 import { stackEnvCommand, withFileFlags } from './stack-env-command.ts';
 import { stackServiceCommands } from './stack-service-commands.ts';
 
@@ -81,6 +83,7 @@ export function stackCommand(stack: Command, commands: ObjectCommands): void {
       withStack(name, flags, async (context) => (await import('../stack/stack-tables.ts')).showStack(context, flags)),
     );
   addLogs(stack.command('logs <name> [services...]'), withStack);
+  addRequests(stack.command('requests <name>'), withStack);
   addReleases(stack, withStack);
   stackServiceCommands(stack, withStack);
   addChanges(stack, withStack);
@@ -249,5 +252,16 @@ function addLogs(logs: Command, withStack: WithStack): void {
       withStack(name, flags, async (context) =>
         (await import('../stack/stack-logs.ts')).stackLogs(context, services, flags),
       ),
+    );
+}
+
+function addRequests(requests: Command, withStack: WithStack): void {
+  withRequestFlags(withNamespaceFlag(requests))
+    .description("print the requests to the stack's host names from all nodes; exit code 1 if a node is missing")
+    .action(async (name: string, flags: NamespaceFlags & RequestFlags) =>
+      withStack(name, flags, async (context) => {
+        const requireSite = async () => (await import('../stack/deployed-services.ts')).deployedServices(context);
+        return (await import('../requests/request-commands.ts')).showRequests({ ...context, requireSite }, flags);
+      }),
     );
 }

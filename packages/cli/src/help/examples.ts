@@ -70,6 +70,11 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'stack env rm': ['berth stack env rm shop'],
   'stack ps': ['berth stack ps shop'],
   'stack logs': ['berth stack logs shop web -f'],
+  'stack requests': [
+    'berth stack requests shop -f',
+    'berth stack requests shop --since 12h --status 5xx',
+    'berth stack requests shop --summary',
+  ],
   'stack convert': ['berth stack convert shop -c compose.yaml > shop.yaml'],
   'stack diff': ['berth stack diff shop -c compose.yaml'],
   'stack ls': ['berth stack ls'],
@@ -180,6 +185,8 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     'berth network trusted-proxies 198.51.100.0/24 2001:db8::/32',
     'berth network trusted-proxies none',
   ],
+  'network requests': ['berth network requests ingress/web -n shop --slower 1s', 'berth network requests --unrouted'],
+  'network request-log': ['berth network request-log --clients short', 'berth network request-log off'],
   'network set': ['berth network set policies=audit', 'berth network set # Show the settings'],
   'volume list': ['berth volume list -n shop'],
   'volume import': [

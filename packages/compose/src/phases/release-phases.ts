@@ -6,6 +6,7 @@ import { serviceState } from '../cluster/service-state.ts';
 import { forgetReads, withSharedReads } from '../cluster/shared-reads.ts';
 import { nameOf } from '../cluster/stack-objects.ts';
 import { liveServices } from '../cluster/stack-view.ts';
+import { objectName } from '../convert/object-parts.ts';
 import { concludeRecord } from '../records/release-history.ts';
 import { storedReleases } from '../records/release-records.ts';
 import { haveSettingsChanged } from '../records/settings-record.ts';
@@ -103,7 +104,11 @@ async function prepare(run: ReleaseRun): Promise<StatusChange> {
  */
 async function hostsToJudge({ context, ports, request }: ReleaseRun): Promise<StatusChange> {
   const routes = hostRoutes(request.plan.members);
-  if (routes.length === 0 || ports.requestPod === undefined) return {};
+  const names = request.plan.services
+    .filter(({ failureAction }) => failureAction === 'continue')
+    .map(({ name }) => objectName(name));
+  const unjudged = names.length === 0 ? {} : { unjudgedServices: names };
+  if (routes.length === 0 || ports.requestPod === undefined) return unjudged;
   const [live, releases] = await Promise.all([liveServices(context), storedReleases(context)]);
   const answers = await requestHosts(ports, routes, live);
   const working = answers.filter((each) => !isError(each)).map(({ route }) => route);
@@ -114,6 +119,7 @@ async function hostsToJudge({ context, ports, request }: ReleaseRun): Promise<St
     .map(({ key }) => key);
   const failed = releases.slice(releases.findLastIndex(({ result }) => result === 'served') + 1);
   return {
+    ...unjudged,
     workingHosts,
     judgedHosts: [...new Set([...workingHosts, ...newNames, ...failed.flatMap((each) => each.hosts ?? [])])],
   };

@@ -128,6 +128,7 @@ function coreRoutes(app: FastifyInstance, server: HandlerDependencies, core: Cor
     authorize,
     monitor,
     traffic,
+    failures: () => usage.traffic.failures(),
     reports: ports.feeds?.reports,
     clock,
     clusterId: store.clusterId,

@@ -42,7 +42,12 @@ function leaderTasks(
 ): readonly LeaderTask[] {
   const shared = { cache, outbound, registry, world, log, recordEvent: events.record };
   const { rebalanceEveryMs: everyMs, schedulers } = options;
-  const health = { monitor, traffic: () => usage.traffic.rows(), upgradeState: () => record.state('local') };
+  const health = {
+    monitor,
+    traffic: () => usage.traffic.rows(),
+    failures: () => usage.traffic.failures(),
+    upgradeState: () => record.state('local'),
+  };
   const tasks: LeaderTask[] = [
     (fence) => new CertificateManager({ ...shared, reports, fence }),
     (fence) => startTargetTasks(backups, fence),

@@ -1,5 +1,4 @@
 import { clusterHealth } from '@berth/api/health';
-import type { RouteTraffic } from '@berth/api/ingress';
 import { certificateMetrics } from '../acme/certificate-secrets.ts';
 import type { ServerClients } from '../cluster/server-clients.ts';
 import { ControlPlaneMonitor } from '../health/control-plane-monitor.ts';
@@ -14,6 +13,7 @@ import {
   storeCheck,
   workCheck,
 } from '../health/server-checks.ts';
+import type { TrafficDirectory } from '../usage/traffic-directory.ts';
 import type { ServerContext } from './server-context.ts';
 import type { ServerState } from './server-state.ts';
 
@@ -22,7 +22,7 @@ export function openHealth(
   { certificate, metrics, options, resources, trust, world }: ServerContext,
   { admissionFailures, cache, faults, readiness, self, store }: ServerState,
   clients: ServerClients,
-  traffic: () => readonly RouteTraffic[],
+  traffic: () => Pick<TrafficDirectory, 'failures' | 'rows'> | undefined,
   starting: AsyncDisposableStack,
 ): ControlPlaneMonitor {
   const monitor = new ControlPlaneMonitor({
@@ -42,7 +42,13 @@ export function openHealth(
     ...(faults === undefined ? [] : [storeCheck(faults)]),
   );
   const check = async () =>
-    clusterHealth((kind) => cache.of(kind).list(), await monitor.check(), world.clock.wallMs(), traffic());
+    clusterHealth(
+      (kind) => cache.of(kind).list(),
+      await monitor.check(),
+      world.clock.wallMs(),
+      traffic()?.rows(),
+      traffic()?.failures(),
+    );
   starting.use(healthMetrics(metrics, check));
   certificateMetrics(metrics, cache);
   return monitor;

@@ -63,7 +63,7 @@ export async function openNodes(
   const clients = starting.use(new ServerClients(grpcChannelCredentials(certificate, identityCache)));
   // The metrics can be scraped before the gateway exists.
   let traffic: TrafficDirectory | undefined;
-  const monitor = openHealth(context, state, clients, () => traffic?.rows() ?? [], starting);
+  const monitor = openHealth(context, state, clients, () => traffic, starting);
   // The listener accepts calls before the history exists.
   let recovery: HistoryRecovery | undefined;
   const { gateway, directory, usage, clocks, epoch, otherGateways } = await openGatewayCore(

@@ -4,6 +4,7 @@ import type { Callers, Endpoint, EndpointGroup } from './endpoint.ts';
 import { joinEndpoints, keyEndpoints, userEndpoints } from './identity-endpoints.ts';
 import { networkEndpoints, usageEndpoints } from './measurement-endpoints.ts';
 import { objectEndpoints, placementEndpoints, planEndpoints } from './object-endpoints.ts';
+import { requestEndpoints } from './request-endpoints.ts';
 
 /** Every route below `/berth/v1`. It registers nothing: `test/rest-api` compares it with running servers. */
 export const endpointGroups: readonly EndpointGroup[] = [
@@ -13,6 +14,7 @@ export const endpointGroups: readonly EndpointGroup[] = [
   planEndpoints,
   networkEndpoints,
   usageEndpoints,
+  requestEndpoints,
   userEndpoints,
   joinEndpoints,
   keyEndpoints,

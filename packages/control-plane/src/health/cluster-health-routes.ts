@@ -7,7 +7,7 @@ import {
   type ListObjects,
 } from '@berth/api/health';
 import type { RouteTraffic } from '@berth/api/ingress';
-import { fileSystemSection, volumeFileSystemOf } from '@berth/api/internal';
+import { fileSystemSection, type RouteFailures, volumeFileSystemOf } from '@berth/api/internal';
 import { type ObjectCache, type Query, queryText, type Requester } from '@berth/registry';
 import type { Clock } from '@berth/world';
 import type { FastifyInstance } from 'fastify';
@@ -20,6 +20,7 @@ export interface ClusterHealthRoutesOptions {
   readonly cache: Pick<ObjectCache, 'of' | 'revision'>;
   readonly monitor: Pick<ControlPlaneMonitor, 'check'>;
   readonly traffic: () => readonly RouteTraffic[];
+  readonly failures?: () => readonly RouteFailures[];
   /** Forks have no agents that report. */
   readonly reports?: Pick<NodeReports, 'get'> | undefined;
   readonly authorize: Authorize;
@@ -41,7 +42,8 @@ export function clusterHealthRoutes(app: FastifyInstance, options: ClusterHealth
       authorize(requester, { verb: 'get', path: '/berth/v1/servers' }),
     ]);
     const visible = seesServers ? controlPlane : withoutDetails(controlPlane);
-    const health = clusterHealth(list, visible, clock.wallMs(), options.traffic());
+    const failures = await visibleFailures(options, requester, namespace);
+    const health = clusterHealth(list, visible, clock.wallMs(), options.traffic(), failures);
     const nodes = health.nodes.map((node) => {
       const volumeFileSystem = volumeFileSystemOf(options.reports?.get(fileSystemSection, node.name)?.report);
       return volumeFileSystem === undefined ? node : { ...node, volumeFileSystem };
@@ -71,6 +73,22 @@ async function authorizedObjects(
       allowed.get(kind.resource) ? cache.of(kind).list(scopeOf(kind)) : [],
     hidden: decisions.filter(([, isAllowed]) => !isAllowed).map(([resource]) => resource),
   };
+}
+
+/** The failing paths are part of the request log, so a user who may not read that sees only their numbers. */
+async function visibleFailures(
+  { authorize, failures }: ClusterHealthRoutesOptions,
+  requester: Requester,
+  only: string | undefined,
+): Promise<readonly RouteFailures[]> {
+  const selected = (failures?.() ?? []).filter(({ source }) => (only ?? source.namespace) === source.namespace);
+  const visible: RouteFailures[] = [];
+  for (const [namespace, rows] of Map.groupBy(selected, ({ source }) => source.namespace)) {
+    const resource = { group: '', version: 'v1', plural: 'pods', subresource: 'log', namespace };
+    const { allowed } = await authorize(requester, { verb: 'get', path: '', resource });
+    visible.push(...rows.map((row) => (allowed ? row : { ...row, hidesPaths: true as const })));
+  }
+  return visible;
 }
 
 /** Every user learns that writes fail, but names and addresses of servers and webhooks need the permission to list servers. */

@@ -79,13 +79,15 @@ function nonResourceTarget(method: string, path: string): RequestTarget {
   const equivalent =
     archive ??
     (method === 'GET'
-      ? (explainedPod(path) ?? listedLogs(path) ?? measuredObjects(path) ?? apiSchemas(path))
+      ? (explainedPod(path) ?? listedLogs(path) ?? loggedRequests(path) ?? measuredObjects(path) ?? apiSchemas(path))
       : restoredClaim(path));
+  // It waits for nodes that read gigabytes.
+  const isSummary = loggedRequests(path) !== undefined && path.endsWith('/summary');
   return {
     attributes: { verb: method.toLowerCase(), path },
     ...(equivalent === undefined ? {} : { equivalent }),
     labels: { verb: method, ...noResource },
-    kind: archive ? 'longRunning' : method === 'GET' || method === 'HEAD' ? 'readOnly' : 'mutating',
+    kind: archive || isSummary ? 'longRunning' : method === 'GET' || method === 'HEAD' ? 'readOnly' : 'mutating',
   };
 }
 
@@ -120,6 +122,13 @@ function listedLogs(path: string): Access | undefined {
   if (namespace === undefined) return undefined;
   const resource = { group: '', version: 'v1', plural: 'pods', subresource: 'log', namespace };
   return { verb: 'get', path, resource: name === undefined ? resource : { ...resource, name } };
+}
+
+/** A user who may read the logs of all pods of a namespace may read the requests of its routes. */
+function loggedRequests(path: string): Access | undefined {
+  const [, namespace] = /^\/berth\/v1\/requests\/([-a-z0-9]+)\/[a-z]+\/?$/.exec(path) ?? [];
+  if (namespace === undefined) return undefined;
+  return { verb: 'get', path, resource: { group: '', version: 'v1', plural: 'pods', subresource: 'log', namespace } };
 }
 
 /** The history of usage needs the permission that `kubectl top` needs for the same pods or node. */

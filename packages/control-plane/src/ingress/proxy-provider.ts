@@ -41,6 +41,7 @@ import type { ObjectCache, ObjectChange } from '@berth/registry';
 import { runInTurns } from '@berth/world';
 import type { OpenSectionProvider, SectionContext } from '../sections/section-provider.ts';
 import { latestRoutes } from './latest-routes.ts';
+import { RequestLogEntries, revisionTimeOf } from './request-log-entries.ts';
 
 const { endpointSlices, nodes, pods, serviceCidrs, services } = resources;
 const serviceNameLabel = 'kubernetes.io/service-name';
@@ -98,7 +99,7 @@ export function proxyProvider({ readsPods, routeTable, routeInputs }: RouteCompi
       section: proxySection,
       directsTraffic: true,
       followsPods: { whileAny: [resources.ingresses.resource, gatewayResources.gateways] },
-      concerns,
+      concerns: (change) => [section.requestLog.invalidate(change), concerns(change)].includes(true),
       isReady,
       build() {
         hasChangedInputs = false;
@@ -133,6 +134,7 @@ type Change = readonly [key: string, entry: ProxySectionEntry | undefined];
 
 /** The entries of the section. The keys of the table begin with a letter, and those of the others with `+`. */
 class ProxyEntries {
+  readonly requestLog: RequestLogEntries;
   readonly #cache: ObjectCache;
   readonly #frontends = new Set<string>();
   /** The keys of the endpoint entries, by Service. */
@@ -145,6 +147,7 @@ class ProxyEntries {
 
   constructor(cache: ObjectCache) {
     this.#cache = cache;
+    this.requestLog = new RequestLogEntries(cache);
   }
 
   /** Returns whether a route uses the Service. */
@@ -174,6 +177,7 @@ class ProxyEntries {
     const keys = table.changedKeys(this.#table);
     const changes = keys.map((key): Change => {
       const entry = table.get(key);
+      this.requestLog.routeChanged(this.#table.get(key), entry);
       if (entry?.kind === 'frontend') this.#frontends.add(key);
       this.#hasStaleAddresses ||= this.#frontends.has(key);
       return [key, entry && sectionEntry(entry)];
@@ -182,6 +186,7 @@ class ProxyEntries {
       ...changes,
       ...this.#endpointChanges(table, keys),
       ...this.#addressChanges(table),
+      ...this.requestLog.changes(this.#entries, this.#frontends.size > 0),
     ]);
     this.#table = table;
     return this.#entries;
@@ -271,10 +276,12 @@ function usableEndpoints(
   const convert = (endpoint: (typeof all)[number]): ProxyEndpoint[] => {
     const { addresses, targetRef, number, split } = endpoint;
     const pod = targetRef?.kind === 'Pod' ? (targetRef.name ?? '') : '';
-    const revision = revisionOf(cache.of(pods).get(`${namespace}/${pod}`));
+    const object = cache.of(pods).get(`${namespace}/${pod}`);
+    const revision = revisionOf(object);
+    const details = { ...revisionTimeOf(cache, object, revision), ...placeOf(endpoint), ...split };
     return addresses
       .slice(0, 1)
-      .map((address) => ({ family: 'IPv4', address, port: number, pod, revision, ...placeOf(endpoint), ...split }));
+      .map((address) => ({ family: 'IPv4', address, port: number, pod, revision, ...details }));
   };
   const previews = all.filter(({ split }) => split?.preview !== undefined).flatMap(convert);
   return { endpoints: chosen.flatMap(convert), ...(previews.length > 0 && { previews }) };

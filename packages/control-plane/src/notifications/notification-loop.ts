@@ -9,6 +9,7 @@ import {
   notificationSettingsOf,
 } from '@berth/api/health';
 import type { RouteTraffic } from '@berth/api/ingress';
+import type { RouteFailures } from '@berth/api/internal';
 import type { ObjectCache } from '@berth/registry';
 import { type Fence, prefixRange, type Store } from '@berth/store';
 import { holdsSlot, isUnfinished, type UpgradeState } from '@berth/upgrade';
@@ -28,6 +29,7 @@ interface NotificationOptions {
   readonly monitor: { check(): Promise<ControlPlaneHealth> };
   readonly call: CallReceiver;
   traffic(): readonly RouteTraffic[];
+  failures?(): readonly RouteFailures[];
   upgradeState(): Promise<UpgradeState>;
 }
 
@@ -104,7 +106,13 @@ function notify(options: NotificationOptions, settings: NotificationSettings, st
   });
   const checking = loop('notifications', async () => {
     const { reboots, upgrade } = await options.upgradeState();
-    const health = clusterHealth(list, await monitor.check(), world.clock.wallMs(), options.traffic());
+    const health = clusterHealth(
+      list,
+      await monitor.check(),
+      world.clock.wallMs(),
+      options.traffic(),
+      options.failures?.(),
+    );
     const isRestarting = isUnfinished(upgrade) || reboots.some(holdsSlot);
     const { entries, unsent } = durablePart(record);
     record = nextRecord(record, { ...observeProblems(health, list), isRestarting }, world.clock.wallMs());

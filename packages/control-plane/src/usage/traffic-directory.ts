@@ -1,5 +1,6 @@
 import type { Pod, Stored } from '@berth/api';
 import { judgesBackend, proxySection, type RouteTraffic } from '@berth/api/ingress';
+import { failureMinutesMax, type RouteFailures } from '@berth/api/internal';
 import { sumOfRequests } from '@berth/api/rollout';
 import type { PodTraffic } from '@berth/controllers';
 import type { World } from '@berth/world';
@@ -42,6 +43,12 @@ export class TrafficDirectory {
   /** One row for each proxy, route and pod that had requests. */
   rows(): readonly RouteTraffic[] {
     return this.#current().rows;
+  }
+
+  /** The routes with recent errors in the request log of each node. A quiet node repeats no report, so none expires. */
+  failures(): readonly RouteFailures[] {
+    const reported = [...this.#reports.all(proxySection).values()].map(({ report }) => report.failures);
+    return reported.flatMap((rows) => (Array.isArray(rows) ? rows.filter(isValidFailure) : []));
   }
 
   rowsOfPod({ metadata }: Stored<Pod>): readonly ProxyTraffic[] {
@@ -88,4 +95,24 @@ function isValid(row: RouteTraffic | null): row is RouteTraffic {
     row.windowMs > 0 &&
     row.errors <= row.requests
   );
+}
+
+function isValidFailure(row: RouteFailures | null): row is RouteFailures {
+  const areMinutes = (minutes: RouteFailures['minutes'] | undefined): boolean =>
+    Array.isArray(minutes) &&
+    minutes.length <= 2 * failureMinutesMax &&
+    minutes.every((each) => Array.isArray(each) && each.length === 3 && each.every(isCount));
+  const { faultMinute, minutes, paths, source } = row ?? {};
+  return (
+    [source?.kind, source?.namespace, source?.name].every((text) => typeof text === 'string') &&
+    isCount(faultMinute) &&
+    areMinutes(minutes) &&
+    Array.isArray(paths) &&
+    paths.every((each) => typeof each?.path === 'string' && areMinutes(each.minutes))
+  );
+}
+
+/** A larger number is no minute that has a date. */
+function isCount(value: unknown): boolean {
+  return Number.isInteger(value) && Number(value) >= 0 && Number(value) < 2 ** 31;
 }

@@ -64,6 +64,40 @@ test('a change of endpoints travels alone, and terminating pods serve only if no
   expect(await nextEndpoints()).toMatchObject([[{ pod: 'web-0' }]]);
 });
 
+test('the request log gets the UID, the stacks and the releases of a namespace, and the age of each revision', async () => {
+  const frontend = { kind: 'frontend', port: 80, protocol: 'http' } as const;
+  const routeTable = { ...table, frontend };
+  await using fixture = await openGatewayFixture({
+    sections: [proxyProvider({ routeTable: () => routeTable, routeInputs: [] })],
+  });
+  const put = (resource: string, name: string, object: Record<string, unknown>) =>
+    fixture.registry.put({ resource, namespace: 'shop', name }, object);
+  const labels = { 'berth.dev/stack': 'blog' };
+  const ownerReferences = [{ kind: 'ReplicaSet', name: 'web-abc', controller: true }];
+  await fixture.registry.put({ resource: 'namespaces', name: 'shop' }, { metadata: { uid: 'u1' } });
+  await put('services', 'web', { spec: { ports: [{ name: 'http', port: 80 }] } });
+  await put(resources.replicaSets.resource, 'web-abc', { metadata: { creationTimestamp: '1970-01-01T00:00:07Z' } });
+  await put('pods', 'web-0', { metadata: { labels, ownerReferences }, spec: { containers: [] } });
+  const agent = await connect(fixture, 'n1', {});
+  const next = async () => (await agent.next('section')).entries.map(({ json }) => JSON.parse(json));
+  await put(resources.ingresses.resource, 'web', { metadata: { labels }, spec: {} });
+  const entry = { kind: 'loggedNamespace', name: 'shop', uid: 'u1', stacks: { 'Ingress/web': 'blog' } };
+  expect(await next()).toEqual([{ ...entry, releases: [] }]);
+  await put('secrets', 'blog.release.1', { type: 'berth.dev/release', data: { release: btoa('damaged') } });
+  const release = btoa(JSON.stringify({ result: 'served', time: '1970-01-01T00:00:05Z', user: 'ann' }));
+  await put('secrets', 'blog.release.2', { type: 'berth.dev/release', data: { release } });
+  expect(await next()).toEqual([
+    { ...entry, releases: [{ stack: 'blog', release: 2, beganMs: 5000, hasServed: true }] },
+  ]);
+  await putSlice(fixture, [{ ready: true }]);
+  expect(await next()).toMatchObject([{ endpoints: [{ pod: 'web-0', revisionMs: 7000 }] }]);
+  await fixture.registry.put(
+    { resource: resources.entrances.resource, name: 'default' },
+    { spec: { requestLog: { disabled: true } } },
+  );
+  expect(await next()).toEqual([{ kind: 'requestLog', isOff: true, shortensClients: false }]);
+});
+
 test('a Service that can be woken is marked, and its requests do not go to a terminating pod', async () => {
   await using fixture = await openGatewayFixture({ sections });
   const [place, labels] = [{ namespace: 'shop', name: 'web' }, { app: 'web' }];

@@ -158,14 +158,18 @@ export class HaproxyProcess {
 
   /** `launcher` is a command that executes its further arguments, or empty. Resolves with the master's PID. */
   async start(launcher: readonly string[]): Promise<number> {
-    const { commands, directory } = this.#options;
-    const config = join(directory, 'current', configFileName);
-    const [program = '', ...args] = [...launcher, 'haproxy', '-W', '-D', '-p', this.#pidFile, '-f', config];
-    await commands.run(program, [...args, '-S', `${this.#masterSocket},mode,600`]);
+    await this.#launch(launcher, []);
     return this.#until(startLimitMs, 'haproxy did not start', async () => {
       await this.worker();
       return this.masterPid();
     });
+  }
+
+  async #launch(launcher: readonly string[], flags: readonly string[]): Promise<void> {
+    const { commands, directory } = this.#options;
+    const config = join(directory, 'current', configFileName);
+    const [program = '', ...args] = [...launcher, 'haproxy', '-W', '-D', '-p', this.#pidFile, '-f', config];
+    await commands.run(program, [...args, '-S', `${this.#masterSocket},mode,600`, ...flags]);
   }
 
   /** Acts once for each master, also for one that an earlier agent started. Later workers inherit from the master. */
@@ -177,16 +181,20 @@ export class HaproxyProcess {
     );
   }
 
-  /** Resolves when a worker with that configuration accepts the connections. It continues the rate limits. */
-  async reload(masterPid: number, wantedId: string, before: Worker): Promise<void> {
+  /**
+   * Resolves when a worker with that configuration accepts the connections. It continues the rate limits. With a
+   * `launcher`, a new master takes over the listening sockets, and the old one exits after its workers.
+   */
+  async reload(masterPid: number, wantedId: string, before: Worker, launcher?: readonly string[]): Promise<void> {
     const { directory, world } = this.#options;
     const { clock } = world;
     await stopSurplusWorkers(masterPid, (command) => this.#send(command, this.#masterSocket), world.timers);
     // A worker that cannot list its rate limits must not keep the routes from changing.
     await writeFile(join(directory, ratesFileName), await this.#send(ratesCommand).catch(() => ''));
+    if (launcher !== undefined) await this.#launch(launcher, ['-x', this.socketPath, '-sf', String(masterPid)]);
     let signalledMs = Number.NEGATIVE_INFINITY;
     await this.#until(startLimitMs, 'haproxy did not load its new configuration', async () => {
-      if (clock.monotonicMs() - signalledMs > signalAgainMs) {
+      if (launcher === undefined && clock.monotonicMs() - signalledMs > signalAgainMs) {
         signalledMs = clock.monotonicMs();
         process.kill(masterPid, 'SIGUSR2');
       }

@@ -16,6 +16,7 @@ import { failureText, onSharedTick, RetryLoop, type World } from '@berth/world';
 import { heldTraffic } from '../earlier-releases/held-traffic.ts';
 import type { Log } from '../logging/log.ts';
 import type { ReachSource } from '../network/node-reach.ts';
+import type { RequestLog } from '../request-log/request-log.ts';
 import { DemandMeter } from './demand-meter.ts';
 import { HaproxyProcess, type Worker } from './haproxy-process.ts';
 import { type MachineOptions, machineSettings, noticeSocket, passwordSocket } from './machine-settings.ts';
@@ -26,6 +27,7 @@ import { changesProxyChoice, proxyChoice } from './proxy-endpoints.ts';
 import type { ProxyNetwork } from './proxy-network.ts';
 import { ReplacedPods } from './replaced-pods.ts';
 import { replacedFiles } from './replaced-programs.ts';
+import { ServerDrains } from './server-drains.ts';
 import { type TrafficInstruments, TrafficMeter } from './traffic-meter.ts';
 import { WorkerSocket } from './worker-socket.ts';
 
@@ -33,6 +35,7 @@ export interface IngressProxyOptions extends MachineOptions {
   /** Resolves when the node's network is set up. */
   readonly network: Promise<ProxyNetwork>;
   readonly reach: ReachSource;
+  readonly requestLog?: Pick<RequestLog, 'failures' | 'loggingOf' | 'update'>;
   readonly metrics: TrafficInstruments;
   readonly world: World;
   readonly log: Log;
@@ -48,9 +51,6 @@ const livenessIntervalMs = 1000;
 const measureEvery = 5;
 /** Every so many also verify the worker and its network interface. */
 const fullCheckEvery = 30;
-/** A pod of a workload whose requests can be held gets its stop signal after this time, even with open requests. */
-const drainMsMax = 2000;
-const drainPollMs = 100;
 /** With more rows of statistics, other work runs between their reading and their recording. */
 const rowsPerTurnMax = 500;
 /** If the endpoints of more backends change at once, a new plan costs less than a request for each. */
@@ -93,13 +93,14 @@ export class IngressProxy implements AsyncDisposable {
   #needsConnecting = true;
   #reloadedMs = Number.NEGATIVE_INFINITY;
   #reported: string | undefined;
-  readonly #drains = new Set<Promise<void>>();
+  readonly #drains: ServerDrains;
 
   constructor(options: IngressProxyOptions) {
     this.#options = options;
     this.#loop = new RetryLoop('ingressProxy', () => this.#attempt(), { ...options, retryMsMax: 10_000 });
     this.#isolation = new NamespaceIsolation(options, () => this.#loop.request());
     this.#haproxy = new HaproxyProcess(options);
+    this.#drains = new ServerDrains(this.#haproxy, options.world, this.#stop.signal);
     this.#passwords = new PasswordChecks(this.#haproxy.emptyDirectory + passwordSocket, options.world);
     this.#meter = new TrafficMeter(options.metrics, options.world.clock);
     this.#demand = new DemandMeter(options.metrics, options.world.clock);
@@ -129,6 +130,7 @@ export class IngressProxy implements AsyncDisposable {
   /** Resolves when no new request can be routed by earlier entries, which is also true if HAProxy cannot start. */
   async apply(entries: ProxyEntries): Promise<void> {
     if (isNeeded(entries)) await this.#options.network;
+    this.#options.requestLog?.update(Object.values(entries));
     this.#entries = entries;
     await this.#enqueue(async () => {
       if (!(await this.#changeEndpoints().catch(() => false))) await this.#sync();
@@ -143,24 +145,7 @@ export class IngressProxy implements AsyncDisposable {
 
   /** Resolves when the removed pods of workloads with held requests have finished their requests. Never rejects. */
   get draining(): Promise<unknown> | undefined {
-    return this.#drains.size === 0 ? undefined : Promise.all(this.#drains);
-  }
-
-  /** A request that arrives just before a pod's removal would otherwise race with the stop signal. */
-  #drain(servers: ReadonlySet<string>): void {
-    if (servers.size === 0) return;
-    const { clock, timers } = this.#options.world;
-    const endMs = clock.monotonicMs() + drainMsMax;
-    const isBusy = ({ backend, openRequests, server }: StatRow) =>
-      openRequests > 0 && servers.has(`${backend}/${server}`);
-    const wait = async (): Promise<void> => {
-      while (clock.monotonicMs() < endMs && (await this.#haproxy.stats()).some(isBusy))
-        await timers.sleep(drainPollMs, this.#stop.signal);
-    };
-    const drain: Promise<void> = wait()
-      .catch(() => undefined)
-      .then(() => void this.#drains.delete(drain));
-    this.#drains.add(drain);
+    return this.#drains.pending;
   }
 
   /** Reads the proxy's counters and reports the recent traffic. Never rejects. */
@@ -219,7 +204,7 @@ export class IngressProxy implements AsyncDisposable {
       const part = { ...plan, backends: new Map([backend]) };
       const rows = await this.#haproxy.stats(backend[0]);
       await this.#haproxy.execute(serverCommands(part, rows));
-      this.#drain(drainedServers(part, rows));
+      this.#drains.add(drainedServers(part, rows));
       if (serverCommands(part, await this.#haproxy.stats(backend[0])).length > 0) return false;
     }
     running.counter.remember(backends);
@@ -264,10 +249,12 @@ export class IngressProxy implements AsyncDisposable {
         : this.#status;
     const revisions = this.#meter.revisions();
     const demand = this.#demand.current();
+    const failures = this.#options.requestLog?.failures ?? [];
     const report = {
       status,
       traffic: [...this.#meter.recent(), ...heldTraffic(demand)],
       ...(revisions.length > 0 && { revisions }),
+      ...(failures.length > 0 && { failures }),
       ...(status?.state === 'ready' && status.holds && { demand }),
     };
     const text = JSON.stringify(report);
@@ -298,7 +285,8 @@ export class IngressProxy implements AsyncDisposable {
       this.#settings = undefined;
     }
     this.#settings ??= await machineSettings(this.#options, this.#haproxy, network);
-    const settings = this.#settings;
+    const logging = await this.#options.requestLog?.loggingOf(masterPid);
+    const settings = { ...this.#settings, logsRequests: logging?.logsRequests };
     const prepared = await this.#isolation.prepare({ entries, settings, reach: this.#options.reach.current });
     let { plan } = prepared;
     await this.#passwords.listen();
@@ -307,7 +295,7 @@ export class IngressProxy implements AsyncDisposable {
     if (masterPid === undefined) {
       plan = await prepared.install();
       this.#needsConnecting = true;
-      masterPid = await this.#haproxy.start(network.launcher);
+      masterPid = await this.#haproxy.start([...network.launcher, ...(logging?.launcher ?? [])]);
       await this.#adopt(plan, await this.#haproxy.worker());
     }
     await this.#haproxy.raisePriority(masterPid, this.#options.log);
@@ -317,9 +305,13 @@ export class IngressProxy implements AsyncDisposable {
     if (plan.backends.values().some(({ externalRoute }) => externalRoute !== undefined))
       this.#connections.rulesError = await network.restrict?.(masterPid).then(() => undefined, failureText);
     const worker = await this.#haproxy.worker().catch((error: unknown) => this.#replaceHung(error));
-    if (replaced.length > 0 || worker.structureId !== plan.structureId || !(await this.#updateServers(plan, worker))) {
+    const launcher = logging?.needsNewMaster
+      ? [...(network.joining?.(masterPid) ?? []), ...logging.launcher]
+      : undefined;
+    const isOutdated = replaced.length > 0 || launcher !== undefined || worker.structureId !== plan.structureId;
+    if (isOutdated || !(await this.#updateServers(plan, worker))) {
       plan = await prepared.install();
-      await this.#reload(masterPid, plan, worker);
+      await this.#reload(masterPid, plan, worker, launcher);
     }
     return { state: 'ready', ports: plan.ports, challenges: plan.challenges, ...(settings.holding && { holds: true }) };
   }
@@ -338,18 +330,20 @@ export class IngressProxy implements AsyncDisposable {
     this.#running = { ...running, plan };
     if (commands.length === 0) return hasPreviews(plan, rows);
     const output = await this.#haproxy.execute(commands);
-    this.#drain(drainedServers(plan, rows));
+    this.#drains.add(drainedServers(plan, rows));
     if (serverCommands(plan, await this.#count(this.#running)).length === 0) return hasPreviews(plan, rows);
     this.#options.log.warn({ output: output.trim().slice(0, 500) }, 'haproxy needs a reload to change its endpoints');
     return false;
   }
 
-  async #reload(masterPid: number, plan: RenderedPlan, worker: Worker): Promise<void> {
+  async #reload(masterPid: number, plan: RenderedPlan, worker: Worker, launcher?: readonly string[]): Promise<void> {
     const { metrics, world } = this.#options;
     const waitMs = this.#reloadedMs + reloadGapMs - world.clock.monotonicMs();
     if (waitMs > 0) await world.timers.sleep(waitMs, this.#stop.signal);
     if (this.#running?.workerPid === worker.pid) await this.#count(this.#running);
-    await this.#haproxy.reload(masterPid, plan.structureId, worker);
+    await this.#haproxy.reload(masterPid, plan.structureId, worker, launcher);
+    // The next update gives a new master its priority.
+    if (launcher !== undefined) this.#loop.request();
     this.#reloadedMs = world.clock.monotonicMs();
     metrics.ingressReloads.inc();
     this.#begin(plan, await this.#haproxy.worker());

@@ -1,3 +1,4 @@
+import { readlink } from 'node:fs/promises';
 import type { Cidr } from '@berth/api';
 import { proxyAddressOf } from '@berth/api/ingress';
 import type { HostCommands } from '../host/host-commands.ts';
@@ -15,6 +16,8 @@ import type { NodeScope } from '../pod-model/container-identity.ts';
 export interface ProxyNetwork {
   /** The command that executes HAProxy there. */
   readonly launcher: readonly string[];
+  /** The same for the network of a running process. */
+  joining?(pid: number): readonly string[];
   readonly listenAddress: string;
   readonly ipv6ListenAddress?: string | undefined;
   /** `ADDRESS:PORT`. */
@@ -46,22 +49,26 @@ export function bridgedNetwork(options: BridgedNetworkOptions): ProxyNetwork {
   const bridge = bridgeName(scope);
   const sandboxId = `ingress-${bridge}`;
   const [podIp, gateway] = [proxyAddressOf(podCidr), gatewayOf(podCidr)];
-  let connectedPid: number | undefined;
+  let connectedNamespace: string | undefined;
   let restrictedPid: number | undefined;
   return {
     launcher: ['unshare', '--net', '--'],
+    joining: (pid) => ['nsenter', `--net=/proc/${pid}/ns/net`, '--'],
     listenAddress: '0.0.0.0',
     ipv6ListenAddress: ipv6.isEnabled ? '::' : undefined,
     nameServer: `${gateway}:53`,
     async connect(pid) {
       // The veth pair of a dead proxy may linger, but a new agent finds that of the running one.
-      const isSameProcess = (connectedPid ?? pid) === pid;
-      if (!isSameProcess || !(await isAttached(commands, bridge, vethName(sandboxId)))) {
+      const namespace = await readlink(`/proc/${pid}/ns/net`);
+      if (
+        (connectedNamespace ?? namespace) !== namespace ||
+        !(await isAttached(commands, bridge, vethName(sandboxId)))
+      ) {
         if (podAddresses().includes(podIp))
           throw new Error(`a pod of an earlier release has the proxy's address ${podIp}: delete that pod`);
         await connectNamespace(commands, { sandboxId, pid, podIp, gateway, bridge, mtu: await hostMtu(), sysctls: {} });
       }
-      connectedPid = pid;
+      connectedNamespace = namespace;
       await ipv6.connect(pid);
     },
     async restrict(pid) {

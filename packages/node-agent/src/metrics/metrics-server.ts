@@ -1,5 +1,6 @@
 import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { nodeRequestsPath } from '@berth/api/internal';
 import { archiveRequest, volumeTaskRequest } from '@berth/restic';
 import type { Registry } from 'prom-client';
 import { type ImageEndpointsOptions, serveImages } from '../image/image-endpoints.ts';
@@ -16,6 +17,7 @@ export interface AgentEndpointsOptions {
   /** Also absent on those listeners. */
   readonly backups?: RequestListener;
   readonly endedRuns?: RequestListener;
+  readonly requests?: RequestListener;
   /** Resolves with the reason if the orphaned directory stays. */
   readonly eraseDirectory?: (directory: string) => Promise<string | undefined>;
   /** Also absent on those listeners, because these endpoints describe the node's pods. */
@@ -40,6 +42,7 @@ export function agentEndpoints({
   notReady,
   policies,
   registry,
+  requests,
 }: AgentEndpointsOptions): Server {
   return createServer((request, response) => {
     if (images !== undefined && /^\/images(?:[/?]|$)/.test(request.url ?? '')) {
@@ -53,6 +56,8 @@ export function agentEndpoints({
       return backups(request, response);
     if (endedRuns !== undefined && request.method === 'POST' && request.url?.startsWith('/ended-runs?'))
       return endedRuns(request, response);
+    if (requests !== undefined && request.method === 'POST' && request.url === nodeRequestsPath)
+      return requests(request, response);
     if (eraseDirectory !== undefined && request.method === 'DELETE' && request.url?.startsWith('/volumes/'))
       return void eraseDirectory(request.url.replaceAll(/^\/volumes\/|\?.*/g, '')).then(
         (refusal) => response.end(JSON.stringify({ refusal })),

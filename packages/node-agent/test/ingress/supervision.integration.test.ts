@@ -41,7 +41,13 @@ test('the proxy loads its updated program once, and keeps running while the prog
   const [commands, copy] = [new HostCommands(undefined), `${directory.path}/haproxy`];
   const installed = (await commands.run('sh', ['-c', 'command -v haproxy'])).trim();
   await copyFile(installed, copy);
-  await using lab = await ProxyLab.open({ run: (_program, args) => commands.run(copy, args) });
+  await using lab = await ProxyLab.open({
+    run: (program, args) =>
+      commands.run(
+        'env',
+        [program, ...args].map((word) => (word === 'haproxy' ? copy : word)),
+      ),
+  });
   const entries = { ...web, ...(await lab.service('web')) };
   const workerAfterCheck = async (): Promise<number> => {
     await lab.serve(entries);

@@ -35,6 +35,7 @@ export interface EntranceSpec {
   readonly namespaces?: readonly string[];
   readonly middlewareNamespaces?: readonly string[];
   readonly maxRequestBodyBytes?: number;
+  readonly requestLog?: { readonly disabled?: boolean; readonly shortenClients?: boolean };
 }
 
 interface EntranceStatus {
@@ -102,6 +103,15 @@ const entryPoints: Part<'entryPoints'> = message({
   fields: { http: texts(1, 'The names of its HTTP port.'), https: texts(2, 'The names of its HTTPS port.') },
 });
 
+const requestLog: Part<'requestLog'> = message({
+  name: 'berth.v1.EntranceRequestLog',
+  description: 'What the nodes record about the requests of all routes.',
+  fields: {
+    disabled: flag(1, 'Records no requests.'),
+    shortenClients: flag(2, 'Records only the first 24 bits of an IPv4 address, and 48 of an IPv6 address.'),
+  },
+});
+
 const spec: Message<EntranceSpec> = message({
   name: 'berth.v1.EntranceSpec',
   description: 'Where the ingress proxy listens, and the settings of all routes there.',
@@ -127,6 +137,7 @@ const spec: Message<EntranceSpec> = message({
         min: 0,
       },
     ),
+    requestLog: nested(16, 'The request log of the whole cluster. Only the Entrance default has it.', requestLog),
   },
   check: checkSpec,
 });
@@ -171,8 +182,8 @@ export const entrance: Kind<Entrance> = kind({
     object.status = {};
   },
   specChanged: specDiffers,
-  checkCreate: checkOwnPorts,
-  checkUpdate: (object, _old, errors) => checkOwnPorts(object, errors),
+  checkCreate: checkSharedSettings,
+  checkUpdate: (object, _old, errors) => checkSharedSettings(object, errors),
   columns: [
     nameColumn,
     textColumn('Classes', 'The classes that use it.', ({ status }) => status?.classes?.join(',') || none),
@@ -214,7 +225,9 @@ function checkSpec(spec: EntranceSpec, errors: FieldErrorList): void {
   }
 }
 
-function checkOwnPorts(object: Entrance, errors: FieldErrorList): void {
+function checkSharedSettings(object: Entrance, errors: FieldErrorList): void {
+  if (object.metadata.name !== defaultEntranceName && object.spec?.requestLog !== undefined)
+    errors.forbidden('spec.requestLog', 'applies to the whole cluster; set the field in the Entrance "default"');
   if (sharesDefaultPorts(object) && (object.spec?.trustedProxies ?? []).length > 0)
     errors.forbidden(
       'spec.trustedProxies',

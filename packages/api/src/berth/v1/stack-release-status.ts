@@ -79,6 +79,7 @@ export interface StackReleaseStatus {
   readonly workingHosts?: readonly string[];
   readonly judgedHosts?: readonly string[];
   readonly failedHosts?: readonly string[];
+  readonly unjudgedServices?: readonly string[];
   readonly reverted?: readonly string[];
   readonly deferred?: boolean;
   readonly rolloutStartedAt?: string;
@@ -147,5 +148,6 @@ export const stackReleaseStatus: Message<StackReleaseStatus> = message({
     rolloutStartedAt: time(17, 'When all objects had been written.'),
     finishedAt: time(18, 'When the release ended.'),
     deferred: flag(19, 'Removals or other changes wait for the rollout of a release that nobody follows.'),
+    unjudgedServices: texts(20, 'The services whose hosts may give errors, such as a maintenance page.', atomicList),
   },
 });

@@ -5,27 +5,23 @@ import {
   type EndedRun,
   type EndedRunList,
   given,
-  isNodeReady,
   parseLabelQuery,
-  resources,
   serviceUnavailable,
 } from '@berth/api';
 import { type Query, queryInteger, queryText } from '@berth/registry';
 import { messageOf } from '@berth/world';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { refusingOutbound } from '../../http/outbound-port.ts';
 import { stateOf } from '../../http/request-state.ts';
 import { clientPresence } from '../../streams/client-presence.ts';
 import { exchange } from '../../streams/proxy/proxy-exchange.ts';
 import type { HandlerDependencies } from '../handler-dependencies.ts';
 import { takeNodeStream } from '../request-shares.ts';
+import { askAllNodes } from './all-nodes.ts';
 import { logOptions } from './log-options.ts';
 import { namespaceUid } from './node-image-routes.ts';
 
-const concurrentNodes = 16;
-/** A node that takes longer is reported as unreachable. So are those that were not asked within `listMsMax`. */
+/** A node that takes longer is reported as unreachable. */
 const nodeMsMax = 5_000;
-const listMsMax = 20_000;
 /** A list has the newest runs, and counts the others. */
 const listedRunsMax = 2_000;
 /** A node with a longer list is reported as unreachable. */
@@ -73,36 +69,18 @@ function filterOf(query: Query, nowMs: number): RunQuery & { readonly limit: num
 }
 
 async function fromAllNodes(
-  { cache, outbound, world: { clock } }: HandlerDependencies,
+  server: HandlerDependencies,
   limit: number,
   ask: (node: string) => Promise<NodeRuns>,
 ): Promise<EndedRunList> {
-  // A simulated cluster runs no containers.
-  const nodes = outbound === refusingOutbound ? [] : cache.of(resources.nodes).list();
-  // The nodes of a lost zone must not use up the time of the others.
-  const waiting = nodes.toSorted((a, b) => Number(isNodeReady(b)) - Number(isNodeReady(a))).values();
-  const endMs = clock.monotonicMs() + listMsMax;
-  const unreachable: EndedRunList['unreachable'][number][] = [];
   let items: readonly EndedRun[] = [];
   let total = 0;
-  const work = async (): Promise<void> => {
-    for (const { metadata } of waiting) {
-      try {
-        if (clock.monotonicMs() > endMs) throw new Error('it was not asked, because other nodes took too long');
-        const found = await ask(metadata.name);
-        total += found.items.length + found.omitted;
-        items = [...items, ...found.items].sort((a, b) => a.endedAtMs - b.endedAtMs).slice(-limit);
-      } catch (error) {
-        unreachable.push({ node: metadata.name, reason: messageOf(error) });
-      }
-    }
-  };
-  await Promise.all(Array.from({ length: concurrentNodes }, work));
-  return {
-    items,
-    omitted: total - items.length,
-    unreachable: unreachable.sort((a, b) => a.node.localeCompare(b.node)),
-  };
+  const unreachable = await askAllNodes(server, async ({ metadata }) => {
+    const found = await ask(metadata.name);
+    total += found.items.length + found.omitted;
+    items = [...items, ...found.items].sort((a, b) => a.endedAtMs - b.endedAtMs).slice(-limit);
+  });
+  return { items, omitted: total - items.length, unreachable };
 }
 
 async function runsOfNode(

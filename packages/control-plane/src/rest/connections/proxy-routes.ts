@@ -8,6 +8,7 @@ import { type ProxyTarget, proxyTarget } from '../../streams/proxy/proxy-target.
 import { relayResponse } from '../../streams/proxy/relayed-response.ts';
 import type { HandlerDependencies } from '../handler-dependencies.ts';
 import { takeNodeStream } from '../request-shares.ts';
+import { requestRoutes } from '../requests/request-routes.ts';
 import { admitConnection } from './connection-request.ts';
 import { endedRunRoutes } from './ended-runs.ts';
 import { rewriteLinks } from './link-rewriting.ts';
@@ -35,6 +36,7 @@ export function proxyRoutes(app: FastifyInstance, server: HandlerDependencies): 
     for (const url of [`${object}/proxy`, `${object}/proxy/*`]) app.route({ method, url, handler: serve });
   nodeImageRoutes(app, server);
   endedRunRoutes(app, server);
+  requestRoutes(app, server);
 }
 
 async function proxy(server: HandlerDependencies, request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> {

@@ -2,24 +2,28 @@ import type { CronJob } from '@berth/api';
 import { scheduleState } from '@berth/compose';
 import type { ReactElement } from 'react';
 import { useRoutes } from '../cluster/use-routes.ts';
-import { useClock, useObjectsIn } from '../cluster/viewing.ts';
+import { useClock, useObjectsIn, useViewing } from '../cluster/viewing.ts';
 import { routesTo, urlsOf } from '../model/application-urls.ts';
 import { type Application, claimNamesOf, readyText, servicesOf } from '../model/applications.ts';
 import type { Stack } from '../model/stacks.ts';
 import { DataTable, Part } from '../shell/data-table.tsx';
 import { ConditionText } from '../shell/mark.tsx';
+import { onDemand } from '../shell/on-demand.tsx';
 import type { Routing } from '../shell/routing.ts';
 import { UrlList } from './address-section.tsx';
 import { ApplicationList } from './application-list.tsx';
 import { ReleaseSection } from './release-section.tsx';
 import { VolumeSection } from './volume-section.tsx';
 
-/** A Compose stack with its URLs, services, schedules, volumes and releases. */
+const RequestPanel = onDemand('the requests', async () => (await import('../graphs/request-panel.tsx')).RequestPanel);
+
+/** A Compose stack with its URLs, services, requests, schedules, volumes and releases. */
 export function StackDetail({ routing, stack }: { readonly stack: Stack; readonly routing: Routing }): ReactElement {
   const { name, namespace } = stack;
   const allServices = useObjectsIn('services', namespace).items;
   const services = [...new Set(stack.services.flatMap((each) => servicesOf(each, allServices)))];
   const routes = routesTo(services, useRoutes().items);
+  const isPast = useViewing().moment.kind === 'past';
   const claimNames = [...new Set(stack.services.flatMap(claimNamesOf))];
   const { others = [], schedules } = Object.groupBy(stack.services, ({ kind }) =>
     kind === 'cronjobs' ? 'schedules' : 'others',
@@ -40,6 +44,11 @@ export function StackDetail({ routing, stack }: { readonly stack: Stack; readonl
       <Part title="Services">
         <ApplicationList applications={others} routing={routing} />
       </Part>
+      {routes.length === 0 || isPast ? null : (
+        <Part title="Requests">
+          <RequestPanel key={`${namespace}/${name}`} namespace={namespace} stack={name} />
+        </Part>
+      )}
       {schedules === undefined ? null : <Schedules {...{ namespace, routing, schedules }} />}
       {claimNames.length === 0 ? null : <VolumeSection {...{ claimNames, namespace, routing }} />}
       <ReleaseSection stack={stack} />

@@ -1,5 +1,5 @@
-import { type KeyboardEvent, type ReactElement, useEffect, useId, useRef, useState } from 'react';
-import { clockText, type Line, summaryOf, totalOf, valueText } from '../model/charts.ts';
+import { type KeyboardEvent, type MouseEvent, type ReactElement, useEffect, useId, useRef, useState } from 'react';
+import { clockText, type Line, peakNear, summaryOf, totalOf, valueText } from '../model/charts.ts';
 import { lineStyleOf, Plot, type PlotContent } from './plot.ts';
 
 /** The steps by which a key moves the cursor. */
@@ -14,9 +14,18 @@ const keySteps: Readonly<Record<string, number>> = {
   End: Number.POSITIVE_INFINITY,
 };
 
+/** A click chooses the highest value within this distance, because a step can be narrower than a pixel. */
+const reachPx = 6;
+
+interface FigureProps extends PlotContent {
+  readonly timeText?: (atMs: number) => string;
+  /** Called with the step that a click or the Enter key chooses. */
+  readonly onChoose?: (index: number) => void;
+}
+
 /** One chart. For the keyboard and screen readers, it is a slider over time whose text has the values. */
-export function ChartFigure(content: PlotContent): ReactElement {
-  const { chart, markedMs, rollouts, times } = content;
+export function ChartFigure(content: FigureProps): ReactElement {
+  const { chart, markedMs, onChoose, rollouts, times, timeText = clockText } = content;
   const id = useId();
   const holder = useRef<HTMLDivElement>(null);
   const plot = useRef<Plot>(undefined);
@@ -47,16 +56,22 @@ export function ChartFigure(content: PlotContent): ReactElement {
     ...begun.map(({ name }) => `rollout of ${name}`),
   ];
   const onKeyDown = (event: KeyboardEvent): void => {
+    if (event.key === 'Enter') onChoose?.(index);
     const steps = keySteps[event.key];
     if (steps === undefined || event.altKey || event.ctrlKey || event.metaKey) return;
     event.preventDefault();
     plot.current?.point(Math.max(0, Math.min(last, index + steps)));
   };
+  const onClick = ({ clientX }: MouseEvent): void => {
+    const clicked = plot.current?.indexAt(clientX);
+    const reach = Math.round((reachPx * times.length) / (holder.current?.clientWidth || 1));
+    if (clicked !== undefined) onChoose?.(peakNear(chart.lines[0]?.values ?? [], clicked, reach));
+  };
   return (
     <figure className="chart" aria-labelledby={`${id}-title`} aria-describedby={`${id}-summary`}>
       <figcaption>
         <strong id={`${id}-title`}>{chart.title}</strong>
-        <small>{clockText(atMs)}</small>
+        <small>{timeText(atMs)}</small>
       </figcaption>
       <p className="unseen chart-summary" id={`${id}-summary`}>
         {summaryOf(chart)}
@@ -70,8 +85,9 @@ export function ChartFigure(content: PlotContent): ReactElement {
         aria-valuemin={0}
         aria-valuemax={last}
         aria-valuenow={index}
-        aria-valuetext={`${clockText(atMs)}: ${spoken.join(', ')}`}
+        aria-valuetext={`${timeText(atMs)}: ${spoken.join(', ')}`}
         onKeyDown={onKeyDown}
+        onClick={onClick}
         onBlur={() => plot.current?.point(undefined)}
       />
       <ul className="legend">

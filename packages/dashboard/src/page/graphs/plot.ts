@@ -6,7 +6,7 @@ import { type Chart, clockText, type Line, tickText, type Unit } from '../model/
 export interface PlotContent {
   readonly chart: Chart;
   readonly times: readonly number[];
-  readonly rollouts: readonly RolloutMark[];
+  readonly rollouts: readonly Pick<RolloutMark, 'atMs' | 'name'>[];
   /** The past moment that the page shows. */
   readonly markedMs: number | undefined;
 }
@@ -37,7 +37,23 @@ const tickSteps: Partial<Record<Unit, number[]>> = {
   bytesPerSecond: binarySteps,
   count: wholeSteps,
 };
-const timeSteps = [1, 2, 5, 10, 15, 30].map((minutes) => minutes * 60_000);
+const timeSteps = [1, 2, 5, 10, 15, 30, 60, 120, 180, 360, 720, 1440, 2880].map((minutes) => minutes * 60_000);
+const dayMs = 86_400_000;
+
+/** The ticks fall on whole hours and days of the local time. */
+function timeTicks(firstMs: number, lastMs: number, stepMs: number): number[] {
+  const offsetAt = (atMs: number): number => new Date(atMs).getTimezoneOffset() * 60_000;
+  const startMs = Math.ceil((firstMs - offsetAt(firstMs)) / stepMs) * stepMs;
+  const ticks = Array.from({ length: (lastMs - firstMs) / stepMs + 1 }, (_, at) => startMs + at * stepMs);
+  return ticks.map((localMs) => localMs + offsetAt(localMs)).filter((atMs) => atMs <= lastMs);
+}
+
+/** In a range of several days, a tick at midnight names the day. */
+function timeTickText(atMs: number, rangeMs: number): string {
+  const time = clockText(atMs).slice(0, 5);
+  const isDay = time === '00:00' && rangeMs > dayMs / 2;
+  return isDay ? new Date(atMs).toLocaleDateString('en-GB', { weekday: 'short', day: 'numeric' }) : time;
+}
 
 /** A uPlot chart that follows the size of its element and the colours of the page. */
 export class Plot {
@@ -90,6 +106,11 @@ export class Plot {
     }
   }
 
+  /** The step at this distance from the left edge of the window. A touch moves no cursor. */
+  indexAt(clientX: number): number | undefined {
+    return this.#plot?.posToIdx(clientX - this.#plot.over.getBoundingClientRect().left);
+  }
+
   #size(): { width: number; height: number } {
     return { width: this.#holder.clientWidth, height: heightPx };
   }
@@ -126,7 +147,8 @@ export class Plot {
           gap: 9,
           space: 56,
           incrs: timeSteps,
-          values: (_plot, ticks) => ticks.map((atMs) => clockText(atMs).slice(0, 5)),
+          splits: (_plot, _axis, firstMs, lastMs, stepMs) => timeTicks(firstMs, lastMs, stepMs),
+          values: (_plot, ticks) => ticks.map((atMs) => timeTickText(atMs, (ticks.at(-1) ?? 0) - (ticks[0] ?? 0))),
         },
         {
           ...axis,

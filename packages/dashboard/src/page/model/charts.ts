@@ -184,6 +184,12 @@ export function summaryOf({ lines, unit }: Chart): string {
   return sentences.join(' ');
 }
 
+/** The step with the highest value at most `reach` steps from `index`. Of equal values, that of `index` counts. */
+export function peakNear(values: Values, index: number, reach: number): number {
+  const near = [...values.keys()].filter((at) => Math.abs(at - index) <= reach);
+  return near.reduce((peak, at) => ((values[at] ?? 0) > (values[peak] ?? 0) ? at : peak), index);
+}
+
 export function totalOf(values: Values): number {
   return values.reduce((sum: number, value) => sum + (value ?? 0), 0);
 }
