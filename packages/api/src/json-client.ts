@@ -29,6 +29,11 @@ export class ApiFailure extends Error {
   }
 }
 
+/** Formats an API error as kubectl does. */
+export function failureLine({ message, reason }: ApiFailure): string {
+  return `Error from server (${reason}): ${message}`;
+}
+
 export interface JsonRequest {
   readonly method?: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
   readonly path: string;

@@ -1,5 +1,5 @@
+import { withOrphans } from '@berth/compose/internal';
 import { expect, test } from 'vitest';
-import { withOrphans } from '../src/restore/object-writes.ts';
 
 test.each([
   ['PersistentVolumeClaim', 'Job', false],

@@ -7,13 +7,13 @@ export type { HostCryptography } from './convert/object-parts.ts';
 export { type OtherProfiles, otherProfilesOf } from './convert/profile-groups.ts';
 export { EnvFileError } from './document/env-file.ts';
 export { variableFault } from './document/process-limits.ts';
+export { releaseFromClient } from './earlier-releases/client-release.ts';
 export { finishingLabel, keptDataLines } from './phases/data-phases.ts';
 export {
   laterWorkloadLine,
   laterWorkloads,
   listKind,
   stackNameOf,
-  stopDirectoryUsers,
   stopWorkloads,
 } from './phases/later-workloads.ts';
 export { claimsIn, podSpecsOf } from './phases/pod-claims.ts';
@@ -40,7 +40,6 @@ export {
   verdictOf,
 } from './phases/rollout-progress.ts';
 export { claimsOf, dataNames, snapshotsPath, uncoveredMounts, writableMounts } from './phases/stack-snapshots.ts';
-export { deferredObjects } from './phases/stack-writes.ts';
 export { deployedBuild } from './planning/image-references.ts';
 export { warnOfOmission, withOtherProfiles } from './planning/other-profiles.ts';
 export { plannedLogins } from './planning/registry-auth.ts';
@@ -106,6 +105,18 @@ export {
   settingsVersion,
   storedSettings,
 } from './records/settings-record.ts';
+export { isIncomplete, resumptionNote, withOrphans, writeAll } from './restore/object-writes.ts';
+export {
+  objectPath,
+  type PastObject,
+  type RestoreWriter,
+  type TargetRestoration,
+  titleOf,
+} from './restore/restoration.ts';
+export { executeRestore, orderedData, type RestoreOrder } from './restore/restore-execution.ts';
+export { filledClaims, planRestore, type RestoreContent, type RestorePlan } from './restore/restore-plan.ts';
+export { carryOutRestore } from './restore/restore-release.ts';
+export { stopCompletedJobs } from './restore/stack-jobs.ts';
 export type { StackChange } from './review/change-summary.ts';
 export type { CheckoutFacts, GitFacts, ReviewFacts } from './review/comparison.ts';
 export {
@@ -119,6 +130,12 @@ export {
   findingText,
   harms,
 } from './review/findings.ts';
-export { type ReviewedPlan, type ReviewRequest, reviewNewStack, reviewPlan } from './review/plan-review.ts';
+export {
+  type ReviewedPlan,
+  type ReviewRequest,
+  reviewNewStack,
+  reviewPlan,
+  reviewRestore,
+} from './review/plan-review.ts';
 export { review, type StackReview } from './review/stack-review.ts';
 export { shellWord } from './syntax/shell-words.ts';

@@ -123,6 +123,9 @@ export const usedBy: Readonly<
   dockerNames: [use(resources.pods, (pod) => hasDockerResolver(pod) && !isFinalPhase(pod.status?.phase))],
   stackReleases: [use(resources.stackReleases, (each) => !isReleaseFinished(each), 'spec')],
   currentSettings: [],
+  restoreReleases: [
+    use(resources.stackReleases, (each) => !isReleaseFinished(each) && each.status?.backup !== undefined, 'spec'),
+  ],
   storageConversions: [use(resources.storageConversions, (each) => !isConversionFinished(each), 'spec')],
   longLists: [
     ...podMetadata(hasLongLists),

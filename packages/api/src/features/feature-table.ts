@@ -182,6 +182,12 @@ const rows = {
     needs: 'servers',
     earlier: 'harmless',
   },
+  restoreReleases: {
+    title: 'restores that the cluster carries out',
+    since: '0.6.0',
+    needs: 'servers',
+    earlier: 'stops serving',
+  },
   storageConversions: {
     title: 'conversions of the volume file system',
     since: '0.6.0',

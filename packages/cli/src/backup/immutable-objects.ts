@@ -1,6 +1,6 @@
 import { forCreation, kindOf, type Restoration, type RestoreClient, writeRestoration } from '@berth/api/backup';
+import { type TargetRestoration, titleOf } from '@berth/compose/internal';
 import { ApiFailure } from '../client/api-client.ts';
-import { type TargetRestoration, titleOf } from '../restore/restoration.ts';
 
 /** The kinds with immutable fields whose deletion deletes no claim. */
 const replaceableKinds = /^(?:ConfigMap|DaemonSet|Deployment|Job|RoleBinding|Secret|Service)$/;

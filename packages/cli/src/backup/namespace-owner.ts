@@ -1,18 +1,7 @@
 // What belongs to the administrator or to another team in the namespace that a backup is restored into.
 import { noneIfForbidden, type RoleBinding } from '@berth/api';
-import { type BackupContents, type ComparedObject, kindOf, mayCreate } from '@berth/api/backup';
+import type { BackupContents, ComparedObject } from '@berth/api/backup';
 import type { ApiClient } from '../client/api-client.ts';
-
-const limitResources: ReadonlyMap<string, string> = new Map([
-  ['ResourceQuota', 'resourcequotas'],
-  ['LimitRange', 'limitranges'],
-]);
-
-/** Whether the object is a limit that the user can read, but only an administrator can set. */
-export async function isForeignLimit(client: ApiClient, object: ComparedObject, namespace: string): Promise<boolean> {
-  const resource = limitResources.get(kindOf(object));
-  return resource !== undefined && !(await mayCreate(client, { group: '', resource, namespace }));
-}
 
 /** Rejects if the saved namespace was deleted, and its successor has other users. Each team would get the other's data. */
 export async function checkSameTeam(

@@ -1,52 +1,40 @@
-import { given, noneIfForbidden, type PersistentVolumeClaim } from '@berth/api';
+import { given, noneIfForbidden } from '@berth/api';
 import {
   annotationsOf,
   type BackupContents,
-  backupExcludeAnnotation,
   type ComparedObject,
   canHoldVolumes,
-  claimRestoration,
   copiedObject,
-  deletionAdvice,
   earlierRestoreWarning,
   findObject,
-  forCreation,
-  isPinClaim,
-  jobRestoration,
-  jobResultOf,
-  kindOf,
   lacksObjectRestores,
   type ObjectSource,
-  plainRestoration,
-  type Restoration,
   type RestoreObjects,
   replicaWarnings,
-  restoreErrorAnnotation,
-  restoreFromAnnotation,
   restoreWarnings,
-  revisionRestoration,
-  specOf,
   withMetadata,
-  withoutVolumeState,
-  withSpec,
   writeRestoration,
 } from '@berth/api/backup';
-import { discover, type ResourceInfo } from '@berth/client';
-import { laterWorkloadLine, laterWorkloads, stopDirectoryUsers } from '@berth/compose/internal';
+import { discover } from '@berth/client';
+import {
+  filledClaims,
+  laterWorkloadLine,
+  laterWorkloads,
+  orderedData,
+  planRestore,
+  type RestorePlan,
+} from '@berth/compose/internal';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
-import { isIncomplete, resumptionNote, withOrphans } from '../restore/object-writes.ts';
-import { objectPath, type TargetRestoration, titleOf } from '../restore/restoration.ts';
-import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { listClaims, showingVolumes } from '../volume/volume-names.ts';
 import { storedPath } from './backups.ts';
 import { checkOverwrites } from './immutable-objects.ts';
 import { checkIsolation, copyLines, isIsolatedCopy, isolate } from './isolated-copy.ts';
 import { movedTags, withImages } from './moved-tags.ts';
-import { checkSameTeam, isForeignLimit } from './namespace-owner.ts';
+import { checkSameTeam } from './namespace-owner.ts';
 import { newerCopies } from './newer-copies.ts';
-import { claimsOf, execute, type Plan } from './restore-execution.ts';
+import { type RestoreContext, RestoreStart } from './restore-start.ts';
 import { directoriesOf, omittedPathWarnings, plannedDirectories } from './restored-directories.ts';
 import { runningRevisions, savedWorkloads } from './running-revisions.ts';
 import { type ContentFlags, savedContent } from './saved-content.ts';
@@ -59,6 +47,7 @@ export interface NamespaceRestoreFlags extends ContentFlags {
   readonly replace?: boolean;
   readonly skipMissing?: boolean;
   readonly yes?: boolean;
+  readonly accept?: readonly string[];
   readonly wait: boolean;
   /** How long a new claim may be without a pod before the command stops waiting for it. */
   readonly podWaitMs?: number;
@@ -100,12 +89,13 @@ function readContents(client: ApiClient, backup: string, flags: NamespaceRestore
 }
 
 async function restoreContents(
-  { client, terminal, world }: { readonly client: ApiClient; readonly terminal: Terminal; readonly world: World },
+  context: RestoreContext,
   backup: string,
   saved: BackupContents,
   flags: NamespaceRestoreFlags,
 ): Promise<number> {
-  const { as, claim, namespace = client.namespace, into = namespace, replace, target } = flags;
+  const { client, terminal } = context;
+  const { as, claim, namespace = client.namespace, into = namespace, podWaitMs, replace, target, wait } = flags;
   const path = `${storedPath(namespace, backup)}/restore`;
   let contents = saved;
   checkData(contents, flags);
@@ -116,9 +106,20 @@ async function restoreContents(
   if (flags.isolate) await checkIsolation(client, into, { exists: !isNew });
   const pinned = isNew ? [] : await movedTags(client, into, contents);
   contents = withImages(contents, pinned);
-  let planned = await plan(client, known, contents, into, flags);
+  const contentOf = (own: BackupContents) => ({
+    ...savedContent(known, own, into, flags),
+    failed: own.failed,
+    sources: own.sources,
+    into,
+    claim,
+    replace,
+  });
+  let content = contentOf(contents);
+  const start = await RestoreStart.inTurn(context, content, isNew || as !== undefined);
+  let planned = await planRestore(client, content);
   const withheld = claim === undefined ? contents.withheld : [];
-  for (const line of [...planned.lines, ...withheld.map((reason) => `Not restored: ${reason}`)]) terminal.line(line);
+  for (const line of [...planned.lines, ...content.lines, ...withheld.map((reason) => `Not restored: ${reason}`)])
+    terminal.line(line);
   for (const image of pinned) terminal.line(`The tag of an image has moved since the backup, which ran ${image}`);
   const { images = [] } = contents;
   for (const image of new Set(images)) terminal.line(`image ${image} will be restored`);
@@ -136,7 +137,7 @@ async function restoreContents(
   const { snapshot, time } = contents;
   const replaced = [...planned.replaced.keys()].map((each) => each.target.name);
   const directories = directoriesOf(contents, replaced);
-  const copies = { directories, target, namespace, into, snapshot, time, replaced, claims: claimsOf(planned) };
+  const copies = { directories, target, namespace, into, snapshot, time, replaced, claims: filledClaims(planned) };
   for (const line of await newerCopies(client, copies, 'before')) terminal.line(line);
   const isEarlier = await lacksObjectRestores(client);
   if (isEarlier) terminal.line(`Warning: ${earlierRestoreWarning}`);
@@ -146,31 +147,26 @@ async function restoreContents(
     restoreSnapshot: contents.snapshot ?? '',
     restoreNamespace: namespace,
   });
-  if (
-    !(await confirmed(
-      terminal,
-      `This restores the state of ${contents.time} in the namespace ${into}.`,
-      flags.yes === true,
-    ))
-  )
-    return 1;
+  const summary = `This restores the state of ${contents.time} in the namespace ${into}.`;
+  if (!(await start.confirm(backup, summary, planned, flags))) return 1;
   if (isNew) {
     await createNamespace(client, contents, into, isEarlier ? undefined : source());
     terminal.line(`namespace/${into} created`);
     // The sources are signed for the UID that the namespace has now.
     contents = await readContents(client, backup, flags);
-    planned = await plan(client, known, contents, into, { ...flags, isNew });
+    content = contentOf(contents);
+    planned = await planRestore(client, { ...content, isNew });
   }
   if (flags.isolate) await isolate(client, into);
   if (images.length > 0) await client.json({ method: 'POST', path, query: { target, into, replace, images: true } });
-  if (objects !== undefined && directories.length > 0) {
-    const later = await laterWorkloads(client, into, planned.saved, claimsOf(planned));
-    await stopDirectoryUsers({ client, terminal, world }, into, later, directories);
+  const order = { ...orderedData(planned), content, as, source: source(), objects, directories, wait, podWaitMs };
+  const result = await start.run(backup, order, planned);
+  if (result === 'outdated') {
+    terminal.error('another release has changed the stack meanwhile, so the restore is planned again');
+    return await restoreContents(context, backup, await readContents(client, backup, flags), flags);
   }
-  const planAgain = () => plan(client, known, contents, into, flags);
-  if (!(await execute(client, terminal, world, planned, { ...flags, into, objects, planAgain, source: source() })))
-    return 1;
-  if (!flags.wait || as !== undefined) return 0;
+  if (!result) return 1;
+  if (!wait || as !== undefined) return 0;
   for (const { isFromBackup, line } of await runningRevisions(client, into, planned.saved))
     terminal.line(isFromBackup ? line : `Warning: ${line}`);
   for (const line of await newerCopies(client, copies, 'after')) terminal.line(line);
@@ -186,7 +182,7 @@ async function withIsolation(client: ApiClient, flags: NamespaceRestoreFlags): P
 
 function dataWarnings(
   contents: BackupContents,
-  planned: Plan,
+  planned: RestorePlan,
   into: string,
   { claim, isolate: isIsolated }: NamespaceRestoreFlags,
 ): readonly string[] {
@@ -208,13 +204,13 @@ function dataWarnings(
 async function planWorkloads(
   client: ApiClient,
   terminal: Terminal,
-  planned: Plan,
+  planned: RestorePlan,
   flags: NamespaceRestoreFlags & Readonly<Record<'backup' | 'into' | 'namespace', string>>,
   images: readonly string[],
 ): Promise<RestoreObjects | undefined> {
   const { backup, includeSourceReferences, into, namespace, skipMissing, target } = flags;
   const { restorations, saved } = planned;
-  const claims = claimsOf(planned);
+  const claims = filledClaims(planned);
   if (claims.length === 0 || flags.as !== undefined) return undefined;
   const changed = (await runningRevisions(client, into, saved)).filter(({ isFromBackup }) => !isFromBackup);
   if (flags.replace !== true || flags.claim !== undefined) {
@@ -275,108 +271,4 @@ async function createNamespace(
     { path: `/api/v1/namespaces/${encodeURIComponent(name)}`, past, present: undefined, desired },
     source,
   );
-}
-
-async function plan(
-  client: ApiClient,
-  known: readonly ResourceInfo[],
-  contents: BackupContents,
-  into: string,
-  flags: NamespaceRestoreFlags & { readonly isNew?: boolean },
-): Promise<Plan> {
-  const { claim, replace = false } = flags;
-  const { copied, lines, objects } = savedContent(known, contents, into, flags);
-  const saved = { failed: contents.failed, objects: copied };
-  const result: Plan = { restorations: [], replaced: new Map(), filled: [], saved: copied, uids: new Map(), lines: [] };
-  const found: Pick<TargetRestoration, 'past' | 'present' | 'target'>[] = [];
-  let kept = 0;
-  for (const { past, target } of objects) {
-    const title = titleOf(target);
-    const path = objectPath(target);
-    const present = await findObject(client, path);
-    if ((present === undefined || replace) && (await isForeignLimit(client, past, into))) {
-      result.lines.push(`Not restored: ${title}: only an administrator may write it`);
-      continue;
-    }
-    const isClaim = kindOf(past) === 'PersistentVolumeClaim';
-    const source =
-      isClaim && Object.hasOwn(contents.sources, claim ?? target.name)
-        ? contents.sources[claim ?? target.name]
-        : undefined;
-    if (present?.metadata['deletionTimestamp'] !== undefined)
-      throw new Error(`nothing was changed, because ${title} ${deletionAdvice(present)}`);
-    if (present !== undefined) result.uids.set(past.metadata['uid'], present.metadata['uid']);
-    const creation = { past, path, present: undefined, desired: forCreation(past) };
-    const isResumed = present !== undefined && isIncomplete(past, present);
-    found.push({ past, present, target });
-    if (present === undefined || replace) {
-      // A namespace that this command has created has no data to keep.
-      const plain = flags.isNew && !present ? creation : await plainRestoration(client, { past, path, present });
-      add(result, { ...(await planned(client, plain, source, saved)), target }, source);
-    } else if (!isResumed) {
-      if (claim !== undefined)
-        throw new Error(
-          `${title} exists: pass --replace to overwrite its data, or --as NAME to restore it under another name`,
-        );
-      if (source === undefined) kept += 1;
-      else result.lines.push(`${title} exists and keeps its present data`);
-    }
-    if (!isResumed) continue;
-    result.restorations.push({ ...(await planned(client, creation, source, saved)), target, created: present });
-    result.lines.push(`${title} ${resumptionNote}`);
-  }
-  if (kept > 0) result.lines.push(`${kept} other objects exist and stay as they are`);
-  const restorations = withOrphans(result.restorations, found, (line) => result.lines.push(line));
-  return { ...result, restorations, lines: [...result.lines, ...lines] };
-}
-
-function add(result: Plan, restoration: TargetRestoration, source: string | undefined): void {
-  const { note, present, target } = restoration;
-  const action = present === undefined ? 'created' : 'overwritten';
-  result.lines.push(`${titleOf(target)} will be ${action}${note === undefined ? '' : `: ${note}`}`);
-  if (source !== undefined && present !== undefined && specOf(present)['volumeName'] !== undefined) {
-    result.replaced.set(restoration, source);
-    return;
-  }
-  result.restorations.push(restoration);
-  if (source !== undefined) result.filled.push(restoration);
-}
-
-async function planned(
-  client: ApiClient,
-  plain: Restoration,
-  source: string | undefined,
-  { failed, objects }: Pick<BackupContents, 'failed'> & { readonly objects: readonly ComparedObject[] },
-): Promise<Restoration> {
-  const { desired, past, present } = plain;
-  if (kindOf(past) === 'Job') return jobResultOf(past) === undefined ? plain : await jobRestoration(client, plain);
-  if (kindOf(past) !== 'PersistentVolumeClaim') return await revisionRestoration(client, plain, objects);
-  const pinNote = isPinClaim(past as unknown as PersistentVolumeClaim) ? 'it keeps a service on its node' : undefined;
-  const hasFailed = Object.hasOwn(failed, past.metadata.name);
-  const { [restoreErrorAnnotation]: _error, ...current } = annotationsOf(present ?? desired);
-  const annotations = present === undefined ? withoutVolumeState(current) : current;
-  const annotated = (object: ComparedObject, from: string | undefined): ComparedObject => ({
-    ...object,
-    metadata: {
-      ...object.metadata,
-      annotations: { ...annotations, ...(from === undefined ? {} : { [restoreFromAnnotation]: from }) },
-    },
-  });
-  if (present !== undefined) {
-    const note = pinNote ?? 'its present data will be replaced, and its pods will be restarted';
-    return { ...plain, desired: annotated(present, source), ...(source === undefined ? {} : { note }) };
-  }
-  // A claim that still waited for an earlier restore must not start empty either.
-  const from = source ?? annotationsOf(past)[restoreFromAnnotation];
-  if (from === undefined && (hasFailed || annotations[backupExcludeAnnotation] === 'true')) {
-    const start = specOf(past)['dataSourceRef'] === undefined ? 'starts empty' : 'is filled from its data source';
-    const note = `it ${start}, because its data is not in the backup`;
-    return { ...plain, desired: withSpec(annotated(desired, undefined), { volumeName: undefined }), note };
-  }
-  if (from === undefined) return await claimRestoration(client, { ...plain, desired: annotated(desired, undefined) });
-  return {
-    ...plain,
-    desired: withSpec(annotated(desired, from), { volumeName: undefined }),
-    note: pinNote ?? 'its data will be restored',
-  };
 }

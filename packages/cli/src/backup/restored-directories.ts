@@ -1,12 +1,4 @@
-import type { PersistentVolumeClaim } from '@berth/api';
-import {
-  type BackupContents,
-  omittedHostPaths,
-  type Restore,
-  restoredDataLines,
-  restoresPath,
-} from '@berth/api/backup';
-import type { ApiClient } from '../client/api-client.ts';
+import { type BackupContents, omittedHostPaths } from '@berth/api/backup';
 
 /** The host directories of these claims, which have their names in the backup. */
 export function directoriesOf({ hostPaths = {} }: BackupContents, claims: readonly string[]): readonly string[] {
@@ -28,28 +20,4 @@ export function omittedPathWarnings({ namespace, objects }: BackupContents, into
       ? 'its data will not be restored'
       : 'pods of the copy can write to the files of the source';
   return omittedHostPaths(objects).map((path) => `the host path ${path} is not in the backup, so ${effect}`);
-}
-
-/** The results for claims that have got their data. A directory is named once, and only if its node has reported it. */
-export async function restoredLines(
-  client: ApiClient,
-  namespace: string,
-  restored: Restore['spec']['claims'],
-): Promise<readonly string[]> {
-  if (restored.length === 0) return [];
-  const lines: string[] = [];
-  // A role may allow restores by annotation alone.
-  const { items } = await client
-    .json<{ readonly items: readonly Restore[] }>({ path: restoresPath(namespace) })
-    .catch(() => ({ items: [] }));
-  for (const { name, source } of restored) {
-    const claim = await client.json<PersistentVolumeClaim>({
-      path: `/api/v1/namespaces/${namespace}/persistentvolumeclaims/${name}`,
-    });
-    const directories = items
-      .filter(({ spec }) => spec.claims.some((each) => each.source === source))
-      .flatMap(({ status }) => status?.claims?.find((each) => each.name === name)?.hostDirectories ?? []);
-    lines.push(...restoredDataLines(claim, directories));
-  }
-  return [...new Set(lines)];
 }

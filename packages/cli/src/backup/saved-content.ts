@@ -10,8 +10,8 @@ import {
   withMetadata,
 } from '@berth/api/backup';
 import { type ResourceInfo, targetOf } from '@berth/client';
-import { contentOf, type PastObject } from '../restore/namespace-content.ts';
-import { titleOf } from '../restore/restoration.ts';
+import { type PastObject, titleOf } from '@berth/compose/internal';
+import { contentOf } from '../restore/namespace-content.ts';
 import { isolatedObject, isolationObstacle } from './isolated-copy.ts';
 
 export interface ContentFlags {

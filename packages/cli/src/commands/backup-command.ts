@@ -6,7 +6,7 @@ import type { NamespaceRestoreFlags } from '../backup/namespace-restore.ts';
 import type { TargetFlags } from '../backup/targets.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { OutputFlags } from '../terminal/list-output.ts';
-import { single, wholeNumber } from './flag-values.ts';
+import { collected, single, wholeNumber } from './flag-values.ts';
 import { withListFlags } from './list-flags.ts';
 import type { ObjectCommands } from './object-commands.ts';
 
@@ -137,6 +137,11 @@ function restoreCommand(restore: Command, { terminal, withClient, world }: Objec
     .option('--skip-missing', 'continue although the data of some claims is not in the backup')
     .option('--target <name>', 'backup target to use', 'default')
     .option('--yes', 'do not ask for confirmation')
+    .option(
+      '--accept <code[:subject]>',
+      'for a stack, accept one finding, as a refusal names it; may be repeated',
+      collected,
+    )
     .option('--no-wait', 'do not wait for the data of the claims')
     .option('--from <url>', 'restore the whole cluster from this target into the data directory of a new first server')
     .option('--data-dir <dir>', "with --from: the server's data directory", '/var/lib/berth/server')

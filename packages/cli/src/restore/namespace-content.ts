@@ -7,13 +7,9 @@ import {
   specOf,
   wouldBeRetaken,
 } from '@berth/api/backup';
-import { discover, noneIfForbidden, pathOf, type ResourceInfo, type Target } from '@berth/client';
+import { discover, noneIfForbidden, pathOf, type ResourceInfo } from '@berth/client';
+import type { PastObject } from '@berth/compose/internal';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
-
-export interface PastObject {
-  readonly target: Target;
-  readonly past: ComparedObject;
-}
 
 export interface NamespaceContent {
   /** In creation order: the dependencies of pods come before the workloads. */

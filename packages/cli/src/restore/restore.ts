@@ -1,3 +1,4 @@
+import { hash, randomUUID } from 'node:crypto';
 import { deepEqual } from '@berth/api';
 import {
   type ComparedObject,
@@ -11,16 +12,24 @@ import {
   restoreObstacle,
 } from '@berth/api/backup';
 import { discover, selectionsOf, type Target } from '@berth/client';
+import {
+  isIncomplete,
+  objectPath,
+  type PastObject,
+  resumptionNote,
+  stopCompletedJobs,
+  type TargetRestoration,
+  titleOf,
+  withOrphans,
+  writeAll,
+} from '@berth/compose/internal';
 import { objectDiff, printDiff } from '../apply/object-difference.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { localTime } from '../client/point-in-time.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { revisionBeforeDeletion } from './claim-deletions.ts';
-import { contentAt, inCreationOrder, type NamespaceContent, type PastObject } from './namespace-content.ts';
-import { isIncomplete, resumptionNote, withOrphans, writeAll } from './object-writes.ts';
-import { objectPath, type TargetRestoration, titleOf } from './restoration.ts';
-import { stopCompletedJobs } from './stack-jobs.ts';
+import { contentAt, inCreationOrder, type NamespaceContent } from './namespace-content.ts';
 
 export interface RestoreOptions {
   readonly namespace?: string;
@@ -83,9 +92,10 @@ export async function restore(
   await warnOfNewNamespaces(client, terminal, writes, options.at);
   const count = writes.length === 1 ? 'This object' : `These ${writes.length} objects`;
   if (!(await confirmed(terminal, `${count} will be restored as shown.`, options.yes === true))) return 1;
-  failures.push(...(await writeAll(client, terminal, writes, uids, { source: { restoreAt: options.at } })));
+  const writer = { client, terminal, uuid: randomUUID, sha256: (text: string) => hash('sha256', text) };
+  failures.push(...(await writeAll(writer, writes, uids, { source: { restoreAt: options.at } })));
   const switched = writes.filter(({ present, settle }) => present !== undefined && settle !== undefined);
-  await stopCompletedJobs(client, terminal, switched, writes);
+  await stopCompletedJobs(writer, switched, writes);
   // All switches are requested first, so that the claims of a pod switch while it stops once.
   for (const { settle, target } of writes) {
     const failure = await settle?.();

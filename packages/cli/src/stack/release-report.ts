@@ -25,6 +25,13 @@ export async function reportRelease(
   const { error, failedHosts = [], message, phase } = status;
   const outcome = end === 'finished' ? outcomes[phase as ReleaseEnd] : end;
   if (end === 'finished' && error !== undefined) throw new Error(error);
+  if (status.backup !== undefined && end === 'finished') {
+    if (phase !== 'Succeeded') throw new Error(`the restore has not succeeded: ${message ?? phase}`);
+    terminal.line(
+      `The backup ${status.backup} is restored. To see the services, run "${stackCommandLine('ps', context)}"`,
+    );
+    return exitCodes.ready;
+  }
   if (outcome === undefined) throw new Error(`the release has not succeeded: ${message ?? phase}`);
   const shared = withSharedReads(context);
   const [omitted] = await Promise.all([

@@ -2,6 +2,7 @@ import {
   awaitTurn,
   haveSettingsChanged,
   type ReleaseRequest,
+  releaseFromClient,
   SettingsChanged,
   StackBusy,
   submitRelease,
@@ -49,7 +50,6 @@ export async function release(
     const started = turn && (await submitRelease(context, request, { ...turn, timeoutSeconds }));
     let result: WatchResult | undefined;
     if (started === undefined || started === 'refused') {
-      const { releaseFromClient } = await import('../earlier-releases/client-release.ts');
       const display = new ReleaseDisplay(context, options);
       result = await releaseFromClient(context, request, (status) => display.show(status));
     } else if (started !== 'outdated') result = await watchRelease(given, started, options);

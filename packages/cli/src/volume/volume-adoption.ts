@@ -18,6 +18,7 @@ import {
   withVolumeHistory,
 } from '@berth/api';
 import { copyStateOf } from '@berth/api/volume-copy';
+import { stopCompletedJobs } from '@berth/compose/internal';
 import {
   type ClaimName,
   claimPath,
@@ -78,7 +79,10 @@ async function adoptAs(
     terminal.error(
       `Warning: ${directory} was made for another claim (UID ${otherUid}) than the present ${orphan.claim}, so its data may belong to another team`,
     );
-  if (bound !== undefined && flags.replace) return await switchVolume(context, bound, node, directory);
+  if (existing !== undefined && bound !== undefined && flags.replace) {
+    await stopCompletedJobs(context, [{ past: { metadata: { ...existing.metadata, ...claim } }, target: claim }], []);
+    return await switchVolume(context, bound, node, directory);
+  }
   // A claim that `berth restore` has created waits for a volume with its former name.
   const volumeName = existing?.spec?.volumeName;
   if (volumeName !== undefined && !(flags.replace && existing?.status?.phase === 'Pending'))

@@ -10,10 +10,9 @@ import {
   restoreFromAnnotation,
   restoresPath,
 } from '@berth/api/backup';
-import { keptDataLines } from '@berth/compose/internal';
+import { keptDataLines, stopCompletedJobs } from '@berth/compose/internal';
 import { messageOf } from '@berth/world';
 import { ApiFailure } from '../client/api-client.ts';
-import { stopCompletedJobs } from '../restore/stack-jobs.ts';
 import { canAsk, confirmed } from '../terminal/confirmation.ts';
 import { archiveLayout, type Layout, layoutLine, nestingWarning } from './archive-layout.ts';
 import type { Bytes } from './archive-programs.ts';
@@ -73,7 +72,7 @@ async function importClaim(
     return 1;
   await importInto(context, claim, source.layout === undefined ? { ...source, onLayout: show } : source);
   const past = { metadata: { ...claim.metadata, name } };
-  await stopCompletedJobs(client, terminal, [{ past, target: { namespace } }], []);
+  await stopCompletedJobs({ client, terminal }, [{ past, target: { namespace } }], []);
   return 0;
 }
 

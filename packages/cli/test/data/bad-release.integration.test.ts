@@ -8,9 +8,11 @@ import { afterAll, expect, test } from 'vitest';
 import { loadKubeconfig } from '../../src/client/kubeconfig.ts';
 import { deploy } from '../../src/stack/deploy.ts';
 import { readStack } from '../../src/stack/stack-project.ts';
+import { rollBackStack } from '../../src/stack/stack-rollback.ts';
 import { ClientWithImages } from '../client-with-images.ts';
 import { recordingTerminal } from '../cluster-fixture.ts';
 import { DataCluster } from './data-cluster.ts';
+import { projectOf, stackCommand, waiting } from './stack-team.ts';
 import { claim, commandIn, Team, type WorkloadOptions, workload } from './team.ts';
 
 const cluster = await DataCluster.open(['n1']);
@@ -296,10 +298,69 @@ test.concurrent('a deploy migrates a claim that was restored without its Jobs', 
   await expectOneMoreMigration(team);
 });
 
+async function damagedStack(): Promise<Team> {
+  const team = await stackWithData();
+  await team.backUp();
+  await deployStack(team, '3');
+  await team.write('later');
+  return team;
+}
+
+test.concurrent('the restore of a stack is reviewed, ends without its command, and is in the history', async () => {
+  const team = await damagedStack();
+  const command = `berth backup restore good -n ${team.name} --replace`;
+  const refusal = await team.run(command);
+  expect(refusal).toMatch(
+    /Changes to .*~ service web restarts: new image app:1\n.*migrate changes, but does not run.*--accept earlier-data:good, or --yes.*exit 1/s,
+  );
+  expect(refusal).not.toContain('service db');
+  expect(await team.run(`${command} --accept earlier-data:good`, { stopAt: /replaces the data/ })).toContain(
+    'continues if you stop',
+  );
+  expect(await team.succeed(`berth stack watch ${team.name}`)).toContain('The backup good is restored');
+  await team.until('app:1 db:1 on precious');
+  await eventually(
+    async () =>
+      expect(await team.run(`berth stack history ${team.name}`)).toMatch(/3 \(restore of good\) +served .*app:1/),
+    200,
+  );
+  const rollback = await stackCommand(team, (context) => rollBackStack(context, { ...waiting, dryRun: true }));
+  expect(rollback).toContain('returns to release 2');
+});
+
+test.concurrent('a restore waits for a running migration, and changes nothing before that is cancelled', async () => {
+  const team = await damagedStack();
+  const text = `volumes: {data: {}}
+services:
+  db: {image: "db:1", restart: always, volumes: ["data:/data"], healthcheck: {test: "true"}}
+  migrate: {image: "migration:bad", restart: "no", depends_on: [db]}
+  web: {image: "app:4", restart: always, depends_on: {migrate: {condition: service_completed_successfully}}}`;
+  await stackCommand(team, async (context) =>
+    deploy(context, await projectOf(team, context, text), { ...waiting, wait: false }),
+  );
+  await eventually(async () => expect(team.state()).toContain('migration:bad'));
+  expect(await team.run(restoreOf(team), { stopAt: /^waiting/ })).toMatch(/waiting: release 3 .*berth stack cancel/);
+  expect(await team.run('berth get restores')).not.toContain('restore-');
+  const restored = team.succeed(restoreOf(team));
+  await team.succeed(`berth stack cancel ${team.name}`);
+  await restored;
+  await team.until('app:1 db:1 on precious');
+});
+
 test.concurrent('a deploy and the erasure of the replaced data are refused during an unfinished restore', async () => {
   const team = await stackWithData();
   const erase = `berth volume erase ${basename(team.directory())} --node n1 --yes`;
   await team.backUp();
+  // Without a StackRelease, the command takes the steps itself.
+  await cluster.fixture.client.json({
+    method: 'POST',
+    path: `${team.core}/resourcequotas`,
+    body: { metadata: { name: 'releases' }, spec: { hard: { 'count/stackreleases.berth.dev': '0' } } },
+  });
+  await eventually(
+    async () => expect(await team.run('berth get resourcequota/releases -o json')).toContain('used'),
+    200,
+  );
   expect(await team.run(restoreOf(team), { stopAt: /replaces the data/ })).toContain('stay stopped');
   await team.problem('RestoreUnfinished');
   expect(await cluster.succeed(`berth volume list -n ${team.name}`)).not.toContain('berth volume erase');

@@ -150,7 +150,11 @@ const pollMs = 250;
  * restored claim would keep them stopped, so they cannot run until the data is staged, as other workloads do.
  */
 export async function stopDirectoryUsers(
-  { client, terminal, world }: Pick<DeployContext, 'client' | 'terminal' | 'world'>,
+  {
+    client,
+    terminal,
+    world,
+  }: Pick<DeployContext, 'client' | 'terminal'> & { readonly world: Pick<DeployContext['world'], 'timers'> },
   namespace: string,
   later: readonly LaterWorkload[],
   directories: readonly string[],

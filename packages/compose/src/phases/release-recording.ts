@@ -1,4 +1,4 @@
-import { deepEqual, formatTime } from '@berth/api';
+import { type ApiObject, deepEqual, formatTime } from '@berth/api';
 import { ApiFailure } from '@berth/client';
 import { isVersion } from '../cluster/content-versions.ts';
 import type { DeployContext } from '../cluster/deploy-context.ts';
@@ -16,6 +16,7 @@ import {
   type ReleaseSummary,
   removeRecord,
   type StackAccess,
+  storedReleases,
   updateRecord,
 } from '../records/release-records.ts';
 import { isDeployed, observed, workloadsOf } from '../records/release-results.ts';
@@ -65,15 +66,57 @@ export async function recordRelease(
         oneOff: returnsTo.oneOff,
       }),
     };
-    const release = await createRecord(context, summary, content);
-    for (const each of expiredReleases([...releases, release])) await removeRecord(context, each);
-    return release.number;
+    return await addRecord(context, releases, summary, content);
   } catch (error) {
     // Without a record, nothing would lead to the snapshots.
-    if (!(error instanceof ApiFailure && [403, 413, 422].includes(error.code)) || details.snapshots) throw error;
-    context.terminal.error(`Warning: the release history of this stack cannot be updated: ${error.message}`);
-    return undefined;
+    if (details.snapshots) throw error;
+    return unrecorded(context, error);
   }
+}
+
+/** Records the objects that a restore has left. The inputs are those of the last release with the same objects. */
+export async function recordRestore(
+  context: DeployContext,
+  members: readonly ApiObject[],
+  details: ReleaseDetails,
+  operation: string,
+): Promise<number | undefined> {
+  try {
+    const releases = await storedReleases(context);
+    if (releases.at(-1)?.operation === operation) return releases.at(-1)?.number;
+    const content = releaseContent(asApplied(members));
+    const {
+      commit,
+      git,
+      inputs,
+      oneOff = [],
+      settingsVersion,
+    } = releases.findLast((each) => isSameContent(each.content, content)) ?? {};
+    const summary: ReleaseSummary = {
+      ...{ ...nextSummary(releases, content), ...details, commit, git, inputs, oneOff, settingsVersion, operation },
+      user: await userName(context),
+      time: formatTime(context.world.clock.wallMs()),
+    };
+    return await addRecord(context, releases, summary, content);
+  } catch (error) {
+    return unrecorded(context, error);
+  }
+}
+
+async function addRecord(
+  context: StackAccess,
+  releases: readonly Release[],
+  summary: ReleaseSummary,
+  content: ReleaseContent,
+): Promise<number> {
+  const release = await createRecord(context, summary, content);
+  for (const each of expiredReleases([...releases, release])) await removeRecord(context, each);
+  return release.number;
+}
+
+function unrecorded({ terminal }: DeployContext, error: unknown): undefined {
+  if (!(error instanceof ApiFailure && [403, 413, 422].includes(error.code))) throw error;
+  terminal.error(`Warning: the release history of this stack cannot be updated: ${error.message}`);
 }
 
 /** Adds a record for a stack that serves without one, as after a deploy with 0.3.0. */

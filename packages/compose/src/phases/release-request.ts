@@ -1,9 +1,11 @@
 // What a client stores for the leader, who carries the release out.
+import { parseExactJson } from '@berth/api';
 import type { DeployContext } from '../cluster/deploy-context.ts';
 import type { LiveService } from '../cluster/stack-view.ts';
 import type { CheckedPlan } from '../planning/plan-checks.ts';
 import type { StackPlan } from '../planning/stack-plan.ts';
 import { type Release, type ReleaseDetails, summaryOf } from '../records/release-records.ts';
+import type { RestoreRequest } from '../restore/restore-release.ts';
 
 /** The data that a rollback returns to. */
 export interface DataReturn {
@@ -47,6 +49,8 @@ interface StoredRequest extends Omit<ReleaseRequest, 'plan' | 'unchanged'> {
 }
 
 const format = 1;
+/** A leader of 0.5.0 refuses it. */
+const restoreFormat = 2;
 /** A larger request is refused, before and after it is stored. */
 export const requestBytesMax: number = 24 * 2 ** 20;
 /** The leader's work grows with the square of this number, so a plan with more objects is refused. */
@@ -54,7 +58,11 @@ const objectsMax = 5_000;
 
 const onlyForPlanning = { routers: [], builds: [], copies: [], expected: [], obstacles: [] };
 
-export function requestText(request: ReleaseRequest, { clock, random }: DeployContext['world']): string {
+export function requestText(
+  request: ReleaseRequest | RestoreRequest,
+  { clock, random }: DeployContext['world'],
+): string {
+  if ('restore' in request) return JSON.stringify({ format: restoreFormat, salt: random.uuid(), ...request });
   const { data, details, displaced, plan, settingsStamp, snapshot, unchanged, wait } = request;
   const { inactive, live, project: _project, fileFacts: _facts, returnsTo, selected, ...rest } = plan;
   const stored: StoredRequest = {
@@ -83,8 +91,9 @@ export function requestText(request: ReleaseRequest, { clock, random }: DeployCo
 }
 
 /** The server validates each object when it is written. */
-export function parseRequest(text: string): ReleaseRequest {
-  const { format: found, plan, salt: _salt, unchanged, ...rest } = JSON.parse(text) as StoredRequest;
+export function parseRequest(text: string): ReleaseRequest | RestoreRequest {
+  const { format: found, plan, salt: _salt, unchanged, ...rest } = parseExactJson(text) as StoredRequest;
+  if (found === restoreFormat) return rest as unknown as RestoreRequest;
   if (found !== format)
     throw new Error(`the plan has the format ${found}, but the servers expect ${format}: run "berth upgrade"`);
   const { inactive, live, selected, ...others } = plan;

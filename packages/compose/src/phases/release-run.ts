@@ -38,15 +38,15 @@ const warningsReserve = 100;
 const lineLengthMax = 1_000;
 
 /** One leader's work on a release. What the steps print becomes part of the status. */
-export class ReleaseRun {
+export class ReleaseRun<Request = ReleaseRequest> {
   readonly ports: ReleasePorts;
   readonly context: DeployContext;
-  request: ReleaseRequest;
+  request: Request;
   #status: StackReleaseStatus;
   #saved: StackReleaseStatus;
   #isDetached = false;
 
-  constructor(ports: ReleasePorts, request: ReleaseRequest, status: StackReleaseStatus) {
+  constructor(ports: ReleasePorts, request: Request, status: StackReleaseStatus) {
     const { client, codec, namespace, stack, world } = ports;
     this.ports = ports;
     this.request = request;

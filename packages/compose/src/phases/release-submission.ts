@@ -17,6 +17,7 @@ import { beginRemoval, created, objectsOf, resourceOf, type StackObject } from '
 import { stackLabel } from '../convert/object-parts.ts';
 import { notPrepared } from '../planning/plan-checks.ts';
 import { type StackAccess, secretPath, streamCodec } from '../records/release-records.ts';
+import type { RestoreRequest } from '../restore/restore-release.ts';
 import { type ReleaseRequest, requestBytesMax, requestText } from './release-request.ts';
 
 /** The place of a release in the order of its stack. It must be taken before the release is planned. */
@@ -96,11 +97,18 @@ function unmanagedWarning(cause: string): string {
  */
 export async function submitRelease(
   context: DeployContext,
-  request: ReleaseRequest,
+  request: ReleaseRequest | RestoreRequest,
   { replaces, sequence, timeoutSeconds }: Turn & { readonly timeoutSeconds: number },
 ): Promise<StackRelease | 'outdated' | 'refused'> {
   const { client, stack, terminal, world } = context;
-  const { secrets, sha256 } = await planSecretsOf(context, requestText(request, world));
+  const plan = await planSecretsOf(context, requestText(request, world));
+  if (typeof plan === 'string' && !('restore' in request))
+    throw notPrepared([`${plan}. Move large configs into an image`]);
+  if (typeof plan === 'string') {
+    terminal.error(unmanagedWarning(plan));
+    return 'refused';
+  }
+  const { secrets, sha256 } = plan;
   const planSecrets = secrets.map(({ metadata }) => metadata.name ?? '');
   const name = `${stack}.${sequence}`;
   const spec = {
@@ -135,17 +143,16 @@ export async function submitRelease(
   return result;
 }
 
+/** A string says why the plan is too large. */
 async function planSecretsOf(
   { stack }: DeployContext,
   text: string,
-): Promise<{ readonly secrets: readonly Secret[]; readonly sha256: string }> {
+): Promise<{ readonly secrets: readonly Secret[]; readonly sha256: string } | string> {
   const bytes = await streamCodec.compress(text);
   const count = Math.ceil(bytes.length / chunkBytes);
   const size = new Blob([text]).size;
   if (size > requestBytesMax || count > planSecretsMax)
-    throw notPrepared([
-      `the deployed and the new objects of the stack have ${size} bytes, and ${bytes.length} when compressed; expected at most ${requestBytesMax} and ${planSecretsMax * chunkBytes}. Move large configs into an image`,
-    ]);
+    return `the deployed and the new objects of the stack have ${size} bytes, and ${bytes.length} when compressed; expected at most ${requestBytesMax} and ${planSecretsMax * chunkBytes}`;
   // biome-ignore lint/style/noRestrictedGlobals: a digest needs no randomness.
   const digest = new Uint8Array(await crypto.subtle.digest('SHA-256', bytes.slice()));
   const sha256 = Array.from(digest, (byte) => byte.toString(16).padStart(2, '0')).join('');

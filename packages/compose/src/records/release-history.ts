@@ -64,12 +64,14 @@ export function releaseCells({
   commit,
   images,
   number,
+  restoreOf,
   result,
   rollbackOf,
   time,
   user,
 }: ReleaseSummary): Readonly<Record<'release' | 'result' | 'time' | 'user' | 'commit' | 'images', string>> {
-  const origin = time === undefined ? ' (found running)' : rollbackOf ? ` (rollback to ${rollbackOf})` : '';
+  const source = restoreOf ? `restore of ${restoreOf}` : rollbackOf && `rollback to ${rollbackOf}`;
+  const origin = time === undefined ? ' (found running)' : source ? ` (${source})` : '';
   return {
     release: `${number}${origin}`,
     result,

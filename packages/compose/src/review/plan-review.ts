@@ -1,17 +1,19 @@
 // Gathers what a review needs to know of a plan.
-import { type ApiObject, resources } from '@berth/api';
+import { type ApiObject, deepEqual, type Job, resources } from '@berth/api';
 import { contentKey } from '../cluster/content-versions.ts';
 import type { DeployContext } from '../cluster/deploy-context.ts';
+import { stackMembers } from '../cluster/stack-kinds.ts';
 import { objectsOf } from '../cluster/stack-objects.ts';
 import { hasSameTemplate } from '../cluster/stack-view.ts';
+import { stackLabel } from '../convert/object-parts.ts';
 import type { Stack } from '../convert/stack.ts';
-import { withTemplate } from '../convert/workloads.ts';
+import { type Workload, withTemplate } from '../convert/workloads.ts';
 import { type CheckedPlan, checkPlan, NotPrepared } from '../planning/plan-checks.ts';
 import type { PreparedRollback } from '../planning/rollback-plan.ts';
 import { objectsIn, type StackPlan } from '../planning/stack-plan.ts';
 import { surplusObjects } from '../planning/stack-pruning.ts';
 import { restartReason } from '../planning/unchanged-services.ts';
-import { isWorkload } from '../records/release-content.ts';
+import { asApplied, isWorkload } from '../records/release-content.ts';
 import { type Release, storedReleases } from '../records/release-records.ts';
 import type { PlannedStack, ReviewFacts } from './comparison.ts';
 import { finding } from './findings.ts';
@@ -71,6 +73,35 @@ export async function reviewPlan(
 export function reviewNewStack(stack: Stack, facts: ReviewFacts): StackReview {
   const planned = { objects: objectsIn(stack), written: new Set<string>(), kept: new Map(), ...writtenAs(stack) };
   return review({ objects: [], releases: [] }, planned, facts);
+}
+
+/** For a restore that overwrites objects of the stack with `restored`. */
+export async function reviewRestore(context: DeployContext, restored: readonly ApiObject[]): Promise<StackReview> {
+  const { namespace, stack } = context;
+  const [members, claims] = await Promise.all([
+    stackMembers(context),
+    objectsOf(context, resources.persistentVolumeClaims),
+  ]);
+  const own = asApplied(restored.filter((each) => each.metadata.labels?.[stackLabel] === stack));
+  const presentOf = (object: ApiObject) => members.find((each) => contentKey(each) === contentKey(object));
+  // A restore stops the later services, and leaves the other later objects.
+  const left = members.filter(
+    (each) => !own.some((past) => presentOf(past) === each) && !(isWorkload(each) && own.some(isWorkload)),
+  );
+  const changed = own.filter((each) => !deepEqual([each], asApplied([presentOf(each) ?? []].flat())));
+  const kept = [...own, ...left]
+    .filter(isWorkload)
+    .filter((each) => !own.includes(each) || hasSameTemplate(each, presentOf(each) as Workload | undefined));
+  // A Job is restored with its result.
+  const objects = own.map((each) =>
+    each.kind === 'Job' && changed.includes(each) ? { ...each, spec: { ...(each as Job).spec, completions: 0 } } : each,
+  );
+  const planned = {
+    objects: [...objects, ...left],
+    written: new Set(changed.map(contentKey)),
+    kept: new Map(kept.map(({ metadata }) => [metadata.name ?? '', undefined] as const)),
+  };
+  return review({ objects: [...members, ...claims], releases: [] }, planned, { stack, namespace });
 }
 
 /** What a user should know before a rollback, besides its difference. No line contains a value. */

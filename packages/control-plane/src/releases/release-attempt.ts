@@ -5,8 +5,8 @@ import { isReleaseFinished, type StackRelease, type StackReleaseStatus } from '@
 import {
   type Codec,
   carryOut,
+  carryOutRestore,
   parseRequest,
-  type ReleaseRequest,
   recordName,
   requestBytesMax,
 } from '@berth/compose/internal';
@@ -82,7 +82,7 @@ export class ReleaseAttempt implements Disposable {
     const author: Requester = { user: '', groups: [], ...spec.author, ...(fence && { fence }) };
     const warnings: string[] = [];
     using access = accessFor({ author, namespace, signal, warn: (text) => warnings.push(text) });
-    let request: ReleaseRequest;
+    let request: ReturnType<typeof parseRequest>;
     try {
       request = await planOf(access, stored);
     } catch (cause) {
@@ -100,7 +100,9 @@ export class ReleaseAttempt implements Disposable {
       untilChange: (limitMs) => this.#untilChange(limitMs),
       requestPod: (each) => access.requestPod(each),
     };
-    await carryOut(ports, request, status);
+    if ('restore' in request)
+      await carryOutRestore({ ...ports, sha256: (text) => hash('sha256', text) }, request, status);
+    else await carryOut(ports, request, status);
   }
 
   get #stored(): Stored<StackRelease> | undefined {
@@ -144,7 +146,7 @@ export class ReleaseAttempt implements Disposable {
 }
 
 /** The digest keeps another user from putting a plan under the author's name. */
-async function planOf(author: JsonClient, { metadata, spec }: StackRelease): Promise<ReleaseRequest> {
+async function planOf(author: JsonClient, { metadata, spec }: StackRelease): Promise<ReturnType<typeof parseRequest>> {
   const chunks: Buffer[] = [];
   for (const name of spec.planSecrets) {
     const { data } = await author.json<Secret>({ path: `/api/v1/namespaces/${metadata.namespace}/secrets/${name}` });

@@ -76,6 +76,7 @@ export interface StackReleaseStatus {
   readonly output?: readonly ReleaseLine[];
   readonly snapshots?: Readonly<Record<string, string>>;
   readonly restore?: string;
+  readonly backup?: string;
   readonly workingHosts?: readonly string[];
   readonly judgedHosts?: readonly string[];
   readonly failedHosts?: readonly string[];
@@ -141,6 +142,7 @@ export const stackReleaseStatus: Message<StackReleaseStatus> = message({
     output: list(10, 'The changes and the warnings.', line, atomicList),
     snapshots: textMap(11, 'By claim, the VolumeSnapshots that were taken before the first change.'),
     restore: text(12, 'The Restore that replaces the data.'),
+    backup: text(25, 'The backup that the release restores. Such a release does not judge the services.'),
     workingHosts: texts(13, 'The hosts and paths that answered before the first change.', atomicList),
     judgedHosts: texts(14, 'Those that must answer afterwards.', atomicList),
     failedHosts: texts(15, 'Those that have given only errors since the rollout.', atomicList),

@@ -1,17 +1,11 @@
-import type { StackRelease } from '@berth/api/internal';
-import {
-  beginDeploy,
-  type CheckedPlan,
-  type DeployContext,
-  finishDeploy,
-  notPrepared,
-  type StackPlan,
-} from '@berth/compose';
+import type { StackRelease, StackReleaseStatus } from '@berth/api/internal';
+import { type CheckedPlan, type DeployContext, notPrepared, type StackPlan } from '@berth/compose';
 import {
   acceptanceOf,
   awaitTurn,
   decide,
   findingText,
+  releaseFromClient,
   reviewPlan,
   type StackReview,
   stackReleasePath,
@@ -46,27 +40,33 @@ export async function startRelease(
     const { accept, ask } = decide(findings, { canAsk: true, accepted: shown.findings.map(acceptanceOf) });
     if (ask.length > 0) return 'outdated';
     const details = accept.length > 0 ? { accepted: accept.map(acceptanceOf) } : {};
-    const started =
-      turn && (await submitRelease(context, { ...checked, details, wait: false }, { ...turn, timeoutSeconds }));
+    const request = { ...checked, details, wait: false };
+    const started = turn && (await submitRelease(context, request, { ...turn, timeoutSeconds }));
     if (started === undefined || started === 'refused') {
       // Another server is still of 0.4.0, or the user's role lacks the kind.
-      const { deferred, plan } = await beginDeploy(context, checked, { details, wait: false });
-      await finishDeploy(context, plan, deferred);
+      await releaseFromClient(context, request, async (status) => outcomeOf(context, status));
       return 'finished';
     }
     if (started !== 'outdated' && (await isWritten(context, started))) return 'finished';
   }
 }
 
-/** False if the release was planned for an earlier state. Rejects if it ends before its rollout. */
 async function isWritten(context: DeployContext, { metadata }: StackRelease): Promise<boolean> {
-  const { client, terminal, world } = context;
-  for (; ; await world.timers.sleep(pollMs)) {
-    const { status = {} } = await client.json<StackRelease>({ path: stackReleasePath(context, metadata.name) });
-    const { finishedAt, message, output = [], phase, rolloutStartedAt } = status;
-    if ((finishedAt ?? rolloutStartedAt) === undefined) continue;
-    for (const { isWarning, text } of output) (isWarning ? terminal.error : terminal.line)(text);
-    if (rolloutStartedAt === undefined && phase !== 'Outdated') throw new Error(message);
-    return rolloutStartedAt !== undefined;
+  for (; ; await context.world.timers.sleep(pollMs)) {
+    const { status = {} } = await context.client.json<StackRelease>({ path: stackReleasePath(context, metadata.name) });
+    const outcome = outcomeOf(context, status);
+    if (outcome !== undefined) return outcome;
   }
+}
+
+/**
+ * Whether the objects are written, or undefined while that is open. False if the release was planned for an earlier
+ * state. Throws if it has ended before its rollout.
+ */
+function outcomeOf({ terminal }: DeployContext, status: StackReleaseStatus): boolean | undefined {
+  const { finishedAt, message, output = [], phase, rolloutStartedAt } = status;
+  if ((finishedAt ?? rolloutStartedAt) === undefined) return undefined;
+  for (const { isWarning, text } of output) (isWarning ? terminal.error : terminal.line)(text);
+  if (rolloutStartedAt === undefined && phase !== 'Outdated') throw new Error(message);
+  return rolloutStartedAt !== undefined;
 }

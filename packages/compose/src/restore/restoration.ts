@@ -1,5 +1,19 @@
-import type { ComparedObject, Restoration } from '@berth/api/backup';
+import type { ComparedObject, Restoration, RestoreClient } from '@berth/api/backup';
 import { pathOf, qualifiedName, type Target } from '@berth/client';
+import type { DeployContext } from '../cluster/deploy-context.ts';
+
+/** What a restore needs of the command or the leader to write objects. */
+export interface RestoreWriter extends Pick<DeployContext, 'terminal'> {
+  readonly client: RestoreClient;
+  uuid(): string;
+  /** In hexadecimal digits. */
+  sha256(text: string): string;
+}
+
+export interface PastObject {
+  readonly target: Target;
+  readonly past: ComparedObject;
+}
 
 /** A restoration with the resource and name by which commands print its object. */
 export interface TargetRestoration extends Restoration {

@@ -1,4 +1,3 @@
-import { hash, randomUUID } from 'node:crypto';
 import {
   awaitedOwners,
   deepEqual,
@@ -20,9 +19,8 @@ import {
   withMetadata,
   writeRestoration,
 } from '@berth/api/backup';
-import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
-import type { Terminal } from '../terminal/terminal.ts';
-import { objectPath, type TargetRestoration, titleOf } from './restoration.ts';
+import { ApiFailure, failureLine } from '@berth/client/basics';
+import { objectPath, type RestoreWriter, type TargetRestoration, titleOf } from './restoration.ts';
 
 export interface WriteOptions {
   readonly source: ObjectSource;
@@ -31,8 +29,7 @@ export interface WriteOptions {
 }
 
 /** The state of one run. Its keys are past UIDs. */
-interface Run {
-  readonly client: ApiClient;
+interface Run extends Pick<RestoreWriter, 'client' | 'sha256'> {
   readonly source: ObjectSource | undefined;
   readonly seed: string;
   /** The present UIDs of the objects that exist. */
@@ -81,8 +78,7 @@ export function withOrphans(
  * present ones, and is extended by what is created. Returns what could not be restored.
  */
 export async function writeAll(
-  client: ApiClient,
-  terminal: Terminal,
+  { client, sha256, terminal, uuid }: RestoreWriter,
   restorations: readonly TargetRestoration[],
   uids: Map<unknown, unknown>,
   { isRequired, source }: WriteOptions,
@@ -99,7 +95,8 @@ export async function writeAll(
   const run: Run = {
     client,
     source: (await lacksObjectRestores(client)) ? undefined : source,
-    seed: randomUUID(),
+    sha256,
+    seed: uuid(),
     uids,
     seeded: new Map(),
     missing: new Map(absent.map(({ past, target }) => [past.metadata['uid'], target.namespace])),
@@ -175,14 +172,14 @@ async function updateOwners(
  * removes one, hold off the garbage collector, and let a second run tell the object from one that a user has created.
  */
 function ownership(
-  { missing, seed, seeded, source, uids }: Run,
+  { missing, seed, seeded, sha256, source, uids }: Run,
   past: ComparedObject,
   object: ComparedObject,
   { hasMoreSteps }: { readonly hasMoreSteps: boolean },
 ) {
   const later = ownersOf(past).filter(({ uid }) => missing.has(uid));
   for (const owner of source === undefined ? [] : later) {
-    const future = seededUid(owner, missing.get(owner.uid), seed, (text) => hash('sha256', text));
+    const future = seededUid(owner, missing.get(owner.uid), seed, sha256);
     if (future !== undefined) seeded.set(owner.uid, future);
   }
   const ownerUids = new Map(ownersOf(past).map(({ uid }) => [uid, uids.get(uid) ?? seeded.get(uid)]));

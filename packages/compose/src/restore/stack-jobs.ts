@@ -1,9 +1,9 @@
 import type { Job } from '@berth/api';
 import { type ComparedObject, patchForRestore } from '@berth/api/backup';
-import { stackLabel } from '@berth/compose';
-import { stackNameOf } from '@berth/compose/internal';
-import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
-import type { Terminal } from '../terminal/terminal.ts';
+import { ApiFailure, failureLine } from '@berth/client/basics';
+import type { DeployContext } from '../cluster/deploy-context.ts';
+import { stackLabel } from '../convert/object-parts.ts';
+import { stackNameOf } from '../phases/later-workloads.ts';
 import { objectPath, type TargetRestoration } from './restoration.ts';
 
 /**
@@ -11,8 +11,7 @@ import { objectPath, type TargetRestoration } from './restoration.ts';
  * Jobs among the `restored` objects belong to that data.
  */
 export async function stopCompletedJobs(
-  client: ApiClient,
-  terminal: Terminal,
+  { client, terminal }: Pick<DeployContext, 'client' | 'terminal'>,
   claims: readonly { readonly past: ComparedObject; readonly target: { readonly namespace?: string | undefined } }[],
   restored: readonly TargetRestoration[],
 ): Promise<void> {

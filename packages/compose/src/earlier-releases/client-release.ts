@@ -1,8 +1,11 @@
-// Servers of 0.4.0 and earlier carry out no release, so the command runs the same phases itself. It takes no lock, and
-// does not judge host names.
+// Servers of 0.4.0 and earlier carry out no release, so the command and the dashboard run the same phases themselves.
+// They take no lock, and do not judge host names.
 import { isReleaseFinished, type StackReleaseStatus } from '@berth/api/internal';
-import { type DeployContext, finishDeploy } from '@berth/compose';
-import { carryOut, deferredObjects, type ReleaseRequest } from '@berth/compose/internal';
+import type { DeployContext } from '../cluster/deploy-context.ts';
+import { finishDeploy } from '../phases/client-completion.ts';
+import { carryOut } from '../phases/release-phases.ts';
+import type { ReleaseRequest } from '../phases/release-request.ts';
+import { deferredObjects } from '../phases/stack-writes.ts';
 
 const pollMs = 500;
 
