@@ -1,4 +1,5 @@
 import { formatTime, resources, volumeAccess } from '@berth/api';
+import { stackLabel } from '@berth/api/stack';
 import { standbyLocations, withFailover, withoutFailover } from '@berth/api/volume-copy';
 import type { Now, View, Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
@@ -26,7 +27,7 @@ import {
 } from './standby-group.ts';
 import { checkWrites, recentChecks, targetCheckWrites } from './volume-checks.ts';
 
-const { nodes, pods } = resources;
+const { jobs, nodes, pods } = resources;
 
 /** The agent of a deleted Node gets this long to learn of its revocation and stop its pods. */
 const revocationMs = 10_000;
@@ -188,7 +189,7 @@ export function failoverWrites(group: StandbyGroup, view: View, now: Now): reado
     );
   const remaining = [...new Set([...users, ...terminating])];
   if (remaining.length > 0) return remaining.map((pod) => ({ ...stop(pod), gracePeriodSeconds: 0 }));
-  return locked.flatMap((each) => endWrites(each, view, now));
+  return [...locked.flatMap((each) => endWrites(each, view, now)), ...stoppedJobs(locked, view)];
 }
 
 /** Whether a volume has already left the group, so that the others have to follow it. */
@@ -216,4 +217,17 @@ function endWrites({ claim, copies, location, volume }: ClaimedVolume, view: Vie
       event,
     ),
   ];
+}
+
+/** The copy may be older than a migration of the claim's stack. The next deploy runs a stopped Job again. */
+function stoppedJobs(locked: readonly ClaimedVolume[], view: View): readonly Write[] {
+  const stacks = locked.flatMap(({ claim }) => claim.metadata.labels?.[stackLabel] ?? []);
+  return (stacks.length === 0 ? [] : view.of(jobs).list(locked[0]?.claim.metadata.namespace))
+    .filter(({ metadata }) => stacks.includes(metadata.labels?.[stackLabel] ?? ''))
+    .filter(({ spec, status }) => status?.completionTime !== undefined && spec.parallelism !== 0)
+    .map((job) => ({
+      kind: 'update',
+      resource: jobs.resource,
+      object: { ...job, spec: { ...job.spec, parallelism: 0 } },
+    }));
 }

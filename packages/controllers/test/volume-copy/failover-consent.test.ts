@@ -41,6 +41,30 @@ function waitOf(cluster: CopyingCluster) {
 const cordon = (cluster: CopyingCluster, unschedulable = true) =>
   cluster.edit('nodes', 'b1', () => ({ spec: { unschedulable } }));
 
+test('a failover makes the next deploy run the completed Jobs of the stack again, and no others', () => {
+  const cluster = database();
+  const labelsOf = (stack: string) => ({ 'berth.dev/stack': stack });
+  cluster.edit('persistentvolumeclaims', 'default/data', ({ metadata }) => ({
+    metadata: { ...metadata, labels: labelsOf('shop') },
+  }));
+  const completed = { completionTime: '2027-01-01T00:00:00Z' };
+  const jobs = { migrate: ['shop', completed], running: ['shop', {}], other: ['blog', completed] } as const;
+  for (const [name, [stack, status]] of Object.entries(jobs)) {
+    const metadata = { name, namespace: 'default', labels: labelsOf(stack) };
+    cluster.create('jobs.batch', { kind: 'Job', metadata, spec: { parallelism: 1, template: {} } });
+    cluster.edit('jobs.batch', `default/${name}`, () => ({ status }));
+  }
+  cluster.switchOff('a1');
+  cluster.removeNode('a1');
+  cluster.run(120);
+  expect(places(cluster)).toBe('b1,b1');
+  expect(Object.keys(jobs).map((name) => cluster.at('jobs.batch', `default/${name}`).spec)).toMatchObject([
+    { parallelism: 0 },
+    { parallelism: 1 },
+    { parallelism: 1 },
+  ]);
+});
+
 describe('after the Node object of a live node is deleted', () => {
   function deleted(): CopyingCluster {
     const cluster = database();
