@@ -154,7 +154,11 @@ export const deletionGuards: readonly GuardGroup[] = [
   },
   {
     name: 'snapshots of deploys',
-    code: { 'compose/src/records/release-snapshots.ts': {} },
+    code: {
+      'compose/src/records/release-snapshots.ts': {},
+      'compose/src/phases/data-risks.ts': {},
+      'api/src/storage/v1/volume-file-system.ts': { only: ['snapshotCost'] },
+    },
     tests: ['compose/test/release-snapshots.test.ts'],
   },
   {

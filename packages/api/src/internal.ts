@@ -128,10 +128,13 @@ export { savedClaims } from './restore/saved-claims.ts';
 export { rolloutStateOf } from './rollout/rollout-state.ts';
 export type { ConversionTask, SwitchResult } from './storage/v1/conversion-task.ts';
 export {
+  automaticSnapshotLabel,
   conversionStallMs,
   describeFileSystem,
   fileSystemSection,
   oldDataRemedy,
+  type SnapshotCost,
+  snapshotCost,
   storageCommand,
   type VolumeFileSystem,
   volumeFileSystemOf,

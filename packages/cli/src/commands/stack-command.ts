@@ -96,7 +96,7 @@ function addFileCommands(stack: Command, { terminal }: ObjectCommands, withStack
     .description('create or update a stack, or the given services, from Compose files and wait until it is ready')
     .option('--push', 'build the images, whatever their pull_policy, and push them to their registries', false)
     .option('--force-recreate', 'replace the pods of unchanged services too, and run their Jobs again', false)
-    .option('--snapshot', 'take snapshots of the data before the first change, for "rollback --data"', false)
+    .option('--snapshot', 'take snapshots of all data for "rollback --data", also where that needs a full copy', false)
     .option('--yes', 'accept every finding that needs a confirmation', false)
     .option(...acceptFlag)
     .option(...noAuth)
@@ -137,7 +137,7 @@ function addReleases(stack: Command, withStack: WithStack): void {
   withWaitFlags(withNamespaceFlag(stack.command('rollback <name>')))
     .description('return services, routes and configuration to a release that has served, without running a migration')
     .argument('[release]', 'number of the release; default: the last other one that has served', wholeNumber)
-    .option('--data', 'also return the data to the snapshots of "deploy --snapshot"; later writes are set aside', false)
+    .option('--data', 'also return the data to the snapshots from before the deploy; later writes are set aside', false)
     .option(
       '--before <release>',
       'with --data, use the snapshots from before this release; default: the first attempt at the last update',

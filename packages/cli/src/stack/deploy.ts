@@ -93,7 +93,7 @@ export async function deploy(given: StackContext, whole: ReadStack, options: Dep
     isPlanned = true;
     return { ...checked, details: { ...details, ...dialogue.details }, snapshot };
   });
-  if (isPlanned) await suggestRollbacks(context, code, options);
+  if (isPlanned) await suggestRollbacks(context, code);
   return code;
 }
 

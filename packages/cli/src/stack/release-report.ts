@@ -52,11 +52,7 @@ export async function reportRelease(
 }
 
 /** After a deploy or rollback that has ended with this exit code, prints the way back if there is a need for one. */
-export async function suggestRollbacks(
-  context: StackContext,
-  code: number,
-  { snapshot }: { readonly snapshot?: boolean },
-): Promise<void> {
+export async function suggestRollbacks(context: StackContext, code: number): Promise<void> {
   const { namespace, stack, terminal } = context;
   if (code === exitCodes.ready || code === exitCodes.manualStep) return;
   // An unreachable cluster must not change the exit code of a timeout.
@@ -67,7 +63,7 @@ export async function suggestRollbacks(
     terminal.error(
       `To return to release ${served.number} and keep the present data, run "${stackCommandLine('rollback', context)}"`,
     );
-  if (snapshot && snapshotSets(releases).length > 0)
+  if (releases.length > 0 && snapshotSets(releases).at(-1)?.release === releases.at(-1))
     terminal.error(
       `To return to the code and the data from before this update, run "${restoreCommandOf({ stack }, namespace)}"`,
     );

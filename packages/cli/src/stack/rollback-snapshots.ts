@@ -50,7 +50,7 @@ export function chosenSet(
     fitting.find(({ served }) => served === fitting.at(-1)?.served);
   if (set !== undefined && (before ?? number ?? interrupted) === undefined && isOfEarlierUpdate(set, releases))
     throw notPrepared([
-      'the last update was deployed without --snapshot, and earlier snapshots lack more writes. Roll back without --data, restore a backup, or choose the snapshots',
+      'the last update has no snapshots, and earlier ones lack more writes. Roll back without --data, restore a backup, or choose the snapshots',
       ...otherSetLines(context, releases),
     ]);
   if (set !== undefined) return set;
@@ -97,7 +97,11 @@ export async function rollbackData(
       .catch(ifStatus(404));
     const claim = all.find(({ metadata }) => metadata.name === claimName);
     if (found?.status?.readyToUse !== true || claim === undefined) {
-      const why = found ? (found.status?.error?.message ?? `its claim ${claimName} was deleted`) : 'it was deleted';
+      const why = found
+        ? (found.status?.error?.message ?? `its claim ${claimName} was deleted`)
+        : set.release.hasAutomaticSnapshots
+          ? 'it was deleted, by a user or because its node needed the space'
+          : 'it was deleted';
       const problem = `volumesnapshot/${name} from before release ${number} cannot be restored: ${why}`;
       throw notPrepared([problem, ...otherSetLines(context, releases, set.release)]);
     }

@@ -27,7 +27,7 @@ export async function rollBackStack(given: StackContext, options: RollbackOption
     return isPlanned && reviewed.checked ? { ...reviewed.checked, details: dialogue.details } : Number(!options.dryRun);
   };
   const code = options.dryRun ? Number(await planner()) : await release(given, options, planner);
-  if (isPlanned) await suggestRollbacks(context, code, {});
+  if (isPlanned) await suggestRollbacks(context, code);
   return code;
 }
 

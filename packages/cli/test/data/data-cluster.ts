@@ -2,6 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { cp, mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { isNodeReady, type PersistentVolume, type PersistentVolumeClaim, type Pod } from '@berth/api';
+import type { VolumeFileSystem } from '@berth/api/internal';
 import { eventually } from '@berth/testing';
 import { messageOf, realWorld, type World } from '@berth/world';
 import type { Command } from 'commander';
@@ -35,6 +36,8 @@ export class DataCluster implements AsyncDisposable {
   readonly tags: Map<string, string> = new Map();
   /** On these nodes, the work in a pause begins only when the function resolves. */
   readonly pauseDelays: Map<string, () => Promise<void>> = new Map();
+  /** All nodes report these facts, whatever file system they really have. */
+  readonly fileSystem: { facts?: VolumeFileSystem } = {};
   readonly #imageIds = new Map<unknown, string>();
   readonly #started = new Map<string, StartedPod>();
   readonly #nodes = new Map<string, AsyncDisposable>();
@@ -76,6 +79,7 @@ export class DataCluster implements AsyncDisposable {
       server: { name: 'server-1', apiAddress: new URL(server.url).host, gatewayAddress },
       dataDir: this.path(name),
       started: this.#started,
+      fileSystem: this.fileSystem,
       volumeOf: (namespace, claim) => this.volumeOf(namespace, claim),
       run: (pod) => this.#run(pod),
       imageIdOf: (pod) => this.#imageIdOf(pod),

@@ -52,6 +52,8 @@ export interface DataNodeOptions {
   imageIdOf(pod: Pod): string;
   mayStop(pod: Pod): boolean;
   pause(): Promise<void>;
+  /** What the node reports of its file system. */
+  readonly fileSystem: object;
 }
 
 const tickMs = 100;
@@ -139,7 +141,10 @@ function factsOf(name: string): NodeFacts {
   };
 }
 
-async function openStorage({ agent, dataDir, pause, server, started }: DataNodeOptions, stack: AsyncDisposableStack) {
+async function openStorage(
+  { agent, dataDir, fileSystem, pause, server, started }: DataNodeOptions,
+  stack: AsyncDisposableStack,
+) {
   const directories = new PodDirectories({ root: '', dataDir, runtimeDir: dataDir });
   const commands = new HostCommands(undefined);
   const disk = new VolumeDisk(directories, world.timers);
@@ -171,7 +176,7 @@ async function openStorage({ agent, dataDir, pause, server, started }: DataNodeO
   };
   const work = {
     ...{
-      host: { commands, directories, fileSystem: {} },
+      host: { commands, directories, fileSystem },
       runtimeDir: dataDir,
       sections,
       storage: { ...storage, localVolumes: volumes, gate: new VolumeGate() },

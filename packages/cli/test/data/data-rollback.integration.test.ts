@@ -180,7 +180,7 @@ test.concurrent('the snapshots of an earlier update are restored only if they ar
   const team = await serving();
   await deployTag(team, '2');
   await deployTag(team, '3', { snapshot: false });
-  expect(await rollBack(team)).toMatch(/deployed without --snapshot.*--data --before 2/s);
+  expect(await rollBack(team)).toMatch(/has no snapshots.*--data --before 2/s);
   // The rollback changes the schedule before its rollout, which is no sign of another deploy.
   expect(await rollBack(team, { before: 2 })).toMatch(/^(?!.*nothing was pruned).*exit 0$/s);
   expect(team.state()).toBe('app:1 db:1 on precious');

@@ -84,6 +84,8 @@ export interface Stack extends ExternalObjects {
   readonly builds: readonly BuildPlan[];
   readonly copies: readonly DirectoryCopy[];
   readonly handovers: readonly Handover[];
+  /** The file turns off the snapshots that a release takes by itself. */
+  readonly skipsSnapshots?: true;
   /** Absent for a stored release. */
   readonly fileFacts?: FileFacts;
   /** Values of the service label for the services of other profiles, whose objects a deploy leaves alone. */
@@ -140,6 +142,7 @@ export function stackOf(given: Conversion): Stack {
     handovers: [...storage.handovers.values()],
     inactive: new Set([...project.inactive.keys()].map(objectName)),
     project: { name: project.top.text('name'), dir: project.dir },
+    ...(project.top.flag('x-berth-snapshots') === false && { skipsSnapshots: true }),
     ...externalObjects(services, storage),
     fileFacts: fileFactsOf(conversion),
   };
@@ -287,7 +290,7 @@ function checkProjectKeys({ problems, project }: Conversion): void {
   const { value } = project.top;
   // Some real files spell it `Version:`.
   const known = [...value.entries].filter(([name]) => name.toLowerCase() !== 'version');
-  checkKeys({ ...value, entries: new Map<string, ComposeValue>(known) }, projectKeys, problems);
+  checkKeys({ ...value, entries: new Map<string, ComposeValue>(known) }, projectKeys, problems, 'top');
   for (const [section, table] of Object.entries(sectionKeys)) {
     const members: Fields | undefined = project.top.fields(section);
     for (const name of members?.names ?? []) {

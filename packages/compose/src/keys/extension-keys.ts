@@ -9,13 +9,15 @@ const places: ReadonlyMap<string, string> = new Map([
   ['x-berth-pin', 'services'],
   ['x-berth-schedule', 'services'],
   ['x-berth-size', 'volumes'],
+  ['x-berth-snapshots', 'top'],
   ['x-berth-traffic', 'services'],
 ]);
 
-/** Why a key that looks like one of Berth's has no effect. `section` is set for the keys directly in one of its members. */
+/** Why a key that looks like one of Berth's has no effect. `section` is set for the keys directly in one of its members, and is `top` for those of the file. */
 export function extensionProblem(name: string, section: string | undefined): string | undefined {
   const place = places.get(name);
-  if (place !== undefined) return place === section ? undefined : `this key belongs directly under ${place}.NAME`;
+  const where = place === 'top' ? 'at the top of the file' : `directly under ${place}.NAME`;
+  if (place !== undefined) return place === section ? undefined : `this key belongs ${where}`;
   const known = [...places.keys()];
   const suggestion = nameSuggestion(name, known);
   if (suggestion !== '') return `unknown key${suggestion}`;

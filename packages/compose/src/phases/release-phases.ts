@@ -11,6 +11,7 @@ import { concludeRecord } from '../records/release-history.ts';
 import { storedReleases } from '../records/release-records.ts';
 import { haveSettingsChanged } from '../records/settings-record.ts';
 import { finishRestore, switchVolumes, unlockVolumes } from './data-phases.ts';
+import { wantsSnapshots } from './data-risks.ts';
 import { hostRoutes, isError, requestHosts } from './host-verdicts.ts';
 import { nextPhase } from './release-order.ts';
 import { recordRelease } from './release-recording.ts';
@@ -20,7 +21,7 @@ import { checkHosts, followRollout, migrationsOf, revertServices } from './rollo
 import { ReplacedTemplate } from './rollout-progress.ts';
 import { withReverted } from './safe-reverts.ts';
 import { completeDeploy } from './stack-completion.ts';
-import { deleteSnapshots, pruneSnapshots, takeSnapshots } from './stack-snapshots.ts';
+import { deleteSnapshots, pruneSnapshots, takeCheapSnapshots, takeSnapshots } from './stack-snapshots.ts';
 import { deferredObjects, patchWorkload, withReleasedExternals, writeObjects } from './stack-writes.ts';
 
 const steps: Readonly<Record<ActiveReleasePhase, (run: ReleaseRun) => Promise<StatusChange>>> = {
@@ -92,7 +93,11 @@ function failureOf({ context: { namespace, stack }, status }: ReleaseRun, cause:
 async function prepare(run: ReleaseRun): Promise<StatusChange> {
   const { context, request } = run;
   const hosts = await hostsToJudge(run);
-  const snapshots = request.snapshot ? await takeSnapshots(run) : undefined;
+  const snapshots = await (request.snapshot
+    ? takeSnapshots(run)
+    : wantsSnapshots(request)
+      ? takeCheapSnapshots(run)
+      : undefined);
   if (!run.isCancelled) return { ...hosts, snapshots, message: undefined };
   await deleteSnapshots(context, Object.values(snapshots ?? {}));
   return { outcome: 'Cancelled', message: 'it was cancelled before its first change' };
@@ -135,8 +140,12 @@ async function apply(run: ReleaseRun): Promise<StatusChange> {
   const { snapshots } = status;
   const context = withSharedReads(run.context);
   const operation = ports.isManaged ? ports.id : undefined;
-  const release =
-    status.release ?? (await recordRelease(context, request.plan, { ...request.details, snapshots }, operation));
+  const details = {
+    ...request.details,
+    snapshots,
+    ...(snapshots && !request.snapshot && { hasAutomaticSnapshots: true as const }),
+  };
+  const release = status.release ?? (await recordRelease(context, request.plan, details, operation));
   run.change({ release });
   const plan = { ...request.plan, release };
   const deferred = await writeObjects(context, { ...request, plan }, request);

@@ -69,7 +69,7 @@ export async function recordRelease(
     return await addRecord(context, releases, summary, content);
   } catch (error) {
     // Without a record, nothing would lead to the snapshots.
-    if (details.snapshots) throw error;
+    if (details.snapshots && !details.hasAutomaticSnapshots) throw error;
     return unrecorded(context, error);
   }
 }

@@ -1,5 +1,5 @@
 import { deepEqual } from '@berth/api';
-import type { ReleaseLine, StackReleaseStatus } from '@berth/api/internal';
+import type { ReleaseLine, SnapshotCost, StackReleaseStatus } from '@berth/api/internal';
 import type { DeployContext } from '../cluster/deploy-context.ts';
 import type { ReleaseRequest } from './release-request.ts';
 
@@ -25,6 +25,8 @@ export interface ReleasePorts extends Omit<DeployContext, 'terminal'> {
   interruption(): 'cancelled' | 'replaced' | undefined;
   /** Waits for at most this time, and less if the stack changes or the release is interrupted. */
   untilChange(limitMs: number): Promise<void>;
+  /** For the PersistentVolume with this name. Only the leader knows it. */
+  snapshotCost?(volume: string): SnapshotCost;
   /** The status that a visitor would get from a pod of the namespace. Undefined if that cannot be found out. */
   requestPod?(request: PodRequest): Promise<number | undefined>;
 }

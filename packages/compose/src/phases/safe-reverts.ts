@@ -16,7 +16,7 @@ import { hostRoutes } from './host-verdicts.ts';
 import type { ReleaseRequest } from './release-request.ts';
 
 /** Whether the release starts new pods of the service. */
-function isStartedBy({ plan, unchanged }: ReleaseRequest, service: StackService): boolean {
+export function isStartedBy({ plan, unchanged }: ReleaseRequest, service: StackService): boolean {
   const { workload } = service;
   if (isIdle(workload) || workload.kind === 'CronJob') return false;
   return !unchanged.has(workload.metadata.name ?? '') || restartReason(plan, service) !== undefined;
@@ -50,7 +50,7 @@ export function revertObstacle(
   return isSameImage || writtenData(workload).length === 0 ? undefined : 'its new image may have changed its data';
 }
 
-function imagesOf({ metadata, spec }: PodTemplateSpec): unknown {
+export function imagesOf({ metadata, spec }: PodTemplateSpec): unknown {
   return [metadata?.annotations?.[imageIdAnnotation] ?? '', spec?.containers.map(({ image }) => image)];
 }
 

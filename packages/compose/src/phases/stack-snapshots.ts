@@ -1,6 +1,6 @@
 import { type PersistentVolumeClaim, type PodSpec, resources, volumePlacementOf } from '@berth/api';
 import { hostDirectoriesOf, isPinClaim, isWithin, mountCoverage, outermostPaths } from '@berth/api/backup';
-import { localityTest } from '@berth/api/internal';
+import { automaticSnapshotLabel, localityTest } from '@berth/api/internal';
 import {
   type SnapshotGroup,
   snapshotGroup,
@@ -41,18 +41,13 @@ export function uncoveredMounts(mounts: readonly string[], group: SnapshotGroup)
   return mounts.filter((mount) => !covered.some((each) => isWithin(each, mount)));
 }
 
-/**
- * Takes snapshots of all local data that the deployed or the planned services can write, and returns their names by
- * claim. Undefined if there is no such data. After a failure, it deletes the snapshots that it has begun.
- */
-export async function takeSnapshots(run: ReleaseRun): Promise<Readonly<Record<string, string>> | undefined> {
-  const {
-    context,
-    request: { plan },
-  } = run;
-  const { client, namespace, terminal } = context;
+/** By claim, the names of its VolumeSnapshot. */
+type SnapshotNames = Readonly<Record<string, string>>;
+
+/** The local data that the deployed or the planned services can write. */
+async function writtenClaims({ context, request: { plan } }: ReleaseRun) {
   const specs = podSpecsOf([...plan.members, ...plan.services.map(({ workload }) => workload)]);
-  const [all, isLocal] = await Promise.all([claimsOf(context), localityTest(client)]);
+  const [all, isLocal] = await Promise.all([claimsOf(context), localityTest(context.client)]);
   const mounts = writableMounts(specs, [...all, ...plan.shared.filter(({ kind }) => kind === 'PersistentVolumeClaim')]);
   const claims = all
     .filter(
@@ -60,28 +55,86 @@ export async function takeSnapshots(run: ReleaseRun): Promise<Readonly<Record<st
         claim.spec?.volumeName !== undefined && isLocal(claim) && specs.flatMap(claimsIn).includes(nameOf(claim)),
     )
     .filter((claim) => mounts.includes(`claim ${nameOf(claim)}`) || hostDirectoriesOf(claim).length > 0);
+  return { claims, mounts, specs };
+}
+
+/** Takes snapshots of all local data of the stack. Undefined if it has none. */
+export async function takeSnapshots(run: ReleaseRun): Promise<SnapshotNames | undefined> {
+  const { namespace, terminal } = run.context;
+  const { claims, mounts, specs } = await writtenClaims(run);
   const omitted = uncoveredMounts(mounts, groupOf(claims));
   if (omitted.length > 0)
     terminal.error(
       `Warning: not in the snapshots: ${omitted.join(', ')}. They include only local claims that already have a volume, and the directories that backups include`,
     );
   if (claims.length === 0) return void terminal.line('the stack has no data for a snapshot');
+  return await takeGroups(run, groupsOf(claims, specs), groupOf).catch((cause: Error) => {
+    if (run.isDetached) throw cause;
+    throw new Error(
+      `nothing was changed, because a snapshot has failed: ${cause.message}. "berth get volumesnapshots -n ${namespace}" lists the earlier snapshots`,
+      { cause },
+    );
+  });
+}
+
+/**
+ * Takes the snapshots that cost neither time nor space, which leaves out host directories. Nobody has asked for them,
+ * so a failure is only a warning.
+ */
+export async function takeCheapSnapshots(run: ReleaseRun): Promise<SnapshotNames | undefined> {
+  const { context, ports, request } = run;
+  const warn = (cause: string): undefined =>
+    void context.terminal.error(
+      `Warning: this release has no snapshots, so "rollback --data" cannot undo it: ${cause}`,
+    );
+  if (ports.snapshotCost === undefined || request.plan.live.size === 0) return undefined;
+  try {
+    const { claims: all, mounts, specs } = await writtenClaims(run);
+    const own = all.filter((claim) => mounts.includes(`claim ${nameOf(claim)}`));
+    const { cheap = [], short } = Object.groupBy(
+      own,
+      ({ spec }) => ports.snapshotCost?.(spec?.volumeName ?? '') ?? 'full copy',
+    );
+    if (short !== undefined) return warn(`the node of ${dataNames(short, {})} is short of space`);
+    if (cheap.length === 0) return undefined;
+    const withoutDirectories = (claims: readonly Claim[]) =>
+      Object.fromEntries(claims.map((each) => [nameOf(each), []]));
+    const names = await takeGroups(run, groupsOf(cheap, specs), withoutDirectories, {
+      [automaticSnapshotLabel]: 'true',
+    });
+    const omitted = uncoveredMounts(mounts, withoutDirectories(cheap)).filter(
+      (mount) => uncoveredMounts([mount], groupOf(all)).length === 0,
+    );
+    if (omitted.length > 0)
+      context.terminal.error(
+        `Note: the snapshots lack ${omitted.join(', ')}, which would be copied in full. --snapshot includes that data`,
+      );
+    return names;
+  } catch (cause) {
+    if (run.isDetached) throw cause;
+    return warn((cause as Error).message);
+  }
+}
+
+/** After a failure, it deletes the snapshots that it has begun. */
+async function takeGroups(
+  run: ReleaseRun,
+  groups: readonly (readonly Claim[])[],
+  partsOf: (claims: readonly Claim[]) => SnapshotGroup,
+  labels: Readonly<Record<string, string>> = {},
+): Promise<SnapshotNames> {
   const names: Record<string, string> = {};
   try {
-    for (const group of groupsOf(claims, specs)) {
-      const name = await createSnapshot(run, group);
+    for (const group of groups) {
+      const name = await createSnapshot(run, group, partsOf(group), labels);
       for (const claim of group) names[nameOf(claim)] = name;
       await untilReady(run, name);
       if (run.isCancelled) break;
-      terminal.line(`volumesnapshot/${name} has ${dataNames(group, groupOf(group))}`);
+      run.context.terminal.line(`volumesnapshot/${name} has ${dataNames(group, partsOf(group))}`);
     }
   } catch (cause) {
-    if (run.isDetached) throw cause;
-    await deleteSnapshots(context, Object.values(names));
-    throw new Error(
-      `nothing was changed, because a snapshot has failed: ${(cause as Error).message}. "berth get volumesnapshots -n ${namespace}" lists the earlier snapshots`,
-      { cause },
-    );
+    if (!run.isDetached) await deleteSnapshots(run.context, Object.values(names));
+    throw cause;
   }
   return names;
 }
@@ -111,13 +164,18 @@ function groupsOf(claims: readonly Claim[], specs: readonly PodSpec[]): readonly
   return groups;
 }
 
-async function createSnapshot({ context, ports }: ReleaseRun, claims: readonly Claim[]): Promise<string> {
+async function createSnapshot(
+  { context, ports }: ReleaseRun,
+  claims: readonly Claim[],
+  parts: SnapshotGroup,
+  labels: Readonly<Record<string, string>>,
+): Promise<string> {
   const [first = ''] = claims.toSorted((a, b) => Number(isPinClaim(a)) - Number(isPinClaim(b))).map(nameOf);
   const name = `${first.slice(0, 200)}-${ports.id.slice(0, 8)}`;
   const metadata = {
     name,
-    labels: { [snapshotLabel]: context.stack },
-    annotations: { [snapshotGroupAnnotation]: JSON.stringify(groupOf(claims)) },
+    labels: { ...labels, [snapshotLabel]: context.stack },
+    annotations: { [snapshotGroupAnnotation]: JSON.stringify(parts) },
     // The snapshot is deleted with the last of its claims.
     ownerReferences: claims.map(({ metadata: { name, uid } }) => ({
       apiVersion: 'v1',

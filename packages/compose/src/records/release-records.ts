@@ -32,6 +32,8 @@ export interface ReleaseDetails {
   readonly restoreOf?: string | undefined;
   /** By claim, the VolumeSnapshots that were taken before the release. */
   readonly snapshots?: Readonly<Record<string, string>> | undefined;
+  /** Nobody has asked for them. */
+  readonly hasAutomaticSnapshots?: true;
 }
 
 export interface ReleaseSummary extends ReleaseDetails {

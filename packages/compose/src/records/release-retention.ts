@@ -7,7 +7,7 @@ const releasesMax = 10;
 const reservedReleases = 5;
 
 /** The releases that are no longer kept. `releases` has the oldest first. */
-export function expiredReleases<T extends Pick<ReleaseSummary, 'result' | 'snapshots'>>(
+export function expiredReleases<T extends Pick<ReleaseSummary, 'hasAutomaticSnapshots' | 'result' | 'snapshots'>>(
   releases: readonly T[],
 ): readonly T[] {
   const served = releases.filter(({ result }) => result === 'served').slice(-reservedReleases);

@@ -111,7 +111,9 @@ export async function openCoreApi(core: Core, ports: CoreApiPorts): Promise<ApiS
   );
   // Releases send requests to this API, so they run wherever it is served.
   const accessFor = (scope: AuthorScope) => authorAccess({ ...core, app: api.app, delegations }, scope);
-  parts.use(whileLeader(store, (fence) => new ReleaseLoop({ ...core, accessFor }, fence)));
+  parts.use(
+    whileLeader(store, (fence) => new ReleaseLoop({ ...core, accessFor, reports: ports.feeds?.reports }, fence)),
+  );
   const open = parts.move();
   return { ...api, [Symbol.asyncDispose]: () => open.disposeAsync() };
 }

@@ -9,6 +9,7 @@ import { CrashRecord } from '../loops/crash-record.ts';
 import { whileLeader } from '../loops/while-leader.ts';
 import { startNotifications } from '../notifications/notification-loop.ts';
 import { receiverClient } from '../notifications/receiver-client.ts';
+import { reclaimSnapshots } from '../releases/automatic-snapshots.ts';
 import { PlacementQuestions } from '../scheduling/placement-questions.ts';
 import { RebalanceLoop } from '../scheduling/rebalance-loop.ts';
 import { startUpgradeLoop } from '../upgrade/upgrade-loop.ts';
@@ -50,6 +51,7 @@ function leaderTasks(
   };
   const tasks: LeaderTask[] = [
     (fence) => new CertificateManager({ ...shared, reports, fence }),
+    (fence) => reclaimSnapshots({ ...shared, reports }, fence),
     (fence) => startTargetTasks(backups, fence),
     (fence) => new ImageCopier({ ...shared, reports, readBackup: imageBackupReader(backups), fence }),
     (fence) => startNotifications({ ...shared, ...health, store, call: receiverClient(world.timers), fence }),

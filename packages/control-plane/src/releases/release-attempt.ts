@@ -14,7 +14,9 @@ import type { ObjectCache, Registry, Requester, WriteContext } from '@berth/regi
 import { messageOf, type World } from '@berth/world';
 import type { Logger } from 'pino';
 import { catchUp } from '../loops/cache-barrier.ts';
+import type { NodeReports } from '../sections/node-reports.ts';
 import type { AuthorAccess, AuthorScope } from './author-access.ts';
+import { costOfVolume } from './automatic-snapshots.ts';
 
 export { releaseOrder } from '@berth/compose/internal';
 
@@ -23,6 +25,8 @@ export interface ReleaseOptions {
   readonly registry: Registry;
   readonly world: World;
   readonly log: Pick<Logger, 'warn'>;
+  /** Absent in a fork, which has no agents. */
+  readonly reports?: NodeReports | undefined;
   accessFor(scope: AuthorScope): AuthorAccess;
 }
 
@@ -98,6 +102,7 @@ export class ReleaseAttempt implements Disposable {
       takeWarnings: () => warnings.splice(0),
       interruption: () => (this.#stored?.spec.cancel ? 'cancelled' : this.#isReplaced ? 'replaced' : undefined),
       untilChange: (limitMs) => this.#untilChange(limitMs),
+      snapshotCost: (volume) => costOfVolume(this.#options, volume),
       requestPod: (each) => access.requestPod(each),
     };
     if ('restore' in request)

@@ -26,6 +26,19 @@ export interface VolumeFileSystem {
 /** It has no entries. Agents report their file system in it. */
 export const fileSystemSection: Section<never, VolumeFileSystem> = { name: 'volume-file-system' };
 
+/** On a VolumeSnapshot that a release has taken without being asked. The leader deletes it when its node needs the space. */
+export const automaticSnapshotLabel = 'berth.dev/automatic-snapshot';
+
+/** What an automatic snapshot would cost. `short`: less than twice the reserve that the node keeps for its pods is left. */
+export type SnapshotCost = 'cheap' | 'full copy' | 'short';
+
+export function snapshotCost(facts: VolumeFileSystem | undefined): SnapshotCost {
+  if (!facts?.hasReflinks) return 'full copy';
+  const { freeBytes, growableBytes = 0 } = facts;
+  const totalBytes = facts.totalBytes + growableBytes;
+  return freeBytes + growableBytes < Math.max(totalBytes / 10, Math.min(totalBytes / 5, 2 ** 32)) ? 'short' : 'cheap';
+}
+
 /** Services that are not healthy this long after a switch, and the old data that stays for them, are a problem. */
 export const conversionStallMs = 300_000;
 
