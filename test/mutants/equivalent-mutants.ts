@@ -1,5 +1,15 @@
 /** The mutants that change no behaviour: by file, the name that `npm run test:mutants` prints, and the reason. */
 export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'compose/src/phases/safe-reverts.ts': {
+    "revertObstacles: service.workload.kind !== 'CronJob' -> true": 'Narrows the type.',
+  },
+  'compose/src/phases/host-verdicts.ts': {
+    'hostRoutes: !backend -> false': 'Narrows the type: without a backend, there is no port.',
+  },
+  'compose/src/convert/update-order.ts': {
+    "isSingle: workload.kind === 'Deployment' -> true": 'Narrows the type.',
+    'withUpdateOrder: handsOver -> false': 'A volume that is handed over is an obstacle too, unless replicas share it.',
+  },
   'node-agent/src/backup/host-directories.ts': {
     'parent: parent === undefined -> false':
       'Only a concurrent removal reaches it, and the step then fails either way.',

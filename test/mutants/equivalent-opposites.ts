@@ -4,6 +4,26 @@ const anyCause = 'Changes only which of several causes the message names.';
 
 /** Like `equivalentMutants`, for the mutants that exchange opposites. */
 export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'compose/src/phases/safe-reverts.ts': {
+    'revertObstacles: usedServices(plan, service).find -> findLast':
+      'Any of them is a reason; only the message differs.',
+    'dataObstacle: request.plan.services.find -> findLast': 'Any of them is a reason; only the message differs.',
+  },
+  'compose/src/phases/host-verdicts.ts': {
+    'hostRoutes: services.find -> findLast': 'Only one can match.',
+    'hostRoutes: backend?.spec.ports?.find -> findLast': 'Only one can match.',
+    'replicaOf: containers.find -> findLast': 'Only one can match.',
+  },
+  'compose/src/convert/update-order.ts': {
+    "obstacleOf: [ usesNodePorts(workload) && 'uses a port or the network of its node', -> findLast":
+      'Any of them is a reason; only the message differs.',
+    'ownPath: writtenMounts(templateOf(workload).spec).find -> findLast':
+      'Any of them is a reason; only the message differs.',
+    'peersOf: builds.find -> findLast': 'Services with the same image name compare equal either way.',
+  },
+  'compose/src/convert/workload-mounts.ts': {
+    'writtenMounts: volumes.find -> findLast': 'Only one can match.',
+  },
   'node-agent/src/image/listed-images.ts': {
     'nameKnownImage: (await listedImages(engine, sender)).find -> findLast':
       'All images with one content ID have the same content.',

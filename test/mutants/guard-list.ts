@@ -185,6 +185,24 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: ['compose/test/release-order.test.ts'],
     },
     {
+      name: 'return of a failed service',
+      code: { 'compose/src/phases/safe-reverts.ts': {} },
+      tests: ['compose/test/safe-reverts.test.ts'],
+    },
+    {
+      name: 'verdicts on the hosts of a stack',
+      code: { 'compose/src/phases/host-verdicts.ts': {} },
+      tests: ['compose/test/host-verdicts.test.ts'],
+    },
+    {
+      name: 'second replica beside the data of a site',
+      code: {
+        'compose/src/convert/update-order.ts': { except: ['outageOf'] },
+        'compose/src/convert/workload-mounts.ts': { only: ['writtenMounts'] },
+      },
+      tests: ['compose/test/update-order.test.ts', 'compose/test/stack-pruning.test.ts'],
+    },
+    {
       name: 'review of the data of a stack',
       code: { 'compose/src/review/data-findings.ts': {} },
       tests: ['compose/test/review-data.test.ts', 'compose/test/review-origin.test.ts'],

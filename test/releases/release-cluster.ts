@@ -8,7 +8,7 @@ import {
   resources,
   type Stored,
 } from '@berth/api';
-import type { PodRequest } from '@berth/compose/internal';
+import type { PodRequest, PodResponse } from '@berth/compose/internal';
 import { UsageDirectory } from '@berth/control-plane';
 import { allControllers, defaultTimings } from '@berth/controllers';
 import { prefixRange, revision } from '@berth/store';
@@ -149,7 +149,7 @@ export class ReleaseCluster extends VirtualCluster {
   }
 
   /** A program whose image ends in `-500` answers with that status, and none knows the host `unknown.test`. */
-  protected override responseOf({ host, pod }: PodRequest): number {
+  override responseOf({ host, pod }: PodRequest): number | PodResponse {
     if (host === 'unknown.test') return 400;
     return this.get(resources.pods, pod)?.spec.containers[0]?.image?.endsWith('-500') ? 500 : 200;
   }

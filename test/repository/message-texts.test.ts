@@ -31,6 +31,7 @@ const exceptions: Readonly<Record<string, readonly string[]>> = {
     'compose/src/cluster/pod-problem.ts',
     'compose/src/cluster/service-state.ts',
     'compose/src/cluster/stack-objects.ts',
+    'controllers/src/deployment/optional-surge.ts',
     'dashboard/src/page/actions/delete-dialog.tsx',
     'dashboard/src/page/model/pod-problem.ts',
     'dashboard/src/page/model/text-problem.ts',

@@ -20,7 +20,7 @@ export { claimsIn, podSpecsOf } from './phases/pod-claims.ts';
 export { releaseOrder } from './phases/release-order.ts';
 export { carryOut } from './phases/release-phases.ts';
 export { type DataReturn, parseRequest, type ReleaseRequest, requestBytesMax } from './phases/release-request.ts';
-export type { PodRequest } from './phases/release-run.ts';
+export type { PodRequest, PodResponse } from './phases/release-run.ts';
 export {
   activityOf,
   awaitTurn,

@@ -97,8 +97,9 @@ test.each<[string, object, string | undefined, unknown]>([
 });
 
 test.each([
-  [{ stop_grace_period: '90s' }, true],
-  [{ stop_grace_period: '30s' }, false],
+  [{ stop_grace_period: '90s', volumes: ['/data'] }, true],
+  [{ stop_grace_period: '30s', volumes: ['/data'] }, false],
+  [{ stop_grace_period: '90s' }, false],
   [{ stop_grace_period: '90s', scale: 2 }, false],
   [{ stop_grace_period: '90s', deploy: { update_config: { order: 'start-first' } } }, false],
 ])('with %j, a warning that the stop can outlast the held requests: %s', (service, warns) => {

@@ -126,6 +126,7 @@ export const usedBy: Readonly<
   restoreReleases: [
     use(resources.stackReleases, (each) => !isReleaseFinished(each) && each.status?.backup !== undefined, 'spec'),
   ],
+  servingUpdates: [],
   storageConversions: [use(resources.storageConversions, (each) => !isConversionFinished(each), 'spec')],
   longLists: [
     ...podMetadata(hasLongLists),

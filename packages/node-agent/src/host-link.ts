@@ -63,7 +63,8 @@ export function openHostLink({
       const sandbox = containers
         .ofPod(uid)
         .find((container) => isSandbox(container) && container.state.kind === 'running');
-      return sandbox?.state.kind === 'running' ? { containerId: sandbox.id, pid: sandbox.state.pid } : undefined;
+      if (sandbox?.state.kind !== 'running' || !isSandbox(sandbox)) return undefined;
+      return { containerId: sandbox.id, pid: sandbox.state.pid, podIp: sandbox.identity.podIp };
     },
   });
   const stack = new AsyncDisposableStack();

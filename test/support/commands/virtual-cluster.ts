@@ -2,7 +2,7 @@ import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { JsonRequest, Pod, Stored } from '@berth/api';
-import type { PodRequest } from '@berth/compose/internal';
+import type { PodRequest, PodResponse } from '@berth/compose/internal';
 import {
   type Core,
   openCore,
@@ -198,8 +198,8 @@ export class VirtualCluster implements AsyncDisposable {
     parts.defer(async () => await this.#releases?.[Symbol.asyncDispose]());
   }
 
-  /** The status with which a pod answers the request of a release. */
-  protected responseOf(_request: PodRequest): number {
+  /** How a pod answers the request of a release. A number is a status. */
+  responseOf(_request: PodRequest): number | PodResponse {
     return 200;
   }
 
@@ -223,7 +223,10 @@ export class VirtualCluster implements AsyncDisposable {
         signal.throwIfAborted();
         return await client.json<T>(request).finally(() => this.afterReleaseRequest?.(request));
       },
-      requestPod: async (request) => this.responseOf(request),
+      requestPod: async (request) => {
+        const response = this.responseOf(request);
+        return typeof response === 'number' ? { status: response } : response;
+      },
       [Symbol.dispose]() {},
     };
   }

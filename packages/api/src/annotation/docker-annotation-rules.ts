@@ -1,7 +1,14 @@
 import { isDnsAlias } from '../core/v1/dns-aliases.ts';
 import { dockerBehaviorAnnotation } from '../core/v1/docker-behavior.ts';
 import { dockerContainersAnnotation, dockerContainersError } from '../core/v1/docker-containers.ts';
-import { restartedForAnnotation, restartRequestAnnotation, restartWithAnnotation } from '../core/v1/docker-restarts.ts';
+import {
+  optionalSurgeAnnotation,
+  restartedForAnnotation,
+  restartRequestAnnotation,
+  restartWithAnnotation,
+  routedPortsAnnotation,
+  startPeriodAnnotation,
+} from '../core/v1/docker-restarts.ts';
 import { awaitsAttachAnnotation, clientSeenAnnotation } from '../core/v1/one-off-pods.ts';
 import {
   addressRecordAnnotation,
@@ -58,6 +65,23 @@ export const dockerRules: readonly AnnotationRule[] = [
     onInvalid: 'refuse',
     setBy: 'writer',
   },
+  nameRule(
+    routedPortsAnnotation,
+    'Pod',
+    matching(/^[a-z0-9-]+=\d{1,5}(?:,[a-z0-9-]+=\d{1,5})*$/, '`CONTAINER=PORT`, separated by commas'),
+    "The startup probe of each named container passes only if the port accepts connections at the pod's address.",
+  ),
+  nameRule(
+    optionalSurgeAnnotation,
+    'Deployment',
+    oneOf('true'),
+    'If a new pod cannot be scheduled beside the old ones, but fits in the place of one, that one stops first.',
+  ),
+  state(
+    startPeriodAnnotation,
+    ['Deployment', 'DaemonSet'],
+    "The `start_period` of a stack's service in seconds, for which a release waits for its hosts.",
+  ),
   state(
     stoppedAnnotation,
     ['Deployment', 'DaemonSet', 'Job', 'CronJob'],

@@ -29,6 +29,7 @@ export {
   hasPendingRestart,
   healthCheckCondition,
   kubernetesBackoffMs,
+  optionalSurgeAnnotation,
   pacedRestartCount,
   podCondition,
   repeatedCrashesCondition,
@@ -38,8 +39,11 @@ export {
   restartRequestedReason,
   restartsInPlace,
   restartWithAnnotation,
+  routedPort,
+  routedPortsAnnotation,
   startLimitMs,
   startLimitReason,
+  startPeriodAnnotation,
   startupWindowMs,
 } from '../core/v1/docker-restarts.ts';
 export {

@@ -188,6 +188,12 @@ const rows = {
     needs: 'servers',
     earlier: 'stops serving',
   },
+  servingUpdates: {
+    title: 'updates that keep the old replica of a site by default',
+    since: '0.6.0',
+    needs: 'both',
+    earlier: 'harmless',
+  },
   storageConversions: {
     title: 'conversions of the volume file system',
     since: '0.6.0',

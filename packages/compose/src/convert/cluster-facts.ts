@@ -25,6 +25,8 @@ export interface DeployedWorkload {
   readonly workload: Workload;
   /** Its pods that have a node and are not being deleted. */
   readonly pods: readonly { readonly name: string; readonly node: string }[];
+  /** Its replicas are ready, and have not completed. */
+  readonly isRunning?: boolean;
 }
 
 /** The state of the cluster that a conversion depends on, so that a deploy keeps the data that is there. */
@@ -41,6 +43,8 @@ export interface ClusterFacts {
   readonly references?: ReadonlyMap<string, string>;
   /** Nodes whose agent cannot hand the data of a pod over to its successor. */
   readonly outdatedNodes: ReadonlySet<string>;
+  /** A server or agent is of 0.5.0. It would warn of the annotations of an update that starts first, and ignore them. */
+  readonly lacksServingUpdates?: boolean;
   /** For the Ingresses of all routers, so that one controller sees the restricted and the public paths. */
   readonly ingressClass?: string;
   /** Why the stack's Ingresses cannot have middlewares, with a remedy. */

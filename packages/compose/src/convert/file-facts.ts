@@ -9,11 +9,13 @@ import { declaredMounts } from './declared-mounts.ts';
 import { nameFor } from './local-files.ts';
 import { type Conversion, objectName } from './object-parts.ts';
 import { localPath } from './project-paths.ts';
+import type { Outage } from './update-order.ts';
 import { hostKey } from './web-hosts.ts';
 
 export interface FileFacts {
   /** The warnings that predict a broken site or lost data. */
   readonly dangers: readonly string[];
+  readonly outages?: readonly Outage[];
   /** The places of keys and labels that look like Berth's or Traefik's, but have no effect. */
   readonly strayKeys: readonly string[];
   /** The variables in host names and routes that have no value. `isEmpty`: no default takes its place. */

@@ -56,6 +56,11 @@ export function probesOf(
   };
 }
 
+/** In seconds, and 0 if the file has none. */
+export function startPeriodOf(fields: Fields): number {
+  return Math.ceil(fields.fields('healthcheck')?.seconds('start_period') ?? 0);
+}
+
 /** False also for `disable: true` and the test `NONE`, with which a service drops the check of an anchor or an image. */
 export function hasEnabledCheck(fields: Fields): boolean {
   const check = fields.fields('healthcheck');

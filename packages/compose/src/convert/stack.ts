@@ -42,6 +42,7 @@ import {
 } from './start-order.ts';
 import { type RouterResult, servicesWithRoutes, traefikStack } from './traefik-stack.ts';
 import { withTrafficDistribution } from './traffic.ts';
+import { type OrderContext, outageOf, withUpdateOrder } from './update-order.ts';
 import { hostKey, webObjects } from './web-hosts.ts';
 import { templateOf } from './workload-template.ts';
 import { isServer, mayBeServer, type Workload, withPodAnnotations, workloadOf } from './workloads.ts';
@@ -125,7 +126,7 @@ export function stackOf(given: Conversion): Stack {
     ...traefik.objects,
     ...services.flatMap((service) => webObjects(service, selectorOf(service), conversion)),
   ];
-  const { converted, autoscalers } = withRequestHandling(unscaled, groups, objects, conversion);
+  const { autoscalers, converted, outages } = withRequestHandling(unscaled, groups, { builds, objects, storage });
   const shared = [...withTrafficDistribution(objects, services), ...autoscalers];
   const workloads = converted.map(({ workload }) => workload);
   if (problems.errors.length === 0) checkObjects(conversion, services, shared, workloads);
@@ -144,7 +145,7 @@ export function stackOf(given: Conversion): Stack {
     project: { name: project.top.text('name'), dir: project.dir },
     ...(project.top.flag('x-berth-snapshots') === false && { skipsSnapshots: true }),
     ...externalObjects(services, storage),
-    fileFacts: fileFactsOf(conversion),
+    fileFacts: { ...fileFactsOf(conversion), outages },
   };
 }
 
@@ -204,24 +205,32 @@ function convertServices(
   });
 }
 
-/** Autoscaling and held requests both depend on the routes in `objects`. */
+/** The order of an update, autoscaling and held requests all depend on the routes in `objects`. */
 function withRequestHandling(
   services: readonly StackService[],
   groups: readonly PodGroup[],
-  objects: readonly ApiObject[],
-  conversion: Conversion,
-): { readonly converted: readonly StackService[]; readonly autoscalers: readonly ApiObject[] } {
-  const results = services.map((service) => {
+  { builds, objects, storage }: Pick<OrderContext, 'builds' | 'objects'> & { readonly storage: StackStorage },
+) {
+  const { conversion } = storage;
+  const all = services.map((service) => {
     const group = groups.find(({ main }) => main.name === service.name) as PodGroup;
-    const dependent = () =>
-      services.find(({ waitsFor }) => waitsFor.some((each) => each.service === service.name))?.name;
     const backends = backendsOf(objectName(service.name), objects);
-    const { autoscaler, workload } = autoscaled(group, service.workload, { conversion, backends, dependent });
-    return { service: { ...service, workload: withHeldRequests(workload, group, backends) }, autoscaler };
+    const handsOver = storage.stoppedFirst.has(service.name);
+    return { ...service, ...group.main, backends, group, handsOver, isRouted: backends.length > 0, service };
+  });
+  const context = { all, builds, conversion, objects };
+  const results = all.map((each) => {
+    const { backends, group, service } = each;
+    const dependent = () =>
+      services.find(({ waitsFor }) => waitsFor.some((other) => other.service === service.name))?.name;
+    const ordered = withUpdateOrder(each, context);
+    const { autoscaler, workload } = autoscaled(group, ordered, { conversion, backends, dependent });
+    return { service: { ...service, workload: withHeldRequests(workload, group, backends, conversion) }, autoscaler };
   });
   return {
     converted: results.map(({ service }) => service),
     autoscalers: results.flatMap(({ autoscaler }) => autoscaler ?? []),
+    outages: all.flatMap((each) => outageOf(each, context) ?? []),
   };
 }
 

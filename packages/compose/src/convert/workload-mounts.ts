@@ -1,4 +1,4 @@
-import { engineSettingsOf, type VolumeSource } from '@berth/api';
+import { engineSettingsOf, type PodSpec, type VolumeSource } from '@berth/api';
 import { resolvePath } from '../syntax/file-path.ts';
 import { nodePaths } from './node-groups.ts';
 import { templateOf } from './workload-template.ts';
@@ -32,4 +32,21 @@ export function mountsIn(workload: Workload): readonly Mount[] {
       };
     }),
   );
+}
+
+/** Sockets and the system's own files, which services often mount without `:ro`. They hold no data of a service. */
+const sharedHostPath = /\.sock(?:et)?$|^\/(?:proc|sys|(?:var\/)?run(?!\/media)|etc\/(?:localtime|timezone))(?:\/|$)/;
+
+/** The mounts through which a pod can write to a claim or to a path of its node, which `data` names. */
+export function writtenMounts(
+  spec: PodSpec | undefined,
+): readonly (Pick<Mount, 'path' | 'subPath'> & { readonly data: string })[] {
+  const { containers = [], volumes = [] } = spec ?? {};
+  return containers
+    .flatMap(({ volumeMounts = [] }) => volumeMounts)
+    .flatMap(({ mountPath: path, name, readOnly, subPath }) => {
+      const { hostPath, persistentVolumeClaim } = volumes.find((each) => each.name === name) ?? {};
+      const data = persistentVolumeClaim?.claimName ?? hostPath?.path;
+      return readOnly || data === undefined || sharedHostPath.test(hostPath?.path ?? '') ? [] : { data, path, subPath };
+    });
 }

@@ -10,10 +10,11 @@ import {
   restartOnFailure,
 } from '@berth/api';
 import { autoRollbackAnnotation } from '@berth/api/rollout';
+import { optionalSurgeAnnotation, startPeriodAnnotation, startupWindowMs } from '@berth/api/stack';
 import type { Fields } from '../document/fields.ts';
 import { canaryAnnotations, canaryKey } from './canary.ts';
 import type { ImageFacts } from './cluster-facts.ts';
-import { hasEnabledCheck } from './health.ts';
+import { hasEnabledCheck, startPeriodOf } from './health.ts';
 import {
   annotationsOf,
   type ComposeService,
@@ -41,8 +42,10 @@ export const scheduleKey = 'x-berth-schedule';
 const scheduledRetries = 3;
 /** The `backoffLimit` of a Job that is retried until it succeeds. */
 const unlimitedRetries = 1_000_000;
-/** The Kubernetes default. It is raised only for a long `minReadySeconds`. */
+/** The Kubernetes default. It is raised only for a long start or a long `minReadySeconds`. */
 const defaultDeadlineSeconds = 600;
+/** For stopping the old replica and creating the new one. */
+const deadlineReserveSeconds = 120;
 
 interface WorkloadOptions {
   /** Another service waits for it to complete. */
@@ -66,10 +69,14 @@ export function workloadOf(
   const form = workloadKindOf(service.fields, { isAwaited: options.isAwaited, isRouted });
   const given = updateOf(service.fields);
   const update = options.stopsFirst ? { ...given, startsFirst: false } : given;
+  const startSeconds = Math.max(...[service, ...members].map(({ fields }) => startPeriodOf(fields)));
   const annotations = {
     ...annotationsOf(deploy?.pairs('labels') ?? [], conversion.problems),
     ...rollbackAnnotation(service.fields, form, update),
     ...canaryAnnotations(service.fields, { kind: form, stopsFirst: options.stopsFirst }),
+    ...(form !== 'Job' &&
+      startSeconds > 0 &&
+      !conversion.cluster?.lacksServingUpdates && { [startPeriodAnnotation]: `${startSeconds}` }),
     ...options.annotations,
   };
   const metadata = metadataOf(conversion, objectName(service.name), { service: service.name, annotations });
@@ -109,7 +116,9 @@ export function workloadOf(
       };
     }
     case 'Deployment': {
-      const progressDeadlineSeconds = Math.max(defaultDeadlineSeconds, update.readySeconds * 2);
+      const windowsSeconds = (template.spec?.containers ?? []).map((each) => startupWindowMs(each) / 1_000);
+      const longestStart = Math.max(startSeconds, ...windowsSeconds) + update.readySeconds + deadlineReserveSeconds;
+      const progressDeadlineSeconds = Math.max(defaultDeadlineSeconds, update.readySeconds * 2, longestStart);
       return {
         apiVersion: 'apps/v1',
         kind: 'Deployment',
@@ -134,18 +143,37 @@ interface Update {
   readonly readySeconds: number;
 }
 
-/** Docker's default: a container that runs this long counts as healthy. Not used if there is a health check. */
+/** Docker's default: a container that runs this long counts as healthy. With a health check, only `startingFirst` uses it. */
 const defaultMonitorSeconds = 5;
 
-function updateOf(fields: Fields): Update {
+function updateOf(fields: Fields, monitorSeconds = hasEnabledCheck(fields) ? 0 : defaultMonitorSeconds): Update {
   const update = fields.fields('deploy')?.fields('update_config');
   const parallelism = update?.whole('parallelism') ?? 1;
-  const monitor = update?.seconds('monitor') ?? (hasEnabledCheck(fields) ? 0 : defaultMonitorSeconds);
+  const monitor = update?.seconds('monitor') ?? monitorSeconds;
   const seconds = Math.max(update?.seconds('delay') ?? 0, monitor);
   return {
     startsFirst: update?.oneOf('order', ['start-first', 'stop-first']) === 'start-first' || fields.has(canaryKey),
     atOnce: parallelism <= 0 ? '100%' : parallelism,
     readySeconds: Math.ceil(seconds),
+  };
+}
+
+export function choosesUpdateOrder(fields: Fields): boolean {
+  return fields.has(canaryKey) || fields.fields('deploy')?.fields('update_config')?.has('order') === true;
+}
+
+/** The old replica stays until the new one has been ready for a while, unless the new one needs its capacity. */
+export function startingFirst(workload: Extract<Workload, { kind: 'Deployment' }>, fields: Fields): Workload {
+  const { metadata, spec } = workload;
+  const update = updateOf(fields, defaultMonitorSeconds);
+  return {
+    ...workload,
+    metadata: { ...metadata, annotations: { ...metadata.annotations, [optionalSurgeAnnotation]: 'true' } },
+    spec: {
+      ...spec,
+      strategy: strategyOf({ ...update, startsFirst: true }, 1),
+      ...(update.readySeconds > 0 && { minReadySeconds: update.readySeconds }),
+    },
   };
 }
 

@@ -46,19 +46,8 @@ export function heldRoutes(context: DeployContext, plan: StackPlan): ReadonlyMap
       live?.hasProvenRevision || live?.allPods.some(isPodReady) || valuesAt(live?.workload, 'spec.replicas').includes(0)
     );
   };
-  const middlewares = [...plan.shared, ...plan.members].filter(
-    ({ kind }) => kind === 'RouteMiddleware',
-  ) as RouteMiddleware[];
-  // Both the earlier and the new definition count. One from outside the stack may be a protection.
-  const typesOf = (reference: string, seen = new Set([emptyMiddleware])): readonly string[] => {
-    if (seen.has(reference)) return [];
-    seen.add(reference);
-    const own = middlewares.filter(({ metadata }) => metadata.name === middlewareObjectName(reference));
-    if (own.length === 0) return ['unknown'];
-    return own.flatMap((each) =>
-      each.spec.chain ? referencesOf(each).flatMap((name) => typesOf(name, seen)) : Object.keys(each.spec),
-    );
-  };
+  // Both the earlier and the new definition count.
+  const typesOf = middlewareTypes([...plan.shared, ...plan.members]);
   const routing: Routing = {
     plan,
     served: plan.members
@@ -79,6 +68,27 @@ export function heldRoutes(context: DeployContext, plan: StackPlan): ReadonlyMap
       return held ? [[object, held]] : [];
     }),
   );
+}
+
+/** Resolves a reference to the types of its middlewares. One from outside the stack may do anything. */
+function middlewareTypes(objects: readonly ApiObject[]): (reference: string) => readonly string[] {
+  const middlewares = objects.filter(({ kind }) => kind === 'RouteMiddleware') as RouteMiddleware[];
+  const typesOf = (reference: string, seen = new Set([emptyMiddleware])): readonly string[] => {
+    if (seen.has(reference)) return [];
+    seen.add(reference);
+    const own = middlewares.filter(({ metadata }) => metadata.name === middlewareObjectName(reference));
+    if (own.length === 0) return ['unknown'];
+    return own.flatMap((each) =>
+      each.spec.chain ? referencesOf(each).flatMap((name) => typesOf(name, seen)) : Object.keys(each.spec),
+    );
+  };
+  return typesOf;
+}
+
+/** Whether the backend of an Ingress may get another path than the client has sent. */
+export function isRewritten(ingress: ApiObject, objects: readonly ApiObject[]): boolean {
+  const types = referencesOf(ingress).flatMap((name) => middlewareTypes(objects)(name));
+  return types.some((type) => type === 'unknown' || rewritingType.test(type));
 }
 
 /** The shared objects that a deploy writes before the rollout. */

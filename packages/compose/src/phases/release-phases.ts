@@ -12,7 +12,7 @@ import { storedReleases } from '../records/release-records.ts';
 import { haveSettingsChanged } from '../records/settings-record.ts';
 import { finishRestore, switchVolumes, unlockVolumes } from './data-phases.ts';
 import { wantsSnapshots } from './data-risks.ts';
-import { hostRoutes, isError, requestHosts } from './host-verdicts.ts';
+import { hostDuties, hostRoutes, requestHosts } from './host-verdicts.ts';
 import { nextPhase } from './release-order.ts';
 import { recordRelease } from './release-recording.ts';
 import type { ReleaseRequest } from './release-request.ts';
@@ -103,10 +103,6 @@ async function prepare(run: ReleaseRun): Promise<StatusChange> {
   return { outcome: 'Cancelled', message: 'it was cancelled before its first change' };
 }
 
-/**
- * A host that the previous release has broken must work again, or a repeated deploy would count as a success. A new
- * name for a site that works must work too.
- */
 async function hostsToJudge({ context, ports, request }: ReleaseRun): Promise<StatusChange> {
   const routes = hostRoutes(request.plan.members);
   const names = request.plan.services
@@ -116,17 +112,9 @@ async function hostsToJudge({ context, ports, request }: ReleaseRun): Promise<St
   if (routes.length === 0 || ports.requestPod === undefined) return unjudged;
   const [live, releases] = await Promise.all([liveServices(context), storedReleases(context)]);
   const answers = await requestHosts(ports, routes, live);
-  const working = answers.filter((each) => !isError(each)).map(({ route }) => route);
-  const workingHosts = working.map(({ key }) => key);
-  const newNames = hostRoutes(request.plan.shared)
-    .filter(({ key }) => !routes.some((each) => each.key === key))
-    .filter(({ path, workload }) => working.some((each) => each.workload === workload && each.path === path))
-    .map(({ key }) => key);
-  const failed = releases.slice(releases.findLastIndex(({ result }) => result === 'served') + 1);
   return {
     ...unjudged,
-    workingHosts,
-    judgedHosts: [...new Set([...workingHosts, ...newNames, ...failed.flatMap((each) => each.hosts ?? [])])],
+    ...hostDuties(answers, { earlier: routes, planned: hostRoutes(request.plan.shared) }, releases),
   };
 }
 
@@ -185,7 +173,7 @@ async function stopMigrations(run: ReleaseRun): Promise<void> {
 
 /** Writes the result into the history. `phase` is the last one that ran. */
 async function conclude({ context, status }: ReleaseRun, phase: ActiveReleasePhase): Promise<void> {
-  const { failedHosts = [], judgedHosts: hosts, outcome = 'Failed', release, services = [] } = status;
+  const { failedHosts = [], judgedHosts: hosts, outcome = 'Failed', pageHosts: pages, release, services = [] } = status;
   if (release === undefined) return;
   const hasFailed = failedHosts.length > 0 || services.some(({ step }) => step === 'failed' || step === 'rolled back');
   const resultOf = (): 'succeeded' | 'failed' | 'superseded' => {
@@ -205,7 +193,7 @@ async function conclude({ context, status }: ReleaseRun, phase: ActiveReleasePha
   };
   // The workloads of such a release look healthy, so the command of 0.4.0 would take it for served.
   const isIncomplete = phase === 'Applying' || failedHosts.length > 0;
-  await concludeRecord(context, release, { result: resultOf(), isIncomplete, hosts }).catch((error: Error) =>
+  await concludeRecord(context, release, { result: resultOf(), isIncomplete, hosts, pages }).catch((error: Error) =>
     context.terminal.error(`Warning: the release history of this stack cannot be updated: ${error.message}`),
   );
 }

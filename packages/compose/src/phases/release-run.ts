@@ -9,6 +9,16 @@ export interface PodRequest {
   readonly host: string;
   readonly path: string;
   readonly isHttps: boolean;
+  readonly cookie?: string;
+}
+
+export interface PodResponse {
+  readonly status: number;
+  readonly location?: string | undefined;
+  /** The values of `Set-Cookie`. */
+  readonly cookies?: readonly string[] | undefined;
+  /** The port accepts connections on `localhost`, but not at the pod's address. */
+  readonly isLoopbackOnly?: boolean;
 }
 
 /** What a release needs of the leader, or of the command if the servers are of 0.4.0. */
@@ -27,8 +37,8 @@ export interface ReleasePorts extends Omit<DeployContext, 'terminal'> {
   untilChange(limitMs: number): Promise<void>;
   /** For the PersistentVolume with this name. Only the leader knows it. */
   snapshotCost?(volume: string): SnapshotCost;
-  /** The status that a visitor would get from a pod of the namespace. Undefined if that cannot be found out. */
-  requestPod?(request: PodRequest): Promise<number | undefined>;
+  /** The response that a visitor would get from a pod of the namespace. Undefined if that cannot be found out. */
+  requestPod?(request: PodRequest): Promise<PodResponse | undefined>;
 }
 
 /** An absent value removes the field. */

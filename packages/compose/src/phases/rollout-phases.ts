@@ -1,6 +1,8 @@
 // The phases from the last write of a release to its outcome.
 import { parseTime, waitsForWorkloads } from '@berth/api';
+import { isPodReady } from '@berth/api/health';
 import type { ServiceReport } from '@berth/api/internal';
+import { optionalSurgeAnnotation, podCondition, startPeriodAnnotation } from '@berth/api/stack';
 import { contentKey } from '../cluster/content-versions.ts';
 import { podProblem } from '../cluster/pod-problem.ts';
 import { serviceState } from '../cluster/service-state.ts';
@@ -10,10 +12,18 @@ import type { StackService } from '../convert/stack.ts';
 import { surplusObjects } from '../planning/stack-pruning.ts';
 import { previous } from '../planning/stack-transition.ts';
 import { isAwaited } from '../records/release-content.ts';
-import { type HostAnswer, type HostRoute, hostRoutes, isError, patienceMs, requestHosts } from './host-verdicts.ts';
+import {
+  errorText,
+  type HostAnswer,
+  type HostRoute,
+  hostRoutes,
+  isError,
+  patienceMs,
+  requestHosts,
+} from './host-verdicts.ts';
 import type { ReleaseRun, StatusChange } from './release-run.ts';
 import { givenUp, RolloutProgress, rejectReplaced, verdictOf } from './rollout-progress.ts';
-import { mayRevert, revertObstacle, withReverted } from './safe-reverts.ts';
+import { isStartedBy, mayRevert, revertObstacles, usedServices, withReverted } from './safe-reverts.ts';
 import { hasAppliedTemplate } from './stack-completion.ts';
 import { write } from './stack-writes.ts';
 
@@ -75,6 +85,10 @@ async function untilSettled(
       const [applied, present] = [first, live].map((state) => state.get(nameOf(each))?.workload);
       const isOwn = present && hasAppliedTemplate(present, each.workload);
       if (present) rejectReplaced(each.name, isOwn ? (applied ?? present) : undefined, present);
+      if (yieldsCapacity(live.get(nameOf(each))))
+        context.terminal.error(
+          `Warning: no node has capacity for a further replica of ${each.name}, so an old one stops first`,
+        );
     }
     const nowMs = context.world.clock.wallMs();
     progress.advance(({ workload }) => live.get(workload.metadata.name ?? ''), nowMs);
@@ -99,6 +113,13 @@ async function untilSettled(
   }
 }
 
+/** Whether an old replica stops because the new one cannot be scheduled beside it. */
+function yieldsCapacity(live: LiveService | undefined): boolean {
+  if (live?.workload.metadata.annotations?.[optionalSurgeAnnotation] === undefined) return false;
+  const isPending = live.pods.some((pod) => podCondition(pod, 'PodScheduled')?.reason === 'Unschedulable');
+  return isPending && live.allPods.some((pod) => pod.metadata.deletionTimestamp && !live.pods.includes(pod));
+}
+
 function failureOf(reports: readonly ServiceReport[]): string | undefined {
   const failed = reports.filter(({ step }) => givenUp.has(step) && step !== 'blocked');
   return failed.map(({ name, note }) => `${name}: ${note}`).join('; ') || undefined;
@@ -121,14 +142,19 @@ function isRunning(live: LiveService | undefined): boolean {
 
 /** The names of those failed services that return to their last version. It warns of the others. */
 function revertedOf(run: ReleaseRun, failed: readonly StackService[], live: Live): readonly string[] {
-  const { context, request } = run;
-  return failed.flatMap((each) => {
-    if (!mayRevert(request, each)) return [];
-    const obstacle = revertObstacle(request, each, live);
-    if (obstacle === undefined) return each.name;
-    context.terminal.error(`Warning: ${each.name} does not return to its last version by itself: ${obstacle}`);
-    return [];
-  });
+  const obstacles = revertObstacles(run.request, failed, live);
+  const { returning = [], staying = [] } = Object.groupBy(failed, (each) =>
+    obstacles.has(each) && obstacles.get(each) === undefined ? 'returning' : 'staying',
+  );
+  for (const service of staying) {
+    const { allPods = [], pods = [] } = live.get(nameOf(service)) ?? {};
+    const [{ name }, { terminal }] = [service, run.context];
+    if (allPods.some((pod) => !pods.includes(pod) && isPodReady(pod) && !pod.metadata.deletionTimestamp))
+      terminal.error(`Warning: the last version of ${name} keeps serving until a new replica works`);
+    else if (obstacles.has(service))
+      terminal.error(`Warning: ${name} does not return to its last version by itself: ${obstacles.get(service)}`);
+  }
+  return returning.map(({ name }) => name);
 }
 
 /** Fails the release if a host that has to answer gives only errors. */
@@ -140,13 +166,12 @@ export async function checkHosts(run: ReleaseRun): Promise<StatusChange> {
   // The earlier form of an Ingress has the host names that this release gives up.
   const written = new Set(plan.shared.map(contentKey));
   const kept = plan.members.filter((each) => !surplus.includes(each) && !written.has(contentKey(each)));
-  const routes = hostRoutes([...plan.shared, ...kept]).filter(
-    ({ key, workload }) => status.judgedHosts?.includes(key) && !unjudged.includes(workload),
-  );
-  const { errors, live } = await lastingErrors(run, routes);
+  const routes = hostRoutes([...plan.shared, ...kept]);
+  const judged = routes.filter(({ key }) => status.judgedHosts?.includes(key));
+  const { errors, live } = await lastingErrors(run, routes, judged, unjudged);
   const interruption = errors.length > 0 ? run.ports.interruption() : undefined;
   if (errors.length === 0) return { message: undefined };
-  const errorOf = (service: StackService) => errors.find(({ route }) => route.workload === nameOf(service));
+  const errorOf = (service: StackService) => errors.find(({ workload }) => workload === nameOf(service));
   const services = (status.services ?? []).map((report): ServiceReport => {
     const own = plan.services.find(({ name }) => name === report.name);
     const error = own && errorOf(own);
@@ -169,27 +194,38 @@ export async function checkHosts(run: ReleaseRun): Promise<StatusChange> {
   };
 }
 
-function errorText({ route, status }: HostAnswer): string {
-  return `${route.key} answers with the status ${status}`;
-}
-
-/** Requests the routes until each has answered once without an error. An interruption ends that early. */
+/** Requests `judged` until each has answered once without an error, unless it is interrupted. `unjudged` are workloads. */
 async function lastingErrors(
   run: ReleaseRun,
   routes: readonly HostRoute[],
+  judged: readonly HostRoute[],
+  unjudged: readonly string[] = [],
 ): Promise<{ readonly errors: readonly HostAnswer[]; readonly live: Live }> {
   const { context, ports, request } = run;
   const { clock, timers } = context.world;
   const startMs = clock.wallMs();
-  for (let [open, turn] = [routes, 0]; ; turn++) {
+  for (let [wanted, turn] = [judged, 0]; ; turn++) {
     const live = await liveServices(context, request.plan.services);
-    const errors = (await requestHosts(ports, open, live, turn)).filter(isError);
-    const isOver = clock.wallMs() - startMs >= patienceMs(errors) || ports.interruption() !== undefined;
-    if (errors.length === 0 || isOver) return { errors, live };
-    open = errors.map(({ route }) => route);
+    const answers = await requestHosts(ports, routes, live, { turn, wanted });
+    const errors = answers.filter((each) => isError(each, run.status.pageHosts) && !unjudged.includes(each.workload));
+    const isPatient = errors.some((each) => clock.wallMs() - startMs < patienceMs(each, startSecondsOf(run, each)));
+    if (!isPatient || ports.interruption() !== undefined) return { errors, live };
+    wanted = errors.map(({ route }) => route);
     run.change({ message: `${errors.map(errorText).join('; ')}; retrying`, replaceable: true });
     await timers.sleep(hostRetryMs);
   }
+}
+
+/** The longest `start_period` of the service that has answered, and of those that it uses. */
+function startSecondsOf({ request }: ReleaseRun, answer: HostAnswer): number {
+  const own = request.plan.services.filter((each) => nameOf(each) === answer.workload);
+  const started = own
+    .flatMap((each) => [each, ...usedServices(request.plan, each)])
+    .filter((each) => isStartedBy(request, each));
+  return Math.max(
+    0,
+    ...started.map(({ workload }) => Number(workload.metadata.annotations?.[startPeriodAnnotation]) || 0),
+  );
 }
 
 /** The release counts as rolled back only if all that has failed works again. */
@@ -211,8 +247,12 @@ export async function revertServices(run: ReleaseRun): Promise<StatusChange> {
     });
   const { live: _live, reports: _reports, ...ending } = await untilSettled(run, services, shown);
   if (ending.outcome === 'Cancelled' || ending.outcome === 'Superseded') return ending;
-  const routes = hostRoutes(request.plan.members).filter(({ key }) => failedHosts.includes(key));
-  const { errors } = await lastingErrors(run, routes);
+  const routes = hostRoutes(request.plan.members);
+  const { errors } = await lastingErrors(
+    run,
+    routes,
+    routes.filter(({ key }) => failedHosts.includes(key)),
+  );
   const isRecovered = errors.length === 0 && ending.services?.every(({ step }) => step !== 'failed');
   return {
     services: ending.services,

@@ -2,7 +2,7 @@
 import { deepEqual, type PodTemplateSpec } from '@berth/api';
 import { imageIdAnnotation } from '@berth/api/internal';
 import { hasAutoRollback } from '@berth/api/rollout';
-import { isRolledOut, serviceState } from '../cluster/service-state.ts';
+import { isRolledOut, rollbackOf, serviceState } from '../cluster/service-state.ts';
 import type { LiveService } from '../cluster/stack-view.ts';
 import { hasSameTemplate } from '../cluster/stack-view.ts';
 import { isIdle } from '../convert/idle-workloads.ts';
@@ -31,14 +31,34 @@ export function mayRevert({ plan }: ReleaseRequest, { failureAction, workload }:
   return hostRoutes([...plan.shared, ...plan.members]).some((route) => route.workload === name);
 }
 
-/** Why the earlier version must not run without a user's decision. Undefined if that is safe. */
-export function revertObstacle(
+/** The `failed` services that may return, each with the reason why it must not, or with none if that is safe. */
+export function revertObstacles(
+  request: ReleaseRequest,
+  failed: readonly StackService[],
+  live: ReadonlyMap<string, LiveService>,
+): ReadonlyMap<StackService, string | undefined> {
+  const { plan } = request;
+  const candidates = failed.filter((each) => mayRevert(request, each));
+  const isChanged = ({ workload }: StackService): boolean => {
+    const [before, now] = [plan.live, live].map((state) => state.get(workload.metadata.name ?? '')?.workload);
+    return before !== undefined && !hasSameTemplate(workload, before) && !(now && rollbackOf(now));
+  };
+  const returns = (each: StackService): boolean => candidates.includes(each) && !dataObstacle(request, each, live);
+  const obstacleOf = (service: StackService): string | undefined => {
+    // The file asks for a rollback in any case.
+    if (service.workload.kind !== 'CronJob' && hasAutoRollback(service.workload)) return undefined;
+    const changed = usedServices(plan, service).find((each) => isChanged(each) && !returns(each));
+    const mismatch = changed && `it uses ${changed.name}, which this release has changed too`;
+    return dataObstacle(request, service, live) ?? mismatch;
+  };
+  return new Map(candidates.map((each) => [each, obstacleOf(each)]));
+}
+
+function dataObstacle(
   request: ReleaseRequest,
   { workload }: StackService,
   live: ReadonlyMap<string, LiveService>,
 ): string | undefined {
-  // The file asks for a rollback in any case.
-  if (workload.kind !== 'CronJob' && hasAutoRollback(workload)) return undefined;
   const migration = request.plan.services.find((each) => {
     const own = live.get(each.workload.metadata.name ?? '');
     const ends = each.workload.kind === 'Job' || (own && serviceState(own.workload, own.pods).isCompleted);
@@ -48,6 +68,30 @@ export function revertObstacle(
   const earlier = previous(workload, request.plan) ?? workload;
   const isSameImage = deepEqual(imagesOf(templateOf(earlier)), imagesOf(templateOf(workload)));
   return isSameImage || writtenData(workload).length === 0 ? undefined : 'its new image may have changed its data';
+}
+
+/**
+ * The running services that this one uses, also through others. Many files have no `depends_on`, so a name in a
+ * variable or a command counts too, before or after the release.
+ */
+export function usedServices(plan: StackPlan, service: StackService): readonly StackService[] {
+  const lasting = plan.services.filter(
+    ({ workload }) => workload.kind === 'Deployment' || workload.kind === 'DaemonSet',
+  );
+  const found = new Set([service]);
+  for (const { waitsFor, workload } of found) {
+    const containers = [workload, previous(workload, plan)].flatMap(
+      (each) => (each && templateOf(each).spec?.containers) ?? [],
+    );
+    const texts = containers.flatMap(({ args = [], command = [], env = [] }) => [
+      ...command,
+      ...args,
+      ...env.map(({ value }) => value),
+    ]);
+    const names = new Set([...waitsFor.map((each) => each.service), ...texts.join(' ').split(/[^\w.-]/)]);
+    for (const each of lasting.filter(({ name }) => names.has(name))) found.add(each);
+  }
+  return [...found].slice(1);
 }
 
 export function imagesOf({ metadata, spec }: PodTemplateSpec): unknown {

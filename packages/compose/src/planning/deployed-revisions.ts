@@ -4,13 +4,15 @@ import type { DeployContext } from '../cluster/deploy-context.ts';
 import { objectsOf } from '../cluster/stack-objects.ts';
 import { selectorOf } from '../cluster/stack-scope.ts';
 import type { LiveService } from '../cluster/stack-view.ts';
+import { appliedTemplate } from '../convert/cluster-facts.ts';
 import { withDeployedOwners } from '../convert/docker-containers.ts';
 import { serviceLabel } from '../convert/object-parts.ts';
 import { withRevisionPorts } from '../convert/revision-ports.ts';
+import { routedPortsOf, withRoutedPorts } from '../convert/routed-workloads.ts';
 import type { Stack, StackService } from '../convert/stack.ts';
 import { withUsableHostName } from '../earlier-releases/host-names.ts';
 import { withUnchangedTemplates } from '../earlier-releases/unchanged-templates.ts';
-import { withDeployedPortProbes } from './port-probes.ts';
+import { withDeployedPortProbes, withUpdatedPorts } from './port-probes.ts';
 
 type Plan = Pick<Stack, 'services' | 'shared'> & {
   readonly live: ReadonlyMap<string, LiveService>;
@@ -28,14 +30,22 @@ export async function withDeployedRevisions<T extends Plan>(context: DeployConte
     let { workload } = service;
     const live = plan.live.get(workload.metadata.name ?? '');
     if (live) ({ shared, workload } = withRevisionPorts({ workload, shared }, { ...live, shared: present }));
-    if (live && !plan.forceRecreate) workload = withDeployedOwners(workload, live.workload);
+    if (live && !plan.forceRecreate)
+      workload = withDeployedOwners(
+        withRoutedPorts(workload, routedPortsOf(appliedTemplate(live.workload))),
+        live.workload,
+      );
     workload = await withUsableHostName(context, workload, live?.workload);
     if (live && !plan.forceRecreate) workload = withDeployedPortProbes(workload, live);
     adapted.push({ ...service, workload });
   }
-  const services = plan.forceRecreate
+  const compared = plan.forceRecreate
     ? adapted
     : withUnchangedTemplates(context, { services: adapted, shared }, { workloads: plan.live, shared: present });
+  const services = compared.map((each, index) => {
+    const { workload: wanted } = plan.services[index] ?? each;
+    return { ...each, workload: withUpdatedPorts(each.workload, wanted, plan.live.get(wanted.metadata.name ?? '')) };
+  });
   return { ...plan, shared: shared.map((object) => withRunningPorts(object, present, plan)), services };
 }
 

@@ -2,16 +2,17 @@ import { healthCheckCondition, podCondition } from '@berth/api/stack';
 import type { LiveService } from '../cluster/stack-view.ts';
 import { hasSameTemplate } from '../cluster/stack-view.ts';
 import { appliedTemplate } from '../convert/cluster-facts.ts';
-import { withoutPortProbes } from '../convert/routed-workloads.ts';
+import { routedPortsOf, withoutPortProbes, withRoutedPorts } from '../convert/routed-workloads.ts';
+import { templateOf } from '../convert/workload-template.ts';
 import { type Workload, withContainers } from '../convert/workloads.ts';
 
 /**
  * Adding or removing a host name alone replaces no pod, and does not release an aborted revision. The probe of its port
  * follows with the next update, unless it keeps a pod from becoming ready.
  */
-export function withDeployedPortProbes(wanted: Workload, { allPods, workload: live }: LiveService): Workload {
-  if (allPods.some((pod) => podCondition(pod, healthCheckCondition)?.message !== undefined)) return wanted;
-  if (live.kind !== 'CronJob' && live.status?.conditions?.some(({ reason }) => reason === 'NeverReady')) return wanted;
+export function withDeployedPortProbes(wanted: Workload, service: LiveService): Workload {
+  if (isUnready(service)) return wanted;
+  const { workload: live } = service;
   const deployed = appliedTemplate(live)?.spec?.containers ?? [];
   const probed = withContainers(wanted, (container) => {
     const before = deployed.find(({ name }) => name === container.name)?.startupProbe;
@@ -19,4 +20,21 @@ export function withDeployedPortProbes(wanted: Workload, { allPods, workload: li
     return { ...container, startupProbe: { ...(container.startupProbe ?? before), tcpSocket: before.tcpSocket } };
   });
   return [probed, withoutPortProbes(wanted)].find((each) => hasSameTemplate(each, live)) ?? wanted;
+}
+
+/**
+ * The same rule for the ports of containers with a health check. `adapted` has the deployed ports, so that the other
+ * comparisons of its template ignore them.
+ */
+export function withUpdatedPorts(adapted: Workload, wanted: Workload, live: LiveService | undefined): Workload {
+  const mayBeHeld = live !== undefined && routedPortsOf(templateOf(adapted)) !== undefined && isUnready(live);
+  const isKept = hasSameTemplate(adapted, live?.workload) && !mayBeHeld;
+  return isKept ? adapted : withRoutedPorts(adapted, routedPortsOf(templateOf(wanted)));
+}
+
+function isUnready({ allPods, workload }: LiveService): boolean {
+  if (allPods.some((pod) => podCondition(pod, healthCheckCondition)?.message !== undefined)) return true;
+  return (
+    workload.kind !== 'CronJob' && (workload.status?.conditions ?? []).some(({ reason }) => reason === 'NeverReady')
+  );
 }

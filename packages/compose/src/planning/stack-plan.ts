@@ -1,7 +1,15 @@
-import { type ApiObject, type ConfigMap, type ImageNode, type PersistentVolumeClaim, resources } from '@berth/api';
+import {
+  type ApiObject,
+  type ConfigMap,
+  type ImageNode,
+  type PersistentVolumeClaim,
+  resources,
+  supports,
+} from '@berth/api';
 import { withStartingReplicas } from '../cluster/autoscaled-replicas.ts';
 import { type Content, isContent, withContentVersions } from '../cluster/content-versions.ts';
 import type { DeployContext, DeployingProgram, ReadStack } from '../cluster/deploy-context.ts';
+import { serviceState } from '../cluster/service-state.ts';
 import { isPolicy, mayWritePolicies, stackMembers } from '../cluster/stack-kinds.ts';
 import { missingObjects, objectsOf, type StackObject } from '../cluster/stack-objects.ts';
 import { type LiveService, liveServices } from '../cluster/stack-view.ts';
@@ -85,6 +93,9 @@ export async function planStack(
     images: imageFacts(read, inspections, options),
     references,
     outdatedNodes: inspections.unreachableNodes,
+    lacksServingUpdates: nodes.some(
+      ({ ready, version }) => ready && version !== '' && !supports(version, 'servingUpdates'),
+    ),
     ...(auth && { pullSecret: { name: auth.secret.metadata.name ?? '', images: auth.images } }),
   });
   if (stack === undefined) return undefined;
@@ -129,7 +140,8 @@ function deployedWorkloads(live: ReadonlyMap<string, LiveService>): ClusterFacts
         metadata.deletionTimestamp !== undefined || (workload.kind !== 'Job' && status?.phase === 'Failed');
       return isOver || !spec.nodeName ? [] : [{ name: metadata.name ?? '', node: spec.nodeName }];
     });
-    return [name, { workload, pods }] as const;
+    const { isCompleted, phase } = serviceState(workload, allPods);
+    return [name, { workload, pods, isRunning: pods.length > 0 && phase === 'ready' && !isCompleted }] as const;
   });
   return new Map(entries);
 }

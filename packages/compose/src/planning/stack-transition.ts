@@ -15,6 +15,7 @@ import { isAutoscaler } from '../cluster/autoscaled-replicas.ts';
 import { isContent } from '../cluster/content-versions.ts';
 import { isPolicy } from '../cluster/stack-kinds.ts';
 import { serviceLabel } from '../convert/object-parts.ts';
+import { writtenMounts } from '../convert/workload-mounts.ts';
 import type { StackPlan } from './stack-plan.ts';
 
 /** The object as the previous deploy wrote it. */
@@ -170,9 +171,6 @@ export function serviceOf({ metadata }: ApiObject): string | undefined {
   return metadata.labels?.[serviceLabel];
 }
 
-/** Sockets and the system's own files, which services often mount without `:ro`. They hold no data of a service. */
-const sharedHostPath = /\.sock(?:et)?$|^\/(?:proc|sys|(?:var\/)?run(?!\/media)|etc\/(?:localtime|timezone))(?:\/|$)/;
-
 function exclusiveNeeds(workload: ApiObject): readonly string[] {
   const { containers = [], hostNetwork } = podOf(workload)?.spec ?? {};
   return [
@@ -186,10 +184,5 @@ function exclusiveNeeds(workload: ApiObject): readonly string[] {
 
 /** The claims and the paths of its node that a workload can write to. */
 export function writtenData(workload: ApiObject): readonly string[] {
-  const { containers = [], volumes = [] } = podOf(workload)?.spec ?? {};
-  const mounts = containers.flatMap(({ volumeMounts = [] }) => volumeMounts).filter(({ readOnly }) => !readOnly);
-  return volumes
-    .filter(({ name }) => mounts.some((mount) => mount.name === name))
-    .filter(({ hostPath }) => !sharedHostPath.test(hostPath?.path ?? ''))
-    .flatMap(({ hostPath, persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? hostPath?.path ?? []);
+  return writtenMounts(podOf(workload)?.spec).map(({ data }) => data);
 }

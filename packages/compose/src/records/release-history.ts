@@ -32,7 +32,7 @@ function superseded(release: Release): Release {
   return release.result === 'pending' ? { ...release, result: 'superseded' } : release;
 }
 
-interface Conclusion extends Pick<ReleaseSummary, 'hosts'> {
+interface Conclusion extends Pick<ReleaseSummary, 'hosts' | 'pages'> {
   readonly result: 'succeeded' | 'failed' | 'superseded';
   readonly isIncomplete?: boolean;
 }
@@ -41,7 +41,7 @@ interface Conclusion extends Pick<ReleaseSummary, 'hosts'> {
 export async function concludeRecord(
   context: StackAccess,
   number: number | undefined,
-  { hosts, isIncomplete, result }: Conclusion,
+  { hosts, isIncomplete, pages, result }: Conclusion,
 ): Promise<void> {
   const stored = await storedReleases(context);
   const own = stored.find((each) => each.number === number);
@@ -54,8 +54,8 @@ export async function concludeRecord(
   const { images, oneOff } = seen;
   const concluded: Release =
     result === 'succeeded' || own.result === 'served'
-      ? { ...seen, hosts: undefined }
-      : { ...own, images, oneOff, hosts, result, ...(isIncomplete && { isIncomplete }) };
+      ? { ...seen, hosts: undefined, pages: undefined }
+      : { ...own, images, oneOff, hosts, pages, result, ...(isIncomplete && { isIncomplete }) };
   if (JSON.stringify(summaryOf(concluded)) !== JSON.stringify(summaryOf(own))) await updateRecord(context, concluded);
 }
 

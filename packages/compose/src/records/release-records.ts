@@ -46,6 +46,8 @@ export interface ReleaseSummary extends ReleaseDetails {
   readonly operation?: string | undefined;
   /** If it has not succeeded: the hosts and paths that had to answer, which the next release must bring back. */
   readonly hosts?: readonly string[] | undefined;
+  /** Those of them that had to lead to a page. */
+  readonly pages?: readonly string[] | undefined;
   /** The user and time are unknown for a release that was found running. */
   readonly user?: string | undefined;
   readonly time?: string;

@@ -39,6 +39,7 @@ export const findingHarms = {
   'database-port': 'risk',
   'shared-directory': 'risk',
   'file-danger': 'risk',
+  'crash-outage': 'note',
   unchecked: 'note',
   'new-variables': 'note',
   'rollback-effect': 'note',

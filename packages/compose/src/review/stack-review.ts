@@ -1,3 +1,5 @@
+import { backendsOf } from '../convert/routed-workloads.ts';
+import { isWorkload } from '../records/release-content.ts';
 import { type StackChange, stackChanges } from './change-summary.ts';
 import { commitFindings } from './commit-findings.ts';
 import type { Check, PlannedStack, ReviewFacts, RunningStack } from './comparison.ts';
@@ -12,6 +14,16 @@ export interface StackReview {
   readonly findings: readonly Finding[];
 }
 
+/** Reported once: when the service or its route is new, or when it no longer starts its new replica first. */
+const crashOutages: Check = ({ objects }, planned) =>
+  (planned.files?.outages ?? []).flatMap(({ message, remedy, service }) => {
+    const before = objects.filter(isWorkload).find(({ metadata }) => metadata.name === service);
+    const isRouted = (all: typeof objects): boolean => backendsOf(service, all).length > 0;
+    const wasSafe = before?.kind === 'Deployment' && before.spec.strategy?.type !== 'Recreate';
+    const isNew = before === undefined || wasSafe || isRouted(objects) !== isRouted(planned.objects);
+    return isNew ? finding('crash-outage', '', message, remedy) : [];
+  });
+
 const checks: readonly Check[] = [
   inputFindings,
   commitFindings,
@@ -21,6 +33,7 @@ const checks: readonly Check[] = [
   unmountedData,
   exposureFindings,
   databasePorts,
+  crashOutages,
   (_running, { files }) => (files?.dangers ?? []).map((text) => finding('file-danger', '', text)),
   (_running, _planned, { findings = [] }) => findings,
 ];

@@ -113,7 +113,7 @@ function message(request: StreamRequest): agentV1.OpenTunnel['request'] {
     case 'attach':
       return { $case: 'attach', value: request };
     case 'connect':
-      return { $case: 'connect', value: request };
+      return { $case: 'connect', value: { atPodAddress: false, ...request } };
     case 'volume':
       return { $case: 'volume', value: request };
     case 'logs':

@@ -5,7 +5,7 @@ import { serviceUnavailable } from '@berth/api';
 export interface OutboundTarget {
   readonly port: number;
   readonly route:
-    | { readonly kind: 'node'; readonly nodeName: string; readonly podUid: string }
+    | { readonly kind: 'node'; readonly nodeName: string; readonly podUid: string; readonly atPodAddress?: boolean }
     | { readonly kind: 'address'; readonly address: string };
 }
 

@@ -32,6 +32,7 @@ export interface ConnectStream {
   /** Empty for the node itself. */
   readonly podUid: string;
   readonly port: number;
+  readonly atPodAddress?: boolean;
 }
 
 /** Mirrors berth.agent.v1.VolumeRequest. */

@@ -1,6 +1,6 @@
 // The requests that the leader makes for the author of a release.
 import { ApiFailure, type JsonClient, type JsonRequest, parseExactJson, resources, statusReasons } from '@berth/api';
-import type { PodRequest } from '@berth/compose/internal';
+import type { PodRequest, PodResponse } from '@berth/compose/internal';
 import type { ObjectCache, Requester } from '@berth/registry';
 import type { World } from '@berth/world';
 import type { FastifyInstance } from 'fastify';
@@ -10,7 +10,7 @@ import type { Outbound } from '../http/outbound-port.ts';
 import { exchange } from '../streams/proxy/proxy-exchange.ts';
 
 export interface AuthorAccess extends JsonClient, Disposable {
-  requestPod(request: PodRequest): Promise<number | undefined>;
+  requestPod(request: PodRequest): Promise<PodResponse | undefined>;
 }
 
 export interface AuthorScope {
@@ -87,12 +87,12 @@ async function inject(
   throw new ApiFailure(response.statusCode, reason, message, details?.causes, details?.kind);
 }
 
-/** The node's agent connects inside the pod, as it does for `pods/proxy`. Only the status is read. */
+/** The node's agent connects inside the pod, as it does for `pods/proxy`, but to the address that the proxy uses. */
 async function requestPod(
   { authorize, cache, outbound, world }: AuthorAccessPorts,
   { author, namespace, signal }: AuthorScope,
-  { host, isHttps, path, pod: name, port }: PodRequest,
-): Promise<number | undefined> {
+  { cookie, host, isHttps, path, pod: name, port }: PodRequest,
+): Promise<PodResponse | undefined> {
   const pod = cache.of(resources.pods).get(`${namespace}/${name}`);
   const resource = { group: '', version: 'v1', plural: 'pods', subresource: 'proxy', namespace, name };
   if (pod?.spec.nodeName === undefined || !(await authorize(author, { verb: 'get', path: '', resource })).allowed)
@@ -100,20 +100,28 @@ async function requestPod(
   const done = new AbortController();
   using _timeout = world.timers.after(responseMs, () => done.abort());
   const route = { kind: 'node', nodeName: pod.spec.nodeName, podUid: pod.metadata.uid } as const;
+  const connect = (atPodAddress: boolean) =>
+    outbound.connectToTarget({ port, route: { ...route, atPodAddress } }, AbortSignal.any([signal, done.signal]));
   try {
-    const connection = await outbound.connectToTarget({ port, route }, AbortSignal.any([signal, done.signal]));
+    const connection = await connect(true).catch(async () => void (await connect(false)).destroy());
+    if (connection === undefined) return { status: 502, isLoopbackOnly: true };
     done.signal.addEventListener('abort', () => connection.destroy(new Error('the request has ended')));
     const headers = {
       'user-agent': 'berth',
+      ...(cookie && { cookie }),
       'x-forwarded-host': host,
       'x-forwarded-proto': isHttps ? 'https' : 'http',
     };
     const { message } = await exchange(connection, host, { method: 'GET', path, headers, body: undefined });
     message.on('error', () => undefined);
-    return message.statusCode;
+    return {
+      status: message.statusCode ?? 502,
+      location: message.headers.location,
+      cookies: message.headers['set-cookie'],
+    };
   } catch {
     signal.throwIfAborted();
-    return done.signal.aborted ? 504 : 502;
+    return { status: done.signal.aborted ? 504 : 502 };
   } finally {
     done.abort();
   }

@@ -19,7 +19,7 @@ test('the role edit learns which nodes there are, but cannot read them or reach 
   const editor = await cluster.user('editor');
   await editor.until(imagesOf('team'), ({ status }) => status === 200);
   expect((await editor.send(imagesOf('team'), {})).body).toEqual({
-    items: [{ name: 'n1', address: expect.any(String), ready: expect.any(Boolean), schedulable: true }],
+    items: [{ name: 'n1', address: expect.any(String), ready: expect.any(Boolean), schedulable: true, version: '' }],
   });
   for (const path of ['/api/v1/nodes', '/api/v1/nodes/n1/proxy/images'])
     expect((await editor.send(path, {})).status).toBe(403);

@@ -21,6 +21,7 @@ import { isComplete } from './deployment-progress.ts';
 import { deploymentRollout, wokenRevision } from './deployment-rollout.ts';
 import { type DeploymentRollout, readDeploymentState, specReplicasOf, specSize, total } from './deployment-state.ts';
 import { creationRejected, deploymentReport } from './deployment-status.ts';
+import { hasOptionalSurge } from './optional-surge.ts';
 import { proportionalSizes } from './proportional-scaling.ts';
 import { recreationStep } from './recreation.ts';
 import { creationWrites, updateWrites } from './replica-set-writes.ts';
@@ -188,6 +189,8 @@ function concernedDeploymentOfPod(object: AnyObject, view: View): readonly Objec
     const deployment = view.of(deployments).get(key);
     if (deployment === undefined) return false;
     const isMonitored = monitorSeconds(deployment.metadata) !== undefined && looksUnhealthy(pod);
-    return !isRollingUpdate(deployment) || isMonitored || (isWaiting(deployment) && blocksRollout(pod));
+    const isAwaited =
+      blocksRollout(pod) || (hasOptionalSurge(deployment) && pod.metadata.deletionTimestamp !== undefined);
+    return !isRollingUpdate(deployment) || isMonitored || (isWaiting(deployment) && isAwaited);
   });
 }

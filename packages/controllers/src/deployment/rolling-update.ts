@@ -22,18 +22,20 @@ export interface Sizing {
  * One step of a rolling update. The current ReplicaSet grows as far as `maxSurge` allows. When it cannot grow, the old
  * ones shrink as far as `maxUnavailable` allows, unhealthy pods first. Nothing changes while a ReplicaSet has not
  * observed its latest size, because its status may include pods that are about to be deleted, or omit pods that are
- * about to be created. For `domainLimits`, see `domainScaleDownLimits`.
+ * about to be created. For `domainLimits`, see `domainScaleDownLimits`, and for `yielding`, `yieldingPods`.
  */
 export function rollingSizes(
   state: DeploymentState,
   domainLimits?: ReadonlyMap<string, number>,
   domain?: DomainBounds,
+  yielding = 0,
 ): Sizing {
   const size = specSize(state.current);
   if (!allSets(state).every(isObserved)) return { current: size, old: new Map() };
   const current = Math.min(currentSize(state), domainSizeMax(state, domain));
   if (state.current !== undefined && current !== size) return { current, old: new Map() };
-  return { current, old: shrinkOld(state, current, domainLimits, domain?.oldPods) };
+  const minAvailable = specReplicasOf(state.deployment) - rolloutBounds(state.deployment).maxUnavailable - yielding;
+  return { current, old: shrinkOld(state, { current, minAvailable }, domainLimits, domain?.oldPods) };
 }
 
 /** The surplus of a canary step is removed from the first domain, as far as other pods are available. */
@@ -54,11 +56,10 @@ function currentSize(state: DeploymentState): number {
 
 function shrinkOld(
   state: DeploymentState,
-  current: number,
+  { current, minAvailable }: Readonly<Record<'current' | 'minAvailable', number>>,
   domainLimits: ReadonlyMap<string, number> | undefined,
   removable = Number.POSITIVE_INFINITY,
 ): ReadonlyMap<string, number> {
-  const minAvailable = specReplicasOf(state.deployment) - rolloutBounds(state.deployment).maxUnavailable;
   const currentUnavailable = current - guaranteedAvailable(state.current);
   const spare = total(state.old, specSize) + current - minAvailable - currentUnavailable;
   const sizes = new Map<string, number>();

@@ -16,6 +16,7 @@ import { canarySizes, currentStep, nextCanary, readyPods, stableOf, stepsOf } fr
 import { counted } from './canary-evidence.ts';
 import { type DeploymentRollout, type DeploymentState, specReplicasOf, specSize } from './deployment-state.ts';
 import { domainBounds, domainScaleDownLimits, nextDomainStep } from './domain-step.ts';
+import { yieldingPods } from './optional-surge.ts';
 import { update } from './replica-set-writes.ts';
 import { rollingSizes, type Sizing } from './rolling-update.ts';
 
@@ -39,11 +40,17 @@ export function nextSteps(state: DeploymentRollout, { suspicion }: Phase): Rollo
   return { canary, domain: nextDomainStep(state, pace, view) };
 }
 
-export function steppedSizes({ target: state, view }: DeploymentRollout, steps: RolloutSteps, phase: Phase): Sizing {
+export function steppedSizes(rollout: DeploymentRollout, steps: RolloutSteps, phase: Phase): Sizing {
+  const { target: state, view } = rollout;
   const bounds = steps.domain && domainBounds(state, steps.domain, view);
   const step = currentStep(state, steps.canary);
   if (steps.canary !== undefined && step !== undefined) return canarySizes(state, steps.canary, step, bounds);
-  return rollingSizes(state, phase.suspicion ? new Map() : domainScaleDownLimits(state, view), bounds);
+  return rollingSizes(
+    state,
+    phase.suspicion ? new Map() : domainScaleDownLimits(state, view),
+    bounds,
+    yieldingPods(rollout),
+  );
 }
 
 /** Records the position of the current revision. */

@@ -1,3 +1,4 @@
+import { routedPort } from '@berth/api/stack';
 import { StallDetector, type World } from '@berth/world';
 import type { CheckTarget, HealthChecker, HealthResult } from './health-check.ts';
 import type { ProbeKind, ProbeSettings } from './probe-settings.ts';
@@ -135,10 +136,16 @@ export class ContainerProber implements Disposable {
   }
 
   /** After a stall, the timeout fires before the agent has read the response, which may have arrived in time. */
-  async #check({ probe, timeoutMs }: ProbeSettings, beganMs: number): Promise<HealthResult> {
+  async #check({ kind, probe, timeoutMs }: ProbeSettings, beganMs: number): Promise<HealthResult> {
     const { checker, target, world } = this.#options;
     using stalls = new StallDetector(world);
-    const result = await checker.check(probe, target, timeoutMs);
+    let result = await checker.check(probe, target, timeoutMs);
+    const port = kind === 'startup' && result.ok ? routedPort(target.pod, target.container) : undefined;
+    if (port !== undefined && !(await checker.check({ tcpSocket: { port } }, target, timeoutMs)).ok)
+      result = {
+        ok: false,
+        message: `its test passes, but the proxy cannot connect: the program must listen on 0.0.0.0:${port}`,
+      };
     if (result.ok || result.responded || world.clock.monotonicMs() - beganMs < timeoutMs) return result;
     return stalls.stalledMsSince(beganMs) > timeoutMs * stalledShareMax ? { ...result, isInconclusive: true } : result;
   }

@@ -2,13 +2,13 @@ import { connect, type Socket } from 'node:net';
 import type { DialRequest, DialResponse } from './network-dialer.ts';
 
 /**
- * A helper process, because only a whole process can enter a pod's network namespace. It connects to `localhost` there
+ * A helper process, because only a whole process can enter a pod's network namespace. It connects to a port there
  * and passes the sockets to the agent, so no data flows through it. It exits with the agent.
  */
 const addresses = ['127.0.0.1', '::1'] as const;
 
-process.on('message', ({ id, port }: DialRequest) => {
-  dial(port).then(
+process.on('message', ({ address, id, port }: DialRequest) => {
+  (address ? dialAddress(address, port) : dial(port)).then(
     (socket) => respond({ id }, socket),
     (error: Error) => respond({ id, fault: error.message }),
   );

@@ -9,6 +9,8 @@ import type { HostCommands } from '../host/host-commands.ts';
 export interface DialRequest {
   readonly id: number;
   readonly port: number;
+  /** Default: `localhost`. */
+  readonly address?: string | undefined;
 }
 
 export interface DialResponse {
@@ -20,6 +22,8 @@ export interface DialResponse {
 export interface PodNetwork {
   readonly containerId: string;
   readonly pid: number;
+  /** Empty in the node's network. */
+  readonly podIp?: string | undefined;
 }
 
 /** An idle dialer exits after this long, because each one is a separate process. */
@@ -51,7 +55,7 @@ export class NetworkDialer implements Disposable {
   }
 
   /** Rejects with an `ApiError` that contains the kernel's error. */
-  async dial(network: PodNetwork, port: number): Promise<Socket> {
+  async dial(network: PodNetwork, port: number, address?: string): Promise<Socket> {
     const dialer = this.#dialers.get(network.containerId) ?? this.#open(network);
     dialer.idle?.[Symbol.dispose]();
     dialer.idle = undefined;
@@ -62,7 +66,7 @@ export class NetworkDialer implements Disposable {
     using _limit = timers.after(requestTimeoutMs, () =>
       response.reject(new Error(`no response within ${requestTimeoutMs / 1000} s`)),
     );
-    const request: DialRequest = { id, port };
+    const request: DialRequest = { id, port, address };
     dialer.child.send(request, (error) => {
       if (error !== null) response.reject(error);
     });

@@ -79,11 +79,11 @@ async function dispatch(options: StreamRequestOptions, client: ChannelSocket, re
       return serveProcess(client, engine.attach(runningId(options, request.value), request.value));
     }
     case 'connect': {
-      const { podUid, port } = request.value;
+      const { atPodAddress, podUid, port } = request.value;
       if (podUid === '' && port === 0) return serveConnection(client, connectionTo(options.pages));
       const network = podUid === '' ? machineNetwork : options.network(podUid);
       if (network === undefined) throw new ApiError('NotFound', 'the pod is not running on this node');
-      return serveConnection(client, await dialer.dial(network, port));
+      return serveConnection(client, await dialer.dial(network, port, atPodAddress ? network.podIp : undefined));
     }
     case 'volume':
       if (options.sendVolume === undefined) throw badRequest('this node does not serve volumes');

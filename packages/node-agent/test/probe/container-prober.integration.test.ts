@@ -373,3 +373,30 @@ test.each([
   await world.advance(2 * second);
   expect(reports).toHaveLength(restarts);
 });
+
+test('a container whose health check passes has started only when its routed port accepts connections', async () => {
+  const world = new FakeWorld();
+  const reports: ProbeReport[] = [];
+  const annotations = { 'docker.berth.dev/routed-ports': 'webdav=81,web=80' };
+  let openPort = 81;
+  using _prober = new ContainerProber({
+    target: { ...target, pod: { ...target.pod, metadata: { annotations } } },
+    probes: probesOf({ name: 'web', startupProbe: { exec: { command: ['true'] }, periodSeconds: 1 } }),
+    startedAtMs: world.clock.wallMs(),
+    known: { startup: undefined, readiness: undefined },
+    awaitsStartup: true,
+    world,
+    checker: {
+      check: async ({ exec, tcpSocket }) =>
+        exec || tcpSocket?.port === openPort ? { ok: true } : { ok: false, message: 'refused' },
+    },
+    onReport: (report) => reports.push(report),
+    onFailure: () => undefined,
+    onOutcome: () => undefined,
+  });
+  await world.advance(5 * second);
+  expect(reports.at(-1)).toEqual({ checkOutput: expect.stringContaining('must listen on 0.0.0.0:80') });
+  openPort = 80;
+  await world.advance(10 * second);
+  expect(reports.at(-1)).toEqual({ startup: true });
+});

@@ -79,6 +79,7 @@ export interface StackReleaseStatus {
   readonly backup?: string;
   readonly workingHosts?: readonly string[];
   readonly judgedHosts?: readonly string[];
+  readonly pageHosts?: readonly string[];
   readonly failedHosts?: readonly string[];
   readonly unjudgedServices?: readonly string[];
   readonly reverted?: readonly string[];
@@ -151,5 +152,6 @@ export const stackReleaseStatus: Message<StackReleaseStatus> = message({
     finishedAt: time(18, 'When the release ended.'),
     deferred: flag(19, 'Removals or other changes wait for the rollout of a release that nobody follows.'),
     unjudgedServices: texts(20, 'The services whose hosts may give errors, such as a maintenance page.', atomicList),
+    pageHosts: texts(21, 'The judged hosts that led to a page, so that the status 404 is an error too.', atomicList),
   },
 });

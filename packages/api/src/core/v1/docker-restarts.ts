@@ -13,6 +13,13 @@ export const restartWithAnnotation = 'docker.berth.dev/restart-with';
 /** On that workload, `NAME=HASH,…`: the pod templates of those for which it was last restarted. */
 export const restartedForAnnotation = 'docker.berth.dev/restarted-for';
 
+/** `CONTAINER=PORT,…`: the startup probe of each named container passes only if the pod's address also accepts connections. */
+export const routedPortsAnnotation = 'docker.berth.dev/routed-ports';
+/** On a workload: the `start_period` of its service, in seconds. */
+export const startPeriodAnnotation = 'docker.berth.dev/start-period';
+/** On a Deployment: an old pod stops first after all if the new one needs its capacity. */
+export const optionalSurgeAnnotation = 'docker.berth.dev/optional-surge';
+
 /**
  * True from the second of a series of crashes, and `lastProbeTime` is the latest. An agent reports it for exactly those
  * pods that it restarts in place.
@@ -50,6 +57,13 @@ export function requestedRestartCount({ metadata }: Pick<Pod, 'metadata'>, conta
   if (request === undefined || !behavesAsDocker(metadata)) return 0;
   const count = request.split(',').find((entry) => entry.startsWith(`${container}=`));
   return Number(/=(\d{1,9})$/.exec(count ?? '')?.[1] ?? 0);
+}
+
+export function routedPort({ metadata }: Pick<Pod, 'metadata'>, container: string): number | undefined {
+  const entry = metadata.annotations?.[routedPortsAnnotation]
+    ?.split(',')
+    .find((each) => each.startsWith(`${container}=`));
+  return Number(entry?.slice(container.length + 1)) || undefined;
 }
 
 export function hasPendingRestart(pod: Pod): boolean {

@@ -1,5 +1,6 @@
 import { formatImage, parseImage, shortImageName } from './image-reference.ts';
 import type { Node } from './node.ts';
+import { buildVersionAnnotation } from './topology-labels.ts';
 
 /** Images that are loaded onto nodes for one namespace are named `berth.local/NAMESPACE/NAME:TAG`. No registry is ever asked for such a name. */
 const host = 'berth.local';
@@ -88,6 +89,8 @@ export interface ImageNode {
   readonly schedulable: boolean;
   /** Such as `amd64`. Servers of the first release do not send it. */
   readonly architecture?: string;
+  /** Of its agent, or empty if that has reported none. Servers before 0.6.0 do not send it. */
+  readonly version?: string;
 }
 
 export function imageNodeOf({ metadata, spec, status }: Node): ImageNode {
@@ -98,6 +101,7 @@ export function imageNodeOf({ metadata, spec, status }: Node): ImageNode {
     ready: status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True') === true,
     schedulable: spec?.unschedulable !== true,
     ...(architecture ? { architecture } : {}),
+    version: metadata.annotations?.[buildVersionAnnotation] ?? '',
   };
 }
 

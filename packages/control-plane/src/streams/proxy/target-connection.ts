@@ -16,8 +16,8 @@ export async function connectToTarget(
   signal: AbortSignal,
 ): Promise<Duplex> {
   if (route.kind === 'node') {
-    const { nodeName, podUid } = route;
-    return new NodeConnection(await openStream(nodeName, { kind: 'connect', podUid, port }, signal));
+    const { nodeName, ...pod } = route;
+    return new NodeConnection(await openStream(nodeName, { ...pod, kind: 'connect', port }, signal));
   }
   const socket = connect({ host: route.address, port, timeout: connectMs, signal });
   socket.once('connect', () => socket.setTimeout(0));

@@ -839,6 +839,8 @@ export interface AttachRequest {
 export interface ConnectRequest {
   podUid: string;
   port: number;
+  /** Connects to the pod's own address, as the proxy does. Older agents, and pods in the node's network, use `localhost`. */
+  atPodAddress: boolean;
 }
 
 /**
@@ -6388,7 +6390,7 @@ export const AttachRequest: MessageFns<AttachRequest> = {
 };
 
 function createBaseConnectRequest(): ConnectRequest {
-  return { podUid: "", port: 0 };
+  return { podUid: "", port: 0, atPodAddress: false };
 }
 
 export const ConnectRequest: MessageFns<ConnectRequest> = {
@@ -6398,6 +6400,9 @@ export const ConnectRequest: MessageFns<ConnectRequest> = {
     }
     if (message.port !== 0) {
       writer.uint32(16).uint32(message.port);
+    }
+    if (message.atPodAddress !== false) {
+      writer.uint32(24).bool(message.atPodAddress);
     }
     return writer;
   },
@@ -6429,6 +6434,14 @@ export const ConnectRequest: MessageFns<ConnectRequest> = {
             }
 
             message.port = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.atPodAddress = reader.bool();
             continue;
           }
         }
