@@ -41,7 +41,9 @@ export async function answerQuestion(
   const sites = store.sites.filter(
     (site) => site.uid === namespaceUid && (stack === undefined ? mayHaveRoute(site) : site.stack === stack),
   );
-  const reading = { question, sites, endId, pause };
+  // After a restart, the files are ahead of the checkpoint until the agent has found the spool again.
+  const lastId = sites.reduce((id, { files }) => Math.max(id, files.last.id), endId);
+  const reading = { question, sites, endId: lastId, pause };
   const lost = losses.within(sinceMs, untilMs);
   const releases = owners.releasesIn(namespaceUid).filter((each) => (stack ?? each.stack) === each.stack);
   switch (view) {

@@ -4,10 +4,13 @@ import { figuresOf, type LoggedRelease, type NodeQuestion, requestsOf, type Tota
 import { describe, expect, test } from 'vitest';
 import {
   loggedNamespace,
+  question,
   RecordingNode,
   type SentRequest,
 } from '../../../../test/support/node-agent/recording-node.ts';
 import { pathGroup } from '../../src/request-log/path-groups.ts';
+import { answerQuestion } from '../../src/request-log/request-answers.ts';
+import { RequestRecorder } from '../../src/request-log/request-recorder.ts';
 
 const [minuteMs, hourMs, dayMs] = [60_000, 3_600_000, 86_400_000];
 const many = (count: number, make: (at: number) => SentRequest): SentRequest[] =>
@@ -57,6 +60,18 @@ describe('each request counts once', () => {
     const lines = files(node, '*/*/*.jsonl').flatMap((path) => readFileSync(path, 'utf8').trimEnd().split('\n'));
     expect(lines.map((line) => JSON.parse(line))).toEqual(records);
     expect((await node.ask()).lost).toBeUndefined();
+  });
+
+  test('also if a new agent is asked before it has found the spool', async () => {
+    using node = new RecordingNode();
+    node.record();
+    node.send({ path: '/after-the-checkpoint' });
+    const before = await node.ask();
+    const recorder = new RequestRecorder({ path: node.path, bytesMax: 2 ** 30, clock: { wallMs: () => node.nowMs } });
+    const ask = (afterId?: number) => answerQuestion(recorder, question({ afterId }), async () => undefined);
+    expect((await ask()).records).toMatchObject([{ path: '/after-the-checkpoint' }]);
+    const { endId } = await ask(before.endId);
+    expect(await node.records({ afterId: endId })).toEqual([]);
   });
 
   test('also if a power failure has left zeros and no checkpoint', async () => {
