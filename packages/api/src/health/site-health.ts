@@ -59,6 +59,7 @@ export function siteVerdict(
     .map(([path, rows]) => ({ path, minutes: merged(rows) }))
     .map(({ minutes, path }) => ({
       path,
+      minutes,
       total: totalOf(minutes),
       failure: lastingFailure(minutes, pathShareMin, nowMinute),
     }))
@@ -68,10 +69,16 @@ export function siteVerdict(
     );
   const ofRoute = lastingFailure(merged(reports), routeShareMin, nowMinute);
   const failure = ofRoute ?? paths[0]?.failure;
+  // Without a lasting failure, the problem is about the last seconds.
+  const fromMinute = failure?.firstMinute ?? nowMinute - 1;
   const named = paths
     .filter((each) => ofRoute !== undefined || failure === undefined || each.failure !== undefined)
+    .map((each) => ({
+      path: inert(each.path),
+      ...(each.failure ?? totalOf(each.minutes.filter(([minute]) => minute >= fromMinute))),
+    }))
+    .filter(({ errors }) => errors > 0)
     .slice(0, namedPathsMax)
-    .map((each) => ({ path: inert(each.path), ...(each.failure ?? each.total) }))
     .map(({ errors, path, requests }) => `${path} (${errors} of ${requests})`);
   const { status = {} } = currentRelease(own.filter(({ status }) => status?.release !== undefined)) ?? {};
   const isMaintenance =

@@ -127,6 +127,12 @@ test('a busy site is reported at once with its paths, and stays one problem', ()
   ]);
 });
 
+test('a problem does not name a path whose errors are older than it', () => {
+  const requests = (minute: number) =>
+    minute === 0 ? [{ ...failed, path: '/earlier' }] : [...times(300), ...times(minute === 12 ? 50 : 0, checkout)];
+  expect(problems(13, requests, { traffic }).at(-1)?.message).toMatch(/; failing: POST \/checkout\/\* \(50 of 50\)$/);
+});
+
 test('the failure of a release and a maintenance page are no second problem', () => {
   const always = (request: SentRequest) => () => times(20, request);
   const broken = { phase: 'Failed', finishedAt: timeOf(1), failedHosts: ['shop.test/'] } as const;
