@@ -135,6 +135,18 @@ test('the requests of all nodes come in order, in pages of any size and with eve
   ]);
 });
 
+test('the command names the dates and the namespace that it has assumed', async () => {
+  const { client, print, run, terminal } = await openCluster();
+  const [since, until] = [new Date(2026, 2, 4, 23).toISOString(), new Date(2026, 2, 4, 1).toISOString()];
+  await expect(print({ since, until })).rejects.toThrow(
+    '--since "2026-03-04 23:00:00" is not before --until "2026-03-04 01:00:00"',
+  );
+  expect((await run(showRouteRequests({ client, terminal, world: realWorld }, undefined, {}))).lines).toEqual([
+    'No request was found.',
+    'Only the namespace default was searched; -n selects another.',
+  ]);
+});
+
 test('a follower gets each new request once, also from a node that was away', async () => {
   const { n1, n2, printed, scope, state } = await openCluster();
   const send = (node: RecordingNode, path: string) => node.send({ target, path, timeMs: Date.now() });
@@ -261,6 +273,8 @@ test('the settings are in the default Entrance, and a log that is off says so', 
 test.each([
   ['records?status=6xx', 'status: expected statuses or classes'],
   ['records?client=me', 'client: expected an address'],
+  ['records?host=https://shop.test', 'host: expected a name without a scheme'],
+  ['records?host=shop.test:443', 'host: expected a name without a scheme'],
   ['records?path=cart', 'path: expected a path'],
   ['summary?since=yesterday', 'since: expected a time'],
   ['summary?since=1h&until=2h', 'since: expected a time before until'],

@@ -32,7 +32,11 @@ export function requestTests(filter: RequestFilter): readonly RequestTest[] {
   if (status !== undefined) tests.push(statusTest(status));
   if (durationMsMin !== undefined) tests.push((record) => record.durationMs >= durationMsMin);
   if (route !== undefined) tests.push((record) => record.route === route);
-  if (host !== undefined) tests.push(patternTest('host', host.toLowerCase()));
+  if (host !== undefined) {
+    if (/\/|:\d+$/.test(host))
+      throw badRequest(`host: expected a name without a scheme, port or path, got ${JSON.stringify(host)}`);
+    tests.push(patternTest('host', host.toLowerCase()));
+  }
   if (path !== undefined) {
     if (!/^[/*][^?]*$/.test(path))
       throw badRequest(`path: expected a path without a query, such as /cart or /api/*, got ${JSON.stringify(path)}`);

@@ -1,4 +1,4 @@
-import { parseDurationMs } from '@berth/api';
+import { parseDurationMs, parseTime } from '@berth/api';
 import {
   gapTexts,
   type RequestGaps,
@@ -50,6 +50,7 @@ const followIntervalMs = 1000;
 
 /** `berth stack requests` and `berth network requests`. The exit code is 1 if the requests of a node are missing. */
 export async function showRequests(scope: RequestScope, flags: RequestFlags): Promise<number> {
+  requireOrderedTimes(flags);
   const gaps = new GapReport(scope.terminal);
   const show = flags.pages ? showPages : flags.summary ? showSummary : showRecords;
   try {
@@ -57,11 +58,22 @@ export async function showRequests(scope: RequestScope, flags: RequestFlags): Pr
     if (nothing === undefined) return gaps.exitCode;
     await scope.requireSite?.();
     scope.terminal.error(nothing);
+    if (scope.namespace !== undefined && (scope.stack ?? scope.route) === undefined)
+      scope.terminal.error(`Only the namespace ${scope.namespace} was searched; -n selects another.`);
     return gaps.exitCode;
   } catch (error) {
     if (!(error instanceof ApiFailure) || !(await lacksRequestLog(scope.client, error))) throw error;
     throw new Error('the server has no request log; upgrade the cluster to 0.6.0 with "berth upgrade"');
   }
+}
+
+/** Two times of day can fall on other days than the user means, so the message shows their dates. */
+function requireOrderedTimes({ since = '', until = '' }: RequestFlags): void {
+  const [sinceMs, untilMs] = [parseTime(since), parseTime(until)];
+  if (sinceMs === undefined || untilMs === undefined || sinceMs < untilMs) return;
+  throw new Error(
+    `--since "${localTime(sinceMs)}" is not before --until "${localTime(untilMs)}". A time without a date means its latest occurrence; add the dates, or omit --until to read until now`,
+  );
 }
 
 /** A server refuses a path that it does not know to all users but administrators. */
