@@ -10,6 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
+import type { EndpointSlice } from '@berth/api';
 import type { NodeRequestRecord, RequestSummary } from '@berth/api/internal';
 import { afterAll, expect, test } from 'vitest';
 import { suiteWithCluster } from '../system/support/cluster-suite.ts';
@@ -42,9 +43,27 @@ async function deploy(version: number): Promise<void> {
   await cluster.berth('stack', 'deploy', '-c', file, 'shop');
 }
 
+/**
+ * The requests go directly to the proxies. The nodes of this cluster share one service table, from which the other agent
+ * removes the address of a killed one.
+ */
+const proxies = new Map<string | undefined, { readonly host: string | undefined; readonly port: number | undefined }>();
+
+async function findProxies(): Promise<number> {
+  const { items }: { readonly items: readonly EndpointSlice[] } = JSON.parse(
+    await cluster.kubectl.run('get', 'endpointslices', '-n', 'kube-system', '-o', 'json'),
+  );
+  const slice = items.find(({ metadata }) => metadata.name.endsWith('-80'));
+  for (const { addresses, nodeName } of slice?.endpoints ?? [])
+    proxies.set(nodeName, { host: addresses[0], port: slice?.ports?.[0]?.port });
+  return proxies.size;
+}
+
 async function get(node: string, path: string): Promise<{ readonly status: number; readonly body: string }> {
-  const address = cluster.plan.hosts.find(({ name }) => name === node)?.address;
-  const [response] = await once(request({ host: address, path, headers: { host }, agent: false }).end(), 'response');
+  const [response] = await once(
+    request({ ...proxies.get(node), path, headers: { host }, agent: false }).end(),
+    'response',
+  );
   return { status: response.statusCode, body: (await text(response)).trim() };
 }
 
@@ -58,12 +77,10 @@ async function underLoad(
     // The pause limits the load.
     for (let count = 0; !isDone; count += 1) await Promise.all([send(node, count), setTimeout(20)]);
   });
-  await Promise.all([
-    ...clients,
-    action().finally(() => {
-      isDone = true;
-    }),
-  ]);
+  await Promise.race([...clients, action()]).finally(() => {
+    isDone = true;
+  });
+  await Promise.all(clients);
 }
 
 async function records(...flags: readonly string[]): Promise<readonly NodeRequestRecord[]> {
@@ -74,8 +91,10 @@ async function records(...flags: readonly string[]): Promise<readonly NodeReques
 
 test('each request through two nodes is found once, during a deploy and a kill of an agent', async () => {
   await deploy(1);
+  await expect.poll(findProxies).toBe(nodes.length);
   for (const node of nodes) await expect.poll(() => get(node, '/')).toMatchObject({ status: 200 });
   const versions = new Map<string, string>();
+  let beforeKill = new Set<string>();
   const send = async (node: string, count: number): Promise<void> => {
     const path = `/cgi-bin/page/${node}-${count}`;
     versions.set(path, (await get(node, `${path}?token=secret`)).body);
@@ -83,6 +102,7 @@ test('each request through two nodes is found once, during a deploy and a kill o
   await underLoad(send, async () => {
     const deploying = deploy(2);
     await expect.poll(() => new Set(versions.values()).has('2'), { timeout: 120_000, interval: 20 }).toBe(true);
+    beforeKill = new Set(versions.keys());
     await cluster.killProcess('node-2');
     const before = versions.size;
     await expect.poll(() => versions.size, { interval: 20 }).toBeGreaterThan(before + 20);
@@ -93,7 +113,10 @@ test('each request through two nodes is found once, during a deploy and a kill o
   expect(found.map(({ path }) => path).sort()).toEqual([...versions.keys()].sort());
   expect(found.map(({ time }) => time)).toEqual(found.map(({ time }) => time).sort());
   expect(new Set(found.map(({ node }) => node))).toEqual(new Set(nodes));
-  expect(new Set(found.map(({ path, release, status }) => `${status} ${versions.get(path)} ${release}`))).toEqual(
+  // A proxy without its agent names the replica that had the address before, also if a new one has it now.
+  const current = found.filter(({ node, path }) => node === 'node-1' || beforeKill.has(path));
+  expect(found.filter(({ status }) => status !== 200)).toEqual([]);
+  expect(new Set(current.map(({ path, release, status }) => `${status} ${versions.get(path)} ${release}`))).toEqual(
     new Set(['200 1 1', '200 2 2']),
   );
   const summary: RequestSummary = JSON.parse(
