@@ -1,3 +1,4 @@
+export { isOnlyInconsistent } from './berth/v1/backup.ts';
 export type { BackupFile, BackupFileList } from './berth/v1/backup-files.ts';
 export { targetUnusableCondition } from './berth/v1/backup-schedule.ts';
 export { targetReadObstacle, targetWriteObstacle } from './berth/v1/backup-target.ts';
@@ -28,6 +29,7 @@ export {
   type StorageConversionSpec,
   type StorageConversionStatus,
 } from './berth/v1/storage-conversion.ts';
+export { storedBackupPhase } from './berth/v1/stored-backup.ts';
 export { isCount } from './berth/v1/task-report.ts';
 export { digestsOf, type ImageOrigin, imageOrigin } from './core/v1/image-origin.ts';
 export {

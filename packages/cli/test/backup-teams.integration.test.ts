@@ -148,12 +148,16 @@ test('a status cannot make a node copy the directory of another namespace', asyn
   expect((await statusOf(path)).message).toContain('was moved, restored or deleted before the copy');
 });
 
-test('a restore warns of a copy that is not consistent', async () => {
+test('a backup that is not consistent fails, and its restore works with a warning', async () => {
   await post('/api/v1/namespaces', { metadata: { name: 'busy' } });
   await nodes.claimWithData(admin, 'busy', 'data', 'rows');
   const flags = { target: 'default', namespace: 'busy' };
-  await create(admin, terminal, realWorld, 'live', { ...flags, wait: true });
-  terminal.take();
+  expect(await create(admin, terminal, realWorld, 'live', { ...flags, wait: true })).toBe(1);
+  expect(output()).toMatch(/backup live is not consistent: stored .* It can be restored.*files changed/s);
+  await list(admin, terminal, flags);
+  expect(output()).toMatch(/^live .* PartiallyFailed .*not consistent/m);
+  const { problems } = await admin.json<HealthResponse>({ path: '/berth/v1/health', query: { namespace: 'busy' } });
+  expect(problems.map(({ code }) => code).filter((code) => code.startsWith('Backup'))).toEqual(['BackupInconsistent']);
   await restoreNamespace(admin, terminal, realWorld, 'live', {
     ...flags,
     claim: 'data',

@@ -1,4 +1,4 @@
-import { type Backup, isBackupFinished } from '../berth/v1/backup.ts';
+import { type Backup, isBackupFinished, isOnlyInconsistent } from '../berth/v1/backup.ts';
 import { type BackupSchedule, nextBackupTime, targetUnusableCondition } from '../berth/v1/backup-schedule.ts';
 import { hasUnwrittenObjects, isRestoreSwitched, type Restore } from '../berth/v1/restore.ts';
 import { restoreCommandOf } from '../berth/v1/restore-objects.ts';
@@ -102,7 +102,8 @@ function failedBackups(backups: readonly Backup[]): readonly HealthProblem[] {
   return [...series.values()].flatMap((alike) =>
     alike.slice(-1).flatMap((newest) => {
       const { finishedAt, message, phase, warning } = newest.status ?? {};
-      const text = phase === 'Completed' ? warning : (message ?? phase);
+      // Each claim reports its own inconsistent copy.
+      const text = phase === 'Completed' || isOnlyInconsistent(newest.status) ? warning : (message ?? phase);
       return text === undefined
         ? []
         : [withSelection(healthProblem('BackupFailed', subjectOf('Backup', newest), text, finishedAt), newest)];

@@ -10,6 +10,7 @@ import {
   storedBackups,
   type VerificationEvent,
 } from '@berth/api/backup';
+import { isOnlyInconsistent, storedBackupPhase } from '@berth/api/internal';
 import { found } from '@berth/client';
 import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
@@ -69,7 +70,7 @@ function withHint<T>({ namespace }: Selection, request: Promise<T>): Promise<T> 
   });
 }
 
-/** Exit code 1 unless the backup is complete, and verified if asked. The backup continues if this command is interrupted. */
+/** Exit code 1 unless the backup is complete, consistent, and verified if asked. An interruption does not stop the backup. */
 export function create(
   client: ApiClient,
   terminal: Terminal,
@@ -112,7 +113,16 @@ async function createBackup(
     backup = await client.withRetries(world).json<Backup>({ path: pathOf('backups', namespace, name) });
   }
   const { message, phase, verifiedAt, warning } = backup.status ?? {};
-  if (phase === 'Completed') terminal.line(`backup ${name} completed: ${message}`);
+  // Servers of earlier releases call an inconsistent backup Completed.
+  const isInconsistent =
+    phase === 'Completed'
+      ? backup.status?.conditions?.some(({ status, type }) => type === 'Consistent' && status === 'False')
+      : isOnlyInconsistent(backup.status);
+  if (isInconsistent)
+    terminal.error(
+      `backup ${name} is not consistent: ${message}. It can be restored, but a database may not start from it`,
+    );
+  else if (phase === 'Completed') terminal.line(`backup ${name} completed: ${message}`);
   else terminal.error(`backup ${name} ${phase === 'Failed' ? 'failed' : 'is incomplete'}: ${message}`);
   for (const text of [inconsistencyOf(backup.status), warning])
     if (text !== undefined) terminal.error(`Warning: ${text}`);
@@ -120,7 +130,7 @@ async function createBackup(
   if (verifiedAt !== undefined) terminal.line('everything that is stored was restored and matches what was backed up');
   else if (isUnverified && phase !== 'Failed' && warning === undefined)
     terminal.error(`backup ${name} was not verified: ${oldServerAdvice}`);
-  return phase === 'Completed' && !isUnverified ? 0 : 1;
+  return phase === 'Completed' && !isInconsistent && !isUnverified ? 0 : 1;
 }
 
 const logIntervalMs = 10_000;
@@ -221,10 +231,10 @@ function listedBackups(stored: readonly StoredBackup[], objects: readonly Backup
   const objectOf = ({ name, namespace }: StoredBackup) =>
     objects.find(({ metadata }) => metadata.name === name && metadata.namespace === namespace);
   const inTarget = stored.map((entry): ListedBackup => {
-    const { bytes, isComplete, name, namespace, scope, time, volumes } = entry;
+    const { bytes, name, namespace, scope, time, volumes } = entry;
     const { status = {} } = objectOf(entry) ?? {};
     const note = storedBackupNote(entry, status) ?? (status.verifiedAt && `verified ${status.verifiedAt}`);
-    const state = status.phase === 'Running' ? 'Running' : isComplete ? 'Completed' : 'PartiallyFailed';
+    const state = storedBackupPhase(entry, status);
     return { name, namespace, scope, startedAt: time, state, volumes, bytes, note };
   });
   const others = objects

@@ -10,6 +10,7 @@ import {
   volumeHistoryOf,
 } from '@berth/api';
 import { type Backup, findObject, isPinClaim, type Restore, restoresPath, type StoredBackup } from '@berth/api/backup';
+import { isOnlyInconsistent } from '@berth/api/internal';
 import { copyStateOf, type VolumeSnapshot } from '@berth/api/volume-copy';
 import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
 import { keptDeletion } from '../restore/claim-deletions.ts';
@@ -169,7 +170,9 @@ async function backups(client: ApiClient, data: RestoredData): Promise<readonly 
   });
   const path = `/apis/berth.dev/v1/namespaces/${encodeURIComponent(namespace)}/backups`;
   const elsewhere = (await itemsOf<Backup>(client, path).catch(noneIfForbidden))
-    .filter(({ spec, status }) => spec.target !== target && status?.phase === 'Completed')
+    .filter(
+      ({ spec, status }) => spec.target !== target && (status?.phase === 'Completed' || isOnlyInconsistent(status)),
+    )
     .map(({ metadata, spec }) => ({
       name: metadata.name,
       target: spec.target,

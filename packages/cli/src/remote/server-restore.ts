@@ -121,7 +121,7 @@ function findings(backup: RemoteBackup, all: readonly RemoteBackup[], nowMs: num
   ];
   if (isComplete(backup)) return lines;
   const remedy = complete && ` For the newest complete one, of ${complete.startedAt}, pass --backup ${complete.name}.`;
-  return [...lines, `Warning: this backup lacks some data.${remedy ?? ''}`];
+  return [...lines, `Warning: some data of this backup is missing or not consistent.${remedy ?? ''}`];
 }
 
 /** The credentials in the backup may have been replaced since, and the node needs working ones for the volumes. */

@@ -1,6 +1,6 @@
 import { type Condition, formatTime, given, parseTime, resources, type Stored } from '@berth/api';
 import { type Backup, type BackupSchedule, isBackupFinished, nextBackupTime } from '@berth/api/backup';
-import { targetUnusableCondition, targetWriteObstacle } from '@berth/api/internal';
+import { isOnlyInconsistent, targetUnusableCondition, targetWriteObstacle } from '@berth/api/internal';
 import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
 import type { Controller, Now, Write } from '../controller.ts';
 import { compareAge, keyOf, objectKey } from '../object-key.ts';
@@ -111,7 +111,7 @@ function hasSucceeded(backup: Backup): boolean {
 /** Why a finished backup does not count as a success. */
 function flawOf({ spec, status = {} }: Backup): { readonly reason: string; readonly text: string } | undefined {
   const { conditions, message, phase = 'Failed', verifiedAt, warning } = status;
-  if (phase !== 'Completed') return { reason: phase, text: message ?? phase };
+  if (phase !== 'Completed' && !isOnlyInconsistent(status)) return { reason: phase, text: message ?? phase };
   if (spec.verify === true && verifiedAt === undefined) return { reason: 'NotVerified', text: warning ?? phase };
   const consistent = findCondition(conditions, 'Consistent');
   return consistent?.status === 'False' ? { reason: 'Inconsistent', text: consistent.message } : undefined;

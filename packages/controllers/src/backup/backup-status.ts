@@ -76,8 +76,10 @@ export function finished(status: BackupStatus, nowMs: number): BackupStatus {
   const { progress: _progress, step: _step, ...rest } = status;
   const stored = findCondition(status.conditions, 'Stored');
   const isPartial = stored?.reason === 'ImagesMissing' || status.volumes?.some(inState('Failed'));
-  const phase = stored?.status === 'True' ? (isPartial ? 'PartiallyFailed' : 'Completed') : 'Failed';
-  const verdict = [phase === 'Completed' ? 'True' : 'False', phase, status.message ?? phase] as const;
+  const isInconsistent = findCondition(status.conditions, 'Consistent')?.status === 'False';
+  const phase = stored?.status === 'True' ? (isPartial || isInconsistent ? 'PartiallyFailed' : 'Completed') : 'Failed';
+  const reason = phase === 'PartiallyFailed' && !isPartial ? 'Inconsistent' : phase;
+  const verdict = [phase === 'Completed' ? 'True' : 'False', reason, status.message ?? phase] as const;
   return withBackupCondition({ ...rest, phase, finishedAt: formatTime(nowMs) }, 'Complete', verdict, nowMs);
 }
 

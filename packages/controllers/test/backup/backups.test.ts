@@ -165,13 +165,20 @@ test('a namespace runs one backup at a time, and slow namespaces give up their s
 });
 
 test.each([
-  [{ isConsistent: false, inconsistency: 'no space' }, 'False', 'claim shop/data is not consistent: no space'],
-  [{ isConsistent: undefined }, 'Unknown', 'too old to say'],
-])('a copy with %j is not called consistent', (result, status, text) => {
+  [
+    { isConsistent: false, inconsistency: 'no space' },
+    'False',
+    'claim shop/data is not consistent: no space',
+    'PartiallyFailed',
+  ],
+  [{ isConsistent: undefined }, 'Unknown', 'too old to say', 'Completed'],
+])('a copy with %j is not called consistent', (result, status, text, phase) => {
   claim('shop');
   reports['backup shop'] = { state: 'done', result: [{ ...copy, ...result }] };
   create('shop', 'one');
   expect(condition('Consistent')).toMatchObject({ status, message: expect.stringContaining(text) });
+  expect(all()[0]?.status).toMatchObject({ phase, volumes: [{ state: 'Stored' }] });
+  expect(condition('Complete')?.reason).toBe(status === 'False' ? 'Inconsistent' : 'Completed');
 });
 
 function relocate(name: string, node: string): void {

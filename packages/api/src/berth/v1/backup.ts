@@ -95,7 +95,7 @@ const status: Message<BackupStatus> = message({
   name: 'berth.v1.BackupStatus',
   description: 'The progress and the result of a backup.',
   fields: {
-    phase: choice(1, 'Absent while the backup waits. With PartiallyFailed, some volumes or images are missing.', {
+    phase: choice(1, 'Absent while the backup waits. With PartiallyFailed, some data is missing or not consistent.', {
       values: ['Running', 'Completed', 'PartiallyFailed', 'Failed'],
     }),
     attempts: int32(2, 'How often the backup was started. A leader of an older version starts it again.'),
@@ -130,6 +130,11 @@ const backupMessage: Message<Backup> = message({
 /** Which copies of a stored backup are not known to show one instant, and why. */
 export function inconsistencyOf({ conditions }: BackupStatus = {}): string | undefined {
   return conditions?.find(({ status, type }) => type === 'Consistent' && status !== 'True')?.message;
+}
+
+/** The backup has all its data, and has failed only because a copy does not show one instant. */
+export function isOnlyInconsistent({ conditions }: BackupStatus = {}): boolean {
+  return conditions?.some(({ reason, type }) => type === 'Complete' && reason === 'Inconsistent') === true;
 }
 
 export function isBackupFinished({ status }: Backup): boolean {

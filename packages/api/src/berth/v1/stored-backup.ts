@@ -27,6 +27,15 @@ export interface StoredBackup {
   readonly snapshot: string;
 }
 
+/** The phase in lists. `status` is that of its Backup object, if that still exists. */
+export function storedBackupPhase(
+  { inconsistentVolumes = 0, isComplete }: StoredBackup,
+  status: BackupStatus = {},
+): 'Completed' | 'PartiallyFailed' | 'Running' {
+  if (status.phase === 'Running') return 'Running';
+  return isComplete && inconsistentVolumes === 0 ? 'Completed' : 'PartiallyFailed';
+}
+
 /** What lists say about a stored backup. `status` is that of its Backup object, if that still exists. */
 export function storedBackupNote(
   { inconsistentVolumes = 0, isComplete, volumes }: StoredBackup,

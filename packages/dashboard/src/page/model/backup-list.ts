@@ -1,4 +1,5 @@
 import { type Backup, type BackupSchedule, type StoredBackup, storedBackupNote } from '@berth/api/backup';
+import { storedBackupPhase } from '@berth/api/internal';
 import type { Condition } from './health.ts';
 
 /** A backup in a target, or a Backup object that has not stored one. */
@@ -25,15 +26,14 @@ export function backupRows(
 ): readonly BackupRow[] {
   const byKey = new Map(objects.map((object) => [`${object.metadata.namespace}/${object.metadata.name}`, object]));
   const rows = (stored ?? []).map((entry): BackupRow => {
-    const { isComplete, name, namespace, scope, time } = entry;
+    const { name, namespace, scope, time } = entry;
     const { status = {} } = byKey.get(`${namespace}/${name}`) ?? {};
     const note = storedBackupNote(entry, status);
     byKey.delete(`${namespace}/${name}`);
-    const condition = phases[
-      status.phase === 'Running' ? 'Running' : isComplete ? 'Completed' : 'PartiallyFailed'
-    ] as Condition;
+    const phase = storedBackupPhase(entry, status);
+    const condition = phases[phase] as Condition;
     return {
-      ...(isComplete && note !== undefined ? { ...condition, health: 'waiting' } : condition),
+      ...(phase === 'Completed' && note !== undefined ? { ...condition, health: 'waiting' } : condition),
       ...{ name, namespace, time, isOfCluster: scope === 'Cluster', stored: entry },
       note: note ?? (status.verifiedAt === undefined ? '' : `verified at ${status.verifiedAt}`),
     };
