@@ -32,6 +32,7 @@ const programs = {
   haproxy: { packages: ['haproxy'], service: 'haproxy.service' },
   ip: { packages: ['iproute2'], fedora: ['iproute'] },
   iptables: { packages: ['iptables'], fedora: ['iptables-nft'], arch: ['iptables-nft'] },
+  inotifywait: { packages: ['inotify-tools'] },
   // Fedora's package names contain the Kubernetes version, so dnf selects one by its file. Ubuntu has only a snap.
   kubectl: {
     debian12: ['kubernetes-client'],

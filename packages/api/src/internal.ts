@@ -31,6 +31,7 @@ export {
 } from './berth/v1/storage-conversion.ts';
 export { storedBackupPhase } from './berth/v1/stored-backup.ts';
 export { isCount } from './berth/v1/task-report.ts';
+export { backupPauseSecondsMax } from './core/v1/backup-annotations.ts';
 export { digestsOf, type ImageOrigin, imageOrigin } from './core/v1/image-origin.ts';
 export {
   abbreviatedImage,

@@ -473,6 +473,18 @@ const provocations = {
         }),
       ),
   ],
+  BackupPauseNearLimit: [
+    /^! Warning persistentvolumeclaim default\/data: its copy in the backup nightly is consistent, but the pause took 4 s/,
+    (fixture) =>
+      fixture.create(
+        `${core}/persistentvolumeclaims`,
+        claim({
+          'berth.dev/last-backup': 'nightly',
+          'berth.dev/last-backup-time': '2026-01-01T00:00:00Z',
+          'berth.dev/last-backup-pause-warning': 'the pause took 4 s',
+        }),
+      ),
+  ],
   BackupExceedsClaim: [
     /^! Warning persistentvolumeclaim default\/data: its files in the backup nightly take 100 GiB, but the claim has/,
     (fixture) =>

@@ -45,6 +45,7 @@ export function createNodeCaptures(
     commands,
     directories,
     suspension,
+    nodeName: options.name,
     space: storage.space,
     async usersOf(names, isHostUser) {
       const mounting = await Promise.all(names.map((name) => podsMounting(commands, directories, name)));

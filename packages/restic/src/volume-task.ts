@@ -25,6 +25,8 @@ export interface CopiedVolume extends StoredCopy {
   readonly isConsistent?: boolean;
   /** Why the copy is not consistent. Present only if `isConsistent` is false. */
   readonly inconsistency?: string;
+  /** Present if the pause has sufficed, but was near its limit. */
+  readonly pauseWarning?: string;
 }
 
 export type TaskEvent =

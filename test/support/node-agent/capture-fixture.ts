@@ -8,7 +8,10 @@ import {
   PodSuspension,
   type PodSuspensionOptions,
 } from '../../../packages/node-agent/src/suspension/pod-suspension.ts';
-import { VolumeCaptures } from '../../../packages/node-agent/src/volume/capture/volume-captures.ts';
+import {
+  VolumeCaptures,
+  type VolumeCapturesOptions,
+} from '../../../packages/node-agent/src/volume/capture/volume-captures.ts';
 import { PodDirectories } from '../../../packages/node-agent/src/volume/pod-directories.ts';
 import { hostSpace } from '../../../packages/node-agent/src/volume/space/host-space.ts';
 import type { VolumeSpace } from '../../../packages/node-agent/src/volume/space/volume-space.ts';
@@ -69,11 +72,13 @@ export function testCaptures(
   dataDir: string,
   pods: (directories?: readonly string[]) => readonly TestPod[],
   options: Partial<PodSuspensionOptions> = {},
+  overrides: Partial<VolumeCapturesOptions> = {},
 ): VolumeCaptures {
   return new VolumeCaptures({
     commands: new HostCommands(undefined),
     directories: new PodDirectories({ root: '', dataDir, runtimeDir: dataDir }),
     suspension: testSuspension(dataDir, pods, options),
+    nodeName: 'node-1',
     space: testSpace(dataDir),
     usersOf: async (names, isHostUser) => {
       const users = [...pods(names), ...pods().filter(({ pod }) => isHostUser?.(pod))];
@@ -85,5 +90,6 @@ export function testCaptures(
     removeTree: (path) => rm(path, { recursive: true }),
     world: realWorld,
     log,
+    ...overrides,
   });
 }

@@ -7,6 +7,7 @@ import {
   lastBackupBytesAnnotation,
   lastBackupInconsistencyAnnotation,
   lastBackupOf,
+  lastBackupPauseAnnotation,
   restoreErrorAnnotation,
 } from '../core/v1/backup-annotations.ts';
 import type { PersistentVolumeClaim } from '../core/v1/persistent-volume-claim.ts';
@@ -35,7 +36,7 @@ export function backupProblems(list: ListObjects, nowMs: number): readonly Healt
       const subject = subjectOf('PersistentVolumeClaim', claim);
       return error === undefined ? [] : [healthProblem('VolumeRestoreFailed', subject, error)];
     }),
-    ...list(resources.persistentVolumeClaims).flatMap(inconsistentCopy),
+    ...list(resources.persistentVolumeClaims).flatMap(captureProblem),
     ...list(resources.persistentVolumeClaims).flatMap(oversizedCopy),
   ];
 }
@@ -68,13 +69,17 @@ function unfinishedRestore(restore: Restore): readonly HealthProblem[] {
 }
 
 /** Reads the claim, because a team cannot see the Backups of the cluster. */
-function inconsistentCopy(claim: ApiObject): readonly HealthProblem[] {
-  const { [backupExcludeAnnotation]: excluded, [lastBackupInconsistencyAnnotation]: reason } =
-    claim.metadata.annotations ?? {};
+function captureProblem(claim: ApiObject): readonly HealthProblem[] {
+  const annotations = claim.metadata.annotations ?? {};
+  const { [lastBackupInconsistencyAnnotation]: reason, [lastBackupPauseAnnotation]: warning } = annotations;
   const last = lastBackupOf(claim);
-  if (reason === undefined || last === undefined || excluded === 'true') return [];
-  const message = `its copy in the backup ${last.name} is not consistent: ${reason}`;
-  return [healthProblem('BackupInconsistent', subjectOf('PersistentVolumeClaim', claim), message, last.time)];
+  if (last === undefined || annotations[backupExcludeAnnotation] === 'true') return [];
+  const subject = subjectOf('PersistentVolumeClaim', claim);
+  const copy = `its copy in the backup ${last.name}`;
+  if (reason !== undefined)
+    return [healthProblem('BackupInconsistent', subject, `${copy} is not consistent: ${reason}`, last.time)];
+  if (warning === undefined) return [];
+  return [healthProblem('BackupPauseNearLimit', subject, `${copy} is consistent, but ${warning}`, last.time)];
 }
 
 /** Most file systems do not enforce the size of a claim, but a restore does. */

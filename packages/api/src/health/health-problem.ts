@@ -255,6 +255,10 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
     'The copy of a claim in its newest backup is not consistent, so a database may not start from it.',
     'Remove the cause in the message and run "berth backup create -n {namespace}".',
   ),
+  BackupPauseNearLimit: warning(
+    'The newest backup of a claim needed more than half of the allowed pause, so later backups may fail as the data grows.',
+    'Follow the message. The problem ends with the next backup: run "berth backup create -n {namespace}".',
+  ),
   BackupExceedsClaim: warning(
     'The files of a claim in its newest backup are larger than the claim, so a node may refuse to restore them.',
     'Raise spec.resources.requests.storage of the claim, or deploy its stack with a larger x-berth-size. Then run "berth backup create -n {namespace}".',

@@ -56,6 +56,7 @@ export type ProblemCode =
   | 'BackupFailed'
   | 'BackupInconsistent'
   | 'BackupOverdue'
+  | 'BackupPauseNearLimit'
   | 'BackupTargetUnusable'
   | 'ImageUnavailable'
   | 'ImageDegraded'

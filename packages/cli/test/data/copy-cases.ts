@@ -8,6 +8,7 @@ import { expect } from 'vitest';
 import { rowsIn } from './data-cluster.ts';
 import {
   annotate,
+  backUpAndRestore,
   type Case,
   exceedClaim,
   expandClaim,
@@ -109,6 +110,20 @@ export const shortPauseCase: Case = [
     expect(await reported()).toContain('within the pause of 1 s: raise berth.dev/standby-pause');
     await annotate(scene.team, { 'berth.dev/standby-pause': '60s' });
     await eventually(async () => expect(await scene.team.problems('StandbyInconsistent')).toBe(''), 200);
+  },
+];
+
+export const longPauseCase: Case = [
+  'the pause is short again',
+  async ({ cluster, node, team }, reported) => {
+    using writes = keepWriting(team);
+    cluster.pauseDelays.set(node, () => realWorld.timers.sleep(2_500));
+    await team.backUp();
+    const message = await reported();
+    expect(message).toMatch(/of the allowed 5 s: raise .*, or run "berth node storage \S+ --loop-file"/);
+    cluster.pauseDelays.delete(node);
+    writes[Symbol.dispose]();
+    await backUpAndRestore(team, message);
   },
 ];
 

@@ -2,7 +2,7 @@ import { formatTime, localVolumeLocation, type ProblemCode } from '@berth/api';
 import { eventually } from '@berth/testing';
 import { expect } from 'vitest';
 import { run } from '../backup-fixture.ts';
-import { refusedMoveCases, shortPauseCase, slowRefreshCase } from './copy-cases.ts';
+import { longPauseCase, refusedMoveCases, shortPauseCase, slowRefreshCase } from './copy-cases.ts';
 import {
   annotate,
   backUpAndRestore,
@@ -269,6 +269,7 @@ export const problemCases: Readonly<Record<DataProblem, Cases>> = {
       },
     ],
   ],
+  BackupPauseNearLimit: [longPauseCase],
   BackupExceedsClaim: [
     [
       'the claim is expanded',

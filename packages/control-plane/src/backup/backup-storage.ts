@@ -295,6 +295,7 @@ async function annotateClaim({ backup, context, writer }: BackupWork, volume: Ba
           bytes: volume.bytes ?? 0,
           hostPaths: storedData([volume]).paths,
           inconsistency: volume.consistency === 'Inconsistent' ? volume.inconsistency : undefined,
+          pauseWarning: volume.pauseWarning,
         });
   await writer.annotate(persistentVolumeClaims, claim, values).catch(() => undefined);
 }

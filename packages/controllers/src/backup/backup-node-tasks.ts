@@ -98,11 +98,15 @@ function withReport(group: readonly BackupVolume[], report: TaskReport, task: Re
 }
 
 function uploaded(volume: BackupVolume, result: unknown): BackupVolume | undefined {
-  const { bytes, files, inconsistency, isConsistent, snapshot } = (result ?? {}) as Readonly<Record<string, unknown>>;
+  const { bytes, files, inconsistency, isConsistent, pauseWarning, snapshot } = (result ?? {}) as Readonly<
+    Record<string, unknown>
+  >;
   if (typeof snapshot !== 'string' || !/^[\da-f]{8,64}$/.test(snapshot)) return undefined;
   const count = (value: unknown) => (Number.isSafeInteger(value) && Number(value) > 0 ? Number(value) : undefined);
   const copy = given({ ...withState(volume, 'Uploaded'), snapshot, files: count(files), bytes: count(bytes) });
-  if (isConsistent !== false) return { ...copy, consistency: isConsistent === true ? 'Consistent' : 'Unknown' };
+  const warning = typeof pauseWarning === 'string' && { pauseWarning: pauseWarning.slice(0, reasonLengthMax) };
+  if (isConsistent !== false)
+    return { ...copy, ...warning, consistency: isConsistent === true ? 'Consistent' : 'Unknown' };
   return { ...copy, consistency: 'Inconsistent', inconsistency: String(inconsistency).slice(0, reasonLengthMax) };
 }
 

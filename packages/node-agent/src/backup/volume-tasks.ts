@@ -154,8 +154,10 @@ export class VolumeTasks {
         },
       },
     });
-    const { consistency } = capture;
-    const verdict = consistency.isConsistent ? consistency : { isConsistent: false, inconsistency: consistency.reason };
+    const { consistency, pauseWarning } = capture;
+    const verdict = consistency.isConsistent
+      ? { ...consistency, ...(pauseWarning !== undefined && { pauseWarning }) }
+      : { isConsistent: false, inconsistency: consistency.reason };
     return (direct ?? (await this.#upload(task, context, capture))).map((copy) => ({ ...copy, ...verdict }));
   }
 

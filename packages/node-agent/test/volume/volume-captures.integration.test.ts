@@ -1,8 +1,8 @@
-// Requires: root, rsync, mkfs.xfs, mkfs.ext4
+// Requires: root, rsync, mkfs.xfs, mkfs.ext4, inotifywait
 
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, readFileSync, utimesSync } from 'node:fs';
+import { existsSync, readFileSync, statSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Pod } from '@berth/api';
 import { temporaryDirectory } from '@berth/testing';
@@ -26,11 +26,11 @@ const contentOf = (path: string): string =>
   sh(path, `{ find . -printf '%p %y %m %U %n %T@ %l\\n'; find . -type f -exec md5sum {} +; } | sort`);
 
 /** A node with the volumes `data` and `wal`, and one pod that keeps changing the times of `wal` unless it is paused. */
-async function openNode(type: 'ext4' | 'xfs', files = 'echo 1 >data/rows') {
+async function openNode(type: 'ext4' | 'xfs', files = 'echo 1 >data/rows', sizeMiB = type === 'xfs' ? 320 : 64) {
   await using stack = new AsyncDisposableStack();
   const { path } = stack.use(await temporaryDirectory('captures'));
   const volumes = join(path, 'volumes');
-  stack.use(await mountLoopDisk(volumes, type, type === 'xfs' ? 320 : 64));
+  stack.use(await mountLoopDisk(volumes, type, sizeMiB));
   sh(volumes, `mkdir data wal; ${files}`);
   const annotations: Record<string, string> = {};
   const containers = new Map([['db', 'id']]);
@@ -127,6 +127,107 @@ line'; touch -d @5 a/f b/f rows new*; echo 1 >one; ln one two; ln one three; tou
     expect(sh(capture.pathOf('data'), 'cat dump')).toBe('dump\n');
     expect(sh(node.volumes, 'ls data')).toBe('rows\n');
   });
+});
+
+describe('a volume with many files', () => {
+  const files = `cd data; mkdir many a b tree tree/deep gone-tree 'new
+line'; seq 2000 | split -l 1 -a 3 - many/; for name in a/f b/f rows gone tree/deep/f gone-tree/f new*/ one; do
+    [ -d "$name" ] && name=$name/f; echo "$name" >"$name"; touch -d @5 "$name"; done; ln one two; ln -s a link`;
+  const changes = `echo ROWS >rows; touch -d @5 rows; echo 2 >"$(echo new*)/f"; mv a c; mv b a; mv c b; rm -r gone gone-tree link
+    mv tree moved; echo 2 >moved/deep/f; ln -s ../wal tree; mkdir -p link/empty; echo 1 >"link/$(printf '\\377 %%w')"
+    echo 2 >>many/aab; rm many/aac; chmod 700 many; chown 999 .; mkfifo pipe`;
+  const overflow = 'for i in $(seq $(($(cat /proc/sys/fs/inotify/max_queued_events) + 9000))); do : >many/aad; done';
+
+  test.each([
+    ['only the changes are cloned in the pause', changes, { pauses: 1, compares: false }],
+    ['all files are compared if events are lost', `${overflow}; ${changes}`, { pauses: 1, compares: true }],
+    ['hard links stay', `${changes}; echo 2 >>one; ln many/aae third`, { pauses: 1, compares: true }],
+    ['a write through a removed name is copied', 'echo 2 >>one; rm one', { pauses: 1, compares: true }],
+    ['a change without an event causes a second pause', 'ln rows t; echo 2 >t; rm t', { pauses: 2, compares: true }],
+  ])('%s', async (_title, script, { compares, pauses }) => {
+    await using node = await openNode('xfs', files);
+    const [data, work] = [join(node.volumes, 'data'), join(node.volumes, '.captures/backup-0/data')];
+    // A comparison does not trust the times of files that are this new, and clones them again.
+    const unchangedCopy = () => statSync(join(work, compares ? 'data/many' : 'data/many/aaa')).birthtimeMs;
+    let [expected, clonedAtMs] = ['', 0];
+    node.on.paused = () => {
+      if (expected !== '') return;
+      clonedAtMs = unchangedCopy();
+      sh(data, `grep -q 1 ${work}/data/many/brief; rm many/brief; echo 2 >>late/f; ${script}`);
+      expected = contentOf(data);
+    };
+    node.hook('pre', 'cd data; mkdir late; echo 1 | tee late/f many/brief many/aaf; rm many/aag; : >>many/aah');
+    await using capture = await node.take({ hooks: true });
+    expect(capture).toMatchObject({ method: 'Reflink', consistency: consistent });
+    expect(contentOf(capture.pathOf('data'))).toBe(expected);
+    expect([node.states.length / 2, existsSync(join(work, '.shape'))]).toEqual([pauses, compares]);
+    expect(unchangedCopy()).toBe(clonedAtMs);
+  });
+
+  test.each([1, 4])('random changes throughout the capture are all in it (seed %i)', async (seed) => {
+    await using node = await openNode('xfs', files);
+    const program = `let state = ${seed};
+      const below = (count) => (state = (state * 48271) % 2147483647) % count;
+      const pick = (names) => names[below(names.length)];
+      const directory = () => pick(['a', 'b', 'tree', 'tree/deep', 'a/deep', 'c']);
+      const file = () => (below(2) ? directory() + '/f' + below(4) : 'many/aa' + pick('bcdefgh'));
+      const append = () => fs.appendFileSync(file(), String(state));
+      const changes = [append, append, append, () => fs.rmSync(file()), () => fs.renameSync(file(), file()),
+        () => fs.chmodSync(directory(), 0o700 + below(64)), () => fs.truncateSync(file(), below(9)),
+        () => fs.mkdirSync(directory()), () => below(9) || fs.renameSync(directory(), directory()),
+        () => below(40) || fs.rmSync(directory(), { recursive: true })];
+      console.log(); setInterval(() => { try { pick(changes)() } catch {} }, 2)`;
+    const data = join(node.volumes, 'data');
+    const writer = spawn(process.execPath, ['-e', program], { cwd: data });
+    node.defer(() => void writer.kill('SIGKILL'));
+    await once(writer.stdout, 'data');
+    let expected = '';
+    node.on.paused = () => {
+      sh('/', `kill -STOP ${writer.pid}; until grep -q stopped /proc/${writer.pid}/status; do :; done`);
+      // A changed hard link makes the pause compare all files.
+      if (seed % 4 === 0) sh(data, 'echo >>one');
+      expected = contentOf(data);
+    };
+    node.on.running = () => writer.kill('SIGCONT');
+    await using capture = await node.take();
+    expect(capture.consistency).toEqual(consistent);
+    expect(contentOf(capture.pathOf('data'))).toBe(expected);
+  });
+
+  test('a write through a memory map is copied, although it causes no event', async () => {
+    await using node = await openNode('xfs', files);
+    const writer = spawn('xfs_io', ['data/rows'], { cwd: node.volumes });
+    node.defer(() => void writer.kill('SIGKILL'));
+    const write = async (commands: string): Promise<void> => {
+      writer.stdin.write(`${commands}\nmsync -x\n`);
+      await once(writer.stderr, 'data');
+    };
+    await write('mmap -rw 0 4096\nclose');
+    node.on.paused = () => write('mwrite -S 0x41 0 4');
+    node.on.running = () => write('mwrite -S 0x42 0 4');
+    await using capture = await node.take();
+    expect(sh(capture.pathOf('data'), 'cat rows')).toBe('AAAA\n');
+    expect([capture.consistency, node.states]).toEqual([consistent, ['paused', 'running']]);
+  });
+});
+
+test('a volume is cloned although a host directory is copied with it', async () => {
+  await using node = await openNode('xfs', 'fallocate -l 150M data/rows; mkdir ../host; echo 1 >../host/f');
+  const host = join(node.volumes, '../host');
+  node.on.paused = () => sh(node.volumes, 'echo 2 | tee data/new ../host/f');
+  await using capture = await node.take({ host: { paths: [host], isUser: () => true } });
+  expect(capture.consistency).toEqual(consistent);
+  expect(sh('/', `cat ${capture.pathOf('data')}/new ${capture.pathOf(host)}/f`)).toBe('2\n2\n');
+});
+
+test('a database is not paused for a copy that cannot finish', async () => {
+  await using node = await openNode('ext4', 'yes | head -c 40M >data/rows', 160);
+  node.use(setInterval(() => utimesSync(join(node.volumes, 'data/rows'), 1, 1), 1));
+  await using capture = await node.take({ pauseSeconds: 0.001 });
+  const reason = /40 MiB of changed files need about \d+ s.*"berth node storage node-1 --loop-file"/;
+  expect(capture.consistency).toEqual({ isConsistent: false, reason: expect.stringMatching(reason) });
+  expect(statSync(join(capture.pathOf('data'), 'rows')).size).toBe(40 * 2 ** 20);
+  expect(node.states).toEqual([]);
 });
 
 test('hooks that stop all writes give a consistent capture even if the pause is too short', async () => {

@@ -36,6 +36,7 @@ export interface BackupVolume {
   readonly bytes?: number;
   readonly consistency?: 'Consistent' | 'Inconsistent' | 'Unknown';
   readonly inconsistency?: string;
+  readonly pauseWarning?: string;
   readonly message?: string;
   readonly reason?: TaskFailure;
   readonly repeats?: number;
@@ -82,5 +83,6 @@ export const backupVolume: Message<BackupVolume> = message({
     isPin: flag(17, 'The claim only keeps a service on its node, so its own volume does not count as data.'),
     hostPaths: texts(18, 'The directories of the node that are to be copied with the claim.'),
     hostDirectories: list(19, 'The copies of those directories.', hostDirectory),
+    pauseWarning: text(20, 'Present if the pause of the pods has sufficed, but was near its limit.'),
   },
 });

@@ -18,6 +18,7 @@ export const lastBackupTimeAnnotation = 'berth.dev/last-backup-time';
 export const lastBackupBytesAnnotation = 'berth.dev/last-backup-bytes';
 export const lastBackupErrorAnnotation = 'berth.dev/last-backup-error';
 export const lastBackupInconsistencyAnnotation = 'berth.dev/last-backup-inconsistency';
+export const lastBackupPauseAnnotation = 'berth.dev/last-backup-pause-warning';
 export const restoreFromAnnotation = 'berth.dev/restore-from';
 export const restoreProgressAnnotation = 'berth.dev/restore-progress';
 export const restoreErrorAnnotation = 'berth.dev/restore-error';
@@ -54,11 +55,12 @@ interface ClaimBackup {
   readonly bytes: number;
   readonly hostPaths: readonly string[];
   readonly inconsistency: string | undefined;
+  readonly pauseWarning?: string | undefined;
 }
 
 /** The annotations that record a backup as the last one of a claim. Undefined removes an annotation. */
 export function lastBackupAnnotations(backup: ClaimBackup): Readonly<Record<string, string | undefined>> {
-  const { bytes, hostPaths, inconsistency, name, time } = backup;
+  const { bytes, hostPaths, inconsistency, name, pauseWarning, time } = backup;
   return {
     [lastBackupAnnotation]: name,
     [lastBackupTimeAnnotation]: time,
@@ -66,6 +68,7 @@ export function lastBackupAnnotations(backup: ClaimBackup): Readonly<Record<stri
     [lastHostBackupsAnnotation]:
       hostPaths.length === 0 ? undefined : JSON.stringify(Object.fromEntries(hostPaths.map((path) => [path, time]))),
     [lastBackupInconsistencyAnnotation]: inconsistency,
+    [lastBackupPauseAnnotation]: pauseWarning,
     [lastBackupErrorAnnotation]: undefined,
   };
 }

@@ -4,7 +4,9 @@ import { messageOf, type World } from '@berth/world';
 import type { PodSuspension, Suspension, SuspensionRequest } from '../../suspension/pod-suspension.ts';
 import { SpaceRefusal, type VolumeSpace } from '../space/volume-space.ts';
 import { timestampMarginMs } from './capture-scripts.ts';
-import type { LocalCopy, Scan, Step } from './local-copy.ts';
+import type { LocalCopy, Scan } from './local-copy.ts';
+import { PauseAdvice } from './pause-advice.ts';
+import type { Step } from './script-runs.ts';
 
 /** Reads the volumes themselves if the node cannot copy them, before a post hook undoes the work of its pre hook. */
 interface DirectReader {
@@ -37,6 +39,8 @@ export interface CaptureResult {
   readonly method: 'Reflink' | 'Staging' | 'Live';
   readonly takenAtMs: number;
   readonly pausedMs: number;
+  /** Present if the pause has sufficed, but was near its limit. It includes the remedy. */
+  readonly pauseWarning?: string;
   readonly consistency: { readonly isConsistent: true } | { readonly isConsistent: false; readonly reason: string };
 }
 
@@ -50,6 +54,7 @@ export interface VolumeUsers {
 export interface CaptureRunOptions {
   readonly request: CaptureRequest;
   readonly copy: LocalCopy;
+  readonly nodeName: string;
   readonly suspension: Pick<PodSuspension, 'during' | 'hasHooks' | 'hasPostHooks'>;
   users(): Promise<VolumeUsers>;
   readonly space: Pick<VolumeSpace, 'usableBytes' | 'write'>;
@@ -64,12 +69,15 @@ const passesMax = 4;
 /** While pre hooks run beside a staging copy, the free space is checked at this interval. */
 const spaceCheckMs = 200;
 const emptyScan: Scan = { totalBytes: 0, staleBytes: 0, state: 'changed' };
-const notPaused = 'files changed during the copy, and the containers were not paused';
+const filesChanged = 'files changed during the copy';
+const notPaused = `${filesChanged}, and the containers were not paused`;
+const backupPauseSetting = 'berth.dev/backup-pause-seconds on the pod';
 const containersChanged = 'a container started, stopped or was resumed during the pause';
 
 /** The passes of one capture. It is consistent if the last pass was inside a pause, or if no file changed during it. */
 export class CaptureRun {
   readonly #options: CaptureRunOptions;
+  readonly #advice: PauseAdvice;
   #scan: Scan = emptyScan;
   #stagedBytes = 0;
   #takenAtMs = 0;
@@ -81,7 +89,11 @@ export class CaptureRun {
   #wasReadUnchanged = false;
 
   constructor(options: CaptureRunOptions) {
+    const { copy, nodeName, request } = options;
+    const annotation = request.hooks === true ? backupPauseSetting : 'berth.dev/standby-pause';
+    const limit = { seconds: request.pauseSeconds, setting: request.pauseSetting ?? annotation, nodeName };
     this.#options = options;
+    this.#advice = new PauseAdvice(limit, copy);
   }
 
   async run(): Promise<CaptureResult> {
@@ -172,9 +184,21 @@ export class CaptureRun {
       const live = { ...liveResult(failure, world), pausedMs: this.#pausedMs };
       return this.#wasReadUnchanged ? { ...live, consistency: { isConsistent: true } } : live;
     }
+    const result = { method: copy.method, takenAtMs: this.#takenAtMs, pausedMs: this.#pausedMs };
     const reason = this.#inconsistency;
-    const consistency = reason === undefined ? ({ isConsistent: true } as const) : { isConsistent: false, reason };
-    return { method: copy.method, takenAtMs: this.#takenAtMs, pausedMs: this.#pausedMs, consistency };
+    if (reason !== undefined)
+      return { ...result, consistency: { isConsistent: false, reason: this.#withRemedy(reason) } };
+    const pauseWarning = this.#pausedMs > 0 ? this.#advice.warning(this.#pausedMs) : undefined;
+    return { ...result, consistency: { isConsistent: true }, ...(pauseWarning !== undefined && { pauseWarning }) };
+  }
+
+  /** The command of a backup fails with the reason, so each of its reasons needs a remedy. */
+  #withRemedy(reason: string): string {
+    const { hooks, pauseSeconds } = this.#options.request;
+    if (hooks !== true) return reason;
+    if (reason === containersChanged) return `${reason}: repeat the backup when the containers keep running`;
+    if (reason !== notPaused && reason !== filesChanged) return reason;
+    return `${reason}: ${pauseSeconds === 0 ? `raise ${backupPauseSetting}` : 'stop the program that writes them, and repeat the backup'}`;
   }
 
   async #attempt(signal: AbortSignal, work: () => Promise<void>): Promise<void> {
@@ -188,13 +212,24 @@ export class CaptureRun {
 
   /** Leaves as little as possible for the pause. */
   async #prepare(step: Step): Promise<void> {
-    const { copy } = this.#options;
-    if (copy.method === 'Reflink') return await copy.sync(step);
-    this.#scan = await copy.scan(step);
+    const { copy, space } = this.#options;
+    if (copy.method === 'Staging') await this.#stage(step);
+    if (!copy.hasClones || this.#inconsistency === undefined) return;
+    const { mode, signal } = step;
+    await space.write({ title: 'the capture', bytes: 0, isUrgent: mode !== 'background', signal }, (grant) =>
+      copy.cloneEarly({ mode, signal: grant.signal }),
+    );
+    await copy.sync(step);
+  }
+
+  async #stage(step: Step): Promise<void> {
+    this.#scan = await this.#options.copy.scan(step);
     for (let passes = 0; passes < passesMax; passes += 1) {
       const before = this.#scan.staleBytes;
       await this.#checkedPass(step);
       const { staleBytes, state } = this.#scan;
+      // The first pass reads from the disk, so it is too slow to justify a refusal.
+      if (passes === 0 && this.#advice.refusal(staleBytes) !== undefined) continue;
       if (staleBytes <= smallRestBytes || (state === 'changed' && staleBytes > before * 0.75)) return;
     }
   }
@@ -249,7 +284,19 @@ export class CaptureRun {
     }
   }
 
-  async #copyPaused({ pause, signal }: Suspension, locked: VolumeUsers): Promise<void> {
+  async #copyPaused(held: Suspension, locked: VolumeUsers): Promise<void> {
+    const refusal = this.#advice.refusal(this.#scan.staleBytes);
+    if (refusal !== undefined) {
+      this.#inconsistency = refusal;
+      return;
+    }
+    await this.#pausedPass(held, locked);
+    if (this.#inconsistency !== undefined) return;
+    if (!(await this.#options.copy.confirm({ mode: 'urgent', signal: held.signal })))
+      await this.#pausedPass(held, locked);
+  }
+
+  async #pausedPass({ pause, signal }: Suspension, locked: VolumeUsers): Promise<void> {
     const { request, users } = this.#options;
     const before = await users();
     const { outcome, pausedMs } = await pause(request.pauseSeconds * 1_000, () =>
@@ -261,11 +308,10 @@ export class CaptureRun {
       before.fingerprint !== undefined &&
       before.fingerprint === after.fingerprint;
     this.#pausedMs = pausedMs;
-    const annotation = request.hooks === true ? 'berth.dev/backup-pause-seconds on the pod' : 'berth.dev/standby-pause';
     this.#inconsistency = {
       held: hadSameWriters ? undefined : containersChanged,
       interrupted: containersChanged,
-      expired: `the last changes could not be copied within the pause of ${request.pauseSeconds} s: raise ${request.pauseSetting ?? annotation}`,
+      expired: this.#advice.expiry(),
     }[outcome];
   }
 
@@ -274,7 +320,7 @@ export class CaptureRun {
     await this.#pass(step);
     this.#scan = await this.#options.copy.scan(step);
     if (this.#scan.state === 'unchanged') this.#inconsistency = undefined;
-    else this.#inconsistency ??= 'files changed during the copy';
+    else this.#inconsistency ??= filesChanged;
   }
 
   /** A capture takes no turn: the task that it belongs to has one, possibly on another node. */
@@ -284,10 +330,12 @@ export class CaptureRun {
     const isUrgent = mode !== 'background';
     let hasBegun = false;
     const pass = (): Promise<void> =>
-      space.write({ title: 'the capture', bytes, isUrgent, signal }, (grant) => {
+      space.write({ title: 'the capture', bytes, isUrgent, signal }, async (grant) => {
         hasBegun = true;
         this.#takenAtMs = world.clock.wallMs();
-        return copy.pass({ mode, signal: grant.signal });
+        const startedMs = world.clock.monotonicMs();
+        await copy.pass({ mode, signal: grant.signal });
+        if (mode !== 'paused') this.#advice.recordPass(this.#scan.staleBytes, world.clock.monotonicMs() - startedMs);
       });
     try {
       await pass();

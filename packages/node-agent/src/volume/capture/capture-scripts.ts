@@ -8,11 +8,11 @@ export const timestampMarginMs = 1_100;
  * Lists every entry with its inode and change time, which a pod cannot set. `.settled` omits the entries that changed
  * after `$recent`, and `.stale` has those that the copy may lack.
  */
-const list = String.raw`
+const list = (more = ''): string => String.raw`
 [ "$mode" = paused ] || sync -f "$source"
 entry='%y %k %i %C@ %P\0'
 complete=1
-find "$source/" -xdev -fprintf .all "$entry" ! -newerct "$recent" -fprintf .settled "$entry" || complete=0
+find "$source/" -xdev ${more} -fprintf .all "$entry" ! -newerct "$recent" -fprintf .settled "$entry" || complete=0
 for list in .all .settled; do sort -z -S 32M -T . -o $list $list; done
 touch .copied-all .copied-settled
 comm -z -23 .all .copied-settled >.stale
@@ -22,7 +22,7 @@ comm -z -23 .all .copied-settled >.stale
  * Prints the KiB of all and of stale entries, the bytes of `.stale`, and 1 if the list is as it was before the copy.
  * It syncs first, because a write through a memory map updates the times only if its page was clean.
  */
-const scan = String.raw`${list}
+const scan = String.raw`${list()}
 for list in .all .stale; do
   cut -z -d ' ' -f 2,3 $list | tr '\0' '\n' | sort -u -S 32M -T . | awk '{ sum += $1 } END { printf "%.0f\n", sum }'
 done
@@ -38,7 +38,7 @@ const rememberList = 'cp .all .copied-all; cp .settled .copied-settled';
  */
 const stage = String.raw`
 command -v rsync >/dev/null || { echo 'rsync is not installed: install the package rsync on this node' >&2; exit 127; }
-if [ "$mode" = paused ]; then ${list} [ $complete = 1 ]; fi
+if [ "$mode" = paused ]; then ${list()} [ $complete = 1 ]; fi
 ${rememberList}
 mkdir -p .root "$name"
 mount -n -t tmpfs -o size=64m,mode=700 tmpfs .root
@@ -80,6 +80,157 @@ rm -rf --one-file-system "./$name"
 if cp -a -x --reflink=always -T "$volumes/$name" "./$name"; then echo 0; else echo 23; fi
 `;
 
+/** A volume with more entries is cloned before the pause. A clone of this many takes about 0.1 s. */
+const clonedInPauseMax = 2_000;
+
+const hasManyFiles = `
+count=$(find "$source/" -xdev -printf . 2>/dev/null | head -c ${clonedInPauseMax + 1} | wc -c)
+echo $((count > ${clonedInPauseMax}))
+`;
+
+export const missingWatcher = 'inotifywait is not installed';
+
+/** Watches the directories that exist now, and lists them in `.watched`. Its own recursion would miss some. */
+const watch = String.raw`${withoutLinks}
+: >.watched
+command -v inotifywait >/dev/null || { echo ${missingWatcher} >&2; exit 127; }
+mkdir -p .barrier
+find "$volumes/$name" -xdev -name '*
+*' -prune -o -type d -printf '%i/%P\0' 2>/dev/null | sort -z -S 32M -T . >.watched
+{ echo "$work/.barrier"; sed -z 's|^[^/]*|.|' .watched | tr '\0' '\n'; } >.watch-list
+cd "$volumes/$name"
+exec inotifywait --monitor --fromfile "$work/.watch-list" --no-newline --format '%e %w%f%0' \
+  --event modify,attrib,close_write,move,move_self,create,delete,delete_self,unmount,q_overflow
+`;
+
+const hasOtherErrors = `grep -qv 'No such file or directory$' .errors`;
+
+/** Fails if an entry is incomplete for another reason than that it has vanished. */
+const cloneEarly = `${withoutLinks}
+${rememberList}
+rm -rf --one-file-system "./$name"
+code=0
+cp -a -x --reflink=always -T "$volumes/$name" "./$name" 2>.errors || code=$?
+[ $code -le 1 ]
+if ${hasOtherErrors}; then exit 1; fi
+`;
+
+/** What a volume and its clone have in common. */
+const shapeTo = (file: string): string =>
+  String.raw`\( -type d -fprintf ${file} 'd 0 0 %P\0' -o -fprintf ${file} '%y %s %T@ %P\0' \)`;
+
+/** Lists the clone in `.cloned` and the volume's files by inode in `.inodes`, and prints the directories without a watch. */
+const index = `
+find "./$name" ${shapeTo('.cloned')}
+sort -z -S 32M -T . -o .cloned .cloned
+by_inode() { sed -z -n "$1" .copied-all | cut -z -d ' ' -f 3,5- | sed -z 's| |/|' | sort -z -S 32M -T .; }
+by_inode '/^d/!p' >.inodes
+for list in .looked-up .caught-up .replaced; do : >$list; done
+by_inode '/^d/p' | comm -z -23 - .watched | cut -z -d / -f 2-
+`;
+
+/**
+ * Writes through a memory map or asynchronous I/O cause no event until the file is closed. So this prints the files that
+ * any process has open for writing or in a shared mapping, each only once, and then creates the file that its input names.
+ * Its own open file shows that the search works. Mappings count on any device, because btrfs reports another one there.
+ */
+const openFiles = String.raw`
+exec 5>.own
+find /proc/[0-9]*/fd -maxdepth 1 -type l -perm -u=w -lname '/*' -print0 >.descriptors 2>/dev/null || true
+timeout -s KILL 2 xargs -0 stat -L -c '%d %i' <.descriptors >.stats 2>/dev/null || [ $? = 123 ]
+grep -qx "$(stat -c '%d %i' .own)" .stats
+{
+  sed -n "s/^$(stat -c %d .) //p" .stats
+  grep -ahs '^[^ ]* ...s ' /proc/[0-9]*/maps | cut -d ' ' -f 5
+} | sort -u >.open
+comm -23 .open .looked-up | tr '\n' '\0' >.wanted
+join -z -t / .wanted .inodes >.found
+cut -z -d / -f 2- .found
+sort -u -o .looked-up .looked-up .open
+: >".barrier/$(cat <&4)"
+`;
+
+/**
+ * Removes the paths of `.remove` from the clone, and clones those of `.add`. Only one run of cp keeps hard links, so with
+ * `$single` it fails if it needs several.
+ */
+const replace = `
+xargs -0 -r rm -rf --one-file-system -- <.remove
+(cd "$volumes"; xargs -0 -r $single cp -a -x --reflink=always --parents -t "$work" --) <.add
+`;
+
+const copyDirectoryAttributes = String.raw`
+[ ! -s .directories ] || rsync --from0 --files-from=.directories --dirs --perms --owner --group --times --acls --xattrs \
+  --numeric-ids --modify-window=-1 '--filter=-x system.*' '--filter=-x trusted.SGI_ACL_*' "$volumes/" ./ >&2
+`;
+
+/** Passes on the paths of its input for which the test holds. */
+const select = (test: string): string =>
+  String.raw`xargs -0 -r sh -c 'for path; do if [ -L "$path" ] || ${test}; then printf "%s\0" "$path"; fi; done' sh`;
+
+/** Replaces the paths of `.listed`. It prints 0 and exits if a file has several names, because an event has only one. */
+const replaceEntries = String.raw`
+existing() { ${select('[ -e "$path" ]')}; }
+files() { xargs -0 -r sh -c 'find "$@" -xdev ! -type d -printf "%n %i %C@\n"' sh; }
+existing <.listed >.remove
+files <.remove >.removed
+(cd "$volumes"; existing) <.listed >.add
+(cd "$volumes"; files) <.add >.added
+if grep -qv '^1 ' .removed .added; then echo 0; exit; fi
+single=
+${replace}
+cat .added >>.replaced
+`;
+
+/** Replaces the files of its input while the pods run, and prints 1 if that has worked for all that still exist. */
+const catchUp = `${withoutLinks}
+cat <&4 >.listed
+cat .listed >>.caught-up
+{ ${replaceEntries} } 2>.errors || true
+if ${hasOtherErrors}; then echo 0; else echo 1; fi
+`;
+
+/** Its input has the changed entries, each after an `e`, and the directories, each after a `d`. It prints 1 at the end. */
+const replaceListed = `${withoutLinks}
+: >.paused
+cat <&4 >.changes
+sed -z -n 's/^e//p' .changes >.listed
+sed -z -n 's/^d//p' .changes >.directories
+${replaceEntries}
+${copyDirectoryAttributes}
+echo 1
+`;
+
+/** Replaces what has a new change time, differs from `.cloned` or was replaced since that list, with its other names. */
+const replaceStale = String.raw`${withoutLinks}
+${list(String.raw`${shapeTo('.shape')} \( -type d -o -links 1 -o -fprintf .links '%i/%P\0' \)`)}
+[ $complete = 1 ]
+for list in .shape .links; do sort -z -S 32M -T . -o $list $list; done
+paths() { sed -z -n "$1" "$2" | cut -z -d ' ' -f "$3"; }
+named() { sed -z "s|^|$name/|; s|/\$||" | sort -z -u -S 32M -T .; }
+comm -z -13 .cloned .shape >.new
+comm -z -23 .cloned .shape >.gone
+(cd "$volumes"; ${select('{ [ -e "$path" ] && [ ! -d "$path" ]; }')}) <.caught-up >.again
+{ paths '/^d/!p' .stale 3; (cd "$volumes"; xargs -0 -r stat --printf '%i\0' --) <.again; } >.stale-inodes
+sort -z -u -S 32M -T . .stale-inodes | join -z -t / - .links >.linked
+{ paths '/^d/!p' .stale 5-; paths '/^d/!p' .new 4-; cut -z -d / -f 2- .linked .again; } | named >.add
+{ paths '/^d/p' .stale 5-; paths '/^d/p' .new 4-; } | named >.directories
+paths p .gone 4- | named | sort -z -u - .caught-up | xargs -0 -r rm -rf --one-file-system --
+cp .add .remove
+single=
+[ ! -s .linked ] || single='-x -n 1000000 -s 1000000'
+${replace}
+${copyDirectoryAttributes}
+`;
+
+/** Prints 1 if a file has last changed before the pause, and was cloned neither early nor in the pause since. */
+const missed = String.raw`
+find "$source/" -xdev ! -type d ! -newercm .paused -printf '%i %C@\n' 2>/dev/null | sort -u -S 32M -T . >.old
+{ cut -z -d ' ' -f 3,4 .copied-all | tr '\0' '\n'; cut -d ' ' -f 2,3 .replaced; } | sort -u -S 32M -T . >.known
+comm -23 .old .known >.missed
+if [ -s .missed ]; then echo 1; else echo 0; fi
+`;
+
 /** A pod can replace a host directory or a parent with a link. The working directory holds on to it after the check. */
 const hostSource = `
 mkdir -p "$3/.source"
@@ -89,9 +240,15 @@ mount -n --no-canonicalize --bind . "$3/.source"
 source=$3/.source
 `;
 
-const scripts = { scan, stage, probe, clone, remember: rememberList, sync: 'sync -f "$source"' };
+export type ScriptName =
+  | ('scan' | 'stage' | 'probe' | 'clone' | 'remember' | 'sync')
+  | ('hasManyFiles' | 'watch' | 'cloneEarly' | 'index' | 'openFiles')
+  | ('catchUp' | 'replaceListed' | 'replaceStale' | 'missed');
 
-export type ScriptName = 'scan' | 'stage' | 'probe' | 'clone' | 'remember' | 'sync';
+const scripts: Readonly<Record<ScriptName, string>> = {
+  ...{ scan, stage, probe, clone, remember: rememberList, sync: 'sync -f "$source"' },
+  ...{ hasManyFiles, watch, cloneEarly, index, openFiles, catchUp, replaceListed, replaceStale, missed },
+};
 
 /** The script is the first process of a PID namespace. It exits with all others when the agent's descriptor 3 closes. */
 export function captureScript(name: ScriptName, { isOnHost }: { readonly isOnHost?: true }): string {
@@ -101,6 +258,7 @@ source=$1 name=$2 mode=$4 recent=$5
 mkdir -p -m 700 "$(dirname "$3")" "$3"
 ${isOnHost ? hostSource : ''}
 cd "$3"
+exec 4<&0
 trap 'exit 1' TERM
 (read -r _ <&3 || kill $$) &
 (${scripts[name]}) &

@@ -1,30 +1,12 @@
-import { once } from 'node:events';
-import { realWorld } from '@berth/world';
 import type { HostCommands } from '../../host/host-commands.ts';
-import { captureScript, type ScriptName, timestampMarginMs } from './capture-scripts.ts';
+import type { ScriptName } from './capture-scripts.ts';
+import { EarlyClone } from './early-clone.ts';
+import { type CopyPlace, runScript, type ScriptResult, type Step } from './script-runs.ts';
 
-/** A script that takes longer is killed, and the capture falls back to the live directories. */
-const scriptTimeoutMs = 6 * 3_600_000;
-const errorLengthMax = 500;
 const vanishedFiles = 24;
 
-/** Paths are those on the host. */
-export interface CopyPlace {
-  readonly name: string;
-  readonly source: string;
-  /** `source` is a host directory, not a volume. */
-  readonly isOnHost?: true;
-  /** Receives the copy, under `name`, and the lists of its files. */
-  readonly workDirectory: string;
-}
-
-export interface Step {
-  /** `background` has a low priority. `paused` needs no preceding scan. */
-  readonly mode: 'background' | 'urgent' | 'paused';
-  readonly signal: AbortSignal;
-}
-
 export interface Scan {
+  /** Cloned volumes count in neither size. */
   readonly totalBytes: number;
   /** The size of the files that the next pass has to copy. */
   readonly staleBytes: number;
@@ -32,97 +14,121 @@ export interface Scan {
   readonly state: 'unchanged' | 'recent' | 'changed';
 }
 
-/** The copies of several volumes on their own disk. */
-export class LocalCopy {
+/** The copies of several volumes on their own disk. Disposing of it ends its processes, and leaves its files. */
+export class LocalCopy implements AsyncDisposable {
+  /** `Staging` if any place is copied. */
   readonly method: 'Reflink' | 'Staging';
+  readonly hasClones: boolean;
+  readonly lacksReflinks: boolean;
+  lacksWatcher = false;
   /** Why the last pass has left out files that still exist. */
   failure: string | undefined;
   readonly #commands: Pick<HostCommands, 'startOnHost'>;
   readonly #places: readonly CopyPlace[];
+  readonly #cloned: readonly CopyPlace[];
+  readonly #early = new Map<CopyPlace, EarlyClone>();
 
   private constructor(
     commands: Pick<HostCommands, 'startOnHost'>,
     places: readonly CopyPlace[],
-    method: LocalCopy['method'],
+    cloned: readonly CopyPlace[],
   ) {
     this.#commands = commands;
     this.#places = places;
-    this.method = method;
+    this.#cloned = cloned;
+    this.method = cloned.length === places.length ? 'Reflink' : 'Staging';
+    this.hasClones = cloned.length > 0;
+    this.lacksReflinks = !this.hasClones && places.some(({ isOnHost }) => !isOnHost);
   }
 
-  /** Uses reflinks if they work for all volumes. */
-  static open(
+  /** Clones the volumes if reflinks work for all of them. Host directories are always copied. */
+  static async open(
     commands: Pick<HostCommands, 'startOnHost'>,
     places: readonly CopyPlace[],
     signal: AbortSignal,
   ): Promise<LocalCopy> {
-    if (places.some(({ isOnHost }) => isOnHost)) return Promise.resolve(new LocalCopy(commands, places, 'Staging'));
-    const cloned = new LocalCopy(commands, places, 'Reflink');
-    return cloned.#runAll('probe', { mode: 'urgent', signal }).then(
-      () => cloned,
-      () => new LocalCopy(commands, places, 'Staging'),
-    );
+    const volumes = places.filter(({ isOnHost }) => !isOnHost);
+    const probes = volumes.map((place) => runScript(commands, 'probe', place, { mode: 'urgent', signal }));
+    const canClone = (await Promise.allSettled(probes)).every(({ status }) => status === 'fulfilled');
+    return new LocalCopy(commands, places, canClone ? volumes : []);
   }
 
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const place of this.#places) await this.#dropEarlyClone(place);
+  }
+
+  /** Clones the volumes that have too many files for a pause. Their copies are not consistent afterwards. */
+  async cloneEarly(step: Step): Promise<void> {
+    await all(this.#cloned, async (place) => {
+      await this.#dropEarlyClone(place);
+      if ((await this.#run('hasManyFiles', place, step)).numbers[0] === 0) return;
+      const clone = new EarlyClone((script, ...rest) => runScript(this.#commands, script, place, ...rest), place.name);
+      this.#early.set(place, clone);
+      await clone.create(step).catch(() => this.#dropEarlyClone(place));
+      step.signal.throwIfAborted();
+      this.lacksWatcher ||= clone.lacksWatcher;
+    });
+  }
+
+  /** A clone first writes the file's changed pages, which should not happen in the pause. */
   async sync(step: Step): Promise<void> {
-    await this.#runAll('sync', step);
+    await all(this.#cloned, async (place) => {
+      await this.#run('sync', place, step);
+      const clone = this.#early.get(place);
+      if (clone === undefined) return;
+      await clone.catchUp(step);
+      await this.#run('sync', place, step);
+    });
   }
 
   async scan(step: Step): Promise<Scan> {
-    const results = await this.#runAll('scan', step);
-    const sum = (at: number): number => results.reduce((total, { numbers }) => total + Number(numbers[at]), 0);
-    const state = sum(3) !== results.length ? 'changed' : sum(2) === 0 ? 'unchanged' : 'recent';
-    return { totalBytes: sum(0) * 1024, staleBytes: sum(1) * 1024, state };
+    const results = await all(this.#places, (place) => this.#run('scan', place, step));
+    const staged = results.filter((_, at) => !this.#cloned.includes(this.#places[at] as CopyPlace));
+    const sum = (list: readonly ScriptResult[], at: number): number =>
+      list.reduce((total, { numbers }) => total + Number(numbers[at]), 0);
+    const state = sum(results, 3) !== results.length ? 'changed' : sum(results, 2) === 0 ? 'unchanged' : 'recent';
+    return { totalBytes: sum(staged, 0) * 1024, staleBytes: sum(staged, 1) * 1024, state };
   }
 
   /** Makes the next scan compare with the last one, without a pass. The copy is useless afterwards. */
   async remember(step: Step): Promise<void> {
-    await this.#runAll('remember', step);
+    await all(this.#places, (place) => this.#run('remember', place, step));
   }
 
   /** Copies what the last scan has found. */
   async pass(step: Step): Promise<void> {
-    const results = await this.#runAll(this.method === 'Reflink' ? 'clone' : 'stage', step);
+    const results = await all(this.#places, async (place) => {
+      if (step.mode === 'paused' && (await this.#updateEarlyClone(place, step))) return { numbers: [0], errors: '' };
+      await this.#dropEarlyClone(place);
+      return await this.#run(this.#cloned.includes(place) ? 'clone' : 'stage', place, step);
+    });
     this.failure = results.find(({ numbers: [code] }) => code !== 0 && code !== vanishedFiles)?.errors;
   }
 
-  /** Settles only when all scripts have ended. */
-  async #runAll(script: ScriptName, step: Step) {
-    const runs = this.#places.map((place) => this.#run(script, place, step));
-    await Promise.allSettled(runs);
-    return await Promise.all(runs);
+  /** False if the paused pass has missed a change. The next one compares all files. */
+  async confirm(step: Step): Promise<boolean> {
+    return (await all([...this.#early.values()], (clone) => clone.confirm(step))).every(Boolean);
   }
 
-  async #run(script: ScriptName, place: CopyPlace, { mode, signal }: Step) {
-    const { name, source, workDirectory } = place;
-    signal.throwIfAborted();
-    // The times of files come from the real clock. The formats of `date` differ between GNU and uutils.
-    const recent = `@${((realWorld.clock.wallMs() - timestampMarginMs) / 1_000).toFixed(3)}`;
-    // The kernel derives the I/O priority from the nice value.
-    const child = this.#commands.startOnHost('nice', [
-      ...['-n', mode === 'background' ? '10' : '0'],
-      ...['unshare', '--mount', '--propagation', 'slave', '--pid', '--fork', '--kill-child'],
-      ...['sh', '-c', captureScript(script, place), 'sh', source, name, workDirectory, mode, recent],
-    ]);
-    let [output, errors] = ['', ''];
-    for (const stream of child.stdio) stream?.on('error', () => undefined);
-    child.stdout?.on('data', (bytes: Buffer) => {
-      output += bytes.toString();
-    });
-    child.stderr?.on('data', (bytes: Buffer) => {
-      errors = (errors + bytes.toString()).slice(0, errorLengthMax);
-    });
-    const kill = (): void => {
-      child.kill('SIGKILL');
-      child.stdio[3]?.destroy();
-    };
-    using _timer = setTimeout(kill, scriptTimeoutMs);
-    signal.addEventListener('abort', kill, { once: true });
-    const [code] = await once(child, 'close').finally(() => signal.removeEventListener('abort', kill));
-    signal.throwIfAborted();
-    errors = errors.trim().replaceAll('\n', '; ');
-    if (code !== 0)
-      throw new Error(errors || `the step "${script}" ${code === null ? 'was killed' : `exited with code ${code}`}`);
-    return { numbers: output.trim().split(/\s+/).map(Number), errors };
+  /** With false, the whole volume has to be cloned. */
+  async #updateEarlyClone(place: CopyPlace, step: Step): Promise<boolean> {
+    const clone = this.#early.get(place);
+    return clone !== undefined && (await Promise.allSettled([clone.update(step)]))[0].status === 'fulfilled';
   }
+
+  async #dropEarlyClone(place: CopyPlace): Promise<void> {
+    await this.#early.get(place)?.[Symbol.asyncDispose]();
+    this.#early.delete(place);
+  }
+
+  #run(script: ScriptName, place: CopyPlace, step: Step): Promise<ScriptResult> {
+    return runScript(this.#commands, script, place, step);
+  }
+}
+
+/** Settles only when all work has ended. */
+async function all<Item, Result>(items: readonly Item[], work: (item: Item) => Promise<Result>): Promise<Result[]> {
+  const runs = items.map(work);
+  await Promise.allSettled(runs);
+  return await Promise.all(runs);
 }

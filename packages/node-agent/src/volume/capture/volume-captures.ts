@@ -17,7 +17,8 @@ import {
   type CaptureRunOptions,
   type VolumeUsers,
 } from './capture-run.ts';
-import { type CopyPlace, LocalCopy } from './local-copy.ts';
+import { LocalCopy } from './local-copy.ts';
+import type { CopyPlace } from './script-runs.ts';
 
 /** The files of several volumes. Disposing of it removes the copy, and never rejects. */
 export interface Capture extends CaptureResult, AsyncDisposable {
@@ -25,7 +26,7 @@ export interface Capture extends CaptureResult, AsyncDisposable {
   pathOf(directory: string): string;
 }
 
-export interface VolumeCapturesOptions extends Pick<CaptureRunOptions, 'space' | 'suspension' | 'world'> {
+export interface VolumeCapturesOptions extends Pick<CaptureRunOptions, 'nodeName' | 'space' | 'suspension' | 'world'> {
   readonly commands: Pick<HostCommands, 'startOnHost'>;
   readonly directories: PodDirectories;
   usersOf(directories: readonly string[], isHostUser?: (pod: Pod) => boolean): Promise<VolumeUsers>;
@@ -93,12 +94,14 @@ export class VolumeCaptures implements AsyncDisposable {
       await this.#remove(workDirectory);
       places.push({ name: savedHostDirectory, source, workDirectory, isOnHost: true });
     }
+    await using copy = await LocalCopy.open(commands, places, request.signal);
     const result = await new CaptureRun({
       ...this.#options,
       request,
-      copy: await LocalCopy.open(commands, places, request.signal),
+      copy,
       users: () => usersOf(request.directories, request.host?.isUser),
       discard: async () => {
+        await copy[Symbol.asyncDispose]();
         for (const { workDirectory } of places) await this.#remove(workDirectory);
       },
     }).run();

@@ -18,9 +18,13 @@ export async function takeCapture(
   const { directories } = request;
   const { world } = process;
   const contents = new Map<string, Content | undefined>();
-  const copy: Pick<agentParts.LocalCopy, 'failure' | 'method' | 'pass' | 'scan' | 'sync'> = {
-    method: world.random.integer(2) === 0 ? 'Reflink' : 'Staging',
+  const hasClones = world.random.integer(2) === 0;
+  const copy: Omit<agentParts.LocalCopy, 'remember' | typeof Symbol.asyncDispose> = {
+    method: hasClones ? 'Reflink' : 'Staging',
+    ...{ hasClones, lacksReflinks: !hasClones, lacksWatcher: false },
     failure: undefined,
+    cloneEarly: async () => undefined,
+    confirm: async () => true,
     sync: ({ signal }) => copyDelay(process, signal),
     async scan({ signal }) {
       await world.timers.sleep(50, signal);
@@ -36,6 +40,7 @@ export async function takeCapture(
   };
   const result = await new agentParts.CaptureRun({
     ...{ request, space, suspension, world },
+    nodeName: 'node',
     copy: copy as agentParts.LocalCopy,
     async users() {
       const uids = disk.podsMounting(...directories);
