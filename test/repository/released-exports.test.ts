@@ -10,10 +10,7 @@ interface Manifest {
 const released: Record<string, string[]> = JSON.parse(readSource('test/repository/released-exports.json'));
 
 /** Later values for programs outside this repository, by entry point. A name that is listed here can never be removed. */
-const added: Readonly<Record<string, readonly string[]>> = {
-  '@berth/api': ['optionalSurgeAnnotation', 'routedPort', 'routedPortsAnnotation', 'startPeriodAnnotation'],
-  '@berth/api/stack': ['optionalSurgeAnnotation', 'routedPort', 'routedPortsAnnotation', 'startPeriodAnnotation'],
-};
+const added: Readonly<Record<string, readonly string[]>> = {};
 
 /** The source file of each entry point, such as `@berth/api/backup`. */
 const entryPoints = new Map<string, string>(

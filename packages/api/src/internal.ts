@@ -32,6 +32,12 @@ export {
 export { storedBackupPhase } from './berth/v1/stored-backup.ts';
 export { isCount } from './berth/v1/task-report.ts';
 export { backupPauseSecondsMax } from './core/v1/backup-annotations.ts';
+export {
+  optionalSurgeAnnotation,
+  routedPort,
+  routedPortsAnnotation,
+  startPeriodAnnotation,
+} from './core/v1/docker-restarts.ts';
 export { digestsOf, type ImageOrigin, imageOrigin } from './core/v1/image-origin.ts';
 export {
   abbreviatedImage,

@@ -27,11 +27,11 @@ export class ApiFailure extends Error {
     this.causes = causes;
     this.resource = resource;
   }
-}
 
-/** Formats an API error as kubectl does. */
-export function failureLine({ message, reason }: ApiFailure): string {
-  return `Error from server (${reason}): ${message}`;
+  /** The error as kubectl prints it. */
+  get line(): string {
+    return `Error from server (${this.reason}): ${this.message}`;
+  }
 }
 
 export interface JsonRequest {

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { messageOf, realWorld } from '@berth/world';
 import { Command, type Option } from 'commander';
-import { ApiClient, ApiFailure, failureLine } from './client/api-client.ts';
+import { ApiClient, ApiFailure } from './client/api-client.ts';
 import { accessVariable, findKubeconfig, hasKubeconfig, loadKubeconfig } from './client/kubeconfig.ts';
 import { accountCommands } from './commands/account-commands.ts';
 import { backupCommand } from './commands/backup-command.ts';
@@ -55,7 +55,7 @@ export async function runCommandLine(args: readonly string[]): Promise<void> {
     if (help !== undefined && (await runService(help))) return;
     await berth.parseAsync(help ?? args, { from: 'user' });
   } catch (error) {
-    terminal.error(error instanceof ApiFailure ? failureLine(error) : `berth: ${errorMessage(error)}`);
+    terminal.error(error instanceof ApiFailure ? error.line : `berth: ${errorMessage(error)}`);
     process.exitCode = 1;
   }
 }

@@ -1,3 +1,3 @@
 // What `berth --help` and `berth get` need. The index also loads every kind of `@berth/api`.
-export { ApiFailure, failureLine, noneIfForbidden } from '@berth/api/basics';
+export { ApiFailure, noneIfForbidden } from '@berth/api/basics';
 export { discover, pathOf, qualifiedName, selectionsOf } from './resources.ts';

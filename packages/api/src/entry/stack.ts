@@ -29,7 +29,6 @@ export {
   hasPendingRestart,
   healthCheckCondition,
   kubernetesBackoffMs,
-  optionalSurgeAnnotation,
   pacedRestartCount,
   podCondition,
   repeatedCrashesCondition,
@@ -39,11 +38,8 @@ export {
   restartRequestedReason,
   restartsInPlace,
   restartWithAnnotation,
-  routedPort,
-  routedPortsAnnotation,
   startLimitMs,
   startLimitReason,
-  startPeriodAnnotation,
   startupWindowMs,
 } from '../core/v1/docker-restarts.ts';
 export {

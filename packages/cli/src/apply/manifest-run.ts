@@ -16,7 +16,7 @@ import {
   valuesAt,
 } from '@berth/client';
 import type { World } from '@berth/world';
-import { type ApiClient, ApiFailure, failureLine, ServerUnreachable } from '../client/api-client.ts';
+import { type ApiClient, ApiFailure, ServerUnreachable } from '../client/api-client.ts';
 import { type LoadedManifests, loadManifests, type ManifestChoice } from '../client/manifest-files.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
@@ -155,5 +155,5 @@ function errorLines(manifest: Manifest, error: unknown): readonly string[] {
   const places = [...new Set(fields)].flatMap((field) =>
     field === undefined || field === '' ? [] : [`  ${manifest.locate(field)}: ${field}`],
   );
-  return [`${manifest.source}: ${failureLine(error)}`, ...places];
+  return [`${manifest.source}: ${error.line}`, ...places];
 }

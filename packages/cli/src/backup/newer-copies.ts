@@ -12,7 +12,7 @@ import {
 import { type Backup, findObject, isPinClaim, type Restore, restoresPath, type StoredBackup } from '@berth/api/backup';
 import { isOnlyInconsistent } from '@berth/api/internal';
 import { copyStateOf, type VolumeSnapshot } from '@berth/api/volume-copy';
-import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
+import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { keptDeletion } from '../restore/claim-deletions.ts';
 import { claimPath, ifStatus, itemsOf } from '../volume/volume-access.ts';
 import { storedPath } from './backups.ts';
@@ -50,7 +50,7 @@ export async function newerCopies(client: ApiClient, data: RestoredData, moment:
   };
   const found = Object.entries(sources).map(([name, list]) =>
     list(client, data, moment).catch((error: unknown) => {
-      if (error instanceof ApiFailure) return [`${name} were not checked: ${failureLine(error)}`];
+      if (error instanceof ApiFailure) return [`${name} were not checked: ${error.line}`];
       throw error;
     }),
   );

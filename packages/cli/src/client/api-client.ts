@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers';
 import type { ServerEntry, StatusReasonInfo } from '@berth/api';
 import { parseExactJson, statusReasons } from '@berth/api/basics';
 import type { FailureCause, JsonRequest } from '@berth/client';
-import { ApiFailure, failureLine } from '@berth/client/basics';
+import { ApiFailure } from '@berth/client/basics';
 import type { World } from '@berth/world';
 import type { WebSocket } from 'ws';
 import { ClusterAgent } from './cluster-agent.ts';
@@ -14,7 +14,7 @@ import { bearerHeader, type ClusterAccess } from './kubeconfig.ts';
 import type { PipelinedRequest } from './request-pipeline.ts';
 import type { SavedServer } from './saved-servers.ts';
 
-export { ApiFailure, failureLine };
+export { ApiFailure };
 
 /** The server did not respond at all, so further requests are likely to fail too. */
 export class ServerUnreachable extends Error {}

@@ -1,6 +1,6 @@
 import { discover, pathOf, qualifiedName, selectionsOf, type Target, unlessGone } from '@berth/client';
 import { type ManifestRun, runManifests } from '../apply/manifest-run.ts';
-import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
+import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
@@ -67,7 +67,7 @@ async function removeAll(command: DeleteCommand, remove: (target: Target) => Pro
       await remove(target);
     } catch (error) {
       if (!(error instanceof ApiFailure)) throw error;
-      terminal.error(failureLine(error));
+      terminal.error(error.line);
       exitCode = 1;
     }
   }

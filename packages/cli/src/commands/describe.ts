@@ -1,7 +1,7 @@
 import { formatAge } from '@berth/api';
 import { discover, pathOf, type ResourceInfo, selectionsOf } from '@berth/client';
 import type { World } from '@berth/world';
-import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
+import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { cellText } from '../terminal/plain-text.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
@@ -62,7 +62,7 @@ export async function describe(
         for (const line of await eventLines(client, object, client.asOfMs ?? world.clock.wallMs())) terminal.line(line);
       } catch (error) {
         if (!(error instanceof ApiFailure) || error.code !== 404) throw error;
-        terminal.error(failureLine(error));
+        terminal.error(error.line);
         exitCode = 1;
       }
     }

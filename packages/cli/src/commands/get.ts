@@ -1,7 +1,7 @@
 import { formatYaml } from '@berth/api/basics';
 import type { ResourceInfo, Selection } from '@berth/client';
 import { discover, pathOf, qualifiedName, selectionsOf } from '@berth/client/basics';
-import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
+import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { type GetOptions, namespaceOf } from './get-options.ts';
@@ -71,7 +71,7 @@ async function answers<T>(
       found.push(await client.json<T>({ path: pathOf(resource, namespace, name), accept }));
     } catch (error) {
       if (!(error instanceof ApiFailure) || error.code !== 404) throw error;
-      terminal.error(failureLine(error));
+      terminal.error(error.line);
     }
   }
   return { found, missing: names.length - found.length };

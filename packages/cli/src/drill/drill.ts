@@ -2,7 +2,7 @@ import type { Drill } from '@berth/api/drill';
 import { runPlan } from '@berth/rehearsal';
 import { durationText, effectText, parseDrill, runScenario, type Scenario, secretNamespacesOf } from '@berth/scenario';
 import { messageOf } from '@berth/world';
-import { ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
+import { ApiClient, ApiFailure } from '../client/api-client.ts';
 import { loadKubeconfig } from '../client/kubeconfig.ts';
 import { loadManifests } from '../client/manifest-files.ts';
 import { type DevContext, stateOf } from '../dev/dev-cluster.ts';
@@ -40,7 +40,7 @@ export async function drill(commands: PlanContext, dev: DevContext, path: string
     else if (flags.on === 'cluster') await commands.withClient((client) => drillCluster(commands, client, file, flags));
     else await commands.withClient((client) => drillFork(terminal, client, file, flags));
   } catch (error) {
-    terminal.error(error instanceof ApiFailure ? failureLine(error) : `berth: ${messageOf(error)}`);
+    terminal.error(error instanceof ApiFailure ? error.line : `berth: ${messageOf(error)}`);
     process.exitCode = error instanceof DrillAborted ? drillExitCodes.aborted : drillExitCodes.notRun;
   }
 }

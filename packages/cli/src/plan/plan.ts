@@ -10,7 +10,7 @@ import {
   withFindings,
 } from '@berth/scenario';
 import { messageOf } from '@berth/world';
-import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
+import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import type { PlanContext } from './fork-source.ts';
 import { clusterSource, snapshotSource } from './fork-source.ts';
@@ -27,7 +27,7 @@ export async function plan(commands: PlanContext, flags: PlanFlags): Promise<voi
     const request = await planRequestOf({ ...commands, client: undefined }, flags);
     process.exitCode = print(terminal, await run(terminal, source, request, flags), flags.snapshot, flags);
   } catch (error) {
-    terminal.error(error instanceof ApiFailure ? failureLine(error) : `berth: ${withFlagName(messageOf(error))}`);
+    terminal.error(error instanceof ApiFailure ? error.line : `berth: ${withFlagName(messageOf(error))}`);
     process.exitCode = planExitCodes.notRun;
   }
 }

@@ -1,7 +1,7 @@
 // What a workload needs so that its updates fail no request through the ingress.
 import type { ApiObject, Container, Ingress, PodTemplateSpec, Service } from '@berth/api';
 import { holdRequestsAnnotation, holdSecondsMax } from '@berth/api/autoscaling';
-import { routedPortsAnnotation } from '@berth/api/stack';
+import { routedPortsAnnotation } from '@berth/api/internal';
 import { startPeriodOf } from './health.ts';
 import { type Conversion, objectName, serviceLabel } from './object-parts.ts';
 import type { PodGroup } from './pods.ts';

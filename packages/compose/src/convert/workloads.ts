@@ -9,8 +9,9 @@ import {
   restartAnnotationKey,
   restartOnFailure,
 } from '@berth/api';
+import { optionalSurgeAnnotation, startPeriodAnnotation } from '@berth/api/internal';
 import { autoRollbackAnnotation } from '@berth/api/rollout';
-import { optionalSurgeAnnotation, startPeriodAnnotation, startupWindowMs } from '@berth/api/stack';
+import { startupWindowMs } from '@berth/api/stack';
 import type { Fields } from '../document/fields.ts';
 import { canaryAnnotations, canaryKey } from './canary.ts';
 import type { ImageFacts } from './cluster-facts.ts';

@@ -2,7 +2,8 @@
 import { parseTime, waitsForWorkloads } from '@berth/api';
 import { isPodReady } from '@berth/api/health';
 import type { ServiceReport } from '@berth/api/internal';
-import { optionalSurgeAnnotation, podCondition, startPeriodAnnotation } from '@berth/api/stack';
+import { optionalSurgeAnnotation, startPeriodAnnotation } from '@berth/api/internal';
+import { podCondition } from '@berth/api/stack';
 import { contentKey } from '../cluster/content-versions.ts';
 import { podProblem } from '../cluster/pod-problem.ts';
 import { serviceState } from '../cluster/service-state.ts';

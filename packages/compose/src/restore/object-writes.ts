@@ -19,7 +19,7 @@ import {
   withMetadata,
   writeRestoration,
 } from '@berth/api/backup';
-import { ApiFailure, failureLine } from '@berth/client/basics';
+import { ApiFailure } from '@berth/client/basics';
 import { objectPath, type RestoreWriter, type TargetRestoration, titleOf } from './restoration.ts';
 
 export interface WriteOptions {
@@ -86,7 +86,7 @@ export async function writeAll(
   const failures: string[] = [];
   const attempt = async ({ target }: TargetRestoration, work: () => Promise<string | undefined>): Promise<void> => {
     const failure = await work().catch((error: unknown) => {
-      if (error instanceof ApiFailure) return failureLine(error);
+      if (error instanceof ApiFailure) return error.line;
       throw error;
     });
     if (failure !== undefined) failures.push(`${titleOf(target)}: ${failure}`);

@@ -1,6 +1,6 @@
 import type { Job } from '@berth/api';
 import { type ComparedObject, patchForRestore } from '@berth/api/backup';
-import { ApiFailure, failureLine } from '@berth/client/basics';
+import { ApiFailure } from '@berth/client/basics';
 import type { DeployContext } from '../cluster/deploy-context.ts';
 import { stackLabel } from '../convert/object-parts.ts';
 import { stackNameOf } from '../phases/later-workloads.ts';
@@ -33,7 +33,7 @@ export async function stopCompletedJobs(
       } catch (error) {
         if (!(error instanceof ApiFailure)) throw error;
         terminal.error(
-          `Warning: the Jobs of stack ${stack} run on the restored data only with "berth stack deploy --force-recreate": ${failureLine(error)}`,
+          `Warning: the Jobs of stack ${stack} run on the restored data only with "berth stack deploy --force-recreate": ${error.line}`,
         );
       }
 }

@@ -1,4 +1,4 @@
-import { routedPort } from '@berth/api/stack';
+import { routedPort } from '@berth/api/internal';
 import { StallDetector, type World } from '@berth/world';
 import type { CheckTarget, HealthChecker, HealthResult } from './health-check.ts';
 import type { ProbeKind, ProbeSettings } from './probe-settings.ts';
