@@ -53,7 +53,7 @@ async function findProxies(): Promise<number> {
   const { items }: { readonly items: readonly EndpointSlice[] } = JSON.parse(
     await cluster.kubectl.run('get', 'endpointslices', '-n', 'kube-system', '-o', 'json'),
   );
-  const slice = items.find(({ metadata }) => metadata.name.endsWith('-80'));
+  const slice = items.find(({ metadata }) => metadata.name?.endsWith('-80'));
   for (const { addresses, nodeName } of slice?.endpoints ?? [])
     proxies.set(nodeName, { host: addresses[0], port: slice?.ports?.[0]?.port });
   return proxies.size;
