@@ -194,18 +194,23 @@ line'; seq 2000 | split -l 1 -a 3 - many/; for name in a/f b/f rows gone tree/de
     expect(contentOf(capture.pathOf('data'))).toBe(expected);
   });
 
-  test('a write through a memory map is copied, although it causes no event', async () => {
+  test.each([
+    ['an old file', 'true'],
+    ['a file that is created during the capture', 'echo rows >data/next; mv data/next data/rows'],
+    ['a file that is renamed during the capture', 'echo rows >data/gone; mv data/gone data/rows'],
+  ])('a write through a memory map of %s is copied, although it causes no event', async (_title, script) => {
     await using node = await openNode('xfs', files);
-    const writer = spawn('xfs_io', ['data/rows'], { cwd: node.volumes });
+    const writer = spawn('xfs_io', { cwd: node.volumes });
     node.defer(() => void writer.kill('SIGKILL'));
     const write = async (commands: string): Promise<void> => {
       writer.stdin.write(`${commands}\nmsync -x\n`);
       await once(writer.stderr, 'data');
     };
-    await write('mmap -rw 0 4096\nclose');
-    node.on.paused = () => write('mwrite -S 0x41 0 4');
-    node.on.running = () => write('mwrite -S 0x42 0 4');
-    await using capture = await node.take();
+    node.hook('pre', script);
+    node.on.paused = () => write('open data/rows\nmmap -rw 0 4096\nclose\nmwrite -S 0x41 0 4');
+    // A write to a clean page renews the change time, which hides the earlier write from the check after the pause.
+    node.on.running = () => write('msync -s 0 4096\nmwrite -S 0x42 0 4');
+    await using capture = await node.take({ hooks: true });
     expect(sh(capture.pathOf('data'), 'cat rows')).toBe('AAAA\n');
     expect([capture.consistency, node.states]).toEqual([consistent, ['paused', 'running']]);
   });

@@ -125,13 +125,14 @@ find "./$name" ${shapeTo('.cloned')}
 sort -z -S 32M -T . -o .cloned .cloned
 by_inode() { sed -z -n "$1" .copied-all | cut -z -d ' ' -f 3,5- | sed -z 's| |/|' | sort -z -S 32M -T .; }
 by_inode '/^d/!p' >.inodes
-for list in .looked-up .caught-up .replaced; do : >$list; done
+for list in .looked-up .caught-up .caught-up-inodes .replaced; do : >$list; done
 by_inode '/^d/p' | comm -z -23 - .watched | cut -z -d / -f 2-
 `;
 
 /**
  * Writes through a memory map or asynchronous I/O cause no event until the file is closed. So this prints the files that
- * any process has open for writing or in a shared mapping, each only once, and then creates the file that its input names.
+ * any process has open for writing or in a shared mapping, and then creates the file that its input names. It searches
+ * the long list `.inodes` only once for each. Files that were created or renamed since are in `.caught-up-inodes`.
  * Its own open file shows that the search works. Mappings count on any device, because btrfs reports another one there.
  */
 const openFiles = String.raw`
@@ -145,6 +146,8 @@ grep -qx "$(stat -c '%d %i' .own)" .stats
 } | sort -u >.open
 comm -23 .open .looked-up | tr '\n' '\0' >.wanted
 join -z -t / .wanted .inodes >.found
+sort -z -u -S 32M -T . -o .caught-up-inodes .caught-up-inodes
+tr '\n' '\0' <.open | join -z -t / - .caught-up-inodes >>.found
 cut -z -d / -f 2- .found
 sort -u -o .looked-up .looked-up .open
 : >".barrier/$(cat <&4)"
@@ -183,10 +186,13 @@ cat .added >>.replaced
 `;
 
 /** Replaces the files of its input while the pods run, and prints 1 if that has worked for all that still exist. */
-const catchUp = `${withoutLinks}
+const catchUp = String.raw`${withoutLinks}
 cat <&4 >.listed
 cat .listed >>.caught-up
-{ ${replaceEntries} } 2>.errors || true
+{
+  ${replaceEntries}
+  (cd "$volumes"; xargs -0 -r stat --printf '%i/%n\0' --) <.add | sed -z 's|/[^/]*||' >>.caught-up-inodes
+} 2>.errors || true
 if ${hasOtherErrors}; then echo 0; else echo 1; fi
 `;
 
