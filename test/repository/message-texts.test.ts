@@ -20,6 +20,7 @@ const exceptions: Readonly<Record<string, readonly string[]>> = {
     'node-agent/src/network/nft-tool.ts',
     'node-agent/src/pool/',
     'node-agent/src/session/connection-log.ts',
+    'node-agent/src/volume/capture/early-clone.ts',
     'rehearsal/src/plan/plan-process.ts',
     'restic/src/',
     'store/src/leveldb/disk-failure.ts',

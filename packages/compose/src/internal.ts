@@ -7,7 +7,7 @@ export type { HostCryptography } from './convert/object-parts.ts';
 export { type OtherProfiles, otherProfilesOf } from './convert/profile-groups.ts';
 export { EnvFileError } from './document/env-file.ts';
 export { variableFault } from './document/process-limits.ts';
-export { releaseFromClient } from './earlier-releases/client-release.ts';
+export { releaseFromClient } from './phases/client-release.ts';
 export { finishingLabel, keptDataLines } from './phases/data-phases.ts';
 export {
   laterWorkloadLine,

@@ -2,10 +2,10 @@
 // They take no lock, and do not judge host names.
 import { isReleaseFinished, type StackReleaseStatus } from '@berth/api/internal';
 import type { DeployContext } from '../cluster/deploy-context.ts';
-import { finishDeploy } from '../phases/client-completion.ts';
-import { carryOut } from '../phases/release-phases.ts';
-import type { ReleaseRequest } from '../phases/release-request.ts';
-import { deferredObjects } from '../phases/stack-writes.ts';
+import { finishDeploy } from './client-completion.ts';
+import { carryOut } from './release-phases.ts';
+import type { ReleaseRequest } from './release-request.ts';
+import { deferredObjects } from './stack-writes.ts';
 
 const pollMs = 500;
 
