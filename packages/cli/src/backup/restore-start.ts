@@ -64,13 +64,19 @@ export class RestoreStart {
   }
 
   /** A stack gets the review of a deploy. Returns whether the restore may begin. */
-  async confirm(backup: string, summary: string, { restorations }: RestorePlan, flags: ReviewFlags): Promise<boolean> {
+  async confirm(
+    backup: string,
+    summary: string,
+    { restorations }: RestorePlan,
+    flags: ReviewFlags & { readonly claim?: string | undefined },
+  ): Promise<boolean> {
     const [first] = this.#stacks;
     if (first === undefined) return await confirmed(this.#context.terminal, summary, flags.yes === true);
     const restored = restorations.map(({ past }) => past as unknown as ApiObject);
     const reviews = await Promise.all(this.#stacks.map((each) => reviewRestore(each, restored)));
     const stack = this.#stacks.map((each) => each.stack).join(', ');
-    const effect = `The data of ${stack} returns to the backup ${backup}, and the services that mount it restart. All later writes are set aside`;
+    const subject = flags.claim === undefined ? stack : `claim ${flags.claim} in ${stack}`;
+    const effect = `The data of ${subject} returns to the backup ${backup}, and the services that mount it restart. All later writes to it are set aside`;
     const dialogue = new ReviewDialogue({ ...first, stack }, flags);
     const changes = reviews.flatMap((each) => each.changes);
     const findings = [...reviews.flatMap((each) => each.findings), finding('earlier-data', backup, effect)];
