@@ -114,6 +114,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       name: 'failover',
       code: {
         'controllers/src/volume-copy/failover.ts': { except: ['seconds'] },
+        'controllers/src/volume-copy/completed-jobs.ts': {},
         'controllers/src/volume-copy/standby-group.ts': {
           only: ['missingCopy', 'predatesRestore', 'automaticSeconds', 'fencedAfterSeconds'],
         },

@@ -23,6 +23,7 @@ export { type DataReturn, parseRequest, type ReleaseRequest, requestBytesMax } f
 export type { PodRequest, PodResponse } from './phases/release-run.ts';
 export {
   activityOf,
+  awaitActiveRelease,
   awaitTurn,
   releaseObjects,
   removeReleaseObjects,

@@ -10,7 +10,7 @@ import {
   restoreFromAnnotation,
   restoresPath,
 } from '@berth/api/backup';
-import { keptDataLines, stopCompletedJobs } from '@berth/compose/internal';
+import { awaitActiveRelease, keptDataLines, stackNameOf, stopCompletedJobs } from '@berth/compose/internal';
 import { messageOf } from '@berth/world';
 import { ApiFailure } from '../client/api-client.ts';
 import { canAsk, confirmed } from '../terminal/confirmation.ts';
@@ -29,6 +29,9 @@ export interface ImportFlags {
   readonly size?: string;
   readonly yes?: boolean;
 }
+
+/** As for a deploy, the wait for a release ends after this time. */
+const releaseWaitSeconds = 600;
 
 /** `berth volume import`. Returns the exit code. */
 export async function importVolume(context: VolumeContext, text: string, flags: ImportFlags): Promise<number> {
@@ -70,8 +73,12 @@ async function importClaim(
   const asks = hasData || (layout?.onlyDirectory !== undefined && canAsk(terminal));
   if (asks && !(await confirmed(terminal, hasData ? warning : `Claim ${name} will get ${source.title}.`, yes)))
     return 1;
-  await importInto(context, claim, source.layout === undefined ? { ...source, onLayout: show } : source);
   const past = { metadata: { ...claim.metadata, name } };
+  const stack = stackNameOf(past);
+  // A migration that ran across the switch would count as completed on data that lacks its changes.
+  if (stack !== undefined) await awaitActiveRelease({ ...context, namespace, stack }, releaseWaitSeconds);
+  await importInto(context, claim, source.layout === undefined ? { ...source, onLayout: show } : source);
+  // This names the Jobs that the leader has stopped, and stops them if it runs 0.5.0.
   await stopCompletedJobs({ client, terminal }, [{ past, target: { namespace } }], []);
   return 0;
 }
@@ -142,6 +149,7 @@ export async function importInto(
   terminal.line(`restore/${restore.metadata.name} copies ${source.title} into claim ${name}`);
   await untilRestore(context, restore, ({ status }) => status?.phase === 'Staging');
   await upload(context, { name, namespace }, restore, source);
+  terminal.line(`restore/${restore.metadata.name} replaces the data, and continues if you stop this command`);
   const completed = await untilRestore(context, restore);
   terminal.line(`claim ${name} has the data of ${source.title}`);
   for (const line of keptDataLines(completed)) terminal.line(line);

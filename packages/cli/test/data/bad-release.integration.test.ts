@@ -294,7 +294,7 @@ test.concurrent('a deploy names the kept data of a new claim, and migrates it on
 test.concurrent('a deploy migrates a claim that was restored without its Jobs', async () => {
   const team = await stackWithData();
   await team.backUp();
-  await team.succeed(`${restoreOf(team)} --claim data`);
+  expect(await team.succeed(`${restoreOf(team)} --claim data`)).toContain('The data of claim data in ');
   await expectOneMoreMigration(team);
 });
 
@@ -328,7 +328,7 @@ test.concurrent('the restore of a stack is reviewed, ends without its command, a
   expect(rollback).toContain('returns to release 2');
 });
 
-test.concurrent('a restore waits for a running migration, and changes nothing before that is cancelled', async () => {
+test.concurrent('a restore and an import change nothing before a running migration is cancelled', async () => {
   const team = await damagedStack();
   const text = `volumes: {data: {}}
 services:
@@ -340,7 +340,9 @@ services:
   );
   await eventually(async () => expect(team.state()).toContain('migration:bad'));
   expect(await team.run(restoreOf(team), { stopAt: /^waiting/ })).toMatch(/waiting: release 3 .*berth stack cancel/);
-  expect(await team.run('berth get restores')).not.toContain('restore-');
+  const importing = `berth volume import data --from ${team.directory()} --yes`;
+  expect(await team.run(importing, { stopAt: /^waiting/ })).toMatch(/waiting: release 3 .*berth stack cancel/);
+  expect(await team.run('berth get restores')).not.toMatch(/restore-|import-/);
   const restored = team.succeed(restoreOf(team));
   await team.succeed(`berth stack cancel ${team.name}`);
   await restored;

@@ -62,19 +62,35 @@ export function activityOf(release: StackRelease): string {
  * this user's releases.
  */
 export async function awaitTurn(context: DeployContext, timeoutSeconds: number): Promise<Turn | undefined> {
+  const { terminal } = context;
+  const state = await awaitActiveRelease(context, timeoutSeconds);
+  if (state === 'forbidden') terminal.error(unmanagedWarning('you may not list stackreleases.berth.dev'));
+  if (typeof state === 'string') return undefined;
+  const { hasWaited, replaceable, sequence } = state;
+  if (replaceable !== undefined)
+    terminal.error(`${releaseTitle(replaceable)} has not succeeded, and this one supersedes it`);
+  return { sequence, replaces: replaceable?.metadata.name, hasWaited };
+}
+
+/** Waits until the active release has ended or may be replaced. A string says why the releases are unknown. */
+export async function awaitActiveRelease(
+  context: StackAccess & Pick<DeployContext, 'terminal'> & { readonly world: Omit<DeployContext['world'], 'random'> },
+  timeoutSeconds: number,
+): Promise<
+  (Omit<Turn, 'replaces'> & { readonly replaceable: StackRelease | undefined }) | 'forbidden' | 'unsupported'
+> {
   const { client, namespace, stack, terminal, world } = context;
   const deadlineMs = world.clock.wallMs() + timeoutSeconds * 1_000;
   const [first, isLacking] = await Promise.all([releaseObjects(context), serversLack(client, 'stackReleases')]);
-  if (isLacking) return undefined;
+  if (isLacking) return 'unsupported';
   const cancel = `berth stack cancel ${stack}${namespace === stack ? '' : ` -n ${namespace}`}`;
   let said: string | undefined;
   for (let all = first; all !== undefined; all = await releaseObjects(context)) {
     const active = all.filter((each) => !isReleaseFinished(each));
     const holder = active.find(({ status }) => status?.phase !== undefined) ?? currentRelease(active);
     if (holder === undefined || (active.length === 1 && holder.status?.replaceable)) {
-      if (holder !== undefined) terminal.error(`${releaseTitle(holder)} has not succeeded, and this one supersedes it`);
       const sequence = Math.max(0, ...all.map(({ spec }) => spec.sequence)) + 1;
-      return { sequence, replaces: holder?.metadata.name, hasWaited: said !== undefined };
+      return { sequence, replaceable: holder, hasWaited: said !== undefined };
     }
     const activity = activityOf(holder);
     if (world.clock.wallMs() >= deadlineMs)
@@ -83,8 +99,7 @@ export async function awaitTurn(context: DeployContext, timeoutSeconds: number):
     said = activity;
     await world.timers.sleep(pollMs);
   }
-  terminal.error(unmanagedWarning('you may not list stackreleases.berth.dev'));
-  return undefined;
+  return 'forbidden';
 }
 
 function unmanagedWarning(cause: string): string {

@@ -29,6 +29,7 @@ import { controllerOf, isDeleting } from '../ownership.ts';
 import { remainingDelayMs } from '../stored-time.ts';
 import { isUnreachable } from '../volume/claim-wait.ts';
 import { companionsOf, copiesWrite } from '../volume-copy/claimed-volume.ts';
+import { stoppedJobs } from '../volume-copy/completed-jobs.ts';
 import { isFailingOver } from '../volume-copy/failover.ts';
 import { withKeptStandby } from '../volume-copy/last-copies.ts';
 import { podDeletion } from '../volume-copy/pod-stopping.ts';
@@ -292,7 +293,9 @@ function release(run: Run): readonly Write[] {
   const ended = requestersOf(run).flatMap((member) =>
     endRequest(member, undefined, isAdopted(member) ? {} : restoredBackup(member)),
   );
-  return [...unlocks, ...ended, ...restoreStatus(restore, status, now)];
+  // An import ends without its command. The restore of a backup stops Jobs itself, because it may bring their results.
+  const imported = pending.filter(({ source }) => source.local?.kind === 'upload');
+  return [...stoppedJobs(imported, run.view), ...unlocks, ...ended, ...restoreStatus(restore, status, now)];
 }
 
 /** Unlocks the volumes at once. The restore ends when the staged files are removed, so that the next one keeps its own. */

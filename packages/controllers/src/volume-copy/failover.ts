@@ -1,5 +1,4 @@
 import { formatTime, resources, volumeAccess } from '@berth/api';
-import { stackLabel } from '@berth/api/stack';
 import { standbyLocations, withFailover, withoutFailover } from '@berth/api/volume-copy';
 import type { Now, View, Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
@@ -14,6 +13,7 @@ import {
   uniqueSuffix,
   usersOf,
 } from './claimed-volume.ts';
+import { stoppedJobs } from './completed-jobs.ts';
 import { failoverObstacle } from './copy-placement.ts';
 import { isFailoverForced, isFailoverRequested, isNodeGivenUp, mayGiveUpWrites } from './failover-consent.ts';
 import { podDeletion } from './pod-stopping.ts';
@@ -27,7 +27,7 @@ import {
 } from './standby-group.ts';
 import { checkWrites, recentChecks, targetCheckWrites } from './volume-checks.ts';
 
-const { jobs, nodes, pods } = resources;
+const { nodes, pods } = resources;
 
 /** The agent of a deleted Node gets this long to learn of its revocation and stop its pods. */
 const revocationMs = 10_000;
@@ -217,17 +217,4 @@ function endWrites({ claim, copies, location, volume }: ClaimedVolume, view: Vie
       event,
     ),
   ];
-}
-
-/** The copy may be older than a migration of the claim's stack. The next deploy runs a stopped Job again. */
-function stoppedJobs(locked: readonly ClaimedVolume[], view: View): readonly Write[] {
-  const stacks = locked.flatMap(({ claim }) => claim.metadata.labels?.[stackLabel] ?? []);
-  return (stacks.length === 0 ? [] : view.of(jobs).list(locked[0]?.claim.metadata.namespace))
-    .filter(({ metadata }) => stacks.includes(metadata.labels?.[stackLabel] ?? ''))
-    .filter(({ spec, status }) => status?.completionTime !== undefined && spec.parallelism !== 0)
-    .map((job) => ({
-      kind: 'update',
-      resource: jobs.resource,
-      object: { ...job, spec: { ...job.spec, parallelism: 0 } },
-    }));
 }

@@ -63,3 +63,26 @@ test.each<[string, object, object, string | undefined]>([
   const { object } = planRestore(restore, cluster, cluster.now).writes.at(-1) as object as { readonly object: Restore };
   expect([object.status?.phase, object.status?.claims?.[0]?.replaced]).toEqual(['Staging', replaced]);
 });
+
+test.each<[string, object, number]>([
+  ['an import makes the next deploy run the completed Job of its stack again', {}, 0],
+  ['a restore from a backup leaves that Job, which may belong to its data', { local: undefined }, 1],
+])('%s', (_what, fields, parallelism) => {
+  const cluster = new GivenCluster();
+  const labels = { 'berth.dev/stack': 'shop' };
+  cluster.addVolume('data', { claim: { metadata: { labels } } });
+  cluster.create('jobs.batch', {
+    metadata: { name: 'migrate', namespace: 'default', labels },
+    spec: { parallelism: 1, template: {} },
+    status: { completionTime: '2027-01-01T00:00:00Z' },
+  });
+  const upload = JSON.parse(localRestoreSource({ kind: 'upload' }, { id: 'own', replaces: 'data' }));
+  const restore = {
+    metadata: { namespace: 'default' },
+    spec: { claims: [{ name: 'data', source: JSON.stringify({ ...upload, ...fields }) }] },
+    status: { phase: 'Committing', claims: [{ name: 'data', nodeName: 'a', directory: 'data', step: 'Committed' }] },
+  } as object as Stored<Restore>;
+  // A new leader finds nothing left to do once the volume is unlocked, so the Job comes first.
+  cluster.apply({ writes: planRestore(restore, cluster, cluster.now).writes.slice(0, 1) });
+  expect(cluster.at('jobs.batch', 'default/migrate').spec).toMatchObject({ parallelism });
+});
