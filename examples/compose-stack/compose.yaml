@@ -13,6 +13,9 @@ services:
     volumes: [files:/var/www/html]
     networks: [default, database]
     x-berth-host: blog.example.com
+    # Two replicas can share these files, so a release that crashes leaves the old one serving.
+    deploy:
+      update_config: { order: start-first }
 
   db:
     image: mariadb:11

@@ -61,6 +61,8 @@ export const annotationValues: Annotations = {
   'berth.dev/volume-placement': '{"group":"data"}',
   'container.apparmor.security.beta.kubernetes.io/': 'runtime/default',
   'docker.berth.dev/behavior': 'true',
+  'docker.berth.dev/optional-surge': 'true',
+  'docker.berth.dev/routed-ports': 'web=80',
   'docker.berth.dev/container-name': `web.${first}`,
   'docker.berth.dev/extra-hosts': `web.${first}=192.0.2.1`,
   'docker.berth.dev/host-gateway': [`web.${first}`, 'shop.test'].join(),
