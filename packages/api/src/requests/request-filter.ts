@@ -30,6 +30,8 @@ export function requestTests(filter: RequestFilter): readonly RequestTest[] {
       throw badRequest(`${name}: expected at most ${filterLengthMax} characters, got ${text.length}`);
   const tests: RequestTest[] = [];
   if (status !== undefined) tests.push(statusTest(status));
+  if (durationMsMin !== undefined && durationMsMin < 0)
+    throw badRequest(`durationMsMin: expected at least 0, got ${durationMsMin}`);
   if (durationMsMin !== undefined) tests.push((record) => record.durationMs >= durationMsMin);
   if (route !== undefined) tests.push((record) => record.route === route);
   if (host !== undefined) {
