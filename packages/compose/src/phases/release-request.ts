@@ -5,7 +5,6 @@ import type { LiveService } from '../cluster/stack-view.ts';
 import type { CheckedPlan } from '../planning/plan-checks.ts';
 import type { StackPlan } from '../planning/stack-plan.ts';
 import { type Release, type ReleaseDetails, summaryOf } from '../records/release-records.ts';
-import type { RestoreRequest } from '../restore/restore-release.ts';
 
 /** The data that a rollback returns to. */
 export interface DataReturn {
@@ -34,6 +33,12 @@ export interface ReleaseRequest extends Pick<CheckedPlan, 'displaced' | 'plan' |
   readonly data?: DataReturn | undefined;
   /** Of the stored settings from which the plan was made. Absent if it does not depend on them, as for a rollback. */
   readonly settingsStamp?: string | undefined;
+}
+
+/** The restore of a stack. Only the directory `restore` reads its order. */
+export interface RestoreRequest<Order = object> {
+  readonly restore: Order;
+  readonly details: ReleaseDetails;
 }
 
 interface StoredRequest extends Omit<ReleaseRequest, 'plan' | 'unchanged'> {

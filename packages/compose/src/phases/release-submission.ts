@@ -17,7 +17,7 @@ import { beginRemoval, created, objectsOf, resourceOf, type StackObject } from '
 import { stackLabel } from '../convert/object-parts.ts';
 import { notPrepared } from '../planning/plan-checks.ts';
 import { type StackAccess, secretPath, streamCodec } from '../records/release-records.ts';
-import type { RestoreRequest } from '../restore/restore-release.ts';
+import type { RestoreRequest } from './release-request.ts';
 import { type ReleaseRequest, requestBytesMax, requestText } from './release-request.ts';
 
 /** The place of a release in the order of its stack. It must be taken before the release is planned. */

@@ -7,9 +7,9 @@ import { contentKey } from '../cluster/content-versions.ts';
 import { stackMembers } from '../cluster/stack-kinds.ts';
 import { stackNameOf } from '../phases/later-workloads.ts';
 import { recordRestore } from '../phases/release-recording.ts';
+import type { RestoreRequest } from '../phases/release-request.ts';
 import { type ReleasePorts, ReleaseRun, type StatusChange } from '../phases/release-run.ts';
 import { concludeRecord } from '../records/release-history.ts';
-import type { ReleaseDetails } from '../records/release-records.ts';
 import {
   type RestoreOrder,
   type RestorePorts,
@@ -20,21 +20,17 @@ import {
 import { planRestore } from './restore-plan.ts';
 import { awaitSwitch, RestoreCancelled } from './restore-progress.ts';
 
-export interface RestoreRequest {
-  readonly restore: RestoreOrder;
-  readonly details: ReleaseDetails;
-}
-
-type Run = ReleaseRun<RestoreRequest>;
+type Run = ReleaseRun<RestoreRequest<RestoreOrder>>;
 
 const messageLengthMax = 2_000;
 
 /** Continues from `status` until the release has ended. It rejects only if the status cannot be stored. */
 export async function carryOutRestore(
   ports: ReleasePorts & Pick<RestorePorts, 'sha256'>,
-  request: RestoreRequest,
+  stored: RestoreRequest,
   status: StackReleaseStatus,
 ): Promise<void> {
+  const request = stored as RestoreRequest<RestoreOrder>;
   const run = new ReleaseRun(ports, request, status);
   const { client, namespace, terminal, world } = run.context;
   const steps: RestorePorts = {
