@@ -56,6 +56,14 @@ export {
 } from './core/v1/image-reference.ts';
 export { shortListLengthMax } from './core/v1/json-annotation.ts';
 export { isOwnerTag, withoutNamespace } from './core/v1/namespace-images.ts';
+export {
+  type CopySource,
+  copyOfAnnotation,
+  copySourceOf,
+  isSealed,
+  type RefusedConnection,
+  sealAnnotation,
+} from './core/v1/namespace-seal.ts';
 export { dependenciesError } from './core/v1/pod-dependencies.ts';
 export { configSecrets, podSecrets, secretContents } from './core/v1/pod-secrets.ts';
 export {

@@ -27,7 +27,13 @@ import {
 import { wakesOnRequest } from '@berth/api/autoscaling';
 import { hostDirectoriesOf, isRestoreFinished, restoreSourceOf } from '@berth/api/backup';
 import { isNotificationSecret } from '@berth/api/health';
-import { extraHostsAnnotation, hasLongLists, isConversionFinished, isReleaseFinished } from '@berth/api/internal';
+import {
+  extraHostsAnnotation,
+  hasLongLists,
+  isConversionFinished,
+  isReleaseFinished,
+  isSealed,
+} from '@berth/api/internal';
 import { canaryStateOf, earlierTargetsAnnotation, targetPort, targetPortsAnnotation } from '@berth/api/rollout';
 import { hasDockerResolver } from '@berth/api/stack';
 import { awaitsClone, snapshotResources } from '@berth/api/volume-copy';
@@ -134,6 +140,7 @@ export const usedBy: Readonly<
   ],
   extraHosts: podMetadata(({ annotations }) => annotations?.[extraHostsAnnotation] !== undefined),
   requestLog: [],
+  sealedNamespaces: [use(resources.namespaces, isSealed, 'metadata.annotations')],
   requestLogSettings: [
     use(entrances, ({ spec }) => spec?.requestLog?.disabled || spec?.requestLog?.shortenClients, 'spec.requestLog'),
   ],

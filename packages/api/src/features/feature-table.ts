@@ -209,6 +209,12 @@ const rows = {
     needs: 'servers',
     earlier: 'removes a protection',
   },
+  sealedNamespaces: {
+    title: 'sealed namespaces and copies of stacks',
+    since: '0.6.0',
+    needs: 'both',
+    earlier: 'removes a protection',
+  },
 } as const;
 
 export type Feature = keyof typeof rows;
