@@ -66,6 +66,7 @@ export {
 } from './core/v1/namespace-seal.ts';
 export { dependenciesError } from './core/v1/pod-dependencies.ts';
 export { configSecrets, podSecrets, secretContents } from './core/v1/pod-secrets.ts';
+export { sealObstacle } from './core/v1/seal-obstacles.ts';
 export {
   type AttachedPath,
   type CopiedFiles,
@@ -83,6 +84,7 @@ export { composeVolumeAnnotation, pathLabel, volumeLabelOf } from './core/v1/vol
 export { holdsData, type NamedVolume, namedVolumes, resolveVolume } from './core/v1/volume-lookup.ts';
 export { type VolumeNames, volumeNamesOf, withVolumeNames } from './core/v1/volume-wording.ts';
 export { hasLongLists } from './earlier-releases/long-lists.ts';
+export { neededFeatures } from './features/feature-table.ts';
 export { type ExpiringCertificate, expiringCertificateAnnotation, expiryMessage } from './health/certificate-health.ts';
 export { releaseProblem, releaseTitle } from './health/release-health.ts';
 export { overdueSchedule } from './health/schedule-health.ts';
@@ -142,6 +144,7 @@ export {
 } from './requests/request-responses.ts';
 export { localityTest } from './restore/claim-locality.ts';
 export { savedClaims } from './restore/saved-claims.ts';
+export { isContainedKind, isWorkloadKind, podTemplateIn, withinSeal } from './restore/sealed-objects.ts';
 export { rolloutStateOf } from './rollout/rollout-state.ts';
 export type { ConversionTask, SwitchResult } from './storage/v1/conversion-task.ts';
 export {

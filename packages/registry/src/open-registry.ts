@@ -11,6 +11,7 @@ import type { DynamicAdmission } from './admission/dynamic-admission.ts';
 import { defaultIngressClass } from './admission/ingress-classes.ts';
 import { limitRanges } from './admission/limit-ranges.ts';
 import { namespaceLifecycle } from './admission/namespace-lifecycle.ts';
+import { sealedContents, sealMarks } from './admission/namespace-seal.ts';
 import { type NetworkRanges, nodePodCidrs, serviceAddresses, staticAddresses } from './admission/network-allocation.ts';
 import { newNodeTaint } from './admission/new-nodes.ts';
 import { pinnedImages } from './admission/pinned-images.ts';
@@ -166,6 +167,8 @@ async function withApiErrors<R>(operation: StoreOperation, run: () => Promise<R>
 function builtInSteps(options: RegistryOptions): readonly AdmissionStep[] {
   return [
     namespaceLifecycle,
+    sealMarks,
+    sealedContents,
     customResourceLifecycle,
     podPriority,
     priorityClasses,

@@ -1,4 +1,6 @@
 import type { Container } from '../core/v1/container.ts';
+import type { Namespace } from '../core/v1/namespace.ts';
+import { isSealed } from '../core/v1/namespace-seal.ts';
 import type { Node } from '../core/v1/node.ts';
 import type { PodSpec } from '../core/v1/pod-spec.ts';
 import { agentLabelsAnnotation, buildVersionAnnotation } from '../core/v1/topology-labels.ts';
@@ -225,6 +227,11 @@ const podRows = (Object.keys(rows) as Feature[]).filter((feature) => features[fe
 /** The features that a pod spec uses. */
 export function podFeatures(spec: PodSpec): readonly Feature[] {
   return podRows.filter((feature) => features[feature].podField?.(spec) !== undefined);
+}
+
+/** The features that an agent needs to run a pod in this namespace. */
+export function neededFeatures(spec: PodSpec, namespace: Pick<Namespace, 'metadata'> | undefined): readonly Feature[] {
+  return isSealed(namespace) ? [...podFeatures(spec), 'sealedNamespaces'] : podFeatures(spec);
 }
 
 const containerLists = ['initContainers', 'containers', 'ephemeralContainers'] as const;

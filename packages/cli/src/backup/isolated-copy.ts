@@ -1,33 +1,21 @@
 // A copy of a namespace has the keys of its source, so it could send mail or charge cards.
-import { agentLacks, type CronJob, type Node, noneIfForbidden, type PodSpec, type Service } from '@berth/api';
+import { agentLacks, type Node, noneIfForbidden } from '@berth/api';
 import {
   type BackupContents,
   type ComparedObject,
   findObject,
   hostDirectoriesOf,
-  isHostDirectory,
   jobResultOf,
   kindOf,
-  normalHostPath,
   specOf,
 } from '@berth/api/backup';
+import { isContainedKind, isWorkloadKind, podTemplateIn, sealObstacle } from '@berth/api/internal';
 import { type PolicyStatusReport, policyStatusPath } from '@berth/api/network-policy';
-import { staticAddressesAnnotation } from '@berth/api/stack';
 import { messageOf } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
 import { itemsOf } from '../volume/volume-access.ts';
 
 const policyName = 'berth-isolated-copy';
-
-const workloadKind = /^(?:CronJob|DaemonSet|Deployment|Job|Pod|ReplicaSet|ReplicationController|StatefulSet)$/;
-/** Any other kind may make a controller outside the copy act, or let traffic in or out. */
-const containedKind =
-  /^(?:ConfigMap|ControllerRevision|HorizontalPodAutoscaler|LimitRange|PersistentVolumeClaim|PodDisruptionBudget|ResourceQuota|Role|RoleBinding|Secret|Service|ServiceAccount)$/;
-const builtInVersion = /^(?:(?:apps|autoscaling|batch|policy|rbac\.authorization\.k8s\.io)\/)?v\d+$/;
-/** The volumes that reach neither the network nor the node's own files. */
-const containedVolume =
-  /^(?:name|configMap|downwardAPI|emptyDir|ephemeral|image|persistentVolumeClaim|projected|secret)$/;
-const harmlessHostPath = /^\/etc\/(?:localtime|timezone)$/;
 
 const policiesPath = (namespace: string): string =>
   `/apis/networking.k8s.io/v1/namespaces/${encodeURIComponent(namespace)}/networkpolicies`;
@@ -84,66 +72,10 @@ export function isolationObstacle(
 ): string | undefined {
   const kind = kindOf(object);
   if (kind === 'NetworkPolicy') return `the policy ${policyName} replaces it`;
-  if (!builtInVersion.test(String(object['apiVersion'])) || !(workloadKind.test(kind) || containedKind.test(kind)))
-    return 'it could have an effect outside the copy';
-  const pod = podSpecOf(object);
-  const access = pod && nodeAccess(pod, objects.flatMap(hostDirectoriesOf));
-  return access && `no network policy confines its ${access}`;
-}
-
-function nodeAccess(pod: PodSpec, ownDirectories: readonly string[]): string | undefined {
-  const shared = (['hostNetwork', 'hostPID', 'hostIPC'] as const).find((field) => pod[field] === true);
-  if (shared !== undefined) return shared;
-  if (containersOf(pod).some(({ securityContext }) => securityContext?.privileged)) return 'privileged container';
-  const isOwn = (path: string): boolean =>
-    harmlessHostPath.test(path) || ownDirectories.some((own) => `${normalHostPath(path)}/`.startsWith(`${own}/`));
-  const mounts = containersOf(pod).flatMap(({ volumeMounts = [] }) => volumeMounts);
-  for (const { hostPath, ...volume } of pod.volumes ?? []) {
-    const isWritten = mounts.some(({ name, readOnly }) => name === volume.name && readOnly !== true);
-    // A read-only mount does not prevent a connection to a socket.
-    const isOnlyRead = !isWritten && isHostDirectory(hostPath?.path) && !/Socket|Device/.test(hostPath.type ?? '');
-    if (hostPath !== undefined && !isOnlyRead && !isOwn(hostPath.path))
-      return `mount of the host path ${hostPath.path}`;
-    if (Object.keys(volume).some((key) => !containedVolume.test(key))) return `volume ${volume.name}`;
-  }
-  return undefined;
-}
-
-/** Suspends a schedule, and gives up the ports and addresses that the source has on the nodes. */
-export function isolatedObject(original: ComparedObject): ComparedObject {
-  if (kindOf(original) === 'Service') return internalService(original);
-  if (podSpecOf(original) === undefined) return original;
-  const object = structuredClone(original);
-  for (const port of containersOf(podSpecOf(object)).flatMap(({ ports = [] }) => ports))
-    for (const field of ['hostIP', 'hostPort']) Reflect.deleteProperty(port, field);
-  return kindOf(object) === 'CronJob' ? { ...object, spec: { ...specOf(object), suspend: true } } : object;
-}
-
-function internalService(object: ComparedObject): ComparedObject {
-  const { metadata, spec } = object as unknown as Service;
-  const { [staticAddressesAnnotation]: _addresses, ...annotations } = metadata.annotations ?? {};
-  const isExternal = /^(?:allocateLoadBalancer|externalIPs|externalTraffic|healthCheckNodePort|loadBalancer)/;
-  const internal = {
-    ...Object.fromEntries(Object.entries(spec).filter(([field]) => !isExternal.test(field))),
-    type: spec.type === 'ExternalName' ? spec.type : 'ClusterIP',
-    ports: spec.ports?.map(({ nodePort: _nodePort, ...port }) => port),
-  };
-  return { ...object, metadata: { ...object.metadata, annotations }, spec: internal };
-}
-
-function podSpecOf(object: ComparedObject): PodSpec | undefined {
-  const kind = kindOf(object);
-  if (kind === 'Pod') return specOf(object) as unknown as PodSpec;
-  if (kind !== 'ControllerRevision' && !workloadKind.test(kind)) return undefined;
-  const owner = kind === 'ControllerRevision' ? ((object['data'] ?? {}) as ComparedObject) : object;
-  const { jobTemplate, template } = specOf(owner) as Partial<CronJob['spec'] & NonNullable<JobSpec>>;
-  return (jobTemplate?.spec?.template ?? template)?.spec;
-}
-
-type JobSpec = CronJob['spec']['jobTemplate']['spec'];
-
-function containersOf(pod: PodSpec | undefined): PodSpec['containers'] {
-  return [...(pod?.initContainers ?? []), ...(pod?.containers ?? [])];
+  if (!isContainedKind(object)) return 'it could have an effect outside the copy';
+  const { metadata, spec } = podTemplateIn(object) ?? {};
+  const access = spec && sealObstacle(spec, objects.flatMap(hostDirectoriesOf), metadata);
+  return access && `the isolation cannot confine its ${access}`;
 }
 
 interface Copy {
@@ -167,7 +99,7 @@ export function copyLines(written: readonly ComparedObject[], { into, isIsolated
 
 function activityOf(object: ComparedObject): string | undefined {
   const kind = kindOf(object);
-  if (!workloadKind.test(kind) || jobResultOf(object) !== undefined) return undefined;
+  if (!isWorkloadKind(kind) || jobResultOf(object) !== undefined) return undefined;
   const { parallelism, replicas = parallelism ?? 1, schedule, suspend } = specOf(object);
   if (suspend === true) return 'will be suspended';
   if (kind === 'CronJob') return `will run on the schedule ${JSON.stringify(schedule)}`;

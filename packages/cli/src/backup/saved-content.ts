@@ -9,10 +9,11 @@ import {
   stableRevisionIn,
   withMetadata,
 } from '@berth/api/backup';
+import { withinSeal } from '@berth/api/internal';
 import { type ResourceInfo, targetOf } from '@berth/client';
 import { type PastObject, titleOf } from '@berth/compose/internal';
 import { contentOf } from '../restore/namespace-content.ts';
-import { isolatedObject, isolationObstacle } from './isolated-copy.ts';
+import { isolationObstacle } from './isolated-copy.ts';
 
 export interface ContentFlags {
   readonly claim?: string;
@@ -42,7 +43,7 @@ export function savedContent(
   if (claim !== undefined && !saved.some(isWanted))
     throw new Error(`the claim cannot be read from the backup: ${withheld.join('; ')}`);
   const moved = source === into ? saved : saved.map((object) => copiedObject(object, source, into));
-  const copied = isolate ? moved.map(isolatedObject) : moved;
+  const copied = isolate ? moved.map(withinSeal) : moved;
   const all = contentOf(
     copied.filter(isWanted).map((object): PastObject => {
       const past = renamed(object, as ?? object.metadata.name);

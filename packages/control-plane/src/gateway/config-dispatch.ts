@@ -1,4 +1,5 @@
 import { type ConfigKind, configKey, type PersistentVolume, type Stored } from '@berth/api';
+import { isSealed } from '@berth/api/internal';
 import { originalName } from '@berth/api/rollout';
 import type { ObjectChange } from '@berth/registry';
 import type { AgentSession } from './agent-session.ts';
@@ -42,7 +43,9 @@ export class ConfigDispatch {
   #nodesOf(kind: ConfigKind, object: ObjectChange['after']): readonly string[] {
     if (kind === 'PersistentVolume') return nodesOfVolume(object as Stored<PersistentVolume> | undefined);
     if (kind === 'PodCertificateRequest') return [nodeOf(object) ?? ''];
-    return kind === 'ClusterTrustBundle' ? [...this.#sessions.keys()] : [];
+    return kind === 'ClusterTrustBundle' || (kind === 'Namespace' && isSealed(object))
+      ? [...this.#sessions.keys()]
+      : [];
   }
 }
 

@@ -102,6 +102,8 @@ export class NodeAssignment implements Disposable {
 
   /** The keys of the sent pods whose selected objects may be affected by a change to this object. */
   selecting(reference: ConfigReference): readonly string[] {
+    if (reference.kind === 'Namespace')
+      return [...this.#pods.keys()].filter((key) => key.startsWith(`${reference.name}/`));
     if (!isSelected(reference.kind)) return [];
     return [...this.#pods].flatMap(([key, { pod }]) => (mayAffectPod(pod, reference) ? [key] : []));
   }
@@ -160,7 +162,8 @@ export class NodeAssignment implements Disposable {
     if (pod === undefined) return messages;
     if (sent?.pod.metadata.uid === pod.metadata.uid && sameButStatus(pod, sent.pod) && sameGates(pod, sent.pod))
       return messages;
-    const assigned = { ...podForAgent(pod, this.#described), origin: originOf(pod, this.#source) };
+    const namespace = this.#source.of(resources.namespaces).get(pod.metadata.namespace ?? '');
+    const assigned = { ...podForAgent(pod, this.#described, namespace), origin: originOf(pod, this.#source) };
     messages.push(...this.#rememberPod(key, pod), { $case: 'pod', value: { pod: encode(assigned) } });
     return messages;
   }

@@ -7,6 +7,7 @@ import {
   resources,
   shareWeightOf,
 } from '@berth/api';
+import { isSealed, neededFeatures } from '@berth/api/internal';
 import { cordonHoldersAnnotation, drainingSince, drainingSinceAnnotation } from '@berth/api/maintenance';
 import type { ObjectCache } from '@berth/registry';
 import { missingFeatures, type SchedulingView, schedulingView } from '@berth/scheduler';
@@ -31,9 +32,13 @@ export function slimNode(node: Node): Node {
   };
 }
 
-/** What the scheduler reads of a pod and its PodGroup. */
+/** What the scheduler reads of a pod, its PodGroup and the seal of its namespace. */
 export function slimPod(cache: Pick<ObjectCache, 'of'>, pod: Pod): SchedulingView {
-  const view = schedulingView(pod);
+  const own = schedulingView(pod);
+  const namespace = cache.of(resources.namespaces).get(own.namespace);
+  const view = isSealed(namespace)
+    ? { ...own, placing: { ...own.placing, features: neededFeatures(pod.spec, namespace) } }
+    : own;
   const name = pod.spec.schedulingGroup?.podGroupName;
   if (name === undefined) return view;
   const spec = cache.of(resources.podGroups).get(`${view.namespace}/${name}`)?.spec;

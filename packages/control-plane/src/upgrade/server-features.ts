@@ -9,6 +9,7 @@ import {
   resources,
   supports,
 } from '@berth/api';
+import { isSealed } from '@berth/api/internal';
 import { isFromTemplate, podSpecPaths, podUses, usedBy, type View } from '@berth/controllers';
 import type { AdmissionStep } from '@berth/registry';
 import type { Store } from '@berth/store';
@@ -86,6 +87,11 @@ export function featureAdmission(store: Store, ownName: string, world: World, ca
         if (!wanted || wanted === (before && value(before))) continue;
         await checkServers(feature, field, errors);
         if (needsAgents) checkAgents(feature, field, errors);
+      }
+      if (resource === resources.pods.resource && operation !== 'update') {
+        const { nodeName } = draft['spec'] as PodSpec;
+        if (nodeName && isSealed(cache?.of(resources.namespaces).get(object.metadata.namespace ?? '')))
+          checkAgents('sealedNamespaces', 'spec.nodeName', errors, nodeName);
       }
       for (const [feature, field] of podUses(resource, object)) {
         const { nodeName } = draft['spec'] as Pick<PodSpec, 'nodeName'>;

@@ -1,4 +1,5 @@
 import { buildVersionAnnotation, type Node, type Pod, regionLabel, resources, zoneLabel } from '@berth/api';
+import { sealAnnotation } from '@berth/api/internal';
 import { lostFeatures } from '@berth/controllers';
 import { memoryStore } from '@berth/store';
 import { ownBuild } from '@berth/upgrade';
@@ -70,7 +71,15 @@ async function clusterOf(...nodes: readonly Node[]) {
     const { placed, rejected } = takeStep(session, { changes: feed.take(100), decisions: 100, reviews: 0 }, () => 0);
     return { nodes: placed.map((each) => each.node), why: rejected[0]?.message };
   };
-  return { bind, cache, change, create, registry, schedule };
+  const seal = () =>
+    cached(
+      registry.update(
+        { resource: 'namespaces', name: 'default' },
+        { metadata: { name: 'default', annotations: { [sealAnnotation]: 'true' } } },
+        { requester: { user: 'server', groups: ['system:servers'] }, cause: 'test' },
+      ),
+    );
+  return { bind, cache, change, create, registry, schedule, seal };
 }
 
 test('no write gives a pod with a new field to an earlier agent', async () => {
@@ -118,6 +127,35 @@ test('a downgrade names the pod, and an agent that was downgraded anyway gets it
   expect(podForAgent(ended, node('n1', '0.2.0')).status?.phase).toBe('Succeeded');
   const stored = { ...node('n1'), status: { declaredFeatures: ['A'] } };
   expect(mergedNodeStatus(stored, { node: node('n1'), status: {} }, '')?.status).not.toHaveProperty('declaredFeatures');
+});
+
+test('a sealed pod is neither scheduled on an earlier agent nor bound to it', async () => {
+  const { bind, create, schedule, seal } = await clusterOf(node('old', '0.5.0'));
+  await seal();
+  const refusal = 'the agent of node old ignores sealed namespaces';
+  await expect(create('pods', pod('p', { nodeName: 'old' }))).rejects.toThrow(refusal);
+  await create('pods', pod('p'));
+  expect(schedule()).toEqual({ nodes: [], why: expect.stringContaining('too old') });
+  await expect(bind('p', 'old')).rejects.toThrow(refusal);
+  await create('nodes', node('new', '0.6.0'));
+  expect(schedule().nodes).toEqual(['new']);
+  await bind('p', 'new');
+});
+
+test('an agent gets a sealed namespace before its pod, or when it is sealed, and an earlier agent gets the pod as failed', async () => {
+  const { cache, create, seal } = await clusterOf(node('n1', '0.6.0'));
+  await create('pods', pod('p', { nodeName: 'n1' }));
+  const assignment = (version: string) => new NodeAssignment('n1', cache, node('n1', version));
+  const objects = (messages: ReturnType<NodeAssignment['pod']>): unknown[] =>
+    messages.flatMap(({ value }) => JSON.parse(String('pod' in value ? value.pod : 'object' in value && value.object)));
+  const running = assignment('0.6.0');
+  expect(objects(running.pod('default/p'))).toMatchObject([{ kind: 'Pod' }]);
+  await seal();
+  const namespace = { kind: 'Namespace', metadata: { annotations: { [sealAnnotation]: 'true' } } };
+  expect(running.selecting({ kind: 'Namespace', namespace: '', name: 'default' })).toEqual(['default/p']);
+  expect(objects(running.selected('default/p'))).toMatchObject([namespace]);
+  expect(objects(assignment('0.6.0').pod('default/p'))).toMatchObject([namespace, { status: { phase: 'Pending' } }]);
+  expect(objects(assignment('0.5.0').pod('default/p')).at(-1)).toMatchObject({ status: { phase: 'Failed' } });
 });
 
 test("a bound pod loses its nomination, gets its node's zone and region, and keeps labels of its own", async () => {

@@ -28,7 +28,8 @@ export function nodeFacts(node: Node): NodeFacts {
 
 /** The features of pods that the node's agent would ignore. */
 export function missingFeatures(node: Node): readonly Feature[] {
-  return (Object.keys(features) as Feature[]).filter((each) => features[each].podField && agentLacks(node, each));
+  const isForPods = (feature: Feature) => features[feature].podField !== undefined || feature === 'sealedNamespaces';
+  return (Object.keys(features) as Feature[]).filter((each) => isForPods(each) && agentLacks(node, each));
 }
 
 /** The value of a label; label keys may be names that every object inherits, such as `constructor`. */
