@@ -3,6 +3,21 @@ export type { BackupFile, BackupFileList } from './berth/v1/backup-files.ts';
 export { targetUnusableCondition } from './berth/v1/backup-schedule.ts';
 export { targetReadObstacle, targetWriteObstacle } from './berth/v1/backup-target.ts';
 export {
+  copyDataExpiryMs,
+  copyExpiryMs,
+  copyNamespace,
+  hasVerdict,
+  type StackCopy,
+  snapshotPartAnnotation,
+} from './berth/v1/stack-copy.ts';
+export {
+  type ActiveCopyPhase,
+  type RehearsalLine,
+  type RehearsalVerdict,
+  rehearsalActivities,
+  type StackCopyStatus,
+} from './berth/v1/stack-copy-status.ts';
+export {
   currentRelease,
   isReleaseFinished,
   planSecretsMax,
@@ -161,3 +176,10 @@ export {
 } from './storage/v1/volume-file-system.ts';
 export { isSecretName, masked, secretsOf } from './text/secret-masking.ts';
 export { shellWord } from './text/shell-word.ts';
+export {
+  type CountedDatabase,
+  parseTableCounts,
+  sqliteTablesPath,
+  tableLine,
+  uncountedRows,
+} from './text/table-counts.ts';

@@ -5,6 +5,9 @@ export { type FileValue, fileValues } from './convert/file-facts.ts';
 export { isIdle } from './convert/idle-workloads.ts';
 export type { HostCryptography } from './convert/object-parts.ts';
 export { type OtherProfiles, otherProfilesOf } from './convert/profile-groups.ts';
+export { removeCopy, stackCopies, stackCopyPath, submitCopy } from './copies/copy-submission.ts';
+export { rehearse } from './copies/rehearsal-phases.ts';
+export type { RefusalReport } from './copies/rehearsal-run.ts';
 export { EnvFileError } from './document/env-file.ts';
 export { variableFault } from './document/process-limits.ts';
 export { releaseFromClient } from './phases/client-release.ts';
@@ -80,7 +83,7 @@ export {
   type StackSettings,
   type StoredFile,
 } from './project/stack-settings.ts';
-export { userName } from './records/release-history.ts';
+export { rehearsalCell, userName } from './records/release-history.ts';
 export {
   commitOf,
   type GitCommit,

@@ -57,6 +57,7 @@ import type { ControllerSettings } from './settings.ts';
 import { localSources } from './snapshot/claim-filling.ts';
 import { snapshotContentController } from './snapshot/content-controller.ts';
 import { snapshotController } from './snapshot/snapshot-controller.ts';
+import { stackCopyController } from './stack-copy.ts';
 import { statefulSetController } from './stateful-set/stateful-set-controller.ts';
 import { storageConversionController } from './storage-conversion/conversion-controller.ts';
 import { attachmentController } from './volume/attachment-controller.ts';
@@ -129,6 +130,7 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     storageConversionController,
     snapshotController,
     snapshotContentController,
+    stackCopyController,
     endpointSliceController,
     endpointsObjectController,
     endpointMirroringController,

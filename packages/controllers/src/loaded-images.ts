@@ -15,6 +15,7 @@ import {
   loadedImagesOf,
   usesOfRecords,
 } from '@berth/api/images';
+import { copySourceOf } from '@berth/api/internal';
 import type { AnyObject, Controller, ReconcileKey, View, Write } from './controller.ts';
 import { objectKey } from './object-key.ts';
 import { remainingDelayMs } from './stored-time.ts';
@@ -38,7 +39,7 @@ export const loadedImageController: Controller = {
         (node, view) => sharedImageKeys(node, view, false),
       ),
     },
-    ...[loadedImages, namespaces, ...imageUserKinds].map((kind) => ({
+    ...[loadedImages, namespaces, resources.stackCopies, ...imageUserKinds].map((kind) => ({
       resource: kind.resource,
       whileAny: [loadedImages.resource],
       keys: (object: AnyObject, view: View) => [
@@ -88,7 +89,8 @@ function sharedImageKeys(object: AnyObject, view: View, isPod: boolean): readonl
 }
 
 /** An object outside namespaces concerns all of them. */
-function namespacesWithImages({ metadata: { namespace } }: AnyObject, view: View): readonly ReconcileKey[] {
+function namespacesWithImages({ metadata: { namespace: own } }: AnyObject, view: View): readonly ReconcileKey[] {
+  const namespace = copySourceOf(view.of(namespaces).get(own ?? ''))?.namespace ?? own;
   const images = view.of(loadedImages).list(namespace);
   if (images.length === 0) return [];
   return namespace === undefined ? [...new Set(images.map(({ metadata }) => metadata.namespace ?? ''))] : [namespace];

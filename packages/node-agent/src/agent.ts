@@ -46,6 +46,7 @@ import { ServerDiscovery } from './session/server-discovery.ts';
 import { tlsHandshake } from './session/server-handshake.ts';
 import { ServerLocator } from './session/server-locator.ts';
 import { SessionClient } from './session/session-client.ts';
+import { serveSqliteTables } from './sqlite/sqlite-endpoint.ts';
 import { requireLoopFile } from './volume/file-system/machine-setup.ts';
 
 /** A running agent. Disposing of it stops only the agent: the node's containers and services keep running. */
@@ -192,6 +193,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     images,
     endedRuns: (request, response) => void serveEndedRuns(work.retainedLogs, request, response),
     requests: (request, response) => void serveRequests(requestLog, request, response),
+    sqliteTables: (request, response) => void serveSqliteTables(host.directories, request, response),
     eraseDirectory: (directory) => work.storage.localVolumes.erase(directory),
     backups: (request, response) =>
       void work.storage.gate.use(() => serveVolumeTask(volumeTasks, world.timers, request, response)),

@@ -57,6 +57,7 @@ export const workTable = {
   notifications: { effect: 'warning', failure: 'cannot send notifications' },
   notificationRecord: { effect: 'warning', failure: 'cannot store which notifications were sent' },
   heartbeat: { effect: 'warning', failure: 'cannot call the heartbeat URL' },
+  stackCopies: { effect: 'warning', failure: 'cannot rehearse the release of a stack' },
   stackReleases: { effect: 'warning', failure: 'cannot carry out the release of a stack' },
   drills: { effect: 'warning', failure: 'cannot update a drill' },
   caRotation: { effect: 'warning', failure: 'cannot advance the CA rotation' },

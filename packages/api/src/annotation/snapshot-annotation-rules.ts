@@ -18,6 +18,14 @@ export const snapshotRules: readonly AnnotationRule[] = [
     setBy: 'writer',
   },
   {
+    key: 'berth.dev/snapshot-part',
+    kinds: ['PersistentVolumeClaim'],
+    schema: anyText(),
+    effect: 'In the copy of a stack: the claim or directory of the snapshot whose files it takes over.',
+    onInvalid: 'warn',
+    setBy: 'writer',
+  },
+  {
     key: 'folder.berth.dev/clone',
     kinds: ['PersistentVolume', 'VolumeSnapshotContent'],
     schema: anyText(),

@@ -1,3 +1,4 @@
+import { copyNamespace } from '../berth/v1/stack-copy.ts';
 import { engineSettingsPrefix, parseEngineSettings } from '../core/v1/engine-settings.ts';
 import { imageNamespace, isSharedImage, recordedName } from '../core/v1/namespace-images.ts';
 import { isFinalPhase } from '../core/v1/pod-phase.ts';
@@ -33,7 +34,9 @@ export function usesOfRecords(
   namespace: string,
   list: <T extends ApiObject>(kind: Kind<T>, namespace?: string) => readonly Stored<T>[],
 ): ReadonlyMap<string, ImageUse> {
-  const own = imageUses(namespace, (kind) => list(kind, namespace));
+  // The copies of a stack run the images of their source.
+  const users = [namespace, ...list(resources.stackCopies, namespace).map(copyNamespace)];
+  const own = imageUses(namespace, (kind) => users.flatMap((each) => list(kind, each)));
   const hasShared = list(resources.loadedImages, namespace).some(({ spec }) => isSharedImage(spec.image));
   return hasShared ? new Map([...own, ...imageUses('', list)]) : own;
 }

@@ -36,7 +36,16 @@ export const viewRules: readonly PolicyRule[] = [
   on('batch', withSubresources(['cronjobs', 'jobs'], ['status']), read),
   on(
     'berth.dev',
-    ['backups', 'backupschedules', 'healthreports', 'loadedimages', 'restores', 'routemiddlewares', 'stackreleases'],
+    [
+      'backups',
+      'backupschedules',
+      'healthreports',
+      'loadedimages',
+      'restores',
+      'routemiddlewares',
+      'stackcopies',
+      'stackreleases',
+    ],
     read,
   ),
   on('berth.dev', ['storedbackups'], ['list']),
@@ -70,7 +79,7 @@ export const editRules: readonly PolicyRule[] = [
   on('batch', ['cronjobs', 'jobs'], write),
   on(
     'berth.dev',
-    ['backups', 'backupschedules', 'healthreports', 'restores', 'routemiddlewares', 'stackreleases'],
+    ['backups', 'backupschedules', 'healthreports', 'restores', 'routemiddlewares', 'stackcopies', 'stackreleases'],
     write,
   ),
   on('berth.dev', ['storedbackups/restore', 'storedbackups/verify'], ['create']),

@@ -1,4 +1,4 @@
-import { type Command, InvalidArgumentError } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { RequestFlags } from '../requests/request-commands.ts';
 import type { StackContext } from '../stack/stack-context.ts';
 import type { StackLogsOptions } from '../stack/stack-logs.ts';
@@ -11,10 +11,12 @@ import { withJsonFlag, withListFlags } from './list-flags.ts';
 import type { ObjectCommands } from './object-commands.ts';
 import { withRequestFlags } from './request-flags.ts';
 import { stackEnvCommand, withFileFlags } from './stack-env-command.ts';
-import { stackServiceCommands } from './stack-service-commands.ts';
+import { stackServiceCommands, withCopyFlag } from './stack-service-commands.ts';
 
 interface NamespaceFlags {
   readonly namespace?: string;
+  /** Only some commands have this flag. */
+  readonly copy?: string;
 }
 
 interface WaitFlags extends NamespaceFlags {
@@ -66,7 +68,9 @@ export function stackCommand(stack: Command, commands: ObjectCommands): void {
       const namespace = await namespaceOf(client, name, flags.namespace);
       const { webClient: web } = await import('../stack/web-client.ts');
       const dockerVolumes = async () => (await import('../volume/docker-volumes.ts')).dockerVolumes();
-      return work({ client, dockerVolumes, terminal, web, world, stack: name, namespace });
+      const context = { client, dockerVolumes, terminal, web, world, stack: name, namespace };
+      if (flags.copy === undefined) return work(context);
+      return work(await (await import('../stack/stack-copies.ts')).inCopy(context, flags.copy));
     });
   addFileCommands(stack, commands, withStack);
   withListFlags(stack.command('ls'))
@@ -77,7 +81,7 @@ export function stackCommand(stack: Command, commands: ObjectCommands): void {
         (await import('../stack/stack-tables.ts')).listStacks({ client, terminal, world }, flags),
       ),
     );
-  withJsonFlag(withNamespaceFlag(stack.command('ps <name>')))
+  withJsonFlag(withCopyFlag(withNamespaceFlag(stack.command('ps <name>'))))
     .description('list the services of a stack with their replicas and ports; exit code 1 if one is not ready')
     .action(async (name: string, flags: ListFlags) =>
       withStack(name, flags, async (context) => (await import('../stack/stack-tables.ts')).showStack(context, flags)),
@@ -92,23 +96,52 @@ export function stackCommand(stack: Command, commands: ObjectCommands): void {
 
 function addFileCommands(stack: Command, { terminal }: ObjectCommands, withStack: WithStack): void {
   const noAuth = ['--no-registry-auth', 'do not store your docker login in the namespace'] as const;
-  withDryRunFlag(withWaitFlags(withBuildFlags(withProjectFlags(stack.command('deploy <name> [services...]')))))
+  const withDeployFlags = (command: Command): Command =>
+    command
+      .option('--push', 'build the images, whatever their pull_policy, and push them to their registries', false)
+      .option('--force-recreate', 'replace the pods of unchanged services too, and run their Jobs again', false)
+      .option(
+        '--accept-loss <table>',
+        'let the rehearsal pass although this table loses all rows; may be repeated',
+        collected,
+      )
+      .option('--keep', 'keep the copy for a day unless the rehearsal passes', false)
+      .option(...noAuth);
+  const deploy = (
+    name: string,
+    services: readonly string[],
+    flags: DeployFlags,
+    more: { readonly rehearse?: 'only' } = {},
+  ) =>
+    withStack(name, flags, async (context) =>
+      (await import('../stack/checkout-deploy.ts')).deployCheckout(context, {
+        ...flags,
+        ...more,
+        services,
+        dryRun: dryRunOf(flags.dryRun),
+        timeoutSeconds: flags.timeout,
+      }),
+    );
+  withDeployFlags(
+    withDryRunFlag(withWaitFlags(withBuildFlags(withProjectFlags(stack.command('deploy <name> [services...]'))))),
+  )
     .description('create or update a stack, or the given services, from Compose files and wait until it is ready')
-    .option('--push', 'build the images, whatever their pull_policy, and push them to their registries', false)
-    .option('--force-recreate', 'replace the pods of unchanged services too, and run their Jobs again', false)
+    .option('--rehearse', 'rehearse the release on a copy first, and deploy it only if it passes')
+    .option('--no-rehearse', 'do not rehearse it, whatever the stored settings say')
     .option('--snapshot', 'take snapshots of all data for "rollback --data", also where that needs a full copy', false)
     .option('--yes', 'accept every finding that needs a confirmation', false)
     .option(...acceptFlag)
-    .option(...noAuth)
-    .action(async (name: string, services: readonly string[], flags: DeployFlags) =>
-      withStack(name, flags, async (context) =>
-        (await import('../stack/checkout-deploy.ts')).deployCheckout(context, {
-          ...flags,
-          services,
-          dryRun: dryRunOf(flags.dryRun),
-          timeoutSeconds: flags.timeout,
-        }),
-      ),
+    .action((name: string, services: readonly string[], flags: DeployFlags) => deploy(name, services, flags));
+  withDeployFlags(withTimeoutFlag(withBuildFlags(withProjectFlags(stack.command('rehearse <name> [services...]')))))
+    .description(
+      'try a deploy on a sealed copy of the stack and its data; exit code 1 if it fails, 6 if it cannot be tried',
+    )
+    // A pipeline can exchange the two commands.
+    .addOption(new Option('--yes').hideHelp())
+    .addOption(new Option(acceptFlag[0]).argParser(collected).hideHelp())
+    .addOption(new Option('--snapshot').hideHelp())
+    .action((name: string, services: readonly string[], flags: DeployFlags) =>
+      deploy(name, services, { ...flags, dryRun: 'none', wait: true }, { rehearse: 'only' }),
     );
   withProjectFlags(stack.command('convert <name>'))
     .description('convert the Compose files to Kubernetes objects and print them')
@@ -198,10 +231,14 @@ function addChanges(stack: Command, withStack: WithStack): void {
     .description('delete a stack, keeping its volumes')
     .option('--volumes', 'also delete its volumes and their data', false)
     .option('--yes', 'do not ask for confirmation before volumes are deleted', false)
-    .action(async (name: string, flags: NamespaceFlags & { readonly volumes: boolean; readonly yes: boolean }) =>
-      withStack(name, flags, async (context) =>
-        (await import('../stack/stack-removal.ts')).removeStack(context, flags),
-      ),
+    .option('--copy <name>', 'delete only this copy of the stack, which a rehearsal has kept')
+    .action(
+      async (name: string, { copy, ...flags }: NamespaceFlags & { readonly volumes: boolean; readonly yes: boolean }) =>
+        withStack(name, flags, async (context) =>
+          copy === undefined
+            ? (await import('../stack/stack-removal.ts')).removeStack(context, flags)
+            : (await import('../stack/stack-copies.ts')).deleteCopy(context, copy),
+        ),
     );
 }
 
@@ -242,7 +279,7 @@ function withProjectFlags(command: Command): Command {
 }
 
 function addLogs(logs: Command, withStack: WithStack): void {
-  withNamespaceFlag(logs)
+  withCopyFlag(withNamespaceFlag(logs))
     .description('print the logs of all replicas of the given services, or of all services')
     .option('-f, --follow', 'stream new log lines, including those of replicas that start later')
     .option('--timestamps', 'prefix each line with its timestamp')

@@ -50,14 +50,21 @@ export function stackEnvCommand(env: Command, withStack: WithStack): void {
     .option('--no-profiles', 'remove the stored profiles')
     .option('--env-file <file>', "use a service's imported file also for the Compose files; may be repeated", collected)
     .option('--no-env-files', "use no service's file for the Compose files")
-    .action((name: string, flags: ProjectFlags & Readonly<Record<'envFiles' | 'profiles', boolean>>) =>
-      withStack(name, flags, async (context) =>
-        (await settings()).useFiles(context, {
-          files: flags.composeFile,
-          profiles: flags.profile ?? (flags.profiles ? undefined : []),
-          envFiles: flags.envFile ?? (flags.envFiles ? undefined : []),
-        }),
-      ),
+    .option('--rehearse', 'rehearse every deploy on a copy first')
+    .option('--no-rehearse', 'end that')
+    .action(
+      (
+        name: string,
+        flags: ProjectFlags & Readonly<Record<'envFiles' | 'profiles', boolean>> & { readonly rehearse?: boolean },
+      ) =>
+        withStack(name, flags, async (context) =>
+          (await settings()).useFiles(context, {
+            files: flags.composeFile,
+            rehearses: flags.rehearse,
+            profiles: flags.profile ?? (flags.profiles ? undefined : []),
+            envFiles: flags.envFile ?? (flags.envFiles ? undefined : []),
+          }),
+        ),
     );
   add('rm <name>', 'delete the stored settings, so that deploys read local files again')
     .option('--yes', 'do not ask for confirmation', false)

@@ -38,11 +38,17 @@ const refusedFlags: Readonly<Record<string, Readonly<Record<string, string>>>> =
   stop: { '-t, --timeout <seconds>': 'set stop_grace_period in the Compose file' },
 };
 
+export function withCopyFlag(command: Command): Command {
+  return command.option('--copy <name>', 'use this copy of the stack, which a rehearsal has kept');
+}
+
 /** Adds the commands of `berth stack` that follow those of `docker compose` for single services. */
 export function stackServiceCommands(stack: Command, withStack: WithStack): void {
   const containers = () => import('../stack/stack-exec.ts');
   const index = ['--index <number>', 'the replica to use, counted from 1', wholeNumber] as const;
-  withProcessFlags(add(stack, 'exec <name> <service> <command...>', 'run a command in a running replica of a service'))
+  withProcessFlags(
+    withCopyFlag(add(stack, 'exec <name> <service> <command...>', 'run a command in a running replica of a service')),
+  )
     .option(...index)
     .action(processAction<ExecFlags>(withStack, async () => (await containers()).execInService));
   withProcessFlags(add(stack, 'run <name> <service> [command...]', 'run a command in a new container of a service'))

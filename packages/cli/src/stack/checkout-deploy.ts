@@ -101,6 +101,7 @@ async function readAndDeploy(context: StackContext, options: CheckoutOptions): P
   const code = await deploy({ ...context, checkout: read }, read, {
     ...options,
     factsFor,
+    rehearse: options.rehearse ?? stored?.settings.rehearses,
     details: { ...details, settingsVersion: stored?.version },
     isBrief: context.terminal.isInteractive && !verbose,
     settingsStamp: settingsStamp(stored?.secret),

@@ -19,6 +19,7 @@ import {
   stackSurplus,
   withSharedReads,
 } from '@berth/compose';
+import type { CheckedPlan } from '@berth/compose/internal';
 import { type ReviewRequest, reviewPlan, withOtherProfiles } from '@berth/compose/internal';
 import { outgoingImage } from '../image/image-transfer.ts';
 import { questioner } from '../terminal/confirmation.ts';
@@ -28,6 +29,7 @@ import { outgoingCopy } from './directory-copies.ts';
 import type { BuildFlags } from './image-choice.ts';
 import { provideImages, sendToNodes } from './image-supply.ts';
 import { knownNodes, localProgram, reviewLocally } from './local-plan.ts';
+import type { RehearsalOptions } from './rehearsal.ts';
 import { release } from './release.ts';
 import { suggestRollbacks } from './release-report.ts';
 import { ReviewDialogue, type ReviewFlags } from './review-dialogue.ts';
@@ -35,7 +37,12 @@ import { exitCodes, type WaitOptions } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';
 import { offerImports } from './volume-offers.ts';
 
-export interface DeployOptions extends WaitOptions, BuildFlags, ReviewFlags, Pick<ReviewRequest, 'factsFor'> {
+export interface DeployOptions
+  extends WaitOptions,
+    Pick<RehearsalOptions, 'acceptLoss' | 'keep'>,
+    BuildFlags,
+    ReviewFlags,
+    Pick<ReviewRequest, 'factsFor'> {
   readonly dryRun: boolean | 'client';
   /** False: the user's `docker login` is not stored in the namespace. */
   readonly registryAuth?: boolean;
@@ -48,6 +55,8 @@ export interface DeployOptions extends WaitOptions, BuildFlags, ReviewFlags, Pic
   readonly settingsStamp?: string;
   /** Take snapshots of the stack's data before the first change. */
   readonly snapshot?: boolean;
+  /** Rehearse the release on a copy first. With `only`, nothing is deployed. */
+  readonly rehearse?: boolean | 'only' | undefined;
   /** Of an earlier attempt of the same command. */
   readonly dialogue?: ReviewDialogue;
   /** Called after the review, before the first change. */
@@ -69,6 +78,10 @@ export async function deploy(given: StackContext, whole: ReadStack, options: Dep
     return { ...facts, findings: [...(facts?.findings ?? []), ...deleted] };
   };
   if (options.dryRun) return await dryRun(context, await select(), { ...options, factsFor }, dialogue);
+  if (options.rehearse === 'only')
+    return await rehearseOnly(context, shared, await select(), { ...options, factsFor }, dialogue);
+  if (!options.rehearse && (options.keep || options.acceptLoss))
+    throw new Error(`${options.keep ? '--keep' : '--accept-loss'} belongs to a rehearsal, so it needs --rehearse`);
   if (snapshot) await requireLocalRestores(context.client, '--snapshot');
   let isPlanned = false;
   const code = await release(given, options, async () => {
@@ -80,20 +93,65 @@ export async function deploy(given: StackContext, whole: ReadStack, options: Dep
       const plan = await planWithImages(context, shared, read, options);
       const reviewed = plan && (await reviewPlan(shared, plan, { factsFor }));
       if (!reviewed || !(await dialogue.confirm(reviewed))) return undefined;
-      await sendToNodes(
-        context,
-        plan.copies.map((copy) => ({ ...outgoingCopy(copy), origin: copy.origin })),
-      );
+      await sendDirectories(context, plan);
       return reviewed.checked;
     });
     if (checked === undefined) return exitCodes.failed;
+    const rehearsal = options.rehearse ? await rehearsedFirst(context, checked, options) : undefined;
+    if (typeof rehearsal === 'number') return rehearsal;
     await options.onConfirmed?.();
     // An import can take hours, and touches only claims that no service uses yet.
     await offerImports(context, checked.plan, questioner(context.terminal));
     isPlanned = true;
-    return { ...checked, details: { ...details, ...dialogue.details }, snapshot };
+    return { ...checked, details: { ...details, ...dialogue.details, rehearsal }, snapshot };
   });
   if (isPlanned) await suggestRollbacks(context, code);
+  return code;
+}
+
+function sendDirectories(context: StackContext, { copies }: StackPlan): Promise<void> {
+  return sendToNodes(
+    context,
+    copies.map((copy) => ({ ...outgoingCopy(copy), origin: copy.origin })),
+  );
+}
+
+/** The exit code unless the release may be deployed. */
+async function rehearsedFirst(
+  context: StackContext,
+  checked: CheckedPlan,
+  options: DeployOptions,
+): Promise<ReleaseDetails['rehearsal'] | number> {
+  const { displaced, plan, results } = checked;
+  const isSame = results.values().every(({ outcome }) => outcome === 'unchanged') && displaced.length === 0;
+  if (isSame && plannedRestarts(context, plan).size === 0 && (await stackSurplus(context, plan)).length === 0)
+    return void context.terminal.line('Nothing changes, so there is nothing to rehearse.');
+  return await (await import('./rehearsal.ts')).rehearseRelease(context, checked, { ...options, deploys: true });
+}
+
+/** `berth stack rehearse`. It changes nothing in production, so it waits for no release and asks nothing. */
+async function rehearseOnly(
+  context: StackContext,
+  shared: DeployContext,
+  read: ReadStack,
+  options: DeployOptions,
+  dialogue: ReviewDialogue,
+): Promise<number> {
+  let code: number = exitCodes.failed;
+  // A namespace that was created for this is deleted again.
+  await prepareInNamespace(shared, read, async () => {
+    const plan = await planWithImages(context, shared, read, options);
+    const reviewed = plan && (await reviewPlan(shared, plan, options));
+    if (reviewed !== undefined) dialogue.report(reviewed);
+    if (reviewed?.checked === undefined) return undefined;
+    await sendDirectories(context, reviewed.checked.plan);
+    const result = await (await import('./rehearsal.ts')).rehearseRelease(context, reviewed.checked, {
+      ...options,
+      deploys: false,
+    });
+    code = typeof result === 'number' ? result : exitCodes.ready;
+    return options.keep && code !== exitCodes.ready ? code : undefined;
+  });
   return code;
 }
 

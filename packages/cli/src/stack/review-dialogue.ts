@@ -77,8 +77,9 @@ export class ReviewDialogue {
     return decide(findings, { canAsk: canAsk(this.#terminal), yes, accepted: [...accept, ...this.#answered] });
   }
 
-  async #show({ changes, findings }: StackReview, summary?: string): Promise<boolean> {
-    const [terminal, { dryRun, yes }] = [this.#terminal, this.#flags];
+  /** Prints the review, and returns its findings. Throws if one of them is an obstacle. */
+  report({ changes, findings }: StackReview): readonly Finding[] {
+    const [terminal, { dryRun }] = [this.#terminal, this.#flags];
     const suffix = dryRun ? ' (dry run)' : '';
     const none = `No service, host name, port or volume of ${this.#stack} changes${suffix}.`;
     // A script has the line of each unchanged object.
@@ -95,9 +96,14 @@ export class ReviewDialogue {
     );
     for (const each of others) this.#printed.add(findingText(each));
     if (failures.length > 0) throw notPrepared(failures.map(findingText));
-    const { accept, ask, refuse } = this.#decide(others);
+    return others;
+  }
+
+  async #show(review: StackReview, summary?: string): Promise<boolean> {
+    const [terminal, { dryRun, yes }] = [this.#terminal, this.#flags];
+    const { accept, ask, refuse } = this.#decide(this.report(review));
     const needs = `needs a confirmation. If it is intended, pass ${acceptFlags([...refuse, ...ask])}, or --yes to accept everything`;
-    if (summary !== undefined) terminal.line(summary + suffix);
+    if (summary !== undefined) terminal.line(summary + (dryRun ? ' (dry run)' : ''));
     if (dryRun && refuse.length + ask.length > 0)
       terminal.error(`Without --dry-run, the command would ${ask.length > 0 ? 'ask' : 'stop'}, because this ${needs}`);
     if (dryRun) return false;

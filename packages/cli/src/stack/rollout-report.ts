@@ -13,7 +13,7 @@ export interface WaitOptions {
 }
 
 /** Distinct exit codes, for use in CI pipelines. */
-export const exitCodes = { ready: 0, failed: 1, rolledBack: 3, timedOut: 4, manualStep: 5 } as const;
+export const exitCodes = { ready: 0, failed: 1, rolledBack: 3, timedOut: 4, manualStep: 5, notRehearsed: 6 } as const;
 
 /** Prints the outcome of a rollout and returns the exit code. */
 export async function reportRollout(

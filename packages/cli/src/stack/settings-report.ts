@@ -37,6 +37,7 @@ export function choiceLines(settings: StackSettings): readonly string[] {
   return [
     filesLine(settings),
     `Profiles: ${choiceOf(settings, settings.profiles, 'COMPOSE_PROFILES', 'none')}`,
+    settings.rehearses ? 'Every deploy is rehearsed first' : [],
     list('Project files (used as with --env-file)', settings.projectEnvFiles),
     list('Service files (used only where they are named)', serviceFilesOf(settings)),
   ].flat();

@@ -176,11 +176,15 @@ interface Choice {
   readonly files: readonly string[] | undefined;
   readonly profiles: readonly string[] | undefined;
   readonly envFiles?: readonly string[] | undefined;
+  readonly rehearses?: boolean | undefined;
 }
 
-export async function useFiles(context: StackContext, { envFiles, files, profiles }: Choice): Promise<number> {
-  if (files === undefined && profiles === undefined && envFiles === undefined)
-    throw new Error('expected -c, --profile, --no-profiles, --env-file or --no-env-files');
+export async function useFiles(
+  context: StackContext,
+  { envFiles, files, profiles, rehearses }: Choice,
+): Promise<number> {
+  if ([files, profiles, envFiles, rehearses].every((each) => each === undefined))
+    throw new Error('expected -c, --profile, --no-profiles, --env-file, --no-env-files, --rehearse or --no-rehearse');
   const disk = projectFiles(undefined);
   const paths = files?.map((file) => {
     if (disk.kindOf(file) !== 'file') throw new Error(`-c: expected an existing file, got ${file}`);
@@ -191,7 +195,12 @@ export async function useFiles(context: StackContext, { envFiles, files, profile
   });
   return await storeSettings(context, {
     apply(stored) {
-      const chosen = { ...stored, files: paths ?? stored.files, profiles: profiles ?? stored.profiles };
+      const chosen = {
+        ...stored,
+        files: paths ?? stored.files,
+        profiles: profiles ?? stored.profiles,
+        rehearses: (rehearses ?? stored.rehearses) || undefined,
+      };
       const checkout = settingsCheckout(context.stack, chosen);
       const settings = checkout.withUses(chosen);
       const named = envFiles?.map((file) => storedPath('--env-file', file, checkout, settings.envFiles.keys()));
@@ -227,7 +236,7 @@ export async function listSettings(context: StackContext, { output }: OutputFlag
   const { terminal } = context;
   const current = await existingSettings(context);
   const { settings, version } = current;
-  const { files, profiles, projectEnvFiles } = settings;
+  const { files, profiles, projectEnvFiles, rehearses } = settings;
   const places = allValues(settingsValues(settings));
   const defined = [...settings.envFiles.keys()].map((path) => ({ path, names: definedNames(settings, path) }));
   const items = [...storedNames(settings)].sort().map((name) => ({
@@ -238,7 +247,7 @@ export async function listSettings(context: StackContext, { output }: OutputFlag
   const versions = keptVersions(current);
   if (output === 'json') {
     const roles = { projectFiles: projectEnvFiles, serviceFiles: serviceFilesOf(settings) };
-    printJson(terminal, { files, profiles, ...roles, version, versions, items });
+    printJson(terminal, { files, profiles, rehearses, ...roles, version, versions, items });
     return 0;
   }
   for (const line of choiceLines(settings)) terminal.line(line);

@@ -21,7 +21,7 @@ import {
   stackLabel,
   targetOfObject,
 } from '@berth/compose';
-import { hasSettings, removeReleaseObjects } from '@berth/compose/internal';
+import { hasSettings, removeCopy, removeReleaseObjects, stackCopies } from '@berth/compose/internal';
 import { ApiFailure } from '../client/api-client.ts';
 import { shortId } from '../image/local-images.ts';
 import { isForbidden, NamespaceImages } from '../image/node-images.ts';
@@ -45,6 +45,7 @@ export async function removeStack(
   if (volumes && !yes && canAsk(terminal) && !(await confirmed(terminal, warning, false))) return 1;
   // An active release would create its objects again.
   await removeReleaseObjects(context);
+  for (const copy of await stackCopies(context)) await removeCopy(context, copy);
   const kinds = [...(await managedKinds(context)), ...(volumes ? [resources.persistentVolumeClaims] : [])];
   const objects = (await Promise.all(kinds.map((kind) => objectsOf(context, kind, selectorOf(stack))))).flat();
   const own = await found<StackObject>(client, `/api/v1/namespaces/${namespace}`);

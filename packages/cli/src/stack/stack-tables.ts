@@ -1,6 +1,13 @@
 import { formatAge, podSummary, resources, type Service } from '@berth/api';
 import { isPodReady } from '@berth/api/health';
-import { currentRelease, isReleaseFinished, overdueSchedule, releaseProblem } from '@berth/api/internal';
+import {
+  copyDataExpiryMs,
+  copyNamespace,
+  currentRelease,
+  isReleaseFinished,
+  overdueSchedule,
+  releaseProblem,
+} from '@berth/api/internal';
 import { noneIfForbidden, pathOf } from '@berth/client';
 import {
   isStoppedService,
@@ -18,7 +25,7 @@ import {
   templateOf,
   type Workload,
 } from '@berth/compose';
-import { activityOf, releaseObjects } from '@berth/compose/internal';
+import { activityOf, releaseObjects, stackCopies } from '@berth/compose/internal';
 import { isForbidden } from '../image/node-images.ts';
 import { type ListFlags, type OutputFlags, printJson } from '../terminal/list-output.ts';
 import { cellText } from '../terminal/plain-text.ts';
@@ -32,7 +39,7 @@ import { type StackContext, stackCommandLine } from './stack-context.ts';
 type ListContext = Pick<StackContext, 'client' | 'terminal' | 'world'>;
 
 /** `berth stack ls`: the stacks of one namespace or of the cluster. A user who may not list all namespaces gets that of the current context. */
-export async function listStacks({ client, terminal }: ListContext, flags: ListFlags = {}): Promise<number> {
+export async function listStacks({ client, terminal, world }: ListContext, flags: ListFlags = {}): Promise<number> {
   const workloadsIn = async (namespace: string | undefined): Promise<readonly StackObject[]> => {
     const lists = [resources.deployments, resources.daemonSets, resources.jobs, resources.cronJobs].map((kind) =>
       client.json<{ readonly items: readonly StackObject[] }>({
@@ -52,6 +59,8 @@ export async function listStacks({ client, terminal }: ListContext, flags: ListF
     const [stack = '', namespace = ''] = [metadata.labels?.[stackLabel], metadata.namespace];
     places.set(`${namespace}/${stack}`, { stack, namespace });
   }
+  const copies = (await Promise.all([...places.values()].map((place) => stackCopies({ client, ...place })))).flat();
+  for (const copy of copies) places.delete(`${copyNamespace(copy)}/${copy.spec.stack}`);
   const stacks = [...places]
     .sort(([one], [other]) => (one < other ? -1 : 1))
     .map(async ([, { namespace, stack }]) => {
@@ -68,6 +77,8 @@ export async function listStacks({ client, terminal }: ListContext, flags: ListF
   if (flags.output === 'json') printJson(terminal, { items });
   else if (items.length === 0) terminal.error('No stacks found');
   else for (const line of formatTable([['NAME', 'NAMESPACE', 'SERVICES READY'], ...rows])) terminal.line(line);
+  for (const { metadata, spec, status } of copies.filter((each) => copyDataExpiryMs(each) > world.clock.wallMs()))
+    terminal.error(`${spec.stack} has the copy ${metadata.name} (${status?.phase ?? 'Waiting'}), which --copy selects`);
   return 0;
 }
 

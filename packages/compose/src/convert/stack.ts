@@ -75,6 +75,9 @@ export interface StackService {
   readonly withoutRoutes?: (template: PodTemplateSpec) => Workload;
 }
 
+/** `never`: a service does not run in a copy. `check`: it tests the others there. */
+type CopyRun = 'never' | 'check';
+
 /** A project as objects of the API. */
 export interface Stack extends ExternalObjects {
   /** The policies, configs, secrets, claims and Services that must exist before the workloads start, and the autoscalers. */
@@ -87,6 +90,8 @@ export interface Stack extends ExternalObjects {
   readonly handovers: readonly Handover[];
   /** The file turns off the snapshots that a release takes by itself. */
   readonly skipsSnapshots?: true;
+  /** By workload, what `x-berth-copy` says of its service, also for the services of other profiles. */
+  readonly copyRuns?: Readonly<Record<string, CopyRun>>;
   /** Absent for a stored release. */
   readonly fileFacts?: FileFacts;
   /** Values of the service label for the services of other profiles, whose objects a deploy leaves alone. */
@@ -110,6 +115,7 @@ export function stackOf(given: Conversion): Stack {
   if (services.length === 0 && project.isComplete)
     problems.error(project.top.at('services'), `expected at least one service, got none${profileHint(conversion)}`);
   for (const { fields } of services) checkKeys(fields.value, serviceKeys, problems, 'services');
+  const copyRuns = copyRunsOf(project);
   const groups = groupsOf(services);
   const storage = new StackStorage(groups, conversion);
   const builds = buildPlans(services, conversion);
@@ -144,9 +150,20 @@ export function stackOf(given: Conversion): Stack {
     inactive: new Set([...project.inactive.keys()].map(objectName)),
     project: { name: project.top.text('name'), dir: project.dir },
     ...(project.top.flag('x-berth-snapshots') === false && { skipsSnapshots: true }),
+    ...(Object.keys(copyRuns).length > 0 && { copyRuns }),
     ...externalObjects(services, storage),
     fileFacts: { ...fileFactsOf(conversion), outages },
   };
+}
+
+function copyRunsOf({ inactive, isComplete, services }: Conversion['project']): Readonly<Record<string, CopyRun>> {
+  const entries = [...(isComplete ? [...services, ...inactive] : [])].flatMap(([name, fields]) => {
+    const own = fields.fields('x-berth-copy');
+    for (const key of own?.names.filter((each) => each !== 'run') ?? []) own?.error(key, 'unknown key; expected run');
+    const run = own?.oneOf('run', ['never', 'check']);
+    return run === undefined ? [] : [[objectName(name), run]];
+  });
+  return Object.fromEntries(entries);
 }
 
 function convertServices(

@@ -5,6 +5,7 @@ const places: ReadonlyMap<string, string> = new Map([
   ['x-berth-backup', 'services'],
   ['x-berth-canary', 'services'],
   ['x-berth-canary-preview', 'services'],
+  ['x-berth-copy', 'services'],
   ['x-berth-host', 'services'],
   ['x-berth-pin', 'services'],
   ['x-berth-schedule', 'services'],

@@ -124,12 +124,16 @@ function redirectOf(
   if (Math.floor(status / 100) !== 3 || location === undefined || at.isRewritten) return undefined;
   const url = URL.parse(location, `${isHttps ? 'https' : 'http'}://${at.host}${path}`);
   if (url === null) return undefined;
-  const [next] = routes
-    .filter((each) => each.host === url.host && matches(each, url.pathname))
-    .sort((one, other) => other.path.length - one.path.length);
+  const next = routeFor(routes, url.host, url.pathname);
   if (next === undefined || next.isRewritten) return undefined;
   // The proxy redirects to HTTPS by itself.
   return { at: next, path: url.pathname + url.search, isHttps: next.isHttps || url.protocol === 'https:' };
+}
+
+/** The route to which the proxy sends a request. */
+export function routeFor(routes: readonly HostRoute[], host: string, path: string): HostRoute | undefined {
+  const own = routes.filter((each) => each.host === host && matches(each, path));
+  return own.sort((one, other) => other.path.length - one.path.length)[0];
 }
 
 function matches({ isExact, path }: HostRoute, asked: string): boolean {

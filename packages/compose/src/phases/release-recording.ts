@@ -47,7 +47,11 @@ export async function recordRelease(
     if (isRepeated && isDeployed(newest, plan.live) && !details.snapshots) {
       const retry = newest.result === 'served' ? {} : { result: 'pending' as const, ...(operation && { operation }) };
       const origin = plan.selected ? undefined : details.origin;
-      const continued = { ...newest, ...present({ inputs, settingsVersion, git, origin }), ...retry };
+      const continued = {
+        ...newest,
+        ...present({ inputs, settingsVersion, git, origin, rehearsal: details.rehearsal }),
+        ...retry,
+      };
       if (!deepEqual(continued, newest)) await updateRecord(context, continued);
       return newest.number;
     }

@@ -159,7 +159,7 @@ export async function submitRelease(
 }
 
 /** A string says why the plan is too large. */
-async function planSecretsOf(
+export async function planSecretsOf(
   { stack }: DeployContext,
   text: string,
 ): Promise<{ readonly secrets: readonly Secret[]; readonly sha256: string } | string> {

@@ -154,7 +154,7 @@ function groupOf(claims: readonly Claim[]): SnapshotGroup {
 }
 
 /** Claims that share a pod or a volume group are on one node, and are captured together. */
-function groupsOf(claims: readonly Claim[], specs: readonly PodSpec[]): readonly (readonly Claim[])[] {
+export function groupsOf(claims: readonly Claim[], specs: readonly PodSpec[]): readonly (readonly Claim[])[] {
   const placed = Map.groupBy(claims, (claim) => volumePlacementOf(claim)?.group ?? claim);
   let groups = [...placed.values()];
   for (const names of specs.map(claimsIn)) {

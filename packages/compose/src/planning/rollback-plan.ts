@@ -127,7 +127,7 @@ async function planOfRelease(context: DeployContext, target: Release, request: R
     ),
     ...(await imageObstacles({ context, plan, inspections, options: { ...request, registryAuth: false } })),
   ];
-  return { ...plan, obstacles };
+  return { ...plan, obstacles, returnsData: request.withData };
 }
 
 /** A config or secret that has become external since the release is left out. */

@@ -50,6 +50,8 @@ export interface StackPlan extends Stack {
   readonly removesTokens?: boolean;
   /** The release that a rollback deploys. */
   readonly returnsTo?: ReleaseSummary;
+  /** The rollback returns the data too. */
+  readonly returnsData?: boolean | undefined;
   /** The time that its restarts record, so that a repeated write restarts nothing again. */
   readonly plannedMs?: number;
   /** The number of its own release, once the deploy has begun. */

@@ -14,6 +14,8 @@ export interface StackSettings {
   readonly envFiles: ReadonlyMap<string, StoredFile>;
   /** Those of `envFiles` that act as `--env-file`, in this order. The others are service files. */
   readonly projectEnvFiles: readonly string[];
+  /** Every deploy is rehearsed first. */
+  readonly rehearses?: boolean | undefined;
   /** The variables of no file, in the default format. */
   readonly lines: string;
   /** Those of `lines` that 0.5.0 has stored. It gave them to `.env`, and their copies to every file. */

@@ -84,6 +84,11 @@ export function releaseCells({
   };
 }
 
+/** For the same tables. Undefined for a release without a rehearsal. */
+export function rehearsalCell({ rehearsal }: ReleaseSummary): string | undefined {
+  return rehearsal && (rehearsal.rollback === 'fails' ? 'passed, earlier code fails' : 'passed');
+}
+
 export async function userName({ client }: StackAccess): Promise<string | undefined> {
   const { status } = await client.json<{ readonly status?: { readonly userInfo?: { readonly username?: string } } }>({
     method: 'POST',

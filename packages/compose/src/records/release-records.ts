@@ -28,6 +28,8 @@ export interface ReleaseDetails {
   readonly inputs?: ReleaseInputs | undefined;
   /** The version of the stored settings. Absent without any, and for a deploy by the command of 0.5.0. */
   readonly settingsVersion?: number | undefined;
+  /** The rehearsal that it has passed, and whether the earlier code ran on its data there. */
+  readonly rehearsal?: { readonly copy: string; readonly rollback?: 'works' | 'fails' } | undefined;
   /** The backup whose data the release has restored. */
   readonly restoreOf?: string | undefined;
   /** By claim, the VolumeSnapshots that were taken before the release. */

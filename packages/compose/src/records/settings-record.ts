@@ -29,7 +29,10 @@ type SecretData = NonNullable<Secret['data']>;
 
 /** The key `settings`. A write by 0.5.0 drops `written`, which therefore is never older than the other fields. */
 interface StoredForm extends Partial<ParsedSettings> {
-  readonly written?: Pick<StackSettings, 'earlierNames' | 'files' | 'lines' | 'profiles' | 'projectEnvFiles'> & {
+  readonly written?: Pick<
+    StackSettings,
+    'earlierNames' | 'files' | 'lines' | 'profiles' | 'projectEnvFiles' | 'rehearses'
+  > & {
     readonly envFiles: readonly (readonly [string, StoredFile])[];
     readonly uses?: Omit<SettingsUses, 'readings'> & {
       readonly readings: readonly (readonly [string, readonly FileReading[]])[];
@@ -108,8 +111,9 @@ function parsedSettings(data: SecretData): StackSettings | undefined {
   try {
     const form = JSON.parse(decodeText(data['settings'])) as StoredForm;
     if (form.written === undefined) return fromParsedSettings(form as ParsedSettings);
-    const { earlierNames, envFiles, files, lines, profiles, projectEnvFiles, uses } = form.written;
+    const { earlierNames, envFiles, files, lines, profiles, projectEnvFiles, rehearses, uses } = form.written;
     return {
+      ...(rehearses && { rehearses }),
       ...{ files: [...files], profiles: [...profiles], projectEnvFiles: [...projectEnvFiles], lines, earlierNames },
       envFiles: new Map(envFiles),
       uses: uses && { ...uses, readings: new Map(uses.readings) },
@@ -121,15 +125,16 @@ function parsedSettings(data: SecretData): StackSettings | undefined {
 }
 
 function dataOf(settings: StackSettings): SecretData {
-  const { earlierNames, envFiles, files, lines, profiles, projectEnvFiles, uses } = settings;
+  const { earlierNames, envFiles, files, lines, profiles, projectEnvFiles, rehearses, uses } = settings;
   const bytesOf = (value: object): number => new TextEncoder().encode(JSON.stringify(value)).length;
-  const texts = { files, profiles, envFiles: [...envFiles], projectEnvFiles, lines, earlierNames };
+  const texts = { files, profiles, envFiles: [...envFiles], projectEnvFiles, lines, earlierNames, rehearses };
   if (bytesOf(texts) > settingsBytesMax)
     throw new Error(
       `nothing was changed: the settings would have ${bytesOf(texts)} bytes; the limit is ${settingsBytesMax}`,
     );
   const written = { ...texts, ...(uses && { uses: { ...uses, readings: [...uses.readings] } }) };
-  const parsed = toParsedSettings(settings);
+  // The command of 0.5.0 would deploy without the rehearsal.
+  const parsed = rehearses ? undefined : toParsedSettings(settings);
   const isShared = parsed !== undefined && bytesOf({ ...parsed, written }) <= secretBytesMax;
   const form: StoredForm = { ...(isShared && parsed), written };
   return { format: encodeText(isShared ? formats.shared : formats.own), settings: encodeText(JSON.stringify(form)) };
@@ -140,9 +145,9 @@ export const isSharedFormat = ({ data }: SettingsVersion): boolean => decodeText
 
 /** The times of files and the uses only describe the settings. */
 function isSameVersion(one: StackSettings, other: StackSettings): boolean {
-  const essence = ({ envFiles, files, lines, profiles, projectEnvFiles }: StackSettings): string => {
+  const essence = ({ envFiles, files, lines, profiles, projectEnvFiles, rehearses = false }: StackSettings): string => {
     const texts = [...envFiles].map(([path, { isQuoted, text }]) => [path, text, isQuoted]);
-    return JSON.stringify([files, profiles, texts, projectEnvFiles, lines]);
+    return JSON.stringify([files, profiles, texts, projectEnvFiles, lines, rehearses]);
   };
   return essence(one) === essence(other);
 }

@@ -27,6 +27,8 @@ export interface PlannedStack {
   readonly files?: FileFacts | undefined;
   /** The release that a rollback deploys. */
   readonly returnsTo?: ReleaseSummary | undefined;
+  /** The rollback returns the data too. */
+  readonly returnsData?: boolean | undefined;
 }
 
 /** The directory from which a user deploys. */

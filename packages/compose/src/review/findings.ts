@@ -34,6 +34,7 @@ export const findingHarms = {
   'development-files': 'doubt',
   'missing-commit': 'doubt',
   'unmounted-data': 'doubt',
+  'migrated-data': 'doubt',
   'deleted-data': 'risk',
   'removed-protection': 'risk',
   'database-port': 'risk',

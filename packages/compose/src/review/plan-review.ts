@@ -144,5 +144,6 @@ function plannedStack(place: Pick<DeployContext, 'namespace'>, plan: StackPlan, 
     ]),
     ...writtenAs(plan),
     returnsTo: plan.returnsTo,
+    returnsData: plan.returnsData,
   };
 }

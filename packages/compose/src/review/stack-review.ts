@@ -7,7 +7,7 @@ import { otherData, unmountedData } from './data-findings.ts';
 import { databasePorts, exposureFindings } from './exposure-findings.ts';
 import { type Finding, finding } from './findings.ts';
 import { inputFindings } from './input-findings.ts';
-import { replacedValues, rollbackEffects } from './value-findings.ts';
+import { migratedData, replacedValues, rollbackEffects } from './value-findings.ts';
 
 export interface StackReview {
   readonly changes: readonly StackChange[];
@@ -29,6 +29,7 @@ const checks: readonly Check[] = [
   commitFindings,
   replacedValues,
   rollbackEffects,
+  migratedData,
   otherData,
   unmountedData,
   exposureFindings,

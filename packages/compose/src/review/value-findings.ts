@@ -121,3 +121,21 @@ export const rollbackEffects: Check = (running, { objects, returnsTo }) => {
     names.length === 0 ? [] : finding('rollback-effect', '', `${title}: ${distinct(names).join(', ')}`),
   );
 };
+
+/** A rehearsal has shown that the code from before a release fails on the data of that release. */
+export const migratedData: Check = ({ releases }, { returnsData, returnsTo }, facts) => {
+  if (returnsTo === undefined || returnsData) return [];
+  const later = releases.filter(({ number }) => number > (returnsTo.rollbackOf ?? returnsTo.number));
+  const sinceRestore = later.slice(later.findLastIndex(({ restoreOf }) => restoreOf !== undefined) + 1);
+  const { number } = sinceRestore.findLast(({ rehearsal }) => rehearsal?.rollback === 'fails') ?? {};
+  if (number === undefined) return [];
+  const command = `${stackCommandLine('rollback', facts)} --data`;
+  return [
+    finding(
+      'migrated-data',
+      String(number),
+      `in the rehearsal of release ${number}, the earlier code failed on the migrated data`,
+      `To return the data too, run "${command}"`,
+    ),
+  ];
+};

@@ -1,4 +1,5 @@
 import { type Access, type AuthorizeFn, type PolicyRule, resources, ruleAllows, serviceUnavailable } from '@berth/api';
+import { copySourceOf } from '@berth/api/internal';
 import type { ObjectCache, Requester } from '@berth/registry';
 import { groups } from '../pki/identity.ts';
 import type { Authorize, Decision } from './access.ts';
@@ -92,6 +93,7 @@ export function boundNamespaces(cache: RoleCache, requester: Requester): readonl
   const names = cache
     .of(resources.namespaces)
     .list()
+    .filter((each) => copySourceOf(each) === undefined)
     .map(({ metadata }) => metadata.name);
   return names.filter((namespace) => {
     const resource = { group: '', version: 'v1', plural: 'pods', namespace };

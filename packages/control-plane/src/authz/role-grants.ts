@@ -8,6 +8,7 @@ import {
   type RoleRef,
   resources,
 } from '@berth/api';
+import { copySourceOf } from '@berth/api/internal';
 import type { ObjectCache, Requester } from '@berth/registry';
 
 /** A binding that applies to a user. */
@@ -37,9 +38,10 @@ export function* grantsOf(
   const everywhere = cache.of(resources.clusterRoleBindings);
   for (const key of keys) for (const binding of everywhere.by('subject', key)) yield grantOf(cache, binding);
   if (namespace === undefined || namespace === '') return;
+  // A copy has the bindings of its source and none of its own, which would outlast a revocation.
+  const bound = copySourceOf(cache.of(resources.namespaces).get(namespace))?.namespace ?? namespace;
   const here = cache.of(resources.roleBindings);
-  for (const key of keys)
-    for (const binding of here.by('subject', `${namespace}/${key}`)) yield grantOf(cache, binding);
+  for (const key of keys) for (const binding of here.by('subject', `${bound}/${key}`)) yield grantOf(cache, binding);
 }
 
 /** Cached, because cache objects are immutable and every request iterates over all grants of its user. */

@@ -14,6 +14,8 @@ import { pageRoutes } from '../browser/page-routes.ts';
 import { sessionRoutes } from '../browser/session-routes.ts';
 import { browserSessionStore } from '../browser/session-store.ts';
 import { serverRoutes } from '../cluster/server-routes.ts';
+import { CopyLoop } from '../copies/copy-loop.ts';
+import { copyObservers } from '../copies/copy-observers.ts';
 import { clusterHealthRoutes } from '../health/cluster-health-routes.ts';
 import type { ControlPlaneMonitor } from '../health/control-plane-monitor.ts';
 import { whileLeader } from '../loops/while-leader.ts';
@@ -114,6 +116,8 @@ export async function openCoreApi(core: Core, ports: CoreApiPorts): Promise<ApiS
   parts.use(
     whileLeader(store, (fence) => new ReleaseLoop({ ...core, accessFor, reports: ports.feeds?.reports }, fence)),
   );
+  const nodes = copyObservers({ ...core, ...ports, reports: ports.feeds?.reports });
+  parts.use(whileLeader(store, (fence) => new CopyLoop({ ...core, accessFor, nodes }, fence)));
   const open = parts.move();
   return { ...api, [Symbol.asyncDispose]: () => open.disposeAsync() };
 }

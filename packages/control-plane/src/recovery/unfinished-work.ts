@@ -6,7 +6,7 @@ import {
   recoveryRetentionDays,
   restoreSourceOf,
 } from '@berth/api/backup';
-import { isConversionFinished, isReleaseFinished, releaseTitle } from '@berth/api/internal';
+import { hasVerdict, isConversionFinished, isReleaseFinished, releaseTitle } from '@berth/api/internal';
 import {
   awaitsClone,
   cloneRecordOf,
@@ -34,6 +34,7 @@ export function stopUnfinishedWork(state: StateChanges, nowMs: number): readonly
     ...keepBackups(state, nowMs),
     ...abortRestores(state),
     ...endReleases(state, nowMs),
+    ...endCopies(state),
     ...endConversions(state),
   ];
 }
@@ -136,6 +137,14 @@ function* endReleases(state: StateChanges, nowMs: number): Generator<string> {
     const end = { phase: 'Failed', error: message, message, finishedAt: formatTime(nowMs) } as const;
     state.put(resources.stackReleases, { ...release, status: { ...release.status, ...end } });
     yield `${releaseTitle(release)} of the stack ${release.spec.stack} was not finished, and does not continue: deploy the stack again, or roll it back`;
+  }
+}
+
+/** Its data may be gone, so a verdict would mean nothing. Its namespace is deleted without it. */
+function* endCopies(state: StateChanges): Generator<string> {
+  for (const copy of state.list(resources.stackCopies).filter((each) => !hasVerdict(each))) {
+    state.delete(resources.stackCopies, copy);
+    yield `the rehearsal ${objectKey(copy.metadata)} was not finished, and does not continue`;
   }
 }
 

@@ -1,7 +1,7 @@
 import { forbidden, resources } from '@berth/api';
 import type { AdmissionStep, WriteContext } from '@berth/registry';
 
-const { stackReleases } = resources;
+const { stackCopies, stackReleases } = resources;
 
 export const releaseWriteContext: WriteContext = {
   requester: { user: 'system:berth:stack-releases', groups: ['system:masters'] },
@@ -12,10 +12,10 @@ export const releaseWriteContext: WriteContext = {
 export const releaseAdmission: AdmissionStep = {
   name: 'stack-releases',
   appliesTo: ({ resource }, operation) =>
-    resource === stackReleases.resource && (operation === 'create' || operation === 'status'),
-  permit({ context: { cause, requester }, name, operation }) {
-    const refusal = (why: string) =>
-      forbidden({ group: stackReleases.group, resource: stackReleases.plural }, name.name, why);
+    [stackCopies.resource, stackReleases.resource].includes(resource) &&
+    (operation === 'create' || operation === 'status'),
+  permit({ context: { cause, requester }, kind, name, operation }) {
+    const refusal = (why: string) => forbidden({ group: kind.group, resource: kind.plural }, name.name, why);
     if (operation === 'status' && cause !== releaseWriteContext.cause)
       throw refusal('only servers write the status of a release');
     if (requester.constraint !== undefined) throw refusal('a release cannot keep the constraint of an impersonation');

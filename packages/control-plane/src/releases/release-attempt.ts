@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { ApiError, formatTime, type JsonClient, resources, type Secret, type Stored } from '@berth/api';
-import { isReleaseFinished, type StackRelease, type StackReleaseStatus } from '@berth/api/internal';
+import { isReleaseFinished, type StackCopy, type StackRelease, type StackReleaseStatus } from '@berth/api/internal';
 import {
   type Codec,
   carryOut,
@@ -36,7 +36,7 @@ const watched = [daemonSets, deployments, horizontalPodAutoscalers, jobs, pods].
 const burstMs = 50;
 
 /** It is synchronous, so that a simulation has no real I/O. */
-const codec: Codec = {
+export const codec: Codec = {
   compress: async (text) => gzipSync(text),
   decompress: async (bytes) => gunzipSync(bytes, { maxOutputLength: requestBytesMax }).toString(),
 };
@@ -151,7 +151,10 @@ export class ReleaseAttempt implements Disposable {
 }
 
 /** The digest keeps another user from putting a plan under the author's name. */
-async function planOf(author: JsonClient, { metadata, spec }: StackRelease): Promise<ReturnType<typeof parseRequest>> {
+export async function planOf(
+  author: JsonClient,
+  { metadata, spec }: StackCopy | StackRelease,
+): Promise<ReturnType<typeof parseRequest>> {
   const chunks: Buffer[] = [];
   for (const name of spec.planSecrets) {
     const { data } = await author.json<Secret>({ path: `/api/v1/namespaces/${metadata.namespace}/secrets/${name}` });

@@ -1,5 +1,5 @@
 import { ApiError, formatTime, parseTime, resources, type Secret, type Stored } from '@berth/api';
-import { isReleaseFinished, releasePlanType, type StackRelease } from '@berth/api/internal';
+import { hasVerdict, isReleaseFinished, releasePlanType, type StackCopy, type StackRelease } from '@berth/api/internal';
 import type { ObjectChange } from '@berth/registry';
 import type { Fence } from '@berth/store';
 import { RetryLoop, timerMsMax } from '@berth/world';
@@ -12,7 +12,7 @@ interface ReleaseLoopOptions extends attempts.ReleaseOptions {
   readonly code?: typeof attempts;
 }
 
-const { secrets, stackReleases } = resources;
+const { secrets, stackCopies, stackReleases } = resources;
 /** A plan without a release is deleted after this time. Its client has ended between the two writes. */
 const orphanMs = 600_000;
 
@@ -37,7 +37,7 @@ export class ReleaseLoop implements AsyncDisposable {
     this.#options = options;
     this.#fence = fence;
     this.#loop = this.#parts.use(new RetryLoop('stackReleases', () => this.#reconcile(), { ...options, defers: true }));
-    const filter = { resources: [stackReleases.resource, secrets.resource] };
+    const filter = { resources: [stackReleases.resource, stackCopies.resource, secrets.resource] };
     this.#parts.use(options.cache.onChange((change) => this.#take(change), filter));
     this.#loop.request();
   }
@@ -117,13 +117,15 @@ export class ReleaseLoop implements AsyncDisposable {
 
   #unusedPlans(namespace: string, releases: readonly StackRelease[]): readonly Stored<Secret>[] {
     const { cache, world } = this.#options;
+    const copies = cache.of(stackCopies).list(namespace);
     return cache
       .of(secrets)
       .list(namespace)
       .filter(isPlan)
       .filter(({ metadata: { creationTimestamp, name } }) => {
-        const users = releases.filter(({ spec }) => spec.planSecrets.includes(name));
-        if (users.length > 0) return users.every(isReleaseFinished);
+        const uses = ({ spec }: StackCopy | StackRelease): boolean => spec.planSecrets.includes(name);
+        const ends = [...releases.filter(uses).map(isReleaseFinished), ...copies.filter(uses).map(hasVerdict)];
+        if (ends.length > 0) return ends.every(Boolean);
         if (world.clock.wallMs() - (parseTime(creationTimestamp) ?? 0) >= orphanMs) return true;
         this.#due?.add(namespace);
         this.#loop.requestAfter(orphanMs);

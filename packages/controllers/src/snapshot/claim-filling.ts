@@ -35,6 +35,7 @@ import {
 import { failedRecord } from './clone-tasks.ts';
 import { contentOf, isLocalContent, type Snapshot } from './snapshot-binding.ts';
 import { contentCreation, hasOtherController, storageQuantity } from './snapshot-controller.ts';
+import { takenPart } from './snapshot-parts.ts';
 
 const { nodes, persistentVolumeClaims, persistentVolumes, storageClasses } = resources;
 
@@ -99,7 +100,7 @@ function followCopy(claim: Claim, volume: Volume, record: CloneRecord, view: Vie
 
 /** A string says why the claim gets no volume now. */
 function volumeCreation(claim: Claim, storageClass: StorageClass, view: View): Write | string {
-  const source = localClassError(storageClass, claim) ?? sourceOf(claim, view);
+  const source = localClassError(storageClass, claim) ?? takenPart(claim, view) ?? sourceOf(claim, view);
   if (typeof source === 'string') return source;
   const { nodeName, sizeBytes } = source;
   const requested = claim.spec?.resources?.requests?.['storage'] ?? '0';
@@ -107,10 +108,9 @@ function volumeCreation(claim: Claim, storageClass: StorageClass, view: View): W
     return `spec.resources.requests.storage must be at least the ${storageQuantity(sizeBytes)} of the data source, found ${requested}: create a larger claim`;
   const node = view.of(nodes).get(nodeName);
   if (node === undefined) return `node ${nodeName}, which stores the data source, was removed`;
-  if (
-    !allowsNode(storageClass, node.metadata.labels ?? {}) ||
-    (volumePlacementOf(claim)?.node ?? nodeName) !== nodeName
-  )
+  const isPlaced =
+    allowsNode(storageClass, node.metadata.labels ?? {}) && (volumePlacementOf(claim)?.node ?? nodeName) === nodeName;
+  if (!isPlaced && !source.isTaken)
     return `the data source is on node ${nodeName}, which allowedTopologies of the class or berth.dev/volume-placement excludes: create a claim without that restriction`;
   const { metadata, ...volume } = withClaim(newLocalVolume(claim, storageClass, node), claim);
   const name = localVolumeName(claim);

@@ -25,6 +25,8 @@ export interface CloneSource {
   /** The capacity of the original volume; 0 if it is not known. */
   readonly sizeBytes: number;
   readonly parts?: readonly SnapshotPart[];
+  /** The directory is renamed instead. */
+  readonly isTaken?: true;
 }
 
 export function localClaim(
@@ -75,6 +77,8 @@ export function cloneOf(
   directory: string,
   owner: TaskOwner,
 ): Pick<CloneRecord, 'nodeName' | 'task'> {
+  if (from.isTaken)
+    return { nodeName: from.nodeName, task: { kind: 'clone', directory, takes: from.directory, owner } };
   const source = { directory: from.directory, pauseSeconds: from.pauseSeconds };
   return {
     nodeName: from.nodeName,

@@ -1,4 +1,5 @@
-import { agentLacks, type LocalStageTask, resources } from '@berth/api';
+import { agentLacks, type LocalStageTask, type PersistentVolumeClaim, resources } from '@berth/api';
+import { copySourceOf, snapshotPartAnnotation } from '@berth/api/internal';
 import {
   type CloneRecord,
   type CloneTask,
@@ -51,20 +52,49 @@ export function snapshotFiles(
   if (typeof source === 'string') return source;
   if (source.nodeName !== nodeName)
     return `VolumeSnapshot ${name} is on node ${source.nodeName}: run "berth volume move ${claim} -n ${namespace} --to ${source.nodeName}" first`;
+  const places = placesIn(namespace, name, source, view);
+  const missing = [claim, ...paths].find((each) => !places.has(each));
+  if (missing !== undefined) return `VolumeSnapshot ${name} does not contain ${missing}`;
+  const placeOf = (key: string) => places.get(key) as string;
+  return { claim: placeOf(claim), host: Object.fromEntries(paths.map((path) => [path, placeOf(path)])) };
+}
+
+/** By claim or host path, the directory that has its files. `source` is that of the snapshot. */
+function placesIn(
+  namespace: string,
+  name: string,
+  source: CloneSource,
+  view: Pick<View, 'of'>,
+): ReadonlyMap<string | undefined, string> {
   // `snapshotSource` has found all of these.
   const snapshot = view.of(snapshotResources.snapshots).get(keyOf(namespace, name)) as Snapshot;
   const content = contentOf(snapshot, view) as Content;
   const { task } = cloneRecordOf(content) as CloneRecord;
   const { parts = [] } = task as CloneTask;
-  const places = new Map([
+  return new Map([
     [snapshot.spec?.source?.persistentVolumeClaimName, source.directory],
     ...parts.map(
       (part, index) =>
         ['path' in part ? part.path : part.claim, `${snapshotPartsDirectory(source.directory)}/${index}`] as const,
     ),
   ]);
-  const missing = [claim, ...paths].find((each) => !places.has(each));
-  if (missing !== undefined) return `VolumeSnapshot ${name} does not contain ${missing}`;
-  const placeOf = (key: string) => places.get(key) as string;
-  return { claim: placeOf(claim), host: Object.fromEntries(paths.map((path) => [path, placeOf(path)])) };
+}
+
+/**
+ * The part of a snapshot that a claim of a copy takes over. Only the snapshots that its own StackCopy owns qualify,
+ * because they are of no use afterwards. Undefined for a claim outside a copy.
+ */
+export function takenPart({ metadata, spec }: PersistentVolumeClaim, view: View): CloneSource | string | undefined {
+  const owner = copySourceOf(view.of(resources.namespaces).get(metadata.namespace ?? ''));
+  const part = metadata.annotations?.[snapshotPartAnnotation];
+  if (owner === undefined || part === undefined) return undefined;
+  const { name = '' } = spec?.dataSourceRef ?? {};
+  const snapshot = view.of(snapshotResources.snapshots).get(keyOf(owner.namespace, name));
+  if (snapshot?.metadata.ownerReferences?.some(({ uid }) => uid === owner.uid) !== true)
+    return `the copy ${owner.name} has no VolumeSnapshot ${name}`;
+  const source = snapshotSource(owner.namespace, name, view);
+  if (typeof source === 'string') return source;
+  const directory = placesIn(owner.namespace, name, source, view).get(part);
+  if (directory === undefined) return `VolumeSnapshot ${name} does not contain ${part}`;
+  return { ...source, directory, sizeBytes: 0, isTaken: true };
 }

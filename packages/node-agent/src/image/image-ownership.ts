@@ -1,4 +1,5 @@
 import { imageNamespace, ownerTagPrefix, type Pod } from '@berth/api';
+import { copySourceOf } from '@berth/api/internal';
 import type { Engine, ImageRecord } from '../engine/engine.ts';
 import type { ConfigView } from '../pod-spec/config-store.ts';
 
@@ -9,8 +10,11 @@ export interface ImageOwner {
   readonly uid: string | undefined;
 }
 
+/** The pods of a copy have the images of its source. */
 export function ownerOfPod({ metadata: { namespace = '' } }: Pod, config: ConfigView): ImageOwner {
-  return { namespace, uid: config.get('Namespace', '', namespace)?.metadata.uid };
+  const own = config.get('Namespace', '', namespace);
+  const source = copySourceOf(own);
+  return source ? { namespace: source.namespace, uid: source.namespaceUid } : { namespace, uid: own?.metadata.uid };
 }
 
 /**

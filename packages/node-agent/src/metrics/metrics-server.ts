@@ -1,6 +1,6 @@
 import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { nodeRequestsPath } from '@berth/api/internal';
+import { nodeRequestsPath, sqliteTablesPath } from '@berth/api/internal';
 import { archiveRequest, volumeTaskRequest } from '@berth/restic';
 import type { Registry } from 'prom-client';
 import { type ImageEndpointsOptions, serveImages } from '../image/image-endpoints.ts';
@@ -22,6 +22,8 @@ export interface AgentEndpointsOptions {
   readonly eraseDirectory?: (directory: string) => Promise<string | undefined>;
   /** Also absent on those listeners, because these endpoints describe the node's pods. */
   readonly kubelet?: KubeletEndpoints;
+  /** Counts rows for a rehearsal. Also absent on those listeners. */
+  readonly sqliteTables?: RequestListener;
   /** For the servers' network status. Also absent on those listeners. */
   readonly network?: () => object;
 }
@@ -43,6 +45,7 @@ export function agentEndpoints({
   policies,
   registry,
   requests,
+  sqliteTables,
 }: AgentEndpointsOptions): Server {
   return createServer((request, response) => {
     if (images !== undefined && /^\/images(?:[/?]|$)/.test(request.url ?? '')) {
@@ -58,6 +61,8 @@ export function agentEndpoints({
       return endedRuns(request, response);
     if (requests !== undefined && request.method === 'POST' && request.url === nodeRequestsPath)
       return requests(request, response);
+    if (sqliteTables !== undefined && request.method === 'POST' && request.url?.startsWith(`${sqliteTablesPath}?`))
+      return sqliteTables(request, response);
     if (eraseDirectory !== undefined && request.method === 'DELETE' && request.url?.startsWith('/volumes/'))
       return void eraseDirectory(request.url.replaceAll(/^\/volumes\/|\?.*/g, '')).then(
         (refusal) => response.end(JSON.stringify({ refusal })),

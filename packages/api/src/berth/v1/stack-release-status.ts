@@ -102,7 +102,7 @@ const logSource: Message<LogSource> = message({
   },
 });
 
-const service: Message<ServiceReport> = message({
+export const serviceReport: Message<ServiceReport> = message({
   name: 'berth.v1.ServiceReport',
   description: 'The progress of a service.',
   fields: {
@@ -139,7 +139,7 @@ export const stackReleaseStatus: Message<StackReleaseStatus> = message({
     replaceable: flag(6, 'It is failing or waits for approval, so another release may replace it.'),
     migration: text(7, 'The service whose migration is running.'),
     overdue: flag(8, 'The rollout has taken longer than spec.timeoutSeconds.'),
-    services: list(9, 'The services, in their start order.', service, atomicList),
+    services: list(9, 'The services, in their start order.', serviceReport, atomicList),
     output: list(10, 'The changes and the warnings.', line, atomicList),
     snapshots: textMap(11, 'By claim, the VolumeSnapshots that were taken before the first change.'),
     restore: text(12, 'The Restore that replaces the data.'),

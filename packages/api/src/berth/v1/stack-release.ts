@@ -1,3 +1,4 @@
+import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
@@ -36,7 +37,7 @@ export const releasePlanType = 'berth.dev/release-plan';
 /** A plan that needs more Secrets is refused. */
 export const planSecretsMax = 16;
 
-const author: Message<ReleaseAuthor> = message({
+export const releaseAuthor: Message<ReleaseAuthor> = message({
   name: 'berth.v1.ReleaseAuthor',
   description: 'The user with whose permissions a release is carried out.',
   fields: {
@@ -62,7 +63,7 @@ const spec: Message<StackReleaseSpec> = message({
     replaces: text(5, 'The StackRelease that was active when the planning began.'),
     timeoutSeconds: int32(6, 'After this time, a rollout that has not ended is overdue.', { min: 0 }),
     cancel: flag(7, 'Ends the release, and stops its migrations.'),
-    author: nested(8, 'The user who has created the object. The server sets it.', author),
+    author: nested(8, 'The user who has created the object. The server sets it.', releaseAuthor),
   },
 });
 
@@ -75,6 +76,13 @@ const releaseMessage: Message<StackRelease> = message({
     status: nested(3, 'The progress. Only servers write it.', stackReleaseStatus),
   },
 });
+
+export function checkPlanSecrets(names: readonly string[], errors: FieldErrorList): void {
+  if (names.length > planSecretsMax)
+    errors.invalid('spec.planSecrets', names.length, `must have at most ${planSecretsMax} names`);
+  for (const [index, name] of names.entries())
+    errors.invalidIf(`spec.planSecrets[${index}]`, name, checkDnsSubdomain(name));
+}
 
 export function isReleaseFinished({ status }: Pick<StackRelease, 'status'>): boolean {
   return releaseEnds.some((phase) => phase === status?.phase);
@@ -111,10 +119,7 @@ export const stackRelease: Kind<StackRelease> = kind({
     errors.invalidIf('spec.stack', stack, checkDnsLabel(stack));
     if (metadata.name !== `${stack}.${sequence}`)
       errors.invalid('metadata.name', metadata.name, `must be ${stack}.${sequence}`);
-    if (planSecrets.length > planSecretsMax)
-      errors.invalid('spec.planSecrets', planSecrets.length, `must have at most ${planSecretsMax} names`);
-    for (const [index, name] of planSecrets.entries())
-      errors.invalidIf(`spec.planSecrets[${index}]`, name, checkDnsSubdomain(name));
+    checkPlanSecrets(planSecrets, errors);
   },
   checkUpdate(object, old, errors) {
     const cancelled = (each: StackRelease): StackRelease => ({ ...each, spec: { ...each.spec, cancel: true } });

@@ -18,6 +18,8 @@ export interface CloneTask {
   readonly directory: string;
   /** If absent, the task only confirms that `directory` exists. */
   readonly source?: { readonly directory: string; readonly pauseSeconds: number };
+  /** In place of `source`: a snapshot or one of its parts, which is renamed. Only the copy of a stack does that. */
+  readonly takes?: string;
   readonly owner?: TaskOwner;
   /** What a snapshot captures at the same instant as `source`. */
   readonly parts?: readonly SnapshotPart[];

@@ -1,3 +1,4 @@
+import { rehearsalCell } from '@berth/compose/internal';
 import { type Release, releaseCells, releaseSelector, stackReleases } from '@berth/compose';
 import { type ReactElement, useState } from 'react';
 import { jsonClient } from '../cluster/json-client.ts';
@@ -99,6 +100,7 @@ function ReleaseCells({ release }: { readonly release: Release }): ReactElement 
       </td>
       <td>
         <ConditionText health={resultHealths[release.result]} label={cells.result} />
+        {release.rehearsal && <small className="long">Rehearsal {rehearsalCell(release)}</small>}
       </td>
       <td>
         {release.time === undefined ? cells.time : new Date(release.time).toLocaleString()}

@@ -37,7 +37,7 @@ export class VolumeClones {
     return task.kind === 'clone' ? await this.#clone(task, signal) : await this.#remove(task.directory);
   }
 
-  async #clone({ directory, owner, parts = [], source }: CloneTask, signal: AbortSignal): Promise<number> {
+  async #clone({ directory, owner, parts = [], source, takes }: CloneTask, signal: AbortSignal): Promise<number> {
     const { captures, commands, directories, quota, space } = this.#options;
     const path = capturablePath(directories, directory);
     // A repeated task changes nothing, because a pod may be using the directory by now.
@@ -46,6 +46,7 @@ export class VolumeClones {
       await flush(commands, path, signal);
       return (await existing.stat()).ctimeMs;
     }
+    if (takes !== undefined) return await this.#take(takes, directory, signal);
     if (source === undefined) throw new Error(`the directory ${path} is missing`);
     const request = {
       title: isSnapshotDirectory(directory) ? 'the snapshot' : 'the clone',
@@ -84,6 +85,22 @@ export class VolumeClones {
     await from.move(source.directory, volumes, directory);
     await flush(commands, path, signal);
     return capture.takenAtMs;
+  }
+
+  /** A rename needs no space, also without reflinks. */
+  async #take(saved: string, directory: string, signal: AbortSignal): Promise<number> {
+    const { commands, directories, quota } = this.#options;
+    if (!isSnapshotDirectory(saved.replace(/\/\d+$/, '')))
+      throw new Error(`${JSON.stringify(saved)} is not a snapshot`);
+    const [from, path] = [directories.persistentVolume(saved), directories.persistentVolume(directory)];
+    await quota.includeFiles(from, path);
+    await using parent = await OpenPath.trusted(directories.own(dirname(from)));
+    await using volumes = await OpenPath.trusted(directories.own(directories.persistent));
+    const { ctimeMs } = await parent.stat();
+    signal.throwIfAborted();
+    await parent.move(basename(from), volumes, directory);
+    await flush(commands, path, signal);
+    return ctimeMs;
   }
 
   /** The parts count only once the snapshot's own directory exists, so those of an interrupted attempt are replaced. */

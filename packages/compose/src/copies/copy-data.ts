@@ -1,0 +1,103 @@
+// Which data a copy gets. Snapshots capture it at one instant, and the claims of the copy take their parts over.
+import { type PersistentVolumeClaim, type PodSpec, volumePlacementAnnotation } from '@berth/api';
+import { hostDirectoriesOf, hostMountsOf, isWithin, outermostPaths } from '@berth/api/backup';
+import { type StackCopy, snapshotPartAnnotation } from '@berth/api/internal';
+import {
+  type SnapshotGroup,
+  snapshotGroup,
+  snapshotGroupAnnotation,
+  type VolumeSnapshot,
+} from '@berth/api/volume-copy';
+import { templateOf } from '../convert/workload-template.ts';
+import { claimsIn } from '../phases/pod-claims.ts';
+import { groupsOf } from '../phases/stack-snapshots.ts';
+import type { CopyInputs } from './copy-releases.ts';
+
+type Claim = PersistentVolumeClaim;
+
+export interface CopyData {
+  /** The claims of the source that have data. */
+  readonly sources: readonly Claim[];
+  /** They belong into the namespace of the source. */
+  readonly snapshots: readonly VolumeSnapshot[];
+  /** Those of the copy. */
+  readonly claims: readonly Claim[];
+  /** By host directory, the claim that has its copy. */
+  readonly directories: ReadonlyMap<string, string>;
+}
+
+/** A host directory has no size. The limits of copies apply instead. */
+const directorySize = '1Ti';
+const nameOf = ({ metadata }: Claim): string => metadata.name ?? '';
+
+export function copyData({ claims, planned, plannedClaims, serving }: CopyInputs, copy: StackCopy): CopyData {
+  const specs = [...(serving?.workloads ?? []), ...planned.workloads].flatMap(
+    ({ workload }): PodSpec | [] => templateOf(workload).spec ?? [],
+  );
+  const used = [...new Set(specs.flatMap(claimsIn))].flatMap(
+    (name) => [...claims, ...plannedClaims].find((each) => nameOf(each) === name) ?? [],
+  );
+  const { empty = [], sources = [] } = Object.groupBy(used, ({ spec }) => (spec?.volumeName ? 'sources' : 'empty'));
+  const mounted = specs.flatMap(hostMountsOf).map(({ path }) => path);
+  const pathsOf = (claim: Claim): readonly string[] =>
+    [claim, ...plannedClaims.filter((each) => nameOf(each) === nameOf(claim))]
+      .flatMap(hostDirectoriesOf)
+      .filter((directory) => mounted.some((path) => isWithin(directory, path)));
+  const directories = new Map<string, string>();
+  const filled: Claim[] = [];
+  const snapshots = groupsOf(sources, specs).map((group, index) => {
+    const name = `${copy.metadata.name}-${index + 1}`;
+    const source = { apiGroup: snapshotGroup, kind: 'VolumeSnapshot', name, namespace: copy.metadata.namespace ?? '' };
+    const paths = outermostPaths(group.flatMap(pathsOf));
+    const holderOf = (path: string): Claim => group.find((each) => pathsOf(each).includes(path)) as Claim;
+    for (const claim of group) filled.push(claimLike(claim, { part: nameOf(claim), source }));
+    for (const path of paths) {
+      const own = `directory-copy-${directories.size + 1}`;
+      directories.set(path, own);
+      filled.push(claimLike(holderOf(path), { part: path, source, name: own }));
+    }
+    const parts = group.map((claim) => [nameOf(claim), paths.filter((path) => holderOf(path) === claim)]);
+    return snapshotOf(name, Object.fromEntries(parts), copy);
+  });
+  return { sources, snapshots, claims: [...filled, ...empty.map((each) => claimLike(each))], directories };
+}
+
+function snapshotOf(name: string, parts: SnapshotGroup, { metadata: owner }: StackCopy): VolumeSnapshot {
+  const ownerReferences = [
+    { apiVersion: 'berth.dev/v1', kind: 'StackCopy', name: owner.name ?? '', uid: owner.uid ?? '' },
+  ];
+  return {
+    apiVersion: `${snapshotGroup}/v1`,
+    kind: 'VolumeSnapshot',
+    metadata: { name, annotations: { [snapshotGroupAnnotation]: JSON.stringify(parts) }, ownerReferences },
+    spec: { source: { persistentVolumeClaimName: Object.keys(parts)[0] ?? '' } },
+  };
+}
+
+interface Filling {
+  readonly source: NonNullable<NonNullable<Claim['spec']>['dataSourceRef']>;
+  readonly part: string;
+  /** Of the claim for a host directory. */
+  readonly name?: string;
+}
+
+/** It has none of the annotations that ask for backups or standby copies. */
+function claimLike({ metadata, spec }: Claim, filling?: Filling): Claim {
+  const { accessModes = ['ReadWriteOnce'], resources = {}, storageClassName } = spec ?? {};
+  const placement = metadata.annotations?.[volumePlacementAnnotation];
+  const annotations = {
+    ...(placement !== undefined && { [volumePlacementAnnotation]: placement }),
+    ...(filling && { [snapshotPartAnnotation]: filling.part }),
+  };
+  return {
+    apiVersion: 'v1',
+    kind: 'PersistentVolumeClaim',
+    metadata: { name: filling?.name ?? metadata.name ?? '', labels: metadata.labels ?? {}, annotations },
+    spec: {
+      accessModes,
+      resources: filling?.name === undefined ? resources : { requests: { storage: directorySize } },
+      ...(storageClassName !== undefined && { storageClassName }),
+      ...(filling && { dataSourceRef: filling.source }),
+    },
+  };
+}

@@ -1,0 +1,131 @@
+// Compares the tables of a copy before and after a release.
+import { type CountedDatabase, type RehearsalLine, uncountedRows } from '@berth/api/internal';
+
+export interface TableComparison {
+  readonly before: readonly CountedDatabase[];
+  readonly after: readonly CountedDatabase[];
+  /** The keys of the tables that have lost rows while the serving release ran. */
+  readonly draining: readonly string[];
+  readonly accepted: readonly string[];
+}
+
+interface Table {
+  readonly key: string;
+  readonly name: string;
+  readonly database: CountedDatabase;
+  readonly rows: number | null;
+}
+
+/** Programs empty their queues, sessions and caches by themselves. */
+const transientName =
+  /(?:^|[._])(?:jobs?|queue|sessions?|caches?|locks?|outbox)$|(?:^|[._])(?:solid_(?:queue|cache|cable)|oban|pgboss|graphile_worker|river|good_job|django_q|procrastinate)[._]/i;
+/** A line names this many tables. */
+const namedMax = 8;
+
+const titleOf = ({ name, place }: CountedDatabase): string => (name === '' ? place : `${name} in ${place}`);
+const countText = (rows: number): string => `${rows.toLocaleString('en')} ${rows === 1 ? 'row' : 'rows'}`;
+const rowsText = (rows: number): string => (rows === uncountedRows ? 'some rows' : countText(rows));
+const line = (result: RehearsalLine['result'], text: string): RehearsalLine => ({ subject: 'data', result, text });
+
+function tablesOf(databases: readonly CountedDatabase[]): ReadonlyMap<string, Table> {
+  const all = databases.flatMap((database) =>
+    Object.entries(database.tables).map(([name, rows]) => {
+      const key = JSON.stringify([database.place, database.name, name]);
+      return [key, { key, name, database, rows }] as const;
+    }),
+  );
+  return new Map(all);
+}
+
+function hasFewer(before: number | null, after: number | null | undefined): boolean {
+  return before !== null && after !== null && after !== undefined && after >= 0 && after < before;
+}
+
+/** The keys of the tables that have fewer rows in the second count. */
+export function drainingTables(
+  first: readonly CountedDatabase[],
+  second: readonly CountedDatabase[],
+): readonly string[] {
+  const later = tablesOf(second);
+  return [...tablesOf(first).values()]
+    .filter(({ key, rows }) => hasFewer(rows, later.get(key)?.rows))
+    .map(({ key }) => key);
+}
+
+export function listed(names: readonly string[]): string {
+  const more = names.length > namedMax ? ` and ${names.length - namedMax} more` : '';
+  return names.slice(0, namedMax).join(', ') + more;
+}
+
+/** A table with rows that becomes empty or disappears fails the release, unless a new table has taken its rows. */
+export function tableLines(comparison: TableComparison): readonly RehearsalLine[] {
+  const { accepted, after, before } = comparison;
+  const [earlier, later] = [tablesOf(before), tablesOf(after)];
+  const unknown = [...before, ...after].filter(({ problem }) => problem !== undefined);
+  const isKnown = ({ database }: Table): boolean =>
+    !unknown.some(({ name, place }) => place === database.place && (name === '' || name === database.name));
+  const compared = [...earlier.values()].filter((each) => later.has(each.key) || isKnown(each));
+  const filled = new Set([...later.values()].filter(({ key, rows }) => rows && !earlier.get(key)?.rows));
+  const changes = compared.flatMap((table) => changeOf(table, later.get(table.key), filled, comparison) ?? []);
+  const isUncounted = (table: Table | undefined): boolean => table?.rows === null || table?.rows === uncountedRows;
+  const late = compared.filter((each) => isUncounted(each) || isUncounted(later.get(each.key)));
+  const { skipped = [], sampled = [] } = Object.groupBy(late, ({ key, rows }) =>
+    rows === null || later.get(key)?.rows === null ? 'skipped' : 'sampled',
+  );
+  const names = (tables: readonly Table[]): string => listed(tables.map(({ name }) => name));
+  const total = compared.reduce((sum, { rows }) => sum + Math.max(0, rows ?? 0), 0);
+  const count = compared.length - skipped.length;
+  const isIntact = count > 0 && changes.every(({ result }) => result === 'note');
+  return [
+    ...(isIntact ? [line('passed', `no table was emptied or lost: ${count} with ${countText(total)}`)] : []),
+    ...changes,
+    ...(sampled.length > 0
+      ? [line('unchecked', `too large to count in time, so only checked for rows: ${names(sampled)}`)]
+      : []),
+    ...(skipped.length > 0 ? [line('unchecked', `not read in time: ${names(skipped)}`)] : []),
+    ...[...new Set(unknown.map((each) => `the tables of ${titleOf(each)}: ${each.problem}`))].map((text) =>
+      line('unchecked', text),
+    ),
+    ...(before.length + after.length === 0
+      ? [line('unchecked', 'no PostgreSQL, MySQL, MariaDB or SQLite database was found')]
+      : []),
+    ...accepted
+      .filter((name) => !changes.some(({ text }) => text.endsWith(acceptedSuffix(name))))
+      .map((name) => line('note', `--accept-loss ${name} matches no loss, so you can remove it`)),
+  ];
+}
+
+const acceptedSuffix = (name: string): string => `; accepted with --accept-loss ${name}`;
+
+/** A table of `filled` that has taken the rows is removed from it, so that it explains only one loss. */
+function changeOf(
+  { database, key, name, rows }: Table,
+  now: Table | undefined,
+  filled: Set<Table>,
+  { accepted, before, draining }: TableComparison,
+): RehearsalLine | undefined {
+  if (rows === null || rows === 0 || now?.rows === null) return undefined;
+  const title = before.length > 1 ? `${name} of ${titleOf(database)}` : name;
+  const isTransient = draining.includes(key) || transientName.test(name);
+  if (now !== undefined && now.rows !== 0) {
+    if (!hasFewer(rows, now.rows) || isTransient) return undefined;
+    return line('warning', `${title}: ${rowsText(rows)} before, ${now.rows.toLocaleString('en')} after`);
+  }
+  const successor = filled.values().find((each) => each.rows === rows);
+  if (successor !== undefined) {
+    filled.delete(successor);
+    const result = rows === uncountedRows ? 'warning' : 'note';
+    return line(
+      result,
+      `${title} is ${now ? 'empty' : 'gone'}, and the new ${successor.name} has ${rowsText(rows)} too`,
+    );
+  }
+  const loss = `${title}: ${rowsText(rows)} before, ${now ? '0 after' : 'and the table is gone'}`;
+  if (accepted.includes(name)) return line('warning', loss + acceptedSuffix(name));
+  if (isTransient && now !== undefined) return line('warning', `${loss}; it seems to be a queue or a cache`);
+  return line('failed', `${loss}. If that is intended, pass --accept-loss ${shellWord(name)}`);
+}
+
+function shellWord(text: string): string {
+  return /^[\w.-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
+}

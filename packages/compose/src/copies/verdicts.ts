@@ -1,0 +1,86 @@
+// Whether a failure in a copy is the fault of the release.
+import type { RefusedConnection, RehearsalLine, RehearsalVerdict } from '@berth/api/internal';
+import { listed } from './table-losses.ts';
+
+export interface Verdict {
+  readonly phase: RehearsalVerdict;
+  readonly message?: string;
+}
+
+export interface ReleaseFailure {
+  readonly text: string;
+  /** Absent for a loss of data, which nothing outside can have caused. */
+  readonly service?: string;
+}
+
+export interface Circumstances {
+  readonly refused: readonly RefusedConnection[];
+  readonly refusedInControl: readonly RefusedConnection[];
+  /** By service, the host paths that it could not write. */
+  readonly readOnlyPaths: ReadonlyMap<string, readonly string[]>;
+}
+
+/** Those of PostgreSQL and its poolers, MySQL, SQL Server, Oracle, MongoDB and CockroachDB. */
+const databasePorts: readonly number[] = [5432, 5433, 6432, 6543, 25060, 3306, 1433, 1521, 27017, 26257];
+/** Programs report their errors to these, so such a connection follows from a failure instead of causing it. */
+const errorTracker =
+  /sentry|glitchtip|bugsnag|honeybadger|rollbar|appsignal|datadoghq|newrelic|telemetry|checkpoint\.prisma/i;
+
+const destinationOf = ({ host, port }: RefusedConnection): string => (port === 0 ? host : `${host}:${port}`);
+const attemptText = (each: RefusedConnection): string => `${each.service} tried to reach ${destinationOf(each)}`;
+const isSame = (one: RefusedConnection, other: RefusedConnection): boolean => attemptText(one) === attemptText(other);
+
+export const notRehearsed = (message: string): Verdict => ({ phase: 'NotRehearsed', message });
+
+export function refusalLines(refused: readonly RefusedConnection[]): readonly RehearsalLine[] {
+  return [...Map.groupBy(refused, ({ service }) => service)].map(([service, own]) => ({
+    subject: 'refused',
+    result: 'note',
+    text: `${service} to ${listed([...new Set(own.map(destinationOf))])}`,
+  }));
+}
+
+/** A rehearsal says nothing about a database outside the stack, even if every service has succeeded. */
+export function outsideDatabase(refused: readonly RefusedConnection[]): Verdict | undefined {
+  const attempt = refused.find(({ port }) => databasePorts.includes(port));
+  return attempt && notRehearsed(`${attemptText(attempt)}, and a database outside the stack cannot be copied`);
+}
+
+/** The application may need something outside, so the new release cannot be judged. */
+export function controlVerdict(title: string, failure: string, refused: readonly RefusedConnection[]): Verdict {
+  const attempts =
+    refused.length === 0 ? '' : `. A copy has no network: ${listed([...new Set(refused.map(attemptText))])}`;
+  return (
+    outsideDatabase(refused) ??
+    notRehearsed(`${title}, which serves now, does not run on the copy: ${failure}${attempts}`)
+  );
+}
+
+/** Undefined if the release has not failed so far. One failure without an excuse is enough. */
+export function releaseVerdict(failures: readonly ReleaseFailure[], circumstances: Circumstances): Verdict | undefined {
+  const outside = outsideDatabase(circumstances.refused);
+  const blamed = failures.filter(
+    (each) => each.service === undefined || (outside === undefined && excuseOf(each, circumstances) === undefined),
+  );
+  if (blamed.length > 0) return { phase: 'Failed', message: listed(blamed.map(({ text }) => text)) };
+  const [first] = failures;
+  return outside ?? (first && notRehearsed(`${first.text}, but ${excuseOf(first, circumstances)}`));
+}
+
+function excuseOf(
+  { service = '' }: ReleaseFailure,
+  { readOnlyPaths, refused, refusedInControl }: Circumstances,
+): string | undefined {
+  const attempt = refused.find(
+    (each) =>
+      each.service === service &&
+      !errorTracker.test(each.host) &&
+      !refusedInControl.some((other) => isSame(each, other)),
+  );
+  if (attempt !== undefined) return `${attemptText(attempt)}, which a copy cannot`;
+  const [path] = readOnlyPaths.get(service) ?? [];
+  return (
+    path &&
+    `${service} cannot write to ${path} in a copy. Add ":ro" if it only reads that path, or else use a named volume`
+  );
+}
