@@ -81,7 +81,7 @@ export {
 } from './core/v1/namespace-seal.ts';
 export { dependenciesError } from './core/v1/pod-dependencies.ts';
 export { configSecrets, podSecrets, secretContents } from './core/v1/pod-secrets.ts';
-export { sealObstacle } from './core/v1/seal-obstacles.ts';
+export { isRestoredDirectory, sealObstacle } from './core/v1/seal-obstacles.ts';
 export {
   type AttachedPath,
   type CopiedFiles,
@@ -106,6 +106,7 @@ export { overdueSchedule } from './health/schedule-health.ts';
 export { problemTexts } from './health/volume-problems.ts';
 export { releaseImages } from './images/release-images.ts';
 export { annotationsBytesMax, annotationsFit } from './meta/v1/object-meta-validation.ts';
+export { type RefusedFlow, type SealEntry, sealSection } from './network-policy/seal-section.ts';
 export {
   type FailureMinute,
   failureMinutesMax,

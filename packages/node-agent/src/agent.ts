@@ -179,7 +179,8 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const containersOf = (uid: string) => work.containers.ofPod(uid);
   // Users take this state as the confirmation of a policy, so a boot must not return to a weaker one.
   const state = () => Promise.resolve(offline?.saved.revocationsSaved()).then(() => work.network.policies.state());
-  const policies = { enforcer: { state }, commands: host.commands, containersOf };
+  const refusedFlows = (uid: string) => work.network.seals.refusedFlows(uid);
+  const policies = { enforcer: { state }, refusedFlows, commands: host.commands, containersOf };
   const volumeTasks = openVolumeTasks(options, work, world, log);
   const network = () => work.network.status();
   registerNetworkMetrics(metrics.registry, network);

@@ -22,6 +22,7 @@ import {
   nodeTableName,
   policyTableName,
   routeProtocol,
+  sealTableName,
   serviceTableName,
 } from './network/interface-names.ts';
 import { hasNetworkOwner } from './network/network-ownership.ts';
@@ -177,9 +178,11 @@ async function removeNetwork(
   // An opening in firewalld has no owner, and port 53 may be open for another program.
   await withdrawOpenings(commands, publicDnsOpenings(scope));
   await nft.deleteTable(nodeTableName(scope));
-  await nft.deleteTable(policyTableName(scope));
-  // Some kernels lack the bridge family.
-  await nft.deleteTable(policyTableName(scope), 'bridge').catch(() => undefined);
+  for (const table of [policyTableName(scope), sealTableName(scope)]) {
+    await nft.deleteTable(table);
+    // Some kernels lack the bridge family.
+    await nft.deleteTable(table, 'bridge').catch(() => undefined);
+  }
   // The last node of the cluster on this host removes the shared state.
   const shared = SharedDirectory.of(scope.clusterId, commands.filePrefix);
   if (await hasNetworkOwner(shared)) return;

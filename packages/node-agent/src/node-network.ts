@@ -1,5 +1,6 @@
 import type { Node, Pod, PodStatus } from '@berth/api';
 import { type Cidr, parseCidr, poolAddressSection } from '@berth/api';
+import { sealSection } from '@berth/api/internal';
 import { type AgentNetworkStatus, overlaySection } from '@berth/api/overlay';
 import { RetryLoop, type World } from '@berth/world';
 import { ClusterZone } from './dns/cluster-zone.ts';
@@ -32,6 +33,7 @@ import { isSandbox, type ObservedContainer } from './pod-model/observed-containe
 import type { EventSink, PreviousRuns } from './pod-model/pod-ports.ts';
 import { PolicyEnforcer } from './policy/policy-enforcer.ts';
 import { PoolAddresses } from './pool/pool-addresses.ts';
+import { SealEnforcer, type SealEnforcerOptions } from './seal/seal-enforcer.ts';
 import type { NodeSections } from './session/node-sections.ts';
 
 const loggedNodesMax = 10;
@@ -51,6 +53,7 @@ export interface NodeNetworkOptions extends Required<Pick<ClusterNetworkOptions,
   readonly log: Log;
   readonly containers: () => readonly ObservedContainer[];
   readonly podOf: (uid: string) => Pod | undefined;
+  readonly namespaceOf: SealEnforcerOptions['namespaceOf'];
   readonly events: EventSink;
   readonly previous?: PreviousRuns | undefined;
   /** Called when the kernel's rules reflect the table. */
@@ -62,6 +65,7 @@ export class NodeNetwork implements AsyncDisposable {
   readonly pods: HostPodNetwork;
   readonly cluster: ClusterNetwork;
   readonly policies: PolicyEnforcer;
+  readonly seals: SealEnforcer;
   /** Called when a firewall has been reloaded. */
   readonly firewallResetListeners: Set<() => void> = new Set();
   readonly ipv6: Ipv6Ingress;
@@ -93,17 +97,11 @@ export class NodeNetwork implements AsyncDisposable {
     this.#zone = new ClusterZone(clusterDomain, { services: [] }, nodeIp, this.#reach.current);
     this.#subscriptions.use(this.#reach.subscribe((before, after) => this.#reachChanged(before, after)));
     const hostPortIps = () => (this.cluster.isShared ? [nodeIp] : []);
-    const policies = new PolicyEnforcer({
-      commands,
-      nft,
-      scope,
-      runtimeDir: options.runtimeDir,
-      containers,
-      world,
-      log,
-    });
-    this.policies = policies;
-    const { nodeIpv6: address, runtimeDir } = options;
+    const { namespaceOf, nodeIpv6: address, podOf, runtimeDir } = options;
+    const enforcing = { commands, nft, scope, runtimeDir, containers, world, log };
+    this.policies = new PolicyEnforcer(enforcing);
+    this.seals = new SealEnforcer({ ...enforcing, clusterCidr: podCidr, serviceCidr, namespaceOf, podOf });
+    this.#subscriptions.use(options.sections.subscribe(sealSection, (entries) => void this.seals.update(entries)));
     this.ipv6 = new Ipv6Ingress({ commands, nft, scope, address, runtimeDir, world, log });
     const onFirewallReset = () => {
       this.ipv6.restoreFirewall();
@@ -114,7 +112,10 @@ export class NodeNetwork implements AsyncDisposable {
     this.pods = new HostPodNetwork({
       onFirewallReset,
       previous: options.previous,
-      policies,
+      policies: {
+        admit: (id, pod) => this.policies.admit(id).then(() => this.seals.admit(id, pod)),
+        heldAddresses: () => [...this.policies.heldAddresses(), ...this.seals.heldAddresses()],
+      },
       stacks: {
         addressesFor: (uid) => this.#stacks.addressesFor(options.podOf(uid)),
         isRecorded: (address) => this.#stacks.isRecorded(address),
@@ -198,7 +199,7 @@ export class NodeNetwork implements AsyncDisposable {
     this.#subscriptions.dispose();
     await Promise.all([this.#setup?.[Symbol.asyncDispose](), this.#dnsSetup[Symbol.asyncDispose]()]);
     this.pods[Symbol.dispose]();
-    await this.policies[Symbol.asyncDispose]();
+    await Promise.all([this.policies[Symbol.asyncDispose](), this.seals[Symbol.asyncDispose]()]);
     await this.ipv6[Symbol.asyncDispose]();
     await Promise.all([this.#overlay[Symbol.asyncDispose](), this.#pool[Symbol.asyncDispose]()]);
     this.#healthChecks?.[Symbol.dispose]();
@@ -273,6 +274,7 @@ export class NodeNetwork implements AsyncDisposable {
 
   async #open(range: Cidr): Promise<void> {
     await this.policies.open(range);
+    await this.seals.open(range);
     await this.pods.open(range);
     this.#podCidr.resolve(range);
     this.#overlay.open();
@@ -309,6 +311,7 @@ export class NodeNetwork implements AsyncDisposable {
       zone: () => this.#zone,
       settings: () => this.cluster.current?.dns,
       dockerClient: (address) => this.#dockerClientAt(address),
+      sealedClient: (address) => this.seals.dnsClientAt(address),
       isAgent: (ip) =>
         ip === this.pods.gateway || isClusterNameServer(ip, this.cluster.current?.routes ?? [], this.#zone),
     });
@@ -344,6 +347,7 @@ export class NodeNetwork implements AsyncDisposable {
   async #verify(tables: KernelTables, changes: NetworkChanges): Promise<void> {
     this.#updateHealthChecks();
     this.policies.verify(tables);
+    this.seals.verify(tables);
     this.#overlay.verify(tables, changes);
     this.#pool.verify(tables, changes);
     this.ipv6.verify(changes);

@@ -119,7 +119,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   const drain = new EndpointDrain({ nodeName: scope.nodeName, reports, world });
   const podOf = (uid: string): Pod | undefined => podManager.find(uid)?.pod;
   const network = stack.use(
-    createNetwork(context, { containers, sections, podOf }, (table) => {
+    createNetwork(context, { config, containers, sections, podOf }, (table) => {
       drain.applied(table);
       podManager.networkChanged();
     }),
@@ -255,6 +255,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
       offline?.saved.containersChanged(uid, containers.ofPod(uid));
       logs?.update(containers.existing());
       network.policies.containersChanged();
+      network.seals.containersChanged();
       network.pods.containersChanged();
     },
     onHealth: (isHealthy) => watch.engineResponds(isHealthy),
@@ -340,10 +341,11 @@ function createNetwork(
     log,
   }: NodeWorkOptions,
   {
+    config,
     containers,
     sections,
     podOf,
-  }: Pick<NodeNetworkOptions, 'podOf' | 'sections'> & { readonly containers: ContainerTable },
+  }: Pick<NodeNetworkOptions, 'podOf'> & Pick<NodeWork, 'config' | 'containers' | 'sections'>,
   onChange: NodeNetworkOptions['onApplied'],
 ): NodeNetwork {
   const [nodeIp = ''] = facts.addresses;
@@ -363,6 +365,7 @@ function createNetwork(
     log,
     containers: () => containers.existing(),
     podOf,
+    namespaceOf: (name) => config.get('Namespace', '', name),
     events: new EventReports(reports),
     onApplied: (table) => {
       reports.networkApplied(table.version);

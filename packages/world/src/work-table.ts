@@ -8,6 +8,8 @@ export const workTable = {
   networkElection: { effect: 'network', failure: "cannot elect the agent that applies this host's Service rules" },
   serviceRules: { effect: 'network', failure: 'cannot apply the Service rules and routes' },
   policies: { effect: 'network', failure: 'cannot apply the network policies' },
+  // Ordinary pods do not need them.
+  seals: { effect: 'warning', failure: 'cannot apply the rules of sealed namespaces' },
   overlay: { effect: 'network', failure: 'cannot set up the overlay' },
   clusterDns: { effect: 'network', failure: 'cannot serve the cluster DNS' },
   // The other nodes of the host must take the pods of an agent that is frozen.

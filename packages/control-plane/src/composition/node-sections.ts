@@ -5,6 +5,7 @@ import { proxyProvider } from '../ingress/proxy-provider.ts';
 import { overlayProvider } from '../overlay/overlay-provider.ts';
 import { poolAddressProvider } from '../overlay/pool-address-provider.ts';
 import { PolicyProvider } from '../policy/policy-provider.ts';
+import { sealProvider } from '../policy/seal-provider.ts';
 import { publicDnsProvider } from '../public-dns/public-dns-provider.ts';
 import type { OpenSectionProvider } from '../sections/section-provider.ts';
 import { fileSystemProvider } from '../storage-conversion/conversion-tasks.ts';
@@ -16,6 +17,7 @@ export const sectionProviders: readonly OpenSectionProvider[] = [
   overlayProvider,
   poolAddressProvider,
   ({ cache }) => new PolicyProvider(cache),
+  sealProvider,
   volumeTaskProvider,
   directoryProvider,
   fileSystemProvider,

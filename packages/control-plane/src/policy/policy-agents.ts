@@ -15,6 +15,7 @@ import type { OpenStream } from '../http/stream-port.ts';
 import { exchange } from '../streams/proxy/proxy-exchange.ts';
 import { connectToTarget } from '../streams/proxy/target-connection.ts';
 
+export const nodesAtOnce = 32;
 /** A node that has not responded by then is reported as unreachable. */
 const timeoutMs = 10_000;
 /** A longer response is not read. */
@@ -57,7 +58,7 @@ export class PolicyAgents {
       .update(policySectionText(this.#resolver.sectionOf(name)))
       .digest('hex');
     try {
-      const answer = await this.#ask<NodePolicyState>(name, 'GET', '');
+      const answer = await askAgent<NodePolicyState>(this.#server, name, 'GET', '');
       if (answer === undefined) return { node: { name, state: 'outdated' }, deniedIn: () => [] };
       const { digest, problem } = answer;
       const denied = new Map(Object.entries(answer.denied).filter(([, flows]) => Array.isArray(flows)));
@@ -76,7 +77,7 @@ export class PolicyAgents {
     { address, port, protocol }: { readonly address: string; readonly port: number; readonly protocol: string },
   ): Promise<AttemptOutcome> {
     const query = new URLSearchParams({ uid, address, port: String(port), protocol });
-    const answer = await this.#ask<{ outcome: AttemptOutcome }>(nodeName, 'POST', `/try?${query}`).catch(
+    const answer = await askAgent<{ outcome: AttemptOutcome }>(this.#server, nodeName, 'POST', `/try?${query}`).catch(
       (error: unknown) => {
         throw serviceUnavailable(`cannot try the connection on ${nodeName}: ${messageOf(error)}`);
       },
@@ -84,30 +85,32 @@ export class PolicyAgents {
     if (answer === undefined) throw serviceUnavailable(`the agent of ${nodeName} is too old to try a connection`);
     return answer.outcome;
   }
+}
 
-  /** Undefined if the agent does not know the path. */
-  async #ask<T>(nodeName: string, method: string, path: string): Promise<T | undefined> {
-    const { openStream, world } = this.#server;
-    const stop = new AbortController();
-    using _limit = world.timers.after(timeoutMs, () =>
-      stop.abort(new Error(`no response within ${timeoutMs / 1000} s`)),
-    );
-    const route = { kind: 'node', nodeName, podUid: '' } as const;
-    const connection = await connectToTarget(openStream, { port: 0, route }, stop.signal);
-    stop.signal.addEventListener('abort', () => connection.destroy());
-    try {
-      const request = { method, path: `/network-policies${path}`, headers: {}, body: undefined };
-      const { message } = await exchange(connection, 'localhost', request);
-      let body = '';
-      for await (const chunk of message) {
-        body += chunk;
-        if (body.length > responseBytesMax) throw new Error('the response is too large');
-      }
-      if (message.statusCode === 404) return undefined;
-      if (message.statusCode !== 200) throw new Error(body.trim());
-      return JSON.parse(body) as T;
-    } finally {
-      connection.destroy();
+/** Undefined if the agent does not know the path. */
+export async function askAgent<T>(
+  { openStream, world }: { readonly openStream: OpenStream; readonly world: World },
+  nodeName: string,
+  method: string,
+  path: string,
+): Promise<T | undefined> {
+  const stop = new AbortController();
+  using _limit = world.timers.after(timeoutMs, () => stop.abort(new Error(`no response within ${timeoutMs / 1000} s`)));
+  const route = { kind: 'node', nodeName, podUid: '' } as const;
+  const connection = await connectToTarget(openStream, { port: 0, route }, stop.signal);
+  stop.signal.addEventListener('abort', () => connection.destroy());
+  try {
+    const request = { method, path: `/network-policies${path}`, headers: {}, body: undefined };
+    const { message } = await exchange(connection, 'localhost', request);
+    let body = '';
+    for await (const chunk of message) {
+      body += chunk;
+      if (body.length > responseBytesMax) throw new Error('the response is too large');
     }
+    if (message.statusCode === 404) return undefined;
+    if (message.statusCode !== 200) throw new Error(body.trim());
+    return JSON.parse(body) as T;
+  } finally {
+    connection.destroy();
   }
 }

@@ -1,4 +1,5 @@
 import { resources, unauthorized } from '@berth/api';
+import { isSealed, type RefusedFlow } from '@berth/api/internal';
 import { canReachPath, type PolicyStatusReport, policyExcesses, policyStatusPath } from '@berth/api/network-policy';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { stateOf } from '../http/request-state.ts';
@@ -6,10 +7,10 @@ import type { HandlerDependencies } from '../rest/handler-dependencies.ts';
 import { shareHolderOf } from '../rest/request-shares.ts';
 import { canReach, type PolicyRequest } from './can-reach.ts';
 import { ConnectionEnds } from './connection-ends.ts';
-import { type ModelledNodes, type NodeAnswer, PolicyAgents } from './policy-agents.ts';
+import { type ModelledNodes, type NodeAnswer, nodesAtOnce, PolicyAgents } from './policy-agents.ts';
 import { PolicyViewer } from './policy-viewer.ts';
+import { refusedFlows } from './seal-refusals.ts';
 
-const nodesAtOnce = 32;
 /** A status lists this many denied flows, the most recent ones. */
 const flowsMax = 1000;
 
@@ -47,8 +48,30 @@ export function policyRoutes(app: FastifyInstance, server: HandlerDependencies, 
   app.get(canReachPath, reach);
   app.post(canReachPath, reach);
   app.get(policyStatusPath, (request) =>
-    answer(request, (parts, parameter) => policyStatus(parts, parameter('namespace'))),
+    answer(request, async (parts, parameter) => {
+      const status = await policyStatus(parts, parameter('namespace'));
+      const refused = modelled === undefined ? await refusedBySeals(server, parts.viewer, parameter('namespace')) : [];
+      const denied = [...status.denied, ...refused].sort((left, right) => left.secondsAgo - right.secondsAgo);
+      return { ...status, denied: denied.slice(0, flowsMax) };
+    }),
   );
+}
+
+async function refusedBySeals(
+  server: HandlerDependencies,
+  viewer: PolicyViewer,
+  wanted: string,
+): Promise<RefusedFlow[]> {
+  const refused: RefusedFlow[] = [];
+  for (const { metadata } of server.cache.of(resources.namespaces).list().filter(isSealed)) {
+    const { name } = metadata;
+    if ((wanted !== '' && wanted !== name) || !(await viewer.mayList(resources.pods, name))) continue;
+    const { flows } = await refusedFlows(server, name);
+    refused.push(
+      ...flows.map((flow) => ({ ...flow, sourceName: `${flow.sourceName} in the sealed namespace ${name}` })),
+    );
+  }
+  return refused;
 }
 
 /** `wanted` is empty for all namespaces that the user may read. */

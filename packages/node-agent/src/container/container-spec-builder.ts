@@ -45,6 +45,7 @@ import {
 import { withDockerMounts } from './docker-mounts.ts';
 import { fileVariables } from './env-files.ts';
 import { chosenRuntime } from './runtime-choice.ts';
+import { checkSealedMounts } from './sealed-mounts.ts';
 import { type NodeProfiles, securityProfiles } from './security-profiles.ts';
 import { securitySettings } from './security-settings.ts';
 import { fitsSpareSandbox } from './spare-sandbox-fit.ts';
@@ -135,6 +136,7 @@ export class ContainerSpecBuilder implements ContainerComposer {
     const { devices = [], fill = [], init, seeds = {} } = settings;
     const ulimits = { ...defaultUlimits(place.openFilesMax), ...settings.ulimits };
     checkDeviceVolumes(pod, spec, devices);
+    await checkSealedMounts(this.#options, config, pod, spec);
     for (const { name, reference } of imageVolumesOf(pod, spec))
       await this.#options.imageVolumes.prepare(pod.metadata.uid ?? '', name, reference);
     const request = { engine, access, directories, image, labels: scopeLabels(scope) };

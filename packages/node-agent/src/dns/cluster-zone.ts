@@ -45,6 +45,8 @@ export class ClusterZone {
   readonly #nodeIp: string | undefined;
   /** The records of a Service are computed at the first query after its change. */
   readonly #index = new ServiceIndex((service) => this.#termsOf(service));
+  /** The results of `within`, until the next update. */
+  readonly #parts = new Map<string, ClusterZone>();
 
   /** `nodeIp`: the address of the pods' own node. */
   constructor(
@@ -61,6 +63,16 @@ export class ClusterZone {
 
   update(update: Pick<NetworkUpdate, 'changed' | 'services'>): void {
     this.#index.update(update);
+    this.#parts.clear();
+  }
+
+  /** The zone of a cluster that has only this namespace, and no name for the node. */
+  within(namespace: string): ClusterZone {
+    const services = () => [...this.#index.get(`namespace ${namespace}.svc.${this.domain}`)];
+    const part = this.#parts.get(namespace) ?? new ClusterZone(this.domain.slice(0, -1), { services: services() });
+    this.#parts.set(namespace, part);
+    part.reach = this.reach;
+    return part;
   }
 
   /** The Services with this cluster IP, or with a named endpoint at it. */

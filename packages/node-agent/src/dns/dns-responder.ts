@@ -14,6 +14,7 @@ import type { DnsForwarder, ForwardedQuery } from './dns-forwarder.ts';
 import type { DockerClient } from './docker-names.ts';
 import { type Edns, optRecords, readEdns, responseBytesMax, responseCodes } from './edns.ts';
 import { encodeResponse } from './response-encoding.ts';
+import { type SealedClient, sealedAnswer } from './sealed-answer.ts';
 
 interface Query extends Packet {
   readonly edns: Edns | undefined;
@@ -24,6 +25,8 @@ export interface DnsResponderOptions {
   readonly forwarder: DnsForwarder;
   /** The pod with this address, if it resolves names as in Docker. */
   readonly dockerClient?: ((address: string) => DockerClient | undefined) | undefined;
+  /** The pod with this address, if its namespace is sealed. Its queries are never forwarded. */
+  readonly sealedClient?: ((address: string) => SealedClient | undefined) | undefined;
   readonly world: World;
 }
 
@@ -42,8 +45,12 @@ export class DnsResponder {
     if (query === undefined || question === undefined) return undefined;
     if (query.edns?.error !== undefined) return this.#reply(query, { rcode: responseCodes[query.edns.error] }, overTcp);
     if (query.questions?.length !== 1) return this.#reply(query, { rcode: dnsRcode.notImplemented }, overTcp);
-    const { zone, forwarder, dockerClient } = this.#options;
-    const answer = dnsAnswer(zone(), question, (items) => this.#shuffled(items), dockerClient?.(client) ?? client);
+    const { zone, forwarder, dockerClient, sealedClient } = this.#options;
+    const shuffle = <T>(items: readonly T[]): readonly T[] => this.#shuffled(items);
+    const [asking, sealed] = [dockerClient?.(client) ?? client, sealedClient?.(client)];
+    if (sealed !== undefined)
+      return this.#reply(query, sealedAnswer(zone(), question, shuffle, asking, sealed), overTcp);
+    const answer = dnsAnswer(zone(), question, shuffle, asking);
     switch (answer.kind) {
       case 'own':
         return this.#reply(query, answer, overTcp);

@@ -7,7 +7,7 @@ import { DnsResponder, type DnsResponderOptions } from './dns-responder.ts';
 import { hostNameServers, serversBehind } from './host-resolver.ts';
 import { configuredServers, dnsPort, parseNameServer } from './upstream-servers.ts';
 
-export interface NodeResponderOptions extends Pick<DnsResponderOptions, 'dockerClient'> {
+export interface NodeResponderOptions extends Pick<DnsResponderOptions, 'dockerClient' | 'sealedClient'> {
   /** The prefix of the host's files. */
   readonly filePrefix: string;
   readonly world: World;
@@ -22,7 +22,7 @@ export interface NodeResponderOptions extends Pick<DnsResponderOptions, 'dockerC
  * the host.
  */
 export function nodeResponder(options: NodeResponderOptions): DnsResponder {
-  const { filePrefix, world, zone, settings, isAgent, dockerClient } = options;
+  const { filePrefix, world, zone, settings, isAgent, dockerClient, sealedClient } = options;
   const ofHost = hostNameServers(filePrefix, world.clock);
   const ofNode = async (name: string): Promise<readonly string[]> => {
     const servers = configuredServers(settings(), name) ?? (await ofHost());
@@ -43,5 +43,5 @@ export function nodeResponder(options: NodeResponderOptions): DnsResponder {
   const forwarder = new DnsForwarder(world, ofClient, async (server) =>
     (await serversBehind(filePrefix, server)).filter((ip) => !isAgent(ip)),
   );
-  return new DnsResponder({ zone, forwarder, world, dockerClient });
+  return new DnsResponder({ zone, forwarder, world, dockerClient, sealedClient });
 }

@@ -1,8 +1,11 @@
 // Answers the pods' DNS queries while the agent restarts. temporary-server.ts starts it.
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { realWorld as world } from '@berth/world';
 import { processLog } from '../logging/process-log.ts';
+import { placeholderOf } from '../seal/placeholder-addresses.ts';
+import { readSavedSeals } from '../seal/sealed-sandboxes.ts';
 import { ClusterZone } from './cluster-zone.ts';
 import { DnsServer } from './dns-server.ts';
 import { nodeResponder } from './node-responder.ts';
@@ -25,6 +28,11 @@ const responder = nodeResponder({
   zone: () => zone,
   settings: () => table.dns,
   dockerClient: (ip) => dockerClients.find((client) => client.address === ip),
+  // Read for each query, because either agent may start a sealed pod while this server runs.
+  sealedClient(ip) {
+    const sandbox = readSavedSeals(dirname(marker)).sandboxes.find((each) => each.address === ip);
+    return sandbox && { namespace: sandbox.namespace, placeholderFor: (name) => placeholderOf(name) };
+  },
   isAgent: (ip) => ip === address || isClusterNameServer(ip, table.routes, zone),
 });
 await DnsServer.open({ address, port, responder, world, log: processLog({ level: 'silent', nodeName: '' }) });

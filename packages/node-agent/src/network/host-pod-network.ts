@@ -57,7 +57,7 @@ export interface HostPodNetworkOptions extends Pick<AddressPoolOptions, 'previou
   };
   readonly policies?: {
     /** Resolves when the kernel has the rules of the sandbox's pod. */
-    admit(sandboxId: string): Promise<void>;
+    admit(sandboxId: string, pod: Pod): Promise<void>;
     /** Addresses that the rules of some node may still attribute to a former pod. */
     heldAddresses(): Iterable<string>;
   };
@@ -168,7 +168,7 @@ export class HostPodNetwork implements PodNetwork, Disposable {
       return await this.#openResolver(pod, sandbox).catch((error: unknown) => {
         log.warn({ pod: pod.metadata.name, error: messageOf(error) }, 'cannot set up 127.0.0.11 in a running pod');
       });
-    await this.#options.policies?.admit(sandbox.id);
+    await this.#options.policies?.admit(sandbox.id, pod);
     if (this.#nodeTable.isStale) await this.#nodeTable.apply();
     this.#reportPortConflict(pod, sandbox.podIp);
     const { gateway } = this;

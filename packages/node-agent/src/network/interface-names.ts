@@ -52,5 +52,10 @@ export function policyTableName(scope: NodeScope): string {
   return `berth-policy-${nodeTag(scope)}`;
 }
 
+/** Like `policyTableName`, for the node's pods of sealed namespaces. */
+export function sealTableName(scope: NodeScope): string {
+  return `berth-seal-${nodeTag(scope)}`;
+}
+
 /** The `proto` value that marks our routes, so that other routes are never touched. */
 export const routeProtocol = 190;

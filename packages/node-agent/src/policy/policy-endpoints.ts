@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { fileURLToPath } from 'node:url';
 import { isIpv4 } from '@berth/api';
+import type { RefusedFlow } from '@berth/api/internal';
 import { messageOf } from '../engine/engine-error.ts';
 import type { HostCommands } from '../host/host-commands.ts';
 import { isSandbox, type ObservedContainer } from '../pod-model/observed-container.ts';
@@ -10,11 +11,12 @@ const program = fileURLToPath(new URL('./connect-program.ts', import.meta.url));
 
 export interface PolicyEndpointsOptions {
   readonly enforcer: Pick<PolicyEnforcer, 'state'>;
+  readonly refusedFlows: (namespaceUid: string) => Promise<readonly RefusedFlow[]>;
   readonly commands: HostCommands;
   readonly containersOf: (uid: string) => readonly ObservedContainer[];
 }
 
-/** Serves `GET /network-policies` and `POST /network-policies/try` to servers, which have authorized the user. Never rejects. */
+/** Serves `/network-policies`, with `/refused` and `/try`, to servers, which have authorized the user. Never rejects. */
 export async function servePolicies(
   options: PolicyEndpointsOptions,
   { method, url = '' }: IncomingMessage,
@@ -23,11 +25,17 @@ export async function servePolicies(
   try {
     const { pathname, searchParams } = new URL(url, 'http://agent');
     const isAttempt = method === 'POST' && pathname.endsWith('/try');
-    const body = isAttempt ? { outcome: await attempt(options, searchParams) } : await options.enforcer.state();
+    const body = isAttempt
+      ? { outcome: await attempt(options, searchParams) }
+      : await stateAt(options, pathname, searchParams);
     response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(body));
   } catch (error) {
     response.writeHead(500, { 'content-type': 'text/plain; charset=utf-8' }).end(`${messageOf(error)}\n`);
   }
+}
+
+function stateAt(options: PolicyEndpointsOptions, path: string, query: URLSearchParams): Promise<object> {
+  return path.endsWith('/refused') ? options.refusedFlows(query.get('namespaceUid') ?? '') : options.enforcer.state();
 }
 
 async function attempt({ commands, containersOf }: PolicyEndpointsOptions, query: URLSearchParams): Promise<string> {

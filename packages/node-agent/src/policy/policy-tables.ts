@@ -34,7 +34,7 @@ interface ListedFlow {
 
 const protocolNames: Readonly<Record<string, string>> = { 1: 'ICMP', 6: 'TCP', 17: 'UDP', 132: 'SCTP' };
 
-/** The two nftables tables of one node's policies. They stay in the kernel when the agent stops. */
+/** The two nftables tables of one node's policies, or of its seals. They stay in the kernel when the agent stops. */
 export class PolicyTables {
   readonly #name: string;
   readonly #commands: HostCommands;
@@ -77,6 +77,7 @@ export class PolicyTables {
   }
 
   async counters(): Promise<PolicyCounters> {
+    if (typeof this.#kernel === 'string') return { denied: [], spoofedFrames: undefined };
     const counted = async (family: TableFamily) =>
       (await this.#list(family, '--terse')).flatMap(({ rule }) => {
         const packets = rule?.expr.find(({ counter }) => counter)?.counter?.packets;
@@ -92,18 +93,25 @@ export class PolicyTables {
   /** By namespace. */
   async deniedFlows(): Promise<Readonly<Record<string, readonly DeniedFlow[]>>> {
     const flows = new Map<string, DeniedFlow[]>();
-    for (const { set } of await this.#list('ip')) {
-      const owner = parseDenyName(set?.name ?? '');
-      if (owner === undefined) continue;
-      const listed = (set?.elem ?? []).map(({ elem: { val, counter, expires = deniedFlowSeconds } }) => {
-        const [source, destination, number, port = 0] = val.concat;
-        const protocol = protocolNames[number] ?? String(number).toUpperCase();
-        const use = { packets: counter?.packets ?? 0, secondsAgo: deniedFlowSeconds - expires };
-        return { direction: owner.direction, source, destination, protocol, port, ...use };
-      });
-      if (listed.length > 0) flows.set(owner.namespace, [...(flows.get(owner.namespace) ?? []), ...listed]);
+    for (const [name, recorded] of typeof this.#kernel === 'string' ? [] : await this.flowsBySet()) {
+      const owner = parseDenyName(name);
+      if (owner === undefined || recorded.length === 0) continue;
+      const listed = recorded.map((flow) => ({ direction: owner.direction, ...flow }));
+      flows.set(owner.namespace, [...(flows.get(owner.namespace) ?? []), ...listed]);
     }
     return Object.fromEntries(flows);
+  }
+
+  /** The contents of the sets that record flows, also in the table of an earlier agent. Rejects without a table. */
+  async flowsBySet(): Promise<ReadonlyMap<string, readonly Omit<DeniedFlow, 'direction'>[]>> {
+    const flowOf = ({ elem: { val, counter, expires = deniedFlowSeconds } }: { readonly elem: ListedFlow }) => {
+      const [source, destination, number, port = 0] = val.concat;
+      const protocol = protocolNames[number] ?? String(number).toUpperCase();
+      const use = { packets: counter?.packets ?? 0, secondsAgo: deniedFlowSeconds - expires };
+      return { source, destination, protocol, port, ...use };
+    };
+    const sets = (await this.#list('ip')).flatMap(({ set }) => (set && /_(?:ports|other)$/.test(set.name) ? set : []));
+    return new Map(sets.map(({ name, elem = [] }) => [name, elem.map(flowOf)]));
   }
 
   #change(before: PolicyRulesets | 'absent' | 'unknown', wanted: PolicyRulesets | 'absent'): readonly string[] {
@@ -127,7 +135,7 @@ export class PolicyTables {
   }
 
   async #list(family: TableFamily, ...options: readonly string[]): Promise<readonly ListedObject[]> {
-    if (typeof this.#kernel === 'string' || (family === 'bridge' && !this.#hasBridgeFamily)) return [];
+    if (family === 'bridge' && !this.#hasBridgeFamily) return [];
     const listing = await this.#commands.run('nft', ['--json', ...options, 'list', 'table', family, this.#name]);
     return (JSON.parse(listing) as { readonly nftables: readonly ListedObject[] }).nftables;
   }

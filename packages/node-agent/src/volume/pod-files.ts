@@ -1,4 +1,5 @@
 import type { Pod, Volume } from '@berth/api';
+import { isSealed } from '@berth/api/internal';
 import { formatResolverSettings, podResolverSettings, type ResolverSettings } from '../dns/resolver-settings.ts';
 import { messageOf } from '../engine/engine-error.ts';
 import { type PodFiles, PodStepError } from '../pod-model/pod-ports.ts';
@@ -107,7 +108,10 @@ export class HostPodFiles implements PodFiles {
     const { directories, cluster, hostResolver } = this.#options;
     const uid = pod.metadata.uid ?? '';
     const { clusterDomain } = cluster();
-    const resolver = podResolverSettings(pod, cluster(), await hostResolver());
+    const host = await hostResolver();
+    // A sealed pod cannot reach the host's name servers, and would find every name in the first search domain.
+    const sealed = isSealed(this.#options.sources.config.get('Namespace', '', pod.metadata.namespace ?? ''));
+    const resolver = podResolverSettings(pod, cluster(), sealed ? { ...host, nameservers: [], searches: [] } : host);
     const [nodeIp] = this.#options.sources.facts.hostIps;
     const hosts =
       pod.spec.hostNetwork === true

@@ -132,7 +132,7 @@ export class PolicyLab implements Disposable {
   /** Does nothing on a kernel without that setting. */
   sysctl(place: string, name: string, value: number): void {
     const script = `[ ! -e /proc/sys/net/${name} ] || echo ${value} > /proc/sys/net/${name}`;
-    execFileSync('nsenter', [this.#enter(place), 'sh', '-c', script]);
+    execFileSync('nsenter', [this.enter(place), 'sh', '-c', script]);
   }
 
   /** The enforcer of an agent that has just started. A sandbox has the ID of its pod. */
@@ -166,7 +166,7 @@ export class PolicyLab implements Disposable {
   async send(packets: readonly LabPacket[]): Promise<readonly number[]> {
     const numbered = packets.map((packet) => ({ packet, id: ++this.#lastId }));
     const batches = [...Map.groupBy(numbered, ({ packet }) => packet.from)].map(async ([place, batch]) => {
-      const sender = this.#senders.get(place) ?? spawn('nsenter', [this.#enter(place), 'perl', '-e', senderProgram]);
+      const sender = this.#senders.get(place) ?? spawn('nsenter', [this.enter(place), 'perl', '-e', senderProgram]);
       this.#senders.set(place, sender);
       sender.stdin.write(`${batch.map(({ packet, id }) => `${encode(packet, id).toString('hex')}\n`).join('')}\n`);
       const done = new AbortController();
@@ -186,7 +186,7 @@ export class PolicyLab implements Disposable {
   arrived(places: readonly string[] = this.#places): ReadonlySet<number> {
     return new Set(
       places.flatMap((place) => {
-        const listing = execFileSync('nsenter', [this.#enter(place), 'nft', '-j', 'list', 'set', 'ip', 'lab', 'seen']);
+        const listing = execFileSync('nsenter', [this.enter(place), 'nft', '-j', 'list', 'set', 'ip', 'lab', 'seen']);
         return (JSON.parse(String(listing)) as { nftables: { set?: { elem?: number[] } }[] }).nftables.flatMap(
           ({ set }) => set?.elem ?? [],
         );
@@ -194,7 +194,8 @@ export class PolicyLab implements Disposable {
     );
   }
 
-  #enter(place: string): string {
+  /** The argument with which `nsenter` enters the namespace. */
+  enter(place: string): string {
     return `--net=/run/netns/${this.#prefix}-${place}`;
   }
 

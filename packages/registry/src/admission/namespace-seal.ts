@@ -4,6 +4,7 @@ import {
   copyOfAnnotation,
   copySourceOf,
   isContainedKind,
+  isRestoredDirectory,
   isSealed,
   sealAnnotation,
   sealObstacle,
@@ -111,10 +112,7 @@ function obstacleOf(
   return obstacle && `the pod's ${obstacle}`;
 }
 
-/** A restore into another namespace gives it `PATH.copy-NAMESPACE` for each host directory of the backup. */
 function restoredDirectories(pod: PodSpec | undefined, namespace: string): readonly string[] {
   const paths = (pod?.volumes ?? []).flatMap(({ hostPath }) => hostPath?.path ?? []);
-  return paths
-    .filter((path) => ['/', '.'].some((end) => `${path}/`.includes(`.copy-${namespace}${end}`)))
-    .map(normalHostPath);
+  return paths.filter((path) => isRestoredDirectory(path, namespace)).map(normalHostPath);
 }

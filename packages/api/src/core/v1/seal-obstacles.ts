@@ -23,6 +23,11 @@ export function isTimeZoneFile(path: string | undefined): boolean {
   return path === '/etc/localtime' || path === '/etc/timezone';
 }
 
+/** A restore into another namespace gives it `PATH.copy-NAMESPACE` for each host directory of the backup. */
+export function isRestoredDirectory(path: string, namespace: string): boolean {
+  return ['/', '.'].some((end) => `${path}/`.includes(`.copy-${namespace}${end}`));
+}
+
 export function allContainers({ containers, ephemeralContainers = [], initContainers = [] }: PodSpec): Container[] {
   return [...initContainers, ...containers, ...ephemeralContainers];
 }

@@ -3,6 +3,7 @@ import { makeDirectory } from './agent-files.ts';
 import { fillVolume } from './fill-volume.ts';
 import { ignoring, OpenPath, type Stats } from './open-path.ts';
 import { removeTree } from './remove-tree.ts';
+import { findSocket, type SocketSearch } from './socket-search.ts';
 import { MissingPathError, openSubPath, type SubPath } from './sub-path.ts';
 import { giveToGroup } from './volume-ownership.ts';
 
@@ -26,6 +27,7 @@ interface Signatures {
   readonly fill: { input: { readonly nodeKey: string }; callback: () => Promise<Uint8Array | undefined> };
   /** Undefined when the file is missing. */
   readonly read: { input: Omit<SubPath, 'create'> & { readonly bytesMax: number }; result: string | undefined };
+  readonly findSocket: { input: { readonly entriesMax: number }; result: SocketSearch };
   readonly remove: object;
 }
 
@@ -89,6 +91,7 @@ const operations: { readonly [N in OperationName]: (call: Call<N>) => Promise<Op
     );
     return await found?.readText(input.bytesMax);
   },
+  findSocket: ({ input, onProgress, path }) => findSocket(path, input.entriesMax, onProgress),
   async remove({ onProgress, path }) {
     await removeTree(path, onProgress);
   },

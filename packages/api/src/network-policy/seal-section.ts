@@ -1,0 +1,19 @@
+import type { Section } from '../section/section.ts';
+import type { DeniedFlow } from './policy-section.ts';
+
+/** The addresses of all pods of a sealed namespace. */
+export type SealEntry = readonly string[];
+
+/**
+ * By the UID of each sealed namespace that has a pod on the node. It only connects those pods to each other: what seals
+ * a pod is its Namespace object.
+ */
+export const sealSection: Section<SealEntry> = { name: 'seals' };
+
+/** An item of an agent's response to `GET /network-policies/refused?namespaceUid=UID`. */
+export interface RefusedFlow extends DeniedFlow {
+  /** The service of the pod, or else its name. */
+  readonly sourceName: string;
+  /** The name that the pod has resolved, or else the address. */
+  readonly destinationName: string;
+}
