@@ -79,6 +79,7 @@ export {
   type RefusedConnection,
   sealAnnotation,
 } from './core/v1/namespace-seal.ts';
+export { copyMarginBytes, copyMemoryBytesMin, diskReserveShare, reserveBytes } from './core/v1/node-reserves.ts';
 export { dependenciesError } from './core/v1/pod-dependencies.ts';
 export { configSecrets, podSecrets, secretContents } from './core/v1/pod-secrets.ts';
 export { isRestoredDirectory, sealObstacle } from './core/v1/seal-obstacles.ts';

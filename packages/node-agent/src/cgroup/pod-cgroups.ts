@@ -5,7 +5,7 @@ import type { CgroupFeature, EngineInfo } from '../engine/engine.ts';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { PodCgroups } from '../pod-model/pod-ports.ts';
 import { type CgroupController, type CgroupDirectory, cgroupDirectory, cgroupMounts } from './cgroups.ts';
-import { cgroupMemoryBytes } from './usage-source.ts';
+import { cgroupMemory } from './usage-source.ts';
 
 const periodMicros = 100_000;
 const defaultWeight = 100;
@@ -46,7 +46,7 @@ export class HostPodCgroups implements PodCgroups {
       groupFor('memory-limits', 'memory'),
     ]);
     if (memory !== undefined && bytes > 0) {
-      const used = await cgroupMemoryBytes(this.#commands.filePrefix, memory);
+      const { memoryBytes: used } = await cgroupMemory(this.#commands.filePrefix, memory);
       if (used >= bytes) throw new Error(`attempting to set pod memory limit (${bytes}) below current usage (${used})`);
     }
     const weight = requests?.version === 2 ? await this.#weightOf(shares, pid) : linearWeight(shares);
@@ -76,7 +76,7 @@ export class HostPodCgroups implements PodCgroups {
 
   async memoryInUse(pid: number): Promise<number | undefined> {
     const directory = await this.#directory(pid, 'memory').catch(() => undefined);
-    return directory === undefined ? undefined : await cgroupMemoryBytes(this.#commands.filePrefix, directory);
+    return directory && (await cgroupMemory(this.#commands.filePrefix, directory)).memoryBytes;
   }
 
   /** Does nothing if the cgroup does not exist. */

@@ -9,6 +9,8 @@ export interface UsageReading {
   readonly cpuNanos: number;
   /** The working set: memory in use, excluding what the kernel can reclaim at any time. */
   readonly memoryBytes: number;
+  /** The part of the working set that caches recently used files. */
+  readonly fileCacheBytes?: number | undefined;
 }
 
 /** A source of usage readings. Undefined means unavailable, e.g. because the process has just exited. */
@@ -50,11 +52,11 @@ export class CgroupUsage implements UsageSource {
     try {
       const groups = await this.groups(containerId, pid);
       if (groups === undefined) return undefined;
-      const [cpuNanos, memoryBytes] = await Promise.all([
+      const [cpuNanos, memory] = await Promise.all([
         this.#cpuNanos(groups.cpu),
-        cgroupMemoryBytes(this.#commands.filePrefix, groups.memory),
+        cgroupMemory(this.#commands.filePrefix, groups.memory),
       ]);
-      return Number.isNaN(cpuNanos + memoryBytes) ? undefined : { cpuNanos, memoryBytes };
+      return Number.isNaN(cpuNanos + memory.memoryBytes) ? undefined : { cpuNanos, ...memory };
     } catch {
       // The container has exited and its cgroups are gone. After a restart it may have different ones.
       this.#directories.delete(containerId);
@@ -110,14 +112,18 @@ export class CgroupUsage implements UsageSource {
 }
 
 /** The working set of a cgroup: its memory usage minus inactive file pages. */
-export async function cgroupMemoryBytes(filePrefix: string, { version, path }: CgroupDirectory): Promise<number> {
+export async function cgroupMemory(
+  filePrefix: string,
+  { version, path }: CgroupDirectory,
+): Promise<Omit<UsageReading, 'cpuNanos'>> {
   const [usage = '', stat = ''] = await Promise.all(
     [version === 1 ? 'memory.usage_in_bytes' : 'memory.current', 'memory.stat'].map((file) =>
       readKernelFile(join(filePrefix, path, file)),
     ),
   );
   const inactive = lineValue(stat, version === 1 ? 'total_inactive_file' : 'inactive_file');
-  return Math.max(0, Number(usage) - inactive);
+  const active = lineValue(stat, version === 1 ? 'total_active_file' : 'active_file');
+  return { memoryBytes: Math.max(0, Number(usage) - inactive), fileCacheBytes: active || undefined };
 }
 
 /** From the texts of `/proc/stat` and `/proc/meminfo`, which are the same under both versions of control groups. */
@@ -127,7 +133,9 @@ export function hostReading(stat: string, memory: string): UsageReading | undefi
   const kib = (name: string): number => Number(new RegExp(`^${name}:\\s+(\\d+) kB$`, 'm').exec(memory)?.[1]);
   const memoryKib = kib('MemTotal') - kib('MemFree') - kib('Inactive\\(file\\)');
   const cpuNanos = (user + nice + system + interrupts + softInterrupts) * nanosPerTick;
-  return Number.isNaN(cpuNanos + memoryKib) ? undefined : { cpuNanos, memoryBytes: Math.max(0, memoryKib) * 1024 };
+  if (Number.isNaN(cpuNanos + memoryKib)) return undefined;
+  const fileCacheBytes = kib('Active\\(file\\)') * 1024 || undefined;
+  return { cpuNanos, memoryBytes: Math.max(0, memoryKib) * 1024, fileCacheBytes };
 }
 
 /** Reads a value from a file with a name and a number on each line. */

@@ -1,5 +1,6 @@
+import { reserveBytes } from '@berth/api/internal';
 import type { DiskSpace } from '../node/host-facts.ts';
-import { lacksInodes, reserveBytes } from '../volume/space/space-limits.ts';
+import { lacksInodes } from '../volume/space/space-limits.ts';
 
 /** The default of the disk space for the request log of a node. */
 export const requestLogBytesDefault: number = 2 ** 30;

@@ -1,5 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { type AssignedPod, deepEqual, defaultContainerName } from '@berth/api';
+import { reserveBytes } from '@berth/api/internal';
 import { KeyedMutex, messageOf, RetryLoop, type World } from '@berth/world';
 import type { Engine, LogChunk, LogRequest } from '../engine/engine.ts';
 import { jsonLog } from '../engine/json-log.ts';
@@ -12,7 +13,7 @@ import type { Log } from '../logging/log.ts';
 import type { DiskSpace } from '../node/host-facts.ts';
 import { isMember, type ObservedContainer, type ObservedMember } from '../pod-model/observed-container.ts';
 import { lastRunOf } from '../pod-model/restart-record.ts';
-import { lacksInodes, reserveBytes } from '../volume/space/space-limits.ts';
+import { lacksInodes } from '../volume/space/space-limits.ts';
 import { type LogRetention, logsToRemove, retainedLogsMax } from './log-retention.ts';
 import { type NodeRun, type PodRecord, RetainedFiles, type RetainedLog } from './retained-files.ts';
 

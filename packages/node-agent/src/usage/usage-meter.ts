@@ -124,7 +124,7 @@ export class UsageMeter implements Disposable {
     if (reading === undefined) return undefined;
     const { clock } = this.#options.world;
     const atMs = clock.monotonicMs();
-    const { cpuNanos, memoryBytes } = reading;
+    const { cpuNanos, fileCacheBytes, memoryBytes } = reading;
     points.set(id, { cpuNanos, atMs });
     const last = this.#points.get(id);
     // A restarted container's counter starts at 0 again.
@@ -136,6 +136,7 @@ export class UsageMeter implements Disposable {
       cpuNanocores: Math.round(((cpuNanos - before.cpuNanos) * 1_000) / windowMs),
       memoryBytes: Math.round(memoryBytes),
       windowMs: Math.round(windowMs),
+      fileCacheBytes,
     };
   }
 }

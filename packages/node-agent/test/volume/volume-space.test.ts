@@ -1,6 +1,7 @@
+import { reserveBytes } from '@berth/api/internal';
 import { messageOf, VirtualWorld } from '@berth/world';
 import { beforeEach, expect, test } from 'vitest';
-import { lacksInodes, reserveBytes } from '../../src/volume/space/space-limits.ts';
+import { lacksInodes } from '../../src/volume/space/space-limits.ts';
 import { type SpaceRequest, VolumeSpace } from '../../src/volume/space/volume-space.ts';
 
 // A disk of 1,000 MiB and 1,000 inodes, with a reserve of 100 MiB. Work writes 10 MiB in 100 ms.

@@ -1,5 +1,5 @@
+import { reserveBytes } from '@berth/api/internal';
 import type { DiskSpace } from '../../node/host-facts.ts';
-import { reserveBytes } from '../space/space-limits.ts';
 
 // XFS does not shrink, so every growth is permanent. These functions decide about all of them.
 

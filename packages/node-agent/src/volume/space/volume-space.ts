@@ -1,8 +1,9 @@
 import { formatBytes, formatDuration, spaceRefusalText } from '@berth/api';
+import { reserveBytes } from '@berth/api/internal';
 import { KeyedMutex, messageOf, onSharedTick, type World } from '@berth/world';
 import type { Log } from '../../logging/log.ts';
 import type { DiskSpace } from '../../node/host-facts.ts';
-import { lacksInodes, reserveBytes, withMargin } from './space-limits.ts';
+import { lacksInodes, withMargin } from './space-limits.ts';
 import { type Turn, TurnQueue } from './turn-queue.ts';
 
 export interface VolumeSpaceOptions {

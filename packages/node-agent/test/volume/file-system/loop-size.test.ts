@@ -1,3 +1,4 @@
+import { reserveBytes } from '@berth/api/internal';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { diskFreeShareMin } from '../../../src/node/node-watch.ts';
@@ -8,7 +9,6 @@ import {
   isExhausted,
   outerReserveBytes,
 } from '../../../src/volume/file-system/loop-size.ts';
-import { reserveBytes } from '../../../src/volume/space/space-limits.ts';
 
 const GiB = 2 ** 30;
 const disk = (total: number, free: number) => ({ totalBytes: total * GiB, freeBytes: free * GiB });

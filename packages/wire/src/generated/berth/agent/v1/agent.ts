@@ -353,6 +353,8 @@ export interface Usage {
   /** The working set: memory that the kernel cannot easily reclaim. */
   memoryBytes: number;
   windowMs: number;
+  /** The part of the working set that caches recently used files. Absent from agents before 0.6.0. */
+  fileCacheBytes?: number | undefined;
 }
 
 /** All CSI drivers that are registered on this node. Sent in each session and whenever the set changes. */
@@ -3028,7 +3030,7 @@ export const ProbeTimes: MessageFns<ProbeTimes> = {
 };
 
 function createBaseUsage(): Usage {
-  return { cpuNanocores: 0, memoryBytes: 0, windowMs: 0 };
+  return { cpuNanocores: 0, memoryBytes: 0, windowMs: 0, fileCacheBytes: undefined };
 }
 
 export const Usage: MessageFns<Usage> = {
@@ -3041,6 +3043,9 @@ export const Usage: MessageFns<Usage> = {
     }
     if (message.windowMs !== 0) {
       writer.uint32(24).uint32(message.windowMs);
+    }
+    if (message.fileCacheBytes !== undefined) {
+      writer.uint32(32).uint64(message.fileCacheBytes);
     }
     return writer;
   },
@@ -3080,6 +3085,14 @@ export const Usage: MessageFns<Usage> = {
             }
 
             message.windowMs = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.fileCacheBytes = longToNumber(reader.uint64());
             continue;
           }
         }

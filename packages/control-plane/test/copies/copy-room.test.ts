@@ -1,0 +1,121 @@
+import { type ApiObject, type Kind, localVolumeDriver, resources } from '@berth/api';
+import { copyOfAnnotation, type StackCopy, sealAnnotation, type VolumeFileSystem } from '@berth/api/internal';
+import { stackLabel } from '@berth/api/stack';
+import { expect, test } from 'vitest';
+import { missingRoom, type RoomPorts } from '../../src/copies/copy-room.ts';
+
+const [MiB, GiB] = [2 ** 20, 2 ** 30];
+const copy = { metadata: { name: 'shop-0', namespace: 'default', uid: '0' }, spec: { stack: 'shop' } } as StackCopy;
+
+interface Setting {
+  readonly ready?: string;
+  readonly version?: string;
+  readonly unenforced?: string;
+  readonly nodeBytes?: number;
+  readonly stackBytes?: number;
+  readonly cacheBytes?: number;
+  readonly dataBytes?: number;
+  readonly disk?: Partial<VolumeFileSystem>;
+  readonly isMeasured?: boolean;
+  /** The source namespace of each copy that exists. The first is the one that asks. */
+  readonly copies?: readonly string[];
+}
+
+/** One node with 2 GiB of memory and a disk of 40 GiB, on which two pods of the stack share the claim `data`. */
+function refusal(setting: Setting): string | undefined {
+  const {
+    cacheBytes = 0,
+    copies = [],
+    dataBytes = GiB,
+    isMeasured = true,
+    nodeBytes = GiB,
+    stackBytes = 200 * MiB,
+  } = setting;
+  const conditions = [
+    { type: 'Ready', status: setting.ready ?? 'True' },
+    { type: 'CgroupControllersMissing', status: setting.unenforced ? 'True' : 'False', message: setting.unenforced },
+  ];
+  const pod = (uid: string, stack: string) => ({
+    metadata: { name: uid, uid, labels: { [stackLabel]: stack } },
+    spec: { nodeName: 'n1' },
+  });
+  const csi = { driver: localVolumeDriver, volumeHandle: 'pv', volumeAttributes: { node: 'n1' } };
+  const objects: Record<
+    string,
+    readonly { readonly metadata: ApiObject['metadata']; readonly [field: string]: unknown }[]
+  > = {
+    [resources.nodes.resource]: [
+      {
+        metadata: { name: 'n1', annotations: { 'berth.dev/version': setting.version ?? '0.6.0' } },
+        status: { capacity: { memory: '2Gi' }, conditions },
+      },
+    ],
+    [resources.pods.resource]: [pod('db', 'shop'), pod('web', 'shop'), pod('other', 'blog')],
+    [resources.persistentVolumeClaims.resource]: [{ metadata: { name: 'data' }, spec: { volumeName: 'pv' } }],
+    [resources.persistentVolumes.resource]: [{ metadata: { name: 'pv' }, spec: { csi } }],
+    [resources.namespaces.resource]: copies.map((namespace, at) => {
+      const source = JSON.stringify({ namespace, namespaceUid: 'u', name: `shop-${at}`, uid: String(at) });
+      return { metadata: { annotations: { [sealAnnotation]: 'true', [copyOfAnnotation]: source } } };
+    }),
+  };
+  const of = ({ resource }: Kind) => ({
+    list: () => objects[resource],
+    get: (key: string) => objects[resource]?.find(({ metadata }) => metadata.name === key.split('/').at(-1)),
+  });
+  const activity = { volumes: [{ claim: 'data', usedBytes: dataBytes }] };
+  const usage = {
+    node: { memoryBytes: nodeBytes, fileCacheBytes: cacheBytes },
+    pods: new Map([
+      ['db', [{ usage: { memoryBytes: stackBytes, fileCacheBytes: cacheBytes } }]],
+      ['other', [{ usage: { memoryBytes: 700 * MiB } }]],
+    ]),
+    activity: { pods: new Map(['db', 'web'].map((uid) => [uid, activity])) },
+  };
+  const disk = { kind: 'Directory', type: 'ext4', totalBytes: 40 * GiB, freeBytes: 17 * GiB, ...setting.disk };
+  const ports = {
+    cache: { of },
+    usage: { get: () => (isMeasured ? usage : undefined) },
+    reports: { get: () => (isMeasured ? { report: disk } : undefined) },
+  };
+  return missingRoom(ports as unknown as RoomPorts, copy, ['data']);
+}
+
+test.each<[string, Setting]>([
+  ['a small stack on a server with 2 GiB', {}],
+  ['a stack that leaves exactly the margin', { stackBytes: 768 * MiB }],
+  [
+    'a database whose cache fills the memory',
+    { nodeBytes: 1900 * MiB, stackBytes: 1400 * MiB, cacheBytes: 1200 * MiB },
+  ],
+  ['data that leaves exactly the reserve', { dataBytes: 10 * GiB }],
+  ['three times as much data with reflinks', { dataBytes: 30 * GiB, disk: { hasReflinks: true } }],
+  [
+    'a full loop file that can grow',
+    { disk: { totalBytes: GiB, freeBytes: 0, diskFreeBytes: 20 * GiB, growableBytes: 9 * GiB } },
+  ],
+  ['a node that has reported no figures yet', { isMeasured: false }],
+  ['a node without CPU limits', { unenforced: 'CPU limits are not enforced' }],
+  ['the third copy of a namespace', { copies: ['default', 'default', 'default', 'staging'] }],
+])('there is room for %s', (_title, setting) => {
+  expect(refusal(setting)).toBeUndefined();
+});
+
+test.each<[Setting, string]>([
+  [
+    { stackBytes: 800 * MiB },
+    'node n1 has 1.0 GiB of memory available, but the copy needs 800 MiB there, and 256 MiB must stay',
+  ],
+  [{ stackBytes: 0, nodeBytes: 1750 * MiB }, 'the copy needs 64 MiB there'],
+  [
+    { dataBytes: 12 * GiB },
+    'node n1 has 17 GiB free for volumes, but a copy of 12 GiB of data needs 18 GiB, and 2.0 GiB must stay free for production. Free some space there, or give the node reflinks with "berth node storage n1 --loop-file"',
+  ],
+  [{ dataBytes: 32 * GiB, disk: { hasReflinks: true } }, 'a copy of 32 GiB of data needs 16 GiB'],
+  [{ dataBytes: 0, disk: { freeBytes: GiB } }, 'has 1.0 GiB free for volumes, but 2.0 GiB must stay free'],
+  [{ ready: 'Unknown' }, 'node n1 has data or services of the stack, and is not ready'],
+  [{ version: '0.5.0' }, 'the agent of node n1 is too old'],
+  [{ unenforced: 'CPU limits and memory limits are not enforced' }, 'node n1 cannot limit the memory of a copy'],
+  [{ copies: ['default', 'default', 'default', 'default'] }, 'already has 3 copies with data (shop-1, shop-2, shop-3)'],
+])('a copy is refused with %j', (setting, text) => {
+  expect(refusal(setting)).toContain(text);
+});
