@@ -23,6 +23,19 @@ export const accessGuards: readonly GuardGroup[] = [
     tests: ['control-plane/test/scheduling/pod-features.test.ts'],
   },
   {
+    name: 'admission into sealed namespaces',
+    code: { 'registry/src/admission/namespace-seal.ts': {}, 'api/src/core/v1/seal-obstacles.ts': {} },
+    tests: ['registry/test/sealed-namespaces.test.ts'],
+  },
+  {
+    name: 'pods of sealed namespaces',
+    code: {
+      'node-agent/src/dns/sealed-answer.ts': {},
+      'node-agent/src/seal/seal-enforcer.ts': { only: ['admit', 'dnsClientAt'] },
+    },
+    tests: ['node-agent/test/seal/sealed-names.test.ts', 'node-agent/test/seal/seal-rules.test.ts'],
+  },
+  {
     name: 'closed namespaces',
     code: { 'proxy/src/closed-namespaces.ts': {} },
     tests: ['proxy/test/closed-namespaces.test.ts'],

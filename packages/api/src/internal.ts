@@ -107,7 +107,13 @@ export { overdueSchedule } from './health/schedule-health.ts';
 export { problemTexts } from './health/volume-problems.ts';
 export { releaseImages } from './images/release-images.ts';
 export { annotationsBytesMax, annotationsFit } from './meta/v1/object-meta-validation.ts';
-export { type RefusedFlow, type SealEntry, sealSection } from './network-policy/seal-section.ts';
+export {
+  isolationPolicyName,
+  type RefusedFlow,
+  type SealEntry,
+  sealPath,
+  sealSection,
+} from './network-policy/seal-section.ts';
 export {
   type FailureMinute,
   failureMinutesMax,

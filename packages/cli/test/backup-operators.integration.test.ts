@@ -2,7 +2,8 @@
 
 import { appendFile, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type ComparedObject, networkSettingsKey, type StoredBackup } from '@berth/api';
+import { type ComparedObject, type Namespace, networkSettingsKey, type StoredBackup } from '@berth/api';
+import { isSealed } from '@berth/api/internal';
 import { eventually } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -82,11 +83,11 @@ test('a copy has status and owners, but what refers to the source only on reques
   expect(await restored(admin, { into: 'copy', includeSourceReferences: true })).toContain('sync created again');
 });
 
-test('an isolated copy has its policy before any workload, no active schedule, and nothing that reaches out', async () => {
+test('an isolated copy is sealed before its first workload, and has no active schedule, and nothing that reaches out', async () => {
   const at = (group: string, namespace: string, plural: string) => `${group}/v1/namespaces/${namespace}/${plural}`;
   const post = (path: string, body: object) => admin.json({ method: 'POST', path, body });
-  const items = async (group: string, plural: string) =>
-    (await admin.json<{ items: ComparedObject[] }>({ path: at(group, 'trial', plural) })).items;
+  const items = async (group: string, plural: string, namespace = 'trial') =>
+    (await admin.json<{ items: ComparedObject[] }>({ path: at(group, namespace, plural) })).items;
   const [apps, batch, networking] = ['/apis/apps', '/apis/batch', '/apis/networking.k8s.io'];
   await post('/api/v1/namespaces', { metadata: { name: 'mail' } });
   const containers = [{ name: 'app', image: 'app:1' }];
@@ -119,6 +120,10 @@ test('an isolated copy has its policy before any workload, no active schedule, a
   await expect(copy({ yes: false })).rejects.toThrow('nothing was changed');
   expect(terminal.take().out.join('\n')).toMatch(/web will run 1 pod.*bills will run on the schedule.*--isolate/s);
   await expect(copy({ isolate: true, into: 'mail' })).rejects.toThrow('--isolate is for a copy');
+  await expect(copy({ isolate: true, into: 'default' })).rejects.toThrow('a system namespace cannot be sealed');
+
+  // With an earlier agent, one policy takes the place of the seal.
+  await post('/api/v1/nodes', { metadata: { name: 'old', annotations: { 'berth.dev/version': '0.5.0' } } });
   await post(at(networking, 'default', 'networkpolicies'), { metadata, spec: { podSelector: {}, egress: [{}] } });
   await expect(copy({ isolate: true, into: 'default' })).rejects.toThrow('NetworkPolicy web could allow');
   const settingsPath = `${at('/api', 'kube-system', 'configmaps')}/${networkSettingsKey.split('/')[1]}`;
@@ -132,18 +137,31 @@ test('an isolated copy has its policy before any workload, no active schedule, a
   await setMode('audit');
   await expect(copy({ isolate: true })).rejects.toThrow('policies=enforce');
   await setMode('enforce');
+  expect(await copy({ isolate: true, into: 'earlier' })).toMatch(/can still look up DNS names.*exit 0/s);
+  const own = [{ podSelector: {} }];
+  expect((await items(networking, 'networkpolicies', 'earlier')).map(({ spec }) => spec)).toEqual([
+    { podSelector: {}, policyTypes: ['Ingress', 'Egress'], ingress: [{ from: own }], egress: [{ to: own }] },
+  ]);
+  const namespaceOf = (name: string) => admin.json<Namespace>({ path: `/api/v1/namespaces/${name}` });
+  expect(isSealed(await namespaceOf('earlier'))).toBe(false);
+  await admin.json({ method: 'DELETE', path: '/api/v1/nodes/old' });
+  expect(await copy({ into: 'earlier', replace: true })).toContain('exit 0');
+  expect(isSealed(await namespaceOf('earlier'))).toBe(true);
+
+  const seal = (client: ApiClient, name: string) => client.json({ method: 'POST', path: `/berth/v1/seals/${name}` });
+  await post(at('/api', 'mail', 'pods'), { metadata, spec: { containers } });
+  await expect(seal(admin, 'mail')).rejects.toThrow('it has pods');
+  await expect(seal(team, 'mail')).rejects.toThrow('cannot create resource "networkpolicies"');
 
   expect(await copy({ isolate: true })).toMatch(
     /Left out: deployment.apps\/host: .*hostNetwork.*bills will be suspended.*exit 0/s,
   );
-  const [[policy], [service]] = [await items(networking, 'networkpolicies'), await items('/api', 'services')];
-  expect(Number(policy?.metadata['resourceVersion'])).toBeLessThan(Number(service?.metadata['resourceVersion']));
+  const [sealed, [service]] = [await namespaceOf('trial'), await items('/api', 'services')];
+  expect(isSealed(sealed)).toBe(true);
+  expect(Number(sealed.metadata.resourceVersion)).toBeLessThan(Number(service?.metadata['resourceVersion']));
   // A repeated restore keeps the isolation without the flag.
   expect(await copy({ replace: true })).toContain('exit 0');
-  const own = [{ podSelector: {} }];
-  expect((await items(networking, 'networkpolicies')).map(({ spec }) => spec)).toEqual([
-    { podSelector: {}, policyTypes: ['Ingress', 'Egress'], ingress: [{ from: own }], egress: [{ to: own }] },
-  ]);
+  expect(await items(networking, 'networkpolicies')).toEqual([]);
   expect(await items(batch, 'cronjobs')).toMatchObject([{ spec: { suspend: true } }]);
   expect(await items('/api', 'services')).toMatchObject([{ spec: { type: 'ClusterIP' } }]);
   expect(await items(networking, 'ingresses')).toEqual([]);

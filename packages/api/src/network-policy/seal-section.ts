@@ -1,6 +1,11 @@
 import type { Section } from '../section/section.ts';
 import type { DeniedFlow } from './policy-section.ts';
 
+/** A POST to `sealPath/NAMESPACE` seals the namespace. */
+export const sealPath = '/berth/v1/seals';
+/** The NetworkPolicy that confines and marks an isolated copy in a cluster without seals. */
+export const isolationPolicyName = 'berth-isolated-copy';
+
 /** The addresses of all pods of a sealed namespace. */
 export type SealEntry = readonly string[];
 

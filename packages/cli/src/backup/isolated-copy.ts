@@ -1,5 +1,5 @@
 // A copy of a namespace has the keys of its source, so it could send mail or charge cards.
-import { agentLacks, type Node, noneIfForbidden } from '@berth/api';
+import { agentLacks, type Namespace, type Node, noneIfForbidden } from '@berth/api';
 import {
   type BackupContents,
   type ComparedObject,
@@ -7,59 +7,64 @@ import {
   hostDirectoriesOf,
   jobResultOf,
   kindOf,
+  serversLack,
   specOf,
 } from '@berth/api/backup';
-import { isContainedKind, isWorkloadKind, podTemplateIn, sealObstacle } from '@berth/api/internal';
-import { type PolicyStatusReport, policyStatusPath } from '@berth/api/network-policy';
+import {
+  isContainedKind,
+  isolationPolicyName,
+  isSealed,
+  isWorkloadKind,
+  podTemplateIn,
+  sealObstacle,
+  sealPath,
+} from '@berth/api/internal';
 import { messageOf } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
+import { policiesPath, policyObstacle, writeIsolationPolicy } from '../earlier-releases/isolation-policy.ts';
 import { itemsOf } from '../volume/volume-access.ts';
 
-const policyName = 'berth-isolated-copy';
+/** `policy` is for a cluster that cannot seal a namespace. */
+export type Isolation = 'seal' | 'policy';
 
-const policiesPath = (namespace: string): string =>
-  `/apis/networking.k8s.io/v1/namespaces/${encodeURIComponent(namespace)}/networkpolicies`;
+const namespacePath = (name: string): string => `/api/v1/namespaces/${encodeURIComponent(name)}`;
+const isIsolationPolicy = ({ metadata }: ComparedObject): boolean => metadata.name === isolationPolicyName;
+const hasSeal = (namespace: ComparedObject | undefined): boolean => isSealed(namespace as Namespace | undefined);
 
 /** A repeated restore must not undo the isolation, whether or not it has the flag. */
 export async function isIsolatedCopy(client: ApiClient, namespace: string): Promise<boolean> {
-  const policies = await itemsOf<ComparedObject>(client, policiesPath(namespace)).catch(noneIfForbidden);
-  return policies.some(({ metadata }) => metadata.name === policyName);
+  const found = await findObject(client, namespacePath(namespace)).catch(noneIfForbidden);
+  if ([found].flat().some(hasSeal)) return true;
+  return (await itemsOf<ComparedObject>(client, policiesPath(namespace)).catch(noneIfForbidden)).some(
+    isIsolationPolicy,
+  );
 }
 
-/** Throws unless one policy would confine every pod of the namespace. `exists` is false for a new namespace. */
-export async function checkIsolation(
+/** Throws unless every pod of the namespace would be confined. `existing` is undefined for a new namespace. */
+export async function chooseIsolation(
   client: ApiClient,
   into: string,
-  { exists }: { readonly exists: boolean },
-): Promise<void> {
-  const refusal = (reason: string) => new Error(`nothing was changed, because ${into} cannot be isolated: ${reason}`);
-  const { mode } = await client.json<PolicyStatusReport>({ path: policyStatusPath });
-  if (mode !== 'enforce')
-    throw refusal(`network policies are in the mode ${mode}. Run "berth network set policies=enforce" first`);
+  existing: ComparedObject | undefined,
+): Promise<Isolation> {
+  if (hasSeal(existing)) return 'seal';
   const nodes = await itemsOf<Node>(client, '/api/v1/nodes').catch(noneIfForbidden);
-  const outdated = nodes.find((node) => agentLacks(node, 'policies'));
-  if (outdated !== undefined)
-    throw refusal(
-      `the agent of ${outdated.metadata.name} does not enforce network policies. Run "berth upgrade" first`,
-    );
-  if (!exists) return;
-  const policies = await itemsOf<ComparedObject>(client, policiesPath(into));
-  const other = policies.find(({ metadata }) => metadata.name !== policyName);
-  const remedy = 'Choose a new namespace with --into';
-  if (other !== undefined) throw refusal(`its NetworkPolicy ${other.metadata.name} could allow connections. ${remedy}`);
-  const pods = await itemsOf(client, `/api/v1/namespaces/${encodeURIComponent(into)}/pods`);
-  if (policies.length === 0 && pods.length > 0) throw refusal(`it has pods, which would lose their network. ${remedy}`);
+  const lacksSeals =
+    nodes.some((node) => agentLacks(node, 'sealedNamespaces')) || (await serversLack(client, 'sealedNamespaces'));
+  const policies = existing === undefined ? [] : await itemsOf<ComparedObject>(client, policiesPath(into));
+  const refusal = (reason: string) => new Error(`nothing was changed, because ${into} cannot be isolated: ${reason}`);
+  const obstacle = lacksSeals ? await policyObstacle(client, nodes, policies) : undefined;
+  if (obstacle !== undefined) throw refusal(obstacle);
+  const pods = existing === undefined ? [] : await itemsOf(client, `${namespacePath(into)}/pods`);
+  if (pods.length > 0 && !policies.some(isIsolationPolicy))
+    throw refusal('it has pods, which would lose their network. Choose a new namespace with --into');
+  return lacksSeals ? 'policy' : 'seal';
 }
 
-/** Nodes start a pod's network only with its policies, so this must succeed before the first workload is written. */
-export async function isolate(client: ApiClient, namespace: string): Promise<void> {
-  const own = [{ podSelector: {} }];
-  const spec = { podSelector: {}, policyTypes: ['Ingress', 'Egress'], ingress: [{ from: own }], egress: [{ to: own }] };
-  const body = { apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy', metadata: { name: policyName }, spec };
-  const path = `${policiesPath(namespace)}/${policyName}`;
+/** This must succeed before the first workload is written. */
+export async function isolate(client: ApiClient, namespace: string, isolation: Isolation): Promise<void> {
   try {
-    const isNew = (await findObject(client, path)) === undefined;
-    await client.json(isNew ? { method: 'POST', path: policiesPath(namespace), body } : { method: 'PUT', path, body });
+    if (isolation === 'policy') await writeIsolationPolicy(client, namespace);
+    else await client.text({ method: 'POST', path: `${sealPath}/${encodeURIComponent(namespace)}` });
   } catch (cause) {
     throw new Error(`nothing was restored, because ${namespace} cannot be isolated: ${messageOf(cause)}`, { cause });
   }
@@ -71,7 +76,7 @@ export function isolationObstacle(
   { objects }: Pick<BackupContents, 'objects'>,
 ): string | undefined {
   const kind = kindOf(object);
-  if (kind === 'NetworkPolicy') return `the policy ${policyName} replaces it`;
+  if (kind === 'NetworkPolicy') return 'the isolation replaces it';
   if (!isContainedKind(object)) return 'it could have an effect outside the copy';
   const { metadata, spec } = podTemplateIn(object) ?? {};
   const access = spec && sealObstacle(spec, objects.flatMap(hostDirectoriesOf), metadata);
@@ -81,17 +86,19 @@ export function isolationObstacle(
 interface Copy {
   readonly source: string;
   readonly into: string;
-  readonly isIsolated: boolean;
+  readonly isolation: Isolation | undefined;
 }
 
 /** What the user confirms for a copy: which of the written objects run, and what they can reach. */
-export function copyLines(written: readonly ComparedObject[], { into, isIsolated, source }: Copy): readonly string[] {
+export function copyLines(written: readonly ComparedObject[], { into, isolation, source }: Copy): readonly string[] {
   const workloads = written.flatMap((object) => {
     const activity = activityOf(object);
     return activity === undefined ? [] : `  ${kindOf(object).toLowerCase()}/${object.metadata.name} ${activity}`;
   });
   const list = workloads.length === 0 ? [] : [`Workloads of the copy ${into}:`, ...workloads];
-  if (isIsolated)
+  if (isolation === 'seal')
+    return [...list, `The namespace ${into} is sealed until it is deleted: no connection and no DNS query leaves it.`];
+  if (isolation === 'policy')
     return [...list, `The pods of ${into} can connect only to each other. They can still look up DNS names.`];
   const warning = `Warning: these workloads have the settings and keys of ${source}, and can reach what it reaches, so they could send mail or charge cards. --isolate suspends their schedules and lets no connection leave the copy`;
   return workloads.length === 0 ? [] : [...list, warning];

@@ -15,6 +15,7 @@ import {
   withMetadata,
   writeRestoration,
 } from '@berth/api/backup';
+import { copyOfAnnotation, isSealed, sealAnnotation } from '@berth/api/internal';
 import { discover } from '@berth/client';
 import {
   filledClaims,
@@ -30,7 +31,7 @@ import type { Terminal } from '../terminal/terminal.ts';
 import { listClaims, showingVolumes } from '../volume/volume-names.ts';
 import { storedPath } from './backups.ts';
 import { checkOverwrites } from './immutable-objects.ts';
-import { checkIsolation, copyLines, isIsolatedCopy, isolate } from './isolated-copy.ts';
+import { chooseIsolation, copyLines, isIsolatedCopy, isolate } from './isolated-copy.ts';
 import { movedTags, withImages } from './moved-tags.ts';
 import { checkSameTeam } from './namespace-owner.ts';
 import { newerCopies } from './newer-copies.ts';
@@ -74,7 +75,14 @@ export async function restoreNamespace(
   const first = await readContents(client, backup, flags);
   const present = (name: string) => listClaims(client, name).catch(noneIfForbidden);
   const isStored = claim === undefined || Object.hasOwn({ ...first.sources, ...first.failed }, claim);
-  const own = isStored ? flags : { ...flags, claim: savedClaimName(claim, first, await present(namespace)) };
+  // The saved objects of a sealed namespace must not start in a new one without a seal.
+  const needsSeal =
+    isSealed(first.namespace) && !(await findObject(client, `/api/v1/namespaces/${encodeURIComponent(into)}`));
+  const own = {
+    ...flags,
+    ...(needsSeal && { isolate: true }),
+    ...(!isStored && { claim: savedClaimName(claim, first, await present(namespace)) }),
+  };
   const contents = own.claim === claim ? first : await readContents(client, backup, own);
   const claims = terminal.isInteractive ? restoredClaims(contents, await present(into), into) : [];
   return await showingVolumes(terminal, claims, into, (shown) =>
@@ -103,7 +111,7 @@ async function restoreContents(
   const existing = await findObject(client, `/api/v1/namespaces/${encodeURIComponent(into)}`);
   const isNew = existing === undefined;
   if (!isNew && flags.into === undefined) await checkSameTeam(client, contents, existing);
-  if (flags.isolate) await checkIsolation(client, into, { exists: !isNew });
+  const isolation = flags.isolate ? await chooseIsolation(client, into, existing) : undefined;
   const pinned = isNew ? [] : await movedTags(client, into, contents);
   contents = withImages(contents, pinned);
   const contentOf = (own: BackupContents) => ({
@@ -129,7 +137,7 @@ async function restoreContents(
   }
   for (const warning of dataWarnings(contents, planned, into, flags)) terminal.line(`Warning: ${warning}`);
   const written = planned.restorations.map(({ past }) => past);
-  const copy = { source: namespace, into, isIsolated: flags.isolate === true };
+  const copy = { source: namespace, into, isolation };
   for (const line of into === namespace ? [] : copyLines(written, copy)) terminal.line(line);
   const objects = isNew
     ? undefined
@@ -157,7 +165,7 @@ async function restoreContents(
     content = contentOf(contents);
     planned = await planRestore(client, { ...content, isNew });
   }
-  if (flags.isolate) await isolate(client, into);
+  if (isolation !== undefined) await isolate(client, into, isolation);
   if (images.length > 0) await client.json({ method: 'POST', path, query: { target, into, replace, images: true } });
   const order = { ...orderedData(planned), content, as, source: source(), objects, directories, wait, podWaitMs };
   const result = await start.run(backup, order, planned);
@@ -265,7 +273,9 @@ async function createNamespace(
   const past =
     original === name ? saved : withMetadata(copiedObject(saved, original, name), { ownerReferences: undefined });
   const labels = { ...(past.metadata['labels'] as object), 'kubernetes.io/metadata.name': name };
-  const desired = { apiVersion: 'v1', kind: 'Namespace', metadata: { name, annotations: annotationsOf(past), labels } };
+  // Only servers write these.
+  const { [sealAnnotation]: _seal, [copyOfAnnotation]: _source, ...annotations } = annotationsOf(past);
+  const desired = { apiVersion: 'v1', kind: 'Namespace', metadata: { name, annotations, labels } };
   await writeRestoration(
     client,
     { path: `/api/v1/namespaces/${encodeURIComponent(name)}`, past, present: undefined, desired },

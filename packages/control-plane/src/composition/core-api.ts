@@ -22,6 +22,7 @@ import { whileLeader } from '../loops/while-leader.ts';
 import { type ModelledNetwork, networkStatusRoute } from '../overlay/network-status-route.ts';
 import { siteNetworkRoute } from '../overlay/site-network-route.ts';
 import { policyRoutes } from '../policy/policy-routes.ts';
+import { sealRoute } from '../policy/seal-route.ts';
 import { type AuthorScope, authorAccess } from '../releases/author-access.ts';
 import { ReleaseLoop } from '../releases/release-loop.ts';
 import { type ApiServer, createApiServer } from '../rest/api-server.ts';
@@ -152,6 +153,7 @@ function coreRoutes(app: FastifyInstance, server: HandlerDependencies, core: Cor
   networkStatusRoute(app, network);
   siteNetworkRoute(app, network);
   policyRoutes(app, server, ports.network);
+  sealRoute(app, server);
   certificateRoute(app, server);
   issuerRoutes(app, { tokens, apiAddress: self.apiAddress });
   placementRoutes(app, server, new PlacementQuestions({ cache, schedulers, timers, podFailures: core.podFailures }));

@@ -61,6 +61,17 @@ export const networkEndpoints: EndpointGroup = {
       failures: { 403: 'The user may not list the pods and policies of the namespace.' },
     },
     {
+      id: 'sealNamespace',
+      method: 'POST',
+      path: '/seals/{namespace}',
+      summary: '[Seals](sealed-namespaces.md) a namespace that has no pods yet, until it is deleted.',
+      callers: { kind: 'objects', permission: "`create` on the namespace's `networkpolicies`" },
+      stability: 'internal',
+      parameters: { namespace: { description: 'The name of the namespace.' } },
+      status: 204,
+      failures: { 409: 'The namespace has pods, or belongs to the system.' },
+    },
+    {
       ...canReach,
       id: 'explainConnection',
       method: 'GET',

@@ -80,7 +80,7 @@ function nonResourceTarget(method: string, path: string): RequestTarget {
     archive ??
     (method === 'GET'
       ? (explainedPod(path) ?? listedLogs(path) ?? loggedRequests(path) ?? measuredObjects(path) ?? apiSchemas(path))
-      : restoredClaim(path));
+      : (restoredClaim(path) ?? sealedNamespace(path)));
   // It waits for nodes that read gigabytes.
   const isSummary = loggedRequests(path) !== undefined && path.endsWith('/summary');
   return {
@@ -114,6 +114,14 @@ function restoredClaim(path: string): Access | undefined {
     path,
     resource: { group: '', version: 'v1', plural: 'persistentvolumeclaims', namespace, name },
   };
+}
+
+/** A user who may create NetworkPolicies can cut off the pods of the namespace already. */
+function sealedNamespace(path: string): Access | undefined {
+  const [, namespace] = /^\/berth\/v1\/seals\/([-a-z0-9]+)\/?$/.exec(path) ?? [];
+  if (namespace === undefined) return undefined;
+  const resource = { group: 'networking.k8s.io', version: 'v1', plural: 'networkpolicies', namespace };
+  return { verb: 'create', path, resource };
 }
 
 /** The list of a whole namespace needs `pods/log` without `resourceNames`. */

@@ -34,7 +34,21 @@ export interface ReachQuestion {
 /** Only this many of the nodes behind a Service are asked for their state. */
 const nodesMax = 20;
 
-/** Explains whether the policies allow a connection. */
+const deniedBySeal: ReportedVerdict = { kind: 'denied', policies: ['the seal of its namespace'] };
+
+function crossesSeal(
+  ends: ConnectionEnds,
+  { destination, port, source }: PolicyConnection,
+  direction: PolicyDirection,
+): boolean {
+  const [own, other] = direction === 'egress' ? [source, destination] : [destination, source];
+  if (own.kind !== 'pod' || !ends.isSealed(own.pod.namespace)) return false;
+  if (other.kind === 'pod') return other.pod.namespace !== own.pod.namespace;
+  const isOwnNode = other.kind === 'node' && other.nodeName === own.pod.nodeName;
+  return !(isOwnNode && (direction === 'ingress' || port === 53));
+}
+
+/** Explains whether the policies and seals allow a connection. */
 export async function canReach(request: PolicyRequest, question: ReachQuestion): Promise<ReachReport> {
   const { ends, viewer } = request;
   const { protocol } = question;
@@ -45,7 +59,8 @@ export async function canReach(request: PolicyRequest, question: ReachQuestion):
   const policies = enforcedPolicies(ends.cluster.policies());
   const verdictOf = async (target: Target, direction: PolicyDirection): Promise<ReportedVerdict> => {
     if (!(await viewer.seesPoliciesOf(direction === 'egress' ? source : target.end))) return { kind: 'hidden' };
-    return policyVerdict(policies, { ...judged(source, target, direction), protocol }, direction);
+    const connection = { ...judged(source, target, direction), protocol };
+    return crossesSeal(ends, connection, direction) ? deniedBySeal : policyVerdict(policies, connection, direction);
   };
   const reported: ReachReport['targets'][number][] = [];
   for (const target of targets) {
@@ -56,7 +71,8 @@ export async function canReach(request: PolicyRequest, question: ReachQuestion):
   const dialed = service?.address ? service : first;
   const attempt = question.connects ? await tryConnection(request, sourcePod, protocol, dialed) : undefined;
   return {
-    mode: ends.cluster.mode(),
+    // A seal has no audit mode.
+    mode: reported.some((each) => [each.egress, each.ingress].includes(deniedBySeal)) ? 'enforce' : ends.cluster.mode(),
     protocol,
     source: await viewer.describe(source),
     ...(service && { service }),

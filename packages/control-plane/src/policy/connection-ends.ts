@@ -10,6 +10,7 @@ import {
   resources,
   type Service,
 } from '@berth/api';
+import { isSealed } from '@berth/api/internal';
 import type { ConnectionEnd, PolicyPod } from '@berth/api/network-policy';
 import { nodesForClients, proxyServices } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
@@ -41,6 +42,10 @@ export class ConnectionEnds {
   constructor(cache: ObjectCache) {
     this.#cache = cache;
     this.cluster = new CachedPolicyCluster(cache);
+  }
+
+  isSealed(namespace: string): boolean {
+    return isSealed(this.#cache.of(resources.namespaces).get(namespace));
   }
 
   ofPod(pod: Pod): ConnectionEnd {

@@ -64,6 +64,23 @@ test.concurrent("a Service's port is judged as the port of its endpoint", async 
   });
 });
 
+test.concurrent('a seal denies what crosses it, and nothing inside', async () => {
+  await cluster.createNamespace('sealed');
+  await cluster.grant('sealed', 'editor', 'edit');
+  const editor = await cluster.user('editor');
+  expect((await editor.send('/berth/v1/seals/sealed', { method: 'POST' })).status).toBe(204);
+  expect((await editor.send('/berth/v1/seals/others', { method: 'POST' })).status).toBe(403);
+  await createPod('sealed', 'a', '10.244.9.5');
+  await createPod('sealed', 'b', '10.244.9.6');
+  const answers = await Promise.all(
+    ['192.0.2.1', 'pod/sealed/b'].map((to) => editor.get(question('pod/sealed/a', to, 25))),
+  );
+  expect(answers.map(({ body }) => body['targets'])).toMatchObject([
+    [{ egress: { kind: 'denied', policies: ['the seal of its namespace'] } }],
+    [{ egress: { kind: 'not-isolated' }, ingress: { kind: 'not-isolated' } }],
+  ]);
+});
+
 test.concurrent.each([
   ['pod/team/web', 81, { ports: ['sql/TCP'] }],
   ['192.0.2.1', 'sql', { peers: ['pods with app=web in namespace team'] }],

@@ -1,4 +1,4 @@
-import { constants, type Stats } from 'node:fs';
+import { constants, type Dirent, type Stats } from 'node:fs';
 import {
   chmod,
   chown,
@@ -101,14 +101,21 @@ export class OpenPath implements AsyncDisposable {
     return new OpenPath(await open(this.#child(name), pathOnly | O_NOFOLLOW | O_DIRECTORY), this.#onProgress);
   }
 
-  /** The names in this directory, in small batches, so that a huge directory takes little memory. */
-  async *nameBatches(): AsyncGenerator<readonly Buffer[]> {
+  /** The names in this directory, each with the type that its entry had when it was read. */
+  async *entries(): AsyncGenerator<Dirent<EntryName>> {
     // Node accepts this encoding here, although its type declarations do not list it.
     const options = { encoding: 'buffer' as BufferEncoding, bufferSize: namesPerBatch };
-    let batch: Buffer[] = [];
-    for await (const { name } of await opendir(this.#self(), options)) {
-      if (batch.push(Buffer.from(name)) < namesPerBatch) continue;
+    for await (const entry of await opendir(this.#self(), options)) {
       this.#onProgress();
+      yield entry;
+    }
+  }
+
+  /** The names in this directory, in small batches, so that a huge directory takes little memory. */
+  async *nameBatches(): AsyncGenerator<readonly Buffer[]> {
+    let batch: Buffer[] = [];
+    for await (const { name } of this.entries()) {
+      if (batch.push(Buffer.from(name)) < namesPerBatch) continue;
       yield batch;
       batch = [];
     }

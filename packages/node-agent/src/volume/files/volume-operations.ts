@@ -91,7 +91,10 @@ const operations: { readonly [N in OperationName]: (call: Call<N>) => Promise<Op
     );
     return await found?.readText(input.bytesMax);
   },
-  findSocket: ({ input, onProgress, path }) => findSocket(path, input.entriesMax, onProgress),
+  async findSocket({ input, onProgress, path }) {
+    await using root = await OpenPath.trusted(path, onProgress);
+    return await findSocket(root, input.entriesMax);
+  },
   async remove({ onProgress, path }) {
     await removeTree(path, onProgress);
   },
