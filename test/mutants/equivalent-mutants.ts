@@ -3,6 +3,12 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
   'compose/src/phases/safe-reverts.ts': {
     "revertObstacles: service.workload.kind !== 'CronJob' -> true": 'Narrows the type.',
   },
+  'registry/src/admission/namespace-seal.ts': {
+    'sealMarks: stored.length === 0 -> false': 'Saves a copy: empty annotations are not stored.',
+    'sealedContents: obstacleOf(draft, request, []) === undefined -> false': 'Saves the read of the namespace.',
+    'sealedContents: kv -> true': 'Narrows the type: an object cannot be written without its namespace.',
+    'obstacleOf: spec -> true': 'Narrows the type: a valid template has a spec.',
+  },
   'compose/src/phases/host-verdicts.ts': {
     'hostRoutes: !backend -> false': 'Narrows the type: without a backend, there is no port.',
   },

@@ -1,4 +1,5 @@
-import { copyOfAnnotation, sealAnnotation } from '@berth/api/internal';
+import { type Kind, type PodSpec, resources } from '@berth/api';
+import { copyOfAnnotation, sealAnnotation, sealObstacle } from '@berth/api/internal';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import {
   admin,
@@ -9,6 +10,7 @@ import {
   rejectionOf,
   service,
 } from '../../../test/support/registry/registry-fixture.ts';
+import { sealedContents, sealMarks } from '../src/admission/namespace-seal.ts';
 import type { WriteContext } from '../src/index.ts';
 
 const server: WriteContext = {
@@ -44,6 +46,7 @@ test.each([
     expect(await refusal(update('copy', { ...marks, [key]: 'false' }, context))).toContain(message);
   }
   expect((await update('copy', { team: 'a' }, context)).metadata.annotations).toEqual({ ...marks, team: 'a' });
+  expect((await update('copy', {}, context)).metadata.annotations).toEqual(marks);
 });
 
 test('a server sets and removes a seal', async () => {
@@ -92,6 +95,19 @@ test.each([
   container({ resources: { limits: { cpu: '1' } }, readinessProbe: { tcpSocket: { port: 1 } } }),
   mounting('/srv/config', readOnly),
   mounting('/etc/localtime', readOnly),
+  mounting('/etc/timezone', readOnly),
+  {
+    ...container({
+      volumeMounts: [
+        { name: 'v', mountPath: '/v', readOnly: true },
+        { name: 'w', mountPath: '/w' },
+      ],
+    }),
+    volumes: [
+      { name: 'v', hostPath: { path: '/srv/config' } },
+      { name: 'w', emptyDir: {} },
+    ],
+  },
   { volumes: [{ name: 'v', emptyDir: {} }] },
 ])('a copy admits the pod %#', async (spec) => {
   await engine.registry.create('pods', 'copy', pod('a', spec), admin);
@@ -99,6 +115,7 @@ test.each([
 
 test('only a restored namespace may write to its host directories, not the copy of a stack', async () => {
   await engine.registry.create('pods', 'sealed', pod('a', mounting('/srv/data.copy-sealed/files')), admin);
+  await engine.registry.create('pods', 'sealed', pod('b', mounting('/srv/data.copy-sealed.claim')), admin);
   const inCopy = engine.registry.create('pods', 'copy', pod('a', mounting('/srv/data.copy-copy')), admin);
   expect(await refusal(inCopy)).toContain('mount of the host path /srv/data.copy-copy');
 });
@@ -144,4 +161,64 @@ test('users create no routes, backups or endpoints there, but policies', async (
   await engine.registry.create('endpoints', 'sealed', { metadata }, server);
   await engine.registry.create('configmaps', 'sealed', { metadata }, admin);
   await engine.registry.create('networkpolicies.networking.k8s.io', 'sealed', { metadata, spec: {} }, admin);
+});
+
+test('a workload with a restored directory can be updated, but not to use its node', async () => {
+  const web = (spec: object) => ({
+    metadata: { name: 'web' },
+    spec: { selector: { matchLabels: { a: 'b' } }, template: { metadata: { labels: { a: 'b' } }, spec } },
+  });
+  const own = mounting('/srv/data.copy-sealed');
+  await engine.registry.create('deployments.apps', 'sealed', web(own), admin);
+  const ref = { resource: 'deployments.apps', namespace: 'sealed', name: 'web' };
+  expect(await refusal(engine.registry.update(ref, web({ ...own, hostPID: true }), admin))).toContain('hostPID');
+});
+
+test('an annotation cannot add a device to an existing pod', async () => {
+  const stored = await engine.registry.create('pods', 'sealed', pod('a', mounting('/srv/a', readOnly)), admin);
+  const changed = {
+    ...stored,
+    metadata: { ...stored.metadata, annotations: { 'engine.berth.dev/c': '{"devices":["/v"]}' } },
+  };
+  const ref = { resource: 'pods', namespace: 'sealed', name: 'a' };
+  expect(await refusal(engine.registry.update(ref, changed, admin))).toContain('device /v');
+});
+
+const onHost = (host: string) => ({ httpGet: { host, port: 1 } });
+
+test.each<[object, string]>([
+  [
+    { containers: [], ephemeralContainers: [{ name: 'e', securityContext: { privileged: true } }] },
+    'privileged container',
+  ],
+  [{ containers: [], hostNetwork: true, hostIPC: true }, 'hostNetwork'],
+  [container({ securityContext: { capabilities: { add: ['SYS_ADMIN', 'NET_ADMIN'] } } }), 'capability SYS_ADMIN'],
+  [container({ ports: [{ hostPort: 1 }, { hostPort: 2 }] }), 'host port 1'],
+  [container({ livenessProbe: onHost('a'), startupProbe: onHost('b') }), 'probe or hook for the host a'],
+  [container({ startupProbe: onHost('b') }), 'probe or hook for the host b'],
+  [container({ lifecycle: { postStart: onHost('c') } }), 'probe or hook for the host c'],
+  [{ containers: [], volumes: [{ name: 'v', nfs: {}, csi: {} }] }, 'nfs volume v'],
+  [mounting('/srv/own2'), 'mount of the host path /srv/own2'],
+])('the first obstacle of the pod %# is named', (spec, obstacle) => {
+  expect(sealObstacle(spec as PodSpec, ['/srv/own'])).toBe(obstacle);
+});
+
+test('deploys, restores and nodes can write their own kinds, but a custom resource cannot pass for one', () => {
+  const isRefused = (kind: Kind) => sealedContents.appliesTo(kind, 'create');
+  const custom = (resource: string, kind: string): Kind => ({ ...resources.roles, isCustom: true, resource, kind });
+  const { events, eventsV1, leases, loadedImages, podCertificateRequests, podGroups, restores, stackReleases } =
+    resources;
+  const snapshots = custom('volumesnapshots.snapshot.storage.k8s.io', 'VolumeSnapshot');
+  const own = [events, eventsV1, leases, loadedImages, podCertificateRequests, podGroups, restores, stackReleases];
+  expect([...own, snapshots, resources.roles, resources.nodes].filter(isRefused)).toEqual([]);
+  expect(isRefused(custom('roles.example.com', 'Role'))).toBe(true);
+  expect(isRefused({ ...resources.roles, group: 'example.com' })).toBe(true);
+});
+
+test('the seal checks no deletion, no status and no other kind with its annotation', () => {
+  expect(sealMarks.appliesTo(resources.namespaces, 'delete')).toBe(false);
+  expect(sealMarks.appliesTo(resources.configMaps, 'update')).toBe(false);
+  for (const operation of ['delete', 'status'] as const)
+    for (const kind of [resources.pods, resources.ingresses])
+      expect(sealedContents.appliesTo(kind, operation)).toBe(false);
 });

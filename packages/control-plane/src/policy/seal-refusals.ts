@@ -1,9 +1,10 @@
 import { agentLacks, isNodeReady, resources } from '@berth/api';
 import type { RefusedConnection, RefusedFlow } from '@berth/api/internal';
+import type { ObjectCache } from '@berth/registry';
 import type { HandlerDependencies } from '../rest/handler-dependencies.ts';
 import { askAgent, nodesAtOnce } from './policy-agents.ts';
 
-type Server = Pick<HandlerDependencies, 'cache' | 'openStream' | 'world'>;
+type Server = Pick<HandlerDependencies, 'openStream' | 'world'> & { readonly cache: Pick<ObjectCache, 'of'> };
 
 export interface SealRefusals {
   readonly connections: readonly RefusedConnection[];

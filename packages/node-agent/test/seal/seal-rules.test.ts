@@ -65,6 +65,8 @@ test.each([
   }, directory.path);
   await expect(admit(enforcer, 'sealed')).rejects.toThrow(`this node cannot seal the namespace sealed: ${reason}`);
   await admit(enforcer, 'open');
+  // Its Namespace has left the node since.
+  await expect(enforcer.admit('sealed', { metadata: { namespace: 'deleted' } })).rejects.toThrow(reason);
 });
 
 test('a sealed sandbox is connected after the kernel has its rules, and never without an address', async () => {

@@ -13,10 +13,17 @@ import type { PodDirectories } from '../../src/volume/pod-directories.ts';
 
 function check(namespace: string, path: string, entriesMax?: number): Promise<void> {
   const config = new ConfigStore();
-  const sealed: Namespace = { metadata: { name: 'x', annotations: { [sealAnnotation]: 'true' } }, spec: {} };
+  const sealed: Namespace = {
+    apiVersion: 'v1',
+    kind: 'Namespace',
+    metadata: { name: 'x', annotations: { [sealAnnotation]: 'true' } },
+    spec: {},
+  };
   config.put('Namespace', sealed);
   const container = { name: 'c', volumeMounts: [{ name: 'v', mountPath: '/v', readOnly: true }] };
   const pod: Pod = {
+    apiVersion: 'v1',
+    kind: 'Pod',
     metadata: { namespace },
     spec: { containers: [container], volumes: [{ name: 'v', hostPath: { path } }] },
   };

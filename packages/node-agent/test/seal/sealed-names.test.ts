@@ -26,7 +26,9 @@ const responder = new DnsResponder({
 async function ask(client: string, name: string, type: RecordType = 'A'): Promise<string> {
   const response = await responder.respond(encode({ type: 'query', questions: [{ name, type }] }), false, client);
   const { answers = [], flags = 0 } = decode(Buffer.from(response ?? []));
-  return (flags & 0xf) === 3 ? 'NXDOMAIN' : answers.map((answer) => ('data' in answer ? answer.data : '')).join(' ');
+  return (flags & 0xf) === 3 && answers.length === 0
+    ? 'NXDOMAIN'
+    : answers.map((answer) => ('data' in answer ? answer.data : '')).join(' ');
 }
 
 test.each<[string, string, string, RecordType?]>([

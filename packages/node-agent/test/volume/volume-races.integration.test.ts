@@ -124,6 +124,7 @@ const scenarios: Readonly<Record<Exclude<OperationName, 'inspect' | 'create'> | 
     { prepare: (volume) => makeTree(join(volume, '.berth-unpacking'), 2), run: fill },
     { prepare: (volume) => makeTree(join(volume, '.berth-unpacked'), 2), run: fill },
   ],
+  findSocket: [{ prepare: withTree, run: (volume) => access.run('findSocket', volume, { entriesMax: 100 }) }],
   giveToGroup: [
     {
       prepare: withTree,

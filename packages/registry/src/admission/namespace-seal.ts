@@ -28,7 +28,6 @@ const operatingResources: ReadonlySet<string> = new Set([
       'networkPolicies',
       'podCertificateRequests',
       'podGroups',
-      'podTemplates',
       'restores',
       'stackReleases',
     ] as const
@@ -49,7 +48,9 @@ export const sealMarks: AdmissionStep = {
     draft.metadata = { ...draft.metadata, annotations };
   },
   admit({ metadata }, request) {
-    const changed = marks.find((key) => metadata.annotations?.[key] !== request.before?.metadata.annotations?.[key]);
+    const [changed] = marks.filter(
+      (key) => metadata.annotations?.[key] !== request.before?.metadata.annotations?.[key],
+    );
     if (changed === undefined || isServer(request)) return;
     const reason = `only servers write metadata.annotations[${changed}]. Remove it from the request`;
     throw forbidden({ group: '', resource: 'namespaces' }, request.name.name, reason);

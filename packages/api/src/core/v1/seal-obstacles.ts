@@ -55,9 +55,9 @@ function containerObstacle(container: Container, metadata: ObjectMeta | undefine
   if (capability !== undefined) return `capability ${capability}`;
   const published = ports?.find(({ hostPort }) => hostPort);
   if (published !== undefined) return `host port ${published.hostPort}`;
-  const settings = metadata?.annotations?.[engineSettingsKey(name)];
+  const settings = metadata?.annotations?.[engineSettingsKey(name)] ?? '{}';
   const [device] = [
-    ...((settings === undefined ? undefined : parseEngineSettings(settings)?.devices) ?? []),
+    ...(parseEngineSettings(settings)?.devices ?? []),
     ...Object.keys(resources?.limits ?? {}).filter((resource) => resource.includes('/')),
   ];
   if (device !== undefined) return `device ${device}`;
