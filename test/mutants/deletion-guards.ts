@@ -212,8 +212,25 @@ export const deletionGuards: readonly GuardGroup[] = [
     ],
   },
   {
+    name: 'limits of copies',
+    code: {
+      'control-plane/src/copies/copy-room.ts': {},
+      'node-agent/src/usage/copy-guard.ts': {},
+      'api/src/storage/v1/local-volume.ts': { only: ['isDisposable'] },
+    },
+    tests: [
+      'control-plane/test/copies/copy-room.test.ts',
+      'node-agent/test/usage/copy-guard.test.ts',
+      'controllers/test/volume/volume-reclaim.test.ts',
+    ],
+  },
+  {
     name: 'free space',
-    code: { 'node-agent/src/volume/space/space-limits.ts': {}, 'node-agent/src/volume/space/turn-queue.ts': {} },
+    code: {
+      'api/src/core/v1/node-reserves.ts': { only: ['reserveBytes'] },
+      'node-agent/src/volume/space/space-limits.ts': {},
+      'node-agent/src/volume/space/turn-queue.ts': {},
+    },
     tests: ['node-agent/test/volume/volume-space.test.ts'],
   },
   {

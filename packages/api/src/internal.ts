@@ -6,7 +6,9 @@ export {
   copyDataExpiryMs,
   copyExpiryMs,
   copyNamespace,
+  copyNamespacePrefix,
   hasVerdict,
+  isOwnedByCopy,
   type StackCopy,
   snapshotPartAnnotation,
 } from './berth/v1/stack-copy.ts';
@@ -47,6 +49,7 @@ export {
 export { storedBackupPhase } from './berth/v1/stored-backup.ts';
 export { isCount } from './berth/v1/task-report.ts';
 export { backupPauseSecondsMax } from './core/v1/backup-annotations.ts';
+export { standbyAnnotations } from './core/v1/claim-requests.ts';
 export {
   optionalSurgeAnnotation,
   routedPort,
@@ -75,6 +78,7 @@ export {
   type CopySource,
   copyOfAnnotation,
   copySourceOf,
+  isCopyNamespace,
   isSealed,
   type RefusedConnection,
   sealAnnotation,
@@ -170,6 +174,7 @@ export { savedClaims } from './restore/saved-claims.ts';
 export { isContainedKind, isWorkloadKind, podTemplateIn, withinSeal } from './restore/sealed-objects.ts';
 export { rolloutStateOf } from './rollout/rollout-state.ts';
 export type { ConversionTask, SwitchResult } from './storage/v1/conversion-task.ts';
+export { disposableAnnotation, isDisposable } from './storage/v1/local-volume.ts';
 export {
   automaticSnapshotLabel,
   conversionStallMs,

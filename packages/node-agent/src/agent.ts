@@ -26,7 +26,7 @@ import { describeNode } from './node-facts.ts';
 import { nodeImages } from './node-images.ts';
 import { openRequestLog } from './node-logs.ts';
 import { openOfflineStart, registerOfflineMetrics } from './node-offline-start.ts';
-import { openMemoryGuard, shutDownNode } from './node-protection.ts';
+import { openCopyGuard, openMemoryGuard, shutDownNode } from './node-protection.ts';
 import { readNodeRecord, writeNodeRecord } from './node-record.ts';
 import { openPooledEngine } from './node-sandboxes.ts';
 import { openNodeUpgrades } from './node-upgrades.ts';
@@ -214,6 +214,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const { sections, watch } = work;
   stack.use(openNodeUpgrades(options, { sections, servers, watch, identity, notReady, prepareRestart, world, log }));
   stack.use(openMemoryGuard(options, linked, metrics));
+  stack.use(openCopyGuard(linked, metrics));
   const beforeCopy = (directory: string) => offline?.saved.beforeCopy(directory);
   const machine = stack.use(openHostLink({ ...linked, checkpoint, addresses: servers, beforeCopy, endpoints, sender }));
   stack.use(

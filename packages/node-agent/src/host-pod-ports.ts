@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { onSharedTick, type World } from '@berth/world';
 import type { AgentOptions } from './agent-options.ts';
 import { ContainerProcesses } from './cgroup/container-processes.ts';
+import { CopyCgroup } from './cgroup/copy-cgroup.ts';
 import { HostPodCgroups } from './cgroup/pod-cgroups.ts';
 import { StartLimiter } from './concurrency/start-limiter.ts';
 import { ContainerSpecBuilder } from './container/container-spec-builder.ts';
@@ -15,6 +16,7 @@ import { ownerOfPod } from './image/image-ownership.ts';
 import type { EngineImageProvider } from './image/image-provider.ts';
 import type { Log } from './logging/log.ts';
 import type { AgentInstruments } from './metrics/agent-metrics.ts';
+import { memoryAvailableBytes } from './node/host-facts.ts';
 import { defaultPodPidsMax } from './node/node-resources.ts';
 import type { NodeFacts } from './node/node-status.ts';
 import type { NodeNetwork } from './node-network.ts';
@@ -75,6 +77,10 @@ function devicesOfOthers({ containers, podOf }: PodComponents, uid: string): rea
     );
 }
 
+export function copyCgroupOf({ commands, engineFacts }: Host): CopyCgroup {
+  return new CopyCgroup({ commands, engine: engineFacts.fixed, availableBytes: memoryAvailableBytes });
+}
+
 /** The implementations of the pod workers' ports on a real host. */
 export function hostPodPorts(context: NodeContext, components: PodComponents): PodPorts {
   const { host, identity, scope, facts, sandboxImage, metrics, world, log } = context;
@@ -82,6 +88,7 @@ export function hostPodPorts(context: NodeContext, components: PodComponents): P
   const inventory = () => devices.current;
   const { containers, config, network, files, events, checker } = components;
   const { name: nodeName, addresses: hostIps, allocatable } = facts;
+  const copies = copyCgroupOf(host);
   const openFiles = new OpenFilesLimit({ containers, timers: world.timers });
   return {
     engine,
@@ -107,6 +114,11 @@ export function hostPodPorts(context: NodeContext, components: PodComponents): P
       scope,
       sandboxImage,
       hasSpare: context.hasSpareSandbox,
+      async limitCopies(sandboxId) {
+        const state = containers.get(sandboxId)?.state;
+        if (state?.kind !== 'running') throw new Error('the sandbox of the pod does not run');
+        await copies.limit(state.pid);
+      },
       keptImage: (pod, container) => components.images.checkedImage(pod, container),
       directories,
       mounts,

@@ -22,6 +22,7 @@ import { portRetention } from './admission/port-retention.ts';
 import { resourceQuotas } from './admission/resource-quotas.ts';
 import { runtimeClasses } from './admission/runtime-classes.ts';
 import { serviceEndpoints } from './admission/service-endpoints.ts';
+import { claimsOfCopies } from './admission/stack-copies.ts';
 import type { ObjectCache } from './cache/object-cache.ts';
 import { KindDirectory } from './contract/kind-directory.ts';
 import type { ObjectPage } from './contract/list.ts';
@@ -169,6 +170,7 @@ function builtInSteps(options: RegistryOptions): readonly AdmissionStep[] {
     namespaceLifecycle,
     sealMarks,
     sealedContents,
+    claimsOfCopies,
     customResourceLifecycle,
     podPriority,
     priorityClasses,

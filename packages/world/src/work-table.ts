@@ -38,6 +38,7 @@ export const workTable = {
   loopSpace: { effect: 'warning', failure: 'the loop file of the volumes is running out of room to grow' },
   conversionCleanup: { effect: 'warning', failure: 'cannot remove the copy of a cancelled conversion' },
   memoryChecks: { effect: 'warning', failure: 'cannot check for memory pressure' },
+  copyLimits: { effect: 'warning', failure: 'cannot check the limits of the copies of stacks' },
   usage: { effect: 'warning', failure: "cannot measure the node's resource usage" },
   diskUsage: { effect: 'warning', failure: 'cannot measure the disk usage of pods' },
   spareSandboxes: { effect: 'warning', failure: 'cannot maintain the spare sandboxes' },

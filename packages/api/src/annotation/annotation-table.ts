@@ -262,6 +262,7 @@ const storageRules: readonly AnnotationRule[] = [
   state('berth.dev/volume-name', claim, "The name of a stack's volume in Docker, by which deploys find the claim."),
   ...snapshotRules,
   kept('folder.berth.dev/made', volume, 'The directory was created, and is never replaced by an empty one.'),
+  state('berth.dev/disposable', volume, 'The volume belongs to a copy of a stack, and is erased with this claim.'),
   state('pv.kubernetes.io/provisioned-by', volume, 'The provisioner that created the volume.'),
   state('pv.kubernetes.io/bound-by-controller', [...claim, ...volume], 'The controller chose the binding.'),
   state('pv.kubernetes.io/bind-completed', claim, 'The claim has been bound.'),

@@ -1,4 +1,5 @@
 import { type HealthReport, healthReportExpiryMs } from '../berth/v1/health-report.ts';
+import { isCopyNamespace } from '../core/v1/namespace-seal.ts';
 import { isNodeReady, zoneOfNode } from '../core/v1/node.ts';
 import type { Pod } from '../core/v1/pod.ts';
 import { volumeNamesOf } from '../core/v1/volume-wording.ts';
@@ -117,12 +118,13 @@ export interface ZoneHealth {
 
 /** Evaluates the health model over the objects that `list` returns, and the recent traffic of the ingress proxies. */
 export function clusterHealth(
-  list: ListObjects,
+  listAll: ListObjects,
   controlPlane: ControlPlaneHealth,
   nowMs: number,
   traffic: readonly RouteTraffic[] = [],
   failures: readonly RouteFailures[] = [],
 ): ClusterHealth {
+  const list = withoutCopies(listAll);
   const outage = controlPlane.problems.find(({ code }) => code === 'NoLeader' || code === 'WritesFailing');
   const inspected = inspectWorkloads(list, nowMs, outage);
   const volumeNames = volumeNamesOf(list(resources.persistentVolumeClaims));
@@ -173,6 +175,15 @@ export function clusterHealth(
     pods: podCounts(list(resources.pods)),
     ...(standbys.length > 0 && { standbys: standbys.map((each) => withVolumeName(each, each, volumeNames)) }),
   };
+}
+
+/** A copy of a stack is expected to fail, and its rehearsal reports that. */
+function withoutCopies(list: ListObjects): ListObjects {
+  const copies = new Set(
+    list(resources.namespaces).flatMap((each) => (isCopyNamespace(each) ? each.metadata.name : [])),
+  );
+  if (copies.size === 0) return list;
+  return (kind) => list(kind).filter(({ metadata }) => !copies.has(metadata.namespace ?? ''));
 }
 
 function ordered(problems: readonly HealthProblem[]): readonly HealthProblem[] {

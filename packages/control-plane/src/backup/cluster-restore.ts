@@ -18,6 +18,7 @@ import {
   withoutVolumeState,
 } from '@berth/api/backup';
 import { imageRecordKey } from '@berth/api/images';
+import { isDisposable } from '@berth/api/internal';
 import { awaitsClone } from '@berth/api/volume-copy';
 import { savedGroups } from '@berth/controllers';
 import { storageRange } from '@berth/registry';
@@ -131,6 +132,11 @@ function unbindClaims(state: StateChanges, restore: ClusterRestore, targetName: 
     .filter((each) => localVolumeLocation(each) !== undefined)) {
     const claim = claims.get(volume.spec?.claimRef?.uid ?? '');
     const { name = '', namespace = '', uid } = claim?.metadata ?? {};
+    if (isDisposable(volume)) {
+      state.delete(resources.persistentVolumes, volume);
+      if (claim !== undefined) state.delete(resources.persistentVolumeClaims, claim);
+      continue;
+    }
     const saved = manifest.volumes.find(({ claimUid }) => claimUid === uid);
     if (claim !== undefined && saved === undefined && !isDispensable(claim, volume)) {
       note(

@@ -2,6 +2,7 @@ import { cp, mkdir, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { type ApiObject, resources } from '@berth/api';
 import type { Backup, BackupVolume } from '@berth/api/backup';
+import { isCopyNamespace, isOwnedByCopy } from '@berth/api/internal';
 import { expectedVolumes } from '@berth/controllers';
 import { contentDirectory, contentFiles, type Manifest, type SavedObjects } from './backup-catalog.ts';
 import type { BackupContext, BackupDependencies } from './backup-context.ts';
@@ -28,7 +29,7 @@ export async function saveObjects(context: BackupContext, { metadata, spec }: Ba
   const images: UsedImage[] = [];
   for (const namespace of dependencies.cache.of(resources.namespaces).list()) {
     const { name, uid } = namespace.metadata;
-    if (spec.scope !== 'Cluster' && name !== metadata.namespace) continue;
+    if (isCopyNamespace(namespace) || (spec.scope !== 'Cluster' && name !== metadata.namespace)) continue;
     namespaces[name] = uid;
     const expected = expectedVolumes(dependencies.cache, name);
     const uids = new Set(expected.map(({ claimUid }) => claimUid));
@@ -68,12 +69,15 @@ function objectsIn({ cache, registry }: BackupDependencies, namespace: string): 
   return [...new Set([...names].map((resource) => registry.kinds.of(resource)))]
     .filter(
       ({ resource }) =>
-        ![resources.events, resources.backups, resources.loadedImages].some((kind) => kind.resource === resource),
+        ![resources.events, resources.backups, resources.loadedImages, resources.stackCopies].some(
+          (kind) => kind.resource === resource,
+        ),
     )
     .flatMap(({ apiVersion, kind, resource }) =>
       cache
         .of(resource)
         .list(namespace)
+        .filter((object) => !isOwnedByCopy(object))
         .map((object) => ({ ...object, apiVersion, kind })),
     );
 }

@@ -55,6 +55,8 @@ export function missingRoom(ports: RoomPorts, copy: StackCopy, claims: readonly 
     const node = ports.cache.of(nodes).get(share.nodeName);
     if (node === undefined || !isNodeReady(node))
       return `node ${share.nodeName} has data or services of the stack, and is not ready. See "berth status"`;
+    if (node.spec.unschedulable === true && share.claims.length > 0)
+      return `node ${share.nodeName} has data of the stack, and is cordoned. Try again after its maintenance`;
     return missingSupport(node) ?? missingMemory(ports, node, share) ?? missingSpace(ports, copy, share) ?? [];
   });
   return tooManyCopies(ports, copy) ?? obstacles[0];

@@ -17,6 +17,7 @@ import {
   volumeAccess,
   volumeReferences,
 } from '@berth/api';
+import { isDisposable } from '@berth/api/internal';
 import { resolveConfig } from '@berth/api/rollout';
 import { copyLocations, copyStateOf } from '@berth/api/volume-copy';
 import { type ObjectCache, objectKey } from '@berth/registry';
@@ -139,7 +140,13 @@ export class NodeAssignment implements Disposable {
     const volume = this.#source.of(resources.persistentVolumes).get(name);
     if (volume === undefined || !mustRemove(volume, this.#nodeName)) return [];
     const { directory = '' } = localVolumeLocation(volume) ?? {};
-    return [{ $case: 'removeFolder', value: { name, uid: volume.metadata.uid, folder: directory } }];
+    const value = {
+      name,
+      uid: volume.metadata.uid,
+      folder: directory,
+      ...(isDisposable(volume) && { disposable: true }),
+    };
+    return [{ $case: 'removeFolder', value }];
   }
 
   /** The node's own object, unless the agent has it already. */

@@ -1,4 +1,4 @@
-import type { ApiObject, Kind } from '@berth/api';
+import { type ApiObject, type Kind, resources } from '@berth/api';
 import {
   type ControlPlaneHealth,
   clusterHealth,
@@ -67,7 +67,8 @@ async function authorizedObjects(
       return [kind.resource, (await authorize(requester, { verb: 'list', path: '', resource })).allowed] as const;
     }),
   );
-  const allowed = new Map(decisions);
+  // The model reads namespaces only to leave out the copies of stacks.
+  const allowed = new Map([...decisions, [resources.namespaces.resource, true] as const]);
   return {
     list: <T extends ApiObject>(kind: Kind<T>) =>
       allowed.get(kind.resource) ? cache.of(kind).list(scopeOf(kind)) : [],

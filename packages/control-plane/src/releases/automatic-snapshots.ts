@@ -1,8 +1,10 @@
 // The nodes' side of the snapshots that releases take by themselves: where they are cheap, and when they must go.
-import { ApiError, localVolumeLocation, resources } from '@berth/api';
+import { ApiError, isFinalPhase, localVolumeLocation, resources } from '@berth/api';
 import {
   automaticSnapshotLabel,
   fileSystemSection,
+  isCopyNamespace,
+  isDisposable,
   type SnapshotCost,
   snapshotCost,
   volumeFileSystemOf,
@@ -39,6 +41,18 @@ export function costOfVolume(facts: NodeFacts, name: string): SnapshotCost {
   return costOn(facts, (volume && localVolumeLocation(volume)?.nodeName) ?? '');
 }
 
+/** Whether the node has a copy that it will stop at its reserve, or whose data is about to be erased. */
+function hasCopy(cache: ObjectCache, nodeName: string): boolean {
+  const namespaceOf = (name = '') => cache.of(resources.namespaces).get(name);
+  const pods = cache.of(resources.pods).by('node', nodeName);
+  const volumes = cache.of(resources.persistentVolumes).by('node', nodeName).filter(isDisposable);
+  return (
+    pods.some(
+      ({ metadata, status }) => !isFinalPhase(status?.phase) && isCopyNamespace(namespaceOf(metadata.namespace)),
+    ) || volumes.some(({ spec }) => namespaceOf(spec?.claimRef?.namespace)?.status?.phase !== 'Active')
+  );
+}
+
 /** The leader's task. While a node is short of space, it deletes the automatic snapshots there, the oldest first. */
 export function reclaimSnapshots(options: ReclaimOptions, fence: Fence): AsyncDisposable {
   const { cache, log, registry, reports, world } = options;
@@ -58,6 +72,10 @@ export function reclaimSnapshots(options: ReclaimOptions, fence: Fence): AsyncDi
     });
     for (const [node, [oldest]] of byNode) {
       if (oldest === undefined || costOn(options, node) !== 'short') continue;
+      if (hasCopy(cache, node)) {
+        loop.requestAfter(restMs);
+        continue;
+      }
       const { name = '', namespace = '' } = oldest.metadata;
       await registry
         .delete(

@@ -9,6 +9,7 @@ const copy = { metadata: { name: 'shop-0', namespace: 'default', uid: '0' }, spe
 
 interface Setting {
   readonly ready?: string;
+  readonly isCordoned?: boolean;
   readonly version?: string;
   readonly unenforced?: string;
   readonly nodeBytes?: number;
@@ -47,6 +48,7 @@ function refusal(setting: Setting): string | undefined {
     [resources.nodes.resource]: [
       {
         metadata: { name: 'n1', annotations: { 'berth.dev/version': setting.version ?? '0.6.0' } },
+        spec: { unschedulable: setting.isCordoned },
         status: { capacity: { memory: '2Gi' }, conditions },
       },
     ],
@@ -113,6 +115,7 @@ test.each<[Setting, string]>([
   [{ dataBytes: 32 * GiB, disk: { hasReflinks: true } }, 'a copy of 32 GiB of data needs 16 GiB'],
   [{ dataBytes: 0, disk: { freeBytes: GiB } }, 'has 1.0 GiB free for volumes, but 2.0 GiB must stay free'],
   [{ ready: 'Unknown' }, 'node n1 has data or services of the stack, and is not ready'],
+  [{ isCordoned: true }, 'node n1 has data of the stack, and is cordoned'],
   [{ version: '0.5.0' }, 'the agent of node n1 is too old'],
   [{ unenforced: 'CPU limits and memory limits are not enforced' }, 'node n1 cannot limit the memory of a copy'],
   [{ copies: ['default', 'default', 'default', 'default'] }, 'already has 3 copies with data (shop-1, shop-2, shop-3)'],

@@ -2,6 +2,7 @@ import { disruptionBudgetExceeded, isFinalPhase, type Pod, parseTime, resources,
 import { isPodReady } from '@berth/api/health';
 import { currentMaintenanceStatus, type DrainItem } from '@berth/api/maintenance';
 import type { Now, View, Write } from '../controller.ts';
+import { belongsToCopy } from '../copy-objects.ts';
 import { isProtected } from '../disruption/disruption-budget-controller.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
 import { remainingDelayMs } from '../stored-time.ts';
@@ -44,7 +45,7 @@ export function evictions(
   const pods = view
     .of(resources.pods)
     .by('node', maintenance.spec.nodeName)
-    .filter((pod) => mustLeave(pod, maintenance))
+    .filter((pod) => mustLeave(pod, maintenance) && !belongsToCopy(pod, view))
     .map((pod) => ({ namespace: pod.metadata.namespace ?? '', name: pod.metadata.name, ...stateOf(pod) }));
   // A rejection aborts the plan, so the pods that were rejected last come last.
   const ordered = due.toSorted((a, b) => a.rejectedMs - b.rejectedMs);

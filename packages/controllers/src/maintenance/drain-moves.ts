@@ -3,6 +3,7 @@ import { deletionAdvice } from '@berth/api/backup';
 import { currentMaintenanceStatus, type DrainItem } from '@berth/api/maintenance';
 import { findCondition } from '../conditions.ts';
 import type { Now, View, Write } from '../controller.ts';
+import { belongsToCopy } from '../copy-objects.ts';
 import { objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
 import { claimedVolume, runningUsers, usersOf } from '../volume-copy/claimed-volume.ts';
@@ -26,8 +27,8 @@ export function moves(maintenance: Maintenance, view: View, now: Now): Moves {
   const members = view
     .of(persistentVolumeClaims)
     .list()
-    // An ephemeral volume is deleted with its pod.
-    .filter((claim) => controllerOf(claim)?.kind !== 'Pod')
+    // An ephemeral volume is deleted with its pod, and that of a copy within a day.
+    .filter((claim) => controllerOf(claim)?.kind !== 'Pod' && !belongsToCopy(claim, view))
     .flatMap((claim) => claimedVolume(claim, view) ?? [])
     .filter((member) => !isDeleting(member.claim) || !runningUsers([member], view).every(isDeleting))
     .map((member) => ({

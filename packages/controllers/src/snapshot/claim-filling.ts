@@ -14,6 +14,7 @@ import {
   withCloneRecord,
 } from '@berth/api/volume-copy';
 import type { Now, Plan, View, Write } from '../controller.ts';
+import { belongsToCopy } from '../copy-objects.ts';
 import { isDeleting } from '../ownership.ts';
 import { type ClaimSources, waitWrites } from '../volume/claim-controller.ts';
 import { dataSourceOf, localClassError, localVolumeName, newLocalVolume } from '../volume/local-provisioning.ts';
@@ -116,7 +117,11 @@ function volumeCreation(claim: Claim, storageClass: StorageClass, view: View): W
   const name = localVolumeName(claim);
   // With this annotation, no agent creates an empty directory, even if a server of an earlier release binds the volume.
   const annotations = { ...metadata.annotations, [directoryCreatedAnnotation]: claim.metadata.creationTimestamp };
-  const owner = { namespace: claim.metadata.namespace ?? '', claimBytes: resourceAmount('storage', requested) };
+  const owner = {
+    namespace: claim.metadata.namespace ?? '',
+    claimBytes: resourceAmount('storage', requested),
+    ...(belongsToCopy(claim, view) && { isCopy: true }),
+  };
   const record = { id: `clone-${name}-${claim.metadata.resourceVersion}`, ...cloneOf(source, name, owner) };
   const { apiVersion, kind, resource } = persistentVolumes;
   const object = withCloneRecord({ ...volume, apiVersion, kind, metadata: { ...metadata, name, annotations } }, record);

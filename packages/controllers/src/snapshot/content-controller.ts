@@ -9,6 +9,7 @@ import {
   withCloneRecord,
 } from '@berth/api/volume-copy';
 import type { Controller, Now, Plan, View, Write } from '../controller.ts';
+import { belongsToCopy } from '../copy-objects.ts';
 import { isDeleting, withFinalizers } from '../ownership.ts';
 import { nodeReturnMs } from '../volume/volume-controller.ts';
 import { isReady } from '../volume-copy/claimed-volume.ts';
@@ -88,7 +89,11 @@ function start(content: Content, snapshot: Snapshot | undefined, view: View, now
     undefined,
     now,
   );
-  const owner = { namespace: snapshot.metadata.namespace ?? '', claimBytes: source.sizeBytes };
+  const owner = {
+    namespace: snapshot.metadata.namespace ?? '',
+    claimBytes: source.sizeBytes,
+    ...(belongsToCopy(snapshot, view) && { isCopy: true }),
+  };
   return writes.length > 0
     ? { writes }
     : assign(content, cloneOf(source, snapshotDirectory(content.metadata.uid), owner));

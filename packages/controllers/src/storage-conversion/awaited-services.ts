@@ -1,5 +1,6 @@
 import { localVolumeLocation, type Pod, parseTime, podClaims, resources, type Stored } from '@berth/api';
 import type { Now, View } from '../controller.ts';
+import { belongsToCopy } from '../copy-objects.ts';
 import { keyOf } from '../object-key.ts';
 import { workloadOf } from '../order/pod-workload.ts';
 import { isActive, isReady, readyCondition } from '../pod-state.ts';
@@ -34,7 +35,7 @@ function readyVolumeUsers(nodeName: string, view: View): readonly Stored<Pod>[] 
   return view
     .of(resources.pods)
     .by('node', nodeName)
-    .filter((pod) => isActive(pod) && isReady(pod) && isService(pod))
+    .filter((pod) => isActive(pod) && isReady(pod) && isService(pod) && !belongsToCopy(pod, view))
     .filter((pod) => podClaims(pod).some(({ name }) => isLocal(pod, name)));
 }
 

@@ -8,6 +8,7 @@ import {
   type Stored,
   volumeFinalizer,
 } from '@berth/api';
+import { disposableAnnotation, isCopyNamespace, isDisposable } from '@berth/api/internal';
 import { awaitsClone, cloneRecordOf, withCloneRecord, withCopyState } from '@berth/api/volume-copy';
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
@@ -17,7 +18,7 @@ import { provisionedBy } from './local-provisioning.ts';
 import { isBoundByController, volumeStatus } from './volume-binding.ts';
 import { isReservedFor } from './volume-matching.ts';
 
-const { nodes, persistentVolumeClaims, persistentVolumes } = resources;
+const { namespaces, nodes, persistentVolumeClaims, persistentVolumes } = resources;
 
 /**
  * A node that was deleted by mistake registers again within seconds. This long after a volume's deletion, its directory
@@ -36,6 +37,8 @@ export const volumeController: Controller = {
   reconcile(view, key, now): Plan {
     const volume = view.of(persistentVolumes).get(key);
     if (volume === undefined) return { writes: [] };
+    const disposable = asDisposable(volume, view);
+    if (disposable !== undefined) return { writes: [update(disposable)] };
     if (isDeleting(volume)) return finalize(volume, view, now);
     const finalizers = volume.metadata.finalizers ?? [];
     // Earlier releases created volumes without the protection finalizer.
@@ -44,6 +47,22 @@ export const volumeController: Controller = {
     return { writes: syncPhase(volume, view, now) };
   },
 };
+
+/**
+ * Marks a volume that was provisioned for a claim of a copy. Such a claim can also bind an existing volume, whose name
+ * does not have the claim's UID, and whose data stays. Undefined if nothing changes.
+ */
+function asDisposable(volume: Stored<PersistentVolume>, view: View): Stored<PersistentVolume> | undefined {
+  const { metadata, spec } = volume;
+  const { namespace = '', uid = '' } = spec?.claimRef ?? {};
+  if (metadata.name !== `pvc-${uid}` || isDisposable(volume)) return undefined;
+  if (!isCopyNamespace(view.of(namespaces).get(namespace))) return undefined;
+  return {
+    ...volume,
+    metadata: { ...metadata, annotations: { ...metadata.annotations, [disposableAnnotation]: uid } },
+    spec: { ...spec, persistentVolumeReclaimPolicy: 'Delete' },
+  };
+}
 
 function volumesOfClaim(object: AnyObject, view: View): readonly ObjectKey[] {
   const claim = object as Stored<PersistentVolumeClaim>;
@@ -105,7 +124,7 @@ function released(volume: Stored<PersistentVolume>, wallMs: number): readonly Wr
     case 'Delete':
       // The provisioner deletes the volumes that it created. Berth cannot delete the data of a manually created volume.
       if (localVolumeLocation(volume) !== undefined)
-        return wasBoundHere(volume) || isNewClone(volume)
+        return wasBoundHere(volume) || isNewClone(volume) || isDisposable(volume)
           ? [...release, { kind: 'delete', resource, key, uid, resourceVersion }]
           : failed(volume, wallMs, neverBound);
       return wasProvisioned(volume) || spec.csi !== undefined

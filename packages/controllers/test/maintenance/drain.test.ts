@@ -1,6 +1,7 @@
 import { cordonHoldersAnnotation, drainingSinceAnnotation, moveFromAnnotation, resources } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { readyStatus } from '../../../../test/support/controllers/fixtures.ts';
+import { copyNamespaceObject } from '../../../../test/support/copy-namespace.ts';
 import type { Write } from '../../src/controller.ts';
 import { drainPlan, rejectionWrites } from '../../src/maintenance/node-drain.ts';
 import { deleted, GivenCluster, type GivenVolume, ownedBy, type Parts, unowned } from '../support/given-cluster.ts';
@@ -167,4 +168,14 @@ test('a drain waits until another node has the loaded images', () => {
   expect(cluster.of(resources.nodeMaintenances).get('m')?.status?.message).toContain('web:1: it is being copied to b');
   cluster.edit(resource, 'default/web', () => ({ copies: { nodes: ['a', 'b', 'c'] } }));
   expect(step().phase).toBe('Drained');
+});
+
+test('a drain neither moves the volumes of a copy, nor waits for its pods', () => {
+  const { cluster, step } = draining({
+    drain: { moveVolumes: true },
+    pods: { bare: { metadata: unowned } },
+    volumes: { data: {} },
+  });
+  cluster.create('namespaces', { metadata: { ...copyNamespaceObject().metadata, name: 'default' } });
+  expect(step()).toEqual({ phase: 'Drained', evicted: [], states: [] });
 });

@@ -116,3 +116,24 @@ test('a failed check is repeated after a minute', () => {
 test('a finished copy does not keep its source', () => {
   expect(directoryReadBy({ ...copyOf('data'), ...done } as CloneRecord)).toBeUndefined();
 });
+
+test.each([
+  ['StackCopy', true],
+  ['StackRelease', undefined],
+])('the node learns whether the snapshot of a %s is for a copy', (kind, isCopy) => {
+  const cluster = new GivenCluster();
+  cluster.addVolume('data');
+  const volumeSnapshotRef = { namespace: 'default', name: 'own', uid: 'own' };
+  cluster.create(contents, {
+    metadata: { name: 'snapcontent-own', finalizers: [finalizer] },
+    spec: { driver: localVolumeDriver, deletionPolicy: 'Delete', volumeSnapshotRef },
+  });
+  cluster.create(snapshots, {
+    metadata: { ...volumeSnapshotRef, ownerReferences: [{ kind, name: 'shop', uid: 'shop' }] },
+    spec: { source: { persistentVolumeClaimName: 'data' } },
+  });
+  for (let round = 0; round < 2; round += 1)
+    cluster.apply(snapshotContentController.reconcile(cluster, 'snapcontent-own', cluster.now));
+  const task = cloneRecordOf(cluster.get(contents, 'snapcontent-own') as Content)?.task;
+  expect(task?.kind === 'clone' && task.owner?.isCopy).toBe(isCopy);
+});

@@ -3,6 +3,8 @@ import type { StorageConversionStatus } from '@berth/api/internal';
 import { expect, test } from 'vitest';
 import { FakeCluster } from '../../../../test/support/controllers/fake-cluster.ts';
 import { Loops } from '../../../../test/support/controllers/loops.ts';
+import { copyNamespaceObject } from '../../../../test/support/copy-namespace.ts';
+import { healthyServices } from '../../src/storage-conversion/awaited-services.ts';
 import { storageConversionController } from '../../src/storage-conversion/conversion-controller.ts';
 
 const { resource } = resources.storageConversions;
@@ -170,4 +172,12 @@ test("without services, or at the user's request, the old data is removed at onc
   addPod('db');
   expect(report('Done').phase).toBe('RemovingOldData');
   expect(report('Failed', 'not mounted').message).toBe('the old data stays: not mounted');
+});
+
+test('a conversion does not wait for the services of a copy', () => {
+  const { addPod, cluster } = converting();
+  addPod('db');
+  expect(healthyServices('n1', cluster)).toEqual(['shop/db']);
+  cluster.create('namespaces', { metadata: { ...copyNamespaceObject().metadata, name: 'shop' } });
+  expect(healthyServices('n1', cluster)).toEqual([]);
 });

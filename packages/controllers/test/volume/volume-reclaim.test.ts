@@ -1,5 +1,7 @@
-import { type CloneRecord, cloneRecordOf, volumeFinalizer, withCloneRecord } from '@berth/api';
+import { type CloneRecord, cloneRecordOf, resources, volumeFinalizer, withCloneRecord } from '@berth/api';
+import { isDisposable } from '@berth/api/internal';
 import { describe, expect, test } from 'vitest';
+import { copyNamespaceObject } from '../../../../test/support/copy-namespace.ts';
 import { provisionedBy } from '../../src/volume/local-provisioning.ts';
 import { volumeController } from '../../src/volume/volume-controller.ts';
 import { copyCleanupController } from '../../src/volume-copy/copy-cleanup-controller.ts';
@@ -116,4 +118,25 @@ describe('the copies of a volume', () => {
     });
     expect(cleaned({ copies: { obsolete: [present, gone] } }).cluster.copies()).toEqual({ obsolete: [present] });
   });
+});
+
+test.each([
+  ['for a claim of a copy is deleted despite its policy', 'pvc-1', 'copy-1', true],
+  ['for another claim, and bound by a copy, stays', 'pvc-2', 'copy-1', false],
+  ['for a claim of production stays', 'pvc-1', 'default', false],
+])('a retained volume that was provisioned %s', (_what, name, namespace, isDeleted) => {
+  const cluster = new GivenCluster();
+  cluster.create('namespaces', { ...copyNamespaceObject() });
+  const spec = { ...retain, claimRef: { namespace, name: 'data', uid: '1' } };
+  cluster.addVolume(name, {
+    claim: null,
+    spec,
+    metadata: { finalizers: [volumeFinalizer] },
+    status: { phase: 'Pending' },
+  });
+  for (let round = 0; round < 2; round += 1) cluster.apply(volumeController.reconcile(cluster, name, cluster.now));
+  const volume = cluster.of(resources.persistentVolumes).get(name) ?? expect.unreachable();
+  expect([isDisposable(volume), volume.metadata.deletionTimestamp !== undefined]).toEqual([isDeleted, isDeleted]);
+  // An administrator binds it to another claim.
+  expect(isDisposable({ ...volume, spec: { claimRef: { uid: '3' } } })).toBe(false);
 });

@@ -10,11 +10,16 @@ import { cgroupMemory } from './usage-source.ts';
 const periodMicros = 100_000;
 const defaultWeight = 100;
 
-type EngineCgroups = Pick<EngineInfo, 'cgroupDriver' | 'cgroupParent' | 'unenforced'>;
+export type EngineCgroups = Pick<EngineInfo, 'cgroupDriver' | 'cgroupParent' | 'unenforced'>;
 
 /** The cgroup that contains all pods. Their requests compare within it, and together they have the weight of one cgroup. */
 export function parentCgroupName({ cgroupDriver, cgroupParent }: EngineCgroups): string {
   return cgroupParent ?? (cgroupDriver === 'systemd' ? 'berth.slice' : '/berth');
+}
+
+/** The engine's settings for the pods of copies, whose parent is beside that of the other pods. A hyphen would nest a slice. */
+export function cgroupsOfCopies(engine: EngineCgroups): EngineCgroups {
+  return { ...engine, cgroupParent: parentCgroupName(engine).replace(/(?:\.slice)?$/, '_copies$&') };
 }
 
 /** The name of the cgroup of a pod with pod-level resources. */
@@ -81,7 +86,10 @@ export class HostPodCgroups implements PodCgroups {
 
   /** Does nothing if the cgroup does not exist. */
   async remove(uid: string): Promise<void> {
-    const name = podCgroupName(uid, this.#engine);
+    for (const engine of [this.#engine, cgroupsOfCopies(this.#engine)]) await this.#remove(podCgroupName(uid, engine));
+  }
+
+  async #remove(name: string): Promise<void> {
     if (this.#engine.cgroupDriver !== 'systemd') await this.#removeIfEmpty(name);
     else {
       // systemd keeps the files of `set-property` after the slice has stopped.
@@ -92,7 +100,9 @@ export class HostPodCgroups implements PodCgroups {
 
   /** Other nodes on this machine may still use the parent. So a slice stays, because stopping it would stop their pods. */
   async removeParent(): Promise<void> {
-    if (this.#engine.cgroupDriver !== 'systemd') await this.#removeIfEmpty(parentCgroupName(this.#engine));
+    if (this.#engine.cgroupDriver === 'systemd') return;
+    for (const engine of [this.#engine, cgroupsOfCopies(this.#engine)])
+      await this.#removeIfEmpty(parentCgroupName(engine));
   }
 
   async #removeIfEmpty(name: string): Promise<void> {

@@ -1,6 +1,6 @@
 import { type Container, type EngineSettings, engineSettingsOf, type Pod } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
-import { parentCgroupName, podCgroupName } from '../cgroup/pod-cgroups.ts';
+import { cgroupsOfCopies, parentCgroupName, podCgroupName } from '../cgroup/pod-cgroups.ts';
 import { containerDevices } from '../device/device-allocator.ts';
 import type { Device, DeviceInventory } from '../device/device-inventory.ts';
 import type { BindMount, ContainerSpec, DeviceMapping, NamespaceChoice } from '../engine/container-spec.ts';
@@ -23,9 +23,16 @@ import { type ContainerComposer, type ContainerPlacement, PodStepError } from '.
 import type { SpecifiedContainer } from '../pod-model/pod-situation.ts';
 import { podGraceMs } from '../pod-plan/teardown-plan.ts';
 import type { ConfigView } from '../pod-spec/config-store.ts';
+import { isCopyPod } from '../pod-spec/copy-pods.ts';
 import type { DownwardApiValues } from '../pod-spec/downward-value.ts';
 import { binaryVariables, environmentOf } from '../pod-spec/environment.ts';
-import { containerPidsMax, defaultUlimits, podCgroupLimits, resourceSettings } from '../pod-spec/resource-settings.ts';
+import {
+  containerPidsMax,
+  copyOomScoreAdjust,
+  defaultUlimits,
+  podCgroupLimits,
+  resourceSettings,
+} from '../pod-spec/resource-settings.ts';
 import { serviceEnvironment } from '../pod-spec/service-environment.ts';
 import { expandVariables } from '../pod-spec/variable-expansion.ts';
 import { hostNetworkArguments } from '../sandbox/sandbox-program.ts';
@@ -63,6 +70,8 @@ export interface ContainerSpecBuilderOptions extends VolumeTools {
   readonly hasSpare?: () => boolean;
   /** The ID of an image to use in place of the container's reference, whose tag may have moved. */
   readonly keptImage?: (pod: Pod, container: Container) => Promise<string | undefined>;
+  /** Sets the limits of the cgroup of copies, which contains this sandbox. If it rejects, the container is not created. */
+  readonly limitCopies: (sandboxId: string) => Promise<void>;
   readonly config: ConfigView;
   readonly engineFacts: EngineFacts;
   readonly inventory: () => DeviceInventory;
@@ -116,7 +125,8 @@ export class ContainerSpecBuilder implements ContainerComposer {
 
   /** Containers that share pod-level resources get a cgroup of their own below the parent of all pods. */
   #group(pod: Pod): Pick<ContainerSpec, 'cgroupParent'> {
-    const cgroups = this.#options.engineFacts.fixed;
+    const { config, engineFacts } = this.#options;
+    const cgroups = isCopyPod(pod, config) ? cgroupsOfCopies(engineFacts.fixed) : engineFacts.fixed;
     if (podCgroupLimits(pod) === undefined) return { cgroupParent: parentCgroupName(cgroups) };
     return { cgroupParent: podCgroupName(pod.metadata.uid ?? '', cgroups) };
   }
@@ -127,6 +137,8 @@ export class ContainerSpecBuilder implements ContainerComposer {
     const { spec } = container;
     const image = (await this.#options.keptImage?.(pod, spec)) ?? spec.image ?? '';
     const { attempt, sandboxId, podIp, runtime, targetId } = place;
+    const isCopy = isCopyPod(pod, config);
+    if (isCopy) await this.#options.limitCopies(sandboxId);
     const sources = { config, facts: { ...facts(), podIp }, services: serviceEnvironment(pod, services()) };
     const environment = environmentOf(pod, spec, { ...sources, files: await fileVariables(this.#options, pod, spec) });
     const expand = (text: string) => expandVariables(text, (name) => environment.get(name));
@@ -187,7 +199,10 @@ export class ContainerSpecBuilder implements ContainerComposer {
         ...(await securityProfiles(pod, spec, this.#options.profiles)),
       },
       pidsMax: containerPidsMax(pod, this.#options.podPidsMax),
-      resources: resourceSettings(pod, spec, nodeMemoryBytes),
+      resources: {
+        ...resourceSettings(pod, spec, nodeMemoryBytes),
+        ...(isCopy && { oomScoreAdjust: copyOomScoreAdjust }),
+      },
       terminal: { tty: spec.tty ?? false, stdin: spec.stdin ?? false, stdinOnce: spec.stdinOnce ?? false },
       ...(stopSignal === undefined ? {} : { stopSignal }),
       stopTimeoutSeconds: podGraceMs(pod) / 1000,

@@ -21,6 +21,11 @@ const memoryBytesMin = 6 * 2 ** 20;
 /** The soft and hard limit of open files. Engines differ: newer ones give a soft limit of 1,024. */
 const openFilesDefault = 1_048_576;
 
+/** The highest value. The kernel adds a thousandth of the machine's memory to the use of a process for each point. */
+export const copyOomScoreAdjust = 1000;
+/** A process of another pod is killed before a copy only if it is larger by half of the machine's memory. */
+const bestEffortOomScoreAdjust = 500;
+
 /** The cgroup settings of a container, mapped as the kubelet does. */
 export function resourceSettings(pod: Pod, container: Container, nodeMemoryBytes: number): ContainerResources {
   return { ...containerLimits(pod, container), oomScoreAdjust: oomScoreAdjust(pod, container, nodeMemoryBytes) };
@@ -92,14 +97,15 @@ function atLeast(least: number, limit: number): number {
 
 /**
  * The OOM killer picks BestEffort containers first, then those with small requests. The kubelet gives Guaranteed pods a
- * negative value. Not every host allows that, so here they get 0, which is still below all other pods.
+ * negative value. Not every host allows that, so here they get 0, which is still below all other pods. The other values
+ * are those of the kubelet minus 500, so that copies rank above them.
  */
 function oomScoreAdjust(pod: Pod, container: Container, nodeMemoryBytes: number): number {
   const qos = pod.status?.qosClass ?? qosClass(pod.spec);
   if (qos === 'Guaranteed') return 0;
-  if (qos === 'BestEffort') return 1000;
-  const adjust = 1000 - Math.floor((1000 * requestedMemory(pod, container)) / nodeMemoryBytes);
-  return Math.min(999, Math.max(3, adjust));
+  if (qos === 'BestEffort') return bestEffortOomScoreAdjust;
+  const adjust = bestEffortOomScoreAdjust - Math.floor((1000 * requestedMemory(pod, container)) / nodeMemoryBytes);
+  return Math.min(bestEffortOomScoreAdjust - 1, Math.max(3, adjust));
 }
 
 /** The part of the pod's request that exceeds its containers' requests is divided equally among them. */

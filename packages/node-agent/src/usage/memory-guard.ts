@@ -21,6 +21,8 @@ export interface MemoryGuardOptions {
   /** The working set of the pod's containers. */
   readonly usedBytes: (uid: string) => Promise<number>;
   readonly isRunning: (uid: string) => boolean;
+  /** The pods of copies are evicted before all others, whatever they request. */
+  readonly isCopy?: (pod: Pod) => boolean;
   readonly evict: (uid: string, message: string) => void;
   /** Excludes the other agents of this machine. Undefined while one of them holds the lock. */
   readonly lock: () => Promise<Disposable | undefined>;
@@ -30,6 +32,7 @@ export interface MemoryGuardOptions {
 
 interface Candidate {
   readonly pod: Pod;
+  readonly isCopy: boolean;
   readonly usedBytes: number;
   readonly requestedBytes: number;
 }
@@ -62,7 +65,7 @@ export class MemoryGuard implements Disposable {
     if ((await this.#lowBytes()) === undefined) return;
     const [victim] = (await this.#candidates()).sort(byEvictionOrder);
     const lowForMs = world.clock.monotonicMs() - (this.#lowSinceMs ?? 0);
-    if (victim === undefined || (excessOf(victim) <= 0 && lowForMs < withinRequestsDelayMs)) return;
+    if (victim === undefined || (!victim.isCopy && excessOf(victim) <= 0 && lowForMs < withinRequestsDelayMs)) return;
     // Taking the lock starts a process, which can fail for lack of memory. The eviction is needed even more then.
     using held = await lock().catch(() => new DisposableStack());
     // Another agent may have freed memory in the meantime.
@@ -90,13 +93,14 @@ export class MemoryGuard implements Disposable {
   }
 
   #candidates(): Promise<Candidate[]> {
-    const { isRunning, pods, usedBytes } = this.#options;
+    const { isCopy, isRunning, pods, usedBytes } = this.#options;
     return Promise.all(
       pods()
         .filter(({ pod, status }) => !isFinalPhase(status.phase) && isRunning(pod.metadata.uid ?? ''))
         .filter(({ pod }) => (pod.spec.priority ?? 0) < criticalPriority)
         .map(async ({ pod }) => ({
           pod,
+          isCopy: isCopy?.(pod) === true,
           usedBytes: await usedBytes(pod.metadata.uid ?? ''),
           requestedBytes: Number((podAmounts(pod.spec, 'requests').get('memory')?.nanos ?? 0n) / 1_000_000_000n),
         })),
@@ -108,10 +112,11 @@ function excessOf({ requestedBytes, usedBytes }: Candidate): number {
   return usedBytes - requestedBytes;
 }
 
-/** Pods above their requests first, then the lowest priority, the lowest QoS class and the largest excess. */
+/** Copies first, then pods above their requests, the lowest priority, the lowest QoS class and the largest excess. */
 function byEvictionOrder(left: Candidate, right: Candidate): number {
   const qosOf = ({ pod }: Candidate): number => qosOrder.indexOf(qosClass(pod.spec));
   return (
+    Number(right.isCopy) - Number(left.isCopy) ||
     Number(excessOf(right) > 0) - Number(excessOf(left) > 0) ||
     (left.pod.spec.priority ?? 0) - (right.pod.spec.priority ?? 0) ||
     qosOf(left) - qosOf(right) ||

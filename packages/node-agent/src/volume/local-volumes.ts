@@ -136,7 +136,8 @@ export class LocalVolumes implements Disposable {
   }
 
   /** Keeps or removes the data of a deleted volume, and then reports it as gone. Waits while the disk is missing. */
-  async remove({ folder: directory, name, uid }: agentV1.RemoveFolder): Promise<void> {
+  async remove(request: agentV1.RemoveFolder): Promise<void> {
+    const { name, uid } = request;
     const { disk, log, report, world } = this.#options;
     const { signal } = this.#closing;
     if (this.#removing.has(uid)) return;
@@ -145,7 +146,7 @@ export class LocalVolumes implements Disposable {
     const isStillRequested = () => disk.volumes?.some((volume) => volume.uid === uid && volume.removing) ?? true;
     do {
       try {
-        await this.#removeDirectory(directory, name, uid);
+        await this.#removeDirectory(request);
         report({ name, uid, gone: true });
         break;
       } catch (error) {
@@ -159,7 +160,7 @@ export class LocalVolumes implements Disposable {
     this.#removing.delete(uid);
   }
 
-  async #removeDirectory(directory: string, name: string, uid: string): Promise<void> {
+  async #removeDirectory({ disposable, folder: directory, name, uid }: agentV1.RemoveFolder): Promise<void> {
     const { directories, disk, log, world } = this.#options;
     const path = this.#pathOf(directory);
     const other = disk.volumes?.find((volume) => volume.folder === directory && volume.uid !== uid && !volume.removing);
@@ -169,7 +170,7 @@ export class LocalVolumes implements Disposable {
     await removeStagedFiles(this.#removal, name);
     this.#sizes.delete(directory);
     let shouldStay = false;
-    if (this.retentionMs > 0)
+    if (this.retentionMs > 0 && disposable !== true)
       await updateRecord(directories, directory, (record) => {
         const kept = deletedRecord(record, uid, world.clock.wallMs());
         shouldStay = kept !== undefined;

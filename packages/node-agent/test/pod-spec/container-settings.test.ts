@@ -15,11 +15,11 @@ function settings(resources: ResourceRequirements) {
 }
 
 test.each<{ what: string; resources: ResourceRequirements; wanted: object }>([
-  { what: 'nothing', resources: {}, wanted: { cpuShares: 2, cpuQuotaMicros: 0, memoryBytes: 0, oomScoreAdjust: 1000 } },
+  { what: 'nothing', resources: {}, wanted: { cpuShares: 2, cpuQuotaMicros: 0, memoryBytes: 0, oomScoreAdjust: 500 } },
   {
     what: 'requests',
     resources: { requests: { cpu: '500m', memory: '4Gi' } },
-    wanted: { cpuShares: 512, cpuQuotaMicros: 0, memoryBytes: 0, oomScoreAdjust: 750 },
+    wanted: { cpuShares: 512, cpuQuotaMicros: 0, memoryBytes: 0, oomScoreAdjust: 250 },
   },
   {
     what: 'limits',
@@ -39,7 +39,7 @@ test.each<{ what: string; resources: ResourceRequirements; wanted: object }>([
 test('a pod-level memory request beyond those of the containers is divided equally for the OOM score', () => {
   const containers = [{ name: 'web', resources: { requests: { memory: '4Gi' } } }, { name: 'log' }];
   const pod = aPod({ containers, resources: { requests: { memory: '12Gi' } } });
-  expect(containers.map((container) => resourceSettings(pod, container, 16 * gib).oomScoreAdjust)).toEqual([500, 750]);
+  expect(containers.map((container) => resourceSettings(pod, container, 16 * gib).oomScoreAdjust)).toEqual([3, 250]);
 });
 
 function security(container: Partial<Container>, spec: Partial<PodSpec> = {}, imageUser = '') {

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { Container, Pod, PodSpec, Volume, VolumeMount } from '@berth/api';
 import { FakeWorld } from '@berth/testing';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { copyNamespaceObject } from '../../../../test/support/copy-namespace.ts';
 import { ContainerSpecBuilder } from '../../src/container/container-spec-builder.ts';
 import { dockerContainerBody } from '../../src/engine/docker-container-body.ts';
 import { FakeEngine } from '../../src/engine/fake-engine.ts';
@@ -16,6 +17,8 @@ import { aPod, scope } from '../support/fake-node.ts';
 
 const features = ['apparmor', 'seccomp'];
 
+const config = new ConfigStore();
+let limitCopies = async (): Promise<void> => undefined;
 let root: string;
 let composer: ContainerSpecBuilder;
 
@@ -30,7 +33,8 @@ beforeAll(async () => {
     // The agent itself mounts only subPaths.
     mounts: {} as MountTool,
     access: directAccess(),
-    config: new ConfigStore(),
+    config,
+    limitCopies: () => limitCopies(),
     engineFacts: await factsOf(engine),
     inventory: () => new Map(),
     profiles: { seccompDirectory: root, features },
@@ -73,7 +77,7 @@ test('a default container has no privileges and no limits, and shares only the n
     Sysctls: {},
     CpuShares: 2,
     PidsLimit: 6000,
-    OomScoreAdj: 1000,
+    OomScoreAdj: 500,
     RestartPolicy: { Name: 'no' },
     LogConfig: { Type: 'local', Config: { 'max-size': String(10 * 2 ** 20), 'max-file': '5', compress: 'false' } },
   });
@@ -322,4 +326,18 @@ test('only a pod that behaves as in Docker gets the tmpfs of the engine and its 
   expect((await configOf('true', { sharesIpc: true }))[0]).toBe('container:s');
   expect((await configOf('true', {}, { hostIPC: true }))[0]).toBe('host');
   await expect(configOf('true', { tmpfs: { '/memory': ['bind'] } })).rejects.toThrow('only mount options of a tmpfs');
+});
+
+test('a container of a copy is in the cgroup of copies, ranks first for the OOM killer, and needs the limit', async () => {
+  config.put('Namespace', copyNamespaceObject());
+  const metadata = { namespace: 'copy-1', uid: 'u' };
+  const resources = { limits: { cpu: '1', memory: '1Gi' }, requests: { cpu: '1', memory: '1Gi' } };
+  expect((await bodyOf({ resources }, {}, metadata)).HostConfig).toMatchObject({
+    CgroupParent: '/berth_copies',
+    OomScoreAdj: 1000,
+  });
+  expect((await bodyOf({}, { resources }, metadata)).HostConfig).toMatchObject({ CgroupParent: '/berth_copies/podu' });
+  limitCopies = () => Promise.reject(new Error('no memory controller'));
+  await expect(bodyOf({}, {}, metadata)).rejects.toThrow('no memory controller');
+  expect((await bodyOf({})).HostConfig).toMatchObject({ CgroupParent: '/berth' });
 });

@@ -119,3 +119,14 @@ test('the threshold and the shutdown budget can be set or disabled', () => {
   expect(parse('off', 'off')).toMatchObject({ evictionMemoryBytes: 0, shutdownGraceMs: 0 });
   expect(() => parse('100m', 'off')).toThrow('--eviction-memory-available must be');
 });
+
+test('a copy is evicted first and at once, also within its requests', async () => {
+  await using node = new FakeNode();
+  const evicted = await start(node, [podOf('best-effort', -5), podOf('copy', 0, guaranteed)]);
+  using _guard = guardOf(node, evicted, {
+    isCopy: ({ metadata }) => metadata.name === 'copy',
+    availableBytes: async () => (evicted.length === 0 ? 50 : 500) * MiB,
+  });
+  await node.world.advance(2_000);
+  expect(evicted).toEqual(['copy']);
+});

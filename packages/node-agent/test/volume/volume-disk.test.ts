@@ -300,3 +300,10 @@ test.each([
   disk.learn({ volumes: [] });
   expect(await volumes.kept()).toEqual([]);
 });
+
+test('the data of a copy is erased at once, without an event', async () => {
+  disk.learn({ volumes: [] });
+  await volumes.open(volume('copy'));
+  await volumes.remove({ ...removalRequest('copy'), disposable: true });
+  expect([removed, await disk.list(), events]).toEqual([['copy'], [], []]);
+});

@@ -63,7 +63,7 @@ test.each([
   [30, 2],
   [1_000, 50],
 ])('a disk of %i GiB keeps %i GiB', (total, reserve) => {
-  expect(reserveBytes({ totalBytes: total * 2 ** 30, freeBytes: 0 })).toBe(reserve * 2 ** 30);
+  expect(reserveBytes({ totalBytes: total * 2 ** 30 })).toBe(reserve * 2 ** 30);
 });
 
 test('5 % of the inodes stay free, where the file system counts them', () => {
@@ -170,4 +170,16 @@ test('kept directories also give way when pods use up the inodes', async () => {
   );
   await world.runFor(30_000);
   expect([...files.keys()]).toEqual(['pods', 'newer']);
+});
+
+test('kept directories give way neither to the capture of a copy, nor to its pods', async () => {
+  files.set('kept', 300);
+  using _source = space.reclaimFrom(async () => [{ path: 'kept', remove: async () => files.delete('kept') }]);
+  expect(await write('a', 200, { bytes: 200 * MiB, isForCopy: true })).toEqual(refused);
+  space.postponeReclaim(60_000);
+  files.set('pods', 601);
+  await world.runFor(59_000);
+  expect(files.has('kept')).toBe(true);
+  await world.runFor(20_000);
+  expect(files.has('kept')).toBe(false);
 });

@@ -13,20 +13,29 @@ import { storageKey, storageRange } from '../stored/resource-key.ts';
 import type { ObjectDraft } from '../transaction/object-draft.ts';
 import type { StateReader } from '../transaction/state-reader.ts';
 import type { AdmissionStep } from './admission-step.ts';
+import { isInCopy } from './stack-copies.ts';
 import { withTokenVolume } from './token-volume.ts';
 
 const pods = { group: '', resource: 'pods' };
 const defaultServiceAccount = 'default';
+/** Below any usual PriorityClass, so that every other pod can preempt a copy. */
+const copyPriority = -2_000_000_000;
 
 const concernsNewPods: AdmissionStep['appliesTo'] = (kind, operation) =>
   kind.resource === resources.pods.resource && operation === 'create';
 
-/** Sets a pod's priority from its PriorityClass. */
+/** Sets a pod's priority from its PriorityClass. The pod of a copy has the lowest, whatever it asks for. */
 export const podPriority: AdmissionStep = {
   name: 'priority',
   appliesTo: concernsNewPods,
-  async complete(draft, { additionalOps: { reader } }) {
+  async complete(draft, request) {
+    const { reader } = request.additionalOps;
     const spec = podSpecOf(draft);
+    if (await isInCopy(request)) {
+      const { priorityClassName: _name, ...rest } = spec;
+      draft['spec'] = { ...rest, priority: copyPriority, preemptionPolicy: 'Never' };
+      return;
+    }
     const name = draft.metadata.name ?? '';
     const requested = spec.priorityClassName ?? '';
     const found = requested === '' ? await defaultClass(reader) : await classNamed(requested, reader);

@@ -61,9 +61,15 @@ export function hasVerdict({ status }: Pick<StackCopy, 'status'>): boolean {
   return rehearsalVerdicts.some((phase) => phase === status?.phase);
 }
 
+export const copyNamespacePrefix = 'copy-';
+
 /** The name of the namespace that the copy owns. */
 export function copyNamespace({ metadata: { uid = '' } }: Pick<StackCopy, 'metadata'>): string {
-  return `copy-${uid.replaceAll('-', '').slice(0, 12)}`;
+  return `${copyNamespacePrefix}${uid.replaceAll('-', '').slice(0, 12)}`;
+}
+
+export function isOwnedByCopy({ metadata }: Pick<ApiObject, 'metadata'>): boolean {
+  return metadata.ownerReferences?.some((owner) => owner.kind === 'StackCopy') === true;
 }
 
 /** When the object is deleted. */

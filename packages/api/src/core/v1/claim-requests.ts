@@ -15,6 +15,12 @@ const standbyIntervalAnnotation = 'berth.dev/standby-interval';
 const standbyZoneAnnotation = 'berth.dev/standby-zone';
 const standbyPauseAnnotation = 'berth.dev/standby-pause';
 const failoverAfterAnnotation = 'berth.dev/failover-after';
+export const standbyAnnotations: readonly string[] = [
+  standbyIntervalAnnotation,
+  standbyZoneAnnotation,
+  standbyPauseAnnotation,
+  failoverAfterAnnotation,
+];
 
 /** True during a move, with its step as the reason. Afterwards false, with the reason `Moved` or why it did not. */
 export const movingCondition = 'berth.dev/Moving';

@@ -39,3 +39,7 @@ export function copySourceOf(namespace: Marked): CopySource | undefined {
       isFields(value) && ['namespace', 'namespaceUid', 'name', 'uid'].every((field) => isText(value[field])),
   );
 }
+
+export function isCopyNamespace(namespace: Marked): boolean {
+  return copySourceOf(namespace) !== undefined;
+}

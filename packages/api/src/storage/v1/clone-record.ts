@@ -10,6 +10,8 @@ const cloneAnnotation = 'folder.berth.dev/clone';
 export interface TaskOwner {
   readonly namespace: string;
   readonly claimBytes: number;
+  /** The files are for a copy of a stack. */
+  readonly isCopy?: boolean;
 }
 
 /** Creates `directory` from a consistent capture of `source` on the same node, unless it exists. */

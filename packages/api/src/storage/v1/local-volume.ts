@@ -11,6 +11,15 @@ export const localVolumeFinalizer = 'folder.berth.dev/data';
 /** Set once the directory has been created. From then on, a missing directory means data loss and is not recreated. */
 export const directoryCreatedAnnotation = 'folder.berth.dev/made';
 
+/** On a PersistentVolume that was created for a claim of a copy: the UID of that claim. */
+export const disposableAnnotation = 'berth.dev/disposable';
+
+/** Whether the volume has only the data of a copy, which is erased with its claim. */
+export function isDisposable({ metadata, spec }: PersistentVolume): boolean {
+  const claimUid = metadata.annotations?.[disposableAnnotation];
+  return claimUid !== undefined && claimUid === spec?.claimRef?.uid;
+}
+
 /** The location of a local volume. */
 export interface LocalVolumeLocation {
   readonly nodeName: string;

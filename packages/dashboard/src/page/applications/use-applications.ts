@@ -1,6 +1,9 @@
+import type { Namespace } from '@berth/api';
+import { isCopyNamespace } from '@berth/api/internal';
 import { useMemo } from 'react';
+import { useListable } from '../cluster/listable.ts';
 import type { Objects } from '../cluster/object-source.ts';
-import { useObjects } from '../cluster/viewing.ts';
+import { useObjects, useViewing } from '../cluster/viewing.ts';
 import { type Application, applicationsOf } from '../model/applications.ts';
 
 interface Applications {
@@ -11,7 +14,7 @@ interface Applications {
   readonly isLoading: boolean;
 }
 
-/** All applications at the selected time. */
+/** All applications at the selected time. Those of a copy of a stack appear only if its namespace is selected. */
 export function useApplications(): Applications {
   const pods = useObjects('pods', 'summary');
   const deployments = useObjects('deployments');
@@ -21,6 +24,8 @@ export function useApplications(): Applications {
   const jobs = useObjects('jobs');
   const cronjobs = useObjects('cronjobs');
   const autoscalers = useObjects('horizontalpodautoscalers');
+  const namespaces = useListable<Namespace>(useViewing().namespace === undefined ? 'namespaces' : '', undefined).items;
+  const copies = useMemo(() => namespaces.filter(isCopyNamespace).map(({ metadata }) => metadata.name), [namespaces]);
   return useMemo(
     () => ({
       applications: applicationsOf(
@@ -34,12 +39,12 @@ export function useApplications(): Applications {
           statefulsets: statefulsets.items,
         },
         autoscalers.items,
-      ),
+      ).filter(({ namespace }) => !copies.includes(namespace)),
       pods,
       isLoading: [cronjobs, daemonsets, deployments, jobs, pods, replicasets, statefulsets].some(
         ({ state }) => state === 'loading',
       ),
     }),
-    [autoscalers, cronjobs, daemonsets, deployments, jobs, pods, replicasets, statefulsets],
+    [autoscalers, copies, cronjobs, daemonsets, deployments, jobs, pods, replicasets, statefulsets],
   );
 }

@@ -27,6 +27,7 @@ export interface CaptureRequest {
   readonly pauseSetting?: string;
   /** Whether to run the pods' backup hooks. */
   readonly hooks?: boolean;
+  readonly isForCopy?: boolean | undefined;
   readonly directReader?: DirectReader;
   /** Resolves when other captures of these volumes are removed. The first pass waits for it if space is short. */
   readonly otherCaptures?: Promise<unknown> | undefined;
@@ -212,11 +213,12 @@ export class CaptureRun {
 
   /** Leaves as little as possible for the pause. */
   async #prepare(step: Step): Promise<void> {
-    const { copy, space } = this.#options;
+    const { copy, request, space } = this.#options;
     if (copy.method === 'Staging') await this.#stage(step);
     if (!copy.hasClones || this.#inconsistency === undefined) return;
     const { mode, signal } = step;
-    await space.write({ title: 'the capture', bytes: 0, isUrgent: mode !== 'background', signal }, (grant) =>
+    const { isForCopy } = request;
+    await space.write({ title: 'the capture', bytes: 0, isForCopy, isUrgent: mode !== 'background', signal }, (grant) =>
       copy.cloneEarly({ mode, signal: grant.signal }),
     );
     await copy.sync(step);
@@ -330,7 +332,7 @@ export class CaptureRun {
     const isUrgent = mode !== 'background';
     let hasBegun = false;
     const pass = (): Promise<void> =>
-      space.write({ title: 'the capture', bytes, isUrgent, signal }, async (grant) => {
+      space.write({ title: 'the capture', bytes, isForCopy: request.isForCopy, isUrgent, signal }, async (grant) => {
         hasBegun = true;
         this.#takenAtMs = world.clock.wallMs();
         const startedMs = world.clock.monotonicMs();

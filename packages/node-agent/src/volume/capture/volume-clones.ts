@@ -52,6 +52,7 @@ export class VolumeClones {
       title: isSnapshotDirectory(directory) ? 'the snapshot' : 'the clone',
       // The capture asks for the space of its passes.
       bytes: 0,
+      isForCopy: owner?.isCopy,
       files: { path: capturablePath(directories, source.directory), claimBytes: owner?.claimBytes },
       turn: { namespace: owner?.namespace, kind: 'clone' },
       signal,
@@ -61,6 +62,7 @@ export class VolumeClones {
     const wanted = {
       directories: [source.directory, ...parts.flatMap((part) => ('path' in part ? [] : part.directory))],
       host: { paths, isUser },
+      isForCopy: owner?.isCopy,
       pauseSeconds: source.pauseSeconds,
       pauseSetting: 'berth.dev/backup-pause-seconds on the pod',
     };

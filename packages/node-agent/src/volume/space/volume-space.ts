@@ -31,6 +31,8 @@ export interface SpaceRequest {
   readonly turn?: Turn;
   /** A pod is suspended or stopped for this work, so it waits neither for its turn nor for the removal of a volume. */
   readonly isUrgent?: boolean;
+  /** The work is for a copy of a stack, so no log and no kept data is removed for it. */
+  readonly isForCopy?: boolean | undefined;
   /** Removes the partial result after a failure. */
   readonly discard?: () => Promise<unknown>;
   /** Keeps the partial result for the next attempt, unless the failure is a refusal. */
@@ -90,6 +92,7 @@ export class VolumeSpace {
   readonly #running = new Set<RunningWork>();
   readonly #stopped = new Map<string | undefined, StoppedWork>();
   #reclaimable: () => Promise<readonly Reclaimable[]> = async () => [];
+  #reclaimsAfterMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: VolumeSpaceOptions) {
     this.#options = options;
@@ -99,8 +102,18 @@ export class VolumeSpace {
   reclaimFrom(list: () => Promise<readonly Reclaimable[]>): Disposable {
     this.#reclaimable = list;
     return onSharedTick(this.#options.world.timers, reclaimCheckMs, () => {
+      if (this.#options.world.clock.monotonicMs() < this.#reclaimsAfterMs) return;
       if (this.#running.size === 0 && !this.#reclaiming.isLocked('')) void this.#reclaim(undefined);
     });
+  }
+
+  /** For this time, nothing is removed because pods have reached the reserve. Stopping a copy frees the space instead. */
+  postponeReclaim(delayMs: number): void {
+    this.#reclaimsAfterMs = this.#options.world.clock.monotonicMs() + delayMs;
+  }
+
+  measure(): Promise<DiskSpace> {
+    return this.#options.measure();
   }
 
   /** The free space beyond the reserve. It can be negative. */
@@ -140,7 +153,7 @@ export class VolumeSpace {
     if (excess !== undefined) throw excess;
     const neededBytes = Math.max(bytes, earlier ? withMargin(earlier.sizeBytes) : 0);
     const missingBytes = neededBytes - this.#availableBytes(await measure());
-    if (missingBytes > 0) {
+    if (missingBytes > 0 && !request.isForCopy) {
       if (!isUrgent) await this.#reclaim(neededBytes);
       else if (logs !== undefined && missingBytes <= (await logs.bytes())) await logs.release(withMargin(missingBytes));
     }

@@ -499,6 +499,8 @@ export interface RemoveFolder {
   uid: string;
   /** The directory's name under `volumes` in the agent's data directory. */
   folder: string;
+  /** The data belongs to a copy of a stack, and is not kept for the retention time. Agents before 0.6.0 have no copies. */
+  disposable?: boolean | undefined;
 }
 
 /**
@@ -4136,7 +4138,7 @@ export const ReportPod: MessageFns<ReportPod> = {
 };
 
 function createBaseRemoveFolder(): RemoveFolder {
-  return { name: "", uid: "", folder: "" };
+  return { name: "", uid: "", folder: "", disposable: undefined };
 }
 
 export const RemoveFolder: MessageFns<RemoveFolder> = {
@@ -4149,6 +4151,9 @@ export const RemoveFolder: MessageFns<RemoveFolder> = {
     }
     if (message.folder !== "") {
       writer.uint32(26).string(message.folder);
+    }
+    if (message.disposable !== undefined) {
+      writer.uint32(32).bool(message.disposable);
     }
     return writer;
   },
@@ -4188,6 +4193,14 @@ export const RemoveFolder: MessageFns<RemoveFolder> = {
             }
 
             message.folder = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.disposable = reader.bool();
             continue;
           }
         }
