@@ -244,8 +244,10 @@ export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string
   'node-agent/src/volume/local-volumes.ts': {
     'removeDirectory: disk.volumes?.find -> findLast': anyCause,
   },
-  'node-agent/src/volume/space/space-limits.ts': {
+  'api/src/core/v1/node-reserves.ts': {
     'reserveBytes: Math.ceil -> floor': 'Moves the limit by a byte.',
+  },
+  'node-agent/src/volume/space/space-limits.ts': {
     'withMargin: Math.ceil -> floor': 'Moves the limit by a byte.',
   },
   'proxy/src/counted-patterns.ts': {

@@ -1,3 +1,4 @@
+import { disposableAnnotation } from '@berth/api/internal';
 import {
   backupExcludeAnnotation,
   directoryCreatedAnnotation,
@@ -194,4 +195,10 @@ test.each<[KindName, Parts]>([
   const included = { ...state, persistentVolumeClaims: [annotated(hostDirectoriesAnnotation, '["/srv/data"]')] };
   expect(restored(state).notes).toEqual([expect.stringContaining('/srv/data is not in the backup')]);
   expect([restored(included).notes, restored(state, { keepsNodes: true }).notes]).toEqual([[], []]);
+});
+
+test('the volume of a copy is removed with its claim, and without a note', () => {
+  const { notes, result } = restored(bound({}, { metadata: { annotations: { [disposableAnnotation]: 'x' } } }));
+  expect([result('persistentVolumes'), result('persistentVolumeClaims')]).toEqual(['deleted', 'deleted']);
+  expect(notes).toEqual(restored({}).notes);
 });

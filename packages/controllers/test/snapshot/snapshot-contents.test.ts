@@ -1,6 +1,7 @@
 import {
   type CloneRecord,
   cloneRecordOf,
+  directoryCreatedAnnotation,
   localVolumeDriver,
   restoringAnnotation,
   snapshotResources,
@@ -122,7 +123,8 @@ test.each([
   ['StackRelease', undefined],
 ])('the node learns whether the snapshot of a %s is for a copy', (kind, isCopy) => {
   const cluster = new GivenCluster();
-  cluster.addVolume('data');
+  cluster.connect('a');
+  cluster.addVolume('data', { annotations: { [directoryCreatedAnnotation]: 'yes' } });
   const volumeSnapshotRef = { namespace: 'default', name: 'own', uid: 'own' };
   cluster.create(contents, {
     metadata: { name: 'snapcontent-own', finalizers: [finalizer] },
