@@ -325,6 +325,8 @@ function imagesOf(containers: readonly ObservedContainer[]): readonly string[] {
   return containers.filter(isMember).map(({ imageId }) => imageId);
 }
 
+type NetworkSources = Pick<NodeNetworkOptions, 'podOf'> & Pick<NodeWork, 'config' | 'containers' | 'sections'>;
+
 function createNetwork(
   {
     options,
@@ -340,12 +342,7 @@ function createNetwork(
     world,
     log,
   }: NodeWorkOptions,
-  {
-    config,
-    containers,
-    sections,
-    podOf,
-  }: Pick<NodeNetworkOptions, 'podOf'> & Pick<NodeWork, 'config' | 'containers' | 'sections'>,
+  { config, containers, sections, podOf }: NetworkSources,
   onChange: NodeNetworkOptions['onApplied'],
 ): NodeNetwork {
   const [nodeIp = ''] = facts.addresses;

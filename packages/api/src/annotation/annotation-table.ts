@@ -15,6 +15,7 @@ import { dockerRules } from './docker-annotation-rules.ts';
 import { ingressRules, ingressStateRules } from './ingress-annotation-rules.ts';
 import { removeAfterRule } from './node-removal.ts';
 import { rolloutStepRules } from './rollout-annotation-rules.ts';
+import { sealRules } from './seal-annotation-rules.ts';
 import { serviceRules } from './service-annotation-rules.ts';
 import { shareWeightRule } from './share-weight.ts';
 import { snapshotRules } from './snapshot-annotation-rules.ts';
@@ -181,11 +182,6 @@ const workloadRules: readonly AnnotationRule[] = [
   state('berth.dev/deferred', workloads, 'The `routes` that a stack deploy must still change.'),
   kept('berth.dev/undone', revisions, 'The revision was rolled back, and why.'),
   state('deployment.kubernetes.io/revision', ['Deployment', 'ReplicaSet'], 'The number of the revision.'),
-  state(
-    'berth.dev/copy-of',
-    ['ConfigMap', 'Secret', 'ServiceAccount', 'Namespace'],
-    'The deleted object of which this is a copy. On a Namespace: the StackCopy that owns it, which only servers write.',
-  ),
   state('berth.dev/retained-for', ['ConfigMap', 'Secret', 'ServiceAccount'], 'The revisions that get this copy.'),
   state('deployment.kubernetes.io/revision-history', ['ReplicaSet'], 'The earlier revision numbers of the ReplicaSet.'),
   state('deployment.kubernetes.io/desired-replicas', ['ReplicaSet'], 'The desired replica count of the Deployment.'),
@@ -353,7 +349,7 @@ const clusterRules: readonly AnnotationRule[] = [
     ['Namespace'],
     'On `kube-system`: the default StorageClass has been created once.',
   ),
-  kept('berth.dev/sealed', ['Namespace'], 'The namespace is [sealed](sealed-namespaces.md). Only servers write it.'),
+  ...sealRules,
   state('berth.dev/cordoned-by', ['Node'], 'The UIDs of the maintenances that hold the cordon, and `user`.'),
   state('berth.dev/ingress-proxy', ['Node'], "The state and the ports of the node's ingress proxy."),
   ...serviceRules,
