@@ -47,6 +47,7 @@ const programs = {
   // It implements Lua 5.1, as Argo CD does.
   luajit: { packages: ['luajit'] },
   'mkfs.ext4': { packages: ['e2fsprogs'] },
+  mariadbd: { packages: ['mariadb-server'], apt: ['mariadb-server-core', 'mariadb-client-core'], arch: ['mariadb'] },
   'mkfs.xfs': { packages: ['xfsprogs'] },
   mmdebstrap: { packages: null, apt: ['mmdebstrap', 'debian-archive-keyring'] },
   patchelf: { packages: null, apt: ['patchelf'] },

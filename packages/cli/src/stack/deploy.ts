@@ -1,6 +1,7 @@
 import { surplusText } from '@berth/client';
 import {
   applyObject,
+  type CheckedPlan,
   contentKey,
   type DeployContext,
   forgetReads,
@@ -19,7 +20,6 @@ import {
   stackSurplus,
   withSharedReads,
 } from '@berth/compose';
-import type { CheckedPlan } from '@berth/compose/internal';
 import { type ReviewRequest, reviewPlan, withOtherProfiles } from '@berth/compose/internal';
 import { outgoingImage } from '../image/image-transfer.ts';
 import { questioner } from '../terminal/confirmation.ts';

@@ -7,13 +7,8 @@ import {
   type StackCopy,
 } from '@berth/api/internal';
 import { found } from '@berth/client';
-import {
-  type ReleaseDetails,
-  type ReleaseRequest,
-  removeCopy,
-  stackCopyPath,
-  submitCopy,
-} from '@berth/compose/internal';
+import type { ReleaseDetails } from '@berth/compose';
+import { type ReleaseRequest, removeCopy, stackCopyPath, submitCopy } from '@berth/compose/internal';
 import type { Terminal } from '../terminal/terminal.ts';
 import { RolloutDisplay } from './rollout-display.ts';
 import { exitCodes } from './rollout-report.ts';

@@ -1,6 +1,7 @@
 // The commands for the copies that rehearsals have kept.
 import { copyDataExpiryMs, copyNamespace, type StackCopy } from '@berth/api/internal';
-import { hasNamespace, removeCopy, stackCopies } from '@berth/compose/internal';
+import { hasNamespace } from '@berth/compose';
+import { removeCopy, stackCopies } from '@berth/compose/internal';
 import { type StackContext, stackCommandLine } from './stack-context.ts';
 
 async function copyNamed(context: StackContext, name: string): Promise<StackCopy> {
