@@ -197,6 +197,11 @@ kind: StackRelease
 metadata: { name: notes.1, namespace: shop }
 spec: { stack: notes, sequence: 1, planSecrets: [notes-plan], planSha256: "0" }
 ---
+apiVersion: berth.dev/v1
+kind: StackCopy
+metadata: { name: notes-copy, namespace: shop }
+spec: { stack: notes, planSecrets: [notes-plan], planSha256: "0" }
+---
 apiVersion: example.com/v1
 kind: Widget
 metadata: { name: first, namespace: shop }

@@ -196,6 +196,20 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: ['compose/test/host-verdicts.test.ts'],
     },
     {
+      name: 'verdict of a rehearsal',
+      code: {
+        'compose/src/copies/verdicts.ts': {},
+        'compose/src/copies/table-losses.ts': {},
+        'compose/src/copies/page-checks.ts': {},
+      },
+      tests: ['compose/test/rehearsal-verdicts.test.ts'],
+    },
+    {
+      name: 'deletion of a copy',
+      code: { 'controllers/src/stack-copy.ts': { except: ['stackCopyController.watches'] } },
+      tests: ['controllers/test/stack-copy.test.ts'],
+    },
+    {
       name: 'second replica beside the data of a site',
       code: {
         'compose/src/convert/update-order.ts': { except: ['outageOf'] },

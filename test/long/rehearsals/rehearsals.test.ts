@@ -144,7 +144,7 @@ test('a database outside the stack is not rehearsed', async () => {
 
 test('a failed copy is kept for logs and exec, and leaves nothing when it is removed', async () => {
   const { output } = await stack('rehearse', { postgres: 'truncate order_items' }, '--keep');
-  const [, name = ''] = /--copy (\S+),/.exec(output) ?? [];
+  const [, name = ''] = /--copy ([\w-]+)/.exec(output) ?? [];
   const count = ['db', 'psql', '-Atc', 'select count(*) from order_items'];
   expect(await cluster.berth('stack', 'exec', '--copy', name, 'shop', ...count)).toBe('0\n');
   expect((await stack('logs', undefined, '--copy', name, 'db')).output).toContain('ready to accept connections');

@@ -41,7 +41,7 @@ const mariadb = [
   'sh',
   '-ec',
   `[ -e /var/lib/mysql/mysql ] || mariadb-install-db --basedir=/usr --datadir=/var/lib/mysql --user=root --auth-root-authentication-method=normal --skip-test-db --force >/dev/null
-  echo "create database if not exists blog; create user if not exists blog identified by 'secret'; grant all on blog.* to blog;" >/tmp/init.sql
+  printf '%s;\\n' 'create database if not exists blog' "create user if not exists blog identified by 'secret'" 'grant all on blog.* to blog' >/tmp/init.sql
   exec mariadbd --user=root --datadir=/var/lib/mysql --init-file=/tmp/init.sql --skip-name-resolve --innodb-log-file-size=8M`,
 ];
 

@@ -14,6 +14,9 @@ import {
 import { memoryStore, revision } from '@berth/store';
 import { type Timers, VirtualWorld, type World } from '@berth/world';
 import type { CoreLoopPorts } from '../../../packages/control-plane/src/composition/core-loops.ts';
+import * as copyCode from '../../../packages/control-plane/src/copies/copy-attempt.ts';
+import { CopyLoop } from '../../../packages/control-plane/src/copies/copy-loop.ts';
+import type { CopyObservers } from '../../../packages/control-plane/src/copies/copy-observers.ts';
 import { whileLeader } from '../../../packages/control-plane/src/loops/while-leader.ts';
 import type { AuthorAccess, AuthorScope } from '../../../packages/control-plane/src/releases/author-access.ts';
 import * as code from '../../../packages/control-plane/src/releases/release-attempt.ts';
@@ -87,6 +90,12 @@ export class VirtualCluster implements AsyncDisposable {
   readonly background: { readonly client: RegistryClient; readonly timers: Timers };
   /** Called after each request that the leader makes for a release. */
   afterReleaseRequest: ((request: JsonRequest) => void) | undefined;
+  /** What the nodes say about a copy. A test may replace the members. */
+  readonly copyObservers: CopyObservers = {
+    missingRoom: async () => undefined,
+    refusals: async () => ({ connections: [], silentNodes: [] }),
+    countTables: async () => [],
+  };
   protected readonly state: ForkState;
   protected readonly parts: AsyncDisposableStack = new AsyncDisposableStack();
   #releases: AsyncDisposable | undefined;
@@ -199,7 +208,7 @@ export class VirtualCluster implements AsyncDisposable {
   }
 
   /** How a pod answers the request of a release. A number is a status. */
-  responseOf(_request: PodRequest): number | PodResponse {
+  responseOf(_request: PodRequest, _namespace?: string): number | PodResponse {
     return 200;
   }
 
@@ -213,10 +222,15 @@ export class VirtualCluster implements AsyncDisposable {
 
   #startReleases(): void {
     const options = { ...this.core, code, accessFor: (scope: AuthorScope) => this.#accessFor(scope) };
-    this.#releases = whileLeader(this.core.store, (fence) => new ReleaseLoop(options, fence));
+    this.#releases = whileLeader(this.core.store, (fence) => {
+      const loops = new AsyncDisposableStack();
+      loops.use(new ReleaseLoop(options, fence));
+      loops.use(new CopyLoop({ ...options, code: copyCode, nodes: this.copyObservers }, fence));
+      return loops;
+    });
   }
 
-  #accessFor({ author, signal, warn }: AuthorScope): AuthorAccess {
+  #accessFor({ author, namespace, signal, warn }: AuthorScope): AuthorAccess {
     const client = new RegistryClient(this, { requester: author, isInBackground: true, warn });
     return {
       json: async <T>(request: JsonRequest): Promise<T> => {
@@ -224,7 +238,7 @@ export class VirtualCluster implements AsyncDisposable {
         return await client.json<T>(request).finally(() => this.afterReleaseRequest?.(request));
       },
       requestPod: async (request) => {
-        const response = this.responseOf(request);
+        const response = this.responseOf(request, namespace);
         return typeof response === 'number' ? { status: response } : response;
       },
       [Symbol.dispose]() {},

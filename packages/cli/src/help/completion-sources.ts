@@ -94,6 +94,7 @@ export const argumentSources: Readonly<Record<string, readonly Source[]>> = {
   'rollout promote': deployment,
   'rollout abort': deployment,
   'stack deploy': [stacks, services],
+  'stack rehearse': [stacks, services],
   'stack history': [stacks],
   'stack rollback': [stacks],
   'stack watch': [stacks],

@@ -58,6 +58,11 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     'berth stack deploy shop web # Build and update only this service',
     'berth stack deploy shop -c compose.yaml -c production.yaml --env-file production.env',
   ],
+  'stack rehearse': [
+    'berth stack rehearse shop',
+    'berth stack rehearse shop --keep # Keep a failed copy for logs and exec',
+    'berth stack rehearse shop --accept-loss old_carts',
+  ],
   'stack env import': ['berth stack env import shop prod.env', 'berth stack env import shop - # Read from a pipe'],
   'stack env set': [
     'berth stack env set shop LOG_LEVEL=info',

@@ -150,6 +150,7 @@ export const kindCases: Readonly<Record<string, readonly TeamObject[]>> = {
     }),
   ],
   ServiceAccount: sample('ServiceAccount'),
+  StackCopy: [object('StackCopy', first, { spec: { stack: first, planSecrets: ['tls'], planSha256: '0' } })],
   StackRelease: [
     object('StackRelease', `${first}.1`, {
       spec: { stack: first, sequence: 1, planSecrets: ['tls'], planSha256: '0' },

@@ -1,0 +1,214 @@
+// Rehearsals with the real commands, controllers and leader in virtual time. The test plays the nodes' copies of data.
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type ApiObject, type Kind, resources } from '@berth/api';
+import { copySourceOf, hasVerdict } from '@berth/api/internal';
+import { cloneRecordOf, snapshotResources, withCloneRecord } from '@berth/api/volume-copy';
+import { stackReleases } from '@berth/compose';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { type DeployOptions, deploy } from '../../packages/cli/src/stack/deploy.ts';
+import { readStack } from '../../packages/cli/src/stack/stack-project.ts';
+import { rollBackStack } from '../../packages/cli/src/stack/stack-rollback.ts';
+import { VirtualCluster } from '../support/commands/virtual-cluster.ts';
+
+const waiting = { dryRun: false, wait: true, timeoutSeconds: 90 };
+
+function shop(version: number, more: object = {}): object {
+  const migrated = { migrate: { condition: 'service_completed_successfully' } };
+  const services = {
+    db: { image: 'db:1', restart: 'always', volumes: ['data:/data'], ports: ['127.0.0.1:5432:5432'] },
+    migrate: { image: `app:${version}`, depends_on: ['db'] },
+    web: {
+      ...{ image: `app:${version}`, depends_on: migrated, ports: ['8080:80'], secrets: ['key'] },
+      ...{ 'x-berth-host': { host: 'shop.test', port: 80 }, deploy: { replicas: 2 } },
+    },
+    nightly: { image: `app:${version}`, 'x-berth-schedule': '* * * * *', profiles: ['never'] },
+  };
+  return { services: { ...services, ...more }, volumes: { data: {} }, secrets: { key: { file: 'compose.json' } } };
+}
+
+async function openShop() {
+  const cluster = await VirtualCluster.open({ modelledNodes: 2 });
+  const directory = mkdtempDisposableSync(join(tmpdir(), 'berth-rehearsal-'));
+  onTestFinished(() => cluster[Symbol.asyncDispose]().finally(directory.remove));
+  const { cache, registry } = cluster.core;
+  const list = <T extends ApiObject>(kind: Kind<T>, namespace?: string) => cache.of(kind).list(namespace);
+  const writes = { requester: { user: 'node', groups: ['system:masters'] }, cause: 'test' };
+  for (const kind of [resources.persistentVolumes, registry.kinds.of(snapshotResources.contents)] as readonly Kind[])
+    cluster.world.timers.every(200, () => {
+      for (const { metadata } of list(kind).filter((each) => cloneRecordOf(each) && !cloneRecordOf(each)?.outcome)) {
+        const done = (each: ApiObject) => {
+          const record = cloneRecordOf(each);
+          return record && withCloneRecord(each, { ...record, outcome: { state: 'done', takenAtMs: 1 } });
+        };
+        void registry.modify(kind, metadata, 'object', done, writes).catch(() => undefined);
+      }
+    });
+  const own = { ...cluster.contextOf({ namespace: 'shop' }), stack: 'shop', namespace: 'shop' };
+  let output: string[] = [];
+  const print = (text = ''): void => void output.push(text);
+  const context = { ...own, terminal: { ...own.terminal, line: print, error: print } };
+  async function run(project: object, options: Partial<DeployOptions> = {}) {
+    output = [];
+    const file = join(directory.path, 'compose.json');
+    writeFileSync(file, JSON.stringify(project));
+    const read = await readStack('shop', { composeFile: [file] }, context.terminal, { hasLocalNodes: false });
+    if (read === undefined) throw new Error(output.join('\n'));
+    const code = await deploy(context, read, { ...waiting, push: false, registryAuth: false, ...options });
+    return { code, output: output.join('\n') };
+  }
+  const copies = () => list(resources.namespaces).filter((each) => copySourceOf(each));
+  /** Without a real node, a deleted volume waits for the removal of its directory. */
+  const leftovers = () =>
+    [
+      ...copies(),
+      ...list(registry.kinds.of(snapshotResources.snapshots)),
+      ...list(registry.kinds.of(snapshotResources.contents)),
+      ...list(resources.secrets, 'shop').filter(({ type }) => type === 'berth.dev/release-plan'),
+      ...list(resources.persistentVolumes).filter(
+        ({ spec, status }) => spec?.claimRef?.namespace !== 'shop' && status?.phase !== 'Released',
+      ),
+    ].map(({ metadata }) => metadata.name);
+  const production = () =>
+    [resources.pods, resources.persistentVolumeClaims, resources.deployments, resources.services].flatMap((kind) =>
+      list(kind as Kind, 'shop').map(({ metadata }) => `${metadata.name} ${metadata.uid} ${metadata.generation}`),
+    );
+  expect((await run(shop(1))).code, output.join('\n')).toBe(0);
+  const untilClean = () => cluster.eventually(async () => expect(leftovers()).toEqual([]));
+  const imageOf = (pod: string, namespace = '') => cache.of(resources.pods).get(`${namespace}/${pod}`)?.spec.containers[0]?.image;
+  return { cluster, context, copies, imageOf, list, production, run, untilClean, printed: () => output.join('\n') };
+}
+
+const orders = (rows: number) => [{ place: 'db', name: 'shop', tables: { orders: rows } }];
+
+test('a copy runs one replica of each release without ports or routes, and only the new one migrates', async () => {
+  const { cluster, copies, list, production, run, untilClean } = await openShop();
+  const [before, started, exposed] = [production(), new Set<string>(), new Set<string>()];
+  const order: string[] = [];
+  cluster.core.cache.onChange(() => {
+    for (const { name } of copies().map(({ metadata }) => metadata)) {
+      for (const { metadata, spec } of list(resources.pods, name).filter((pod) => pod.spec.nodeName)) {
+        if (!started.has(metadata.uid)) order.push(`${spec.containers[0]?.name} ${spec.containers[0]?.image}`);
+        started.add(metadata.uid);
+        if (spec.containers[0]?.ports?.some(({ hostPort }) => hostPort)) exposed.add(metadata.name);
+      }
+      const services = list(resources.services, name).filter(({ spec }) => spec.type !== 'ClusterIP');
+      for (const { metadata } of [...services, ...list(resources.ingresses, name), ...list(resources.cronJobs, name)])
+        exposed.add(metadata.name);
+    }
+  });
+  const { code, output } = await run(shop(2), { rehearse: 'only' });
+  expect(output).toMatch(/copy +claim data.*release 1 +db, web ready.*migrate +exit code 0.*shop.test\/ 200.*release 1 also runs/s);
+  expect([code, order.toSpliced(0, 2, ...order.slice(0, 2).sort()), [...exposed]]).toEqual([
+    0,
+    ['db db:1', 'web app:1', 'migrate app:2', 'web app:2', 'web app:1'],
+    [],
+  ]);
+  await untilClean();
+  expect(production()).toEqual(before);
+});
+
+test('a deploy follows only a pass, and a rollback asks about code that has failed on the data', async () => {
+  const { cluster, context, printed, production, run } = await openShop();
+  const before = production();
+  let counts = [5, 5, 0];
+  cluster.copyObservers.countTables = async () => orders(counts.shift() ?? 0);
+  expect(await run(shop(2), { rehearse: true })).toMatchObject({
+    code: 1,
+    output: expect.stringContaining('orders: 5 rows before, 0 after. If that is intended, pass --accept-loss orders. Nothing was deployed.'),
+  });
+  expect(production()).toEqual(before);
+  counts = [5, 5, 0];
+  cluster.responseOf = (_request, namespace) => {
+    const phase = cluster.core.cache.of(resources.stackCopies).list('shop').find((each) => !hasVerdict(each))?.status?.phase;
+    return namespace !== 'shop' && phase === 'RollingBack' ? 500 : 200;
+  };
+  expect((await run(shop(2), { rehearse: true, acceptLoss: ['orders'] })).code, printed()).toBe(0);
+  expect((await stackReleases(context)).map(({ rehearsal }) => rehearsal?.rollback)).toEqual([undefined, 'fails']);
+  expect((await run(shop(2), { rehearse: true })).output).toContain('nothing to rehearse');
+  expect(await rollBackStack(context, { ...waiting, yes: false })).toBe(0);
+  expect(printed()).toContain('in the rehearsal of release 2, the earlier code failed on the migrated data');
+});
+
+describe('the verdict is "not rehearsed", and nothing is deployed,', () => {
+  const refused = (port: number) => async () => ({
+    connections: [{ service: 'migrate', host: 'outside.test', port, protocol: 'TCP' }],
+    silentNodes: [],
+  });
+  const cases: readonly (readonly [string, (cluster: VirtualCluster) => unknown, object, string])[] = [
+    ['without room', (each) => Object.assign(each.copyObservers, { missingRoom: async () => 'node-1 is full' }), {}, 'node-1 is full'],
+    [
+      'if the serving release fails on the copy',
+      (each) => Object.assign(each, { responseOf: (_: unknown, namespace: string) => (namespace === 'shop' ? 200 : 500) }),
+      {},
+      'release 1, which serves now, does not run on the copy: shop.test/ answers with the status 500',
+    ],
+    ['if a database is outside', (each) => Object.assign(each.copyObservers, { refusals: refused(5432) }), {}, 'outside.test:5432'],
+    [
+      'if a node does not say what it has refused',
+      (each) => Object.assign(each.copyObservers, { refusals: async () => ({ connections: [], silentNodes: ['node-2'] }) }),
+      {},
+      'node-2 has not said',
+    ],
+    ['if a service could leave the seal', () => undefined, { agent: { image: 'a:1', privileged: true } }, 'x-berth-copy: {run: never}'],
+  ];
+  test.each(cases)('%s', async (_title, arrange, services, text) => {
+    const { cluster, production, run, untilClean } = await openShop();
+    const before = production();
+    arrange(cluster);
+    const { code, output } = await run(shop(2, services), { rehearse: true });
+    expect([code, output]).toEqual([6, expect.stringContaining(text)]);
+    await untilClean();
+    expect(production()).toEqual(before);
+  });
+});
+
+test('a kept copy stays until the next one is kept, or until it is deleted', async () => {
+  const { cluster, copies, imageOf, list, run, untilClean } = await openShop();
+  cluster.responseOf = ({ pod }, namespace) => (imageOf(pod, namespace) === 'app:2' ? 500 : 200);
+  const names: (string | undefined)[] = [];
+  for (const _attempt of [1, 2]) {
+    const { code, output } = await run(shop(2), { rehearse: 'only', keep: true });
+    expect(code).toBe(1);
+    names.push(/--copy ([\w-]+)/.exec(output)?.[1]);
+    await cluster.world.runFor(60_000);
+    expect(copies().map((each) => copySourceOf(each)?.name)).toEqual(names.slice(-1));
+  }
+  const [{ metadata }] = list(resources.stackCopies, 'shop').filter((each) => each.metadata.name === names[1]) as [ApiObject];
+  await cluster.client.json({ method: 'DELETE', path: `/apis/berth.dev/v1/namespaces/shop/stackcopies/${metadata.name}` });
+  await untilClean();
+});
+
+/** They reach every phase. */
+const moments = [1, 5, 12, 20, 37, 65, 100, 145, 200, 260, 330, 400];
+
+test.each(moments)('a new leader after request %i reaches the same verdict, and migrates once', async (moment) => {
+  const { cluster, list, run, untilClean } = await openShop();
+  const migrations = new Set<string>();
+  cluster.core.cache.onChange(() => {
+    for (const { metadata, spec } of list(resources.pods))
+      if (metadata.namespace !== 'shop' && spec.containers[0]?.name === 'migrate') migrations.add(metadata.uid);
+  });
+  let requests = 0;
+  cluster.afterReleaseRequest = () => void (++requests === moment && cluster.replaceLeader(1_000));
+  const { code, output } = await run(shop(2), { rehearse: 'only' });
+  expect([code, migrations.size, output.match(/new release/g)?.length, requests > moment]).toEqual([0, 1, 1, true]);
+  await untilClean();
+});
+
+test.each(moments)('a copy that is deleted after request %i leaves nothing, and its source as it was', async (moment) => {
+  const { cluster, list, production, run, untilClean } = await openShop();
+  const before = production();
+  let requests = 0;
+  cluster.afterReleaseRequest = () => {
+    if (++requests !== moment) return;
+    const path = `/apis/berth.dev/v1/namespaces/shop/stackcopies/${list(resources.stackCopies)[0]?.metadata.name}`;
+    void cluster.background.client.json({ method: 'DELETE', path });
+  };
+  expect(await run(shop(2), { rehearse: true })).toMatchObject({ code: 6, output: expect.stringContaining('was deleted') });
+  // A plan without an object is deleted after ten minutes.
+  await cluster.world.runFor(600_000);
+  await untilClean();
+  expect(production()).toEqual(before);
+});
