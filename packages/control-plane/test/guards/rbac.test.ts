@@ -1,4 +1,5 @@
 import { type Access, type PolicyRule, ruleAllows, serviceAccountGroups } from '@berth/api';
+import { copyOfAnnotation, sealAnnotation } from '@berth/api/internal';
 import { expect, test } from 'vitest';
 import { boundNamespaces, cachedAuthorizer, rbacAuthorizer, rulesByRoles } from '../../src/authz/authorization.ts';
 import { type GivenObjects, givenCache } from './given-cache.ts';
@@ -116,4 +117,19 @@ test('only a denial waits for the newest state, and nothing is allowed before th
   await expect(waiting(ann, metrics)).rejects.toThrow('waited');
   cache.synced = false;
   await expect(authorize(ann, list())).rejects.toThrow('has not loaded the RBAC roles');
+});
+
+test('a copy has the bindings of its source while they exist, and none of its own', async () => {
+  const source = JSON.stringify({ namespace: 'shop', namespaceUid: '1', name: 'a', uid: '2' });
+  const copy = { metadata: { name: 'copy', annotations: { [sealAnnotation]: 'true', [copyOfAnnotation]: source } } };
+  const decisions: boolean[] = [];
+  for (const namespace of ['shop', 'bank', 'copy']) {
+    const { authorize, cache, objects } = bound(namespace);
+    objects.namespaces = [...(objects.namespaces ?? []), copy];
+    decisions.push((await authorize(ann, list({ namespace: 'copy' }))).allowed);
+    expect(boundNamespaces(cache, ann)).not.toContain('copy');
+    objects.roleBindings = [];
+    expect(await authorize(ann, list({ namespace: 'copy' }))).toMatchObject({ allowed: false });
+  }
+  expect(decisions).toEqual([true, false, false]);
 });

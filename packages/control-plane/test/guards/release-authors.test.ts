@@ -32,6 +32,11 @@ test('only the leader writes the status, and that keeps the author', async () =>
   expect(await authorAfter('status', releaseWriteContext)).toEqual({ user: 'root' });
 });
 
+test('the same holds for the copy of a stack', async () => {
+  expect(await authorAfter('create', {}, resources.stackCopies)).toEqual(ann);
+  await expect(authorAfter('status', {}, resources.stackCopies)).rejects.toThrow('only servers write the status');
+});
+
 test('a delegation holds only inside the process, and until it is closed or revoked', async () => {
   let isRevoked = false;
   const delegations = new Delegations(() => isRevoked);

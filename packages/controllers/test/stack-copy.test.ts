@@ -1,0 +1,110 @@
+import { formatTime, resources } from '@berth/api';
+import { copyNamespace, copySourceOf } from '@berth/api/internal';
+import { snapshotResources } from '@berth/api/volume-copy';
+import { expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { Loops } from '../../../test/support/controllers/loops.ts';
+import { stackCopyController } from '../src/stack-copy.ts';
+
+const { resource } = resources.stackCopies;
+const dayMs = 86_400_000;
+
+function shop() {
+  const cluster = new FakeCluster();
+  const loops = new Loops(cluster, [stackCopyController]);
+  const labels = { 'pod-security.kubernetes.io/enforce': 'baseline', team: 'a' };
+  cluster.create('namespaces', { metadata: { name: 'shop', labels } });
+  cluster.create('namespaces', { metadata: { name: 'blog' } });
+  const wait = (ms = 0): void => {
+    cluster.advance(ms);
+    loops.wakeDue();
+    loops.settle();
+  };
+  function begin(name: string, spec: object = {}, namespace = 'shop') {
+    const key = `${namespace}/${name}`;
+    cluster.create(resource, { metadata: { name, namespace }, spec: { stack: 'shop', ...spec } });
+    const { metadata } = cluster.at(resource, key);
+    const enter = (phase: string, isEnd = false): void => {
+      cluster.editStatus(resource, key, { phase, ...(isEnd && { finishedAt: formatTime(cluster.now.wallMs) }) });
+      wait();
+    };
+    enter('Copying');
+    return { enter, key, end: (phase: string) => enter(phase, true), namespace: copyNamespace({ metadata }), uid: metadata.uid };
+  }
+  const withData = () =>
+    cluster.of(resources.namespaces).list().flatMap((each) => (each.metadata.deletionTimestamp ? [] : (copySourceOf(each)?.name ?? [])));
+  const names = (kind: string) => cluster.of(kind).list().map(({ metadata }) => metadata.name);
+  return { begin, cluster, names, wait, withData };
+}
+
+test('a copy gets a sealed namespace with the pod security of its source, once', () => {
+  const { begin, cluster, wait, withData } = shop();
+  const copy = begin('a');
+  expect(cluster.at('namespaces', copy.namespace).metadata.labels).toEqual({ 'pod-security.kubernetes.io/enforce': 'baseline' });
+  copy.enter('Releasing');
+  expect(withData()).toEqual(['a']);
+  cluster.delete('namespaces', copy.namespace);
+  wait();
+  expect(withData()).toEqual([]);
+});
+
+test.each([
+  ['Passed', true, 0],
+  ['Failed', false, 15_000],
+  ['Failed', true, dayMs],
+  ['Releasing', false, dayMs],
+])('in the phase %s, with keep: %s, the data stays for %i ms, and the object for a day', (phase, keep, ms) => {
+  const { begin, names, wait, withData } = shop();
+  const copy = begin('a', { keep });
+  if (phase === 'Releasing') copy.enter(phase);
+  else copy.end(phase);
+  if (ms > 0) wait(ms - 1_000);
+  expect(withData()).toEqual(ms > 0 ? ['a'] : []);
+  wait(1_000);
+  expect([withData(), names(resource)]).toEqual([[], ms === dayMs ? [] : ['a']]);
+  wait(dayMs);
+  expect(names(resource)).toEqual([]);
+});
+
+test('a deleted copy takes its namespace and its snapshot, and nothing of others', () => {
+  const { begin, cluster, names, wait, withData } = shop();
+  const [a, b] = [begin('a'), begin('b'), begin('c', {}, 'blog')];
+  const owners = { a: [{ kind: 'StackCopy', uid: a?.uid }], b: [{ kind: 'StackCopy', uid: b?.uid }], own: [{ kind: 'PersistentVolumeClaim', uid: 'x' }] };
+  for (const [name, ownerReferences] of Object.entries(owners))
+    cluster.create(snapshotResources.snapshots, { metadata: { name, namespace: 'shop', ownerReferences } });
+  cluster.delete(resource, 'shop/a');
+  wait();
+  expect([withData().sort(), names(snapshotResources.snapshots)]).toEqual([['b', 'c'], ['b', 'own']]);
+  b?.enter('StartingControl');
+  expect(names(snapshotResources.snapshots)).toEqual(['own']);
+});
+
+test('a stack keeps the data of its last kept copy, and five verdicts', () => {
+  const { begin, names, wait, withData } = shop();
+  const finish = (name: string, phase: string, spec: object): void => {
+    begin(name, spec).end(phase);
+    wait(20_000);
+  };
+  finish('a', 'Failed', { keep: true });
+  finish('b', 'Passed', { keep: true });
+  finish('c', 'Failed', {});
+  finish('other', 'Failed', { keep: true, stack: 'other' });
+  expect(withData().sort()).toEqual(['a', 'other']);
+  finish('d', 'NotRehearsed', { keep: true });
+  expect(withData().sort()).toEqual(['d', 'other']);
+  finish('e', 'Passed', {});
+  expect(names(resource)).toContain('a');
+  finish('f', 'Passed', {});
+  expect(names(resource).sort()).toEqual(['b', 'c', 'd', 'e', 'f', 'other']);
+});
+
+test('a kept copy is deleted when a node has stopped one of its pods, and a running one has its verdict first', () => {
+  const { begin, cluster, wait, withData } = shop();
+  const copy = begin('a', { keep: true });
+  for (const name of ['db', 'web']) cluster.create('pods', { metadata: { name, namespace: copy.namespace }, spec: {} });
+  cluster.editStatus('pods', `${copy.namespace}/db`, { phase: 'Failed', reason: 'Evicted' });
+  wait();
+  expect(withData()).toEqual(['a']);
+  copy.end('NotRehearsed');
+  expect(withData()).toEqual([]);
+});
