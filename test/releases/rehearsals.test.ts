@@ -76,7 +76,8 @@ async function openShop() {
     );
   expect((await run(shop(1))).code, output.join('\n')).toBe(0);
   const untilClean = () => cluster.eventually(async () => expect(leftovers()).toEqual([]));
-  const imageOf = (pod: string, namespace = '') => cache.of(resources.pods).get(`${namespace}/${pod}`)?.spec.containers[0]?.image;
+  const imageOf = (pod: string, namespace = '') =>
+    cache.of(resources.pods).get(`${namespace}/${pod}`)?.spec.containers[0]?.image;
   return { cluster, context, copies, imageOf, list, production, run, untilClean, printed: () => output.join('\n') };
 }
 
@@ -99,8 +100,10 @@ test('a copy runs one replica of each release without ports or routes, and only 
     }
   });
   const { code, output } = await run(shop(2), { rehearse: 'only' });
-  expect(output).toMatch(/copy +claim data.*release 1 +db, web ready.*migrate +exit code 0.*shop.test\/ 200.*release 1 also runs/s);
-  expect([code, order.toSpliced(0, 2, ...order.slice(0, 2).sort()), [...exposed]]).toEqual([
+  expect(output).toMatch(
+    /copy +claim data.*release 1 +db, web ready.*migrate +exit code 0.*shop.test\/ 200.*release 1 also runs/s,
+  );
+  expect([code, order, [...exposed]]).toEqual([
     0,
     ['db db:1', 'web app:1', 'migrate app:2', 'web app:2', 'web app:1'],
     [],
@@ -116,12 +119,17 @@ test('a deploy follows only a pass, and a rollback asks about code that has fail
   cluster.copyObservers.countTables = async () => orders(counts.shift() ?? 0);
   expect(await run(shop(2), { rehearse: true })).toMatchObject({
     code: 1,
-    output: expect.stringContaining('orders: 5 rows before, 0 after. If that is intended, pass --accept-loss orders. Nothing was deployed.'),
+    output: expect.stringContaining(
+      'orders: 5 rows before, 0 after. If that is intended, pass --accept-loss orders. Nothing was deployed.',
+    ),
   });
   expect(production()).toEqual(before);
   counts = [5, 5, 0];
   cluster.responseOf = (_request, namespace) => {
-    const phase = cluster.core.cache.of(resources.stackCopies).list('shop').find((each) => !hasVerdict(each))?.status?.phase;
+    const phase = cluster.core.cache
+      .of(resources.stackCopies)
+      .list('shop')
+      .find((each) => !hasVerdict(each))?.status?.phase;
     return namespace !== 'shop' && phase === 'RollingBack' ? 500 : 200;
   };
   expect((await run(shop(2), { rehearse: true, acceptLoss: ['orders'] })).code, printed()).toBe(0);
@@ -137,21 +145,38 @@ describe('the verdict is "not rehearsed", and nothing is deployed,', () => {
     silentNodes: [],
   });
   const cases: readonly (readonly [string, (cluster: VirtualCluster) => unknown, object, string])[] = [
-    ['without room', (each) => Object.assign(each.copyObservers, { missingRoom: async () => 'node-1 is full' }), {}, 'node-1 is full'],
+    [
+      'without room',
+      (each) => Object.assign(each.copyObservers, { missingRoom: async () => 'node-1 is full' }),
+      {},
+      'node-1 is full',
+    ],
     [
       'if the serving release fails on the copy',
-      (each) => Object.assign(each, { responseOf: (_: unknown, namespace: string) => (namespace === 'shop' ? 200 : 500) }),
+      (each) =>
+        Object.assign(each, { responseOf: (_: unknown, namespace: string) => (namespace === 'shop' ? 200 : 500) }),
       {},
       'release 1, which serves now, does not run on the copy: shop.test/ answers with the status 500',
     ],
-    ['if a database is outside', (each) => Object.assign(each.copyObservers, { refusals: refused(5432) }), {}, 'outside.test:5432'],
+    [
+      'if a database is outside',
+      (each) => Object.assign(each.copyObservers, { refusals: refused(5432) }),
+      {},
+      'outside.test:5432',
+    ],
     [
       'if a node does not say what it has refused',
-      (each) => Object.assign(each.copyObservers, { refusals: async () => ({ connections: [], silentNodes: ['node-2'] }) }),
+      (each) =>
+        Object.assign(each.copyObservers, { refusals: async () => ({ connections: [], silentNodes: ['node-2'] }) }),
       {},
       'node-2 has not said',
     ],
-    ['if a service could leave the seal', () => undefined, { agent: { image: 'a:1', privileged: true } }, 'x-berth-copy: {run: never}'],
+    [
+      'if a service could leave the seal',
+      () => undefined,
+      { agent: { image: 'a:1', privileged: true } },
+      'x-berth-copy: {run: never}',
+    ],
   ];
   test.each(cases)('%s', async (_title, arrange, services, text) => {
     const { cluster, production, run, untilClean } = await openShop();
@@ -175,8 +200,13 @@ test('a kept copy stays until the next one is kept, or until it is deleted', asy
     await cluster.world.runFor(60_000);
     expect(copies().map((each) => copySourceOf(each)?.name)).toEqual(names.slice(-1));
   }
-  const [{ metadata }] = list(resources.stackCopies, 'shop').filter((each) => each.metadata.name === names[1]) as [ApiObject];
-  await cluster.client.json({ method: 'DELETE', path: `/apis/berth.dev/v1/namespaces/shop/stackcopies/${metadata.name}` });
+  const [{ metadata }] = list(resources.stackCopies, 'shop').filter((each) => each.metadata.name === names[1]) as [
+    ApiObject,
+  ];
+  await cluster.client.json({
+    method: 'DELETE',
+    path: `/apis/berth.dev/v1/namespaces/shop/stackcopies/${metadata.name}`,
+  });
   await untilClean();
 });
 
@@ -197,18 +227,24 @@ test.each(moments)('a new leader after request %i reaches the same verdict, and 
   await untilClean();
 });
 
-test.each(moments)('a copy that is deleted after request %i leaves nothing, and its source as it was', async (moment) => {
-  const { cluster, list, production, run, untilClean } = await openShop();
-  const before = production();
-  let requests = 0;
-  cluster.afterReleaseRequest = () => {
-    if (++requests !== moment) return;
-    const path = `/apis/berth.dev/v1/namespaces/shop/stackcopies/${list(resources.stackCopies)[0]?.metadata.name}`;
-    void cluster.background.client.json({ method: 'DELETE', path });
-  };
-  expect(await run(shop(2), { rehearse: true })).toMatchObject({ code: 6, output: expect.stringContaining('was deleted') });
-  // A plan without an object is deleted after ten minutes.
-  await cluster.world.runFor(600_000);
-  await untilClean();
-  expect(production()).toEqual(before);
-});
+test.each(moments)(
+  'a copy that is deleted after request %i leaves nothing, and its source as it was',
+  async (moment) => {
+    const { cluster, list, production, run, untilClean } = await openShop();
+    const before = production();
+    let requests = 0;
+    cluster.afterReleaseRequest = () => {
+      if (++requests !== moment) return;
+      const path = `/apis/berth.dev/v1/namespaces/shop/stackcopies/${list(resources.stackCopies)[0]?.metadata.name}`;
+      void cluster.background.client.json({ method: 'DELETE', path });
+    };
+    expect(await run(shop(2), { rehearse: true })).toMatchObject({
+      code: 6,
+      output: expect.stringContaining('was deleted'),
+    });
+    // A plan without an object is deleted after ten minutes.
+    await cluster.world.runFor(600_000);
+    await untilClean();
+    expect(production()).toEqual(before);
+  },
+);

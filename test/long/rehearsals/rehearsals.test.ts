@@ -74,7 +74,7 @@ async function production(): Promise<readonly unknown[]> {
 }
 
 const volumes = async (): Promise<readonly string[]> =>
-  (await readdir(join(cluster.directory, 'node-1/volumes'))).filter((name) => /^(?:pvc|\.snapshot)-/.test(name));
+  (await readdir(join(cluster.directory, 'data/node-1/volumes'))).filter((name) => /^(?:pvc|\.snapshot)-/.test(name));
 
 async function untilNoCopy(): Promise<void> {
   await until({

@@ -7,6 +7,7 @@ import {
   type PodTemplateSpec,
   restartAnnotationKey,
   type Service,
+  type StartDependency,
   startDependencies,
 } from '@berth/api';
 import { isHostDirectory, isWithin, normalHostPath } from '@berth/api/backup';
@@ -69,9 +70,19 @@ export function copiedServices({ workloads }: CopiedRelease, place: CopyPlace): 
     if (own === undefined || own.role === 'check') return undefined;
     return own.workload.kind === 'Job' ? 'Job' : 'Deployment';
   };
+  // A skipped migration is complete at once, so its dependents also wait for the database that it would have waited for.
+  const dependenciesOf = (workload: Workload): readonly StartDependency[] => {
+    const all = new Map(startDependencies(templateOf(workload)).map((each) => [each.name, each]));
+    for (const { name } of all.values()) {
+      const own = workloads.find((each) => each.workload.metadata.name === name && each.role !== 'serves');
+      for (const each of own ? startDependencies(templateOf(own.workload)) : [])
+        if (!all.has(each.name) || all.get(each.name)?.until === 'started') all.set(each.name, each);
+    }
+    return [...all.values()];
+  };
   return workloads.map(({ role, workload }) => {
     const { annotations, labels, name = '' } = workload.metadata;
-    const dependencies = (role === 'check' ? [] : startDependencies(templateOf(workload))).flatMap((each) => {
+    const dependencies = (role === 'check' ? [] : dependenciesOf(workload)).flatMap((each) => {
       const kind = kindOf(each.name);
       return kind === undefined ? [] : { ...each, kind };
     });
