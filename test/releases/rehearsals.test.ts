@@ -119,9 +119,7 @@ test('a deploy follows only a pass, and a rollback asks about code that has fail
   cluster.copyObservers.countTables = async () => orders(counts.shift() ?? 0);
   expect(await run(shop(2), { rehearse: true })).toMatchObject({
     code: 1,
-    output: expect.stringContaining(
-      'orders: 5 rows before, 0 after. If that is intended, pass --accept-loss orders. Nothing was deployed.',
-    ),
+    output: expect.stringContaining('orders: 5 rows before, 0 after. Nothing was deployed.'),
   });
   expect(production()).toEqual(before);
   counts = [5, 5, 0];

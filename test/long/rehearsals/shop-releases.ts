@@ -65,6 +65,7 @@ export const firstRelease: Change = {
   postgres: `create table customers (id int primary key, email text);
     create table orders (id int primary key, customer int references customers on delete cascade, total int);
     create table order_items (id serial, "order" int references orders on delete cascade);
+    create index on orders (customer); create index on order_items ("order");
     create table coupons as select 'SPRING' as code; create table outgoing_mail (body text);
     insert into customers select n, 'user' || n % 900 || '@example.com' from generate_series(1, 1000) n;
     insert into orders select n, n % 1000 + 1, 10 from generate_series(1, 5000) n;

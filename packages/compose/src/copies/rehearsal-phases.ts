@@ -10,6 +10,7 @@ import {
   usualPages,
 } from '@berth/api/internal';
 import { liveServices } from '../cluster/stack-view.ts';
+import { objectName } from '../convert/object-parts.ts';
 import {
   errorText,
   type HostAnswer,
@@ -219,11 +220,15 @@ function observationsOf({ status }: RehearsalRun): Observations {
 
 /** The verdict of these failures, or else the next phase. */
 async function judged(
-  { planned, run, servicesOf }: Rehearsal,
+  { planned, run, servicesOf, serving }: Rehearsal,
   failures: readonly ReleaseFailure[],
   next: ActiveCopyPhase,
 ): Promise<CopyChange> {
-  const { connections: refused, silentNodes } = await run.ports.refusals();
+  const { connections, silentNodes } = await run.ports.refusals();
+  // A service that the release has removed is not outside, and production would not find it either.
+  const isRemoved = (name: string) =>
+    serving?.workloads.some(({ workload }) => workload.metadata.name === objectName(name));
+  const refused = connections.filter(({ host }) => !isRemoved(host));
   const readOnlyPaths = new Map(servicesOf(planned).map((each) => [each.name, each.readOnlyPaths]));
   const verdict = releaseVerdict(failures, { refused, refusedInControl: observationsOf(run).refused, readOnlyPaths });
   if (verdict !== undefined || silentNodes.length === 0) return verdict ?? { phase: next };
@@ -251,7 +256,9 @@ async function runRelease(rehearsal: Rehearsal): Promise<StepResult> {
   const all = [
     ...failures,
     ...broken.map((each) => ({ service: each.workload, text: errorText(each) })),
-    ...tables.filter(({ result }) => result === 'failed').map(({ text }) => ({ text })),
+    ...tables
+      .filter(({ result }) => result === 'failed')
+      .map(({ text }) => ({ text: text.replace(/\. If that is intended.*/, '') })),
   ];
   // The command prints the last lines of the services behind the broken pages.
   const services = run.status.services?.map((report) => {

@@ -52,9 +52,9 @@ export function drainingTables(
     .map(({ key }) => key);
 }
 
-export function listed(names: readonly string[]): string {
+export function listed(names: readonly string[], separator = ', '): string {
   const more = names.length > namedMax ? ` and ${names.length - namedMax} more` : '';
-  return names.slice(0, namedMax).join(', ') + more;
+  return names.slice(0, namedMax).join(separator) + more;
 }
 
 /** A table with rows that becomes empty or disappears fails the release, unless a new table has taken its rows. */

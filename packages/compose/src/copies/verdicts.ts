@@ -62,7 +62,14 @@ export function releaseVerdict(failures: readonly ReleaseFailure[], circumstance
   const blamed = failures.filter(
     (each) => each.service === undefined || (outside === undefined && excuseOf(each, circumstances) === undefined),
   );
-  if (blamed.length > 0) return { phase: 'Failed', message: listed(blamed.map(({ text }) => text)) };
+  if (blamed.length > 0)
+    return {
+      phase: 'Failed',
+      message: listed(
+        blamed.map(({ text }) => text),
+        '; ',
+      ),
+    };
   const [first] = failures;
   return outside ?? (first && notRehearsed(`${first.text}, but ${excuseOf(first, circumstances)}`));
 }

@@ -112,7 +112,13 @@ async function requestPod(
       'x-forwarded-host': host,
       'x-forwarded-proto': isHttps ? 'https' : 'http',
     };
-    const { message } = await exchange(connection, host, { method: 'GET', path, headers, body: undefined });
+    const { message } = await exchange(connection, host, {
+      method: 'GET',
+      path,
+      headers,
+      body: undefined,
+      isLenient: true,
+    });
     message.on('error', () => undefined);
     return {
       status: message.statusCode ?? 502,

@@ -14,6 +14,8 @@ export interface ProxiedRequest {
   readonly path: string;
   readonly headers: IncomingHttpHeaders;
   readonly body: Readable | undefined;
+  /** Accepts what HAProxy accepts, such as lines without a carriage return. Only for a response that is not passed on. */
+  readonly isLenient?: true;
 }
 
 export type ProxiedResponse =
@@ -64,6 +66,7 @@ export function exchange(socket: Duplex, host: string, asked: ProxiedRequest): P
       ...(asked.body === undefined && upgrade !== undefined ? { connection: 'Upgrade', upgrade } : {}),
     },
     createConnection: () => socket,
+    ...(asked.isLenient && { insecureHTTPParser: true, maxHeaderSize: 65_536 }),
   });
   call.once('response', (message) => resolve({ kind: 'answer', message }));
   call.once('upgrade', (message, upgraded, head) => {
