@@ -5,5 +5,5 @@ import { type CopySource, copyOfAnnotation, sealAnnotation } from '@berth/api/in
 export function copyNamespaceObject(): Namespace {
   const source: CopySource = { namespace: 'default', namespaceUid: 'default-uid', name: 'shop-1', uid: 'copy-uid' };
   const annotations = { [sealAnnotation]: 'true', [copyOfAnnotation]: JSON.stringify(source) };
-  return { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'copy-1', annotations } };
+  return { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'copy-1', annotations }, spec: {} };
 }

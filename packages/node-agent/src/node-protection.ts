@@ -94,7 +94,7 @@ export function openCopyGuard(
     ],
     onCopies: () => storage.space.postponeReclaim(copyErasureMs),
     evict(uid, { message, signal }) {
-      const { name, namespace } = podManager.find(uid)?.pod.metadata ?? {};
+      const { name, namespace } = podManager.find(uid)?.pod?.metadata ?? {};
       log.warn({ pod: name, namespace, reason: message }, 'evicting a pod of a copy');
       evictions.inc({ eviction_signal: signal });
       podManager.evict(uid, message);
