@@ -59,14 +59,15 @@ export function missingRoom(ports: RoomPorts, copy: StackCopy, claims: readonly 
       return `node ${share.nodeName} has data of the stack, and is cordoned. Try again after its maintenance`;
     return missingSupport(node) ?? missingMemory(ports, node, share) ?? missingSpace(ports, copy, share) ?? [];
   });
-  return tooManyCopies(ports, copy) ?? obstacles[0];
+  return tooManyCopies(ports, copy) ?? (obstacles.join('. Also, ') || undefined);
 }
 
 function tooManyCopies({ cache }: RoomPorts, { metadata: { namespace, uid } }: StackCopy): string | undefined {
   const others = cache
     .of(namespaces)
     .list()
-    .flatMap((each) => (each.metadata.deletionTimestamp === undefined && copySourceOf(each)) || [])
+    .filter(({ metadata }) => metadata.deletionTimestamp === undefined)
+    .flatMap((each) => copySourceOf(each) ?? [])
     .filter((source) => source.namespace === namespace && source.uid !== uid);
   if (others.length < copiesPerNamespaceMax) return undefined;
   const names = others.map(({ name }) => name).join(', ');
@@ -94,10 +95,9 @@ function sharesOf({ cache }: RoomPorts, copy: StackCopy, claims: readonly string
 function missingSupport(node: Node): string | undefined {
   const { name } = node.metadata;
   if (agentLacks(node, 'sealedNamespaces')) return `the agent of node ${name} is too old to run a copy. Upgrade it`;
-  const { message = '', status } =
-    node.status?.conditions?.find(({ type }) => type === 'CgroupControllersMissing') ?? {};
   // The condition has no field for the controllers, and the agent refuses the pods whatever its text is.
-  if (status !== 'True' || !message.includes('memory limits')) return undefined;
+  const missing = (node.status?.conditions ?? []).filter(({ type }) => type === 'CgroupControllersMissing');
+  if (!missing.some(({ message }) => message?.includes('memory limits'))) return undefined;
   return `node ${name} cannot limit the memory of a copy, because it lacks the cgroup controller for memory. Add cgroup_enable=memory to its kernel command line, and reboot it`;
 }
 
@@ -132,7 +132,7 @@ function missingSpace(ports: RoomPorts, copy: StackCopy, share: Share): string |
   if (freeBytes >= neededBytes + keptBytes) return undefined;
   const need =
     dataBytes > 0 ? `a copy of ${formatBytes(dataBytes)} of data needs ${formatBytes(neededBytes)}, and ` : '';
-  const reflinksHelp = !hasReflinks && freeBytes >= dataBytes * rewrittenShare + keptBytes;
+  const reflinksHelp = freeBytes >= dataBytes * rewrittenShare + keptBytes;
   const remedy = reflinksHelp ? `, or give the node reflinks with "${storageCommand(nodeName)}"` : '';
   return `node ${nodeName} has ${formatBytes(freeBytes)} free for volumes, but ${need}${formatBytes(keptBytes)} must stay free for production. Free some space there${remedy}`;
 }
@@ -144,5 +144,6 @@ function dataBytesOf({ cache, usage }: RoomPorts, copy: StackCopy, { claims, nod
     .of(pods)
     .list(copy.metadata.namespace)
     .flatMap(({ metadata }) => activities?.get(metadata.uid)?.volumes ?? []);
-  return claims.reduce((sum, name) => sum + (measured.find(({ claim }) => claim === name)?.usedBytes ?? 0), 0);
+  const sizes = new Map(measured.map(({ claim, usedBytes }) => [claim, usedBytes]));
+  return claims.reduce((sum, name) => sum + (sizes.get(name) ?? 0), 0);
 }

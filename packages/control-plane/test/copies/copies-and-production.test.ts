@@ -32,7 +32,10 @@ test('a backup has neither the namespace of a copy, nor the StackCopy, nor what 
   cache.create(configMaps.resource, { metadata: { namespace: 'default', name: 'settings' } });
   const all = [configMaps, stackCopies];
   const kinds = { all, of: (name: string) => all.find(({ resource }) => resource === name) };
-  const context = { dependencies: { cache, registry: { kinds } }, temporaryDirectory: () => temporaryDirectory('backup') };
+  const context = {
+    dependencies: { cache, registry: { kinds } },
+    temporaryDirectory: () => temporaryDirectory('backup'),
+  };
   const save = (namespace: string) =>
     saveObjects(context as unknown as BackupContext, { metadata: { namespace }, spec: {} } as Backup);
   await using ofCopy = await save('copy-1');
@@ -45,7 +48,13 @@ test('a backup has neither the namespace of a copy, nor the StackCopy, nor what 
 test('a node that is short of space keeps the snapshot of a release until its copy is erased', async () => {
   const cluster = clusterWithCopy();
   const task = { kind: 'clone', directory: '.snapshot-1' } as const;
-  cluster.create(contents, withCloneRecord({ apiVersion: 'snapshot.storage.k8s.io/v1', kind: 'VolumeSnapshotContent', metadata: { name: 'content' } }, { id: '1', nodeName: 'n1', task }));
+  cluster.create(
+    contents,
+    withCloneRecord(
+      { apiVersion: 'snapshot.storage.k8s.io/v1', kind: 'VolumeSnapshotContent', metadata: { name: 'content' } },
+      { id: '1', nodeName: 'n1', task },
+    ),
+  );
   cluster.create(snapshots, {
     metadata: { namespace: 'default', name: 'release', labels: { [automaticSnapshotLabel]: 'true' } },
     status: { boundVolumeSnapshotContentName: 'content' },

@@ -5,10 +5,17 @@ import { expect, test } from 'vitest';
 import { missingRoom, type RoomPorts } from '../../src/copies/copy-room.ts';
 
 const [MiB, GiB] = [2 ** 20, 2 ** 30];
+const deleted = { deletionTimestamp: '2026-01-01T00:00:00Z' };
 const copy = { metadata: { name: 'shop-0', namespace: 'default', uid: '0' }, spec: { stack: 'shop' } } as StackCopy;
 
 interface Setting {
   readonly ready?: string;
+  readonly capacity?: object;
+  /** The node of the pods, and that of the volume. */
+  readonly nodes?: readonly [pods: string | undefined, volume: string];
+  readonly deleted?: object;
+  readonly phase?: string;
+  readonly claims?: readonly string[];
   readonly isCordoned?: boolean;
   readonly version?: string;
   readonly unenforced?: string;
@@ -32,15 +39,17 @@ function refusal(setting: Setting): string | undefined {
     nodeBytes = GiB,
     stackBytes = 200 * MiB,
   } = setting;
+  const [nodeName, node] = setting.nodes ?? ['n1', 'n1'];
   const conditions = [
-    { type: 'Ready', status: setting.ready ?? 'True' },
-    { type: 'CgroupControllersMissing', status: setting.unenforced ? 'True' : 'False', message: setting.unenforced },
+    { type: 'Ready', message: 'memory limits', status: setting.ready ?? 'True' },
+    ...(setting.unenforced ? [{ type: 'CgroupControllersMissing', status: 'True', message: setting.unenforced }] : []),
   ];
   const pod = (uid: string, stack: string) => ({
-    metadata: { name: uid, uid, labels: { [stackLabel]: stack } },
-    spec: { nodeName: 'n1' },
+    metadata: { name: uid, uid, labels: { [stackLabel]: stack }, ...setting.deleted },
+    spec: { nodeName },
+    status: { phase: setting.phase },
   });
-  const csi = { driver: localVolumeDriver, volumeHandle: 'pv', volumeAttributes: { node: 'n1' } };
+  const csi = { driver: localVolumeDriver, volumeHandle: 'pv', volumeAttributes: { node } };
   const objects: Record<
     string,
     readonly { readonly metadata: ApiObject['metadata']; readonly [field: string]: unknown }[]
@@ -49,7 +58,7 @@ function refusal(setting: Setting): string | undefined {
       {
         metadata: { name: 'n1', annotations: { 'berth.dev/version': setting.version ?? '0.6.0' } },
         spec: { unschedulable: setting.isCordoned },
-        status: { capacity: { memory: '2Gi' }, conditions },
+        status: { capacity: setting.capacity ?? { memory: '2Gi' }, conditions },
       },
     ],
     [resources.pods.resource]: [pod('db', 'shop'), pod('web', 'shop'), pod('other', 'blog')],
@@ -57,7 +66,9 @@ function refusal(setting: Setting): string | undefined {
     [resources.persistentVolumes.resource]: [{ metadata: { name: 'pv' }, spec: { csi } }],
     [resources.namespaces.resource]: copies.map((namespace, at) => {
       const source = JSON.stringify({ namespace, namespaceUid: 'u', name: `shop-${at}`, uid: String(at) });
-      return { metadata: { annotations: { [sealAnnotation]: 'true', [copyOfAnnotation]: source } } };
+      return {
+        metadata: { annotations: { [sealAnnotation]: 'true', [copyOfAnnotation]: source }, ...setting.deleted },
+      };
     }),
   };
   const of = ({ resource }: Kind) => ({
@@ -79,7 +90,7 @@ function refusal(setting: Setting): string | undefined {
     usage: { get: () => (isMeasured ? usage : undefined) },
     reports: { get: () => (isMeasured ? { report: disk } : undefined) },
   };
-  return missingRoom(ports as unknown as RoomPorts, copy, ['data']);
+  return missingRoom(ports as unknown as RoomPorts, copy, setting.claims ?? ['data']);
 }
 
 test.each<[string, Setting]>([
@@ -96,6 +107,15 @@ test.each<[string, Setting]>([
     { disk: { totalBytes: GiB, freeBytes: 0, diskFreeBytes: 20 * GiB, growableBytes: 9 * GiB } },
   ],
   ['a node that has reported no figures yet', { isMeasured: false }],
+  ['a node that has not reported its capacity', { capacity: {} }],
+  ['a stack whose pods have no node yet', { nodes: [undefined, 'n1'] }],
+  ['a claim without a volume', { claims: ['new'], dataBytes: 100 * GiB }],
+  ['a stack without data on a cordoned node', { isCordoned: true, claims: [] }],
+  ['a large pod that has ended', { stackBytes: GiB, phase: 'Succeeded' }],
+  [
+    'a large pod and other copies that are being deleted',
+    { stackBytes: GiB, deleted, copies: Array(5).fill('default') },
+  ],
   ['a node without CPU limits', { unenforced: 'CPU limits are not enforced' }],
   ['the third copy of a namespace', { copies: ['default', 'default', 'default', 'staging'] }],
 ])('there is room for %s', (_title, setting) => {
@@ -116,9 +136,19 @@ test.each<[Setting, string]>([
   [{ dataBytes: 0, disk: { freeBytes: GiB } }, 'has 1.0 GiB free for volumes, but 2.0 GiB must stay free'],
   [{ ready: 'Unknown' }, 'node n1 has data or services of the stack, and is not ready'],
   [{ isCordoned: true }, 'node n1 has data of the stack, and is cordoned'],
+  [{ nodes: ['n2', 'n1'] }, 'node n2 has data or services'],
+  [{ nodes: ['n1', 'n2'] }, 'node n2 has data or services'],
   [{ version: '0.5.0' }, 'the agent of node n1 is too old'],
   [{ unenforced: 'CPU limits and memory limits are not enforced' }, 'node n1 cannot limit the memory of a copy'],
   [{ copies: ['default', 'default', 'default', 'default'] }, 'already has 3 copies with data (shop-1, shop-2, shop-3)'],
 ])('a copy is refused with %j', (setting, text) => {
   expect(refusal(setting)).toContain(text);
+});
+
+test('reflinks are suggested only if the copy would fit with them', () => {
+  expect([30, 31].map((size) => refusal({ dataBytes: size * GiB })?.includes('reflinks'))).toEqual([true, false]);
+});
+
+test('a simulated cluster has no room', () => {
+  expect(missingRoom({ reports: undefined } as RoomPorts, copy, [])).toContain('simulated');
 });

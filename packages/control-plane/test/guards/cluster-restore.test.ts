@@ -1,4 +1,3 @@
-import { disposableAnnotation } from '@berth/api/internal';
 import {
   backupExcludeAnnotation,
   directoryCreatedAnnotation,
@@ -9,6 +8,7 @@ import {
   restoringAnnotation,
   withCloneRecord,
 } from '@berth/api';
+import { disposableAnnotation } from '@berth/api/internal';
 import { storageKey, storageRange } from '@berth/registry';
 import type { KeyValue } from '@berth/store';
 import { expect, test } from 'vitest';
@@ -201,4 +201,9 @@ test('the volume of a copy is removed with its claim, and without a note', () =>
   const { notes, result } = restored(bound({}, { metadata: { annotations: { [disposableAnnotation]: 'x' } } }));
   expect([result('persistentVolumes'), result('persistentVolumeClaims')]).toEqual(['deleted', 'deleted']);
   expect(notes).toEqual(restored({}).notes);
+});
+
+test('the volume of a copy is also removed after its claim', () => {
+  const state = bound({}, { metadata: { annotations: { [disposableAnnotation]: 'x' } } });
+  expect(restored({ ...state, persistentVolumeClaims: [] }).result('persistentVolumes')).toBe('deleted');
 });

@@ -139,4 +139,5 @@ test.each([
   expect([isDisposable(volume), volume.metadata.deletionTimestamp !== undefined]).toEqual([isDeleted, isDeleted]);
   // An administrator binds it to another claim.
   expect(isDisposable({ ...volume, spec: { claimRef: { uid: '3' } } })).toBe(false);
+  expect(isDisposable({ ...volume, spec: {} })).toBe(false);
 });

@@ -46,9 +46,7 @@ export class CopyGuard implements Disposable {
   constructor(options: CopyGuardOptions) {
     this.#options = options;
     this.#loop = new RetryLoop('copyLimits', () => this.#check(), options);
-    this.#timer = onSharedTick(options.world.timers, lookEveryMs, () => {
-      if (this.#loop.running === undefined && options.pods().length > 0) this.#loop.request();
-    });
+    this.#timer = onSharedTick(options.world.timers, lookEveryMs, () => this.#loop.request());
   }
 
   [Symbol.dispose](): void {
@@ -73,9 +71,9 @@ export class CopyGuard implements Disposable {
   }
 
   async #missingMemory(): Promise<CopyShortage | undefined> {
-    const availableBytes = await this.#options.availableBytes();
+    const availableBytes = (await this.#options.availableBytes()) ?? Number.POSITIVE_INFINITY;
     const marginBytes = copyMarginBytes(this.#options.memoryBytes);
-    if (availableBytes === undefined || availableBytes >= marginBytes) return undefined;
+    if (availableBytes >= marginBytes) return undefined;
     const message = `The node has ${formatBytes(availableBytes)} of memory available, and stops copies below ${formatBytes(marginBytes)}.`;
     return { signal: 'memory.available', message };
   }
