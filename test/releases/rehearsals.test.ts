@@ -188,7 +188,7 @@ describe('the verdict is "not rehearsed", and nothing is deployed,', () => {
 });
 
 test('a kept copy stays until the next one is kept, or until it is deleted', async () => {
-  const { cluster, copies, imageOf, list, run, untilClean } = await openShop();
+  const { cluster, copies, imageOf, run, untilClean } = await openShop();
   cluster.responseOf = ({ pod }, namespace) => (imageOf(pod, namespace) === 'app:2' ? 500 : 200);
   const names: (string | undefined)[] = [];
   for (const _attempt of [1, 2]) {
@@ -198,12 +198,9 @@ test('a kept copy stays until the next one is kept, or until it is deleted', asy
     await cluster.world.runFor(60_000);
     expect(copies().map((each) => copySourceOf(each)?.name)).toEqual(names.slice(-1));
   }
-  const [{ metadata }] = list(resources.stackCopies, 'shop').filter((each) => each.metadata.name === names[1]) as [
-    ApiObject,
-  ];
   await cluster.client.json({
     method: 'DELETE',
-    path: `/apis/berth.dev/v1/namespaces/shop/stackcopies/${metadata.name}`,
+    path: `/apis/berth.dev/v1/namespaces/shop/stackcopies/${names[1]}`,
   });
   await untilClean();
 });

@@ -21,19 +21,22 @@ interface Directories {
   readonly blkio: CgroupDirectory | undefined;
 }
 
-/** No swap, and the lowest weights. A file is missing if the kernel lacks swap, or the disk scheduler that it is for. */
+/**
+ * No swap, and a tenth of the usual weights. With the lowest, one busy process of production would make the health
+ * checks of a copy fail. A file is missing if the kernel lacks swap, or the disk scheduler that it is for.
+ */
 const settings: readonly (readonly [controller: keyof Directories, version: 1 | 2, file: string, value: number])[] = [
   ['memory', 1, 'memory.swappiness', 0],
   ['memory', 2, 'memory.swap.max', 0],
-  ['cpu', 1, 'cpu.shares', 2],
-  ['cpu', 2, 'cpu.weight', 1],
-  ['blkio', 1, 'blkio.weight', 10],
-  ['blkio', 1, 'blkio.bfq.weight', 1],
-  ['blkio', 2, 'io.weight', 1],
-  ['blkio', 2, 'io.bfq.weight', 1],
+  ['cpu', 1, 'cpu.shares', 102],
+  ['cpu', 2, 'cpu.weight', 10],
+  ['blkio', 1, 'blkio.weight', 50],
+  ['blkio', 1, 'blkio.bfq.weight', 10],
+  ['blkio', 2, 'io.weight', 10],
+  ['blkio', 2, 'io.bfq.weight', 10],
 ];
 const existingFile = constants.O_WRONLY | constants.O_TRUNC;
-const systemdSettings = ['MemorySwapMax=0', 'CPUWeight=1', 'IOWeight=1'];
+const systemdSettings = ['MemorySwapMax=0', 'CPUWeight=10', 'IOWeight=10'];
 /** The limit stays while it is within this part of the margin, because a change with systemd starts a process. */
 const toleratedShare = 0.25;
 
