@@ -49,10 +49,10 @@ test.each([
   expect(podCgroupName('u', cgroupsOfCopies({ ...engine, unenforced: [] }))).toBe(name);
 });
 
-test('the copies get what they hold and the available memory beyond the margin, no swap, and the lowest weights', async () => {
+test('the copies get what they hold and the available memory beyond the margin, no swap, and low weights', async () => {
   const { limitWith, programs, read } = hostWith('/berth_copies');
   expect(await limitWith(1_000)).toBe(100 + 1_000 - 256);
-  expect(['memory.swap.max', 'cpu.weight', 'io.weight'].map(read)).toEqual([0, 1, 1]);
+  expect(['memory.swap.max', 'cpu.weight', 'io.weight'].map(read)).toEqual([0, 10, 10]);
   expect([await limitWith(937), await limitWith(936), await limitWith(10)]).toEqual([844, 780, 100]);
   expect(programs).toEqual([]);
 });
@@ -62,7 +62,7 @@ test('systemd learns the same settings', async () => {
   await limitWith(1_000);
   await limitWith(1_001);
   expect(programs).toEqual([
-    `systemctl set-property --runtime berth_copies.slice MemoryMax=${844 * MiB} MemorySwapMax=0 CPUWeight=1 IOWeight=1`,
+    `systemctl set-property --runtime berth_copies.slice MemoryMax=${844 * MiB} MemorySwapMax=0 CPUWeight=10 IOWeight=10`,
   ]);
 });
 
