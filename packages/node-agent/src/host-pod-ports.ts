@@ -115,8 +115,9 @@ export function hostPodPorts(context: NodeContext, components: PodComponents): P
       sandboxImage,
       hasSpare: context.hasSpareSandbox,
       async limitCopies(sandboxId) {
-        const state = containers.get(sandboxId)?.state;
-        if (state?.kind !== 'running') throw new Error('the sandbox of the pod does not run');
+        // The observed state may not have the sandbox's start yet.
+        const { state } = await engine.inspect(sandboxId);
+        if (state.kind !== 'running') throw new Error('the sandbox of the pod does not run');
         await copies.limit(state.pid);
       },
       keptImage: (pod, container) => components.images.checkedImage(pod, container),
