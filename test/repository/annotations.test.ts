@@ -18,6 +18,7 @@ const computedKeys: Readonly<Record<string, string>> = {
   'packages/api/src/autoscaling/v1/autoscaler-conversion.ts': 'loops over the autoscaling.alpha.kubernetes.io keys',
   'packages/controllers/src/routes/traefik/traefik-options.ts': 'reads the applied keys of traefikRows',
   'packages/controllers/src/volume/pending-claim.ts': 'compares the annotations that it is about to write',
+  'packages/registry/src/admission/namespace-seal.ts': 'compares the two annotations that only servers write',
   'packages/scheduler/src/pod/scheduling-view.ts': 'copies the keys in schedulingAnnotations',
 };
 

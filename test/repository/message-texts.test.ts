@@ -56,6 +56,7 @@ const exceptions: Readonly<Record<string, readonly string[]>> = {
     'compose/src/planning/address-facts.ts',
     'compose/src/planning/single-file.ts',
     'compose/src/migration/stack-survey.ts',
+    'control-plane/src/copies/copy-room.ts',
     'controllers/src/routes/status/ingress-status.ts',
     'controllers/src/routes/status/route-findings.ts',
     'controllers/src/snapshot/snapshot-controller.ts',

@@ -7,14 +7,24 @@ import type { HostAnswer, HostRoute } from '../src/phases/host-verdicts.ts';
 
 type Tables = CountedDatabase['tables'];
 
-const shown = (lines: readonly { result: string; text: string }[]) => lines.map(({ result, text }) => `${result}: ${text}`);
+const shown = (lines: readonly { result: string; text: string }[]) =>
+  lines.map(({ result, text }) => `${result}: ${text}`);
 
 describe('tables', () => {
-  const db = (tables: Tables, more: Partial<CountedDatabase> = {}): CountedDatabase => ({ place: 'db', name: 'shop', tables, ...more });
-  const report = (before: readonly CountedDatabase[], after: readonly CountedDatabase[], more: Partial<TableComparison> = {}) =>
-    shown(tableLines({ before, after, draining: [], accepted: [], ...more }));
+  const db = (tables: Tables, more: Partial<CountedDatabase> = {}): CountedDatabase => ({
+    place: 'db',
+    name: 'shop',
+    tables,
+    ...more,
+  });
+  const report = (
+    before: readonly CountedDatabase[],
+    after: readonly CountedDatabase[],
+    more: Partial<TableComparison> = {},
+  ) => shown(tableLines({ before, after, draining: [], accepted: [], ...more }));
   const intact = (text: string): string => `passed: no table was emptied or lost: ${text}`;
-  const lost = (name: string, text: string) => `failed: ${name}: ${text}. If that is intended, pass --accept-loss ${name}`;
+  const lost = (name: string, text: string) =>
+    `failed: ${name}: ${text}. If that is intended, pass --accept-loss ${name}`;
 
   test.each<readonly [string, Tables, Tables, readonly string[]]>([
     ['more rows, and an empty table that goes', { a: 1, b: 0 }, { a: 2 }, [intact('2 with 1 row')]],
@@ -23,19 +33,62 @@ describe('tables', () => {
     ['a dropped table', { a: 1 }, {}, [lost('a', '1 row before, and the table is gone')]],
     ['fewer rows', { a: 2000 }, { a: 1000 }, ['warning: a: 2,000 rows before, 1,000 after']],
     ['a renamed table', { a: 3 }, { b: 3 }, [intact('1 with 3 rows'), 'note: a is gone, and the new b has 3 rows too']],
-    ['moved rows', { a: 3, b: 0 }, { a: 0, b: 3 }, [intact('2 with 3 rows'), 'note: a is empty, and the new b has 3 rows too']],
+    [
+      'moved rows',
+      { a: 3, b: 0 },
+      { a: 0, b: 3 },
+      [intact('2 with 3 rows'), 'note: a is empty, and the new b has 3 rows too'],
+    ],
     ['an old table with as many rows', { a: 3, b: 3 }, { b: 3 }, [lost('a', '3 rows before, and the table is gone')]],
     ['a new table with other rows', { a: 3 }, { b: 4 }, [lost('a', '3 rows before, and the table is gone')]],
-    ['one successor for two', { a: 3, b: 3 }, { c: 3 }, ['note: a is gone, and the new c has 3 rows too', lost('b', '3 rows before, and the table is gone')]],
-    ['an emptied queue', { delayed_jobs: 3 }, { delayed_jobs: 0 }, ['warning: delayed_jobs: 3 rows before, 0 after; it seems to be a queue or a cache']],
+    [
+      'one successor for two',
+      { a: 3, b: 3 },
+      { c: 3 },
+      ['note: a is gone, and the new c has 3 rows too', lost('b', '3 rows before, and the table is gone')],
+    ],
+    [
+      'an emptied queue',
+      { delayed_jobs: 3 },
+      { delayed_jobs: 0 },
+      ['warning: delayed_jobs: 3 rows before, 0 after; it seems to be a queue or a cache'],
+    ],
     ['a shorter queue', { sessions: 3 }, { sessions: 1 }, [intact('1 with 3 rows')]],
     ['a dropped queue', { jobs: 3 }, {}, [lost('jobs', '3 rows before, and the table is gone')]],
-    ['a large table that is emptied', { a: -1 }, { a: 0 }, [lost('a', 'some rows before, 0 after'), 'unchecked: too large to count in time, so only checked for rows: a']],
-    ['a table that is counted once', { a: 9 }, { a: -1 }, [intact('1 with 9 rows'), 'unchecked: too large to count in time, so only checked for rows: a']],
-    ['a renamed large table', { a: -1 }, { b: -1 }, ['warning: a is gone, and the new b has some rows too', 'unchecked: too large to count in time, so only checked for rows: a']],
-    ['tables that were not read', { a: null, b: 1, c: 1 }, { a: 0, b: null, c: 1 }, [intact('1 with 2 rows'), 'unchecked: not read in time: a, b']],
+    [
+      'a large table that is emptied',
+      { a: -1 },
+      { a: 0 },
+      [lost('a', 'some rows before, 0 after'), 'unchecked: too large to count in time, so only checked for rows: a'],
+    ],
+    [
+      'a table that is counted once',
+      { a: 9 },
+      { a: -1 },
+      [intact('1 with 9 rows'), 'unchecked: too large to count in time, so only checked for rows: a'],
+    ],
+    [
+      'a renamed large table',
+      { a: -1 },
+      { b: -1 },
+      [
+        'warning: a is gone, and the new b has some rows too',
+        'unchecked: too large to count in time, so only checked for rows: a',
+      ],
+    ],
+    [
+      'tables that were not read',
+      { a: null, b: 1, c: 1 },
+      { a: 0, b: null, c: 1 },
+      [intact('1 with 2 rows'), 'unchecked: not read in time: a, b'],
+    ],
     ['no table that was read', { a: null }, { a: null }, ['unchecked: not read in time: a']],
-    ['a name that needs quotes', { "o'a b": 1 }, {}, [`failed: o'a b: 1 row before, and the table is gone. If that is intended, pass --accept-loss 'o'\\''a b'`]],
+    [
+      'a name that needs quotes',
+      { "o'a b": 1 },
+      {},
+      [`failed: o'a b: 1 row before, and the table is gone. If that is intended, pass --accept-loss 'o'\\''a b'`],
+    ],
   ])('%s', (_title, before, after, expected) => expect(report([db(before)], [db(after)])).toEqual(expected));
 
   test('only the named loss is accepted, and a flag without one causes a note', () => {
@@ -47,20 +100,27 @@ describe('tables', () => {
   });
 
   test('a table that the serving release drains may become empty', () => {
-    const draining = drainingTables([db({ mail: 9, a: 1, b: null, c: 5, d: 5, e: 5 })], [db({ mail: 8, a: 1, b: 0, c: null, d: -1 })]);
+    const draining = drainingTables(
+      [db({ mail: 9, a: 1, b: null, c: 5, d: 5, e: 5 })],
+      [db({ mail: 8, a: 1, b: 0, c: null, d: -1 })],
+    );
     expect(draining).toHaveLength(1);
     expect(report([db({ mail: 9 })], [db({ mail: 0 })], { draining })).toEqual([expect.stringMatching(/^warning/)]);
   });
 
   test('a database that cannot be read is not checked, and hides no loss in another', () => {
     const before = [db({ a: 1 }), db({ b: 1 }, { name: 'blog' }), db({ c: 1 }, { place: 'other' })];
-    const results = (unread: Partial<CountedDatabase>) => report(before, [db({}, { problem: 'no password', ...unread })]);
+    const results = (unread: Partial<CountedDatabase>) =>
+      report(before, [db({}, { problem: 'no password', ...unread })]);
     expect(results({})).toEqual([
       expect.stringMatching(/^failed: b of blog in db/),
       expect.stringMatching(/^failed: c of shop in other/),
       'unchecked: the tables of shop in db: no password',
     ]);
-    expect(results({ name: '' })).toEqual([expect.stringMatching(/^failed: c of/), 'unchecked: the tables of db: no password']);
+    expect(results({ name: '' })).toEqual([
+      expect.stringMatching(/^failed: c of/),
+      'unchecked: the tables of db: no password',
+    ]);
     expect(report([db({ a: 1 })], [db({ a: 0 }), db({}, { name: '', problem: 'late' })])[0]).toMatch(/^failed/);
   });
 
@@ -70,8 +130,23 @@ describe('tables', () => {
   });
 
   test('output that is cut off leaves tables unread, and never empty', () => {
-    const lines = [tableLine('S'), tableLine('D', 'é'), tableLine('E'), tableLine('T', 'é', 'a b'), tableLine('L', 'é'), tableLine('C', 'é', 'a b', 10)];
-    const parsed = (count: number, cut = 0) => parseTableCounts('db', lines.slice(0, count).join('').slice(0, -cut || undefined), 'late');
+    const lines = [
+      tableLine('S'),
+      tableLine('D', 'é'),
+      tableLine('E'),
+      tableLine('T', 'é', 'a b'),
+      tableLine('L', 'é'),
+      tableLine('C', 'é', 'a b', 10),
+    ];
+    const parsed = (count: number, cut = 0) =>
+      parseTableCounts(
+        'db',
+        lines
+          .slice(0, count)
+          .join('')
+          .slice(0, -cut || undefined),
+        'late',
+      );
     expect([0, 1, 4, 5, 6].map((count) => parsed(count))).toEqual([
       [],
       [db({}, { name: '', problem: 'late' })],
@@ -83,12 +158,16 @@ describe('tables', () => {
   });
 
   test('a line names eight', () => {
-    expect([8, 9].map((length) => listed([...'abcdefghi'].slice(0, length)))).toEqual(['a, b, c, d, e, f, g, h', 'a, b, c, d, e, f, g, h and 1 more']);
+    expect([8, 9].map((length) => listed([...'abcdefghi'].slice(0, length)))).toEqual([
+      'a, b, c, d, e, f, g, h',
+      'a, b, c, d, e, f, g, h and 1 more',
+    ]);
   });
 });
 
 describe('pages', () => {
-  const route = (path: string, more: object = {}) => ({ key: `shop.test${path}`, host: 'shop.test', path, workload: 'web', ...more }) as HostRoute;
+  const route = (path: string, more: object = {}) =>
+    ({ key: `shop.test${path}`, host: 'shop.test', path, workload: 'web', ...more }) as HostRoute;
   const answer = (path: string, status: number) => ({ route: route(path), path, status, isLoop: false }) as HostAnswer;
   const routes = [route('/')];
 
@@ -110,45 +189,85 @@ describe('pages', () => {
     ['/a', 500, 500, 'unchecked: shop.test/a answers with the status 500, and did not work before the release'],
   ])('%s, which gave %i and now gives %i', (path, before, after, expected) => {
     const working = workingPages([answer(path, before)]);
-    expect(shown(pageLines([answer(path, after)], working, [...routes, route('/api')]))).toEqual([expect.stringContaining(expected)]);
+    expect(shown(pageLines([answer(path, after)], working, [...routes, route('/api')]))).toEqual([
+      expect.stringContaining(expected),
+    ]);
     expect(isBroken(answer(path, after), working, routes)).toBe(expected.startsWith('failed'));
   });
 
   test('the report names what nothing has answered', () => {
-    expect(shown(pageLines([answer('/', 200), answer('/b', 200)], { 'shop.test/': 200, 'shop.test/a': 200 }, routes)).slice(1)).toEqual([
-      'unchecked: no service of the new release answers for shop.test/a',
-    ]);
+    expect(
+      shown(pageLines([answer('/', 200), answer('/b', 200)], { 'shop.test/': 200, 'shop.test/a': 200 }, routes)).slice(
+        1,
+      ),
+    ).toEqual(['unchecked: no service of the new release answers for shop.test/a']);
     expect(shown(pageLines([], {}, []))).toEqual(['unchecked: the stack has no host name, so no page was requested']);
   });
 });
 
 describe('the verdict', () => {
-  const to = (service: string, host: string, port = 443): RefusedConnection => ({ service, host, port, protocol: 'TCP' });
-  const [web, worker, loss] = [{ service: 'web', text: 'web crashed' }, { service: 'worker', text: 'worker crashed' }, { text: 'rows lost' }];
+  const to = (service: string, host: string, port = 443): RefusedConnection => ({
+    service,
+    host,
+    port,
+    protocol: 'TCP',
+  });
+  const [web, worker, loss] = [
+    { service: 'web', text: 'web crashed' },
+    { service: 'worker', text: 'worker crashed' },
+    { text: 'rows lost' },
+  ];
   const api = to('web', 'api.test');
   const database = to('migrate', 'db.test', 5432);
-  const outside = 'NotRehearsed: migrate tried to reach db.test:5432, and a database outside the stack cannot be copied';
+  const outside =
+    'NotRehearsed: migrate tried to reach db.test:5432, and a database outside the stack cannot be copied';
 
   test.each<readonly [string, readonly { text: string }[], Partial<Circumstances>, string | undefined]>([
     ['nothing has failed', [], { refused: [api] }, undefined],
     ['a crash', [web], {}, 'Failed: web crashed'],
-    ['a crash after a new refusal', [web], { refused: [api], refusedInControl: [to('web', 'b.test')] }, 'NotRehearsed: web crashed, but web tried to reach api.test:443, which a copy cannot'],
-    ['a refusal that the control had too', [web], { refused: [api], refusedInControl: [to('web', 'b.test'), api] }, 'Failed: web crashed'],
+    [
+      'a crash after a new refusal',
+      [web],
+      { refused: [api], refusedInControl: [to('web', 'b.test')] },
+      'NotRehearsed: web crashed, but web tried to reach api.test:443, which a copy cannot',
+    ],
+    [
+      'a refusal that the control had too',
+      [web],
+      { refused: [api], refusedInControl: [to('web', 'b.test'), api] },
+      'Failed: web crashed',
+    ],
     ['a refusal of another service', [web, worker], { refused: [api] }, 'Failed: worker crashed'],
     ['a report to an error tracker', [web], { refused: [to('web', 'o1.ingest.sentry.io')] }, 'Failed: web crashed'],
-    ['a path that is read-only in the copy', [web], { readOnlyPaths: new Map([['web', ['/srv/a.db']]]) }, 'NotRehearsed: web crashed, but web cannot write to /srv/a.db'],
+    [
+      'a path that is read-only in the copy',
+      [web],
+      { readOnlyPaths: new Map([['web', ['/srv/a.db']]]) },
+      'NotRehearsed: web crashed, but web cannot write to /srv/a.db',
+    ],
     ['a database outside, after a success', [], { refused: [api, database] }, outside],
     ['a database outside, after a crash', [worker], { refused: [database] }, outside],
     ['lost rows, whatever was refused', [loss], { refused: [database] }, 'Failed: rows lost'],
   ])('%s', (_title, failures, circumstances, expected) => {
-    const verdict = releaseVerdict(failures, { refused: [], refusedInControl: [], readOnlyPaths: new Map(), ...circumstances });
+    const verdict = releaseVerdict(failures, {
+      refused: [],
+      refusedInControl: [],
+      readOnlyPaths: new Map(),
+      ...circumstances,
+    });
     expect(verdict && `${verdict.phase}: ${verdict.message}`).toEqual(expected && expect.stringContaining(expected));
   });
 
   test('a failed control run names what the application has tried to reach', () => {
-    const messages = [[], [api], [database]].map((refused) => controlVerdict('release 1', 'web crashed', refused).message);
+    const messages = [[], [api], [database]].map(
+      (refused) => controlVerdict('release 1', 'web crashed', refused).message,
+    );
     const failure = 'release 1, which serves now, does not run on the copy: web crashed';
-    expect(messages).toEqual([failure, `${failure}. A copy has no network: web tried to reach api.test:443`, outside.slice(14)]);
+    expect(messages).toEqual([
+      failure,
+      `${failure}. A copy has no network: web tried to reach api.test:443`,
+      outside.slice(14),
+    ]);
     expect(shown(refusalLines([api, to('web', '192.0.2.1', 0)]))).toEqual(['note: web to api.test:443, 192.0.2.1']);
   });
 });

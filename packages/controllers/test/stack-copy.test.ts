@@ -29,18 +29,33 @@ function shop() {
       wait();
     };
     enter('Copying');
-    return { enter, key, end: (phase: string) => enter(phase, true), namespace: copyNamespace({ metadata }), uid: metadata.uid };
+    return {
+      enter,
+      key,
+      end: (phase: string) => enter(phase, true),
+      namespace: copyNamespace({ metadata }),
+      uid: metadata.uid,
+    };
   }
   const withData = () =>
-    cluster.of(resources.namespaces).list().flatMap((each) => (each.metadata.deletionTimestamp ? [] : (copySourceOf(each)?.name ?? [])));
-  const names = (kind: string) => cluster.of(kind).list().map(({ metadata }) => metadata.name);
+    cluster
+      .of(resources.namespaces)
+      .list()
+      .flatMap((each) => (each.metadata.deletionTimestamp ? [] : (copySourceOf(each)?.name ?? [])));
+  const names = (kind: string) =>
+    cluster
+      .of(kind)
+      .list()
+      .map(({ metadata }) => metadata.name);
   return { begin, cluster, names, wait, withData };
 }
 
 test('a copy gets a sealed namespace with the pod security of its source, once', () => {
   const { begin, cluster, wait, withData } = shop();
   const copy = begin('a');
-  expect(cluster.at('namespaces', copy.namespace).metadata.labels).toEqual({ 'pod-security.kubernetes.io/enforce': 'baseline' });
+  expect(cluster.at('namespaces', copy.namespace).metadata.labels).toEqual({
+    'pod-security.kubernetes.io/enforce': 'baseline',
+  });
   copy.enter('Releasing');
   expect(withData()).toEqual(['a']);
   cluster.delete('namespaces', copy.namespace);
@@ -69,12 +84,19 @@ test.each([
 test('a deleted copy takes its namespace and its snapshot, and nothing of others', () => {
   const { begin, cluster, names, wait, withData } = shop();
   const [a, b] = [begin('a'), begin('b'), begin('c', {}, 'blog')];
-  const owners = { a: [{ kind: 'StackCopy', uid: a?.uid }], b: [{ kind: 'StackCopy', uid: b?.uid }], own: [{ kind: 'PersistentVolumeClaim', uid: 'x' }] };
+  const owners = {
+    a: [{ kind: 'StackCopy', uid: a?.uid }],
+    b: [{ kind: 'StackCopy', uid: b?.uid }],
+    own: [{ kind: 'PersistentVolumeClaim', uid: 'x' }],
+  };
   for (const [name, ownerReferences] of Object.entries(owners))
     cluster.create(snapshotResources.snapshots, { metadata: { name, namespace: 'shop', ownerReferences } });
   cluster.delete(resource, 'shop/a');
   wait();
-  expect([withData().sort(), names(snapshotResources.snapshots)]).toEqual([['b', 'c'], ['b', 'own']]);
+  expect([withData().sort(), names(snapshotResources.snapshots)]).toEqual([
+    ['b', 'c'],
+    ['b', 'own'],
+  ]);
   b?.enter('StartingControl');
   expect(names(snapshotResources.snapshots)).toEqual(['own']);
 });

@@ -1,29 +1,24 @@
 import { rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { isFinalPhase } from '@berth/api';
 import type { World } from '@berth/world';
 import type { AgentOptions } from './agent-options.ts';
 import { lockFile } from './host/file-lock.ts';
-import { copyCgroupOf } from './host-pod-ports.ts';
 import type { Log } from './logging/log.ts';
 import type { KubeletInstruments } from './metrics/kubelet-instruments.ts';
-import { diskSpace, memoryAvailableBytes } from './node/host-facts.ts';
+import { memoryAvailableBytes } from './node/host-facts.ts';
 import { evictionMemoryBytesDefault } from './node/node-watch.ts';
 import type { NodeWork } from './node-work.ts';
 import { stopPodsInOrder } from './pod/node-shutdown.ts';
-import { isMember, isRunningMember, isSandbox } from './pod-model/observed-container.ts';
+import { isMember, isRunningMember } from './pod-model/observed-container.ts';
 import { isCopyPod } from './pod-spec/copy-pods.ts';
-import { CopyGuard } from './usage/copy-guard.ts';
 import { MemoryGuard } from './usage/memory-guard.ts';
 
 /** With the waits after it, this stays below the 90 s after which systemd kills a service. */
 const shutdownGraceMsDefault = 60_000;
 /** The longest wait for the last reports to be sent. After it, the servers treat the node as lost. */
 const reportWaitMs = 2_000;
-/** The time that the servers get to erase a stopped copy, before the node deletes other data for its space. */
-const copyErasureMs = 60_000;
 
-interface ProtectionContext {
+export interface ProtectionContext {
   readonly work: NodeWork;
   readonly world: World;
   readonly log: Log;
@@ -59,47 +54,6 @@ export function openMemoryGuard(
     lock: () => lockEvictions(options.dataDir),
     world,
     log,
-  });
-}
-
-/** Starts the eviction of copies that would take the memory or the disk space of the other pods. */
-export function openCopyGuard(
-  { log, work, world }: ProtectionContext,
-  { evictions }: Pick<KubeletInstruments, 'evictions'>,
-): Disposable {
-  const { config, containers, host, podManager, storage } = work;
-  const { directories } = host;
-  const { imageDirectory, memoryBytes, rootDirectory } = host.engineFacts.fixed;
-  const cgroup = copyCgroupOf(host);
-  const pods = (): readonly string[] =>
-    podManager
-      .reported()
-      .filter(({ pod, status }) => !isFinalPhase(status.phase) && isCopyPod(pod, config))
-      .map(({ pod }) => pod.metadata.uid ?? '');
-  return new CopyGuard({
-    pods,
-    memoryBytes,
-    availableBytes: memoryAvailableBytes,
-    async limit() {
-      const sandboxes = pods().flatMap((uid) => containers.ofPod(uid).filter(isSandbox));
-      const [pid] = sandboxes.flatMap(({ state }) => (state.kind === 'running' ? state.pid : []));
-      if (pid !== undefined) await cgroup.limit(pid);
-    },
-    disks: [
-      { path: directories.persistent, measure: () => storage.space.measure() },
-      ...[...new Set([directories.onDisk, rootDirectory, imageDirectory])].map((path) => ({
-        path,
-        measure: () => diskSpace(directories.own(path)),
-      })),
-    ],
-    onCopies: () => storage.space.postponeReclaim(copyErasureMs),
-    evict(uid, { message, signal }) {
-      const { name, namespace } = podManager.find(uid)?.pod?.metadata ?? {};
-      log.warn({ pod: name, namespace, reason: message }, 'evicting a pod of a copy');
-      evictions.inc({ eviction_signal: signal });
-      podManager.evict(uid, message);
-    },
-    world,
   });
 }
 

@@ -1,6 +1,12 @@
 // Counts the rows of the databases in a copy: with the client in a server's container, or with the agent for SQLite.
 import { localVolumeLocation, type Pod, podClaims, resources } from '@berth/api';
-import { type CountedDatabase, parseTableCounts, snapshotPartAnnotation, sqliteTablesPath } from '@berth/api/internal';
+import {
+  type CountedDatabase,
+  imageBaseName,
+  parseTableCounts,
+  snapshotPartAnnotation,
+  sqliteTablesPath,
+} from '@berth/api/internal';
 import type { ObjectCache, Requester } from '@berth/registry';
 import { channel } from '@berth/wire';
 import { messageOf, type World } from '@berth/world';
@@ -35,7 +41,7 @@ const graceMs = 10_000;
 /** A longer output is cut. */
 const outputLengthMax = 4 * 2 ** 20;
 /** Such a container is reported even if it has no shell to say that it runs a server. */
-const databaseImage = /(?:^|\/)(?:postgres(?:ql)?|postgis|timescaledb|pgvector|mysql|mariadb|percona[\w-]*)(?:[:@]|$)/;
+const databaseImage = /^(?:postgres(?:ql)?|postgis|timescaledb|pgvector|mysql|mariadb|percona[\w-]*)$/;
 
 /** Never rejects. What cannot be counted has a `problem`. */
 export async function countTables(ports: CountPorts, request: CountRequest): Promise<readonly CountedDatabase[]> {
@@ -79,7 +85,9 @@ function countInContainer(
   { metadata, spec }: Pod,
   container: string,
 ): Promise<readonly CountedDatabase[]> {
-  const isExpected = databaseImage.test(spec.containers.find(({ name }) => name === container)?.image ?? '');
+  const isExpected = databaseImage.test(
+    imageBaseName(spec.containers.find(({ name }) => name === container)?.image ?? ''),
+  );
   return counted(ports, request, { place: container, isExpected }, async (output, signal) => {
     const command = ['sh', '-c', countScript, 'sh', String(request.limitSeconds)];
     const streams = { stdin: false, stdout: true, stderr: true, tty: false };

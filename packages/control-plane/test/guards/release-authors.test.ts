@@ -8,7 +8,12 @@ const ann = { user: 'ann', groups: ['shop'] };
 /** The author that is stored after a write that names `root`. */
 async function authorAfter(operation: string, context: object, kind: object = resources.stackReleases) {
   const draft = { spec: { author: { user: 'root' } } };
-  const request = { context: { cause: 'user:ann', requester: ann, ...context }, name: { name: 'shop.1' }, operation };
+  const request = {
+    context: { cause: 'user:ann', requester: ann, ...context },
+    kind,
+    name: { name: 'shop.1' },
+    operation,
+  };
   if (releaseAdmission.appliesTo(kind as never, operation as never)) {
     await releaseAdmission.permit?.(request as never);
     await releaseAdmission.complete?.(draft as never, request as never);

@@ -13,7 +13,7 @@ const collecting = { aggregationRule: { clusterRoleSelectors: [{ matchLabels: { 
 const cache = {
   of: () => ({
     by: () => [{ kind: 'ClusterRoleBinding', metadata: { name: 'own' }, ...bindingOf('pods') }],
-    get: () => ({ rules: reading('pods') }),
+    get: () => ({ metadata: {}, rules: reading('pods') }),
   }),
 } as unknown as RoleCache;
 

@@ -91,7 +91,7 @@ beforeAll(async () => {
   [n1, n2] = [await startAgent('n1'), await startAgent('n2')];
   await Promise.all([n1.update(peers), n2.update(peers)]);
   await at('host', 'serveDns', join(directory, 'n1'), gateway, mock);
-}, 60_000);
+});
 afterAll(() => stack.disposeAsync());
 
 /** Tries every way out and in, and checks with an ordinary pod that the mocks work. */

@@ -24,16 +24,19 @@ test('the rows of open and closed databases are counted under any name, and no f
   chmodSync(directory.path, 0o755);
   mkdirSync(join(directory.path, 'a b'));
   writeFileSync(join(directory.path, 'photo.db'), Buffer.alloc(1024));
-  const two = 'pragma journal_mode = wal; create table "x ""y" (n); insert into "x ""y" values (1), (2); create table empty (n)';
+  const two =
+    'pragma journal_mode = wal; create table "x ""y" (n); insert into "x ""y" values (1), (2); create table empty (n)';
   using _open = database(join(directory.path, 'open'), two);
   database(join(directory.path, 'a b/closed?.sqlite3'), two).close();
   const files = readdirSync(directory.path, { recursive: true });
   const tables = { 'x "y': 2, empty: 0 };
-  expect(await counts(directory.path)).toEqual(['a b/closed?.sqlite3', 'open'].map((name) => ({ place: 'volume', name, tables })));
+  expect(await counts(directory.path)).toEqual(
+    ['a b/closed?.sqlite3', 'open'].map((name) => ({ place: 'volume', name, tables })),
+  );
   expect(readdirSync(directory.path, { recursive: true })).toEqual(files);
 });
 
-test("a file is read as its owner and never as root, and a link leads to no other volume", async () => {
+test('a file is read as its owner and never as root, and a link leads to no other volume', async () => {
   await using directory = await temporaryDirectory('sqlite-tables');
   const volume = join(directory.path, 'volume');
   mkdirSync(volume);
