@@ -9,6 +9,10 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'sealedContents: kv -> true': 'Narrows the type: an object cannot be written without its namespace.',
     'obstacleOf: spec -> true': 'Narrows the type: a valid template has a spec.',
   },
+  'controllers/src/stack-copy.ts': {
+    'stackCopyController: ownerOf(snapshot) -> true': 'A further run plans nothing.',
+    'namespaceCreation: source === undefined -> false': 'Narrows the type: a namespace outlasts its objects.',
+  },
   'compose/src/phases/host-verdicts.ts': {
     'hostRoutes: !backend -> false': 'Narrows the type: without a backend, there is no port.',
   },

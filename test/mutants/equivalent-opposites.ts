@@ -9,6 +9,7 @@ export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string
       'Any of them is a reason; only the message differs.',
     'dataObstacle: request.plan.services.find -> findLast': 'Any of them is a reason; only the message differs.',
   },
+  'controllers/src/stack-copy.ts': { 'ownerOf: metadata.ownerReferences?.find -> findLast': 'Only one can match.' },
   'compose/src/phases/host-verdicts.ts': {
     'hostRoutes: services.find -> findLast': 'Only one can match.',
     'hostRoutes: backend?.spec.ports?.find -> findLast': 'Only one can match.',

@@ -206,7 +206,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
     },
     {
       name: 'deletion of a copy',
-      code: { 'controllers/src/stack-copy.ts': { except: ['stackCopyController.watches'] } },
+      code: { 'controllers/src/stack-copy.ts': {} },
       tests: ['controllers/test/stack-copy.test.ts'],
     },
     {

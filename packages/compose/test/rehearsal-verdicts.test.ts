@@ -124,6 +124,16 @@ describe('tables', () => {
     expect(report([db({ a: 1 })], [db({ a: 0 }), db({}, { name: '', problem: 'late' })])[0]).toMatch(/^failed/);
   });
 
+  test('tables of the same name in other databases are compared apart', () => {
+    for (const other of [{ name: 'blog' }, { place: 'other' }])
+      expect(report([db({ a: 1 }), db({ a: 1 }, other)], [db({ a: 0 }), db({ a: 1 }, other)])).toEqual([
+        expect.stringMatching(/^failed: a of shop in db/),
+      ]);
+    expect(report([db({}, { problem: 'late' })], [db({ a: 0 })])).toEqual([
+      'unchecked: the tables of shop in db: late',
+    ]);
+  });
+
   test('a stack without a database, or with a new one, claims no check', () => {
     expect(report([], [])).toEqual(['unchecked: no PostgreSQL, MySQL, MariaDB or SQLite database was found']);
     expect(report([], [db({ a: 1 })])).toEqual([]);
@@ -228,7 +238,7 @@ describe('the verdict', () => {
     [
       'a crash after a new refusal',
       [web],
-      { refused: [api], refusedInControl: [to('web', 'b.test')] },
+      { refused: [api, to('web', 'c.test')], refusedInControl: [to('web', 'b.test')] },
       'NotRehearsed: web crashed, but web tried to reach api.test:443, which a copy cannot',
     ],
     [
@@ -256,6 +266,12 @@ describe('the verdict', () => {
       ...circumstances,
     });
     expect(verdict && `${verdict.phase}: ${verdict.message}`).toEqual(expected && expect.stringContaining(expected));
+  });
+
+  test.each([5433, 6432, 6543, 25060, 3306, 1433, 1521, 27017, 26257])('port %i is that of a database', (port) => {
+    expect(controlVerdict('release 1', '', [to('web', 'db.test', port), database]).message).toContain(
+      `:${port}, and a database`,
+    );
   });
 
   test('a failed control run names what the application has tried to reach', () => {

@@ -130,3 +130,44 @@ test('a kept copy is deleted when a node has stopped one of its pods, and a runn
   copy.end('NotRehearsed');
   expect(withData()).toEqual([]);
 });
+
+test('a kept copy outlasts a later one that never had data, and goes with its first eviction', () => {
+  const { begin, cluster, wait, withData } = shop();
+  const copy = begin('a', { keep: true });
+  cluster.create('pods', { metadata: { name: 'db', namespace: copy.namespace }, spec: {} });
+  copy.end('Failed');
+  wait(1_000);
+  cluster.create(resource, { metadata: { name: 'b', namespace: 'shop' }, spec: { stack: 'shop', keep: true } });
+  cluster.editStatus(resource, 'shop/b', { phase: 'NotRehearsed', finishedAt: formatTime(cluster.now.wallMs) });
+  wait();
+  expect(withData()).toEqual(['a']);
+  cluster.editStatus('pods', `${copy.namespace}/db`, { phase: 'Failed', reason: 'Evicted' });
+  wait();
+  expect(withData()).toEqual([]);
+});
+
+test('a finalizer keeps no data, and what appears after its copy has gone is deleted too', () => {
+  const { begin, cluster, names, wait, withData } = shop();
+  const copy = begin('a');
+  const { annotations } = cluster.at('namespaces', copy.namespace).metadata;
+  cluster.edit(resource, copy.key, (each) => ({
+    ...each,
+    metadata: { ...each.metadata, finalizers: ['x.test/hold'] },
+  }));
+  cluster.delete(resource, copy.key);
+  wait();
+  expect(withData()).toEqual([]);
+  cluster.create('namespaces', { metadata: { name: 'late', annotations } });
+  wait();
+  expect(withData()).toEqual([]);
+  const ownerReferences = [{ kind: 'StackCopy', uid: copy.uid }];
+  const metadata = { name: 'late', namespace: 'shop', ownerReferences, finalizers: ['x.test/hold'] };
+  cluster.create(snapshotResources.snapshots, { metadata });
+  wait();
+  expect(cluster.at(snapshotResources.snapshots, 'shop/late').metadata.deletionTimestamp).toBeDefined();
+  expect(stackCopyController.reconcile(cluster, 'shop', cluster.now).writes).toEqual([]);
+  expect([stackCopyController.reconcile(cluster, 'blog', cluster.now), names(resource)]).toEqual([
+    { writes: [] },
+    ['a'],
+  ]);
+});

@@ -38,7 +38,8 @@ function tablesOf(databases: readonly CountedDatabase[]): ReadonlyMap<string, Ta
 }
 
 function hasFewer(before: number | null, after: number | null | undefined): boolean {
-  return before !== null && after !== null && after !== undefined && after >= 0 && after < before;
+  const later = after ?? uncountedRows;
+  return later !== uncountedRows && later < (before ?? 0);
 }
 
 /** The keys of the tables that have fewer rows in the second count. */
@@ -65,7 +66,7 @@ export function tableLines(comparison: TableComparison): readonly RehearsalLine[
   const isKnown = ({ database }: Table): boolean =>
     !unknown.some(({ name, place }) => place === database.place && (name === '' || name === database.name));
   const compared = [...earlier.values()].filter((each) => later.has(each.key) || isKnown(each));
-  const filled = new Set([...later.values()].filter(({ key, rows }) => rows && !earlier.get(key)?.rows));
+  const filled = new Set([...later.values()].filter(({ key }) => !earlier.get(key)?.rows));
   const changes = compared.flatMap((table) => changeOf(table, later.get(table.key), filled, comparison) ?? []);
   const isUncounted = (table: Table | undefined): boolean => table?.rows === null || table?.rows === uncountedRows;
   const late = compared.filter((each) => isUncounted(each) || isUncounted(later.get(each.key)));
@@ -104,12 +105,12 @@ function changeOf(
   filled: Set<Table>,
   { accepted, before, draining }: TableComparison,
 ): RehearsalLine | undefined {
-  if (rows === null || rows === 0 || now?.rows === null) return undefined;
+  if (rows === null || rows === 0) return undefined;
   const title = before.length > 1 ? `${name} of ${titleOf(database)}` : name;
   const isTransient = draining.includes(key) || transientName.test(name);
   if (now !== undefined && now.rows !== 0) {
     if (!hasFewer(rows, now.rows) || isTransient) return undefined;
-    return line('warning', `${title}: ${rowsText(rows)} before, ${now.rows.toLocaleString('en')} after`);
+    return line('warning', `${title}: ${rowsText(rows)} before, ${now.rows?.toLocaleString('en')} after`);
   }
   const successor = filled.values().find((each) => each.rows === rows);
   if (successor !== undefined) {
