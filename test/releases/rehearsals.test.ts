@@ -137,6 +137,48 @@ test('a deploy follows only a pass, and a rollback asks about code that has fail
   expect(printed()).toContain('in the rehearsal of release 2, the earlier code failed on the migrated data');
 });
 
+describe('without a health check, a rehearsal waits for', () => {
+  const api = (version: number) => ({ api: { image: `api:${version}`, restart: 'always', ports: ['9000:9000'] } });
+  async function openTimed() {
+    const opened = await openShop();
+    const { cluster, copies, list } = opened;
+    const seenMs = new Map<string, number>();
+    /** How long the copy has had a running container of this image. */
+    const ageMs = (image: string): number => cluster.world.clock.wallMs() - (seenMs.get(image) ?? Infinity);
+    cluster.core.cache.onChange(() => {
+      for (const { spec, status } of copies().flatMap(({ metadata }) => list(resources.pods, metadata.name))) {
+        const image = spec.containers[0]?.image ?? '';
+        if (status?.phase === 'Running' && !seenMs.has(image)) seenMs.set(image, cluster.world.clock.wallMs());
+      }
+    });
+    return { ...opened, ageMs };
+  }
+  const loss = { code: 1, output: expect.stringContaining('orders: 5 rows before, 0 after') };
+
+  test('a database that starts', async () => {
+    const { ageMs, cluster, run } = await openTimed();
+    const starting = [{ place: 'db', name: '', tables: {}, problem: 'FATAL:  the database system is starting up' }];
+    cluster.copyObservers.countTables = async () =>
+      ageMs('db:1') < 25_000 ? starting : orders(ageMs('app:2') >= 0 ? 0 : 5);
+    expect(await run(shop(2), { rehearse: 'only' })).toMatchObject(loss);
+  });
+
+  test('a program that migrates before it opens its port', async () => {
+    const { ageMs, cluster, run } = await openTimed();
+    cluster.responseOf = ({ port }) =>
+      port === 9000 && ageMs('api:2') < 40_000 ? { status: 502, isClosed: true } : 200;
+    cluster.copyObservers.countTables = async () => orders(ageMs('api:2') < 39_000 ? 5 : 0);
+    expect(await run(shop(1, api(2)), { rehearse: 'only' })).toMatchObject(loss);
+  });
+
+  test('a worker that changes data in its first seconds', async () => {
+    const { ageMs, cluster, run } = await openTimed();
+    cluster.copyObservers.countTables = async () => orders(ageMs('worker:2') < 4_000 ? 5 : 0);
+    const worker = { image: 'worker:2', restart: 'always' };
+    expect(await run(shop(1, { worker }), { rehearse: 'only' })).toMatchObject(loss);
+  });
+});
+
 describe('the verdict is "not rehearsed", and nothing is deployed,', () => {
   const refused = (port: number) => async () => ({
     connections: [{ service: 'migrate', host: 'outside.test', port, protocol: 'TCP' }],

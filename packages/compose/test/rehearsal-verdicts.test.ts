@@ -1,7 +1,7 @@
 import { type CountedDatabase, parseTableCounts, type RefusedConnection, tableLine } from '@berth/api/internal';
 import { describe, expect, test } from 'vitest';
 import { isBroken, pageLines, pagesOf, workingPages } from '../src/copies/page-checks.ts';
-import { drainingTables, listed, type TableComparison, tableLines } from '../src/copies/table-losses.ts';
+import { drainingTables, latestCounts, listed, type TableComparison, tableLines } from '../src/copies/table-losses.ts';
 import { type Circumstances, controlVerdict, refusalLines, releaseVerdict } from '../src/copies/verdicts.ts';
 import type { HostAnswer, HostRoute } from '../src/phases/host-verdicts.ts';
 
@@ -90,6 +90,16 @@ describe('tables', () => {
       [`failed: o'a b: 1 row before, and the table is gone. If that is intended, pass --accept-loss 'o'\\''a b'`],
     ],
   ])('%s', (_title, before, after, expected) => expect(report([db(before)], [db(after)])).toEqual(expected));
+
+  test('the second count replaces only what it has reached', () => {
+    const silent = db({}, { name: '', problem: 'no answer' });
+    expect(latestCounts([db({ a: 9, b: 9, c: 9, d: 0, e: 9 })], [db({ a: 0, b: -1, c: null, d: -1 })])).toEqual([
+      db({ a: 0, b: 9, c: 9, d: -1 }),
+    ]);
+    expect(latestCounts([db({ a: 9 })], [silent])).toEqual([db({ a: 9 })]);
+    expect(latestCounts([silent], [db({ a: 9 })])).toEqual([db({ a: 9 })]);
+    expect(latestCounts([silent], [silent])).toEqual([silent]);
+  });
 
   test('only the named loss is accepted, and a flag without one causes a note', () => {
     expect(report([db({ a: 1, b: 1 })], [db({})], { accepted: ['a', 'c'] })).toEqual([

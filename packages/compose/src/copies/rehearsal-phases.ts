@@ -25,10 +25,11 @@ import { type CopyData, copyData } from './copy-data.ts';
 import { copyObstacle, fillCopy } from './copy-filling.ts';
 import { type CopiedRelease, type CopyInputs, copyInputs } from './copy-releases.ts';
 import { CopyLimit, type Settled, serviceLines, settle, writeRelease, writeServices } from './copy-rollout.ts';
+import { countAfterStart, untilListening } from './copy-starts.ts';
 import { type CopyService, copiedObjects, copiedServices } from './copy-workloads.ts';
 import { isBroken, pageLines, pagesOf, type WorkingPages, workingPages } from './page-checks.ts';
 import { type CopyChange, type RehearsalPorts, RehearsalRun } from './rehearsal-run.ts';
-import { drainingTables, listed, tableLines } from './table-losses.ts';
+import { drainingTables, latestCounts, listed, tableLines } from './table-losses.ts';
 import {
   controlVerdict,
   notRehearsed,
@@ -71,8 +72,10 @@ const steadyMs = 5_000;
 const rollbackLimits = { steadyMs: 2_000, restartsMax: 3, patienceMs: 3_000 };
 /** Each count of the tables ends after this time, and the report names those that it has not reached. */
 const countSeconds = 5;
-/** The second count of the control run looks for queues, which are small. */
+/** A second count follows at the end of each run. It finds queues, and what a program has changed late in its start. */
 const recountSeconds = 1;
+/** In the control run, a proxy may give 502 to 504 for a usual page this long, while the program behind it starts. */
+const pageStartMs = 20_000;
 const pagesAtOnce = 4;
 const pageRetryMs = 500;
 
@@ -191,20 +194,24 @@ async function runControl(rehearsal: Rehearsal): Promise<StepResult> {
   const usual = (known?.items ?? []).flatMap(({ host, isAsset, path }) => (isAsset ? [] : { host, path }));
   const isMissing = (answer: HostAnswer): boolean => isError(answer) && expected.includes(answer.route.key);
   const pages = { routes, wanted: pagesOf(routes, usual) };
-  const { failures, found, lines } = await start(rehearsal, serving, () =>
-    Promise.all([
-      requestPages(run, pages, (each) => (isMissing(each) ? patienceMs(each, 0) : 0)),
-      ports.countTables(countSeconds),
-    ]),
-  );
-  const [answers = [], first = []] = found ?? [];
+  // A usual page has worked in production, but may need something outside the copy.
+  const patience = (each: HostAnswer): number => {
+    if (isMissing(each)) return patienceMs(each, 0);
+    if (!isError(each) || !usual.some(({ host, path }) => host + path === each.route.key)) return 0;
+    return each.status > 500 ? pageStartMs : steadyMs;
+  };
+  const { failures, found, lines } = await start(rehearsal, serving, async () => ({
+    first: await countAfterStart(run, countSeconds),
+    answers: await requestPages(run, pages, patience),
+  }));
+  const { answers = [], first = [] } = found ?? {};
   const [second, { connections: refused }] = await Promise.all([ports.countTables(recountSeconds), ports.refusals()]);
   const [failure] = [...failures.map(({ text }) => text), ...answers.filter(isMissing).map(errorText)];
   if (failure !== undefined) return controlVerdict(serving.title, failure, refused);
   const control = stored({
     usual,
     working: workingPages(answers),
-    tables: first,
+    tables: latestCounts(first, second),
     draining: drainingTables(first, second),
     refused,
   });
@@ -236,19 +243,20 @@ async function judged(
 }
 
 async function runRelease(rehearsal: Rehearsal): Promise<StepResult> {
-  const { planned, run } = rehearsal;
+  const { planned, run, servicesOf, serving } = rehearsal;
   const { draining, tables: before, usual, working } = observationsOf(run);
   const routes = hostRoutes(planned.objects);
   const patience = (each: HostAnswer): number => (isBroken(each, working, routes) ? patienceMs(each, 0) : 0);
   const { failures, found, lines } = await start(rehearsal, planned, async () => {
+    const late = await untilListening(run, servicesOf(planned), serving ? servicesOf(serving) : []);
     const answers = await requestPages(run, { routes, wanted: pagesOf(routes, usual) }, patience);
     // A program that migrates at its start has done so when it answers.
-    return { answers, after: await run.ports.countTables(countSeconds) };
+    return { answers, late, after: await countAfterStart(run, countSeconds) };
   });
   if (found === undefined) return { ...(await judged(rehearsal, failures, 'Checking')), lines };
   const tables = tableLines({
     before,
-    after: found.after,
+    after: latestCounts(found.after, await run.ports.countTables(recountSeconds)),
     draining,
     accepted: run.ports.copy.spec.acceptedLosses ?? [],
   });
@@ -268,7 +276,13 @@ async function runRelease(rehearsal: Rehearsal): Promise<StepResult> {
   return {
     ...(await judged(rehearsal, all, 'Checking')),
     services,
-    lines: [...lines, ...pageLines(found.answers, working, routes), ...tables, ...omissionLines(rehearsal)],
+    lines: [
+      ...lines,
+      ...pageLines(found.answers, working, routes),
+      ...tables,
+      ...found.late,
+      ...omissionLines(rehearsal),
+    ],
   };
 }
 

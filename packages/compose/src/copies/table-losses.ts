@@ -53,6 +53,28 @@ export function drainingTables(
     .map(({ key }) => key);
 }
 
+/** The state at the second count, which is shorter. The first count supplies what the second has not reached. */
+export function latestCounts(
+  first: readonly CountedDatabase[],
+  second: readonly CountedDatabase[],
+): readonly CountedDatabase[] {
+  const whole = second.filter(({ problem }) => problem === undefined);
+  const isSame = (one: CountedDatabase, other: CountedDatabase): boolean =>
+    one.place === other.place && one.name === other.name;
+  const hasAnswered = ({ place }: CountedDatabase): boolean =>
+    whole.some((each) => each.place === place) && !second.some((each) => each.place === place && each.name === '');
+  const updated = whole.map((database) => {
+    const known = new Map(Object.entries(first.find((each) => isSame(each, database))?.tables ?? {}));
+    const tables = Object.entries(database.tables).map(([name, rows]) => {
+      const earlier = known.get(name) ?? null;
+      return [name, rows === null ? earlier : rows === uncountedRows ? earlier || rows : rows] as const;
+    });
+    return { ...database, tables: Object.fromEntries(tables) };
+  });
+  const others = first.filter((each) => !(each.name === '' && hasAnswered(each)));
+  return [...updated, ...others.filter((each) => !whole.some((other) => isSame(each, other)))];
+}
+
 export function listed(names: readonly string[], separator = ', '): string {
   const more = names.length > namedMax ? ` and ${names.length - namedMax} more` : '';
   return names.slice(0, namedMax).join(separator) + more;

@@ -19,6 +19,8 @@ export interface PodResponse {
   readonly cookies?: readonly string[] | undefined;
   /** The port accepts connections on `localhost`, but not at the pod's address. */
   readonly isLoopbackOnly?: boolean;
+  /** The port accepts no connection. */
+  readonly isClosed?: boolean;
 }
 
 /** What a release needs of the leader, or of the command if the servers are of 0.4.0. */

@@ -102,9 +102,11 @@ async function requestPod(
   const route = { kind: 'node', nodeName: pod.spec.nodeName, podUid: pod.metadata.uid } as const;
   const connect = (atPodAddress: boolean) =>
     outbound.connectToTarget({ port, route: { ...route, atPodAddress } }, AbortSignal.any([signal, done.signal]));
+  let isConnected = false;
   try {
     const connection = await connect(true).catch(async () => void (await connect(false)).destroy());
     if (connection === undefined) return { status: 502, isLoopbackOnly: true };
+    isConnected = true;
     done.signal.addEventListener('abort', () => connection.destroy(new Error('the request has ended')));
     const headers = {
       'user-agent': 'berth',
@@ -127,7 +129,7 @@ async function requestPod(
     };
   } catch {
     signal.throwIfAborted();
-    return { status: done.signal.aborted ? 504 : 502 };
+    return { status: done.signal.aborted ? 504 : 502, ...(!isConnected && { isClosed: true }) };
   } finally {
     done.abort();
   }
