@@ -137,6 +137,18 @@ test('a deploy follows only a pass, and a rollback asks about code that has fail
   expect(printed()).toContain('in the rehearsal of release 2, the earlier code failed on the migrated data');
 });
 
+test('the services of each run stay ready for five seconds before the second count', async () => {
+  const { cluster, run } = await openShop();
+  const timesMs: number[] = [];
+  cluster.copyObservers.countTables = async () => {
+    timesMs.push(cluster.world.clock.wallMs());
+    return orders(5);
+  };
+  await run(shop(2), { rehearse: 'only' });
+  const [first = 0, second = 0, third = 0, fourth = 0] = timesMs;
+  expect([second - first, fourth - third].map((ms) => Math.round(ms / 1_000))).toEqual([5, 5]);
+});
+
 describe('without a health check, a rehearsal waits for', () => {
   const api = (version: number) => ({ api: { image: `api:${version}`, restart: 'always', ports: ['9000:9000'] } });
   async function openTimed() {
