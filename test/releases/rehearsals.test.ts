@@ -149,6 +149,24 @@ test('the services of each run stay ready for five seconds before the second cou
   expect([second - first, fourth - third].map((ms) => Math.round(ms / 1_000))).toEqual([5, 5]);
 });
 
+test.each([
+  ['once passes with a warning', 1, 0, 'worker only after a restart'],
+  ['after each start fails', Infinity, 1, '✗ worker'],
+])('a worker that crashes %s', async (_title, crashes, code, text) => {
+  const { cluster, copies, list, run } = await openShop();
+  cluster.world.timers.every(250, () => {
+    for (const pod of copies().flatMap(({ metadata }) => list(resources.pods, metadata.name))) {
+      const { name, restartCount = 0, state } = pod.status?.containerStatuses?.[0] ?? {};
+      const ranMs = cluster.world.clock.wallMs() - Date.parse(state?.running?.startedAt ?? '');
+      if (name === 'worker' && restartCount < crashes && ranMs >= (restartCount === 0 ? 4_000 : 12_000))
+        cluster.crash(pod);
+    }
+  });
+  const worker = { image: 'worker:2', restart: 'always' };
+  const result = await run(shop(1, { worker }), { rehearse: 'only' });
+  expect(result).toMatchObject({ code, output: expect.stringContaining(text) });
+});
+
 describe('without a health check, a rehearsal waits for', () => {
   const api = (version: number) => ({ api: { image: `api:${version}`, restart: 'always', ports: ['9000:9000'] } });
   async function openTimed() {

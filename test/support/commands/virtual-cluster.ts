@@ -100,6 +100,7 @@ export class VirtualCluster implements AsyncDisposable {
   protected readonly parts: AsyncDisposableStack = new AsyncDisposableStack();
   #releases: AsyncDisposable | undefined;
   #directory: string | undefined;
+  #nodes: NodeModel | undefined;
   #interruption: { readonly atMs: number; run(): Promise<void> } | undefined;
 
   /**
@@ -196,6 +197,7 @@ export class VirtualCluster implements AsyncDisposable {
       ofNewPod: (pod: Stored<Pod>) => ofNewPod(pod, nodes),
     });
     const nodes: NodeModel = parts.use(new NodeModel(core, parts.use(servers), times, state.withheld));
+    this.#nodes = nodes;
     return { servers, nodes };
   }
 
@@ -205,6 +207,14 @@ export class VirtualCluster implements AsyncDisposable {
     parts.use(startCoreLoops(core, { apiServers: () => [], earlierServers: () => [], ...ports, sessions, usage }));
     this.#startReleases();
     parts.defer(async () => await this.#releases?.[Symbol.asyncDispose]());
+  }
+
+  /** The containers of a pod on a modelled node crash, and start again. */
+  crash({ metadata, spec }: Stored<Pod>): void {
+    this.#nodes?.nodes
+      .get(spec.nodeName ?? '')
+      ?.pods.get(metadata.uid)
+      ?.restart();
   }
 
   /** How a pod answers the request of a release. A number is a status. */

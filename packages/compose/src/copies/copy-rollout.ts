@@ -29,12 +29,18 @@ interface Watching {
   steadyMs(service: CopyService): number;
   /** A service fails at this many restarts. By default, the rule of a deploy applies. */
   readonly restartsMax?: number;
+  /** A service that has crashed must show that it has recovered. */
+  readonly awaitsRecovery?: boolean;
 }
 
 const pollMs = 250;
 const defaultTimeoutSeconds = 600;
 /** A pod can be unschedulable while its predecessor stops. */
 const schedulingMs = 20_000;
+/** A container that has crashed has recovered when it has run this long. */
+const recoveryMs = 20_000;
+/** A program may crash this long while another one starts. */
+const crashingMs = 60_000;
 
 /** Makes the copy have exactly these objects. A repetition starts nothing a second time. */
 export async function writeRelease(
@@ -83,9 +89,14 @@ export async function settle(
     const hasFailed = ({ name, step }: ServiceReport): boolean =>
       step === 'failed' || restartsOf(live.get(name)) >= (watching.restartsMax ?? Infinity);
     const failed = reports.filter(hasFailed);
-    if (failed.length > 0 || verdictOf(reports) === 'ready')
-      return { live, failures: failed.map((each) => failureOf(each, live)) };
+    if (failed.length > 0) return { live, failures: failed.map((each) => failureOf(each, live)) };
+    const crashed = watching.awaitsRecovery ? services.filter(({ name }) => lastCrashMs(live.get(name)) > 0) : [];
+    const crashing = crashed.filter(({ name }) => lastCrashMs(live.get(name)) - beginMs >= crashingMs);
+    if (crashing.length > 0) return { live, failures: crashing.map(({ name }) => crashFailure(name, live)) };
+    const hasRecovered = crashed.every(({ name }) => nowMs - lastCrashMs(live.get(name)) >= recoveryMs);
+    if (verdictOf(reports) === 'ready' && hasRecovered) return { live, failures: [] };
     if (nowMs - beginMs < timeoutSeconds * 1_000) continue;
+    if (verdictOf(reports) === 'ready') return { live, failures: crashed.map(({ name }) => crashFailure(name, live)) };
     const late = reports.filter(({ step }) => step === 'starting');
     const running = late.find(({ name }) => services.some((each) => each.name === name && mustEnd(each)));
     if (running)
@@ -105,6 +116,18 @@ const statusesOf = (live: LiveService | undefined) =>
 
 function restartsOf(live: LiveService | undefined): number {
   return statusesOf(live).reduce((sum, { restartCount = 0 }) => sum + restartCount, 0);
+}
+
+/** When a running container of the service has last started after a crash, or else 0. */
+function lastCrashMs(live: LiveService | undefined): number {
+  const startsMs = statusesOf(live)
+    .filter(({ lastState, restartCount = 0 }) => restartCount > 0 && lastState?.terminated?.exitCode !== 0)
+    .map(({ state }) => parseTime(state?.running?.startedAt ?? '') ?? 0);
+  return Math.max(0, ...startsMs);
+}
+
+function crashFailure(name: string, live: Live): ReleaseFailure {
+  return { service: name, text: `${name}: keeps crashing, with ${restartsOf(live.get(name))} restarts so far` };
 }
 
 /** `exit code 0 after 48 s`, for a service whose container has ended. */

@@ -138,7 +138,8 @@ async function start<T>(
   const found = await inspect();
   const leftMs = (each: CopyService): number =>
     Math.max(limits.steadyMs, limits.restartsMax ? 0 : each.monitorMs) - (clock.wallMs() - readyMs);
-  return { ...withLines(await settle(run, services, { ...limits, steadyMs: leftMs })), found };
+  const watching = { ...limits, steadyMs: leftMs, awaitsRecovery: limits.restartsMax === undefined };
+  return { ...withLines(await settle(run, services, watching)), found };
 }
 
 /** Requests the pages. One for which `patience` gives a time is requested again until that is over. */
