@@ -24,6 +24,8 @@ export interface CopyData {
   readonly claims: readonly Claim[];
   /** By host directory, the claim that has its copy. */
   readonly directories: ReadonlyMap<string, string>;
+  /** The host directories that backups will include only after this release. */
+  readonly newDirectories: readonly string[];
 }
 
 /** A host directory has no size. The limits of copies apply instead. */
@@ -59,7 +61,10 @@ export function copyData({ claims, planned, plannedClaims, serving }: CopyInputs
     const parts = group.map((claim) => [nameOf(claim), paths.filter((path) => holderOf(path) === claim)]);
     return snapshotOf(name, Object.fromEntries(parts), copy);
   });
-  return { sources, snapshots, claims: [...filled, ...empty.map((each) => claimLike(each))], directories };
+  const known = sources.flatMap(hostDirectoriesOf);
+  const newDirectories = plannedClaims.flatMap(hostDirectoriesOf).filter((path) => !known.includes(path));
+  const all = [...filled, ...empty.map((each) => claimLike(each))];
+  return { sources, snapshots, claims: all, directories, newDirectories };
 }
 
 function snapshotOf(name: string, parts: SnapshotGroup, { metadata: owner }: StackCopy): VolumeSnapshot {

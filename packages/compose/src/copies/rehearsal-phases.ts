@@ -32,6 +32,7 @@ import { type CopyChange, type RehearsalPorts, RehearsalRun } from './rehearsal-
 import { drainingTables, latestCounts, listed, tableLines } from './table-losses.ts';
 import {
   controlVerdict,
+  isNewPath,
   notRehearsed,
   outsideDatabase,
   type ReleaseFailure,
@@ -228,7 +229,7 @@ function observationsOf({ status }: RehearsalRun): Observations {
 
 /** The verdict of these failures, or else the next phase. */
 async function judged(
-  { planned, run, servicesOf, serving }: Rehearsal,
+  { data: { newDirectories }, planned, run, servicesOf, serving }: Rehearsal,
   failures: readonly ReleaseFailure[],
   next: ActiveCopyPhase,
 ): Promise<CopyChange> {
@@ -238,7 +239,8 @@ async function judged(
     serving?.workloads.some(({ workload }) => workload.metadata.name === objectName(name));
   const refused = connections.filter(({ host }) => !isRemoved(host));
   const readOnlyPaths = new Map(servicesOf(planned).map((each) => [each.name, each.readOnlyPaths]));
-  const verdict = releaseVerdict(failures, { refused, refusedInControl: observationsOf(run).refused, readOnlyPaths });
+  const refusedInControl = observationsOf(run).refused;
+  const verdict = releaseVerdict(failures, { refused, refusedInControl, readOnlyPaths, newDirectories });
   if (verdict !== undefined || silentNodes.length === 0) return verdict ?? { phase: next };
   return notRehearsed(`the node ${listed(silentNodes)} has not said which connections it has refused`);
 }
@@ -287,7 +289,7 @@ async function runRelease(rehearsal: Rehearsal): Promise<StepResult> {
   };
 }
 
-function omissionLines({ omitted, planned, request, servicesOf }: Rehearsal): readonly RehearsalLine[] {
+function omissionLines({ data, omitted, planned, request, servicesOf }: Rehearsal): readonly RehearsalLine[] {
   const schedules = request.plan.services.filter(({ workload }) => workload.kind === 'CronJob').map(({ name }) => name);
   const checks = servicesOf(planned).filter(({ role }) => role === 'check');
   const missing = Object.entries(request.plan.copyRuns ?? {}).filter(
@@ -298,7 +300,10 @@ function omissionLines({ omitted, planned, request, servicesOf }: Rehearsal): re
     ...(schedules.length > 0 ? [`no schedule ran: ${listed(schedules)}`] : []),
     ...missing.map(([name]) => `the check ${name} is not part of this release`),
     ...servicesOf(planned).flatMap(({ name, readOnlyPaths }) =>
-      readOnlyPaths.length > 0 ? `${name} could only read ${listed(readOnlyPaths)}, which backups leave out too` : [],
+      [...Map.groupBy(readOnlyPaths, (path) => isNewPath(path, data.newDirectories))].map(
+        ([isNew, paths]) =>
+          `${name} could only read ${listed(paths)}, which ${isNew ? 'this release is the first to keep' : 'backups leave out too'}`,
+      ),
     ),
   ].map((text) => ({ subject: 'services', result: 'unchecked', text }));
 }

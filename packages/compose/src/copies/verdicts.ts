@@ -1,4 +1,5 @@
 // Whether a failure in a copy is the fault of the release.
+import { isWithin } from '@berth/api/backup';
 import type { RefusedConnection, RehearsalLine, RehearsalVerdict } from '@berth/api/internal';
 import { listed } from './table-losses.ts';
 
@@ -18,6 +19,7 @@ export interface Circumstances {
   readonly refusedInControl: readonly RefusedConnection[];
   /** By service, the host paths that it could not write. */
   readonly readOnlyPaths: ReadonlyMap<string, readonly string[]>;
+  readonly newDirectories: readonly string[];
 }
 
 /** Those of PostgreSQL and its poolers, MySQL, SQL Server, Oracle, MongoDB and CockroachDB. */
@@ -76,7 +78,7 @@ export function releaseVerdict(failures: readonly ReleaseFailure[], circumstance
 
 function excuseOf(
   { service = '' }: ReleaseFailure,
-  { readOnlyPaths, refused, refusedInControl }: Circumstances,
+  { newDirectories, readOnlyPaths, refused, refusedInControl }: Circumstances,
 ): string | undefined {
   const attempt = refused.find(
     (each) =>
@@ -86,8 +88,13 @@ function excuseOf(
   );
   if (attempt !== undefined) return `${attemptText(attempt)}, which a copy cannot`;
   const [path] = readOnlyPaths.get(service) ?? [];
-  return (
-    path &&
-    `${service} cannot write to ${path} in a copy. Add ":ro" if it only reads that path, or else use a named volume`
-  );
+  if (path === undefined) return undefined;
+  const advice = isNewPath(path, newDirectories)
+    ? ', because this release is the first to keep it. Later releases are rehearsed with it'
+    : '. Add ":ro" if it only reads that path, or else use a named volume';
+  return `${service} cannot write to ${path} in a copy${advice}`;
+}
+
+export function isNewPath(path: string, newDirectories: readonly string[]): boolean {
+  return newDirectories.some((directory) => isWithin(directory, path));
 }
