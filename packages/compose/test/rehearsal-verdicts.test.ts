@@ -54,6 +54,7 @@ describe('tables', () => {
       { delayed_jobs: 0 },
       ['warning: delayed_jobs: 3 rows before, 0 after; it seems to be a queue or a cache'],
     ],
+    ['many jobs that were not shrinking', { jobs: 100 }, { jobs: 0 }, [lost('jobs', '100 rows before, 0 after')]],
     ['a shorter queue', { sessions: 3 }, { sessions: 1 }, [intact('1 with 3 rows')]],
     ['a dropped queue', { jobs: 3 }, {}, [lost('jobs', '3 rows before, and the table is gone')]],
     [

@@ -18,7 +18,10 @@ interface Table {
 
 /** Programs empty their queues, sessions and caches by themselves. */
 const transientName =
-  /(?:^|[._])(?:jobs?|queue|sessions?|caches?|locks?|outbox)$|(?:^|[._])(?:solid_(?:queue|cache|cable)|oban|pgboss|graphile_worker|river|good_job|django_q|procrastinate)[._]/i;
+  /(?:^|[._])(?:queue|sessions?|caches?|locks?|outbox)$|(?:^|[._])(?:solid_(?:queue|cache|cable)|oban|pgboss|graphile_worker|river|good_job|django_q|procrastinate)[._]/i;
+/** An application can also keep its own records under this name, so only a short table counts as a queue. */
+const jobsName = /(?:^|[._])jobs?$/i;
+const fewRows = 100;
 /** A line names this many tables. */
 const namedMax = 8;
 
@@ -129,7 +132,8 @@ function changeOf(
 ): RehearsalLine | undefined {
   if (rows === null || rows === 0) return undefined;
   const title = before.length > 1 ? `${name} of ${titleOf(database)}` : name;
-  const isTransient = draining.includes(key) || transientName.test(name);
+  const isFew = rows !== uncountedRows && rows < fewRows;
+  const isTransient = draining.includes(key) || transientName.test(name) || (isFew && jobsName.test(name));
   if (now !== undefined && now.rows !== 0) {
     if (!hasFewer(rows, now.rows) || isTransient) return undefined;
     return line('warning', `${title}: ${rowsText(rows)} before, ${now.rows?.toLocaleString('en')} after`);
