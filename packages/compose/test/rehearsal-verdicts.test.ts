@@ -33,6 +33,9 @@ describe('tables', () => {
     ['an emptied table', { a: 2, b: 1 }, { a: 0, b: 1 }, [lost('a', '2 rows before, 0 after')]],
     ['a dropped table', { a: 1 }, {}, [lost('a', '1 row before, and the table is gone')]],
     ['fewer rows', { a: 2000 }, { a: 1000 }, ['warning: a: 2,000 rows before, 1,000 after']],
+    ['a tenth of the rows', { a: 100 }, { a: 10 }, ['warning: a: 100 rows before, 10 after']],
+    ['less than a tenth', { a: 100 }, { a: 9 }, [lost('a', '100 rows before, 9 after')]],
+    ['less than a tenth of few rows', { a: 99 }, { a: 1 }, ['warning: a: 99 rows before, 1 after']],
     ['a renamed table', { a: 3 }, { b: 3 }, [intact('1 with 3 rows'), 'note: a is gone, and the new b has 3 rows too']],
     [
       'moved rows',

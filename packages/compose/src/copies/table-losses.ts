@@ -22,6 +22,8 @@ const transientName =
 /** An application can also keep its own records under this name, so only a short table counts as a queue. */
 const jobsName = /(?:^|[._])jobs?$/i;
 const fewRows = 100;
+/** A table of more than a few rows counts as emptied if it keeps less than this part of them. */
+const keptPartMin = 0.1;
 /** A line names this many tables. */
 const namedMax = 8;
 
@@ -136,7 +138,8 @@ function changeOf(
   const isTransient = draining.includes(key) || transientName.test(name) || (isFew && jobsName.test(name));
   if (now !== undefined && now.rows !== 0) {
     if (!hasFewer(rows, now.rows) || isTransient) return undefined;
-    return line('warning', `${title}: ${rowsText(rows)} before, ${now.rows?.toLocaleString('en')} after`);
+    const text = `${title}: ${rowsText(rows)} before, ${now.rows?.toLocaleString('en')} after`;
+    return isFew || (now.rows ?? 0) >= rows * keptPartMin ? line('warning', text) : lossLine(text, name, accepted);
   }
   const successor = filled.values().find((each) => each.rows === rows);
   if (successor !== undefined) {
@@ -148,8 +151,13 @@ function changeOf(
     );
   }
   const loss = `${title}: ${rowsText(rows)} before, ${now ? '0 after' : 'and the table is gone'}`;
+  if (isTransient && now !== undefined && !accepted.includes(name))
+    return line('warning', `${loss}; it seems to be a queue or a cache`);
+  return lossLine(loss, name, accepted);
+}
+
+function lossLine(loss: string, name: string, accepted: readonly string[]): RehearsalLine {
   if (accepted.includes(name)) return line('warning', loss + acceptedSuffix(name));
-  if (isTransient && now !== undefined) return line('warning', `${loss}; it seems to be a queue or a cache`);
   return line('failed', `${loss}. If that is intended, pass --accept-loss ${shellWord(name)}`);
 }
 
