@@ -150,21 +150,45 @@ test('the services of each run stay ready for five seconds before the second cou
 });
 
 test.each([
-  ['once passes with a warning', 1, 0, 'worker only after a restart'],
-  ['after each start fails', Infinity, 1, '✗ worker'],
-])('a worker that crashes %s', async (_title, crashes, code, text) => {
+  ['once passes with a warning', 1, 4_000, 0, 'worker only after a restart'],
+  ['after each start fails', Infinity, 4_000, 1, '✗ worker'],
+  ['after each slow start fails', Infinity, 12_000, 1, '✗ worker'],
+])('a worker that crashes %s', async (_title, crashes, firstMs, code, text) => {
   const { cluster, copies, list, run } = await openShop();
   cluster.world.timers.every(250, () => {
     for (const pod of copies().flatMap(({ metadata }) => list(resources.pods, metadata.name))) {
       const { name, restartCount = 0, state } = pod.status?.containerStatuses?.[0] ?? {};
       const ranMs = cluster.world.clock.wallMs() - Date.parse(state?.running?.startedAt ?? '');
-      if (name === 'worker' && restartCount < crashes && ranMs >= (restartCount === 0 ? 4_000 : 12_000))
+      if (name === 'worker' && restartCount < crashes && ranMs >= (restartCount === 0 ? firstMs : 12_000))
         cluster.crash(pod);
     }
   });
   const worker = { image: 'worker:2', restart: 'always' };
   const result = await run(shop(1, { worker }), { rehearse: 'only' });
   expect(result).toMatchObject({ code, output: expect.stringContaining(text) });
+});
+
+test('a directory that the release adds is writable and empty in the copy', async () => {
+  const { cluster, copies, list, run } = await openShop();
+  const claims = new Set<string | undefined>();
+  cluster.core.cache.onChange(() => {
+    for (const { spec } of copies().flatMap(({ metadata }) => list(resources.pods, metadata.name)))
+      for (const { mountPath, name, readOnly } of spec.containers[0]?.volumeMounts ?? [])
+        if (mountPath === '/exports' && !readOnly)
+          claims.add(spec.volumes?.find((each) => each.name === name)?.persistentVolumeClaim?.claimName);
+  });
+  const worker = {
+    image: 'worker:2',
+    restart: 'always',
+    volumes: ['/srv/exports:/exports'],
+    'x-berth-backup': { '/exports': true },
+  };
+  const result = await run(shop(1, { worker }), { rehearse: 'only' });
+  expect(result).toMatchObject({
+    code: 0,
+    output: expect.stringContaining('/exports is new, so it started empty'),
+  });
+  expect([...claims]).toEqual(['directory-copy-1']);
 });
 
 describe('without a health check, a rehearsal waits for', () => {

@@ -82,7 +82,9 @@ describe('the callers of a real cluster', () => {
 
   test('the role view adds the endpoints that a permission on objects allows', async () => {
     const admitted = await admitting(clusters.real, own, await newUser('viewer', 'view'));
-    const reading = own.filter(({ id }) => !['restoreDeletedVolume', 'importVolume', 'exportVolume'].includes(id));
+    const reading = own.filter(
+      ({ id }) => !['restoreDeletedVolume', 'importVolume', 'exportVolume', 'sealNamespace'].includes(id),
+    );
     expect(admitted).toEqual(withCallers(reading, 'anyone', 'users', 'objects'));
   });
 

@@ -1,6 +1,5 @@
 import { type CountedDatabase, parseTableCounts, type RefusedConnection, tableLine } from '@berth/api/internal';
 import { describe, expect, test } from 'vitest';
-import { captureProblem } from '../src/copies/copy-filling.ts';
 import { isBroken, pageLines, pagesOf, workingPages } from '../src/copies/page-checks.ts';
 import { drainingTables, latestCounts, listed, type TableComparison, tableLines } from '../src/copies/table-losses.ts';
 import { type Circumstances, controlVerdict, refusalLines, releaseVerdict } from '../src/copies/verdicts.ts';
@@ -276,6 +275,12 @@ describe('the verdict', () => {
       { readOnlyPaths: new Map([['web', ['/srv/data/a']]]), newDirectories: ['/srv/other', '/srv/data'] },
       'cannot write to /srv/data/a in a copy, because this release is the first to keep it',
     ],
+    [
+      'a directory that started empty',
+      [web],
+      { emptyDirectories: new Map([['web', ['/srv/new']]]) },
+      'NotRehearsed: web crashed, but web may need files in /srv/new',
+    ],
     ['a database outside, after a success', [], { refused: [api, database] }, outside],
     ['a database outside, after a crash', [worker], { refused: [database] }, outside],
     ['lost rows, whatever was refused', [loss], { refused: [database] }, 'Failed: rows lost'],
@@ -285,16 +290,10 @@ describe('the verdict', () => {
       refusedInControl: [],
       readOnlyPaths: new Map(),
       newDirectories: [],
+      emptyDirectories: new Map(),
       ...circumstances,
     });
     expect(verdict && `${verdict.phase}: ${verdict.message}`).toEqual(expected && expect.stringContaining(expected));
-  });
-
-  test('a failed capture names the directories that the release adds', () => {
-    expect([[], ['/srv/new']].map((newDirectories) => captureProblem('it is missing', { newDirectories }))).toEqual([
-      'the data cannot be copied: it is missing',
-      expect.stringMatching(/^this release adds \/srv\/new, .* create it there .*it is missing/),
-    ]);
   });
 
   test.each([5433, 6432, 6543, 25060, 3306, 1433, 1521, 27017, 26257])('port %i is that of a database', (port) => {

@@ -26,6 +26,8 @@ export interface CopyData {
   readonly directories: ReadonlyMap<string, string>;
   /** The host directories that backups will include only after this release. */
   readonly newDirectories: readonly string[];
+  /** Those of them that no service uses yet. They may not exist, so their claims in the copy start empty. */
+  readonly emptyDirectories: readonly string[];
 }
 
 /** A host directory has no size. The limits of copies apply instead. */
@@ -41,10 +43,20 @@ export function copyData({ claims, planned, plannedClaims, serving }: CopyInputs
   );
   const { empty = [], sources = [] } = Object.groupBy(used, ({ spec }) => (spec?.volumeName ? 'sources' : 'empty'));
   const mounted = specs.flatMap(hostMountsOf).map(({ path }) => path);
+  const known = sources.flatMap(hostDirectoriesOf);
+  const newDirectories = plannedClaims.flatMap(hostDirectoriesOf).filter((path) => !known.includes(path));
+  const served = (serving?.workloads ?? []).flatMap(({ workload }) =>
+    hostMountsOf(templateOf(workload).spec ?? { containers: [] }),
+  );
+  const isUnused = (directory: string): boolean =>
+    ![...known, ...served.map(({ path }) => path)].some(
+      (path) => isWithin(directory, path) || isWithin(path, directory),
+    );
+  const emptyDirectories = outermostPaths(newDirectories.filter(isUnused));
   const pathsOf = (claim: Claim): readonly string[] =>
     [claim, ...plannedClaims.filter((each) => nameOf(each) === nameOf(claim))]
       .flatMap(hostDirectoriesOf)
-      .filter((directory) => mounted.some((path) => isWithin(directory, path)));
+      .filter((directory) => !isUnused(directory) && mounted.some((path) => isWithin(directory, path)));
   const directories = new Map<string, string>();
   const filled: Claim[] = [];
   const snapshots = groupsOf(sources, specs).map((group, index) => {
@@ -61,10 +73,13 @@ export function copyData({ claims, planned, plannedClaims, serving }: CopyInputs
     const parts = group.map((claim) => [nameOf(claim), paths.filter((path) => holderOf(path) === claim)]);
     return snapshotOf(name, Object.fromEntries(parts), copy);
   });
-  const known = sources.flatMap(hostDirectoriesOf);
-  const newDirectories = plannedClaims.flatMap(hostDirectoriesOf).filter((path) => !known.includes(path));
-  const all = [...filled, ...empty.map((each) => claimLike(each))];
-  return { sources, snapshots, claims: all, directories, newDirectories };
+  const blank = emptyDirectories.map((path) => {
+    const name = `directory-copy-${directories.size + 1}`;
+    directories.set(path, name);
+    return claimLike(plannedClaims.find((each) => hostDirectoriesOf(each).includes(path)) as Claim, { name });
+  });
+  const all = [...filled, ...empty.map((each) => claimLike(each)), ...blank];
+  return { sources, snapshots, claims: all, directories, newDirectories, emptyDirectories };
 }
 
 function snapshotOf(name: string, parts: SnapshotGroup, { metadata: owner }: StackCopy): VolumeSnapshot {
@@ -80,8 +95,8 @@ function snapshotOf(name: string, parts: SnapshotGroup, { metadata: owner }: Sta
 }
 
 interface Filling {
-  readonly source: NonNullable<NonNullable<Claim['spec']>['dataSourceRef']>;
-  readonly part: string;
+  readonly source?: NonNullable<NonNullable<Claim['spec']>['dataSourceRef']>;
+  readonly part?: string;
   /** Of the claim for a host directory. */
   readonly name?: string;
 }
@@ -92,7 +107,7 @@ function claimLike({ metadata, spec }: Claim, filling?: Filling): Claim {
   const placement = metadata.annotations?.[volumePlacementAnnotation];
   const annotations = {
     ...(placement !== undefined && { [volumePlacementAnnotation]: placement }),
-    ...(filling && { [snapshotPartAnnotation]: filling.part }),
+    ...(filling?.part !== undefined && { [snapshotPartAnnotation]: filling.part }),
   };
   return {
     apiVersion: 'v1',
@@ -102,7 +117,7 @@ function claimLike({ metadata, spec }: Claim, filling?: Filling): Claim {
       accessModes,
       resources: filling?.name === undefined ? resources : { requests: { storage: directorySize } },
       ...(storageClassName !== undefined && { storageClassName }),
-      ...(filling && { dataSourceRef: filling.source }),
+      ...(filling?.source && { dataSourceRef: filling.source }),
     },
   };
 }

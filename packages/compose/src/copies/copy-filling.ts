@@ -10,7 +10,6 @@ import { claimsOf, dataNames, snapshotsPath } from '../phases/stack-snapshots.ts
 import type { CopyData } from './copy-data.ts';
 import type { CopyService } from './copy-workloads.ts';
 import type { RehearsalRun } from './rehearsal-run.ts';
-import { listed } from './table-losses.ts';
 
 const pollMs = 100;
 /** The namespace and the claims need no copying, so the rehearsal ends if they take longer. */
@@ -47,7 +46,7 @@ export async function fillCopy(run: RehearsalRun, data: CopyData): Promise<reado
     for (; ; await world.timers.sleep(pollMs)) {
       const { status } = await client.json<VolumeSnapshot>({ path: `${snapshotsPath(source)}/${metadata.name}` });
       if (status?.readyToUse === true) break;
-      if (status?.error !== undefined) throw new Error(captureProblem(status.error.message ?? '', data));
+      if (status?.error !== undefined) throw new Error(`the data cannot be copied: ${status.error.message ?? ''}`);
     }
   const path = pathOf(resourceOf(resources.persistentVolumeClaims), target.namespace);
   await Promise.all(data.claims.map((body) => created(client, { path, body })));
@@ -59,15 +58,9 @@ export async function fillCopy(run: RehearsalRun, data: CopyData): Promise<reado
   });
   if (data.sources.length === 0) return [{ subject: 'copy', result: 'note', text: 'the stack has no data yet' }];
   const seconds = ((world.clock.wallMs() - beginMs) / 1_000).toFixed(1);
-  const names = dataNames(data.sources, { directories: [...data.directories.keys()] });
+  const directories = [...data.directories.keys()].filter((path) => !data.emptyDirectories.includes(path));
+  const names = dataNames(data.sources, { directories });
   return [{ subject: 'copy', result: 'passed', text: `${names} in ${seconds} s` }];
-}
-
-/** A deploy creates a new directory, but a capture needs it before. The node's own advice is meant for a backup. */
-export function captureProblem(message: string, { newDirectories }: Pick<CopyData, 'newDirectories'>): string {
-  const cause = `the data cannot be copied: ${message}`;
-  if (newDirectories.length === 0) return cause;
-  return `this release adds ${listed(newDirectories)}, and a new directory must exist on its node before a rehearsal. If it is missing, create it there (${cause})`;
 }
 
 /** A text from `isDone` says what it waits for. */

@@ -9,6 +9,8 @@ import type { RehearsalRun } from './rehearsal-run.ts';
 const retryMs = 500;
 const databaseStartMs = 30_000;
 const portSeconds = 60;
+/** Nothing shows when a program without a health check and a port has started, and a framework can take ten seconds. */
+export const workerWatchMs = 15_000;
 /** What the count says about a server that starts, or that recovers from the capture. */
 const startingServer =
   /starting up|not yet accepting|in recovery mode|on socket .* (?:No such file|Connection refused)|ERROR 200[23]/;
@@ -32,6 +34,23 @@ function uncheckedPorts({ role, workload }: CopyService): readonly number[] {
     .flatMap(({ containerPort, protocol = 'TCP' }) => (protocol === 'TCP' ? containerPort : []));
 }
 
+function isChanged({ workload }: CopyService, earlier: readonly CopyService[]): boolean {
+  return !earlier.some((each) => deepEqual(templateOf(each.workload), templateOf(workload)));
+}
+
+/** The names of the changed services that are watched for `workerWatchMs`. */
+export function unobservableServices(
+  services: readonly CopyService[],
+  earlier: readonly CopyService[],
+): readonly string[] {
+  const isUnobservable = ({ role, workload }: CopyService): boolean =>
+    role === 'serves' &&
+    !templateOf(workload).spec?.containers.some(
+      (each) => each.readinessProbe ?? each.startupProbe ?? each.ports?.length,
+    );
+  return services.filter((each) => isUnobservable(each) && isChanged(each, earlier)).map(({ name }) => name);
+}
+
 /** Waits until each changed service listens on one of its ports, because many programs migrate before that. */
 export async function untilListening(
   { ports, target }: RehearsalRun,
@@ -39,8 +58,6 @@ export async function untilListening(
   earlier: readonly CopyService[],
 ): Promise<readonly RehearsalLine[]> {
   const { clock, timers } = target.world;
-  const isChanged = ({ workload }: CopyService): boolean =>
-    !earlier.some((each) => deepEqual(templateOf(each.workload), templateOf(workload)));
   const isListening = async (service: CopyService): Promise<boolean> => {
     const pod = (await liveServices(target, services)).get(service.name)?.pods[0]?.metadata.name;
     if (pod === undefined) return true;
@@ -50,7 +67,7 @@ export async function untilListening(
   };
   const endMs = clock.wallMs() + portSeconds * 1_000;
   const lines = services
-    .filter((each) => uncheckedPorts(each).length > 0 && isChanged(each))
+    .filter((each) => uncheckedPorts(each).length > 0 && isChanged(each, earlier))
     .map(async (service): Promise<readonly RehearsalLine[]> => {
       for (; clock.wallMs() < endMs; await timers.sleep(retryMs)) if (await isListening(service)) return [];
       const text = `${service.name} has opened no port within ${portSeconds} s, so it may still change data. With a healthcheck, a rehearsal waits for it`;

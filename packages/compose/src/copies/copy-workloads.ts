@@ -35,6 +35,8 @@ export interface CopyService extends FollowedService {
   readonly monitorMs: number;
   /** The host paths that it may write in production, but only read in the copy. */
   readonly readOnlyPaths: readonly string[];
+  /** The host directories of which it mounts a copy. */
+  readonly directories: readonly string[];
 }
 
 type Labels = Readonly<Record<string, string>>;
@@ -95,6 +97,9 @@ export function copiedServices({ workloads }: CopiedRelease, place: CopyPlace): 
     };
     return {
       ...{ name, role, readOnlyPaths },
+      directories: [...place.directories].flatMap(([path, claim]) =>
+        template.spec?.volumes?.some((volume) => volume.name === claim) ? path : [],
+      ),
       workload: role === 'check' ? checkJob(metadata, template) : singleReplica(workload, role, metadata, template),
       waitsFor: dependencies.map((each) => dependencyOf(each, each.name)),
       monitorMs: 'minReadySeconds' in workload.spec ? (workload.spec.minReadySeconds ?? 0) * 1_000 : 0,

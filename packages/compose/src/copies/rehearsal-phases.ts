@@ -25,7 +25,7 @@ import { type CopyData, copyData } from './copy-data.ts';
 import { copyObstacle, fillCopy } from './copy-filling.ts';
 import { type CopiedRelease, type CopyInputs, copyInputs } from './copy-releases.ts';
 import { CopyLimit, type Settled, serviceLines, settle, writeRelease, writeServices } from './copy-rollout.ts';
-import { countAfterStart, untilListening } from './copy-starts.ts';
+import { countAfterStart, unobservableServices, untilListening, workerWatchMs } from './copy-starts.ts';
 import { type CopyService, copiedObjects, copiedServices } from './copy-workloads.ts';
 import { isBroken, pageLines, pagesOf, type WorkingPages, workingPages } from './page-checks.ts';
 import { type CopyChange, type RehearsalPorts, RehearsalRun } from './rehearsal-run.ts';
@@ -126,7 +126,9 @@ async function start<T>(
   { contents, data, run, servicesOf }: Rehearsal,
   release: CopiedRelease,
   inspect: () => Promise<T>,
-  limits: { readonly steadyMs: number; readonly restartsMax?: number } = { steadyMs },
+  limits: { readonly steadyMs: number; readonly restartsMax?: number; readonly workers?: readonly string[] } = {
+    steadyMs,
+  },
 ): Promise<Settled & { readonly found?: T; readonly lines: readonly RehearsalLine[] }> {
   const { clock } = run.target.world;
   const services = servicesOf(release).filter(({ role }) => role !== 'check');
@@ -138,7 +140,12 @@ async function start<T>(
   const readyMs = clock.wallMs();
   const found = await inspect();
   const leftMs = (each: CopyService): number =>
-    Math.max(limits.steadyMs, limits.restartsMax ? 0 : each.monitorMs) - (clock.wallMs() - readyMs);
+    Math.max(
+      limits.steadyMs,
+      limits.restartsMax ? 0 : each.monitorMs,
+      limits.workers?.includes(each.name) ? workerWatchMs : 0,
+    ) -
+    (clock.wallMs() - readyMs);
   const watching = { ...limits, steadyMs: leftMs, awaitsRecovery: limits.restartsMax === undefined };
   return { ...withLines(await settle(run, services, watching)), found };
 }
@@ -229,7 +236,7 @@ function observationsOf({ status }: RehearsalRun): Observations {
 
 /** The verdict of these failures, or else the next phase. */
 async function judged(
-  { data: { newDirectories }, planned, run, servicesOf, serving }: Rehearsal,
+  { data, planned, run, servicesOf, serving }: Rehearsal,
   failures: readonly ReleaseFailure[],
   next: ActiveCopyPhase,
 ): Promise<CopyChange> {
@@ -240,7 +247,20 @@ async function judged(
   const refused = connections.filter(({ host }) => !isRemoved(host));
   const readOnlyPaths = new Map(servicesOf(planned).map((each) => [each.name, each.readOnlyPaths]));
   const refusedInControl = observationsOf(run).refused;
-  const verdict = releaseVerdict(failures, { refused, refusedInControl, readOnlyPaths, newDirectories });
+  const emptyDirectories = new Map(
+    servicesOf(planned).map(({ directories, name }) => [
+      name,
+      directories.filter((path) => data.emptyDirectories.includes(path)),
+    ]),
+  );
+  const { newDirectories } = data;
+  const verdict = releaseVerdict(failures, {
+    refused,
+    refusedInControl,
+    readOnlyPaths,
+    newDirectories,
+    emptyDirectories,
+  });
   if (verdict !== undefined || silentNodes.length === 0) return verdict ?? { phase: next };
   return notRehearsed(`the node ${listed(silentNodes)} has not said which connections it has refused`);
 }
@@ -250,12 +270,15 @@ async function runRelease(rehearsal: Rehearsal): Promise<StepResult> {
   const { draining, tables: before, usual, working } = observationsOf(run);
   const routes = hostRoutes(planned.objects);
   const patience = (each: HostAnswer): number => (isBroken(each, working, routes) ? patienceMs(each, 0) : 0);
-  const { failures, found, lines } = await start(rehearsal, planned, async () => {
-    const late = await untilListening(run, servicesOf(planned), serving ? servicesOf(serving) : []);
+  const earlier = serving ? servicesOf(serving) : [];
+  const workers = unobservableServices(servicesOf(planned), earlier);
+  const inspect = async () => {
+    const late = await untilListening(run, servicesOf(planned), earlier);
     const answers = await requestPages(run, { routes, wanted: pagesOf(routes, usual) }, patience);
     // A program that migrates at its start has done so when it answers.
     return { answers, late, after: await countAfterStart(run, countSeconds) };
-  });
+  };
+  const { failures, found, lines } = await start(rehearsal, planned, inspect, { steadyMs, workers });
   if (found === undefined) return { ...(await judged(rehearsal, failures, 'Checking')), lines };
   const tables = tableLines({
     before,
@@ -284,12 +307,15 @@ async function runRelease(rehearsal: Rehearsal): Promise<StepResult> {
       ...pageLines(found.answers, working, routes),
       ...tables,
       ...found.late,
-      ...omissionLines(rehearsal),
+      ...omissionLines(rehearsal, workers),
     ],
   };
 }
 
-function omissionLines({ data, omitted, planned, request, servicesOf }: Rehearsal): readonly RehearsalLine[] {
+function omissionLines(
+  { data, omitted, planned, request, servicesOf }: Rehearsal,
+  workers: readonly string[],
+): readonly RehearsalLine[] {
   const schedules = request.plan.services.filter(({ workload }) => workload.kind === 'CronJob').map(({ name }) => name);
   const checks = servicesOf(planned).filter(({ role }) => role === 'check');
   const missing = Object.entries(request.plan.copyRuns ?? {}).filter(
@@ -298,6 +324,12 @@ function omissionLines({ data, omitted, planned, request, servicesOf }: Rehearsa
   return [
     ...(omitted.length > 0 ? [`${listed(omitted)} did not run, because of x-berth-copy`] : []),
     ...(schedules.length > 0 ? [`no schedule ran: ${listed(schedules)}`] : []),
+    ...(workers.length > 0
+      ? [
+          `${listed(workers)} ran for ${workerWatchMs / 1_000} s, and no healthcheck says whether that includes the whole start`,
+        ]
+      : []),
+    ...data.emptyDirectories.map((path) => `${path} is new, so it started empty, whatever files its node has there`),
     ...missing.map(([name]) => `the check ${name} is not part of this release`),
     ...servicesOf(planned).flatMap(({ name, readOnlyPaths }) =>
       [...Map.groupBy(readOnlyPaths, (path) => isNewPath(path, data.newDirectories))].map(

@@ -20,6 +20,8 @@ export interface Circumstances {
   /** By service, the host paths that it could not write. */
   readonly readOnlyPaths: ReadonlyMap<string, readonly string[]>;
   readonly newDirectories: readonly string[];
+  /** By service, the new directories that have started empty. */
+  readonly emptyDirectories: ReadonlyMap<string, readonly string[]>;
 }
 
 /** Those of PostgreSQL and its poolers, MySQL, SQL Server, Oracle, MongoDB and CockroachDB. */
@@ -78,7 +80,7 @@ export function releaseVerdict(failures: readonly ReleaseFailure[], circumstance
 
 function excuseOf(
   { service = '' }: ReleaseFailure,
-  { newDirectories, readOnlyPaths, refused, refusedInControl }: Circumstances,
+  { emptyDirectories, newDirectories, readOnlyPaths, refused, refusedInControl }: Circumstances,
 ): string | undefined {
   const attempt = refused.find(
     (each) =>
@@ -87,6 +89,9 @@ function excuseOf(
       !refusedInControl.some((other) => isSame(each, other)),
   );
   if (attempt !== undefined) return `${attemptText(attempt)}, which a copy cannot`;
+  const [empty] = emptyDirectories.get(service) ?? [];
+  if (empty !== undefined)
+    return `${service} may need files in ${empty}, which is new and so starts empty in a copy. Later releases are rehearsed with its files`;
   const [path] = readOnlyPaths.get(service) ?? [];
   if (path === undefined) return undefined;
   const advice = isNewPath(path, newDirectories)

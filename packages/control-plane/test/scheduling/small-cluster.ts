@@ -37,7 +37,10 @@ export class SmallCluster {
     return startScheduling({
       registry: this.#registry(),
       cache: {
-        of: ((resource: string) => ({ list: () => [...(this.#objects.get(resource)?.values() ?? [])] })) as never,
+        of: ((resource: string) => ({
+          list: () => [...(this.#objects.get(resource)?.values() ?? [])],
+          get: (key: string) => this.#objects.get(resource)?.get(key),
+        })) as never,
         onChange: (notify, filter) => {
           const listener = (change: Change) =>
             void (filter?.resources?.includes(change.resource) !== false && notify(change));
