@@ -13,6 +13,7 @@ import type { ApiClient } from '../src/client/api-client.ts';
 import { createToken } from '../src/client/token.ts';
 import { sendImages } from '../src/image/image-transfer.ts';
 import { clusterImages, NamespaceImages, type NodeImages } from '../src/image/node-images.ts';
+import { storedExport } from '../src/image/partial-archive.ts';
 import { recordingTerminal } from './cluster-fixture.ts';
 import { EmbeddedServers } from './embedded-servers.ts';
 import { type ImageNode, joinImageNode } from './image-node.ts';
@@ -147,6 +148,21 @@ test('an image is exported once for all its names, and not at all if the node ha
   const stranger = new NamespaceImages(admin, 'default');
   const naming = stranger.load('a', 'berth.local/default/web:1', Readable.from([contentId]), 'known');
   await expect(naming).rejects.toThrow('none of your images on this node has the content ID');
+});
+
+test('an image is exported only if its upper layers cannot be read alone', async () => {
+  const output = { terminal: recordingTerminal(), world };
+  const exportsOf = async (code: string, isPushed: boolean): Promise<number> => {
+    const { named, open } = await imageWith(code);
+    await using stored = await storedExport((await imageWith(code)).open);
+    const without = async (omitted: number) => (isPushed ? stored.without(omitted) : undefined);
+    await sendImages(output, own, [{ ...named(`berth.local/shop/${code}:1`), without }], target);
+    expect(node.engine.names.has(`berth.local/shop/${code}:1`)).toBe(true);
+    return open.mock.calls.length;
+  };
+  expect([await exportsOf('first', true), await exportsOf('pushed', true), await exportsOf('remote', false)]).toEqual([
+    1, 0, 1,
+  ]);
 });
 
 test('an agent of 0.4.0, which cannot name a known image, gets all names from one export', async () => {

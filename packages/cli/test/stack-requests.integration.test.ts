@@ -55,7 +55,7 @@ test('a deploy without changes reads a kind once, and no single object', async (
   expect(paths.filter((path) => path.endsWith('accessreviews'))).toHaveLength(5);
 });
 
-test.each(['write', 'wait', 'second'])('a deploy sees the changes of others after a %s', async (event) => {
+test.each(['write', 'wait', 'few seconds'])('a deploy sees the changes of others after a %s', async (event) => {
   const shared = withSharedReads(contextOf('default'));
   const path = '/api/v1/namespaces/default/configmaps';
   const creation = (name: string) => ({ method: 'POST', path, body: { metadata: { name } } }) as const;
@@ -64,7 +64,7 @@ test.each(['write', 'wait', 'second'])('a deploy sees the changes of others afte
   await expect(shared.client.json({ path: `${path}/${event}` })).rejects.toMatchObject({ code: 404 });
   if (event === 'write') await shared.client.json(creation('own'));
   else if (event === 'wait') await shared.world.timers.sleep(0);
-  else nowMs += 1_000;
+  else nowMs += 3_000;
   await objectsOf(shared, resources.configMaps);
   expect(await shared.client.json({ path: `${path}/${event}` })).toEqual(created);
 });

@@ -21,6 +21,7 @@ export function nodeImages(work: NodeWork, world: World, log: Log): ImageEndpoin
     engine,
     architecture,
     reusesLayers: engineFacts.fixed.reusesLayers === true,
+    hasContainerdStore: engineFacts.fixed.reusesLayers === false,
     onInspected: (imageId) => work.imageCleaner.spare(imageId),
     recorded: {
       entryOf: (name) => work.recordedImages.entryOf(name),

@@ -1,7 +1,7 @@
 // The README's path: `./berth` from a clone, a distant server, and a large image that two services share.
 
 import { get } from 'node:http';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -12,25 +12,49 @@ import { root } from '../../system/support/command.ts';
 import { quoted } from './contenders.ts';
 import { imageMegabytes, prepareMachines, roundTripMs } from './laptop-and-server.ts';
 
-const { values } = parseArgs({ options: { rounds: { type: 'string', default: '3' } } });
+const { values } = parseArgs({
+  options: {
+    rounds: { type: 'string', default: '3' },
+    /** The `berth` command of another checkout, which deploys to the same server. */
+    baseline: { type: 'string' },
+    'no-large-image': { type: 'boolean', default: false },
+  },
+});
 if (!/^[1-9]\d*$/.test(values.rounds)) throw new Error(`--rounds: expected a positive number, got ${values.rounds}`);
 
 const pollMs = 25;
 /** A version that does not answer within this time fails the benchmark. */
-const answerMsMax = 240_000;
+const answerMsMax = 600_000;
 
-const compose = `DOCKER_CONTEXT=server ${(await composeProgram()).map(quoted).join(' ')} -p peer`;
-const berth = quoted(`${root}berth`);
-const contenders = [
-  { name: 'Berth', port: 8080, up: `${berth} stack deploy shop`, exec: `${berth} stack exec shop web` },
-  { name: 'Compose', port: 8081, up: `${compose} up -d --build --wait`, exec: `${compose} exec -T web` },
-] as const;
-type Contender = (typeof contenders)[number];
+interface Contender {
+  readonly name: string;
+  readonly hasProxy: boolean;
+  up(project: string, file: string): string;
+  exec(project: string): string;
+}
+
+const compose = `DOCKER_CONTEXT=server ${(await composeProgram()).map(quoted).join(' ')}`;
+const berthWith = (name: string, program: string): Contender => ({
+  name,
+  hasProxy: true,
+  up: (project, file) => `${quoted(program)} stack deploy ${project} -c ${file}`,
+  exec: (project) => `${quoted(program)} stack exec ${project} web`,
+});
+const contenders: readonly Contender[] = [
+  berthWith('Berth', `${root}berth`),
+  ...(values.baseline === undefined ? [] : [berthWith('Baseline', resolve(values.baseline))]),
+  {
+    name: 'Compose',
+    hasProxy: false,
+    up: (project, file) => `${compose} -p ${project} -f ${file} up -d --build --wait`,
+    exec: (project) => `${compose} -p ${project} exec -T web`,
+  },
+];
 
 interface Timing {
   /** Absent if the step has no new version. */
   readonly answerSeconds?: number;
-  readonly endSeconds: number;
+  readonly endSeconds?: number;
 }
 
 await using directory = await temporaryDirectory('compose-bench');
@@ -39,57 +63,122 @@ const stopped = new AbortController();
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => stopped.abort());
 process.stderr.write('preparing a laptop and a server\n');
 await machines.boot();
-const laptop = await prepareMachines(machines, directory.path);
+const sizes = values['no-large-image'] ? [imageMegabytes.usual] : Object.values(imageMegabytes);
+const laptop = await prepareMachines(machines, directory.path, sizes);
 
-/** The time at which the server first answers with this page. The requests bypass the delay. */
-async function firstAnswerMs(port: number, page: string, ended: AbortSignal): Promise<number> {
-  const signal = AbortSignal.any([ended, stopped.signal, AbortSignal.timeout(answerMsMax)]);
-  for (; ; await sleep(pollMs, undefined, { signal })) {
-    const answer = await new Promise<string>((resolve, reject) => {
-      const request = { host: machines.addresses[1], port, agent: false, signal: AbortSignal.timeout(250) };
-      get(request, (response) => resolve(text(response))).on('error', reject);
-    }).catch(() => '');
-    if (answer.trim() === page) return Date.now();
+/** Empty unless the status is 200. The requests bypass the delay. */
+function pageAt(port: number, timeoutMs: number, host = 'server'): Promise<string> {
+  const request = { host: machines.addresses[1], port, headers: { host }, agent: false };
+  return new Promise<string>((done, reject) => {
+    get({ ...request, signal: AbortSignal.timeout(timeoutMs) }, (response) =>
+      done(text(response).then((page) => (response.statusCode === 200 ? page.trim() : ''))),
+    ).on('error', reject);
+  }).catch(() => '');
+}
+
+let lastPort = 8080;
+
+/** A directory of the laptop, and what runs from it. */
+class Project {
+  readonly #contender: Contender;
+  readonly #name: string;
+  readonly #file: string;
+  readonly #port = lastPort++;
+  #version = { variable: 0, code: 0 };
+
+  constructor(contender: Contender, name: string, file = 'compose.yaml') {
+    this.#contender = contender;
+    this.#name = `${contender.name.toLowerCase()}-${name}`;
+    this.#file = file;
+  }
+
+  async start(megabytes: number): Promise<this> {
+    await laptop(`cp -r ${quoted(join(import.meta.dirname, 'distant-shop'))} ${this.#name}
+sed -i 's/large:[0-9]*/large:${megabytes}/' ${this.#name}/Dockerfile`);
+    const { endSeconds = 0 } = await this.deploy('code');
+    process.stderr.write(`${this.#name}: first deploy: ${endSeconds.toFixed(1)} s\n`);
+    return this;
+  }
+
+  async deploy(change?: 'variable' | 'code'): Promise<Timing> {
+    if (change !== undefined) this.#version = { ...this.#version, [change]: this.#version[change] + 1 };
+    const { code, variable } = this.#version;
+    await laptop(`cd ${this.#name}; printf 'PORT=${this.#port}\\nGREETING=${variable}\\n' >.env
+echo ${this.#name}-${code} >code`);
+    return await this.#timed(this.#contender.up(this.#name, this.#file), change && `${variable} ${this.#name}-${code}`);
+  }
+
+  exec(): Promise<Timing> {
+    return this.#timed(`${this.#contender.exec(this.#name)} echo`, undefined);
+  }
+
+  /** During a deploy. A visitor who gets an error tries again at once. */
+  async longestWait(): Promise<Timing> {
+    const [port, host] = this.#contender.hasProxy ? [80, `site-${this.#port}.test`] : [this.#port, undefined];
+    let [isDeploying, longestMs] = [true, 0];
+    const deploying = this.deploy('code').finally(() => {
+      isDeploying = false;
+    });
+    deploying.catch(() => undefined);
+    for (let sinceMs = Date.now(); isDeploying; await sleep(pollMs)) {
+      const page = await pageAt(port, this.#contender.hasProxy ? 30_000 : 250, host);
+      longestMs = Math.max(longestMs, Date.now() - sinceMs);
+      if (page !== '') sinceMs = Date.now() + pollMs;
+    }
+    await deploying;
+    return { answerSeconds: longestMs / 1_000 };
+  }
+
+  async #timed(command: string, page: string | undefined): Promise<Timing> {
+    stopped.signal.throwIfAborted();
+    const ended = new AbortController();
+    const signal = AbortSignal.any([ended.signal, stopped.signal, AbortSignal.timeout(answerMsMax)]);
+    const firstAnswerMs = async (): Promise<number> => {
+      while ((await pageAt(this.#port, 250)) !== page) await sleep(pollMs, undefined, { signal });
+      return Date.now();
+    };
+    const [times, answerMs] = await Promise.all([
+      laptop(`cd ${this.#name}; date +%s%3N\n${command} >&2\ndate +%s%3N`),
+      page && firstAnswerMs(),
+    ]).finally(() => ended.abort());
+    const [startMs = 0, endMs = 0] = times.split('\n').map(Number);
+    return { endSeconds: (endMs - startMs) / 1_000, ...(answerMs && { answerSeconds: (answerMs - startMs) / 1_000 }) };
   }
 }
 
-/** With `version`, the project first gets that variable and that code. */
-async function timed({ name, port }: Contender, command: string, version?: readonly [string, string]): Promise<Timing> {
-  stopped.signal.throwIfAborted();
-  if (version !== undefined)
-    await laptop(`cd ${name}; printf 'PORT=${port}\\nGREETING=${version[0]}\\n' >.env; echo ${version[1]} >code`);
-  const ended = new AbortController();
-  const [times, answerMs] = await Promise.all([
-    laptop(`cd ${name}; date +%s%3N\n${command} >&2\ndate +%s%3N`),
-    version && firstAnswerMs(port, version.join(' '), ended.signal),
-  ]).finally(() => ended.abort());
-  const [startMs = 0, endMs = 0] = times.split('\n').map(Number);
-  return { endSeconds: (endMs - startMs) / 1_000, ...(answerMs && { answerSeconds: (answerMs - startMs) / 1_000 }) };
+/** A new runner has the base image, but no earlier build, cache or SSH connection. */
+async function forgetDeploys(): Promise<void> {
+  await laptop(`docker images --format '{{.Repository}}:{{.Tag}}' | grep -v '^berth.test/\\|<none>' | xargs -r docker rmi >/dev/null
+for socket in $(find /run /tmp/berth-ssh-* -maxdepth 4 -type s \\( -name 'compose-*' -o -path '/run/cache/*' \\) 2>/dev/null); do
+  ssh -S "$socket" -O exit server 2>/dev/null || true
+done
+rm -rf /run/cache`);
 }
 
+const stepsOf = new Map<Contender, Readonly<Record<string, () => Promise<Timing>>>>();
 for (const contender of contenders) {
-  const { name, up } = contender;
-  await laptop(`cp -r ${quoted(join(import.meta.dirname, 'distant-shop'))} ${name}`);
-  const { endSeconds } = await timed(contender, up, ['0', `${name}-0`]);
-  process.stderr.write(`${name}: first deploy: ${endSeconds.toFixed(2)} s\n`);
+  const shop = await new Project(contender, 'shop').start(imageMegabytes.usual);
+  const site = await new Project(contender, 'site', 'site.yaml').start(imageMegabytes.usual);
+  const large = sizes.length > 1 && (await new Project(contender, 'large').start(imageMegabytes.large));
+  stepsOf.set(contender, {
+    'one changed file, on a new runner': () => forgetDeploys().then(() => shop.deploy('code')),
+    'no change': () => shop.deploy(),
+    'one changed variable': () => shop.deploy('variable'),
+    'one changed file': () => shop.deploy('code'),
+    ...(large && { 'one changed file, in an image of 2 GB': () => large.deploy('code') }),
+    "a visitor's longest wait": () => site.longestWait(),
+    '`exec`': () => shop.exec(),
+  });
 }
 
 const results: (Timing & { readonly contender: Contender; readonly step: string })[] = [];
 for (let round = 1; round <= Number(values.rounds); round++)
-  for (const contender of contenders) {
-    const { exec, name, up } = contender;
-    const steps = {
-      'no change': () => timed(contender, up),
-      'one changed variable': () => timed(contender, up, [String(round), `${name}-${round - 1}`]),
-      'one changed file': () => timed(contender, up, [String(round), `${name}-${round}`]),
-      '`exec`': () => timed(contender, `${exec} echo`),
-    };
+  for (const [contender, steps] of stepsOf)
     for (const [step, measure] of Object.entries(steps)) {
       const timing = await measure();
       results.push({ ...timing, contender, step });
-      process.stderr.write(`${name}: ${step}: ${JSON.stringify(timing)}\n`);
+      process.stderr.write(`${contender.name}: ${step}: ${JSON.stringify(timing)}\n`);
     }
-  }
 
 function medianCell(seconds: readonly number[]): string {
   const sorted = seconds.toSorted((one, other) => one - other);
@@ -110,5 +199,5 @@ const body = [...Map.groupBy(results, ({ step }) => step)].map(([step, all]) => 
 ]);
 for (const cells of [head, head.map(() => '---'), ...body]) process.stdout.write(`| ${cells.join(' | ')} |\n`);
 process.stdout.write(
-  `\nMedians of ${values.rounds} rounds, with a round trip of ${roundTripMs} ms and an image of ${imageMegabytes} MB.\n`,
+  `\nMedians of ${values.rounds} rounds, with a round trip of ${roundTripMs} ms and an image of ${imageMegabytes.usual} MB.\n`,
 );

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { appendFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { addContext } from '../../../packages/cli/src/remote/saved-context.ts';
 import type { BareMachines } from '../../system/support/bare-machines.ts';
@@ -8,22 +8,31 @@ import { importArguments, writeTestImageFiles } from '../../system/support/test-
 import { quoted, type Shell } from './contenders.ts';
 
 export const roundTripMs = 50;
-export const imageMegabytes = 400;
+/** The sizes of the base images, which are also their tags. */
+export const imageMegabytes = { usual: 400, large: 2_000 } as const;
 const relayPort = 2222;
 
 /**
  * Makes the first machine a laptop and the second its server, which it reaches only through SSH. Both engines get the
- * base image, as after a pull. Returns the shell of the laptop.
+ * base images, as after a pull. Returns the shell of the laptop.
  */
-export async function prepareMachines(machines: BareMachines, directory: string): Promise<Shell> {
+export async function prepareMachines(
+  machines: BareMachines,
+  directory: string,
+  sizes: readonly number[],
+): Promise<Shell> {
   const shellOf = (name: string): Shell => {
     const variables = 'unset DOCKER_HOST; export XDG_CACHE_HOME=/run/cache';
     return (commands) => machines.shell(name, `${variables}\n${commands}`);
   };
   const [laptop, server] = [shellOf('machine-1'), shellOf('machine-2')];
-  const archive = await writeLargeImage(directory);
-  const load = `docker ${importArguments(archive, 'berth.test/large:1').map(quoted).join(' ')}`;
-  await Promise.all([laptop(load), server(`${load}\nberth server install --with-agent`)]);
+  for (const size of sizes) {
+    const archive = await writeLargeImage(join(directory, String(size)), size);
+    const load = `docker ${importArguments(archive, `berth.test/large:${size}`).map(quoted).join(' ')}`;
+    await Promise.all([laptop(load), server(load)]);
+    rmSync(archive);
+  }
+  await server('berth server install --with-agent');
   await connect({ laptop, server }, directory, machines.addresses[1] ?? '');
   // As `berth server add` saves a server whose API port is closed.
   const ssh = { destination: 'server', options: [], forward: '127.0.0.1:6443' };
@@ -40,10 +49,10 @@ export async function prepareMachines(machines: BareMachines, directory: string)
 }
 
 /** Random bytes, so that compression helps neither program. */
-async function writeLargeImage(directory: string): Promise<string> {
+async function writeLargeImage(directory: string, size: number): Promise<string> {
+  mkdirSync(directory);
   const archive = await writeTestImageFiles(directory);
-  for (let megabytes = 0; megabytes < imageMegabytes; megabytes++)
-    appendFileSync(join(directory, 'libraries'), randomBytes(1e6));
+  for (let megabytes = 0; megabytes < size; megabytes++) appendFileSync(join(directory, 'libraries'), randomBytes(1e6));
   await run('tar', ['--append', '--remove-files', '--file', archive, '--directory', directory, 'libraries']);
   return archive;
 }

@@ -3,8 +3,8 @@
 import { temporaryDirectory } from '@berth/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { root, run } from '../../system/support/command.ts';
+import { checkPartialLoads, savedVersions } from '../../system/support/partial-loads.ts';
 import { type CurrentEngine, startCurrentEngine, unpackCurrentPrograms } from './current-engine.ts';
-import { checkPartialLoad } from './current-engine-layers.ts';
 
 // Runs the system tests of both ways to start Berth on the newest Docker, Compose and kubectl that Debian has.
 
@@ -26,8 +26,20 @@ beforeAll(async () => {
 afterAll(() => stack.disposeAsync());
 
 test("an image without the layers that a node has is complete, in and between this machine's and the current engine", async () => {
-  const sockets = ['/var/run/docker.sock', engine.socketPath];
-  for (const sender of sockets) for (const receiver of sockets) await checkPartialLoad(sender, receiver);
+  const engines = [
+    { socketPath: '/var/run/docker.sock', hasContainerdStore: false, prefix: [] },
+    { socketPath: engine.socketPath, hasContainerdStore: true, prefix: ['nsenter', ...engine.enter(root)] },
+  ];
+  for (const sender of engines) {
+    const versions = await savedVersions(sender);
+    expect(versions.updates).toHaveLength(2);
+    for (const receiver of engines) await checkPartialLoads(versions, receiver);
+  }
+});
+
+test('an engine in another network namespace exports its image instead of pushing it', async () => {
+  const versions = await savedVersions({ socketPath: engine.socketPath, hasContainerdStore: true, prefix: [] });
+  expect(versions.updates).toHaveLength(1);
 });
 
 test.each([

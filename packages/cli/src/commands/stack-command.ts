@@ -49,6 +49,7 @@ type WithStack = (
   name: string,
   flags: NamespaceFlags,
   work: (context: StackContext) => Promise<number>,
+  options?: { readonly readsAhead: boolean },
 ) => Promise<void>;
 
 const defaultTimeoutSeconds = 600;
@@ -62,13 +63,18 @@ const acceptFlag = [
 export function stackCommand(stack: Command, commands: ObjectCommands): void {
   const { terminal, withClient, world } = commands;
   stack.description('deploy and manage applications defined in Compose files');
-  const withStack: WithStack = (name, flags, work) =>
+  const withStack: WithStack = (name, flags, work, options) =>
     withClient(async (client) => {
       const { namespaceOf } = await import('../stack/stack-context.ts');
-      const namespace = await namespaceOf(client, name, flags.namespace);
-      const { webClient: web } = await import('../stack/web-client.ts');
+      const finding = namespaceOf(client, name, flags.namespace);
       const dockerVolumes = async () => (await import('../volume/docker-volumes.ts')).dockerVolumes();
-      const context = { client, dockerVolumes, terminal, web, world, stack: name, namespace };
+      const likely = { client, dockerVolumes, terminal, world, stack: name, namespace: flags.namespace ?? name };
+      const [namespace, own, { webClient: web }] = await Promise.all([
+        finding,
+        options?.readsAhead ? import('../stack/shared-client.ts').then((each) => each.readingAhead(likely)) : likely,
+        import('../stack/web-client.ts'),
+      ]);
+      const context = { ...own, namespace, web };
       if (flags.copy === undefined) return work(context);
       return work(await (await import('../stack/stack-copies.ts')).inCopy(context, flags.copy));
     });
@@ -113,14 +119,18 @@ function addFileCommands(stack: Command, { terminal }: ObjectCommands, withStack
     flags: DeployFlags,
     more: { readonly rehearse?: 'only' } = {},
   ) =>
-    withStack(name, flags, async (context) =>
-      (await import('../stack/checkout-deploy.ts')).deployCheckout(context, {
-        ...flags,
-        ...more,
-        services,
-        dryRun: dryRunOf(flags.dryRun),
-        timeoutSeconds: flags.timeout,
-      }),
+    withStack(
+      name,
+      flags,
+      async (context) =>
+        (await import('../stack/checkout-deploy.ts')).deployCheckout(context, {
+          ...flags,
+          ...more,
+          services,
+          dryRun: dryRunOf(flags.dryRun),
+          timeoutSeconds: flags.timeout,
+        }),
+      { readsAhead: true },
     );
   withDeployFlags(
     withDryRunFlag(withWaitFlags(withBuildFlags(withProjectFlags(stack.command('deploy <name> [services...]'))))),

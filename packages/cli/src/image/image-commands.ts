@@ -8,6 +8,7 @@ import { cellText } from '../terminal/plain-text.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { architectureError, megabytes, outgoingImage, sendImages } from './image-transfer.ts';
+import { LayerSource } from './layer-source.ts';
 import { docker, localImage, shortId } from './local-images.ts';
 import { clusterImages, isForbidden, NamespaceImages, type NodeImages } from './node-images.ts';
 
@@ -32,6 +33,7 @@ const listsAtOnce = 8;
 
 /** `berth image load`: sends images of this machine's Docker Engine to the nodes, and prints the names that pods use for them. */
 export async function loadImages(context: ImageContext, names: readonly string[], flags: ImageFlags): Promise<number> {
+  await using source = new LayerSource();
   for (const given of names) {
     if (hasDigest(given)) throw new Error(`${given} has a digest, which an archive does not keep: use a tag`);
     const local = await localImage(given);
@@ -46,7 +48,7 @@ export async function loadImages(context: ImageContext, names: readonly string[]
     const name = scope.namespace === undefined ? tagged : namespaceImage(scope.namespace, given);
     // Nodes that share this engine need only the tag.
     if (name !== tagged) await docker('tag', '--', given, name);
-    await sendImages(context, scope.images, [{ ...outgoingImage(name, local), ids: local }], scope.nodes);
+    await sendImages(context, scope.images, [{ ...outgoingImage(name, local, source), ids: local }], scope.nodes);
     const users = scope.namespace === undefined ? 'all namespaces' : `the namespace ${scope.namespace}`;
     context.terminal.line(`${name} is on ${count} ${count === 1 ? 'node' : 'nodes'}, for pods of ${users}`);
     if (scope.namespace === undefined && imageTag(name) === 'latest')
@@ -55,7 +57,7 @@ export async function loadImages(context: ImageContext, names: readonly string[]
   return 0;
 }
 
-/** `berth image ls`: one row for each name and image ID. Exit code 1 if a ready node did not respond. */
+/** `berth image ls`: one row for each name and content. Exit code 1 if a ready node did not respond. */
 export async function listImages({ client, terminal }: ImageContext, flags: ImageFlags): Promise<number> {
   const { images, namespace, nodes } = await scopeOf(client, flags);
   const records = (await listLoadedImages(client, namespace)) ?? [];
@@ -72,7 +74,7 @@ export async function listImages({ client, terminal }: ImageContext, flags: Imag
     );
     if (ready) code = 1;
   });
-  const items = [...Map.groupBy(found, ({ id, name }) => `${name} ${id}`)]
+  const items = [...Map.groupBy(found, ({ id, contentId = id, name }) => `${name} ${contentId}`)]
     .sort(([one], [other]) => (one < other ? -1 : 1))
     .flatMap(([, [first, ...others]]) => {
       if (first === undefined) return [];

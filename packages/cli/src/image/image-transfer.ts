@@ -4,6 +4,8 @@ import { inParallel } from '@berth/client';
 import type { World } from '@berth/world';
 import { terminalSteps } from '../terminal/steps.ts';
 import type { Terminal } from '../terminal/terminal.ts';
+import type { PartialArchive } from './layer-files.ts';
+import type { LayerSource } from './layer-source.ts';
 import { type LocalImage, savedImage } from './local-images.ts';
 import type { ArchiveContent, NodeImages } from './node-images.ts';
 import type { StoredExport } from './partial-archive.ts';
@@ -24,10 +26,16 @@ export interface OutgoingImage {
   readonly sizeBytes: number;
   readonly content: ArchiveContent;
   open(): Readable;
+  /** As `LayerSource.without`. */
+  without?(omittedLayers: number): Promise<PartialArchive | undefined>;
 }
 
-export function outgoingImage(name: string, { architecture, contentId, layers, sizeBytes }: LocalImage): OutgoingImage {
-  return { name, architecture, contentId, layers, sizeBytes, content: 'image', open: () => savedImage(name) };
+export function outgoingImage(name: string, image: LocalImage, source?: LayerSource): OutgoingImage {
+  const { architecture, contentId, layers, sizeBytes } = image;
+  return {
+    ...{ name, architecture, contentId, layers, sizeBytes, content: 'image', open: () => savedImage(name) },
+    ...(source && { without: (omittedLayers) => source.without(image, omittedLayers) }),
+  };
 }
 
 interface Output {
@@ -135,6 +143,8 @@ async function sendMissing(image: OutgoingImage, { exports, isRepeated, present,
     if (await succeeds({ content: 'known', sizeBytes: 0, open: () => Readable.from([Buffer.from(contentId)]) })) return;
   const firstDifferences = present.map(({ layers = [] }) => own.findIndex((layer, index) => layer !== layers[index]));
   const shared = firstDifferences.includes(-1) ? own.length : Math.max(0, ...firstDifferences);
+  const upper = shared > 0 && !exports.has(image) ? await image.without?.(shared) : undefined;
+  if (upper !== undefined && (await succeeds({ ...upper, content: 'partial' }))) return;
   const needsFile = own.length > 0 && (shared > 0 || isRepeated || exports.has(image));
   const stored = needsFile ? await exports.of(image) : undefined;
   if (stored !== undefined && shared > 0 && (await succeeds({ ...stored.without(shared), content: 'partial' }))) return;

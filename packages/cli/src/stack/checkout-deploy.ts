@@ -1,7 +1,7 @@
 // The commands that read a stack from the user's checkout and the cluster's settings.
 import { statSync } from 'node:fs';
 import { basename, relative, resolve } from 'node:path';
-import { checkStackName } from '@berth/compose';
+import { checkStackName, forgetReads } from '@berth/compose';
 import {
   type CurrentSettings,
   keepVersion,
@@ -20,6 +20,7 @@ import { removeExpiredTags } from './expired-tags.ts';
 import { ignoredFiles } from './git-commit.ts';
 import { areLocal, knownNodes } from './local-plan.ts';
 import { ReviewDialogue } from './review-dialogue.ts';
+import { readingAhead, sharing } from './shared-client.ts';
 import { type StackContext, stackCommandLine } from './stack-context.ts';
 import { type LocalStack, type ProjectFlags, readStack } from './stack-project.ts';
 import { fileToImport } from './variable-input.ts';
@@ -75,15 +76,17 @@ async function editedVariables(settings: StackSettings, name: string, path: stri
 }
 
 /** `berth stack deploy`. */
-export async function deployCheckout(context: StackContext, options: CheckoutOptions): Promise<number> {
-  checkStackName(context.stack);
-  return await showingPresentVolumes(withRetries(context), context.namespace, async (terminal) => {
+export async function deployCheckout(given: StackContext, options: CheckoutOptions): Promise<number> {
+  checkStackName(given.stack);
+  const context = readingAhead(given);
+  return await showingPresentVolumes(sharing(context), context.namespace, async (terminal) => {
     const dialogue = new ReviewDialogue({ ...context, terminal }, options);
     for (;;)
       try {
         return await readAndDeploy({ ...context, terminal }, { ...options, dialogue });
       } catch (error) {
         if (!(error instanceof SettingsChanged)) throw error;
+        forgetReads(sharing(context));
         terminal.error('the stored settings have changed meanwhile, so this deploy begins again with them');
       }
   });
@@ -92,11 +95,11 @@ export async function deployCheckout(context: StackContext, options: CheckoutOpt
 async function readAndDeploy(context: StackContext, options: CheckoutOptions): Promise<number> {
   const { dryRun, verbose = false } = options;
   const [read, { deploy }] = await Promise.all([
-    readCheckout(context, { ...options, repeatsWarnings: verbose || dryRun !== false }),
+    readCheckout(sharing(context), { ...options, repeatsWarnings: verbose || dryRun !== false }),
     import('./deploy.ts'),
   ]);
   if (read === undefined) return 1;
-  const { details, factsFor } = await deploySource(withRetries(context), read, options);
+  const { details, factsFor } = await deploySource(sharing(context), read, options);
   const { stored } = read;
   const code = await deploy({ ...context, checkout: read }, read, {
     ...options,
@@ -107,7 +110,7 @@ async function readAndDeploy(context: StackContext, options: CheckoutOptions): P
     settingsStamp: settingsStamp(stored?.secret),
     onConfirmed: async () => stored && (await keepVersion(withRetries(context), stored)),
   });
-  if (dryRun === false) await removeExpiredTags(context);
+  if (dryRun === false) await removeExpiredTags(sharing(context));
   return code;
 }
 

@@ -3,8 +3,6 @@ import {
   applyObject,
   type CheckedPlan,
   contentKey,
-  type DeployContext,
-  forgetReads,
   isVersion,
   manifestOf,
   nameOf,
@@ -18,22 +16,21 @@ import {
   type StackPlan,
   selectServices,
   stackSurplus,
-  withSharedReads,
 } from '@berth/compose';
 import { type ReviewRequest, reviewPlan, withOtherProfiles } from '@berth/compose/internal';
-import { outgoingImage } from '../image/image-transfer.ts';
 import { questioner } from '../terminal/confirmation.ts';
 import { requireLocalRestores } from '../volume/archive-transfer.ts';
 import { deletedData } from './checkout-facts.ts';
 import { outgoingCopy } from './directory-copies.ts';
 import type { BuildFlags } from './image-choice.ts';
-import { provideImages, sendToNodes } from './image-supply.ts';
+import { sendToNodes, supplyImages } from './image-supply.ts';
 import { knownNodes, localProgram, reviewLocally } from './local-plan.ts';
 import type { RehearsalOptions } from './rehearsal.ts';
 import { release } from './release.ts';
 import { suggestRollbacks } from './release-report.ts';
 import { ReviewDialogue, type ReviewFlags } from './review-dialogue.ts';
 import { exitCodes, type WaitOptions } from './rollout-report.ts';
+import { readPlanAhead, sharing, withSharedClient } from './shared-client.ts';
 import type { StackContext } from './stack-context.ts';
 import { offerImports } from './volume-offers.ts';
 
@@ -67,10 +64,11 @@ export interface DeployOptions
  * Deploys the stack and returns the exit code. Nothing is changed until the images are on the nodes and the server has
  * validated everything. The cluster then carries the release out, whether or not this command waits.
  */
-export async function deploy(given: StackContext, whole: ReadStack, options: DeployOptions): Promise<number> {
+export async function deploy(own: StackContext, whole: ReadStack, options: DeployOptions): Promise<number> {
+  const given = withSharedClient(own);
   const context = { ...given, client: given.client.withRetries(given.world) };
   const { details, dialogue = new ReviewDialogue(context, options), services = [], snapshot } = options;
-  const shared = withSharedReads(context);
+  const shared = sharing(context);
   const select = async () => await selectServices(shared, await withOtherProfiles(shared, whole), services);
   const factsFor: ReviewRequest['factsFor'] = async (releases, created) => {
     const claims = created.flatMap(({ kind, metadata }) => (kind === 'PersistentVolumeClaim' && metadata.name) || []);
@@ -86,24 +84,29 @@ export async function deploy(given: StackContext, whole: ReadStack, options: Dep
   let isPlanned = false;
   const code = await release(given, options, async () => {
     isPlanned = false;
-    forgetReads(shared);
+    readPlanAhead(shared);
     const read = await select();
     const checked = await prepareInNamespace(shared, read, async () => {
-      if (!(await confirmBeforeImages(context, read, options, dialogue))) return undefined;
-      const plan = await planWithImages(context, shared, read, options);
+      if (!(await confirmBeforeImages(shared, read, options, dialogue))) return undefined;
+      const plan = await planWithImages(shared, read, options);
       const reviewed = plan && (await reviewPlan(shared, plan, { factsFor }));
       if (!reviewed || !(await dialogue.confirm(reviewed))) return undefined;
-      await sendDirectories(context, plan);
+      await sendDirectories(shared, plan);
       return reviewed.checked;
     });
     if (checked === undefined) return exitCodes.failed;
-    const rehearsal = options.rehearse ? await rehearsedFirst(context, checked, options) : undefined;
+    const changesNothing = await isUnchanged(shared, checked);
+    if (options.rehearse && changesNothing) context.terminal.line('Nothing changes, so there is nothing to rehearse.');
+    const rehearsal =
+      options.rehearse && !changesNothing
+        ? await (await import('./rehearsal.ts')).rehearseRelease(context, checked, { ...options, deploys: true })
+        : undefined;
     if (typeof rehearsal === 'number') return rehearsal;
     await options.onConfirmed?.();
     // An import can take hours, and touches only claims that no service uses yet.
     await offerImports(context, checked.plan, questioner(context.terminal));
     isPlanned = true;
-    return { ...checked, details: { ...details, ...dialogue.details, rehearsal }, snapshot };
+    return { ...checked, changesNothing, details: { ...details, ...dialogue.details, rehearsal }, snapshot };
   });
   if (isPlanned) await suggestRollbacks(context, code);
   return code;
@@ -116,23 +119,15 @@ function sendDirectories(context: StackContext, { copies }: StackPlan): Promise<
   );
 }
 
-/** The exit code unless the release may be deployed. */
-async function rehearsedFirst(
-  context: StackContext,
-  checked: CheckedPlan,
-  options: DeployOptions,
-): Promise<ReleaseDetails['rehearsal'] | number> {
-  const { displaced, plan, results } = checked;
+async function isUnchanged(context: StackContext, { displaced, plan, results }: CheckedPlan): Promise<boolean> {
   const isSame = results.values().every(({ outcome }) => outcome === 'unchanged') && displaced.length === 0;
-  if (isSame && plannedRestarts(context, plan).size === 0 && (await stackSurplus(context, plan)).length === 0)
-    return void context.terminal.line('Nothing changes, so there is nothing to rehearse.');
-  return await (await import('./rehearsal.ts')).rehearseRelease(context, checked, { ...options, deploys: true });
+  return isSame && plannedRestarts(context, plan).size === 0 && (await stackSurplus(context, plan)).length === 0;
 }
 
 /** `berth stack rehearse`. It changes nothing in production, so it waits for no release and asks nothing. */
 async function rehearseOnly(
   context: StackContext,
-  shared: DeployContext,
+  shared: StackContext,
   read: ReadStack,
   options: DeployOptions,
   dialogue: ReviewDialogue,
@@ -140,7 +135,7 @@ async function rehearseOnly(
   let code: number = exitCodes.failed;
   // A namespace that was created for this is deleted again.
   await prepareInNamespace(shared, read, async () => {
-    const plan = await planWithImages(context, shared, read, options);
+    const plan = await planWithImages(shared, read, options);
     const reviewed = plan && (await reviewPlan(shared, plan, options));
     if (reviewed !== undefined) dialogue.report(reviewed);
     if (reviewed?.checked === undefined) return undefined;
@@ -197,37 +192,15 @@ async function dryRun(
 
 /** Builds the images, sends them to the nodes, and plans the deploy with them. */
 async function planWithImages(
-  context: StackContext,
-  shared: DeployContext,
+  shared: StackContext,
   whole: ReadStack,
   options: DeployOptions,
 ): Promise<StackPlan | undefined> {
-  const { forceRecreate = false, push = false, registryAuth = true, timeoutSeconds } = options;
-  const nodes = (await knownNodes(context)) ?? [];
+  const { forceRecreate = false, registryAuth = true, timeoutSeconds } = options;
   const pullTimeoutMs = timeoutSeconds * 1_000;
-  const program = localProgram(context, nodes);
-  const { built, existing, read } = await provideImages(context, shared, whole, {
-    ...options,
-    program,
-    nodes,
-    registryAuth,
-    pullTimeoutMs,
-  });
-  const sent = push ? [] : [...built.values()];
-  // A build may take minutes.
-  const current = built.size === 0 ? nodes : ((await knownNodes(context)) ?? []);
-  await sendToNodes(
-    context,
-    sent.map(({ image, origin, reference }) => ({ ...outgoingImage(reference, image), origin })),
-    current,
-  );
-  return await planStack(shared, read, {
-    program: localProgram(context, current),
-    nodes: current,
-    built,
-    existing,
-    registryAuth,
-    forceRecreate,
-    pullTimeoutMs,
-  });
+  const { built, existing, read } = await supplyImages(shared, whole, { ...options, registryAuth, pullTimeoutMs });
+  readPlanAhead(shared);
+  const nodes = (await knownNodes(shared)) ?? [];
+  const program = localProgram(shared, nodes);
+  return await planStack(shared, read, { program, nodes, built, existing, registryAuth, forceRecreate, pullTimeoutMs });
 }

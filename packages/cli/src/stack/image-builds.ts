@@ -22,6 +22,13 @@ export interface Build extends BuildPlan {
   readonly replaces?: LocalImage;
 }
 
+interface BuildOptions {
+  readonly push: boolean;
+  readonly nodes: readonly ImageNode[];
+  /** Gets the results so far. */
+  readonly beforeBuild?: ((finished: readonly BuiltImage[]) => void) | undefined;
+}
+
 /**
  * Builds images with the local Docker Engine, and pushes them or tags them for the namespace. The result is keyed by
  * the image name in the Compose file.
@@ -29,7 +36,7 @@ export interface Build extends BuildPlan {
 export async function buildImages(
   { checkout, namespace, terminal }: StackContext,
   plans: readonly Build[],
-  { nodes, push }: { readonly push: boolean; readonly nodes: readonly ImageNode[] },
+  { beforeBuild, nodes, push }: BuildOptions,
 ): Promise<ReadonlyMap<string, BuiltImage>> {
   const obstacles = plans.flatMap(replacedDataObstacles);
   if (obstacles.length > 0) throw notPrepared(obstacles);
@@ -53,6 +60,7 @@ export async function buildImages(
     let image = byInputs.get(inputs);
     if (image === undefined) {
       terminal.line(`building ${plan.image}`);
+      beforeBuild?.([...built.values()]);
       // A new tag can name only the result of this build. The ID that a builder reports may be unknown to the engine.
       const result = `berth-build:${randomUUID()}`;
       await build({ ...plan, args: [...args, ...platform, ...load, `--tag=${result}`] }, checkout?.secrets ?? []).catch(

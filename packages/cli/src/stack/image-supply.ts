@@ -1,13 +1,20 @@
 import type { ImageNode } from '@berth/api';
-import { type DeployContext, notPrepared, type ReadStack } from '@berth/compose';
+import { notPrepared, type ReadStack } from '@berth/compose';
 import { isBuildOf, warnOfOmission } from '@berth/compose/internal';
 import { messageOf } from '@berth/world';
-import { type OutgoingImage, sendImages } from '../image/image-transfer.ts';
+import { type OutgoingImage, outgoingImage, sendImages } from '../image/image-transfer.ts';
+import { LayerSource } from '../image/layer-source.ts';
 import { docker } from '../image/local-images.ts';
 import { NamespaceImages } from '../image/node-images.ts';
+import type { Terminal } from '../terminal/terminal.ts';
 import { type BuiltImage, buildImages } from './image-builds.ts';
 import { type ChoiceOptions, chooseImages, type ImageChoices } from './image-choice.ts';
+import { knownNodes, localProgram } from './local-plan.ts';
+import { readPlanAhead } from './shared-client.ts';
 import type { StackContext } from './stack-context.ts';
+
+/** The images of this many nodes are listed during the build. */
+const listedAheadMax = 5;
 
 interface SuppliedImages extends Pick<ImageChoices, 'existing'> {
   readonly built: ReadonlyMap<string, BuiltImage>;
@@ -15,20 +22,71 @@ interface SuppliedImages extends Pick<ImageChoices, 'existing'> {
   readonly read: ReadStack;
 }
 
-/** Builds or finds the image of each build. `shared` has the reads of the deploy's preparation. */
-export async function provideImages(
+/** Builds or finds the image of each build, and sends it to the nodes. A finished image is sent during the next build. */
+export async function supplyImages(
+  shared: StackContext,
+  whole: ReadStack,
+  options: Omit<ChoiceOptions, 'nodes' | 'program'>,
+): Promise<SuppliedImages> {
+  const nodes = (await knownNodes(shared)) ?? [];
+  const choices = { ...options, nodes, program: localProgram(shared, nodes) };
+  if (options.push || whole.builds.length === 0) return await provideImages(shared, whole, choices);
+  await using engine = new LayerSource();
+  const target = new NamespaceImages(shared.client, shared.namespace);
+  void Promise.allSettled(nodes.slice(0, listedAheadMax).map(({ name, ready }) => ready && target.list(name)));
+  const output = heldOutput(shared.terminal);
+  const outgoing = ({ image, origin, reference }: BuiltImage) => ({
+    ...outgoingImage(reference, image, engine),
+    origin,
+  });
+  const sent = new Set<string>();
+  let sending = Promise.resolve();
+  const supplied = await provideImages(shared, whole, choices, (finished) => {
+    const images = finished.filter(({ reference }) => !sent.has(reference)).map(outgoing);
+    for (const { name } of images) sent.add(name);
+    sending = sending.then(() => sendToNodes({ ...shared, terminal: output.terminal }, images, nodes));
+    sending.catch(() => undefined);
+  });
+  output.release();
+  // A build may take minutes, after which the stack is read again.
+  readPlanAhead(shared);
+  await sending;
+  const rest = [...supplied.built.values()].filter(({ reference }) => !sent.has(reference));
+  await sendToNodes(shared, rest.map(outgoing));
+  return supplied;
+}
+
+/** Keeps lines until `release`, because a builder's display needs the terminal to itself. */
+function heldOutput(terminal: Terminal): { readonly terminal: Terminal; release(): void } {
+  let held: (() => void)[] | undefined = [];
+  const later = (print: () => void): void => (held ? void held.push(print) : print());
+  return {
+    terminal: {
+      ...terminal,
+      line: (text) => later(() => terminal.line(text)),
+      error: (text) => later(() => terminal.error(text)),
+      status: (text) => (held ? undefined : terminal.status(text)),
+    },
+    release() {
+      for (const print of held ?? []) print();
+      held = undefined;
+    },
+  };
+}
+
+async function provideImages(
   context: StackContext,
-  shared: DeployContext,
   whole: ReadStack,
   options: ChoiceOptions,
+  beforeBuild?: (finished: readonly BuiltImage[]) => void,
 ): Promise<SuppliedImages> {
   const { nodes, push = false } = options;
   const [built, existing] = [new Map<string, BuiltImage>(), new Map<string, string | undefined>()];
   const provide = async (builds: ReadStack['builds']): Promise<void> => {
-    const choices = await chooseImages(shared, { ...whole, builds }, options);
+    const choices = await chooseImages(context, { ...whole, builds }, options);
     if (choices.obstacles.length > 0) throw notPrepared(choices.obstacles);
     for (const { image, reference } of choices.local.values()) await docker('tag', '--', image.id, reference);
-    const results = await buildImages(context, choices.builds, { push, nodes });
+    const results = await buildImages(context, choices.builds, { push, nodes, beforeBuild });
     for (const [name, image] of [...choices.local, ...results]) built.set(name, image);
     for (const [name, reference] of choices.existing) existing.set(name, reference);
   };

@@ -1,3 +1,4 @@
+import { forgetReads } from '@berth/compose';
 import {
   awaitTurn,
   haveSettingsChanged,
@@ -12,10 +13,16 @@ import { ReleaseDisplay, type WatchResult } from './release-display.ts';
 import { reportRelease } from './release-report.ts';
 import { watchRelease } from './release-watch.ts';
 import { exitCodes, type WaitOptions } from './rollout-report.ts';
+import { readReportAhead, sharing } from './shared-client.ts';
 import type { StackContext } from './stack-context.ts';
 
+interface PlannedRelease extends Omit<ReleaseRequest, 'wait'> {
+  /** It writes nothing, so the reads of its report need not wait for its end. */
+  readonly changesNothing?: boolean;
+}
+
 /** Plans a release for the present state of the stack. A number is the exit code of a command that ends without one. */
-type Planner = () => Promise<Omit<ReleaseRequest, 'wait'> | number>;
+type Planner = () => Promise<PlannedRelease | number>;
 
 /**
  * Waits for the stack's active release, plans, hands the plan to the cluster, and watches it. If another release gets
@@ -28,6 +35,7 @@ export async function release(
   planner: Planner,
 ): Promise<number> {
   const context = { ...given, client: given.client.withRetries(given.world) };
+  const shared = sharing(given);
   const { settingsStamp, timeoutSeconds, wait } = options;
   const checkSettings = async (): Promise<void> => {
     if (await haveSettingsChanged(context, settingsStamp)) throw new SettingsChanged();
@@ -35,7 +43,7 @@ export async function release(
   for (let isRepeated = false; ; isRepeated = true) {
     let turn: Turn | undefined;
     try {
-      turn = await awaitTurn(context, timeoutSeconds);
+      turn = await awaitTurn(shared, timeoutSeconds);
     } catch (error) {
       if (!(error instanceof StackBusy)) throw error;
       context.terminal.error(`berth: ${error.message}`);
@@ -44,16 +52,25 @@ export async function release(
     if (isRepeated || turn?.hasWaited) await checkSettings();
     const planned = await planner();
     if (typeof planned === 'number') return planned;
-    // A leader of 0.5.0 does not check them.
-    await checkSettings();
-    const request = { ...planned, wait, settingsStamp };
-    const started = turn && (await submitRelease(context, request, { ...turn, timeoutSeconds }));
+    const { changesNothing = false, ...plan } = planned;
+    const request = { ...plan, wait, settingsStamp };
+    // A leader of 0.5.0 does not check the settings.
+    const submission = turn && { ...turn, timeoutSeconds, check: checkSettings };
+    const started = submission ? await submitRelease(context, request, submission) : void (await checkSettings());
+    forgetReads(shared);
     let result: WatchResult | undefined;
     if (started === undefined || started === 'refused') {
       const display = new ReleaseDisplay(context, options);
       result = await releaseFromClient(context, request, (status) => display.show(status));
-    } else if (started !== 'outdated') result = await watchRelease(given, started, options);
-    if (result !== undefined && result.status.phase !== 'Outdated') return await reportRelease(given, result, options);
+    } else if (started !== 'outdated') {
+      if (changesNothing) readReportAhead(shared);
+      result = await watchRelease(given, started, options);
+    }
+    if (result !== undefined && result.status.phase !== 'Outdated') {
+      if (result.status.phase === 'Succeeded') readReportAhead(shared);
+      return await reportRelease(shared, result, options);
+    }
+    forgetReads(shared);
     await checkSettings();
     context.terminal.error('another release has changed the stack meanwhile, so this one is planned again');
   }

@@ -1,6 +1,7 @@
 import type { IsLiteral } from '@berth/api';
 import { ApiFailure } from '@berth/client';
 import { type DeployContext, hasNamespace } from '@berth/compose';
+import type { SharingClient } from '@berth/compose/internal';
 import type { World } from '@berth/world';
 import { type ApiClient, ServerUnreachable } from '../client/api-client.ts';
 import type { Terminal } from '../terminal/terminal.ts';
@@ -12,6 +13,8 @@ export interface StackContext extends DeployContext {
   readonly client: ApiClient;
   readonly terminal: Terminal;
   readonly world: World;
+  /** See `sharing`. */
+  readonly sharedClient?: ApiClient & SharingClient;
   /** Without it, host names are listed but not requested. */
   readonly web?: WebClient;
   /** What the files of a deploy say about the values to mask. */

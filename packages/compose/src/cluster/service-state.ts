@@ -18,6 +18,8 @@ export interface ServiceState {
   readonly isCompleted: boolean;
   /** Its latest template has failed. The other fields describe the earlier revision that replaces it. */
   readonly isRolledBack: boolean;
+  /** All new replicas are ready, and must stay so for this long. */
+  readonly watchSeconds?: number;
   readonly rollbackReason?: string;
   /** A short status, such as `1/2 ready` or the reason for a delay. */
   readonly note: string;
@@ -78,6 +80,7 @@ export function serviceState(
       phase: 'progressing',
       note: rejection && !count.note.includes(rejection) ? `${count.note}: ${rejection}` : count.note,
       ...unreadyOf(activePods),
+      ...(count.watchSeconds !== undefined && { watchSeconds: count.watchSeconds }),
     };
   const { isPermanent, note, ...failingContainer } = problem;
   return {
@@ -119,6 +122,7 @@ interface Count {
   readonly isCompleted: boolean;
   readonly note: string;
   readonly failure?: string;
+  readonly watchSeconds?: number;
 }
 
 /** Why the controller has rolled the present template back; undefined when it has not. */
@@ -155,12 +159,15 @@ function countOf(workload: Exclude<RolledOutWorkload, { kind: 'CronJob' }>, pods
   const isReady = phase === 'complete';
   const ready = phase === 'pending' ? 0 : Math.min(available, updated, isReady ? wanted : readyCount(pods));
   const isInStep = conditions.some((each) => each.reason === 'CanaryWaiting');
+  const isLive = phase !== 'pending' && !isInStep && !isHeld && wanted > 0 && readyCount(pods) >= wanted;
+  const watchSeconds = workload.spec.minReadySeconds ?? 0;
   const failure = `${ready}/${wanted} ready, progress deadline exceeded${isHeld ? `: ${wait}` : ''}`;
   return {
     isReady,
     isCompleted: false,
     note: isInStep || isHeld ? wait : `${ready}/${wanted} ready`,
     ...(phase === 'stalled' && { failure }),
+    ...(isLive && watchSeconds > 0 && { watchSeconds }),
   };
 }
 

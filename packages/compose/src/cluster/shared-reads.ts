@@ -4,8 +4,8 @@ import type { DeployContext } from './deploy-context.ts';
 import { objectsOf, type StackObject } from './stack-objects.ts';
 import { selectorOf } from './stack-scope.ts';
 
-/** An older list is read again, so that no decision uses the state from before a build, a pull or a question. */
-const ageMsMax = 1_000;
+/** Older responses are requested again, so that no decision uses the state from before a long build or a question. */
+const ageMsMax = 3_000;
 const namespacedPath = /^(\/(?:api|apis\/[^/]+)\/[^/]+\/namespaces\/[^/]+\/[^/?]+)(?:\/([^/?]+))?$/;
 
 interface List {
@@ -18,39 +18,50 @@ interface Read {
   readonly path: string;
   /** Empty for all objects of the namespace. */
   readonly selector: string;
-  readonly atMs: number;
   readonly list: Promise<List>;
 }
+
+/** A client that gives the same response to the same read, until the next write or wait. */
+export interface SharingClient extends JsonClient {
+  forgetReads(): void;
+}
+
+const isSharing = (client: JsonClient): client is SharingClient => 'forgetReads' in client;
 
 /**
  * Lets the steps of a deploy ask for what they need, while the server gets one request for each kind. A list also
  * answers the requests for its objects, until the next write or wait.
  */
 export function withSharedReads(context: DeployContext): DeployContext {
+  if (isSharing(context.client)) return context;
   const { clock, random, timers } = context.world;
   const client = new SharedReads(context.client, clock);
-  const sleep = (ms: number) => timers.sleep(ms).finally(() => client.forget());
+  const sleep = (ms: number) => timers.sleep(ms).finally(() => client.forgetReads());
   return { ...context, client, world: { clock, random, timers: { sleep } } };
 }
 
 /** For a step that needs the present state, and after a write or a wait that has not used this context. */
 export function forgetReads({ client }: DeployContext): void {
-  if (client instanceof SharedReads) client.forget();
+  if (isSharing(client)) client.forgetReads();
 }
 
 /** Lists the kinds of these objects concurrently, which saves a round trip for each object that is then read. */
 export async function readAhead(context: DeployContext, objects: readonly ApiObject[]): Promise<void> {
-  if (!(context.client instanceof SharedReads)) return;
+  if (!isSharing(context.client)) return;
   const kinds = new Set(objects.flatMap(({ apiVersion, kind }) => kindOfObject(apiVersion, kind) ?? []));
   await Promise.allSettled([...kinds].map((kind) => objectsOf(context, kind, selectorOf(context.stack))));
 }
 
-class SharedReads implements JsonClient {
+export class SharedReads implements SharingClient {
   readonly #client: JsonClient;
   readonly #clock: DeployContext['world']['clock'];
   /** These are kept, because the server authorizes each write anyway. */
-  readonly #accessReviews = new Map<string, Promise<unknown>>();
+  readonly #reviews = new Map<string, Promise<unknown>>();
+  /** The responses that are not lists of a namespace. */
+  readonly #others = new Map<string, Promise<unknown>>();
   #reads: readonly Read[] = [];
+  /** All responses expire together, so the releases of a stack are never newer than the objects of its plan. */
+  #firstMs: number | undefined;
 
   constructor(client: JsonClient, clock: DeployContext['world']['clock']) {
     this.#client = client;
@@ -58,33 +69,46 @@ class SharedReads implements JsonClient {
   }
 
   json<T>(request: JsonRequest): Promise<T> {
-    const { method = 'GET', path, query } = request;
+    const { body, method = 'GET', path, query } = request;
     if (method === 'GET') return this.#read(request) as Promise<T>;
-    if (path.endsWith('/selfsubjectaccessreviews')) return this.#review(request) as Promise<T>;
+    if (/\/selfsubject(?:access)?reviews$/.test(path))
+      return kept(this.#reviews, JSON.stringify(body), () => this.#client.json<T>(request));
     const response = this.#client.json<T>(request);
-    return query?.['dryRun'] === undefined ? response.finally(() => this.forget()) : response;
+    return query?.['dryRun'] === undefined ? response.finally(() => this.forgetReads()) : response;
   }
 
-  forget(): void {
+  /** For any other request that changes nothing. `key` has all that decides its response. */
+  shared<T>(key: string, read: () => Promise<T>): Promise<T> {
+    this.#expire();
+    return kept(this.#others, key, read);
+  }
+
+  /** Forgets only the responses that are not lists, and whose keys contain this text. */
+  forgetMatching(text: string): void {
+    for (const key of this.#others.keys()) if (key.includes(text)) this.#others.delete(key);
+  }
+
+  forgetReads(): void {
     this.#reads = [];
+    this.#others.clear();
+    this.#firstMs = undefined;
   }
 
-  #review(request: JsonRequest): Promise<unknown> {
-    const key = JSON.stringify(request.body);
-    const review = this.#accessReviews.get(key) ?? this.#client.json(request);
-    this.#accessReviews.set(key, review);
-    return review;
+  #expire(): void {
+    const nowMs = this.#clock.wallMs();
+    if (Math.abs(nowMs - (this.#firstMs ?? nowMs)) >= ageMsMax) this.forgetReads();
+    this.#firstMs ??= nowMs;
   }
 
   async #read(request: JsonRequest): Promise<unknown> {
     const [, path, name] = namespacedPath.exec(request.path) ?? [];
     const { labelSelector = '', ...others } = request.query ?? {};
-    if (path === undefined || request.accept !== undefined || Object.keys(others).length > 0)
-      return await this.#client.json(request);
-    const atMs = this.#clock.wallMs();
-    this.#reads = this.#reads.filter((read) => Math.abs(atMs - read.atMs) < ageMsMax);
+    const alone = () =>
+      this.shared(JSON.stringify([request.path, request.query, request.accept]), () => this.#client.json(request));
+    if (path === undefined || request.accept !== undefined || Object.keys(others).length > 0) return await alone();
+    this.#expire();
     const reads = this.#reads.filter((read) => read.path === path);
-    if (name !== undefined) return (await objectIn(reads, name)) ?? (await this.#client.json(request));
+    if (name !== undefined) return (await objectIn(reads, name)) ?? (await alone());
     const selector = String(labelSelector);
     const same = reads.find((read) => read.selector === selector);
     if (same !== undefined) return await same.list;
@@ -95,9 +119,14 @@ class SharedReads implements JsonClient {
       return { ...all, items: all.items.filter(({ metadata }) => metadata.labels?.[label] === value) };
     }
     const list = this.#client.json<List>(request);
-    this.#reads = [...this.#reads, { path, selector, atMs, list }];
+    this.#reads = [...this.#reads, { path, selector, list }];
     return await list;
   }
+}
+
+function kept<T>(responses: Map<string, Promise<unknown>>, key: string, read: () => Promise<T>): Promise<T> {
+  if (!responses.has(key)) responses.set(key, read());
+  return responses.get(key) as Promise<T>;
 }
 
 /** Undefined if the lists cannot tell. A user may be allowed to get an object, but not to list its kind. */

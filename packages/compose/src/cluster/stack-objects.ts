@@ -1,4 +1,4 @@
-import { type ApiObject, type Kind, kindOfName, kindOfObject, resources } from '@berth/api';
+import { type ApiObject, deepEqual, type Kind, kindOfName, kindOfObject, resources } from '@berth/api';
 import {
   ApiFailure,
   type Applied,
@@ -155,12 +155,23 @@ async function replaceContent(
     const made = await created<LiveObject>(client, { path: collection, query, body: object });
     if (made !== undefined) return { outcome: 'created', before, after: made };
   }
+  // The server has accepted this object already.
+  if (dryRun === true && before !== undefined && isDeployedContent(before, object))
+    return { outcome: 'unchanged', before, after: before };
   const after =
     dryRun === 'client' ? object : await client.json<LiveObject>({ method: 'PUT', path, query, body: object });
   const isSame = ['data', 'binaryData'].every(
     (field) => JSON.stringify(before?.[field]) === JSON.stringify(after[field]),
   );
   return { outcome: isSame ? 'unchanged' : 'configured', before, after };
+}
+
+function isDeployedContent(present: LiveObject, wanted: ManifestObject): boolean {
+  const fields = ['data', 'binaryData', 'stringData', 'immutable', 'metadata.labels', 'metadata.annotations'];
+  const [presentType, wantedType] = [present, wanted].map((each) => valuesAt(each, 'type')[0] ?? 'Opaque');
+  return (
+    presentType === wantedType && fields.every((each) => deepEqual(valuesAt(present, each), valuesAt(wanted, each)))
+  );
 }
 
 /** Creates an object. Returns undefined if it already exists. */

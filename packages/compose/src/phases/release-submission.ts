@@ -28,6 +28,12 @@ export interface Turn {
   readonly hasWaited: boolean;
 }
 
+interface Submission extends Turn {
+  readonly timeoutSeconds: number;
+  /** Runs while the plan is stored. If it rejects, the release does not start. */
+  check?(): Promise<void>;
+}
+
 /** Another release was still active at the end of the timeout. */
 export class StackBusy extends Error {}
 
@@ -113,7 +119,7 @@ function unmanagedWarning(cause: string): string {
 export async function submitRelease(
   context: DeployContext,
   request: ReleaseRequest | RestoreRequest,
-  { replaces, sequence, timeoutSeconds }: Turn & { readonly timeoutSeconds: number },
+  { check, replaces, sequence, timeoutSeconds }: Submission,
 ): Promise<StackRelease | 'outdated' | 'refused'> {
   const { client, stack, terminal, world } = context;
   const plan = await planSecretsOf(context, requestText(request, world));
@@ -141,8 +147,17 @@ export async function submitRelease(
     spec,
   };
   let result: 'outdated' | 'refused' = 'outdated';
+  // The leader deletes a plan that is left.
+  const removePlan = () =>
+    Promise.allSettled(planSecrets.map((each) => beginRemoval(client, secretPath(context, each))));
+  const storing = Promise.all(secrets.map((secret) => created(client, { path: secretPath(context), body: secret })));
+  const [checked] = await Promise.allSettled([check?.(), storing]);
+  if (checked.status === 'rejected') {
+    await removePlan();
+    throw checked.reason;
+  }
   try {
-    await Promise.all(secrets.map((secret) => created(client, { path: secretPath(context), body: secret })));
+    await storing;
     // A request may arrive twice.
     const stored =
       (await created<StackRelease>(client, { path: stackReleasePath(context), body })) ??
@@ -153,8 +168,7 @@ export async function submitRelease(
     terminal.error(unmanagedWarning(error.message));
     result = 'refused';
   }
-  // The leader deletes a plan that is left.
-  await Promise.allSettled(planSecrets.map((each) => beginRemoval(client, secretPath(context, each))));
+  await removePlan();
   return result;
 }
 

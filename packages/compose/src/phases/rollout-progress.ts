@@ -178,6 +178,8 @@ export class RolloutProgress {
     const awaited = this.#pendingDependencies(progress);
     const namesOf = (some: readonly Progress[]): string => some.map(({ service }) => service.name).join(', ');
     if (step === 'blocked') return `not started: ${namesOf(awaited.filter((each) => givenUp.has(each.step)))} failed`;
+    if (step === 'starting' && state.watchSeconds !== undefined)
+      return `the new version is live; watching it for ${state.watchSeconds} s`;
     const waits = (step === 'manual' || step === 'waiting') && awaited.length > 0;
     return waits ? `waiting for ${namesOf(awaited)}` : state.note;
   }

@@ -46,7 +46,8 @@ export type ImageFault =
   | { readonly kind: 'absent'; readonly nodes: readonly string[] }
   | { readonly kind: 'unreachable' | 'pull'; readonly nodes: readonly string[]; readonly cause: string };
 
-const imagesAtOnce = 3;
+/** Inspections are short, and pulls are not. */
+const atOnce = { inspections: 16, images: 3 };
 /** The maximum number of nodes to query for one image. */
 export const askedNodesMax = 10;
 /** A pull may fail only on some nodes, such as those with another architecture. After this many, it has failed. */
@@ -66,11 +67,14 @@ export async function inspectImages(program: DeployingProgram, request: Inspecti
     const reference = request.references.get(image.name);
     return reference === undefined ? image : { ...image, name: reference, pull: 'missing' };
   };
-  await inParallel([...Map.groupBy(uses, ({ image }) => image.name)], imagesAtOnce, async ([name, same]) => {
+  const podsOf = (workload: string): readonly Pod[] =>
+    (request.live.get(workload)?.allPods ?? []).filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+  await inspector.askAhead(uses.map(({ image, workload }) => [referenced(image).name, podsOf(workload)]));
+  await inParallel([...Map.groupBy(uses, ({ image }) => image.name)], atOnce.images, async ([name, same]) => {
     // Pulls come first, so that a service with `pull_policy: never` finds what another one pulls.
     for (const { image, workload } of same.toSorted((one, other) => (one.image.pull < other.image.pull ? -1 : 1))) {
       const live = request.live.get(workload);
-      const pods = (live?.allPods ?? []).filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+      const pods = podsOf(workload);
       const recorded = deployedDigests(live && templateOf(live.workload).metadata, name);
       const result = await inspector.find(referenced(image), pods, recorded);
       const mayMove = !isPinnedImage(referenced(image).name);
@@ -130,17 +134,31 @@ class Inspector {
     this.#request = request;
   }
 
+  /** Asks in one round trip what `find` will certainly ask for each of these images and its pods. */
+  async askAhead(uses: readonly (readonly [string, readonly Pod[]])[]): Promise<void> {
+    const questions = uses.flatMap(([name, pods]) =>
+      this.#candidates(pods)
+        .filter((node, index) => index === 0 || pods.some(({ spec }) => spec.nodeName === node))
+        .map((node) => [`${node} ${name}`, () => this.#inspect(node, name)] as const),
+    );
+    await inParallel([...new Map(questions).values()], atOnce.inspections, async (ask) => void (await ask()));
+  }
+
+  #candidates(pods: readonly Pod[]): readonly string[] {
+    const rank = ({ ready, schedulable }: ImageNode): number => (ready ? Number(!schedulable) : 2);
+    const others = this.#request.nodes.toSorted((one, other) => rank(one) - rank(other)).map(({ name }) => name);
+    return [...new Set([...pods.flatMap(({ spec }) => spec.nodeName ?? []), ...others])].slice(0, askedNodesMax);
+  }
+
   /** If the nodes disagree about a tag, the image with one of the `recorded` digests counts. */
   async find(
     image: ServiceImage,
     pods: readonly Pod[],
     recorded: readonly string[],
   ): Promise<InspectedImage | ImageFault> {
-    const { nodes, pullTimeoutMs } = this.#request;
+    const { pullTimeoutMs } = this.#request;
     const own = pods.flatMap(({ spec }) => spec.nodeName ?? []);
-    const rank = ({ ready, schedulable }: ImageNode): number => (ready ? Number(!schedulable) : 2);
-    const others = nodes.toSorted((one, other) => rank(one) - rank(other)).map(({ name }) => name);
-    const candidates = [...new Set([...own, ...others])].slice(0, askedNodesMax);
+    const candidates = this.#candidates(pods);
     let found: InspectedImage | undefined;
     for (const node of candidates) {
       if (found !== undefined && !own.includes(node)) break;

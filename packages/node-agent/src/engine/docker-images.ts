@@ -7,6 +7,7 @@ import { engineErrorOf } from './docker-error.ts';
 import type { ImageContent, ImageRecord, PullWatcher, RegistryCredentials } from './engine.ts';
 import { EngineError } from './engine-error.ts';
 import { jsonLines } from './json-lines.ts';
+import { layerBlobsIn } from './layer-blobs.ts';
 import type { PulledImages } from './pulled-images.ts';
 
 /** Berth builds or loads the images with these names. A registry at such an address must not supply them. */
@@ -84,12 +85,16 @@ export async function listDockerImages(
 /** Converts the response of `GET /images/NAME/json`. */
 export function imageRecordOf(image: Docker.ImageInspectInfo, pulled: PulledImages | undefined): ImageRecord {
   const taggedAtMs = Date.parse((image as { Metadata?: { LastTagTime?: string } }).Metadata?.LastTagTime ?? '');
+  const layerBlobs = layerBlobsIn(
+    (image as { Descriptor?: { annotations?: Record<string, string> } }).Descriptor?.annotations,
+  );
   return {
     id: image.Id,
     names: [...(image.RepoTags ?? []), ...(image.RepoDigests ?? [])],
     ...originOf(image, pulled),
     contentId: createHash('sha256').update(imageContent(image)).digest('hex'),
     ...(image.RootFS?.Layers && { layers: image.RootFS.Layers }),
+    ...(layerBlobs && { layerBlobs }),
     ...(taggedAtMs > 0 && { taggedAtMs }),
     sizeBytes: image.Size,
     user: image.Config?.User ?? '',

@@ -3,6 +3,7 @@ import type { ImageHealthcheck } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import type { ContainerRecord } from './container-record.ts';
 import type { ContainerLimits, ContainerSpec } from './container-spec.ts';
+import type { StoredBlob } from './layer-blobs.ts';
 import type { EngineLogFile } from './log-format.ts';
 
 /**
@@ -225,6 +226,8 @@ export interface ImageRecord {
   readonly contentId?: string;
   /** As `ListedImage.layers`; only known from `inspectImage`. */
   readonly layers?: readonly string[];
+  /** The stored form of `layers`, for an image that an agent has loaded into the containerd image store. */
+  readonly layerBlobs?: readonly StoredBlob[];
   /** When the image last got a name. Only known from `inspectImage`, and not after a plain `docker load`. */
   readonly taggedAtMs?: number;
   readonly sizeBytes: number;

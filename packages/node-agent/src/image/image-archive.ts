@@ -5,6 +5,7 @@ import { Readable, type Transform } from 'node:stream';
 import { createGunzip, createZstdDecompress } from 'node:zlib';
 import { runsOn } from '@berth/api';
 import { extract, type Pack, pack } from 'tar-stream';
+import { layerType, layoutFiles, type StoredBlob } from '../engine/layer-blobs.ts';
 
 /** An archive that is not what `docker save` writes for one image. */
 export class ArchiveError extends Error {}
@@ -23,6 +24,10 @@ interface Destination {
   readonly openBase?: ((layers: readonly unknown[]) => Promise<Readable>) | undefined;
   /** Whether the engine can take these lowest layers from one of the sender's images, without their files. */
   readonly hasChain?: ((layers: readonly unknown[]) => Promise<boolean>) | undefined;
+  /** For the containerd image store: the blobs of these layers in one of the sender's images, if it knows them all. */
+  readonly findBlobs?:
+    | ((layers: readonly unknown[]) => Promise<ReadonlyMap<unknown, StoredBlob> | undefined>)
+    | undefined;
 }
 
 interface Blob {
@@ -31,6 +36,7 @@ interface Blob {
   /** Of its content after decompression. */
   readonly digest: string;
   readonly document: Buffer | undefined;
+  readonly stored: StoredBlob;
 }
 
 /**
@@ -66,7 +72,7 @@ interface Budget {
 async function rewrite(
   upload: AsyncIterable<Buffer>,
   output: Pack,
-  { architecture, hasChain, name, openBase }: Destination,
+  { architecture, findBlobs, hasChain, name, openBase }: Destination,
 ): Promise<void> {
   const budget = { entries: entriesMax, documentBytes: documentBytesMax, layerBytes: archiveBytesMax };
   const files = await copyFiles(upload, output, budget);
@@ -75,15 +81,17 @@ async function rewrite(
   const missing = paths.flatMap((path, index) => (files.has(path) ? [] : [digestAt(index)]));
   const chain = paths.slice(0, paths.findLastIndex((path) => !files.has(path)) + 1).map((_, index) => digestAt(index));
   const reused = chain.length > 0 && (await hasChain?.(chain)) ? chain.length : 0;
-  const needsBase = openBase !== undefined && missing.length > 0 && reused === 0;
+  const known = missing.length > 0 ? await findBlobs?.(missing) : undefined;
+  const needsBase = openBase !== undefined && missing.length > 0 && reused === 0 && known === undefined;
   const base = needsBase ? await copyFiles(await openBase(missing), output, budget) : undefined;
   const byDigest = new Map<unknown, Blob>(base?.values().map((blob) => [blob.digest, blob]));
   // The load fails if the engine has lost a reused layer, because the archive has no file of that name.
-  const layers = paths.map((path, index) =>
-    index < reused
-      ? { path: `reused-${index}`, digest: digestAt(index) }
-      : (byDigest.get(digestAt(index)) ?? blobAt(files, path)),
-  );
+  const layers = paths.map((path, index) => {
+    const [digest, stored] = [digestAt(index), known?.get(digestAt(index))];
+    return index < reused || stored !== undefined
+      ? { path: `reused-${index}`, digest, stored }
+      : (byDigest.get(digest) ?? blobAt(files, path));
+  });
   // The engine skips layers whose digests it knows. Without this check an archive could claim another tenant's layers.
   if (
     JSON.stringify(digests ?? []) !== JSON.stringify(layers.map(({ digest }) => digest)) ||
@@ -91,7 +99,15 @@ async function rewrite(
   )
     throw new ArchiveError('the layers of the archive do not match the digests in the configuration of its image');
   const manifest = { Config: config.path, Layers: layers.map(({ path }) => path), RepoTags: [name] };
-  output.entry({ name: 'manifest.json' }, JSON.stringify([manifest]));
+  const listing =
+    findBlobs === undefined
+      ? { 'manifest.json': JSON.stringify([manifest]) }
+      : layoutFiles(
+          name,
+          config.stored,
+          layers.flatMap(({ stored }) => stored ?? []),
+        );
+  for (const [path, content] of Object.entries(listing)) output.entry({ name: path }, content);
 }
 
 /** Copies the files of an archive to the output, and returns them by their original paths. */
@@ -190,7 +206,8 @@ async function copy(
 ): Promise<Blob> {
   const sink = output.entry({ name: path, size });
   sink.on('error', () => undefined);
-  const hash = createHash('sha256');
+  const [hash, storedHash] = [createHash('sha256'), createHash('sha256')];
+  let compression: Compression;
   let kept: Buffer[] | undefined;
   let decompressor: Transform | undefined;
   let finished: Promise<unknown> = Promise.resolve();
@@ -200,7 +217,8 @@ async function copy(
       isFirst = false;
       kept = /^\s*[[{]/.test(chunk.toString('latin1', 0, headBytes)) && size <= budget.documentBytes ? [] : undefined;
       budget.documentBytes -= kept === undefined ? 0 : size;
-      decompressor = decompressorFor(chunk)?.on('data', (bytes: Buffer) => {
+      compression = compressionOf(chunk);
+      decompressor = (compression && decompressors[compression]())?.on('data', (bytes: Buffer) => {
         budget.layerBytes -= bytes.length;
         if (budget.layerBytes < 0)
           decompressor?.destroy(new ArchiveError(`the layers have more than ${archiveBytesMax} bytes`));
@@ -210,15 +228,18 @@ async function copy(
       finished.catch(() => undefined);
     }
     kept?.push(chunk);
-    if (decompressor === undefined) hash.update(chunk);
-    else await Promise.race([new Promise((resolve) => decompressor?.write(chunk, resolve)), finished]);
+    storedHash.update(chunk);
+    if (decompressor !== undefined)
+      await Promise.race([new Promise((resolve) => decompressor?.write(chunk, resolve)), finished]);
     if (!sink.write(chunk)) await drained(sink);
     if (sink.destroyed) throw new Error('the engine has stopped reading the archive');
   }
   decompressor?.end();
   await finished;
   sink.end(undefined);
-  return { path, digest: `sha256:${hash.digest('hex')}`, document: kept && Buffer.concat(kept) };
+  const stored = { mediaType: layerType(compression), digest: `sha256:${storedHash.digest('hex')}`, size };
+  const digest = compression === undefined ? stored.digest : `sha256:${hash.digest('hex')}`;
+  return { path, digest, document: kept && Buffer.concat(kept), stored };
 }
 
 /** The same bytes, with a first chunk of at least `headBytes` if there are so many. */
@@ -232,9 +253,12 @@ async function* withHead(content: AsyncIterable<Buffer>): AsyncGenerator<Buffer>
   if (head !== undefined && head.length > 0) yield head;
 }
 
-function decompressorFor(head: Buffer): Transform | undefined {
+const decompressors = { gzip: createGunzip, zstd: createZstdDecompress };
+type Compression = keyof typeof decompressors | undefined;
+
+function compressionOf(head: Buffer): Compression {
   const magic = head.toString('hex', 0, headBytes);
-  return magic.startsWith('1f8b') ? createGunzip() : magic === '28b52ffd' ? createZstdDecompress() : undefined;
+  return magic.startsWith('1f8b') ? 'gzip' : magic === '28b52ffd' ? 'zstd' : undefined;
 }
 
 function drained(sink: ReturnType<Pack['entry']>): Promise<void> {

@@ -10,6 +10,7 @@ import type { RecordedImages } from './recorded-images.ts';
 export interface ImageCopyOptions {
   readonly engine: Pick<Engine, 'inspectImage' | 'loadImages' | 'removeImage' | 'saveImage' | 'tagImage'>;
   readonly architecture: string;
+  readonly hasContainerdStore?: boolean;
   readonly recorded: Pick<RecordedImages, 'entryOf' | 'refresh' | 'trackLoad'>;
   /** The owner of the free space where the engine stores images. */
   readonly space: Pick<VolumeSpace, 'write'>;
@@ -30,17 +31,20 @@ export async function sendCopy({ engine }: ImageCopyOptions, { contentId, name, 
 
 /** Stores the image with only an owner tag, and gives it its name once the engine has confirmed the recorded ID. */
 export async function receiveCopy(
-  { architecture, engine, recorded, space }: ImageCopyOptions,
+  { architecture, engine, hasContainerdStore, recorded, space }: ImageCopyOptions,
   { contentId, name, owner, sizeBytes }: ImageCopy,
   upload: AsyncIterable<Buffer>,
   signal: AbortSignal,
 ): Promise<void> {
   const tag = `${ownerTagPrefix(owner.namespace, owner.uid)}-${contentId.slice(0, 12)}`;
   const before = await engine.inspectImage(name);
+  // A copy is whole, but a later load can use its blobs.
+  const findBlobs = hasContainerdStore ? async () => undefined : undefined;
   // The engine keeps the archive until it has unpacked the layers.
   await space.write({ title: 'the image', bytes: 2 * sizeBytes, signal }, (grant) =>
-    storeArchive(addAbortSignal(grant.signal, confinedArchive(upload, { architecture, name: tag })), (archive) =>
-      engine.loadImages(archive),
+    storeArchive(
+      addAbortSignal(grant.signal, confinedArchive(upload, { architecture, findBlobs, name: tag })),
+      (archive) => engine.loadImages(archive),
     ),
   );
   const image = await engine.inspectImage(tag);

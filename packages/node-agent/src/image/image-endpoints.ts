@@ -8,7 +8,7 @@ import type { ImageAllowance } from './image-allowance.ts';
 import { ArchiveError, bounded, confinedArchive } from './image-archive.ts';
 import { type ImageCopyOptions, receiveCopy, sendCopy, storeArchive } from './image-copies.ts';
 import { findImageFor, type ImageOwner, markOwner } from './image-ownership.ts';
-import { hasLayerChain, listedImages, nameKnownImage, openBaseImage } from './listed-images.ts';
+import { findLayerBlobs, hasLayerChain, listedImages, nameKnownImage, openBaseImage } from './listed-images.ts';
 
 export interface ImageEndpointsOptions extends ImageCopyOptions {
   readonly engine: ImageCopyOptions['engine'] & Pick<Engine, 'importImage' | 'listImages'>;
@@ -151,7 +151,7 @@ async function handleNamespaceImages(
 }
 
 async function load(
-  { architecture, engine, reusesLayers }: ImageEndpointsOptions,
+  { architecture, engine, hasContainerdStore, onInspected, reusesLayers }: ImageEndpointsOptions,
   { query, upload }: Call,
   owner: ImageOwner,
   count: (bytes: number) => void,
@@ -165,7 +165,10 @@ async function load(
   const openBase =
     content === 'partial' ? (layers: readonly unknown[]) => openBaseImage(engine, owner, layers, count) : undefined;
   const hasChain = openBase && reusesLayers ? hasLayerChain.bind(undefined, engine, owner) : undefined;
-  const destination = { architecture, hasChain, name, openBase };
+  const findBlobs = hasContainerdStore
+    ? async (layers: readonly unknown[]) => openBase && (await findLayerBlobs(engine, owner, layers, onInspected))
+    : undefined;
+  const destination = { architecture, findBlobs, hasChain, name, openBase };
   if (content === 'known') await nameKnownImage(engine, owner, upload, name);
   else if (content === 'files')
     await storeArchive(Readable.from(bounded(upload)), (archive) => engine.importImage(archive, name, filesImage));

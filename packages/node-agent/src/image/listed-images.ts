@@ -1,21 +1,32 @@
 import type { Readable } from 'node:stream';
 import { isNamespaceImage, type ListedImage } from '@berth/api';
 import { hasDigest, isOwnerTag } from '@berth/api/internal';
-import type { Engine } from '../engine/engine.ts';
+import type { Engine, ImageRecord } from '../engine/engine.ts';
+import type { StoredBlob } from '../engine/layer-blobs.ts';
 import { ArchiveError } from './image-archive.ts';
 import { type ImageOwner, mayUse } from './image-ownership.ts';
 
 type ImageEngine = Pick<Engine, 'inspectImage' | 'listImages' | 'saveImage'>;
 type Viewer = ImageOwner | 'administrator';
 
+type Content = Pick<ImageRecord, 'contentId' | 'layers' | 'layerBlobs'>;
+
+/** By image ID, which decides the content. A deploy lists the images several times. */
+const contents = new WeakMap<ImageEngine, Map<string, Content>>();
+
 /** The images that a namespace has loaded onto this node, or all of them for an administrator. */
 export async function listedImages(engine: ImageEngine, viewer: Viewer): Promise<readonly ListedImage[]> {
   const items: ListedImage[] = [];
-  for (const { id, names, sizeBytes } of await engine.listImages()) {
+  const images = await engine.listImages();
+  const known = new Map([...(contents.get(engine) ?? [])].filter(([id]) => images.some((each) => each.id === id)));
+  contents.set(engine, known);
+  for (const { id, names, sizeBytes } of images) {
     const listed = visibleNames(names, viewer);
     if (listed.length === 0) continue;
     // A damaged image must not fail the whole list.
-    const { contentId, layers } = (await engine.inspectImage(id).catch(() => undefined)) ?? {};
+    const content = known.get(id) ?? (await engine.inspectImage(id).catch(() => undefined));
+    if (content !== undefined) known.set(id, content);
+    const { contentId, layers } = content ?? {};
     items.push(
       ...listed.map((name) => ({ name, id, sizeBytes, ...(contentId && { contentId }), ...(layers && { layers }) })),
     );
@@ -54,6 +65,22 @@ export async function openBaseImage(
 export async function hasLayerChain(engine: ImageEngine, sender: Viewer, chain: readonly unknown[]): Promise<boolean> {
   const listed = await listedImages(engine, sender);
   return listed.some(({ layers }) => layers !== undefined && chain.every((digest, index) => digest === layers[index]));
+}
+
+/** The blobs of the layers that an upload has left out, from one listed image. `onUse` gets its ID. */
+export async function findLayerBlobs(
+  engine: ImageEngine,
+  sender: Viewer,
+  missing: readonly unknown[],
+  onUse?: (imageId: string) => void,
+): Promise<ReadonlyMap<unknown, StoredBlob> | undefined> {
+  for (const { id, layers = [] } of await listedImages(engine, sender)) {
+    const blobs = contents.get(engine)?.get(id)?.layerBlobs;
+    if (blobs?.length !== layers.length || !new Set(missing).isSubsetOf(new Set(layers))) continue;
+    onUse?.(id);
+    return new Map(blobs.map((blob, index) => [layers[index], blob]));
+  }
+  return undefined;
 }
 
 const contentIdLength = 64;

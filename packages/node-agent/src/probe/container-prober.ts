@@ -1,5 +1,6 @@
 import { routedPort } from '@berth/api/internal';
 import { StallDetector, type World } from '@berth/world';
+import { EarlyStartup, earlyPauseMs } from './early-probes.ts';
 import type { CheckTarget, HealthChecker, HealthResult } from './health-check.ts';
 import type { ProbeKind, ProbeSettings } from './probe-settings.ts';
 
@@ -29,11 +30,6 @@ export interface ContainerProberOptions {
 
 /** Until a container first becomes ready, readiness probes start at this interval and back off up to the period. */
 const firstPauseMs = 250;
-/**
- * A request may be waiting for the pod. In the container's first 30 s, further probes therefore run between those, at
- * a quarter of its age within these bounds. Their failures are ignored. A command costs more than a connection.
- */
-const earlyProbes = { forMs: 30_000, pauseMsMin: 50, execPauseMsMin: 250, pauseMsMax: 500 };
 
 /** A timeout does not count if the agent did not run for more than this share of it. */
 const stalledShareMax = 0.1;
@@ -69,6 +65,7 @@ export class ContainerProber implements Disposable {
   #eagerMs: number | undefined;
   /** When that probe is due, on the monotonic clock. */
   #dueMs = Number.NEGATIVE_INFINITY;
+  readonly #startup: EarlyStartup;
   #outputReportedMs = Number.NEGATIVE_INFINITY;
   #started: boolean;
   #terminating = false;
@@ -76,6 +73,7 @@ export class ContainerProber implements Disposable {
 
   constructor(options: ContainerProberOptions) {
     this.#options = options;
+    this.#startup = new EarlyStartup(options);
     this.#timed = options.probes.some(({ kind }) => kind === 'readiness') ? 'readiness' : 'liveness';
     const hasStartup = options.probes.some(({ kind }) => kind === 'startup');
     this.#started = !hasStartup || options.known.startup === true;
@@ -118,8 +116,11 @@ export class ContainerProber implements Disposable {
     const { clock } = this.#options.world;
     if (probe.kind !== 'readiness' && this.#terminating) return;
     const beganMs = clock.monotonicMs();
-    const verdict = await this.#check(probe, beganMs);
+    const isEarly = probe.kind === 'startup' && this.#startup.isEarly(beganMs);
+    const verdict = isEarly && !(await this.#startup.mayPass(probe)) ? undefined : await this.#check(probe, beganMs);
     if (this.#closed) return;
+    if (verdict === undefined || (isEarly && !verdict.ok))
+      return this.#scheduleFrom(beganMs, probe, this.#startup.pauseMs(probe, beganMs));
     if (!verdict.ok && verdict.isInconclusive) {
       this.#schedule(probe, probe.periodMs);
       return;
@@ -132,7 +133,15 @@ export class ContainerProber implements Disposable {
     const isIgnored = !verdict.ok && probe.kind === 'readiness' && beganMs < this.#dueMs;
     if (!isIgnored && !this.#take(probe, verdict)) return;
     const pauseMs = this.#pauseMs(probe, verdict, beganMs);
-    this.#schedule(probe, Math.max(0, beganMs + pauseMs - clock.monotonicMs()));
+    this.#scheduleFrom(
+      beganMs,
+      probe,
+      probe.kind === 'startup' ? this.#startup.pauseMs(probe, beganMs, pauseMs) : pauseMs,
+    );
+  }
+
+  #scheduleFrom(beganMs: number, probe: ProbeSettings, pauseMs: number): void {
+    this.#schedule(probe, Math.max(0, beganMs + pauseMs - this.#options.world.clock.monotonicMs()));
   }
 
   /** After a stall, the timeout fires before the agent has read the response, which may have arrived in time. */
@@ -169,10 +178,8 @@ export class ContainerProber implements Disposable {
       this.#eagerMs = pauseMs * 2;
       this.#dueMs = beganMs + pauseMs;
     }
-    const { execPauseMsMin, forMs, pauseMsMax, pauseMsMin } = earlyProbes;
     const ageMs = this.#options.world.clock.wallMs() - this.#options.startedAtMs;
-    const earlyMs = Math.min(Math.max(ageMs / 4, probe.exec === undefined ? pauseMsMin : execPauseMsMin), pauseMsMax);
-    return Math.min(this.#dueMs - beganMs, ageMs >= 0 && ageMs < forMs ? Math.ceil(earlyMs) : periodMs);
+    return Math.min(this.#dueMs - beganMs, earlyPauseMs(ageMs, { isCommand: probe.exec !== undefined }) ?? periodMs);
   }
 
   /** False when this probe has nothing left to do. */

@@ -3,7 +3,13 @@ import { buffer } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { archiveOf, digestOf, ImageStore, savedImage } from '../../../../test/support/node-agent/image-store.ts';
 import { confinedArchive } from '../../src/image/image-archive.ts';
-import { hasLayerChain, listedImages, nameKnownImage, openBaseImage } from '../../src/image/listed-images.ts';
+import {
+  findLayerBlobs,
+  hasLayerChain,
+  listedImages,
+  nameKnownImage,
+  openBaseImage,
+} from '../../src/image/listed-images.ts';
 
 const team = { namespace: 'team', uid: 'u1' };
 const layer = digestOf('private code');
@@ -44,6 +50,20 @@ test('of several images with the layers, the smallest counts against the limit',
   const counted: number[] = [];
   await buffer(await openBaseImage(engine, 'administrator', [layer], (bytes) => counted.push(bytes)));
   expect(counted).toEqual([1]);
+});
+
+test('a namespace gets the stored blobs of its own images only', async () => {
+  const blob = { mediaType: 'tar+gzip', digest: digestOf('compressed'), size: 10 };
+  const blobsWith = async (name: string, wanted: string) => {
+    const engine = await engineWith(name);
+    const inspect = engine.inspectImage.bind(engine);
+    Object.assign(engine, { inspectImage: async (id: string) => ({ ...(await inspect(id)), layerBlobs: [blob] }) });
+    return await findLayerBlobs(engine, team, [wanted]);
+  };
+  expect(await blobsWith('berth.local/team/web:1', layer)).toEqual(new Map([[layer, blob]]));
+  expect(await blobsWith('berth.local/team/web:1', digestOf('other'))).toBeUndefined();
+  expect(await blobsWith('berth.local/other/web:1', layer)).toBeUndefined();
+  expect(await findLayerBlobs(await engineWith('berth.local/team/web:1'), team, [layer])).toBeUndefined();
 });
 
 test('an engine that reuses layers gets an archive without them, but only for those of the sender', async () => {

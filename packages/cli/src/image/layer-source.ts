@@ -1,0 +1,184 @@
+// Docker exports only whole images, but it pushes single layers. So the command receives a push.
+import { createInterface } from 'node:readline';
+import { EngineApi } from './engine-api.ts';
+import { type ArchiveEntry, archiveOf, type LayerFile, type PartialArchive } from './layer-files.ts';
+import { type LocalImage, shortId } from './local-images.ts';
+import { type PushHandler, PushReceiver } from './push-receiver.ts';
+
+/** An engine that has not connected by then is taken for one that cannot. The time runs during the build. */
+const loginTimeoutMs = 2_000;
+/** The older image store compresses what it pushes. For a larger part of the image, its export is faster. */
+const compressedMax = { share: 0.2, bytesAtLeast: 20e6 };
+const repository = 'berth-transfer';
+
+interface Inspection {
+  readonly Architecture?: string;
+  readonly Variant?: string;
+  readonly Os?: string;
+  readonly Author?: string;
+  readonly Created?: string;
+  readonly Config?: object;
+  readonly RepoTags?: readonly string[] | null;
+}
+
+interface Reachable {
+  readonly receiver: PushReceiver;
+  readonly isContainerd: boolean;
+}
+
+interface PushEvents extends Partial<Pick<PushHandler, 'onManifest'>>, Pick<PushHandler, 'wants'> {
+  /** The push is cancelled as soon as this is true. */
+  isDone?(): boolean;
+  onSize?(shortLayerId: string, bytes: number): void;
+}
+
+/** Reads the upper layers of images from this machine's engine. Its archives can be opened until it is disposed. */
+export class LayerSource implements AsyncDisposable {
+  readonly #parts = new AsyncDisposableStack();
+  readonly #engine = this.#parts.use(new EngineApi());
+  readonly #closed = new AbortController();
+  /** By the digests of their content. */
+  readonly #files = new Map<string, LayerFile>();
+  readonly #reachable = this.#connect().catch(() => undefined);
+  /** Pushes run one at a time. */
+  #last: Promise<unknown> = Promise.resolve();
+
+  /** An archive without this number of the lowest layers. Undefined if only an export can provide the others. */
+  without(image: LocalImage, omitted: number): Promise<PartialArchive | undefined> {
+    const archive = this.#last.then(() => this.#archive(image, omitted)).catch(() => undefined);
+    this.#last = archive;
+    return archive;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#closed.abort();
+    await Promise.all([this.#reachable, this.#last]);
+    await Promise.all(this.#files.values().map((file) => file[Symbol.asyncDispose]()));
+    await this.#parts.disposeAsync();
+  }
+
+  /** A login shows that the engine reaches this process, and no other program, before an image leaves it. */
+  async #connect(): Promise<Reachable | undefined> {
+    const receiver = this.#parts.use(await PushReceiver.open());
+    const { signal } = this.#closed;
+    const { DriverStatus } = await this.#engine.json<{ readonly DriverStatus?: unknown }>('/info', { signal });
+    const limit = AbortSignal.any([signal, AbortSignal.timeout(loginTimeoutMs)]);
+    await this.#engine.json('/auth', { method: 'POST', body: receiver.login, signal: limit });
+    const isContainerd = String(DriverStatus).includes('io.containerd.snapshotter');
+    return receiver.isReached ? { receiver, isContainerd } : undefined;
+  }
+
+  async #archive(image: LocalImage, omitted: number): Promise<PartialArchive | undefined> {
+    const reachable = await this.#reachable;
+    const found = await this.#engine.json<Inspection>(`/images/${image.id}/json`, { signal: this.#closed.signal });
+    const upper = [...new Set(image.layers.slice(omitted))];
+    const missing = (): readonly string[] => upper.filter((digest) => !this.#files.has(digest));
+    if (reachable !== undefined && missing().length > 0) {
+      const name = `${reachable.receiver.login.serveraddress}/${repository}`;
+      // An interrupted command leaves its tag behind.
+      const left = (found.RepoTags ?? []).filter(
+        (tag) => tag.startsWith('127.0.0.1:') && tag.includes(`/${repository}:`),
+      );
+      try {
+        await this.#engine.json(`/images/${image.id}/tag?repo=${name}&tag=latest`, { method: 'POST' });
+        await this.#receive(reachable, image, missing);
+      } finally {
+        for (const tag of [...left, `${name}:latest`])
+          await this.#engine.json(`/images/${tag}?noprune=1`, { method: 'DELETE' }).catch(() => undefined);
+      }
+    }
+    const files = upper.flatMap((digest) => this.#files.get(digest) ?? []);
+    return files.length < upper.length ? undefined : archiveOf(entriesOf(image, found, files, omitted));
+  }
+
+  async #receive({ isContainerd, receiver }: Reachable, image: LocalImage, missing: () => readonly string[]) {
+    const wanted = missing();
+    const isDone = (): boolean => missing().length === 0;
+    if (isContainerd) {
+      // This store asks for blobs by their compressed digests. A push that uploads nothing yields their order.
+      const blobs = new Set<string>();
+      const onManifest = (manifest: Buffer): void => {
+        const { layers = [] } = JSON.parse(String(manifest)) as { readonly layers?: readonly { digest: string }[] };
+        if (layers.length !== image.layers.length) return;
+        for (const [at, { digest }] of layers.entries()) if (wanted.includes(image.layers[at] ?? '')) blobs.add(digest);
+      };
+      await this.#push(receiver, wanted, { wants: () => false, onManifest });
+      if (blobs.size > 0) await this.#push(receiver, wanted, { wants: (digest) => blobs.has(digest), isDone });
+      return;
+    }
+    // The older store pushes the highest layers first, so the others need no answer.
+    const sizes = new Map<string, number>();
+    const bytesMax = Math.max(compressedMax.bytesAtLeast, compressedMax.share * image.sizeBytes);
+    await this.#push(receiver, wanted, {
+      wants: () => true,
+      onSize: (id, bytes) => void (wanted.map(shortId).includes(id) && sizes.set(id, bytes)),
+      isDone: () => isDone() || sizes.values().reduce((sum, bytes) => sum + bytes, 0) > bytesMax,
+    });
+  }
+
+  /** Keeps the blobs that have the content of a wanted layer. */
+  async #push(receiver: PushReceiver, wanted: readonly string[], events: PushEvents): Promise<void> {
+    const { isDone, onManifest = () => undefined, onSize, wants } = events;
+    const ended = new AbortController();
+    using _accepted = receiver.accept({
+      wants,
+      onManifest,
+      onError: (error) => ended.abort(error),
+      onBlob: (file) => {
+        if (ended.signal.aborted || !wanted.includes(file.digest) || this.#files.has(file.digest))
+          return void file[Symbol.asyncDispose]();
+        this.#files.set(file.digest, file);
+        if (isDone?.()) ended.abort();
+      },
+    });
+    const { login } = receiver;
+    const signal = AbortSignal.any([ended.signal, this.#closed.signal]);
+    // The engine expects the padding.
+    const auth = Buffer.from(JSON.stringify(login)).toString('base64').replaceAll('+', '-').replaceAll('/', '_');
+    try {
+      const path = `/images/${login.serveraddress}/${repository}/push?tag=latest`;
+      const input = await this.#engine.open(path, { method: 'POST', headers: { 'x-registry-auth': auth }, signal });
+      for await (const line of createInterface({ input, signal })) {
+        const { id = '', progressDetail } = JSON.parse(line) as { id?: string; progressDetail?: { total?: number } };
+        onSize?.(id, progressDetail?.total ?? 0);
+        if (isDone?.()) ended.abort();
+      }
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    } finally {
+      ended.abort();
+    }
+  }
+}
+
+/** A push sends the configuration last, so it is written from the inspection. It then lacks only the build history. */
+function entriesOf(
+  { layers }: LocalImage,
+  { Architecture, Author, Config, Created, Os, Variant }: Inspection,
+  files: readonly LayerFile[],
+  omitted: number,
+): readonly ArchiveEntry[] {
+  const pathOf = (digest: string): string => `blobs/${digest.replace(':', '/')}`;
+  const configuration = {
+    ...{ architecture: Architecture, variant: Variant || undefined, os: Os },
+    ...{ author: Author || undefined, created: Created || undefined, config: Config },
+    rootfs: { type: 'layers', diff_ids: layers },
+  };
+  const Layers = layers.map((digest, at) => (at < omitted ? `omitted/${at}` : pathOf(digest)));
+  const documents = Object.entries({
+    'config.json': configuration,
+    'manifest.json': [{ Config: 'config.json', Layers }],
+  });
+  return [
+    ...files.map(
+      ({ content, digest, sizeBytes: size }): ArchiveEntry => ({
+        header: { type: 'file', name: pathOf(digest), size },
+        content,
+      }),
+    ),
+    ...documents.map(([name, value]): ArchiveEntry => {
+      const bytes = Buffer.from(JSON.stringify(value));
+      return { header: { type: 'file', name, size: bytes.length }, content: () => [bytes] };
+    }),
+  ];
+}
