@@ -49,13 +49,13 @@ test('a deploy without changes reads a kind once, and no single object', async (
   const services = ['a', 'b', 'c'];
   await requestsOfDeploy('same', services);
   const paths = await requestsOfDeploy('same', services);
-  // The second list of the workloads finds the mounts that backups leave out.
-  for (const [plural, count] of Object.entries({ deployments: 2, services: 1, networkpolicies: 1 }))
+  // The second lists are for the report, which names addresses and the mounts that backups leave out.
+  for (const [plural, count] of Object.entries({ deployments: 2, services: 2, networkpolicies: 1 }))
     expect(paths.filter((path) => path.includes(`/${plural}`))).toHaveLength(count);
   expect(paths.filter((path) => path.endsWith('accessreviews'))).toHaveLength(5);
 });
 
-test.each(['write', 'wait', 'few seconds'])('a deploy sees the changes of others after a %s', async (event) => {
+test.each(['write', 'wait', 'while'])('a deploy sees the changes of others after a %s', async (event) => {
   const shared = withSharedReads(contextOf('default'));
   const path = '/api/v1/namespaces/default/configmaps';
   const creation = (name: string) => ({ method: 'POST', path, body: { metadata: { name } } }) as const;

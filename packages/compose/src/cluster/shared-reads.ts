@@ -1,4 +1,4 @@
-import { type ApiObject, kindOfObject } from '@berth/api';
+import { type ApiObject, kindOfObject, nodeImages } from '@berth/api';
 import { ApiFailure, type JsonClient, type JsonRequest } from '@berth/client';
 import type { DeployContext } from './deploy-context.ts';
 import { objectsOf, type StackObject } from './stack-objects.ts';
@@ -105,7 +105,14 @@ export class SharedReads implements SharingClient {
     const { labelSelector = '', ...others } = request.query ?? {};
     const alone = () =>
       this.shared(JSON.stringify([request.path, request.query, request.accept]), () => this.#client.json(request));
-    if (path === undefined || request.accept !== undefined || Object.keys(others).length > 0) return await alone();
+    // The list of `nodeimages` has nodes, and not the responses for their names.
+    if (
+      path === undefined ||
+      path.endsWith(`/${nodeImages.plural}`) ||
+      request.accept !== undefined ||
+      Object.keys(others).length > 0
+    )
+      return await alone();
     this.#expire();
     const reads = this.#reads.filter((read) => read.path === path);
     if (name !== undefined) return (await objectIn(reads, name)) ?? (await alone());
