@@ -28,6 +28,8 @@ const programs = [
   'mount',
   'umount',
   'unshare',
+  'dd',
+  'fallocate',
   'haproxy',
 ];
 const applets = [
