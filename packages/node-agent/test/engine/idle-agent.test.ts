@@ -15,7 +15,8 @@ beforeAll(async () => {
   await network.add('node');
   agent = await startInNamespace(network.namespace('node'), new URL('idle-process.ts', import.meta.url));
   await agent.calls.start();
-  await pass(180);
+  // The verification after ten minutes then falls in the middle of a measured minute.
+  await pass(210);
 });
 
 afterAll(async () => {
