@@ -1,5 +1,6 @@
 // Docker exports only whole images, but it pushes single layers. So the command receives a push.
 import { createInterface } from 'node:readline';
+import { withDefaultTag } from '@berth/api/internal';
 import { EngineApi } from './engine-api.ts';
 import { type ArchiveEntry, archiveOf, type LayerFile, type PartialArchive } from './layer-files.ts';
 import { type LocalImage, shortId } from './local-images.ts';
@@ -83,7 +84,7 @@ export class LayerSource implements AsyncDisposable {
         await this.#engine.json(`/images/${image.id}/tag?repo=${name}&tag=latest`, { method: 'POST' });
         await this.#receive(reachable, image, missing);
       } finally {
-        for (const tag of [...left, `${name}:latest`])
+        for (const tag of [...left, withDefaultTag(name)])
           await this.#engine.json(`/images/${tag}?noprune=1`, { method: 'DELETE' }).catch(() => undefined);
       }
     }

@@ -17,10 +17,12 @@ export function layerType(compression: 'gzip' | 'zstd' | undefined): string {
   return `${typePrefix}.layer.v1.tar${compression === undefined ? '' : `+${compression}`}`;
 }
 
-/** The blobs of an image's layers, lowest first, from the annotations of its descriptor. */
-export function layerBlobsIn(annotations: Readonly<Record<string, string>> = {}): readonly StoredBlob[] | undefined {
+/** The blobs of an image's layers, lowest first, from the annotations of its OCI descriptor. */
+export function layerBlobsIn(
+  imageAnnotations: Readonly<Record<string, string>> = {},
+): readonly StoredBlob[] | undefined {
   try {
-    const blobs: unknown = JSON.parse(annotations[annotation] ?? '');
+    const blobs: unknown = JSON.parse(imageAnnotations[annotation] ?? '');
     return Array.isArray(blobs) ? blobs : undefined;
   } catch {
     return undefined;

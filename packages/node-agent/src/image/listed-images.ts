@@ -1,7 +1,7 @@
 import type { Readable } from 'node:stream';
 import { isNamespaceImage, type ListedImage } from '@berth/api';
 import { hasDigest, isOwnerTag } from '@berth/api/internal';
-import type { Engine, ImageRecord } from '../engine/engine.ts';
+import type { Engine } from '../engine/engine.ts';
 import type { StoredBlob } from '../engine/layer-blobs.ts';
 import { ArchiveError } from './image-archive.ts';
 import { type ImageOwner, mayUse } from './image-ownership.ts';
@@ -9,24 +9,14 @@ import { type ImageOwner, mayUse } from './image-ownership.ts';
 type ImageEngine = Pick<Engine, 'inspectImage' | 'listImages' | 'saveImage'>;
 type Viewer = ImageOwner | 'administrator';
 
-type Content = Pick<ImageRecord, 'contentId' | 'layers' | 'layerBlobs'>;
-
-/** By image ID, which decides the content. A deploy lists the images several times. */
-const contents = new WeakMap<ImageEngine, Map<string, Content>>();
-
 /** The images that a namespace has loaded onto this node, or all of them for an administrator. */
 export async function listedImages(engine: ImageEngine, viewer: Viewer): Promise<readonly ListedImage[]> {
   const items: ListedImage[] = [];
-  const images = await engine.listImages();
-  const known = new Map([...(contents.get(engine) ?? [])].filter(([id]) => images.some((each) => each.id === id)));
-  contents.set(engine, known);
-  for (const { id, names, sizeBytes } of images) {
+  for (const { id, names, sizeBytes } of await engine.listImages()) {
     const listed = visibleNames(names, viewer);
     if (listed.length === 0) continue;
     // A damaged image must not fail the whole list.
-    const content = known.get(id) ?? (await engine.inspectImage(id).catch(() => undefined));
-    if (content !== undefined) known.set(id, content);
-    const { contentId, layers } = content ?? {};
+    const { contentId, layers } = (await engine.inspectImage(id).catch(() => undefined)) ?? {};
     items.push(
       ...listed.map((name) => ({ name, id, sizeBytes, ...(contentId && { contentId }), ...(layers && { layers }) })),
     );
@@ -75,8 +65,9 @@ export async function findLayerBlobs(
   onUse?: (imageId: string) => void,
 ): Promise<ReadonlyMap<unknown, StoredBlob> | undefined> {
   for (const { id, layers = [] } of await listedImages(engine, sender)) {
-    const blobs = contents.get(engine)?.get(id)?.layerBlobs;
-    if (blobs?.length !== layers.length || !new Set(missing).isSubsetOf(new Set(layers))) continue;
+    if (!new Set(missing).isSubsetOf(new Set(layers))) continue;
+    const blobs = (await engine.inspectImage(id))?.layerBlobs;
+    if (blobs?.length !== layers.length) continue;
     onUse?.(id);
     return new Map(blobs.map((blob, index) => [layers[index], blob]));
   }

@@ -1,6 +1,7 @@
 // A request may be waiting for a pod, so further probes run between those of its schedule. Their failures are ignored.
-import { stackLabel } from '@berth/api';
+
 import { routedPort } from '@berth/api/internal';
+import { stackLabel } from '@berth/api/stack';
 import type { World } from '@berth/world';
 import type { CheckTarget, HealthChecker } from './health-check.ts';
 import type { ProbeSettings } from './probe-settings.ts';

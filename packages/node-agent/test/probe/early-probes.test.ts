@@ -16,7 +16,12 @@ async function started(spec: Partial<Container>, metadata: Pod['metadata'], atMs
   const container = { name: 'web', ...spec };
   const seen = { startedMs: Infinity, failuresMs: [] as number[], connections: 0, isRestarted: false };
   using _prober = new ContainerProber({
-    target: { pod: { metadata, spec: { containers: [container] } }, container: 'web', containerId: 'id', address: '' },
+    target: {
+      pod: { apiVersion: 'v1', kind: 'Pod', metadata, spec: { containers: [container] } },
+      container: 'web',
+      containerId: 'id',
+      address: '',
+    },
     probes: probesOf(container),
     known: { startup: undefined, readiness: undefined },
     ...{ startedAtMs, world, onOutcome: () => undefined },

@@ -1,5 +1,5 @@
-import { rehearsalCell } from '@berth/compose/internal';
 import { type Release, releaseCells, releaseSelector, stackReleases } from '@berth/compose';
+import { rehearsalCell } from '@berth/compose/internal';
 import { type ReactElement, useState } from 'react';
 import { jsonClient } from '../cluster/json-client.ts';
 import { usePermissions } from '../cluster/permissions.ts';
