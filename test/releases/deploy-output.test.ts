@@ -220,3 +220,14 @@ test('the log lines of a failure keep the message above a long stack trace', () 
   const text = ['Error: no such table', ...frames, 'Node.js v24'].join('\n');
   expect(lastLinesOf(text)).toEqual(['Error: no such table', ...frames.slice(0, 3), 'Node.js v24']);
 });
+
+test('a deploy says that the new version is live before it has watched it for a crash', async () => {
+  const team = await Checkouts.open();
+  await deployed(team, { services: { web } });
+  team.enter('laptop', { 'compose.yaml': { services: { web: { ...web, image: 'web:2' } } } });
+  team.user.sleep = (ms) => team.user.cluster.world.runFor(ms);
+  expect(await team.deploy()).toBe(0);
+  expect(team.user.output).toMatch(/web: 0\/1 ready\n… web: the new version is live; watching it for 5 s\n/);
+  expect(await team.deploy()).toBe(0);
+  expect(team.user.output).not.toContain('is live');
+});

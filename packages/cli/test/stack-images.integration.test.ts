@@ -1,6 +1,7 @@
 // Virtual time. This is an integration test because the commands start a stand-in for Docker.
 
-import { chmod } from 'node:fs/promises';
+import { execFileSync } from 'node:child_process';
+import { chmod, writeFile } from 'node:fs/promises';
 import { delimiter, dirname } from 'node:path';
 import { isNamespaceImage, type Secret } from '@berth/api';
 import { liveServices, templateOf } from '@berth/compose';
@@ -342,4 +343,16 @@ describe('the registry login', () => {
       expect(await deployed(file, options)).not.toContain('docker logout');
     },
   );
+});
+
+test('an image is sent while the next one is built', async () => {
+  const held = `${docker.context}/held`;
+  execFileSync('mkfifo', [held]);
+  const present = client.nodes['n1']?.present ?? expect.unreachable();
+  const deploying = deployed(
+    app('', `  worker: {restart: always, build: {context: "${docker.context}", target: held}}`),
+  );
+  await expect.poll(() => [...present], { timeout: 30_000 }).toEqual([expect.stringContaining('/app:')]);
+  await writeFile(held, '\n');
+  expect(await deploying).toMatch(/building shop-worker\n.*app:c+ to n1.*\n.*worker:c+ to n1/);
 });

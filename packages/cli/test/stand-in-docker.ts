@@ -6,6 +6,7 @@ import { onTestFinished, vi } from 'vitest';
 /**
  * Each tag is a file with an image ID. A build yields the ID in the file `code`. As with a builder in a container, it
  * reaches the engine only with `--load`, unless the file `classic` exists: that builder does not know the option.
+ * A build of the target `held` ends only when the test writes a line to the FIFO of that name.
  */
 const script = `#!/bin/sh
 cd "$(dirname "$0")"
@@ -25,6 +26,7 @@ case "$1 $*" in
 esac
 [ "$1" = build ] && [ "$last" != --help ] || exit 0
 echo "$* base=$(cat tags/base:1 2>/dev/null)" >>builds
+case "$*" in *--target=held*) read -r _ <held ;; esac
 for each; do
   case $each in --tag=*) [ -z "$loads" ] || cp code "$(file "\${each#--tag=}")" ;; esac
 done

@@ -56,6 +56,12 @@ describe('tables', () => {
       { delayed_jobs: 0 },
       ['warning: delayed_jobs: 3 rows before, 0 after; it seems to be a queue or a cache'],
     ],
+    [
+      'uncounted jobs',
+      { jobs: -1 },
+      { jobs: 0 },
+      [lost('jobs', 'some rows before, 0 after'), expect.stringContaining('too large')],
+    ],
     ['many jobs that were not shrinking', { jobs: 100 }, { jobs: 0 }, [lost('jobs', '100 rows before, 0 after')]],
     ['a shorter queue', { sessions: 3 }, { sessions: 1 }, [intact('1 with 3 rows')]],
     ['a dropped queue', { jobs: 3 }, {}, [lost('jobs', '3 rows before, and the table is gone')]],
@@ -103,6 +109,15 @@ describe('tables', () => {
     expect(latestCounts([db({ a: 9 })], [silent])).toEqual([db({ a: 9 })]);
     expect(latestCounts([silent], [db({ a: 9 })])).toEqual([db({ a: 9 })]);
     expect(latestCounts([silent], [silent])).toEqual([silent]);
+    expect(latestCounts([silent], [db({ a: 9 }), silent])).toEqual([db({ a: 9 }), silent]);
+    const others = [db({ a: 1 }, { name: 'other' }), db({ a: 2 }, { place: 'other' })];
+    expect(latestCounts([db({ a: 9 }), ...others], [db({ a: null })])).toEqual([db({ a: 9 }), ...others]);
+  });
+
+  test('the accepted loss of a queue says that it is accepted', () => {
+    expect(report([db({ queue: 1 })], [db({ queue: 0 })], { accepted: ['queue'] })).toEqual([
+      expect.stringContaining('accepted with'),
+    ]);
   });
 
   test('only the named loss is accepted, and a flag without one causes a note', () => {
@@ -280,6 +295,12 @@ describe('the verdict', () => {
       [web],
       { emptyDirectories: new Map([['web', ['/srv/new']]]) },
       'NotRehearsed: web crashed, but web may need files in /srv/new',
+    ],
+    [
+      'a path beside a new directory',
+      [web],
+      { readOnlyPaths: new Map([['web', ['/srv/a']]]), newDirectories: ['/srv/b'] },
+      'Add ":ro"',
     ],
     ['a database outside, after a success', [], { refused: [api, database] }, outside],
     ['a database outside, after a crash', [worker], { refused: [database] }, outside],

@@ -64,20 +64,20 @@ export function latestCounts(
   second: readonly CountedDatabase[],
 ): readonly CountedDatabase[] {
   const whole = second.filter(({ problem }) => problem === undefined);
-  const isSame = (one: CountedDatabase, other: CountedDatabase): boolean =>
-    one.place === other.place && one.name === other.name;
-  const hasAnswered = ({ place }: CountedDatabase): boolean =>
-    whole.some((each) => each.place === place) && !second.some((each) => each.place === place && each.name === '');
+  const keyOf = ({ name, place }: Pick<CountedDatabase, 'name' | 'place'>): string => JSON.stringify([place, name]);
+  const earlierOnes = new Map(first.map((each) => [keyOf(each), each]));
+  // An entry without a name says that the server has not answered.
+  const replaced = new Set(whole.flatMap((each) => [keyOf(each), keyOf({ ...each, name: '' })]));
   const updated = whole.map((database) => {
-    const known = new Map(Object.entries(first.find((each) => isSame(each, database))?.tables ?? {}));
+    const known = new Map(Object.entries(earlierOnes.get(keyOf(database))?.tables ?? {}));
     const tables = Object.entries(database.tables).map(([name, rows]) => {
       const earlier = known.get(name) ?? null;
       return [name, rows === null ? earlier : rows === uncountedRows ? earlier || rows : rows] as const;
     });
     return { ...database, tables: Object.fromEntries(tables) };
   });
-  const others = first.filter((each) => !(each.name === '' && hasAnswered(each)));
-  return [...updated, ...others.filter((each) => !whole.some((other) => isSame(each, other)))];
+  const silent = new Set(second.filter((each) => !whole.includes(each)).map(keyOf));
+  return [...updated, ...first.filter((each) => silent.has(keyOf(each)) || !replaced.has(keyOf(each)))];
 }
 
 export function listed(names: readonly string[], separator = ', '): string {
