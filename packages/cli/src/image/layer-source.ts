@@ -1,4 +1,5 @@
 // Docker exports only whole images, but it pushes single layers. So the command receives a push.
+import { createServer } from 'node:net';
 import { createInterface } from 'node:readline';
 import { withDefaultTag } from '@berth/api/internal';
 import { EngineApi } from './engine-api.ts';
@@ -11,6 +12,7 @@ const loginTimeoutMs = 2_000;
 /** The older image store compresses what it pushes. For a larger part of the image, its export is faster. */
 const compressedMax = { share: 0.2, bytesAtLeast: 20e6 };
 const repository = 'berth-transfer';
+const transferTag = new RegExp(`^127\\.0\\.0\\.1:(\\d+)/${repository}:latest$`);
 
 interface Inspection {
   readonly Architecture?: string;
@@ -19,7 +21,6 @@ interface Inspection {
   readonly Author?: string;
   readonly Created?: string;
   readonly Config?: object;
-  readonly RepoTags?: readonly string[] | null;
 }
 
 interface Reachable {
@@ -41,6 +42,7 @@ export class LayerSource implements AsyncDisposable {
   /** By the digests of their content. */
   readonly #files = new Map<string, LayerFile>();
   readonly #reachable = this.#connect().catch(() => undefined);
+  readonly #tidied = this.#reachable.then((reachable) => reachable && this.#removeLeftTags()).catch(() => undefined);
   /** Pushes run one at a time. */
   #last: Promise<unknown> = Promise.resolve();
 
@@ -53,7 +55,7 @@ export class LayerSource implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closed.abort();
-    await Promise.all([this.#reachable, this.#last]);
+    await Promise.all([this.#tidied, this.#last]);
     await Promise.all(this.#files.values().map((file) => file[Symbol.asyncDispose]()));
     await this.#parts.disposeAsync();
   }
@@ -69,6 +71,23 @@ export class LayerSource implements AsyncDisposable {
     return receiver.isReached ? { receiver, isContainerd } : undefined;
   }
 
+  /** An interrupted command leaves its tag behind. A command that still runs listens on the port in its tag. */
+  async #removeLeftTags(): Promise<void> {
+    const filters = encodeURIComponent(JSON.stringify({ reference: { [`127.0.0.1:*/${repository}`]: true } }));
+    const images = await this.#engine.json<readonly { readonly RepoTags?: readonly string[] | null }[]>(
+      `/images/json?filters=${filters}`,
+      { signal: this.#closed.signal },
+    );
+    for (const tag of images.flatMap(({ RepoTags }) => RepoTags ?? [])) {
+      const [, port] = transferTag.exec(tag) ?? [];
+      if (port !== undefined && (await isFreePort(Number(port)))) await this.#untag(tag);
+    }
+  }
+
+  async #untag(tag: string): Promise<void> {
+    await this.#engine.json(`/images/${tag}?noprune=1`, { method: 'DELETE' }).catch(() => undefined);
+  }
+
   async #archive(image: LocalImage, omitted: number): Promise<PartialArchive | undefined> {
     const reachable = await this.#reachable;
     const found = await this.#engine.json<Inspection>(`/images/${image.id}/json`, { signal: this.#closed.signal });
@@ -76,16 +95,11 @@ export class LayerSource implements AsyncDisposable {
     const missing = (): readonly string[] => upper.filter((digest) => !this.#files.has(digest));
     if (reachable !== undefined && missing().length > 0) {
       const name = `${reachable.receiver.login.serveraddress}/${repository}`;
-      // An interrupted command leaves its tag behind.
-      const left = (found.RepoTags ?? []).filter(
-        (tag) => tag.startsWith('127.0.0.1:') && tag.includes(`/${repository}:`),
-      );
       try {
         await this.#engine.json(`/images/${image.id}/tag?repo=${name}&tag=latest`, { method: 'POST' });
         await this.#receive(reachable, image, missing);
       } finally {
-        for (const tag of [...left, withDefaultTag(name)])
-          await this.#engine.json(`/images/${tag}?noprune=1`, { method: 'DELETE' }).catch(() => undefined);
+        await this.#untag(withDefaultTag(name));
       }
     }
     const files = upper.flatMap((digest) => this.#files.get(digest) ?? []);
@@ -150,6 +164,13 @@ export class LayerSource implements AsyncDisposable {
       ended.abort();
     }
   }
+}
+
+function isFreePort(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const server = createServer().on('error', () => resolve(false));
+    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)));
+  });
 }
 
 /** A push sends the configuration last, so it is written from the inspection. It then lacks only the build history. */
