@@ -21,6 +21,7 @@ import { StandInDocker } from './stand-in-docker.ts';
 class LoadingClient extends ClientWithImages {
   override async text(wanted: ApiRequest): Promise<string> {
     if (wanted.path.endsWith('/nodeimages/n1')) return '{"items": []}';
+    await wanted.stream?.toArray();
     if (wanted.path.endsWith('/n1/load')) return String(this.nodes['n1']?.present?.add(String(wanted.query?.['name'])));
     return (await super.text(wanted)).replaceAll('"phase":"Pending"', '"phase":"Running"');
   }
@@ -74,6 +75,13 @@ async function images(): Promise<string> {
     .replaceAll(`berth.local/${stack}/`, '')
     .replaceAll(/(.)\1{11}/g, '$1');
 }
+
+test('a failed build ends the export of an earlier image', async () => {
+  const isExporting = docker.stallExports();
+  const worker = `  worker: {restart: always, build: {context: "${docker.context}", target: fails-during-export}}\n`;
+  await expect(deployed(app('', worker))).rejects.toThrow('cannot be built');
+  await expect.poll(isExporting, { timeout: 10_000 }).toBe(false);
+});
 
 test('a deploy builds the services of other profiles, and continues without one that cannot be built', async () => {
   const task = (name: string, context: string) =>

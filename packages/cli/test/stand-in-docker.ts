@@ -14,6 +14,7 @@ file() { echo "tags/$(echo "$1" | tr / %)"; }
 for last; do :; done
 case "$1 $*" in
   version*) echo amd64 ;;
+  build*fails-during-export*) until [ -s exporter ]; do sleep 0.05; done; exit 1 ;;
   build*--load*) [ ! -e classic ] || exit 125; loads=1 ;;
   build*) [ ! -e classic ] || loads=1 ;;
   image*) id=$(cat "$(file "$last")") || exit 1
@@ -22,7 +23,7 @@ case "$1 $*" in
     echo "{\\"Id\\": \\"$id\\", \\"Size\\": 7, \\"Architecture\\": \\"amd64\\", \\"RepoTags\\": [$tags], \\"RepoDigests\\": [$digests]}" ;;
   tag*) id=$(cat "$(file "$3")" 2>/dev/null || echo "$3"); echo "$id" >"$(file "$4")" ;;
   rmi*) rm "$(file "$last")" ;;
-  save*) printf archive ;;
+  save*) [ ! -e exporter ] || { echo $$ >exporter; exec sleep 100; }; printf archive ;;
 esac
 [ "$1" = build ] && [ "$last" != --help ] || exit 0
 echo "$* base=$(cat tags/base:1 2>/dev/null)" >>builds
@@ -61,6 +62,19 @@ export class StandInDocker {
   /** Every image gets this name with a digest. `NAME@ID` is what the containerd image store lists. */
   digest(name: string): void {
     writeFileSync(join(this.context, 'digests'), JSON.stringify(name));
+  }
+
+  /** Exports hang, and a build with the target `fails-during-export` waits for one. Returns a test for its process. */
+  stallExports(): () => boolean {
+    const file = join(this.context, 'exporter');
+    writeFileSync(file, '');
+    return () => {
+      try {
+        return process.kill(Number(readFileSync(file, 'utf8')), 0);
+      } catch {
+        return false;
+      }
+    };
   }
 
   digitOf(name: string): string {

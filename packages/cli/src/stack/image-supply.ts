@@ -1,3 +1,4 @@
+import { addAbortSignal } from 'node:stream';
 import type { ImageNode } from '@berth/api';
 import { notPrepared, type ReadStack } from '@berth/compose';
 import { isBuildOf, warnOfOmission } from '@berth/compose/internal';
@@ -35,10 +36,13 @@ export async function supplyImages(
   const target = new NamespaceImages(shared.client, shared.namespace);
   void Promise.allSettled(nodes.slice(0, listedAheadMax).map(({ name, ready }) => ready && target.list(name)));
   const output = heldOutput(shared.terminal);
-  const outgoing = ({ image, origin, reference }: BuiltImage) => ({
-    ...outgoingImage(reference, image, engine),
-    origin,
-  });
+  // A failed build ends the exports of earlier images, which would keep the command running.
+  const ended = new AbortController();
+  using _exports = { [Symbol.dispose]: () => ended.abort() };
+  const outgoing = ({ image, origin, reference }: BuiltImage) => {
+    const whole = outgoingImage(reference, image, engine);
+    return { ...whole, origin, open: () => addAbortSignal(ended.signal, whole.open()) };
+  };
   const sent = new Set<string>();
   let sending = Promise.resolve();
   const supplied = await provideImages(shared, whole, choices, (finished) => {
