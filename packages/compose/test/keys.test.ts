@@ -168,6 +168,16 @@ test.each([
   expect({ minReadySeconds: undefined, ...spec }).toMatchObject({ minReadySeconds });
 });
 
+test.each([
+  ['ports: ["80:80"]', 5],
+  ['expose: [80]', 5],
+  ['x-berth-host: {host: a.test, port: 80}, deploy: {update_config: {order: stop-first}}', 5],
+  ['expose: [80], deploy: {update_config: {monitor: 0s}}', undefined],
+])('a healthy replica with %s is watched for %s seconds', (keys, minReadySeconds) => {
+  const spec = workloadOf(`restart: always, healthcheck: {test: "true"}, ${keys}`)?.spec;
+  expect({ minReadySeconds: undefined, ...spec }).toMatchObject({ minReadySeconds });
+});
+
 test.each(['configs', 'secrets'])('a file in %s is limited to 1 MiB', (section) => {
   const errorsAt = (bytes: number) =>
     convert({

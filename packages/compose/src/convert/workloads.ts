@@ -68,7 +68,9 @@ export function workloadOf(
   const deploy = service.fields.fields('deploy');
   const isRouted = [service, ...members].some(({ name }) => options.routed.has(name));
   const form = workloadKindOf(service.fields, { isAwaited: options.isAwaited, isRouted });
-  const given = updateOf(service.fields);
+  // The agent checks a service with a port as soon as that is open, which says nothing about a crash just after the start.
+  const hasPort = isRouted || template.spec?.containers.some(({ ports = [] }) => ports.length > 0);
+  const given = updateOf(service.fields, hasEnabledCheck(service.fields) && !hasPort ? 0 : defaultMonitorSeconds);
   const update = options.stopsFirst ? { ...given, startsFirst: false } : given;
   const startSeconds = Math.max(...[service, ...members].map(({ fields }) => startPeriodOf(fields)));
   const annotations = {
@@ -144,10 +146,10 @@ interface Update {
   readonly readySeconds: number;
 }
 
-/** Docker's default: a container that runs this long counts as healthy. With a health check, only `startingFirst` uses it. */
+/** Docker's default: a container that runs this long counts as healthy. */
 const defaultMonitorSeconds = 5;
 
-function updateOf(fields: Fields, monitorSeconds = hasEnabledCheck(fields) ? 0 : defaultMonitorSeconds): Update {
+function updateOf(fields: Fields, monitorSeconds: number): Update {
   const update = fields.fields('deploy')?.fields('update_config');
   const parallelism = update?.whole('parallelism') ?? 1;
   const monitor = update?.seconds('monitor') ?? monitorSeconds;
