@@ -53,13 +53,17 @@ export interface ReleaseMark {
   readonly time: string;
 }
 
+interface ClientFigures extends Pick<RequestFigures, 'requests' | 'clientErrors' | 'errors' | 'bytes'> {
+  readonly client: string;
+}
+
 export interface RequestSummary extends RequestGaps {
   readonly total: RequestFigures;
   readonly paths: readonly PathFigures[];
   /** The answers of the proxy itself. */
   readonly reasons: readonly (RequestFigures & { readonly reason: string })[];
   /** Only those with the most requests. */
-  readonly clients: readonly (RequestFigures & { readonly client: string })[];
+  readonly clients: readonly ClientFigures[];
   /** The releases that have served these requests, or began in this time. */
   readonly releases: readonly (RequestFigures & Omit<ReleaseMark, 'time'> & { readonly time?: string })[];
 }

@@ -101,7 +101,11 @@ export function summaryLines(summary: RequestSummary, timeText: string): readonl
       ['REQUESTS', '4XX', '5XX', 'SIZE', 'CLIENT'],
       ...clients
         .slice(0, shownClientsMax)
-        .map((each) => [...figureCells(each).slice(0, 3), formatBytes(each.bytes), each.client]),
+        .map((each) => [
+          ...[each.requests, each.clientErrors, each.errors].map(count),
+          formatBytes(each.bytes),
+          each.client,
+        ]),
     ],
   ];
   return [

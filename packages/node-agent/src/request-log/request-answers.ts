@@ -11,12 +11,13 @@ import {
 import { hourMs, minuteMs, type StoredHour } from './hour-counts.ts';
 import { readRecords, timeText } from './record-lines.ts';
 import type { RequestRecorder } from './request-recorder.ts';
-import { countRequest, RequestTally } from './request-tally.ts';
+import { countWithoutLatency, RequestTally } from './request-tally.ts';
 import { hourOf, type Segment } from './site-files.ts';
 import { type Site, siteName } from './site-store.ts';
 
 /** A summary counts this many paths and clients exactly. With more, those of the lowest rank go into one sum. */
 const countedKeysMax = 5000;
+const countedClientsMax = 50_000;
 /** A node sends this many of them. */
 const sentPathsMax = 500;
 const sentClientsMax = 100;
@@ -140,7 +141,7 @@ async function summarize(reading: Reading): Promise<NodeAnswer> {
   const { filter, sinceMs, untilMs } = question;
   const isFiltered = requestTests(filter).length > 0;
   const isSelected = selection(reading);
-  const [tally, clients] = [new RequestTally(countedKeysMax), new TotalsTable(countedKeysMax)];
+  const [tally, clients] = [new RequestTally(countedKeysMax), new TotalsTable(countedClientsMax)];
   const expired: MissingRecords[] = [];
   for (const site of sites) {
     const counted = new Set<number>();
@@ -162,7 +163,7 @@ async function summarize(reading: Reading): Promise<NodeAnswer> {
       readRecords(text, (record) => {
         if (!isSelected(record)) return false;
         if (!isCounted) tally.count(record, record.release === undefined ? undefined : keyOf(record.release));
-        countRequest(clients.of(record.client), record);
+        countWithoutLatency(clients.of(record.client), record);
         return false;
       });
     }

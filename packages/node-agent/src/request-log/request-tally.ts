@@ -33,12 +33,16 @@ export function knownGroup(path: string): string {
   return group;
 }
 
-export function countRequest(totals: RequestTotals, { bytes, latencyMs, status }: CountedRequest): void {
-  const { latencies, statuses } = totals;
+export function countRequest(totals: RequestTotals, request: CountedRequest): void {
+  const bucket = latencyBucket(request.latencyMs);
+  totals.latencies[bucket] = (totals.latencies[bucket] ?? 0) + 1;
+  countWithoutLatency(totals, request);
+}
+
+/** A histogram takes most of the memory of a row. */
+export function countWithoutLatency(totals: RequestTotals, { bytes, status }: CountedRequest): void {
   const at = statusClass(status);
-  const bucket = latencyBucket(latencyMs);
-  statuses[at] = (statuses[at] ?? 0) + 1;
-  latencies[bucket] = (latencies[bucket] ?? 0) + 1;
+  totals.statuses[at] = (totals.statuses[at] ?? 0) + 1;
   totals.bytes += bytes;
 }
 

@@ -128,7 +128,10 @@ export function summaryMerge(question: NodeQuestion): Merge<RequestSummary> {
         total: figuresOf(paths.rows().reduce((sum, [, totals]) => addTotals(sum, totals), noTotals())),
         paths: pathFigures(paths),
         reasons: named(reasons).map(([reason, totals]) => ({ reason, ...figuresOf(totals) })),
-        clients: named(clients, listedClientsMax).map(([client, totals]) => ({ client, ...figuresOf(totals) })),
+        clients: named(clients, listedClientsMax).map(([client, totals]) => {
+          const { bytes, clientErrors, errors, requests } = figuresOf(totals);
+          return { client, requests, clientErrors, errors, bytes };
+        }),
         releases: ofReleases.sort((a, b) => compare(a.stack, b.stack) || a.release - b.release),
       };
     },
