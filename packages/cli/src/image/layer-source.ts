@@ -1,7 +1,7 @@
 // Docker exports only whole images, but it pushes single layers. So the command receives a push.
 import { createServer } from 'node:net';
 import { createInterface } from 'node:readline';
-import { withDefaultTag } from '@berth/api/internal';
+import { parseImage, withDefaultTag } from '@berth/api/internal';
 import { EngineApi } from './engine-api.ts';
 import { type ArchiveEntry, archiveOf, type LayerFile, type PartialArchive } from './layer-files.ts';
 import { type LocalImage, shortId } from './local-images.ts';
@@ -12,7 +12,6 @@ const loginTimeoutMs = 2_000;
 /** The older image store compresses what it pushes. For a larger part of the image, its export is faster. */
 const compressedMax = { share: 0.2, bytesAtLeast: 20e6 };
 const repository = 'berth-transfer';
-const transferTag = new RegExp(`^127\\.0\\.0\\.1:(\\d+)/${repository}:latest$`);
 
 interface Inspection {
   readonly Architecture?: string;
@@ -79,7 +78,8 @@ export class LayerSource implements AsyncDisposable {
       { signal: this.#closed.signal },
     );
     for (const tag of images.flatMap(({ RepoTags }) => RepoTags ?? [])) {
-      const [, port] = transferTag.exec(tag) ?? [];
+      const parts = parseImage(tag);
+      const [, port] = (parts.repository === repository && /^127\.0\.0\.1:(\d+)$/.exec(parts.registry ?? '')) || [];
       if (port !== undefined && (await isFreePort(Number(port)))) await this.#untag(tag);
     }
   }
