@@ -49,8 +49,8 @@ test('a deploy without changes reads a kind once, and no single object', async (
   const services = ['a', 'b', 'c'];
   await requestsOfDeploy('same', services);
   const paths = await requestsOfDeploy('same', services);
-  // The second lists are for the report, which names addresses and the mounts that backups leave out.
-  for (const [plural, count] of Object.entries({ deployments: 2, services: 2, networkpolicies: 1 }))
+  // The second list of the workloads finds the mounts that backups leave out.
+  for (const [plural, count] of Object.entries({ deployments: 2, services: 1, networkpolicies: 1 }))
     expect(paths.filter((path) => path.includes(`/${plural}`))).toHaveLength(count);
   expect(paths.filter((path) => path.endsWith('accessreviews'))).toHaveLength(5);
 });

@@ -63,11 +63,11 @@ export async function release(
       const display = new ReleaseDisplay(context, options);
       result = await releaseFromClient(context, request, (status) => display.show(status));
     } else if (started !== 'outdated') {
-      if (changesNothing) readReportAhead(shared);
+      if (wait && changesNothing) readReportAhead(shared);
       result = await watchRelease(given, started, options);
     }
     if (result !== undefined && result.status.phase !== 'Outdated') {
-      if (result.status.phase === 'Succeeded') readReportAhead(shared);
+      if (wait && result.status.phase === 'Succeeded') readReportAhead(shared);
       return await reportRelease(shared, result, options);
     }
     forgetReads(shared);

@@ -58,6 +58,11 @@ export function copyData({ claims, planned, plannedClaims, serving }: CopyInputs
       .flatMap(hostDirectoriesOf)
       .filter((directory) => !isUnused(directory) && mounted.some((path) => isWithin(directory, path)));
   const directories = new Map<string, string>();
+  const addDirectory = (path: string): string => {
+    const name = `directory-copy-${directories.size + 1}`;
+    directories.set(path, name);
+    return name;
+  };
   const filled: Claim[] = [];
   const snapshots = groupsOf(sources, specs).map((group, index) => {
     const name = `${copy.metadata.name}-${index + 1}`;
@@ -65,18 +70,13 @@ export function copyData({ claims, planned, plannedClaims, serving }: CopyInputs
     const paths = outermostPaths(group.flatMap(pathsOf));
     const holderOf = (path: string): Claim => group.find((each) => pathsOf(each).includes(path)) as Claim;
     for (const claim of group) filled.push(claimLike(claim, { part: nameOf(claim), source }));
-    for (const path of paths) {
-      const own = `directory-copy-${directories.size + 1}`;
-      directories.set(path, own);
-      filled.push(claimLike(holderOf(path), { part: path, source, name: own }));
-    }
+    for (const path of paths) filled.push(claimLike(holderOf(path), { part: path, source, name: addDirectory(path) }));
     const parts = group.map((claim) => [nameOf(claim), paths.filter((path) => holderOf(path) === claim)]);
     return snapshotOf(name, Object.fromEntries(parts), copy);
   });
   const blank = emptyDirectories.map((path) => {
-    const name = `directory-copy-${directories.size + 1}`;
-    directories.set(path, name);
-    return claimLike(plannedClaims.find((each) => hostDirectoriesOf(each).includes(path)) as Claim, { name });
+    const holder = plannedClaims.find((each) => hostDirectoriesOf(each).includes(path)) as Claim;
+    return claimLike(holder, { name: addDirectory(path) });
   });
   const all = [...filled, ...empty.map((each) => claimLike(each)), ...blank];
   return { sources, snapshots, claims: all, directories, newDirectories, emptyDirectories };

@@ -34,28 +34,27 @@ function uncheckedPorts({ role, workload }: CopyService): readonly number[] {
     .flatMap(({ containerPort, protocol = 'TCP' }) => (protocol === 'TCP' ? containerPort : []));
 }
 
-function isChanged({ workload }: CopyService, earlier: readonly CopyService[]): boolean {
-  return !earlier.some((each) => deepEqual(templateOf(each.workload), templateOf(workload)));
-}
-
-/** The names of the changed services that are watched for `workerWatchMs`. */
-export function unobservableServices(
+export function changedServices(
   services: readonly CopyService[],
   earlier: readonly CopyService[],
-): readonly string[] {
-  const isUnobservable = ({ role, workload }: CopyService): boolean =>
-    role === 'serves' &&
-    !templateOf(workload).spec?.containers.some(
-      (each) => each.readinessProbe ?? each.startupProbe ?? each.ports?.length,
-    );
-  return services.filter((each) => isUnobservable(each) && isChanged(each, earlier)).map(({ name }) => name);
+): readonly CopyService[] {
+  return services.filter(
+    ({ workload }) => !earlier.some((each) => deepEqual(templateOf(each.workload), templateOf(workload))),
+  );
 }
 
-/** Waits until each changed service listens on one of its ports, because many programs migrate before that. */
+/** After a change, such a service is watched for `workerWatchMs`. */
+export function isUnobservable({ role, workload }: CopyService): boolean {
+  const { containers = [] } = templateOf(workload).spec ?? {};
+  return (
+    role === 'serves' && !containers.some((each) => each.readinessProbe ?? each.startupProbe ?? each.ports?.length)
+  );
+}
+
+/** Waits until each of these services listens on one of its ports, because many programs migrate before that. */
 export async function untilListening(
   { ports, target }: RehearsalRun,
   services: readonly CopyService[],
-  earlier: readonly CopyService[],
 ): Promise<readonly RehearsalLine[]> {
   const { clock, timers } = target.world;
   const isListening = async (service: CopyService): Promise<boolean> => {
@@ -67,7 +66,7 @@ export async function untilListening(
   };
   const endMs = clock.wallMs() + portSeconds * 1_000;
   const lines = services
-    .filter((each) => uncheckedPorts(each).length > 0 && isChanged(each, earlier))
+    .filter((each) => uncheckedPorts(each).length > 0)
     .map(async (service): Promise<readonly RehearsalLine[]> => {
       for (; clock.wallMs() < endMs; await timers.sleep(retryMs)) if (await isListening(service)) return [];
       const text = `${service.name} has opened no port within ${portSeconds} s, so it may still change data. With a healthcheck, a rehearsal waits for it`;

@@ -25,7 +25,7 @@ import { type CopyData, copyData } from './copy-data.ts';
 import { copyObstacle, fillCopy } from './copy-filling.ts';
 import { type CopiedRelease, type CopyInputs, copyInputs } from './copy-releases.ts';
 import { CopyLimit, type Settled, serviceLines, settle, writeRelease, writeServices } from './copy-rollout.ts';
-import { countAfterStart, unobservableServices, untilListening, workerWatchMs } from './copy-starts.ts';
+import { changedServices, countAfterStart, isUnobservable, untilListening, workerWatchMs } from './copy-starts.ts';
 import { type CopyService, copiedObjects, copiedServices } from './copy-workloads.ts';
 import { isBroken, pageLines, pagesOf, type WorkingPages, workingPages } from './page-checks.ts';
 import { type CopyChange, type RehearsalPorts, RehearsalRun } from './rehearsal-run.ts';
@@ -245,13 +245,11 @@ async function judged(
   const isRemoved = (name: string) =>
     serving?.workloads.some(({ workload }) => workload.metadata.name === objectName(name));
   const refused = connections.filter(({ host }) => !isRemoved(host));
-  const readOnlyPaths = new Map(servicesOf(planned).map((each) => [each.name, each.readOnlyPaths]));
+  const services = servicesOf(planned);
+  const readOnlyPaths = new Map(services.map((each) => [each.name, each.readOnlyPaths]));
   const refusedInControl = observationsOf(run).refused;
   const emptyDirectories = new Map(
-    servicesOf(planned).map(({ directories, name }) => [
-      name,
-      directories.filter((path) => data.emptyDirectories.includes(path)),
-    ]),
+    services.map(({ directories, name }) => [name, directories.filter((path) => data.emptyDirectories.includes(path))]),
   );
   const { newDirectories } = data;
   const verdict = releaseVerdict(failures, {
@@ -270,10 +268,10 @@ async function runRelease(rehearsal: Rehearsal): Promise<StepResult> {
   const { draining, tables: before, usual, working } = observationsOf(run);
   const routes = hostRoutes(planned.objects);
   const patience = (each: HostAnswer): number => (isBroken(each, working, routes) ? patienceMs(each, 0) : 0);
-  const earlier = serving ? servicesOf(serving) : [];
-  const workers = unobservableServices(servicesOf(planned), earlier);
+  const changed = changedServices(servicesOf(planned), serving ? servicesOf(serving) : []);
+  const workers = changed.filter(isUnobservable).map(({ name }) => name);
   const inspect = async () => {
-    const late = await untilListening(run, servicesOf(planned), earlier);
+    const late = await untilListening(run, changed);
     const answers = await requestPages(run, { routes, wanted: pagesOf(routes, usual) }, patience);
     // A program that migrates at its start has done so when it answers.
     return { answers, late, after: await countAfterStart(run, countSeconds) };

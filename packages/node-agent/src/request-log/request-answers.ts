@@ -15,7 +15,7 @@ import { countWithoutLatency, RequestTally } from './request-tally.ts';
 import { hourOf, type Segment } from './site-files.ts';
 import { type Site, siteName } from './site-store.ts';
 
-/** A summary counts this many paths and clients exactly. With more, those of the lowest rank go into one sum. */
+/** A summary counts this many paths, and this many clients, exactly. Those of lower rank go into one sum. */
 const countedKeysMax = 5000;
 const countedClientsMax = 50_000;
 /** A node sends this many of them. */
