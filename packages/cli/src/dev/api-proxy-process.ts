@@ -1,9 +1,9 @@
 import { readFileSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
 import type { World } from '@berth/world';
 import { berthProgram } from '../installation.ts';
 import { launch, signal } from '../machine/launched-process.ts';
+import { isFreePort } from '../machine/server-probe.ts';
 import { waitFor } from '../machine/waiting.ts';
 import type { HostPlan } from './cluster-plan.ts';
 import type { ClusterState, DevDirectory } from './cluster-state.ts';
@@ -56,20 +56,12 @@ export async function launchApiProxy(options: ApiProxyLaunch): Promise<NonNullab
 
 /** Throws if an explicitly requested port is in use. */
 export async function expectFreePort(port: number | undefined, address = '127.0.0.1'): Promise<void> {
-  if (port === undefined || port === 0 || (await isFree(address, port))) return;
+  if (port === undefined || port === 0 || (await isFreePort(address, port))) return;
   throw new Error(`port ${port} on ${address} is in use by another process: choose another with --port, 0 for any`);
 }
 
 export async function choosePort(address: string, wanted: number | undefined): Promise<number> {
-  if (wanted === undefined) return (await isFree(address, defaultPort)) ? defaultPort : 0;
+  if (wanted === undefined) return (await isFreePort(address, defaultPort)) ? defaultPort : 0;
   await expectFreePort(wanted, address);
   return wanted;
-}
-
-function isFree(address: string, port: number): Promise<boolean> {
-  const { promise, resolve } = Promise.withResolvers<boolean>();
-  const probe = createServer();
-  probe.once('error', () => resolve(false));
-  probe.listen(port, address, () => probe.close(() => resolve(true)));
-  return promise;
 }

@@ -1,7 +1,7 @@
 // Docker exports only whole images, but it pushes single layers. So the command receives a push.
-import { createServer } from 'node:net';
 import { createInterface } from 'node:readline';
 import { parseImage, withDefaultTag } from '@berth/api/internal';
+import { isFreePort } from '../machine/server-probe.ts';
 import { EngineApi } from './engine-api.ts';
 import { type ArchiveEntry, archiveOf, type LayerFile, type PartialArchive } from './layer-files.ts';
 import { type LocalImage, shortId } from './local-images.ts';
@@ -80,7 +80,7 @@ export class LayerSource implements AsyncDisposable {
     for (const tag of images.flatMap(({ RepoTags }) => RepoTags ?? [])) {
       const parts = parseImage(tag);
       const [, port] = (parts.repository === repository && /^127\.0\.0\.1:(\d+)$/.exec(parts.registry ?? '')) || [];
-      if (port !== undefined && (await isFreePort(Number(port)))) await this.#untag(tag);
+      if (port !== undefined && (await isFreePort('127.0.0.1', Number(port)))) await this.#untag(tag);
     }
   }
 
@@ -164,13 +164,6 @@ export class LayerSource implements AsyncDisposable {
       ended.abort();
     }
   }
-}
-
-function isFreePort(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const server = createServer().on('error', () => resolve(false));
-    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)));
-  });
 }
 
 /** A push sends the configuration last, so it is written from the inspection. It then lacks only the build history. */

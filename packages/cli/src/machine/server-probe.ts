@@ -1,4 +1,5 @@
 import { Agent, get } from 'node:https';
+import { createServer } from 'node:net';
 
 /** Probes the readiness of one server over a keep-alive connection. */
 export class ServerProbe implements Disposable {
@@ -61,4 +62,13 @@ export class ServerProbe implements Disposable {
 
 function agentFor(ca: string): Agent {
   return new Agent({ ca, keepAlive: true, maxSockets: 1 });
+}
+
+/** Whether this process could listen there. */
+export function isFreePort(address: string, port: number): Promise<boolean> {
+  const { promise, resolve } = Promise.withResolvers<boolean>();
+  const probe = createServer();
+  probe.once('error', () => resolve(false));
+  probe.listen(port, address, () => probe.close(() => resolve(true)));
+  return promise;
 }
