@@ -188,7 +188,7 @@ test('a directory that the release adds is writable and empty in the copy', asyn
     code: 0,
     output: expect.stringContaining('/exports is new, so it started empty'),
   });
-  expect([...claims]).toEqual(['directory-copy-1']);
+  expect([...claims]).toEqual([expect.stringMatching(/^directory-\w+$/)]);
 });
 
 describe('without a health check, a rehearsal waits for', () => {

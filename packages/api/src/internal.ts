@@ -3,20 +3,36 @@ export type { BackupFile, BackupFileList } from './berth/v1/backup-files.ts';
 export { targetUnusableCondition } from './berth/v1/backup-schedule.ts';
 export { targetReadObstacle, targetWriteObstacle } from './berth/v1/backup-target.ts';
 export {
+  type ImageUpdate,
+  type ImageWatch,
+  type ImageWatchSpec,
+  type ImageWatchStatus,
+  windowStartMs,
+} from './berth/v1/image-watch.ts';
+export {
+  awaitsPlan,
+  copiedPartName,
   copyDataExpiryMs,
   copyExpiryMs,
   copyNamespace,
   copyNamespacePrefix,
   hasVerdict,
+  isLastingCopy,
   isOwnedByCopy,
+  lastProof,
+  type PreviewSpec,
   type StackCopy,
+  setAsideKind,
   snapshotPartAnnotation,
+  tooManyPreviews,
 } from './berth/v1/stack-copy.ts';
 export {
   type ActiveCopyPhase,
-  type RehearsalLine,
-  type RehearsalVerdict,
-  rehearsalActivities,
+  type CopiedBackup,
+  type CopyVerdict,
+  copyActivities,
+  type PreviewStatus,
+  type ReportLine,
   type StackCopyStatus,
 } from './berth/v1/stack-copy-status.ts';
 export {
@@ -86,7 +102,7 @@ export {
 export { copyMarginBytes, copyMemoryBytesMin, diskReserveShare, reserveBytes } from './core/v1/node-reserves.ts';
 export { dependenciesError } from './core/v1/pod-dependencies.ts';
 export { configSecrets, podSecrets, secretContents } from './core/v1/pod-secrets.ts';
-export { isRestoredDirectory, sealObstacle } from './core/v1/seal-obstacles.ts';
+export { isRestoredDirectory, isTimeZoneFile, sealObstacle } from './core/v1/seal-obstacles.ts';
 export {
   type AttachedPath,
   type CopiedFiles,
@@ -100,6 +116,7 @@ export {
 } from './core/v1/stack-data-records.ts';
 export { deployedDigests, imageIdAnnotation } from './core/v1/stack-images.ts';
 export { extraHostsAnnotation, extraHostsOf, isExtraHost } from './core/v1/stack-names.ts';
+export { setAsideDirectory } from './core/v1/volume-history.ts';
 export { composeVolumeAnnotation, pathLabel, volumeLabelOf } from './core/v1/volume-labels.ts';
 export { holdsData, type NamedVolume, namedVolumes, resolveVolume } from './core/v1/volume-lookup.ts';
 export { type VolumeNames, volumeNamesOf, withVolumeNames } from './core/v1/volume-wording.ts';
@@ -115,6 +132,8 @@ export {
   isolationPolicyName,
   type RefusedFlow,
   type SealEntry,
+  type SealOpenings,
+  sealOpeningSection,
   sealPath,
   sealSection,
 } from './network-policy/seal-section.ts';
@@ -187,6 +206,7 @@ export {
   type VolumeFileSystem,
   volumeFileSystemOf,
 } from './storage/v1/volume-file-system.ts';
+export { checkDnsLabel } from './text/name-format.ts';
 export { isSecretName, masked, secretsOf } from './text/secret-masking.ts';
 export { shellWord } from './text/shell-word.ts';
 export {

@@ -26,6 +26,7 @@ export { backupTarget as backupTargets } from './berth/v1/backup-target.ts';
 export { drill as drills } from './berth/v1/drill.ts';
 export { entrance as entrances } from './berth/v1/entrance.ts';
 export { healthReport as healthReports } from './berth/v1/health-report.ts';
+export { imageWatch as imageWatches } from './berth/v1/image-watch.ts';
 export { loadedImage as loadedImages } from './berth/v1/loaded-image.ts';
 export { nodeMaintenance as nodeMaintenances } from './berth/v1/node-maintenance.ts';
 export { restore as restores } from './berth/v1/restore.ts';

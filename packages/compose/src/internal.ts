@@ -1,14 +1,26 @@
 export type { Codec } from './cluster/deploy-context.ts';
 export { SharedReads, type SharingClient } from './cluster/shared-reads.ts';
+export { created } from './cluster/stack-objects.ts';
 export { stackCommandLine } from './cluster/stack-scope.ts';
 export { isBuildOf, isRemoteContext } from './convert/build-plan.ts';
+export { copyRunOf } from './convert/copy-settings.ts';
 export { type FileValue, fileValues } from './convert/file-facts.ts';
 export { isIdle } from './convert/idle-workloads.ts';
 export type { HostCryptography } from './convert/object-parts.ts';
 export { type OtherProfiles, otherProfilesOf } from './convert/profile-groups.ts';
-export { removeCopy, stackCopies, stackCopyPath, submitCopy } from './copies/copy-submission.ts';
-export { rehearse } from './copies/rehearsal-phases.ts';
-export type { RefusalReport } from './copies/rehearsal-run.ts';
+export { runCopy } from './copies/copy-phases.ts';
+export type { BackupPlacement, ClaimPlace, CopyPorts, PreviewCertificates, RefusalReport } from './copies/copy-run.ts';
+export type { CopyOptions } from './copies/copy-submission.ts';
+export {
+  createCopy,
+  removeCopy,
+  stackCopies,
+  stackCopyPath,
+  submitCopy,
+  withStoredPlan,
+} from './copies/copy-submission.ts';
+export { previewObstacle } from './copies/preview-phases.ts';
+export { hostsIn, isCovered, previewSettingsName, previewVariables } from './copies/preview-routes.ts';
 export { EnvFileError } from './document/env-file.ts';
 export { variableFault } from './document/process-limits.ts';
 export { releaseFromClient } from './phases/client-release.ts';
@@ -47,7 +59,10 @@ export {
 export { claimsOf, dataNames, snapshotsPath, uncoveredMounts, writableMounts } from './phases/stack-snapshots.ts';
 export { deployedBuild } from './planning/image-references.ts';
 export { warnOfOmission, withOtherProfiles } from './planning/other-profiles.ts';
+export { checkPlan } from './planning/plan-checks.ts';
 export { plannedLogins } from './planning/registry-auth.ts';
+export { imageWatchOf, imageWatchPath } from './planning/rejected-images.ts';
+export { settledRelease } from './planning/repeated-release.ts';
 export { planRollback } from './planning/rollback-plan.ts';
 export { newStackOf } from './planning/stack-plan.ts';
 export { envText } from './project/env-reading.ts';
@@ -94,7 +109,7 @@ export {
   releaseWithInputs,
   replacedRelease,
 } from './records/release-inputs.ts';
-export { recordName, storedReleases } from './records/release-records.ts';
+export { decodeText, encodeText, recordName, secretPath, storedReleases } from './records/release-records.ts';
 export {
   type CurrentSettings,
   changeSettings,
@@ -144,3 +159,6 @@ export {
 } from './review/plan-review.ts';
 export { review, type StackReview } from './review/stack-review.ts';
 export { shellWord } from './syntax/shell-words.ts';
+export { planUpdates, pullUpdates } from './updates/update-release.ts';
+export { nextCheckMs, watchedImages, withServing } from './updates/update-rules.ts';
+export { type WatchStep, watchStep, withCheckResult } from './updates/update-steps.ts';

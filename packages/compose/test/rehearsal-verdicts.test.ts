@@ -259,7 +259,7 @@ describe('the verdict', () => {
   const api = to('web', 'api.test');
   const database = to('migrate', 'db.test', 5432);
   const outside =
-    'NotRehearsed: migrate tried to reach db.test:5432, and a database outside the stack cannot be copied';
+    'Inconclusive: migrate tried to reach db.test:5432, and a database outside the stack cannot be copied';
 
   test.each<readonly [string, readonly { text: string }[], Partial<Circumstances>, string | undefined]>([
     ['nothing has failed', [], { refused: [api] }, undefined],
@@ -268,7 +268,7 @@ describe('the verdict', () => {
       'a crash after a new refusal',
       [web],
       { refused: [api, to('web', 'c.test')], refusedInControl: [to('web', 'b.test')] },
-      'NotRehearsed: web crashed, but web tried to reach api.test:443, which a copy cannot',
+      'Inconclusive: web crashed, but web tried to reach api.test:443, which a copy cannot',
     ],
     [
       'a refusal that the control had too',
@@ -282,7 +282,7 @@ describe('the verdict', () => {
       'a path that is read-only in the copy',
       [web],
       { readOnlyPaths: new Map([['web', ['/srv/a.db']]]) },
-      'NotRehearsed: web crashed, but web cannot write to /srv/a.db',
+      'Inconclusive: web crashed, but web cannot write to /srv/a.db',
     ],
     [
       'a directory that the release adds',
@@ -294,7 +294,7 @@ describe('the verdict', () => {
       'a directory that started empty',
       [web],
       { emptyDirectories: new Map([['web', ['/srv/new']]]) },
-      'NotRehearsed: web crashed, but web may need files in /srv/new',
+      'Inconclusive: web crashed, but web may need files in /srv/new',
     ],
     [
       'a path beside a new directory',

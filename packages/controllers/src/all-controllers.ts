@@ -2,6 +2,7 @@ import { autoscalerController } from './autoscaler/autoscaler-controller.ts';
 import { sleepingWorkloadController } from './autoscaler/sleeping-workload-controller.ts';
 import { backupController } from './backup/backup-controller.ts';
 import { backupScheduleController } from './backup/backup-schedule-controller.ts';
+import { scheduledProofController } from './backup/scheduled-proofs.ts';
 import { certificateRequestExpiryController, podCertificateExpiryController } from './certificate-request-expiry.ts';
 import { configRolloutController } from './config-rollout.ts';
 import type { Controller } from './controller.ts';
@@ -131,6 +132,7 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     snapshotController,
     snapshotContentController,
     stackCopyController,
+    scheduledProofController,
     endpointSliceController,
     endpointsObjectController,
     endpointMirroringController,

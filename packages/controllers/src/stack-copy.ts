@@ -7,6 +7,8 @@ import {
   copyOfAnnotation,
   copySourceOf,
   hasVerdict,
+  isLastingCopy,
+  lastProof,
   type StackCopy,
   sealAnnotation,
 } from '@berth/api/internal';
@@ -22,8 +24,10 @@ const { snapshots } = snapshotResources;
 
 /** The pods of a copy may do only what those of its source may. */
 const inheritedLabel = /^pod-security\.kubernetes\.io\//;
-/** Of the verdicts of one stack, the older ones are deleted. */
+/** Of the verdicts of one stack and purpose, the older ones are deleted. */
 const verdictsKept = 5;
+/** A preview can last longer than a timer. */
+const recheckMaxMs = 86_400_000;
 
 const sourceKeys = (namespace: Pick<Namespace, 'metadata'> | undefined) => copySourceOf(namespace)?.namespace ?? [];
 const ownerOf = ({ metadata }: AnyObject) => metadata.ownerReferences?.find(({ kind }) => kind === stackCopies.kind);
@@ -47,7 +51,7 @@ export const stackCopyController: Controller = {
   reconcile(view, source, { wallMs }) {
     const all = view.of(stackCopies).list(source);
     const { expired = [], live = [] } = Object.groupBy(all, (copy) =>
-      copyExpiryMs(copy) <= wallMs || laterVerdicts(copy, all).length >= verdictsKept ? 'expired' : 'live',
+      copyExpiryMs(copy) <= wallMs || isDisplaced(copy, all) ? 'expired' : 'live',
     );
     const inUse = live.filter((copy) => !isDeleting(copy) && hasData(copy, all, view, wallMs));
     const copying = inUse.filter(({ status }) => status?.phase === 'Copying');
@@ -60,7 +64,7 @@ export const stackCopyController: Controller = {
       .of(snapshots)
       .list(source)
       .filter((each) => ownerOf(each) && !copying.some(({ metadata }) => metadata.uid === ownerOf(each)?.uid));
-    const timesMs = [...live.map(copyExpiryMs), ...inUse.map(copyDataExpiryMs)];
+    const timesMs = [...live.map(copyExpiryMs), ...inUse.map(copyDataExpiryMs)].filter(Number.isFinite);
     return {
       writes: [
         ...copying.flatMap((copy) => namespaceCreation(copy, view)),
@@ -68,12 +72,18 @@ export const stackCopyController: Controller = {
         ...deletions(snapshots, usedUp),
         ...deletions(stackCopies.resource, expired),
       ],
-      ...(timesMs.length > 0 && { requeueAfterMs: Math.min(...timesMs) - wallMs }),
+      ...(timesMs.length > 0 && { requeueAfterMs: Math.min(recheckMaxMs, Math.min(...timesMs) - wallMs) }),
     };
   },
 };
 
-/** A stack keeps the data of one copy, and only until a node has stopped one of its pods for lack of resources. */
+/** The next proof compares its tables with those of the last one that has passed. */
+function isDisplaced(copy: Copy, all: readonly Copy[]): boolean {
+  const baseline = lastProof(all.filter(({ spec }) => spec.stack === copy.spec.stack));
+  return copy !== baseline && laterVerdicts(copy, all).length >= verdictsKept;
+}
+
+/** A stack keeps the data of one failed copy. Any copy ends when a node has stopped one of its pods for lack of resources. */
 function hasData(copy: Copy, all: readonly Copy[], view: View, wallMs: number): boolean {
   if (!hasVerdict(copy)) return true;
   const isKept = (other: Copy): boolean => other.spec.keep === true && other.status?.phase !== 'Passed';
@@ -87,10 +97,11 @@ function hasData(copy: Copy, all: readonly Copy[], view: View, wallMs: number): 
   return copyDataExpiryMs(copy) > wallMs && !isReplaced && !isEvicted;
 }
 
-/** Empty for a copy without a verdict. */
+/** Those with the same purpose. Empty for a copy without a verdict, and for one that a user is using. */
 function laterVerdicts(copy: Copy, all: readonly Copy[]): readonly Copy[] {
   const finishedMs = ({ status }: Copy): number => parseTime(status?.finishedAt ?? '') ?? Number.NaN;
-  return all.filter((other) => other.spec.stack === copy.spec.stack && finishedMs(other) > finishedMs(copy));
+  const isAlike = ({ spec }: Copy): boolean => spec.stack === copy.spec.stack && spec.purpose === copy.spec.purpose;
+  return isLastingCopy(copy) ? [] : all.filter((other) => isAlike(other) && finishedMs(other) > finishedMs(copy));
 }
 
 function namespaceCreation(copy: Copy, view: View): readonly Write[] {

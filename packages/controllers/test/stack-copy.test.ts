@@ -112,7 +112,7 @@ test('a stack keeps the data of its last kept copy, and five verdicts', () => {
   finish('c', 'Failed', {});
   finish('other', 'Failed', { keep: true, stack: 'other' });
   expect(withData().sort()).toEqual(['a', 'other']);
-  finish('d', 'NotRehearsed', { keep: true });
+  finish('d', 'Inconclusive', { keep: true });
   expect(withData().sort()).toEqual(['d', 'other']);
   finish('e', 'Passed', {});
   expect(names(resource)).toContain('a');
@@ -127,7 +127,7 @@ test('a kept copy is deleted when a node has stopped one of its pods, and a runn
   cluster.editStatus('pods', `${copy.namespace}/db`, { phase: 'Failed', reason: 'Evicted' });
   wait();
   expect(withData()).toEqual(['a']);
-  copy.end('NotRehearsed');
+  copy.end('Inconclusive');
   expect(withData()).toEqual([]);
 });
 
@@ -138,7 +138,7 @@ test('a kept copy outlasts a later one that never had data, and goes with its fi
   copy.end('Failed');
   wait(1_000);
   cluster.create(resource, { metadata: { name: 'b', namespace: 'shop' }, spec: { stack: 'shop', keep: true } });
-  cluster.editStatus(resource, 'shop/b', { phase: 'NotRehearsed', finishedAt: formatTime(cluster.now.wallMs) });
+  cluster.editStatus(resource, 'shop/b', { phase: 'Inconclusive', finishedAt: formatTime(cluster.now.wallMs) });
   wait();
   expect(withData()).toEqual(['a']);
   cluster.editStatus('pods', `${copy.namespace}/db`, { phase: 'Failed', reason: 'Evicted' });

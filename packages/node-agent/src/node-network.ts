@@ -1,6 +1,6 @@
 import type { Node, Pod, PodStatus } from '@berth/api';
 import { type Cidr, parseCidr, poolAddressSection } from '@berth/api';
-import { sealSection } from '@berth/api/internal';
+import { sealOpeningSection, sealSection } from '@berth/api/internal';
 import { type AgentNetworkStatus, overlaySection } from '@berth/api/overlay';
 import { RetryLoop, type World } from '@berth/world';
 import { ClusterZone } from './dns/cluster-zone.ts';
@@ -102,6 +102,9 @@ export class NodeNetwork implements AsyncDisposable {
     this.policies = new PolicyEnforcer(enforcing);
     this.seals = new SealEnforcer({ ...enforcing, clusterCidr: podCidr, serviceCidr, namespaceOf, podOf });
     this.#subscriptions.use(options.sections.subscribe(sealSection, (entries) => void this.seals.update(entries)));
+    this.#subscriptions.use(
+      options.sections.subscribe(sealOpeningSection, (entries) => this.seals.updateOpenings(entries)),
+    );
     this.ipv6 = new Ipv6Ingress({ commands, nft, scope, address, runtimeDir, world, log });
     const onFirewallReset = () => {
       this.ipv6.restoreFirewall();

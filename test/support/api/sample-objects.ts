@@ -118,6 +118,7 @@ const sampleBodies: Readonly<Record<string, object>> = {
   NodeMaintenance: { spec: { nodeName: 'node-1' } },
   Drill: { spec: { steps: [{ wait: '1s' }] } },
   HealthReport: { spec: { subject: { kind: 'Deployment', name: 'web' }, state: 'Warning' } },
+  ImageWatch: { spec: { suspend: true } },
   LoadedImage: {
     spec: { image: 'berth.local/default/web:1', architecture: 'amd64', contentId: 'a', namespaceUid: 'u' },
   },

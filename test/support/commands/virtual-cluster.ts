@@ -17,6 +17,8 @@ import type { CoreLoopPorts } from '../../../packages/control-plane/src/composit
 import * as copyCode from '../../../packages/control-plane/src/copies/copy-attempt.ts';
 import { CopyLoop } from '../../../packages/control-plane/src/copies/copy-loop.ts';
 import type { CopyObservers } from '../../../packages/control-plane/src/copies/copy-observers.ts';
+import * as watchCode from '../../../packages/control-plane/src/copies/watch-attempt.ts';
+import { WatchLoop } from '../../../packages/control-plane/src/copies/watch-loop.ts';
 import { whileLeader } from '../../../packages/control-plane/src/loops/while-leader.ts';
 import type { AuthorAccess, AuthorScope } from '../../../packages/control-plane/src/releases/author-access.ts';
 import * as code from '../../../packages/control-plane/src/releases/release-attempt.ts';
@@ -93,6 +95,7 @@ export class VirtualCluster implements AsyncDisposable {
   /** What the nodes say about a copy. A test may replace the members. */
   readonly copyObservers: CopyObservers = {
     missingRoom: async () => undefined,
+    nodeFor: async () => ({ obstacle: 'this cluster has no backups' }),
     refusals: async () => ({ connections: [], silentNodes: [] }),
     countTables: async () => [],
   };
@@ -236,6 +239,7 @@ export class VirtualCluster implements AsyncDisposable {
       const loops = new AsyncDisposableStack();
       loops.use(new ReleaseLoop(options, fence));
       loops.use(new CopyLoop({ ...options, code: copyCode, nodes: this.copyObservers }, fence));
+      loops.use(new WatchLoop({ ...options, code: watchCode }, fence));
       return loops;
     });
   }

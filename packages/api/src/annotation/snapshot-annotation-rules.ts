@@ -21,7 +21,7 @@ export const snapshotRules: readonly AnnotationRule[] = [
     key: 'berth.dev/snapshot-part',
     kinds: ['PersistentVolumeClaim'],
     schema: anyText(),
-    effect: 'In the copy of a stack: the claim or directory of the snapshot whose files it takes over.',
+    effect: 'In the copy of a stack: the claim or directory of its source whose files it gets.',
     onInvalid: 'warn',
     setBy: 'writer',
   },

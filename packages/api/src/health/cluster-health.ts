@@ -13,6 +13,7 @@ import { formatTime } from '../text/time.ts';
 import { backupProblems, withLastBackup } from './backup-health.ts';
 import { certificateProblems } from './certificate-health.ts';
 import { claimsDeletedInUse } from './claim-health.ts';
+import { imageUpdateProblems, type ProofHealth, proofProblems, stackProofs } from './copy-health.ts';
 import {
   type HealthProblem,
   type HealthState,
@@ -66,6 +67,8 @@ export interface ClusterHealth {
   readonly pods: Readonly<Record<string, number>>;
   /** Absent if no claim asks for a standby copy. */
   readonly standbys?: readonly StandbyHealth[];
+  /** Absent if no stack has a backup. */
+  readonly proofs?: readonly ProofHealth[];
 }
 
 /** The response to `GET /berth/v1/health`. */
@@ -88,6 +91,7 @@ export const healthKinds: readonly Kind[] = [
   resources.events,
   resources.healthReports,
   resources.horizontalPodAutoscalers,
+  resources.imageWatches,
   resources.jobs,
   resources.loadedImages,
   resources.nodes,
@@ -95,6 +99,7 @@ export const healthKinds: readonly Kind[] = [
   resources.pods,
   resources.replicaSets,
   resources.restores,
+  resources.stackCopies,
   resources.stackReleases,
   resources.statefulSets,
   ...networkHealthKinds,
@@ -129,6 +134,7 @@ export function clusterHealth(
   const inspected = inspectWorkloads(list, nowMs, outage);
   const volumeNames = volumeNamesOf(list(resources.persistentVolumeClaims));
   const { problems: staleStandbys, standbys } = inspectStandbys(list, nowMs);
+  const proofs = stackProofs(list);
   const found = ordered([
     ...controlPlane.problems,
     ...unavailableApis(list),
@@ -142,7 +148,9 @@ export function clusterHealth(
     ...lostClaims(list),
     ...unavailableVolumes(list),
     ...backupProblems(list, nowMs),
+    ...proofProblems(list),
     ...imageProblems(list, nowMs),
+    ...imageUpdateProblems(list),
     ...staleStandbys,
     ...refusedCopies(list, nowMs),
     ...list(resources.healthReports).flatMap((report) => reportProblems(report, nowMs)),
@@ -174,6 +182,7 @@ export function clusterHealth(
     workloads: inspected.workloads.map((workload) => ({ ...workload, state: worstState(problemsOf(workload)) })),
     pods: podCounts(list(resources.pods)),
     ...(standbys.length > 0 && { standbys: standbys.map((each) => withVolumeName(each, each, volumeNames)) }),
+    ...(proofs.length > 0 && { proofs }),
   };
 }
 

@@ -263,6 +263,10 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
     'The files of a claim in its newest backup are larger than the claim, so a node may refuse to restore them.',
     'Raise spec.resources.requests.storage of the claim, or deploy its stack with a larger x-berth-size. Then run "berth backup create -n {namespace}".',
   ),
+  BackupNotProven: warning(
+    'The last attempt to start a stack from its backup has failed, or had no result.',
+    'Remove the cause in the message, and create a backup if the data was the cause. Then run "berth backup verify BACKUP -n {namespace} --start".',
+  ),
   BackupOverdue: warning(
     'A BackupSchedule has had no complete and consistent backup at its last two times.',
     'Run "berth backup list -n {namespace}" to see why its backups fail or do not finish.',
@@ -282,6 +286,18 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   ImageMissing: warning(
     'A node lacks an image of a workload that has neither a known registry nor a record.',
     'Run "berth image load IMAGE".',
+  ),
+  ImageUpdateReady: warning(
+    'A watched tag has a new image, which has passed its rehearsal.',
+    'Run "berth stack updates deploy {name} -n {namespace}".',
+  ),
+  ImageUpdateFailed: warning(
+    'A watched tag has a new image, which has not passed its rehearsal or its deploy.',
+    'Wait for the next image, or remove the cause and run "berth stack updates check {name} -n {namespace}".',
+  ),
+  ImageCheckFailed: warning(
+    'The last two checks of a watched tag have failed, for example because a login has expired.',
+    'For a login, run "docker login" and deploy the stack. Then run "berth stack updates check {name} -n {namespace}".',
   ),
   StandbyStale: warning(
     "A claim's standby copy is older than twice its interval or than a restore, or no node can take it.",

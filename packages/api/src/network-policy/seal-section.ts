@@ -22,3 +22,16 @@ export interface RefusedFlow extends DeniedFlow {
   /** The name that the pod has resolved, or else the address. */
   readonly destinationName: string;
 }
+
+/** What the seal of a preview lets through, once its data is prepared. */
+export interface SealOpenings {
+  /** The addresses of the ingress proxies, which may connect to its pods. */
+  readonly proxies: readonly string[];
+  /** By service, the destinations to which it may connect, as `HOST:PORT`. */
+  readonly allowed: Readonly<Record<string, readonly string[]>>;
+  /** The addresses of the cluster's machines and load balancers, to which no allowed name may lead. */
+  readonly clusterAddresses: readonly string[];
+}
+
+/** By the UID of the namespace. Without an entry, nothing is open. */
+export const sealOpeningSection: Section<SealOpenings> = { name: 'seal-openings' };

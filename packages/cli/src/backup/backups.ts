@@ -6,6 +6,7 @@ import {
   inconsistencyOf,
   isBackupFinished,
   type StoredBackup,
+  serversLack,
   storedBackupNote,
   storedBackups,
   type VerificationEvent,
@@ -44,6 +45,8 @@ export interface ScheduleFlags extends ContentFlags {
   readonly keepDaily?: number;
   readonly keepWeekly?: number;
   readonly keepMonthly?: number;
+  readonly start?: boolean;
+  readonly acceptLoss?: readonly string[];
 }
 
 export const pollMs = 250;
@@ -155,7 +158,11 @@ export async function schedule(
   const { cron, keepDaily: daily, keepLast: last, keepMonthly: monthly, keepWeekly: weekly, timeZone } = flags;
   const keep =
     (last ?? daily ?? weekly ?? monthly) === undefined ? { daily: 7, weekly: 4 } : { last, daily, weekly, monthly };
-  const spec = { ...contentOf(flags), schedule: cron, timeZone, keep };
+  if (flags.acceptLoss !== undefined && !flags.start) throw new Error('--accept-loss needs --start');
+  if (flags.start && (await serversLack(client, 'sealedNamespaces')))
+    throw new Error('--start needs release 0.6.0 on all servers: run "berth upgrade"');
+  const start = flags.start ? { acceptedLosses: flags.acceptLoss } : undefined;
+  const spec = { ...contentOf(flags), schedule: cron, timeZone, keep, start };
   const path = pathOf('backupschedules', flags.namespace ?? clusterBackupNamespace, name);
   await withHint(
     flags,
@@ -163,6 +170,7 @@ export async function schedule(
   );
   const kept = Object.entries(keep).flatMap(([period, count]) => (count ? [`${count} ${period}`] : []));
   terminal.line(`schedule ${name} saved: it runs at "${cron}" (${timeZone ?? 'UTC'}) and keeps ${kept.join(', ')}`);
+  if (flags.start) terminal.line('after each backup, every stack with data is started from it in a sealed copy');
   const obstacle = await knownTargetObstacle(client, flags.target, flags.namespace);
   if (obstacle !== undefined) terminal.error(`Warning: its backups will fail, because ${obstacle}`);
   if (flags.verify !== true || (await client.json<BackupSchedule>({ path })).spec.verify === true) return 0;

@@ -1,17 +1,24 @@
 import { type Command, Option } from 'commander';
 import type { FetchFlags, FilesFlags, SavedPath } from '../backup/backup-files.ts';
+import type { ProofFlags } from '../backup/backup-proof.ts';
 import type { CreateFlags, ScheduleFlags, Selection } from '../backup/backups.ts';
 import type { ClusterRestoreFlags } from '../backup/cluster-restore.ts';
 import type { NamespaceRestoreFlags } from '../backup/namespace-restore.ts';
 import type { TargetFlags } from '../backup/targets.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { OutputFlags } from '../terminal/list-output.ts';
-import { collected, single, wholeNumber } from './flag-values.ts';
+import { collected, seconds, single, wholeNumber } from './flag-values.ts';
 import { withListFlags } from './list-flags.ts';
 import type { ObjectCommands } from './object-commands.ts';
 
 const backups = () => import('../backup/backups.ts');
 const targets = () => import('../backup/targets.ts');
+
+const acceptLossFlag = [
+  '--accept-loss <table>',
+  'with --start: pass although this table has lost its rows; may be repeated',
+  collected,
+] as const;
 
 /** `berth backup …`. */
 export function backupCommand(backup: Command, commands: ObjectCommands): void {
@@ -34,6 +41,8 @@ export function backupCommand(backup: Command, commands: ObjectCommands): void {
     .requiredOption('--cron <schedule>', 'when to back up, as in a CronJob, e.g. "0 3 * * *"')
     .option('--time-zone <name>', 'time zone of the schedule; default: UTC')
     .option('--verify', 'verify each backup before older ones expire')
+    .option('--start', 'prove each backup: start every stack with data from it, in a sealed copy')
+    .option(...acceptLossFlag)
     .option('--keep-last <count>', 'keep the newest backups', wholeNumber)
     .option(
       '--keep-daily <count>',
@@ -57,10 +66,20 @@ export function backupCommand(backup: Command, commands: ObjectCommands): void {
         return await withClient(async (client) => (await backups()).list(client, terminal, flags));
       await (await import('../backup/cluster-restore.ts')).listTarget(terminal, world, { ...flags, from });
     });
-  selecting('verify <name>', 'restore a backup into temporary directories and compare every file').action(
-    (name: string, flags: Selection) =>
-      withClient(async (client) => (await backups()).verify(client, terminal, name, flags)),
-  );
+  selecting('verify <name>', 'restore a backup into temporary directories and compare every file')
+    .option('--start', 'start the stack of -n from it in a sealed copy instead; exit code 6 if that cannot be tried')
+    .option(...acceptLossFlag)
+    .option('--keep', 'with --start: keep the copy for a day unless it passes')
+    .option('--timeout <time>', 'with --start: how long the services may take to start (default 10m)', seconds)
+    .action((name: string, flags: ProofFlags & { readonly start?: boolean }) =>
+      withClient(async (client) => {
+        if (flags.start)
+          return (await import('../backup/backup-proof.ts')).proveBackup({ client, terminal, world }, name, flags);
+        if ((flags.acceptLoss ?? flags.keep ?? flags.timeout) !== undefined)
+          throw new Error('--accept-loss, --keep and --timeout need --start');
+        return (await backups()).verify(client, terminal, name, flags);
+      }),
+    );
   selecting('delete <name>', 'delete a backup and its data from the target')
     .option('--yes', 'do not ask for confirmation')
     .action((name: string, flags: Selection & { readonly yes?: boolean }) =>

@@ -1,6 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { RequestFlags } from '../requests/request-commands.ts';
-import type { StackContext } from '../stack/stack-context.ts';
 import type { StackLogsOptions } from '../stack/stack-logs.ts';
 import type { ProjectFlags } from '../stack/stack-project.ts';
 import type { ListFlags } from '../terminal/list-output.ts';
@@ -10,19 +9,18 @@ import { collected, seconds, wholeNumber } from './flag-values.ts';
 import { withJsonFlag, withListFlags } from './list-flags.ts';
 import type { ObjectCommands } from './object-commands.ts';
 import { withRequestFlags } from './request-flags.ts';
-import { stackEnvCommand, withFileFlags } from './stack-env-command.ts';
+import { stackCopyCommands } from './stack-copy-commands.ts';
+import { stackEnvCommand } from './stack-env-command.ts';
+import {
+  type NamespaceFlags,
+  type WaitFlags,
+  type WithStack,
+  withNamespaceFlag,
+  withProjectFlags,
+  withTimeoutFlag,
+  withWaitFlags,
+} from './stack-flags.ts';
 import { stackServiceCommands, withCopyFlag } from './stack-service-commands.ts';
-
-interface NamespaceFlags {
-  readonly namespace?: string;
-  /** Only some commands have this flag. */
-  readonly copy?: string;
-}
-
-interface WaitFlags extends NamespaceFlags {
-  readonly timeout: number;
-  readonly wait: boolean;
-}
 
 interface RollbackFlags extends WaitFlags {
   readonly data: boolean;
@@ -44,15 +42,6 @@ interface DeployFlags extends DiffFlags, WaitFlags {
   readonly yes: boolean;
 }
 
-/** Connects, resolves the stack's namespace, runs `work` and uses its result as the exit code. */
-type WithStack = (
-  name: string,
-  flags: NamespaceFlags,
-  work: (context: StackContext) => Promise<number>,
-  options?: { readonly readsAhead: boolean },
-) => Promise<void>;
-
-const defaultTimeoutSeconds = 600;
 const acceptFlag = [
   '--accept <code[:subject]>',
   'accept one finding, as a refusal names it; may be repeated',
@@ -95,6 +84,7 @@ export function stackCommand(stack: Command, commands: ObjectCommands): void {
   addLogs(stack.command('logs <name> [services...]'), withStack);
   addRequests(stack.command('requests <name>'), withStack);
   addReleases(stack, withStack);
+  stackCopyCommands(stack, withStack);
   stackServiceCommands(stack, withStack);
   addChanges(stack, withStack);
   stackEnvCommand(stack.command('env'), withStack);
@@ -241,7 +231,7 @@ function addChanges(stack: Command, withStack: WithStack): void {
     .description('delete a stack, keeping its volumes')
     .option('--volumes', 'also delete its volumes and their data', false)
     .option('--yes', 'do not ask for confirmation before volumes are deleted', false)
-    .option('--copy <name>', 'delete only this copy of the stack, which a rehearsal has kept')
+    .option('--copy <name>', 'delete only this copy or preview of the stack')
     .action(
       async (name: string, { copy, ...flags }: NamespaceFlags & { readonly volumes: boolean; readonly yes: boolean }) =>
         withStack(name, flags, async (context) =>
@@ -255,37 +245,6 @@ function addChanges(stack: Command, withStack: WithStack): void {
 function factor(text: string): number {
   if (/^(?:\d{1,4}(?:\.\d*)?|\.\d+)$/.test(text)) return Number(text);
   throw new InvalidArgumentError(`expected a non-negative number such as 2 or 0.5, got ${JSON.stringify(text)}`);
-}
-
-function withNamespaceFlag(command: Command): Command {
-  return command.option('-n, --namespace <name>', 'namespace of the stack; default: the stack name');
-}
-
-function withWaitFlags(command: Command): Command {
-  return withTimeoutFlag(
-    command
-      .option('--wait', 'wait until everything is ready (the default)', true)
-      .option('--no-wait', 'return once the changes are stored; a deploy that removes something waits up to 60 s'),
-  );
-}
-
-function withTimeoutFlag(command: Command): Command {
-  return command.option(
-    '--timeout <time>',
-    'how long to wait, e.g. 90s, 10m (default 10m)',
-    seconds,
-    defaultTimeoutSeconds,
-  );
-}
-
-function withProjectFlags(command: Command): Command {
-  return withNamespaceFlag(
-    withFileFlags(command).option(
-      '--env-file <file>',
-      'file with variables for interpolation; default: the stored settings, or .env next to the first Compose file',
-      collected,
-    ),
-  ).option('--verbose', 'explain each difference from Compose; a deploy also lists the objects that it writes', false);
 }
 
 function addLogs(logs: Command, withStack: WithStack): void {

@@ -38,8 +38,10 @@ const refusedFlags: Readonly<Record<string, Readonly<Record<string, string>>>> =
   stop: { '-t, --timeout <seconds>': 'set stop_grace_period in the Compose file' },
 };
 
+const copyFlag = ['--copy <name>', 'use this copy or preview of the stack'] as const;
+
 export function withCopyFlag(command: Command): Command {
-  return command.option('--copy <name>', 'use this copy of the stack, which a rehearsal has kept');
+  return command.option(...copyFlag);
 }
 
 /** Adds the commands of `berth stack` that follow those of `docker compose` for single services. */
@@ -57,6 +59,7 @@ export function stackServiceCommands(stack: Command, withStack: WithStack): void
     .option('--rm', 'remove the container when it exits (the default)')
     .action(processAction<RunFlags>(withStack, async () => (await import('../stack/stack-run.ts')).runInService));
   add(stack, 'cp <name> <from> <to>', 'copy files to all replicas of a service, or from one; one side is SERVICE:PATH')
+    .option(...copyFlag)
     .option(...index)
     .action((name: string, from: string, to: string, flags: Flags<Pick<ExecFlags, 'index'>>) =>
       withStack(name, flags, async (context) => (await containers()).copyWithService(context, from, to, flags)),
@@ -66,6 +69,7 @@ export function stackServiceCommands(stack: Command, withStack: WithStack): void
     'port-forward <name> <service> <ports...>',
     'forward local ports to a replica of a service ([LOCAL:]REMOTE)',
   )
+    .option(...copyFlag)
     .option(...index)
     .action((name: string, service: string, ports: readonly string[], flags: Flags<Pick<ExecFlags, 'index'>>) =>
       withStack(name, flags, async (context) => {

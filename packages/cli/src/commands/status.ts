@@ -93,6 +93,7 @@ function printSummary(terminal: Terminal, health: HealthResponse, limit: number)
   terminal.line(`Pods: ${counts.length === 0 ? 'none' : counts.join(', ')}`);
   printFileSystems(terminal, health, limit);
   printStandbys(terminal, health, limit);
+  printProofs(terminal, health, limit);
   const rollouts = workloads.filter(({ rollout }) => rollout !== undefined);
   if (rollouts.length > 0) terminal.line('Rollouts:');
   for (const workload of rollouts.slice(0, limit))
@@ -111,6 +112,18 @@ function printFileSystems(terminal: Terminal, { nodes }: HealthResponse, limit: 
   for (const each of reported.toSorted((a, b) => spaceOf(a) - spaceOf(b)).slice(0, limit))
     terminal.line(continuedText(`  ${each.name}: ${describeFileSystem(each)}`));
   if (reported.length > limit) terminal.line(`  ${reported.length - limit} more nodes`);
+}
+
+/** The stacks with the oldest proof first. */
+function printProofs(terminal: Terminal, { checkedAt, proofs = [] }: HealthResponse, limit: number): void {
+  if (proofs.length > 0) terminal.line('Started from a backup:');
+  const sorted = proofs.toSorted((a, b) => (a.provenAt ?? '').localeCompare(b.provenAt ?? ''));
+  for (const { backup = '', namespace, provenAt, stack } of sorted.slice(0, limit)) {
+    const never = `never; "berth backup verify BACKUP -n ${namespace} --start" does it`;
+    const text = provenAt && `${formatAge(provenAt, parseTime(checkedAt) ?? 0)} ago, from ${backup.replace(/@.*/, '')}`;
+    terminal.line(continuedText(`  ${stack}${namespace === stack ? '' : ` in ${namespace}`}: ${text ?? never}`));
+  }
+  if (proofs.length > limit) terminal.line(`  ${proofs.length - limit} more stacks`);
 }
 
 /** The oldest copies first. */

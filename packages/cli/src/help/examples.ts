@@ -58,6 +58,26 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     'berth stack deploy shop web # Build and update only this service',
     'berth stack deploy shop -c compose.yaml -c production.yaml --env-file production.env',
   ],
+  'stack preview': [
+    'berth stack preview shop pr-12 --domain preview.example.com',
+    'berth stack preview shop pr-12 --fresh # Take the present data again',
+    'berth stack preview shop pr-12 --rm',
+  ],
+  'stack previews': ['berth stack previews shop', 'berth stack previews shop --password'],
+  'stack open': [
+    'berth stack open shop --backup first',
+    'berth stack open shop --before 7 # The snapshots from before release 7',
+    'berth stack open shop --set-aside # The writes that a rollback or failover gave up',
+  ],
+  'stack refill': ['berth stack refill shop-staging --from shop'],
+  'stack updates watch': [
+    'berth stack updates watch shop',
+    'berth stack updates watch shop db cache --deploy-between 02:00-04:00',
+  ],
+  'stack updates check': ['berth stack updates check shop'],
+  'stack updates show': ['berth stack updates show shop'],
+  'stack updates deploy': ['berth stack updates deploy shop'],
+  'stack updates off': ['berth stack updates off shop'],
   'stack rehearse': [
     'berth stack rehearse shop',
     'berth stack rehearse shop --keep # Keep a failed copy for logs and exec',

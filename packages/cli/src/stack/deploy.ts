@@ -23,7 +23,7 @@ import { requireLocalRestores } from '../volume/archive-transfer.ts';
 import { deletedData } from './checkout-facts.ts';
 import { outgoingCopy } from './directory-copies.ts';
 import type { BuildFlags } from './image-choice.ts';
-import { sendToNodes, supplyImages } from './image-supply.ts';
+import { type SendingGuard, sendToNodes, supplyImages } from './image-supply.ts';
 import { knownNodes, localProgram, reviewLocally } from './local-plan.ts';
 import type { RehearsalOptions } from './rehearsal.ts';
 import { release } from './release.ts';
@@ -112,7 +112,7 @@ export async function deploy(own: StackContext, whole: ReadStack, options: Deplo
   return code;
 }
 
-function sendDirectories(context: StackContext, { copies }: StackPlan): Promise<void> {
+export function sendDirectories(context: StackContext, { copies }: StackPlan): Promise<void> {
   return sendToNodes(
     context,
     copies.map((copy) => ({ ...outgoingCopy(copy), origin: copy.origin })),
@@ -191,10 +191,10 @@ async function dryRun(
 }
 
 /** Builds the images, sends them to the nodes, and plans the deploy with them. */
-async function planWithImages(
+export async function planWithImages(
   shared: StackContext,
   whole: ReadStack,
-  options: DeployOptions,
+  options: BuildFlags & SendingGuard & Pick<DeployOptions, 'forceRecreate' | 'registryAuth' | 'timeoutSeconds'>,
 ): Promise<StackPlan | undefined> {
   const { forceRecreate = false, registryAuth = true, timeoutSeconds } = options;
   const pullTimeoutMs = timeoutSeconds * 1_000;

@@ -23,11 +23,16 @@ interface SuppliedImages extends Pick<ImageChoices, 'existing'> {
   readonly read: ReadStack;
 }
 
+export interface SendingGuard {
+  /** Rejects if the nodes no longer need the images. */
+  beforeSending?(): Promise<void>;
+}
+
 /** Builds or finds the image of each build, and sends it to the nodes. A finished image is sent during the next build. */
 export async function supplyImages(
   shared: StackContext,
   whole: ReadStack,
-  options: Omit<ChoiceOptions, 'nodes' | 'program'>,
+  options: Omit<ChoiceOptions, 'nodes' | 'program'> & SendingGuard,
 ): Promise<SuppliedImages> {
   const nodes = (await knownNodes(shared)) ?? [];
   const choices = { ...options, nodes, program: localProgram(shared, nodes) };
@@ -48,13 +53,16 @@ export async function supplyImages(
   const supplied = await provideImages(shared, whole, choices, (finished) => {
     const images = finished.filter(({ reference }) => !sent.has(reference)).map(outgoing);
     for (const { name } of images) sent.add(name);
-    sending = sending.then(() => sendToNodes({ ...shared, terminal: output.terminal }, images, nodes));
+    sending = sending
+      .then(options.beforeSending)
+      .then(() => sendToNodes({ ...shared, terminal: output.terminal }, images, nodes));
     sending.catch(() => undefined);
   });
   output.release();
   // A build may take minutes, after which the stack is read again.
   readPlanAhead(shared);
   await sending;
+  await options.beforeSending?.();
   const rest = [...supplied.built.values()].filter(({ reference }) => !sent.has(reference));
   await sendToNodes(shared, rest.map(outgoing));
   return supplied;

@@ -31,7 +31,7 @@ export async function showHistory(context: StackContext, { output }: OutputFlags
   if (output === 'json') printJson(terminal, { items: releases.map(summaryOf) });
   else if (rows.length === 0) terminal.line(`the stack ${stack} has no recorded release; its next deploy records one`);
   else for (const line of formatTable([shown.map((each) => each.toUpperCase()), ...rows])) terminal.line(line);
-  const last = copies.findLast(hasVerdict);
+  const last = copies.findLast((each) => (each.spec.purpose ?? 'Rehearsal') === 'Rehearsal' && hasVerdict(each));
   const { finishedAt = '', message, phase } = last?.status ?? {};
   if (last !== undefined && phase !== 'Passed' && finishedAt > (releases.at(-1)?.time ?? ''))
     terminal.error(

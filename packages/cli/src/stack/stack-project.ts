@@ -49,6 +49,8 @@ export interface ProjectFlags {
   readonly repeatsWarnings?: boolean;
   /** Prints each difference from Compose with its places. */
   readonly verbose?: boolean;
+  /** The files can refer to these as to variables of the shell. */
+  readonly variables?: Readonly<Record<string, string>>;
 }
 
 interface Converted {
@@ -97,7 +99,7 @@ export async function readStack(
   const { composeFile: files = [], envFile: envFiles, namespace = name, profile: profiles = [] } = flags;
   const { repeatsWarnings = false } = flags;
   const port = projectFiles(files.includes('-') ? await typedFile(input) : undefined);
-  const environment = shellOf(name);
+  const environment = shellOf(name, flags.variables);
   const directory = resolve('.');
   const cryptography = hostCryptography();
   const printed = new Set<string>();
@@ -175,8 +177,11 @@ function warningLines(problems: readonly Problem[], { verbose }: ProjectFlags): 
 }
 
 /** The variables of the shell, as a deploy of this stack gives them to its files. */
-export function shellOf(stack: string): { get(name: string): string | undefined } {
-  return new Map(Object.entries({ ...process.env, COMPOSE_PROJECT_NAME: stack }));
+export function shellOf(
+  stack: string,
+  variables: Readonly<Record<string, string>> = {},
+): { get(name: string): string | undefined } {
+  return new Map(Object.entries({ ...process.env, ...variables, COMPOSE_PROJECT_NAME: stack }));
 }
 
 const typedFiles = new WeakMap<object, Promise<Uint8Array>>();

@@ -21,7 +21,16 @@ import {
   stackLabel,
   targetOfObject,
 } from '@berth/compose';
-import { hasSettings, removeCopy, removeReleaseObjects, stackCopies } from '@berth/compose/internal';
+import {
+  hasSettings,
+  imageWatchOf,
+  imageWatchPath,
+  previewSettingsName,
+  removeCopy,
+  removeReleaseObjects,
+  secretPath,
+  stackCopies,
+} from '@berth/compose/internal';
 import { ApiFailure } from '../client/api-client.ts';
 import { shortId } from '../image/local-images.ts';
 import { isForbidden, NamespaceImages } from '../image/node-images.ts';
@@ -45,6 +54,7 @@ export async function removeStack(
   if (volumes && !yes && canAsk(terminal) && !(await confirmed(terminal, warning, false))) return 1;
   // An active release would create its objects again.
   await removeReleaseObjects(context);
+  if (await imageWatchOf(context)) await beginRemoval(client, imageWatchPath(context));
   for (const copy of await stackCopies(context)) await removeCopy(context, copy);
   const kinds = [...(await managedKinds(context)), ...(volumes ? [resources.persistentVolumeClaims] : [])];
   const objects = (await Promise.all(kinds.map((kind) => objectsOf(context, kind, selectorOf(stack))))).flat();
@@ -67,6 +77,7 @@ export async function removeStack(
   await Promise.all(objects.filter((object) => !isLast(object)).map(remove));
   await Promise.all(objects.filter(isLast).map(remove));
   await removeReleases(context);
+  await beginRemoval(client, secretPath(context, previewSettingsName(stack)));
   const claims = (
     await objectsOf<StackObject & PersistentVolumeClaim>(context, resources.persistentVolumeClaims, selectorOf(stack))
   ).filter((claim) => !isTerminating(claim));

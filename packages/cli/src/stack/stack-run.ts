@@ -2,7 +2,7 @@ import { constants } from 'node:os';
 import { awaitsAttachAnnotation, clientSeenAnnotation, isFinalPhase, type Pod, startDependencies } from '@berth/api';
 import { found } from '@berth/client';
 import { beginRemoval, createOneOff, liveServices, podProblem, resolveService, startServices } from '@berth/compose';
-import { isIdle } from '@berth/compose/internal';
+import { copyRunOf, isIdle } from '@berth/compose/internal';
 import { ApiFailure } from '../client/api-client.ts';
 import { podPath } from '../client/pod-choice.ts';
 import { type PodCommand, startPodCommand } from '../client/pod-command.ts';
@@ -35,6 +35,10 @@ export async function runInService(
   const { tty, variables } = processSettings(flags);
   const all = await liveServices(context, [], { includesIdle: true });
   const service = resolveService(context, all, name);
+  if (copyRunOf(all.get(service.name)?.workload ?? { metadata: {} }) === 'prepare')
+    throw new Error(
+      `${name} has "run: prepare" in x-berth-copy, and would change the real data. Only previews and refills run it`,
+    );
   await requireFeature(context.client, 'stackCommands');
   const needed = startDependencies(service.template).flatMap((each) =>
     all.has(each.name) && !each.isOptional ? each.name : [],

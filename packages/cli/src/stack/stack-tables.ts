@@ -35,6 +35,7 @@ import { deployedServices } from './deployed-services.ts';
 import { restoreNotes } from './restore-notes.ts';
 import { portRanges } from './rollout-report.ts';
 import { type StackContext, stackCommandLine } from './stack-context.ts';
+import { shownCopyName } from './stack-copies.ts';
 
 type ListContext = Pick<StackContext, 'client' | 'terminal' | 'world'>;
 
@@ -77,8 +78,11 @@ export async function listStacks({ client, terminal, world }: ListContext, flags
   if (flags.output === 'json') printJson(terminal, { items });
   else if (items.length === 0) terminal.error('No stacks found');
   else for (const line of formatTable([['NAME', 'NAMESPACE', 'SERVICES READY'], ...rows])) terminal.line(line);
-  for (const { metadata, spec, status } of copies.filter((each) => copyDataExpiryMs(each) > world.clock.wallMs()))
-    terminal.error(`${spec.stack} has the copy ${metadata.name} (${status?.phase ?? 'Waiting'}), which --copy selects`);
+  for (const copy of copies.filter((each) => copyDataExpiryMs(each) > world.clock.wallMs())) {
+    const { spec, status } = copy;
+    const title = `${spec.preview ? 'preview' : 'copy'} ${shownCopyName(copy)}`;
+    terminal.error(`${spec.stack} has the ${title} (${status?.phase ?? 'Waiting'}), which --copy selects`);
+  }
   return 0;
 }
 

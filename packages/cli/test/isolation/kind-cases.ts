@@ -150,7 +150,13 @@ export const kindCases: Readonly<Record<string, readonly TeamObject[]>> = {
     }),
   ],
   ServiceAccount: sample('ServiceAccount'),
-  StackCopy: [object('StackCopy', first, { spec: { stack: first, planSecrets: ['tls'], planSha256: '0' } })],
+  ImageWatch: [object('ImageWatch', first, { spec: { suspend: true } })],
+  StackCopy: [
+    object('StackCopy', first, { spec: { stack: first, planSecrets: ['tls'], planSha256: '0' } }),
+    object('StackCopy', 'refill', {
+      spec: { stack: first, purpose: 'Refill', refill: { namespace: first, stack: first } },
+    }),
+  ],
   StackRelease: [
     object('StackRelease', `${first}.1`, {
       spec: { stack: first, sequence: 1, planSecrets: ['tls'], planSha256: '0' },

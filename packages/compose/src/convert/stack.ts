@@ -10,6 +10,7 @@ import { type BuildPlan, buildPlans, type PullPolicy, pullOf } from './build-pla
 import { canaryKey } from './canary.ts';
 import { imageFactsAnnotation, imageFactsOf } from './cluster-facts.ts';
 import { contentObjects } from './contents.ts';
+import { type CopySettings, copySettingsOf, withCopyRun } from './copy-settings.ts';
 import { warnOfDifferences } from './difference-warnings.ts';
 import { checkDistinctNames, type ExternalObjects, externalObjects } from './expected-objects.ts';
 import { type FileFacts, fileFactsOf } from './file-facts.ts';
@@ -75,11 +76,8 @@ export interface StackService {
   readonly withoutRoutes?: (template: PodTemplateSpec) => Workload;
 }
 
-/** `never`: a service does not run in a copy. `check`: it tests the others there. */
-type CopyRun = 'never' | 'check';
-
 /** A project as objects of the API. */
-export interface Stack extends ExternalObjects {
+export interface Stack extends ExternalObjects, CopySettings {
   /** The policies, configs, secrets, claims and Services that must exist before the workloads start, and the autoscalers. */
   readonly shared: readonly ApiObject[];
   readonly services: readonly StackService[];
@@ -90,8 +88,6 @@ export interface Stack extends ExternalObjects {
   readonly handovers: readonly Handover[];
   /** The file turns off the snapshots that a release takes by itself. */
   readonly skipsSnapshots?: true;
-  /** By workload, what `x-berth-copy` says of its service, also for the services of other profiles. */
-  readonly copyRuns?: Readonly<Record<string, CopyRun>>;
   /** Absent for a stored release. */
   readonly fileFacts?: FileFacts;
   /** Values of the service label for the services of other profiles, whose objects a deploy leaves alone. */
@@ -115,7 +111,7 @@ export function stackOf(given: Conversion): Stack {
   if (services.length === 0 && project.isComplete)
     problems.error(project.top.at('services'), `expected at least one service, got none${profileHint(conversion)}`);
   for (const { fields } of services) checkKeys(fields.value, serviceKeys, problems, 'services');
-  const copyRuns = copyRunsOf(project);
+  const copySettings = copySettingsOf(project);
   const groups = groupsOf(services);
   const storage = new StackStorage(groups, conversion);
   const builds = buildPlans(services, conversion);
@@ -142,7 +138,7 @@ export function stackOf(given: Conversion): Stack {
   }
   return {
     shared,
-    services: converted,
+    services: converted.map((each) => ({ ...each, workload: withCopyRun(each.workload, copySettings) })),
     routers: traefik.routers,
     builds,
     copies: [...storage.copies.values()],
@@ -150,20 +146,10 @@ export function stackOf(given: Conversion): Stack {
     inactive: new Set([...project.inactive.keys()].map(objectName)),
     project: { name: project.top.text('name'), dir: project.dir },
     ...(project.top.flag('x-berth-snapshots') === false && { skipsSnapshots: true }),
-    ...(Object.keys(copyRuns).length > 0 && { copyRuns }),
+    ...copySettings,
     ...externalObjects(services, storage),
     fileFacts: { ...fileFactsOf(conversion), outages },
   };
-}
-
-function copyRunsOf({ inactive, isComplete, services }: Conversion['project']): Readonly<Record<string, CopyRun>> {
-  const entries = [...(isComplete ? [...services, ...inactive] : [])].flatMap(([name, fields]) => {
-    const own = fields.fields('x-berth-copy');
-    for (const key of own?.names.filter((each) => each !== 'run') ?? []) own?.error(key, 'unknown key; expected run');
-    const run = own?.oneOf('run', ['never', 'check']);
-    return run === undefined ? [] : [[objectName(name), run]];
-  });
-  return Object.fromEntries(entries);
 }
 
 function convertServices(

@@ -1,7 +1,8 @@
 // Which data a copy gets. Snapshots capture it at one instant, and the claims of the copy take their parts over.
+
 import { type PersistentVolumeClaim, type PodSpec, volumePlacementAnnotation } from '@berth/api';
-import { hostDirectoriesOf, hostMountsOf, isWithin, outermostPaths } from '@berth/api/backup';
-import { type StackCopy, snapshotPartAnnotation } from '@berth/api/internal';
+import { hostDirectoriesOf, hostMountsOf, isWithin, outermostPaths, withoutVolumeState } from '@berth/api/backup';
+import { copiedPartName, type StackCopy, setAsideKind, snapshotPartAnnotation } from '@berth/api/internal';
 import {
   type SnapshotGroup,
   snapshotGroup,
@@ -11,7 +12,7 @@ import {
 import { templateOf } from '../convert/workload-template.ts';
 import { claimsIn } from '../phases/pod-claims.ts';
 import { groupsOf } from '../phases/stack-snapshots.ts';
-import type { CopyInputs } from './copy-releases.ts';
+import type { CopyInputs, PastPart } from './copy-releases.ts';
 
 type Claim = PersistentVolumeClaim;
 
@@ -34,7 +35,8 @@ export interface CopyData {
 const directorySize = '1Ti';
 const nameOf = ({ metadata }: Claim): string => metadata.name ?? '';
 
-export function copyData({ claims, planned, plannedClaims, serving }: CopyInputs, copy: StackCopy): CopyData {
+export function copyData(inputs: CopyInputs, copy: StackCopy): CopyData {
+  const { claims, past = new Map<string, PastPart>(), planned, plannedClaims, serving } = inputs;
   const specs = [...(serving?.workloads ?? []), ...planned.workloads].flatMap(
     ({ workload }): PodSpec | [] => templateOf(workload).spec ?? [],
   );
@@ -59,20 +61,32 @@ export function copyData({ claims, planned, plannedClaims, serving }: CopyInputs
       .filter((directory) => !isUnused(directory) && mounted.some((path) => isWithin(directory, path)));
   const directories = new Map<string, string>();
   const addDirectory = (path: string): string => {
-    const name = `directory-copy-${directories.size + 1}`;
-    directories.set(path, name);
-    return name;
+    directories.set(path, copiedPartName(path));
+    return copiedPartName(path);
   };
+  const { name: owner, namespace = '' } = copy.metadata;
+  const inSnapshot = (name: string) => ({ apiGroup: snapshotGroup, kind: 'VolumeSnapshot', name, namespace });
   const filled: Claim[] = [];
-  const snapshots = groupsOf(sources, specs).map((group, index) => {
-    const name = `${copy.metadata.name}-${index + 1}`;
-    const source = { apiGroup: snapshotGroup, kind: 'VolumeSnapshot', name, namespace: copy.metadata.namespace ?? '' };
+  const snapshots = groupsOf(sources, specs).flatMap((group, index) => {
+    // A preview can take data again while the snapshots of its first data are still being deleted.
+    const name = [owner, ...(copy.spec.preview ? [copy.spec.planSha256?.slice(0, 6)] : []), index + 1].join('-');
     const paths = outermostPaths(group.flatMap(pathsOf));
-    const holderOf = (path: string): Claim => group.find((each) => pathsOf(each).includes(path)) as Claim;
-    for (const claim of group) filled.push(claimLike(claim, { part: nameOf(claim), source }));
-    for (const path of paths) filled.push(claimLike(holderOf(path), { part: path, source, name: addDirectory(path) }));
-    const parts = group.map((claim) => [nameOf(claim), paths.filter((path) => holderOf(path) === claim)]);
-    return snapshotOf(name, Object.fromEntries(parts), copy);
+    const captured = new Map<string, readonly string[]>();
+    const fill = (claim: Claim, part: string): Filling => {
+      const earlier = past.get(part);
+      if (earlier?.kind === 'snapshot') return { part, source: inSnapshot(earlier.name) };
+      if (earlier?.kind === 'setAside')
+        return { part, source: { apiGroup: 'berth.dev', kind: setAsideKind, name: part, namespace } };
+      const read = earlier?.name ?? part;
+      captured.set(nameOf(claim), [...(captured.get(nameOf(claim)) ?? []), ...(part === nameOf(claim) ? [] : [read])]);
+      return { part: read, source: inSnapshot(name) };
+    };
+    for (const claim of group) filled.push(claimLike(claim, fill(claim, nameOf(claim))));
+    for (const path of paths) {
+      const holder = group.find((each) => pathsOf(each).includes(path)) as Claim;
+      filled.push(claimLike(holder, { ...fill(holder, path), name: addDirectory(path) }));
+    }
+    return captured.size === 0 ? [] : snapshotOf(name, Object.fromEntries(captured), copy);
   });
   const blank = emptyDirectories.map((path) => {
     const holder = plannedClaims.find((each) => hostDirectoriesOf(each).includes(path)) as Claim;
@@ -99,15 +113,18 @@ interface Filling {
   readonly part?: string;
   /** Of the claim for a host directory. */
   readonly name?: string;
+  readonly annotations?: Readonly<Record<string, string>>;
 }
 
 /** It has none of the annotations that ask for backups or standby copies. */
-function claimLike({ metadata, spec }: Claim, filling?: Filling): Claim {
+export function claimLike({ metadata, spec }: Claim, filling?: Filling): Claim {
   const { accessModes = ['ReadWriteOnce'], resources = {}, storageClassName } = spec ?? {};
-  const placement = metadata.annotations?.[volumePlacementAnnotation];
+  // The data decides about the node.
+  const placement = withoutVolumeState(metadata.annotations)[volumePlacementAnnotation];
   const annotations = {
     ...(placement !== undefined && { [volumePlacementAnnotation]: placement }),
     ...(filling?.part !== undefined && { [snapshotPartAnnotation]: filling.part }),
+    ...filling?.annotations,
   };
   return {
     apiVersion: 'v1',

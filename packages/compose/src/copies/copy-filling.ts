@@ -1,23 +1,27 @@
 // The phases before the first service of a copy starts.
-import { resources } from '@berth/api';
-import { localityTest, type RehearsalLine, sealObstacle } from '@berth/api/internal';
+
+import { formatDuration, resources } from '@berth/api';
+import { localityTest, type ReportLine, sealObstacle } from '@berth/api/internal';
 import type { VolumeSnapshot } from '@berth/api/volume-copy';
 import { pathOf } from '@berth/client';
+import type { DeployContext } from '../cluster/deploy-context.ts';
 import { created, resourceOf } from '../cluster/stack-objects.ts';
 import { hasNamespace } from '../cluster/stack-scope.ts';
 import { templateOf } from '../convert/workload-template.ts';
 import { claimsOf, dataNames, snapshotsPath } from '../phases/stack-snapshots.ts';
 import type { CopyData } from './copy-data.ts';
+import type { CopyRun } from './copy-run.ts';
 import type { CopyService } from './copy-workloads.ts';
-import type { RehearsalRun } from './rehearsal-run.ts';
 
 const pollMs = 100;
-/** The namespace and the claims need no copying, so the rehearsal ends if they take longer. */
+/** The condition of a claim has it if its copy is not repeated. */
+const failedCopyAdvice = '. To try again';
+/** The namespace and the claims need no copying, so the copy ends if they take longer. */
 const preparationMs = 60_000;
 
-/** Why the stack cannot be copied now. */
+/** Why the stack cannot be copied. */
 export async function copyObstacle(
-  { ports, source }: RehearsalRun,
+  { source }: CopyRun,
   services: readonly CopyService[],
   { sources }: CopyData,
 ): Promise<string | undefined> {
@@ -31,41 +35,69 @@ export async function copyObstacle(
   const remote = sources.find((claim) => !isLocal(claim));
   if (remote !== undefined)
     return `the claim ${remote.metadata.name} is not a local volume, so it cannot be copied. To leave its services out, add "x-berth-copy: {run: never}" to them`;
-  return await ports.missingRoom(sources.map(({ metadata }) => metadata.name ?? ''));
+  return undefined;
 }
 
-/** The snapshots of all nodes begin together, so that their moments are close. */
-export async function fillCopy(run: RehearsalRun, data: CopyData): Promise<readonly RehearsalLine[]> {
-  const { source, target } = run;
-  const { client, world } = source;
-  const beginMs = world.clock.wallMs();
-  // The controller creates it, and the author has no rights there before.
-  await until(run, 'the namespace of the copy was not created', () => hasNamespace(target).catch(() => false));
-  await Promise.all(data.snapshots.map((body) => created(client, { path: snapshotsPath(source), body })));
-  for (const { metadata } of data.snapshots)
+export function missingRoom({ ports }: CopyRun, { sources }: CopyData): Promise<string | undefined> {
+  return ports.missingRoom(sources.map(({ metadata }) => metadata.name ?? ''));
+}
+
+/** The controller creates it, and the author has no rights there before. */
+export async function untilNamespace(run: CopyRun): Promise<void> {
+  await until(run, 'the namespace of the copy was not created', () => hasNamespace(run.target).catch(() => false));
+}
+
+export async function createClaims({ target }: CopyRun, claims: CopyData['claims']): Promise<void> {
+  const path = pathOf(resourceOf(resources.persistentVolumeClaims), target.namespace);
+  await Promise.all(claims.map((body) => created(target.client, { path, body })));
+}
+
+/** Creates the snapshots together, so that their moments are close, and waits for them. */
+export async function captureData(context: DeployContext, snapshots: readonly VolumeSnapshot[]): Promise<void> {
+  const { client, world } = context;
+  await Promise.all(snapshots.map((body) => created(client, { path: snapshotsPath(context), body })));
+  for (const { metadata } of snapshots)
     for (; ; await world.timers.sleep(pollMs)) {
-      const { status } = await client.json<VolumeSnapshot>({ path: `${snapshotsPath(source)}/${metadata.name}` });
+      const { status } = await client.json<VolumeSnapshot>({ path: `${snapshotsPath(context)}/${metadata.name}` });
       if (status?.readyToUse === true) break;
       if (status?.error !== undefined) throw new Error(`the data cannot be copied: ${status.error.message ?? ''}`);
     }
-  const path = pathOf(resourceOf(resources.persistentVolumeClaims), target.namespace);
-  await Promise.all(data.claims.map((body) => created(client, { path, body })));
-  await until(run, 'the volumes of the copy were not created', async () => {
-    const waiting = (await claimsOf(target)).filter(
-      ({ spec, status }) => spec?.dataSourceRef && status?.phase !== 'Bound',
-    );
-    return waiting[0]?.status?.conditions?.[0]?.message ?? waiting.length === 0;
-  });
+}
+
+export function elapsedText({ source }: CopyRun, beginMs: number): string {
+  const ms = source.world.clock.wallMs() - beginMs;
+  return ms < 120_000 ? `${(ms / 1_000).toFixed(1)} s` : formatDuration(ms);
+}
+
+export async function fillCopy(run: CopyRun, data: CopyData): Promise<readonly ReportLine[]> {
+  const { source, target } = run;
+  const beginMs = source.world.clock.wallMs();
+  await untilNamespace(run);
+  await captureData(source, data.snapshots);
+  await createClaims(run, data.claims);
+  // Earlier data is copied instead of taken over, which takes as long as it needs.
+  for (let isCopying = true; isCopying; await source.world.timers.sleep(isCopying ? pollMs : 0))
+    await until(run, 'the volumes of the copy were not created', async () => {
+      const waiting = (await claimsOf(target)).find(
+        ({ spec, status }) => spec?.dataSourceRef && status?.phase !== 'Bound',
+      );
+      const { message = '', reason } = waiting?.status?.conditions?.[0] ?? {};
+      if (message.includes(failedCopyAdvice))
+        throw new Error(
+          `the data of ${waiting?.metadata.name} cannot be copied: ${message.split(failedCopyAdvice)[0]}`,
+        );
+      isCopying = reason === 'Provisioning';
+      return waiting === undefined || isCopying || message;
+    });
   if (data.sources.length === 0) return [{ subject: 'copy', result: 'note', text: 'the stack has no data yet' }];
-  const seconds = ((world.clock.wallMs() - beginMs) / 1_000).toFixed(1);
   const directories = [...data.directories.keys()].filter((path) => !data.emptyDirectories.includes(path));
   const names = dataNames(data.sources, { directories });
-  return [{ subject: 'copy', result: 'passed', text: `${names} in ${seconds} s` }];
+  return [{ subject: 'copy', result: 'passed', text: `${names} in ${elapsedText(run, beginMs)}` }];
 }
 
 /** A text from `isDone` says what it waits for. */
-async function until(
-  { source: { world } }: RehearsalRun,
+export async function until(
+  { source: { world } }: CopyRun,
   failure: string,
   isDone: () => Promise<boolean | string>,
 ): Promise<void> {

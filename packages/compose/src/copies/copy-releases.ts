@@ -1,9 +1,11 @@
-// The two releases of a rehearsal, as their objects are in the source's namespace.
+// The releases that a copy runs, as their objects are in the source's namespace.
+
 import { type ApiObject, isStopped, type PersistentVolumeClaim, resources } from '@berth/api';
 import { contentKey, isVersion } from '../cluster/content-versions.ts';
 import type { DeployContext } from '../cluster/deploy-context.ts';
 import { serviceState } from '../cluster/service-state.ts';
 import { objectsOf } from '../cluster/stack-objects.ts';
+import { copyRunOf } from '../convert/copy-settings.ts';
 import { isIdle } from '../convert/idle-workloads.ts';
 import { withoutRevisionPorts } from '../convert/revision-ports.ts';
 import type { Workload } from '../convert/workloads.ts';
@@ -17,9 +19,9 @@ import { type Release, storedReleases } from '../records/release-records.ts';
 
 /**
  * `serves`: it runs. `completes`: it runs, and must end. `skipped`: it exists without a pod, so that nothing waits for
- * it. `check`: it runs after all others are ready.
+ * it. `check`: it runs after all others are ready. `prepare`: it runs before all others, except those that it needs.
  */
-export type CopyRole = 'serves' | 'completes' | 'skipped' | 'check';
+export type CopyRole = 'serves' | 'completes' | 'skipped' | 'check' | 'prepare';
 
 export interface CopiedRelease {
   /** Such as `release 7`. */
@@ -29,8 +31,11 @@ export interface CopiedRelease {
   readonly workloads: readonly { readonly workload: Workload; readonly role: CopyRole }[];
 }
 
+/** A VolumeSnapshot, the directory that a claim has left, or the path to which a host directory was renamed. */
+export type PastPart = { readonly kind: 'setAside' } | { readonly kind: 'snapshot' | 'path'; readonly name: string };
+
 export interface CopyInputs {
-  /** Undefined for the first deploy. */
+  /** Undefined for the first deploy, and for a copy without a plan. */
   readonly serving: CopiedRelease | undefined;
   readonly planned: CopiedRelease;
   /** The configs and secrets of the plan, and then those of the source. */
@@ -40,6 +45,8 @@ export interface CopyInputs {
   readonly plannedClaims: readonly PersistentVolumeClaim[];
   /** The services that the file keeps out of copies. */
   readonly omitted: readonly string[];
+  /** By claim or host directory, where the data comes from that is not the present one. */
+  readonly past?: ReadonlyMap<string, PastPart>;
 }
 
 const nameOf = ({ metadata }: ApiObject): string => metadata.name ?? '';
@@ -104,14 +111,43 @@ function plannedRelease(
   const { copyRuns, services } = request.plan;
   return releaseOf('new release', objects, (workload) => {
     const name = nameOf(workload);
-    if (copyRuns?.[name] === 'check') return 'check';
-    if (copyRuns?.[name] === 'never' || isIdle(workload) || workload.kind === 'CronJob') return undefined;
+    const run = copyRuns?.[name];
+    if (run === 'check' || run === 'prepare') return run;
+    if (run === 'never' || isIdle(workload) || workload.kind === 'CronJob') return undefined;
     const service = services.find((each) => each.workload === workload);
     const ends =
       isOneOff(request, name, served) || (workload.kind === 'Job' && isAwaited(workload, objects.filter(isWorkload)));
     if (ends) return service !== undefined && isStartedBy(request, service) ? 'completes' : 'skipped';
     return service === undefined && isStoppedNow(request, name) ? 'skipped' : 'serves';
   });
+}
+
+/**
+ * A stored release, for a copy without a plan. No one-off service runs, because the data already has its result.
+ * `members` stand in for a record that is missing.
+ */
+export function storedInputs(
+  release: Release | undefined,
+  members: readonly ApiObject[],
+  source: Pick<CopyInputs, 'claims' | 'contents'>,
+): CopyInputs {
+  const objects = release?.content ? withoutRevisionPorts(release.content.objects) : asApplied(members);
+  const title = release?.content ? `release ${release.number}` : 'deployed release';
+  const workloads = objects.filter(isWorkload);
+  const planned = releaseOf(title, objects, (workload) => {
+    const run = copyRunOf(workload);
+    if (run === 'check' || run === 'prepare') return run;
+    if (run === 'never' || isIdle(workload) || workload.kind === 'CronJob') return undefined;
+    const ends = release?.oneOff.includes(nameOf(workload)) || isAwaited(workload, workloads);
+    return ends ? 'skipped' : 'serves';
+  });
+  const omitted = workloads.filter((each) => copyRunOf(each) === 'never').map(nameOf);
+  return { ...source, serving: undefined, planned, plannedClaims: [], omitted };
+}
+
+/** Such a service runs as a Job of its own phase, and nothing waits for it. */
+export function runsAlone({ role }: { readonly role: CopyRole }): boolean {
+  return role === 'check' || role === 'prepare';
 }
 
 function releaseOf(

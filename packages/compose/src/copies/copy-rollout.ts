@@ -1,7 +1,8 @@
 // Starts the services of a release on a copy, and watches them.
+
 import { type ApiObject, type Pod, parseTime } from '@berth/api';
 import { memoryKillReason } from '@berth/api/health';
-import type { RehearsalLine, ServiceReport } from '@berth/api/internal';
+import type { ReportLine, ServiceReport } from '@berth/api/internal';
 import { podCondition } from '@berth/api/stack';
 import { contentKey, isContent } from '../cluster/content-versions.ts';
 import { serviceState } from '../cluster/service-state.ts';
@@ -10,13 +11,14 @@ import { applyObject, manifestOf, removeObject, targetOfObject } from '../cluste
 import { type LiveService, liveServices } from '../cluster/stack-view.ts';
 import { inStartOrder } from '../convert/start-order.ts';
 import { RolloutProgress, verdictOf } from '../phases/rollout-progress.ts';
+import { runsAlone } from './copy-releases.ts';
+import type { CopyRun } from './copy-run.ts';
 import type { CopyService } from './copy-workloads.ts';
-import type { RehearsalRun } from './rehearsal-run.ts';
 import type { ReleaseFailure } from './verdicts.ts';
 
 export type Live = ReadonlyMap<string, LiveService>;
 
-/** The copy has reached a limit that production does not have, so the release cannot be judged. */
+/** The copy has reached a limit that production does not have, so the stack cannot be judged. */
 export class CopyLimit extends Error {}
 
 export interface Settled {
@@ -31,6 +33,8 @@ interface Watching {
   readonly restartsMax?: number;
   /** A service that has crashed must show that it has recovered. */
   readonly awaitsRecovery?: boolean;
+  /** Default: that of the copy. */
+  readonly timeoutSeconds?: number | undefined;
 }
 
 const pollMs = 250;
@@ -44,35 +48,35 @@ const crashingMs = 60_000;
 
 /** Makes the copy have exactly these objects. A repetition starts nothing a second time. */
 export async function writeRelease(
-  { target }: RehearsalRun,
+  { target }: CopyRun,
   objects: readonly ApiObject[],
   services: readonly CopyService[],
 ): Promise<void> {
   const wanted = new Set([...objects, ...services.map(({ workload }) => workload)].map(contentKey));
   const surplus = (await stackMembers(target)).filter((each) => !wanted.has(contentKey(each)) && !isContent(each));
   await Promise.all(surplus.map((each) => removeObject(target, targetOfObject(each, target.namespace))));
-  await Promise.all(objects.map((each) => applyObject(target, manifestOf(each), { dryRun: false })));
+  await writeObjects({ target }, objects);
   await writeServices({ target }, services);
+}
+
+export async function writeObjects({ target }: Pick<CopyRun, 'target'>, objects: readonly ApiObject[]): Promise<void> {
+  await Promise.all(objects.map((each) => applyObject(target, manifestOf(each), { dryRun: false })));
 }
 
 /** A dependency comes first, so that the others do not take its earlier state for the new one. */
 export async function writeServices(
-  { target }: Pick<RehearsalRun, 'target'>,
+  { target }: Pick<CopyRun, 'target'>,
   services: readonly CopyService[],
 ): Promise<void> {
   for (const { workload } of inStartOrder(services)) await applyObject(target, manifestOf(workload), { dryRun: false });
 }
 
 /** Waits until all services are ready, one has failed, or the time is over. Throws `CopyLimit`. */
-export async function settle(
-  run: RehearsalRun,
-  services: readonly CopyService[],
-  watching: Watching,
-): Promise<Settled> {
+export async function settle(run: CopyRun, services: readonly CopyService[], watching: Watching): Promise<Settled> {
   const { ports, target } = run;
   const { clock } = target.world;
-  const { timeoutSeconds = defaultTimeoutSeconds } = ports.copy.spec;
-  const mustEnd = ({ role }: CopyService): boolean => role === 'completes' || role === 'check';
+  const { timeoutSeconds = ports.copy.spec.timeoutSeconds ?? defaultTimeoutSeconds } = watching;
+  const mustEnd = ({ role }: CopyService): boolean => role === 'completes' || runsAlone({ role });
   const steadyMs = (each: CopyService) =>
     mustEnd(each) ? Infinity : each.role === 'skipped' ? 0 : watching.steadyMs(each);
   // The output of a failed container is read early, as it is before an automatic rollback.
@@ -154,6 +158,9 @@ function rejectLimit(service: string, pod: Pod, nowMs: number): void {
       spec.containers.find((each) => each.name === name)?.resources?.limits?.['memory'] === undefined,
   );
   if (isKilled) throw new CopyLimit(`${service} needs more memory than the node has for copies`);
+  const { waiting } =
+    status?.containerStatuses?.find(({ state }) => state?.waiting?.reason === 'ImagePullBackOff')?.state ?? {};
+  if (waiting) throw new CopyLimit(`the image of ${service} cannot be pulled: ${waiting.message}`);
   const { lastTransitionTime = '', message, reason } = podCondition(pod, 'PodScheduled') ?? {};
   if (reason === 'Unschedulable' && nowMs - (parseTime(lastTransitionTime) ?? nowMs) >= schedulingMs)
     throw new CopyLimit(`no node can run ${service} of the copy: ${message}`);
@@ -164,7 +171,7 @@ export function serviceLines(
   title: string,
   services: readonly CopyService[],
   { failures, live }: Settled,
-): readonly RehearsalLine[] {
+): readonly ReportLine[] {
   const { ended = [], running = [] } = Object.groupBy(
     services.filter(({ name }) => live.get(name)?.pods.length && !failures.some(({ service }) => service === name)),
     ({ name }) => {
@@ -175,17 +182,17 @@ export function serviceLines(
   const restarted = running.filter(({ name }) => restartsOf(live.get(name)) > 0).map(({ name }) => name);
   const names = running.map(({ name }) => name).join(', ');
   const restarts = restarted.length === 0 ? 'no restarts' : `${restarted.join(', ')} only after a restart`;
-  const ready: RehearsalLine = {
+  const ready: ReportLine = {
     subject: title,
     result: restarted.length === 0 ? 'passed' : 'warning',
     text: `${names} ready, ${restarts}`,
   };
   return [
     ...ended.map(
-      ({ name }): RehearsalLine => ({ subject: name, result: 'passed', text: endText(live.get(name)) ?? 'completed' }),
+      ({ name }): ReportLine => ({ subject: name, result: 'passed', text: endText(live.get(name)) ?? 'completed' }),
     ),
     ...failures.map(
-      ({ service = title, text }): RehearsalLine => ({
+      ({ service = title, text }): ReportLine => ({
         subject: service,
         result: 'failed',
         text: text.replace(`${service}: `, ''),

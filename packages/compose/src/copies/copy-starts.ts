@@ -1,22 +1,22 @@
 // A service without a health check is ready as soon as its container runs. These functions wait for its program.
 import { deepEqual } from '@berth/api';
-import type { CountedDatabase, RehearsalLine } from '@berth/api/internal';
+import type { CountedDatabase, ReportLine } from '@berth/api/internal';
 import { liveServices } from '../cluster/stack-view.ts';
 import { templateOf } from '../convert/workload-template.ts';
+import type { CopyRun } from './copy-run.ts';
 import type { CopyService } from './copy-workloads.ts';
-import type { RehearsalRun } from './rehearsal-run.ts';
 
 const retryMs = 500;
 const databaseStartMs = 30_000;
 const portSeconds = 60;
 /** Nothing shows when a program without a health check and a port has started, and a framework can take ten seconds. */
 export const workerWatchMs = 15_000;
-/** What the count says about a server that starts, or that recovers from the capture. */
+/** What the count says about a server that starts, or that recovers from the capture, and about a lost connection to its node. */
 const startingServer =
-  /starting up|not yet accepting|in recovery mode|on socket .* (?:No such file|Connection refused)|ERROR 200[23]/;
+  /starting up|not yet accepting|in recovery mode|on socket .* (?:No such file|Connection refused)|ERROR 200[23]|Premature close/;
 
 export async function countAfterStart(
-  { ports, target }: RehearsalRun,
+  { ports, target }: CopyRun,
   limitSeconds: number,
 ): Promise<readonly CountedDatabase[]> {
   const { clock, timers } = target.world;
@@ -53,9 +53,9 @@ export function isUnobservable({ role, workload }: CopyService): boolean {
 
 /** Waits until each of these services listens on one of its ports, because many programs migrate before that. */
 export async function untilListening(
-  { ports, target }: RehearsalRun,
+  { ports, target }: CopyRun,
   services: readonly CopyService[],
-): Promise<readonly RehearsalLine[]> {
+): Promise<readonly ReportLine[]> {
   const { clock, timers } = target.world;
   const isListening = async (service: CopyService): Promise<boolean> => {
     const pod = (await liveServices(target, services)).get(service.name)?.pods[0]?.metadata.name;
@@ -67,7 +67,7 @@ export async function untilListening(
   const endMs = clock.wallMs() + portSeconds * 1_000;
   const lines = services
     .filter((each) => uncheckedPorts(each).length > 0)
-    .map(async (service): Promise<readonly RehearsalLine[]> => {
+    .map(async (service): Promise<readonly ReportLine[]> => {
       for (; clock.wallMs() < endMs; await timers.sleep(retryMs)) if (await isListening(service)) return [];
       const text = `${service.name} has opened no port within ${portSeconds} s, so it may still change data. With a healthcheck, a rehearsal waits for it`;
       return [{ subject: 'services', result: 'unchecked', text }];

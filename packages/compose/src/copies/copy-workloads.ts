@@ -1,4 +1,5 @@
 // Turns the objects of a release into those of its copy.
+
 import {
   type ApiObject,
   type Container,
@@ -11,7 +12,7 @@ import {
   startDependencies,
 } from '@berth/api';
 import { isHostDirectory, isWithin, normalHostPath } from '@berth/api/backup';
-import { startPeriodAnnotation } from '@berth/api/internal';
+import { startPeriodAnnotation, withDigest } from '@berth/api/internal';
 import { contentKey, contentsOf } from '../cluster/content-versions.ts';
 import { isPolicy } from '../cluster/stack-kinds.ts';
 import { idleLabel } from '../convert/idle-workloads.ts';
@@ -21,11 +22,16 @@ import type { Workload } from '../convert/workloads.ts';
 import type { FollowedService } from '../phases/rollout-progress.ts';
 import { writtenData } from '../planning/stack-transition.ts';
 import type { CopiedRelease, CopyRole } from './copy-releases.ts';
+import { runsAlone } from './copy-releases.ts';
 
 export interface CopyPlace {
   readonly namespace: string;
   /** By host directory, the claim that has its copy. */
   readonly directories: ReadonlyMap<string, string>;
+  /** Every container gets these. */
+  readonly variables?: Labels;
+  /** As `TAG@DIGEST`. A node that could not pull one would otherwise run the image of its tag. */
+  readonly images?: readonly string[] | undefined;
 }
 
 export interface CopyService extends FollowedService {
@@ -69,7 +75,7 @@ export function copiedObjects(
 export function copiedServices({ workloads }: CopiedRelease, place: CopyPlace): readonly CopyService[] {
   const kindOf = (name: string): 'Deployment' | 'Job' | undefined => {
     const own = workloads.find(({ workload }) => workload.metadata.name === name);
-    if (own === undefined || own.role === 'check') return undefined;
+    if (own === undefined || runsAlone(own)) return undefined;
     return own.workload.kind === 'Job' ? 'Job' : 'Deployment';
   };
   // A skipped migration is complete at once, so its dependents also wait for the database that it would have waited for.
@@ -84,7 +90,7 @@ export function copiedServices({ workloads }: CopiedRelease, place: CopyPlace): 
   };
   return workloads.map(({ role, workload }) => {
     const { annotations, labels, name = '' } = workload.metadata;
-    const dependencies = (role === 'check' ? [] : dependenciesOf(workload)).flatMap((each) => {
+    const dependencies = (runsAlone({ role }) ? [] : dependenciesOf(workload)).flatMap((each) => {
       const kind = kindOf(each.name);
       return kind === undefined ? [] : { ...each, kind };
     });
@@ -100,7 +106,7 @@ export function copiedServices({ workloads }: CopiedRelease, place: CopyPlace): 
       directories: [...place.directories].flatMap(([path, claim]) =>
         template.spec?.volumes?.some((volume) => volume.name === claim) ? path : [],
       ),
-      workload: role === 'check' ? checkJob(metadata, template) : singleReplica(workload, role, metadata, template),
+      workload: runsAlone({ role }) ? singleRun(metadata, template) : singleReplica(workload, role, metadata, template),
       waitsFor: dependencies.map((each) => dependencyOf(each, each.name)),
       monitorMs: 'minReadySeconds' in workload.spec ? (workload.spec.minReadySeconds ?? 0) * 1_000 : 0,
     };
@@ -128,8 +134,8 @@ function singleReplica(
   };
 }
 
-/** A check runs once, and its exit code is its result. */
-function checkJob(metadata: Workload['metadata'], template: PodTemplateSpec): Workload {
+/** Its exit code is its result. */
+function singleRun(metadata: Workload['metadata'], template: PodTemplateSpec): Workload {
   const { containers = [], ...rest } = template.spec ?? {};
   const restarts = containers.map(({ name }) => restartAnnotationKey(name));
   const annotations = only(template.metadata?.annotations, (key) => !restarts.includes(key));
@@ -163,7 +169,7 @@ function copiedTemplate(
     template: {
       metadata: { labels, annotations },
       spec: {
-        ...withEachContainer(spec, withoutNodeResources),
+        ...withEachContainer(spec, (each) => withSettings(withoutNodeResources(each), place)),
         ...(writtenData(workload).length === 0 && { terminationGracePeriodSeconds: quickStopSeconds }),
       },
     },
@@ -177,6 +183,13 @@ function withEachContainer(spec: PodSpec, change: (container: Container) => Cont
     containers: containers.map(change),
     ...(initContainers && { initContainers: initContainers.map(change) }),
   };
+}
+
+function withSettings(container: Container, { images = [], variables = {} }: CopyPlace): Container {
+  const added = Object.entries(variables).map(([name, value]) => ({ name, value }));
+  const env = [...(container.env ?? []).filter(({ name }) => !Object.hasOwn(variables, name)), ...added];
+  const image = images.find((each) => withDigest(each, undefined) === container.image);
+  return { ...container, ...(added.length > 0 && { env }), ...(image && { image }) };
 }
 
 /** A copy takes neither a port nor a reservation from production. Without a request, the limit would count as one. */

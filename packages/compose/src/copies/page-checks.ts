@@ -1,5 +1,5 @@
 // Requests the hosts and the usual pages of a stack from the pods of its copy, and compares the answers.
-import type { RehearsalLine, UsualPage } from '@berth/api/internal';
+import type { ReportLine, UsualPage } from '@berth/api/internal';
 import { errorText, type HostAnswer, type HostRoute, isError, routeFor } from '../phases/host-verdicts.ts';
 import { listed } from './table-losses.ts';
 
@@ -40,8 +40,8 @@ export function pageLines(
   answers: readonly HostAnswer[],
   working: WorkingPages,
   routes: readonly HostRoute[],
-): readonly RehearsalLine[] {
-  const line = (result: RehearsalLine['result'], text: string): RehearsalLine => ({ subject: 'pages', result, text });
+): readonly ReportLine[] {
+  const line = (result: ReportLine['result'], text: string): ReportLine => ({ subject: 'pages', result, text });
   const groups = Object.groupBy(answers, (answer) => {
     const before = working[answer.route.key];
     if (isBroken(answer, working, routes)) return 'broken';

@@ -1,50 +1,45 @@
-// Rehearses a release on a copy. A new leader repeats the phase in the status, so each phase must be safe to repeat.
-import { formatTime } from '@berth/api';
+// Rehearses a release on a copy.
+
 import {
   type ActiveCopyPhase,
   type CountedDatabase,
-  hasVerdict,
   type RefusedConnection,
-  type RehearsalLine,
+  type ReportLine,
   type UsualPage,
   usualPages,
 } from '@berth/api/internal';
-import { liveServices } from '../cluster/stack-view.ts';
 import { objectName } from '../convert/object-parts.ts';
-import {
-  errorText,
-  type HostAnswer,
-  type HostRoute,
-  hostRoutes,
-  isError,
-  patienceMs,
-  requestHosts,
-} from '../phases/host-verdicts.ts';
+import { errorText, type HostAnswer, hostRoutes, isError, patienceMs } from '../phases/host-verdicts.ts';
 import type { ReleaseRequest } from '../phases/release-request.ts';
-import { type CopyData, copyData } from './copy-data.ts';
-import { copyObstacle, fillCopy } from './copy-filling.ts';
-import { type CopiedRelease, type CopyInputs, copyInputs } from './copy-releases.ts';
-import { CopyLimit, type Settled, serviceLines, settle, writeRelease, writeServices } from './copy-rollout.ts';
+import { copyObstacle, fillCopy, missingRoom } from './copy-filling.ts';
+import { CopyLimit, serviceLines } from './copy-rollout.ts';
+import type { CopyChange, CopyRun } from './copy-run.ts';
+import {
+  type CopySession,
+  type CopySteps,
+  countSeconds,
+  requestPages,
+  runOnce,
+  type StepResult,
+  start,
+  steadyMs,
+  workingHosts,
+} from './copy-session.ts';
 import { changedServices, countAfterStart, isUnobservable, untilListening, workerWatchMs } from './copy-starts.ts';
-import { type CopyService, copiedObjects, copiedServices } from './copy-workloads.ts';
 import { isBroken, pageLines, pagesOf, type WorkingPages, workingPages } from './page-checks.ts';
-import { type CopyChange, type RehearsalPorts, RehearsalRun } from './rehearsal-run.ts';
 import { drainingTables, latestCounts, listed, tableLines } from './table-losses.ts';
 import {
   controlVerdict,
+  inconclusive,
   isNewPath,
-  notRehearsed,
   outsideDatabase,
   type ReleaseFailure,
-  refusalLines,
   releaseVerdict,
+  uncountedVerdict,
 } from './verdicts.ts';
 
-interface Rehearsal extends CopyInputs {
-  readonly run: RehearsalRun;
+export interface Rehearsal extends CopySession {
   readonly request: ReleaseRequest;
-  readonly data: CopyData;
-  servicesOf(release: CopiedRelease): readonly CopyService[];
 }
 
 /** What the serving release has done on the copy. */
@@ -56,9 +51,7 @@ interface Observations {
   readonly refused: readonly RefusedConnection[];
 }
 
-type StepResult = CopyChange & { readonly lines?: readonly RehearsalLine[] };
-
-const steps: Readonly<Record<ActiveCopyPhase, (rehearsal: Rehearsal) => Promise<StepResult>>> = {
+export const rehearsalSteps: CopySteps<Rehearsal> = {
   Preparing: prepare,
   Copying: async ({ data, run }) => ({ phase: 'StartingControl', lines: await fillCopy(run, data) }),
   StartingControl: runControl,
@@ -67,117 +60,22 @@ const steps: Readonly<Record<ActiveCopyPhase, (rehearsal: Rehearsal) => Promise<
   RollingBack: runEarlierCode,
 };
 
-/** As in a deploy, a service must stay ready this long. The pages and tables are read meanwhile. */
-const steadyMs = 5_000;
 /** The earlier code causes only a warning, so it gets less time. */
 const rollbackLimits = { steadyMs: 2_000, restartsMax: 3, patienceMs: 3_000 };
-/** Each count of the tables ends after this time, and the report names those that it has not reached. */
-const countSeconds = 5;
 /** A second count follows at the end of each run. It finds queues, and what a program has changed late in its start. */
 const recountSeconds = 1;
 /** In the control run, a proxy may give 502 to 504 for a usual page this long, while the program behind it starts. */
 const pageStartMs = 20_000;
-const pagesAtOnce = 4;
-const pageRetryMs = 500;
-
-/** Continues from the copy's status until it has a verdict. It rejects only if the status cannot be stored. */
-export async function rehearse(ports: RehearsalPorts, request: ReleaseRequest): Promise<void> {
-  const run = new RehearsalRun(ports);
-  if (run.status.phase === undefined) await run.save({ phase: 'Preparing' });
-  for (let rehearsal: Rehearsal | undefined; !hasVerdict(run); ) {
-    let result: StepResult;
-    try {
-      rehearsal ??= await open(run, request);
-      result = await steps[run.status.phase as ActiveCopyPhase](rehearsal);
-    } catch (error) {
-      if (run.isDetached) throw error;
-      result = notRehearsed((error as Error).message);
-    }
-    const { lines = [], ...change } = result;
-    if (!hasVerdict({ status: { phase: change.phase ?? 'Preparing' } })) {
-      await run.save({ ...change, services: undefined }, lines);
-      continue;
-    }
-    const { connections } = await ports.refusals();
-    const finishedAt = formatTime(ports.world.clock.wallMs());
-    await run.save({ ...change, control: undefined, finishedAt }, [...lines, ...refusalLines(connections)]);
-  }
-}
-
-async function open(run: RehearsalRun, request: ReleaseRequest): Promise<Rehearsal> {
-  const inputs = await copyInputs(run.source, request);
-  const data = copyData(inputs, run.ports.copy);
-  const place = { namespace: run.target.namespace, directories: data.directories };
-  return { ...inputs, run, request, data, servicesOf: (release) => copiedServices(release, place) };
-}
 
 async function prepare({ data, planned, request, run, servicesOf, serving }: Rehearsal): Promise<StepResult> {
   const [handover] = request.plan.handovers;
   if (handover !== undefined)
-    return notRehearsed(
+    return inconclusive(
       `this release moves ${handover.path} from a container to a volume, and a copy has only volumes`,
     );
-  const obstacle = await copyObstacle(run, [...(serving ? servicesOf(serving) : []), ...servicesOf(planned)], data);
-  return obstacle === undefined ? { phase: 'Copying' } : notRehearsed(obstacle);
-}
-
-/** Starts a release, and calls `inspect` when it is ready. It then waits for the rest of `watchMs`. */
-async function start<T>(
-  { contents, data, run, servicesOf }: Rehearsal,
-  release: CopiedRelease,
-  inspect: () => Promise<T>,
-  limits: { readonly steadyMs: number; readonly restartsMax?: number; readonly workers?: readonly string[] } = {
-    steadyMs,
-  },
-): Promise<Settled & { readonly found?: T; readonly lines: readonly RehearsalLine[] }> {
-  const { clock } = run.target.world;
-  const services = servicesOf(release).filter(({ role }) => role !== 'check');
-  const place = { namespace: run.target.namespace, directories: data.directories };
-  await writeRelease(run, copiedObjects(release, contents, place), services);
-  const withLines = (settled: Settled) => ({ ...settled, lines: serviceLines(release.title, services, settled) });
-  const ready = await settle(run, services, { ...limits, steadyMs: () => 0 });
-  if (ready.failures.length > 0) return withLines(ready);
-  const readyMs = clock.wallMs();
-  const found = await inspect();
-  const leftMs = (each: CopyService): number =>
-    Math.max(
-      limits.steadyMs,
-      limits.restartsMax ? 0 : each.monitorMs,
-      limits.workers?.includes(each.name) ? workerWatchMs : 0,
-    ) -
-    (clock.wallMs() - readyMs);
-  const watching = { ...limits, steadyMs: leftMs, awaitsRecovery: limits.restartsMax === undefined };
-  return { ...withLines(await settle(run, services, watching)), found };
-}
-
-/** Requests the pages. One for which `patience` gives a time is requested again until that is over. */
-async function requestPages(
-  { ports, target }: RehearsalRun,
-  { routes, wanted }: Readonly<Record<'routes' | 'wanted', readonly HostRoute[]>>,
-  patience: (answer: HostAnswer) => number,
-): Promise<readonly HostAnswer[]> {
-  const { clock, timers } = target.world;
-  const requestPod: Parameters<typeof requestHosts>[0]['requestPod'] = (each) =>
-    ports.requestPod(target.namespace, each);
-  const answers = new Map<string, HostAnswer>();
-  const beginMs = clock.wallMs();
-  for (let open = wanted; ; await timers.sleep(pageRetryMs)) {
-    const live = await liveServices(target);
-    for (let at = 0; at < open.length; at += pagesAtOnce)
-      for (const answer of await requestHosts({ requestPod }, routes, live, {
-        wanted: open.slice(at, at + pagesAtOnce),
-      }))
-        answers.set(answer.route.key, answer);
-    open = [...answers.values()].filter((each) => clock.wallMs() - beginMs < patience(each)).map(({ route }) => route);
-    if (open.length === 0) return [...answers.values()];
-  }
-}
-
-/** The keys of the hosts that work in production. Every deploy requests these, but none requests another page. */
-async function workingHosts({ ports, source }: RehearsalRun, routes: readonly HostRoute[]): Promise<readonly string[]> {
-  const requestPod: Parameters<typeof requestHosts>[0]['requestPod'] = (each) =>
-    ports.requestPod(source.namespace, each);
-  return Object.keys(workingPages(await requestHosts({ requestPod }, routes, await liveServices(source))));
+  const services = [...(serving ? servicesOf(serving) : []), ...servicesOf(planned)];
+  const obstacle = (await copyObstacle(run, services, data)) ?? (await missingRoom(run, data));
+  return obstacle === undefined ? { phase: 'Copying' } : inconclusive(obstacle);
 }
 
 async function runControl(rehearsal: Rehearsal): Promise<StepResult> {
@@ -201,7 +99,7 @@ async function runControl(rehearsal: Rehearsal): Promise<StepResult> {
     workingHosts(run, routes),
   ]);
   const usual = (known?.items ?? []).flatMap(({ host, isAsset, path }) => (isAsset ? [] : { host, path }));
-  const isMissing = (answer: HostAnswer): boolean => isError(answer) && expected.includes(answer.route.key);
+  const isMissing = (answer: HostAnswer): boolean => isError(answer) && Object.hasOwn(expected, answer.route.key);
   const pages = { routes, wanted: pagesOf(routes, usual) };
   // A usual page has worked in production, but may need something outside the copy.
   const patience = (each: HostAnswer): number => {
@@ -230,7 +128,7 @@ async function runControl(rehearsal: Rehearsal): Promise<StepResult> {
   return outsideDatabase(refused) ?? { phase: 'Releasing', control, lines: [...lines, ...unknown] };
 }
 
-function observationsOf({ status }: RehearsalRun): Observations {
+function observationsOf({ status }: CopyRun): Observations {
   return JSON.parse(status.control?.observations ?? '') as Observations;
 }
 
@@ -260,7 +158,7 @@ async function judged(
     emptyDirectories,
   });
   if (verdict !== undefined || silentNodes.length === 0) return verdict ?? { phase: next };
-  return notRehearsed(`the node ${listed(silentNodes)} has not said which connections it has refused`);
+  return inconclusive(`the node ${listed(silentNodes)} has not said which connections it has refused`);
 }
 
 async function runRelease(rehearsal: Rehearsal): Promise<StepResult> {
@@ -278,9 +176,10 @@ async function runRelease(rehearsal: Rehearsal): Promise<StepResult> {
   };
   const { failures, found, lines } = await start(rehearsal, planned, inspect, { steadyMs, workers });
   if (found === undefined) return { ...(await judged(rehearsal, failures, 'Checking')), lines };
+  const after = latestCounts(found.after, await run.ports.countTables(recountSeconds));
   const tables = tableLines({
     before,
-    after: latestCounts(found.after, await run.ports.countTables(recountSeconds)),
+    after,
     draining,
     accepted: run.ports.copy.spec.acceptedLosses ?? [],
   });
@@ -299,6 +198,7 @@ async function runRelease(rehearsal: Rehearsal): Promise<StepResult> {
   });
   return {
     ...(await judged(rehearsal, all, 'Checking')),
+    ...(all.length === 0 && uncountedVerdict(before, after)),
     services,
     lines: [
       ...lines,
@@ -313,7 +213,7 @@ async function runRelease(rehearsal: Rehearsal): Promise<StepResult> {
 function omissionLines(
   { data, omitted, planned, request, servicesOf }: Rehearsal,
   workers: readonly string[],
-): readonly RehearsalLine[] {
+): readonly ReportLine[] {
   const schedules = request.plan.services.filter(({ workload }) => workload.kind === 'CronJob').map(({ name }) => name);
   const checks = servicesOf(planned).filter(({ role }) => role === 'check');
   const missing = Object.entries(request.plan.copyRuns ?? {}).filter(
@@ -342,8 +242,7 @@ async function runChecks(rehearsal: Rehearsal): Promise<StepResult> {
   const { planned, run, servicesOf } = rehearsal;
   const checks = servicesOf(planned).filter(({ role }) => role === 'check');
   if (checks.length === 0) return { phase: 'RollingBack' };
-  await writeServices(run, checks);
-  const settled = await settle(run, checks, { steadyMs: () => 0 });
+  const settled = await runOnce(run, checks);
   return {
     ...(await judged(rehearsal, settled.failures, 'RollingBack')),
     lines: serviceLines('checks', checks, settled),
@@ -359,7 +258,7 @@ async function runEarlierCode(rehearsal: Rehearsal): Promise<StepResult> {
   const isFailing = (each: HostAnswer): boolean => isBroken(each, working, routes);
   const patience = (each: HostAnswer) =>
     !isFailing(each) ? 0 : each.status > 500 ? patienceMs(each, 0) : rollbackLimits.patienceMs;
-  const passed = (result: RehearsalLine['result'], text: string): StepResult => ({
+  const passed = (result: ReportLine['result'], text: string): StepResult => ({
     phase: 'Passed',
     services: undefined,
     lines: [{ subject: 'rollback', result, text }],

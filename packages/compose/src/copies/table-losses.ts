@@ -1,5 +1,5 @@
 // Compares the tables of a copy before and after a release.
-import { type CountedDatabase, type RehearsalLine, uncountedRows } from '@berth/api/internal';
+import { type CountedDatabase, type ReportLine, uncountedRows } from '@berth/api/internal';
 
 export interface TableComparison {
   readonly before: readonly CountedDatabase[];
@@ -30,7 +30,7 @@ const namedMax = 8;
 const titleOf = ({ name, place }: CountedDatabase): string => (name === '' ? place : `${name} in ${place}`);
 const countText = (rows: number): string => `${rows.toLocaleString('en')} ${rows === 1 ? 'row' : 'rows'}`;
 const rowsText = (rows: number): string => (rows === uncountedRows ? 'some rows' : countText(rows));
-const line = (result: RehearsalLine['result'], text: string): RehearsalLine => ({ subject: 'data', result, text });
+const line = (result: ReportLine['result'], text: string): ReportLine => ({ subject: 'data', result, text });
 
 function tablesOf(databases: readonly CountedDatabase[]): ReadonlyMap<string, Table> {
   const all = databases.flatMap((database) =>
@@ -86,7 +86,7 @@ export function listed(names: readonly string[], separator = ', '): string {
 }
 
 /** A table with rows that becomes empty or disappears fails the release, unless a new table has taken its rows. */
-export function tableLines(comparison: TableComparison): readonly RehearsalLine[] {
+export function tableLines(comparison: TableComparison): readonly ReportLine[] {
   const { accepted, after, before } = comparison;
   const [earlier, later] = [tablesOf(before), tablesOf(after)];
   const unknown = [...before, ...after].filter(({ problem }) => problem !== undefined);
@@ -131,7 +131,7 @@ function changeOf(
   now: Table | undefined,
   filled: Set<Table>,
   { accepted, before, draining }: TableComparison,
-): RehearsalLine | undefined {
+): ReportLine | undefined {
   if (rows === null || rows === 0) return undefined;
   const title = before.length > 1 ? `${name} of ${titleOf(database)}` : name;
   const isFew = rows !== uncountedRows && rows < fewRows;
@@ -156,7 +156,7 @@ function changeOf(
   return lossLine(loss, name, accepted);
 }
 
-function lossLine(loss: string, name: string, accepted: readonly string[]): RehearsalLine {
+function lossLine(loss: string, name: string, accepted: readonly string[]): ReportLine {
   if (accepted.includes(name)) return line('warning', loss + acceptedSuffix(name));
   return line('failed', `${loss}. If that is intended, pass --accept-loss ${shellWord(name)}`);
 }

@@ -1,10 +1,12 @@
 // Whether a failure in a copy is the fault of the release.
+
 import { isWithin } from '@berth/api/backup';
-import type { RefusedConnection, RehearsalLine, RehearsalVerdict } from '@berth/api/internal';
+import type { CopyVerdict, CountedDatabase, RefusedConnection, ReportLine } from '@berth/api/internal';
+import { databasePorts } from '../convert/copy-settings.ts';
 import { listed } from './table-losses.ts';
 
 export interface Verdict {
-  readonly phase: RehearsalVerdict;
+  readonly phase: CopyVerdict;
   readonly message?: string;
 }
 
@@ -24,8 +26,6 @@ export interface Circumstances {
   readonly emptyDirectories: ReadonlyMap<string, readonly string[]>;
 }
 
-/** Those of PostgreSQL and its poolers, MySQL, SQL Server, Oracle, MongoDB and CockroachDB. */
-const databasePorts: readonly number[] = [5432, 5433, 6432, 6543, 25060, 3306, 1433, 1521, 27017, 26257];
 /** Programs report their errors to these, so such a connection follows from a failure instead of causing it. */
 const errorTracker =
   /sentry|glitchtip|bugsnag|honeybadger|rollbar|appsignal|datadoghq|newrelic|telemetry|checkpoint\.prisma/i;
@@ -34,9 +34,9 @@ const destinationOf = ({ host, port }: RefusedConnection): string => (port === 0
 const attemptText = (each: RefusedConnection): string => `${each.service} tried to reach ${destinationOf(each)}`;
 const isSame = (one: RefusedConnection, other: RefusedConnection): boolean => attemptText(one) === attemptText(other);
 
-export const notRehearsed = (message: string): Verdict => ({ phase: 'NotRehearsed', message });
+export const inconclusive = (message: string): Verdict => ({ phase: 'Inconclusive', message });
 
-export function refusalLines(refused: readonly RefusedConnection[]): readonly RehearsalLine[] {
+export function refusalLines(refused: readonly RefusedConnection[]): readonly ReportLine[] {
   return [...Map.groupBy(refused, ({ service }) => service)].map(([service, own]) => ({
     subject: 'refused',
     result: 'note',
@@ -47,7 +47,18 @@ export function refusalLines(refused: readonly RefusedConnection[]): readonly Re
 /** A rehearsal says nothing about a database outside the stack, even if every service has succeeded. */
 export function outsideDatabase(refused: readonly RefusedConnection[]): Verdict | undefined {
   const attempt = refused.find(({ port }) => databasePorts.includes(port));
-  return attempt && notRehearsed(`${attemptText(attempt)}, and a database outside the stack cannot be copied`);
+  return attempt && inconclusive(`${attemptText(attempt)}, and a database outside the stack cannot be copied`);
+}
+
+/** A database whose tables were counted before the release must not pass because they cannot be counted after it. */
+export function uncountedVerdict(
+  before: readonly CountedDatabase[],
+  after: readonly CountedDatabase[],
+): Verdict | undefined {
+  const wasCounted = (place: string): boolean =>
+    before.some((each) => each.place === place && Object.keys(each.tables).length > 0);
+  const lost = after.find(({ name, place, problem }) => problem !== undefined && name === '' && wasCounted(place));
+  return lost && inconclusive(`the tables of ${lost.place} cannot be counted after the release: ${lost.problem}`);
 }
 
 /** The application may need something outside, so the new release cannot be judged. */
@@ -56,7 +67,7 @@ export function controlVerdict(title: string, failure: string, refused: readonly
     refused.length === 0 ? '' : `. A copy has no network: ${listed([...new Set(refused.map(attemptText))])}`;
   return (
     outsideDatabase(refused) ??
-    notRehearsed(`${title}, which serves now, does not run on the copy: ${failure}${attempts}`)
+    inconclusive(`${title}, which serves now, does not run on the copy: ${failure}${attempts}`)
   );
 }
 
@@ -75,7 +86,7 @@ export function releaseVerdict(failures: readonly ReleaseFailure[], circumstance
       ),
     };
   const [first] = failures;
-  return outside ?? (first && notRehearsed(`${first.text}, but ${excuseOf(first, circumstances)}`));
+  return outside ?? (first && inconclusive(`${first.text}, but ${excuseOf(first, circumstances)}`));
 }
 
 function excuseOf(

@@ -69,7 +69,7 @@ async function beginRestore(run: ReleaseRun): Promise<string> {
   const directories = restored.flatMap((each) => each.directories);
   await stopDirectoryUsers(context, namespace, await laterServices(run), directories);
   const groupId = world.random.uuid();
-  const claims = restored.map(({ directories, name, snapshot, uid }) => {
+  const claims = restored.map(({ directories, isCopy, name, snapshot, uid }) => {
     // The node measures each directory, and restores it once for all claims that give it the same ID.
     const hostDirectories = directories.map((path) => ({ path, snapshot: groupId.slice(0, 8), bytes: 0 }));
     const fields = {
@@ -77,7 +77,10 @@ async function beginRestore(run: ReleaseRun): Promise<string> {
       replaces: uid,
       ...(directories.length > 0 && { groupId, hostDirectories }),
     };
-    return { name, source: localRestoreSource({ kind: 'snapshot', name: snapshot }, fields) };
+    return {
+      name,
+      source: localRestoreSource({ kind: 'snapshot', name: snapshot, ...(isCopy && { isCopy }) }, fields),
+    };
   });
   const workloads = request.plan.services.flatMap(({ workload: { kind, metadata } }): readonly RestoreWorkload[] =>
     kind === 'Deployment' || kind === 'DaemonSet' ? [{ kind, name: metadata.name ?? '' }] : [],

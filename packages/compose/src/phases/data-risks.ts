@@ -10,7 +10,7 @@ import { imagesOf, isStartedBy } from './safe-reverts.ts';
 /** Whether a deploy runs a migration, or changes the image of a service that writes data. */
 export function wantsSnapshots(request: ReleaseRequest): boolean {
   const { plan } = request;
-  if (plan.skipsSnapshots || plan.returnsTo !== undefined) return false;
+  if (plan.skipsSnapshots || plan.returnsData || plan.returnsTo !== undefined) return false;
   const isRisky = ({ workload }: StackService): boolean => {
     const live = plan.live.get(workload.metadata.name ?? '');
     if (workload.kind === 'Job' || (live && serviceState(live.workload, live.pods).isCompleted)) return true;

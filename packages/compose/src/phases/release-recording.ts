@@ -44,7 +44,7 @@ export async function recordRelease(
     // Most of the stack is still from the earlier inputs after a deploy of some services.
     const inputs = returnsTo ? returnsTo.inputs : plan.selected ? releaseWithInputs(releases)?.inputs : details.inputs;
     const { git, settingsVersion } = returnsTo ?? details;
-    if (isRepeated && isDeployed(newest, plan.live) && !details.snapshots) {
+    if (isRepeated && isDeployed(newest, plan.live) && !details.snapshots && !details.refillOf) {
       const retry = newest.result === 'served' ? {} : { result: 'pending' as const, ...(operation && { operation }) };
       const origin = plan.selected ? undefined : details.origin;
       const continued = {

@@ -20,6 +20,8 @@ export interface RestoredClaim {
   readonly name: string;
   readonly uid: string;
   readonly snapshot: string;
+  /** `snapshot` is the namespace of the copy that refills the stack. */
+  readonly isCopy?: boolean;
   readonly directories: readonly string[];
 }
 

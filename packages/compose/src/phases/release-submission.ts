@@ -32,6 +32,17 @@ interface Submission extends Turn {
   readonly timeoutSeconds: number;
   /** Runs while the plan is stored. If it rejects, the release does not start. */
   check?(): Promise<void>;
+  /** Lets the leader find a release that an earlier leader has started for the same object. */
+  readonly startedBy?: string;
+}
+
+const startedByLabel = 'berth.dev/started-by';
+
+/** The release that was submitted with this `startedBy`, unless another one has overtaken it. */
+export function releaseStartedBy(releases: readonly StackRelease[] | undefined, id: string): StackRelease | undefined {
+  return releases?.find(
+    ({ metadata, status }) => metadata.labels?.[startedByLabel] === id && status?.phase !== 'Outdated',
+  );
 }
 
 /** Another release was still active at the end of the timeout. */
@@ -119,7 +130,7 @@ function unmanagedWarning(cause: string): string {
 export async function submitRelease(
   context: DeployContext,
   request: ReleaseRequest | RestoreRequest,
-  { check, replaces, sequence, timeoutSeconds }: Submission,
+  { check, replaces, sequence, startedBy, timeoutSeconds }: Submission,
 ): Promise<StackRelease | 'outdated' | 'refused'> {
   const { client, stack, terminal, world } = context;
   const plan = await planSecretsOf(context, requestText(request, world));
@@ -143,7 +154,7 @@ export async function submitRelease(
   const body = {
     apiVersion: 'berth.dev/v1',
     kind: 'StackRelease',
-    metadata: { name, labels: { [stackLabel]: stack } },
+    metadata: { name, labels: { [stackLabel]: stack, ...(startedBy && { [startedByLabel]: startedBy }) } },
     spec,
   };
   let result: 'outdated' | 'refused' = 'outdated';

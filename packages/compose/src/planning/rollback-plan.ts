@@ -89,7 +89,12 @@ const withoutFiles = {
   external: [],
 };
 
-async function planOfRelease(context: DeployContext, target: Release, request: RollbackRequest): Promise<StackPlan> {
+/** Plans the deploy of a stored release, without its one-off services. */
+export async function planOfRelease(
+  context: DeployContext,
+  target: Release,
+  request: RollbackRequest,
+): Promise<StackPlan> {
   const live = await liveServices(
     context,
     workloadsOf(target).map((workload) => ({ workload })),

@@ -14,6 +14,7 @@ import { isPolicy, mayWritePolicies, stackMembers } from '../cluster/stack-kinds
 import { missingObjects, objectsOf, type StackObject } from '../cluster/stack-objects.ts';
 import { type LiveService, liveServices } from '../cluster/stack-view.ts';
 import type { ClusterFacts } from '../convert/cluster-facts.ts';
+import { preparingObstacles } from '../convert/copy-settings.ts';
 import type { Stack } from '../convert/stack.ts';
 import type { ReleaseSummary } from '../records/release-records.ts';
 import { addressFacts } from './address-facts.ts';
@@ -25,6 +26,7 @@ import { type ImageInspections, inspectImages } from './image-inspection.ts';
 import { type BuildResults, buildOf, builtReferences } from './image-references.ts';
 import { ingressFacts } from './ingress-facts.ts';
 import { accountPullSecrets, plannedLogins, withDeployedLogin } from './registry-auth.ts';
+import { withoutRejectedImages } from './rejected-images.ts';
 import { sharedPathProblems } from './shared-paths.ts';
 
 export interface PlanOptions extends BuildResults {
@@ -72,7 +74,7 @@ export async function planStack(
   const references = builtReferences({ ...read, namespace: context.namespace, live }, options);
   const auth = await plannedLogins(context, { ...options, read, live, references });
   const secrets = [...(auth === undefined ? [] : [auth.secret]), ...accountSecrets];
-  const inspections = await inspectImages(program, {
+  const found = await inspectImages(program, {
     services: read.services,
     live,
     nodes,
@@ -80,6 +82,7 @@ export async function planStack(
     pullSecrets: secrets.map(({ data = {} }) => data),
     ...(pullTimeoutMs !== undefined && { pullTimeoutMs }),
   });
+  const { inspections, obstacles: rejected } = await withoutRejectedImages(context, found, live);
   const [claims, members, restoring, ...present] = await Promise.all([
     objectsOf<StackObject & PersistentVolumeClaim>(context, resources.persistentVolumeClaims),
     stackMembers(context),
@@ -126,6 +129,8 @@ export async function planStack(
     ...(read.hasStoredSettings ? sharing : []),
     ...deletedClaimObstacles([...services, ...live.values()], claims),
     ...restoring,
+    ...rejected,
+    ...preparingObstacles(plan),
     ...(await missingObjects(context, plan.expected)),
     ...(await imageObstacles({ context, plan, inspections, options })),
   ];

@@ -1,5 +1,5 @@
 import { deepEqual, noneIfForbidden } from '@berth/api';
-import { abbreviatedImage, withoutNamespace } from '@berth/api/internal';
+import { abbreviatedImage, withDigest, withoutNamespace } from '@berth/api/internal';
 import { liveServices } from '../cluster/stack-view.ts';
 import {
   type Release,
@@ -63,14 +63,21 @@ export async function concludeRecord(
 export function releaseCells({
   commit,
   images,
+  imageUpdates,
   number,
+  refillOf,
   restoreOf,
   result,
   rollbackOf,
   time,
   user,
 }: ReleaseSummary): Readonly<Record<'release' | 'result' | 'time' | 'user' | 'commit' | 'images', string>> {
-  const source = restoreOf ? `restore of ${restoreOf}` : rollbackOf && `rollback to ${rollbackOf}`;
+  const source = [
+    restoreOf && `restore of ${restoreOf}`,
+    refillOf && `refill from ${refillOf.replace(/.*\//, '')}`,
+    imageUpdates && `update of ${imageUpdates.map((each) => withDigest(each, undefined)).join(', ')}`,
+    rollbackOf && `rollback to ${rollbackOf}`,
+  ].find(Boolean);
   const origin = time === undefined ? ' (found running)' : source ? ` (${source})` : '';
   return {
     release: `${number}${origin}`,

@@ -32,6 +32,10 @@ export interface ReleaseDetails {
   readonly rehearsal?: { readonly copy: string; readonly rollback?: 'works' | 'fails' } | undefined;
   /** The backup whose data the release has restored. */
   readonly restoreOf?: string | undefined;
+  /** The stack whose prepared data the release has taken, as `NAMESPACE/NAME`. */
+  readonly refillOf?: string | undefined;
+  /** The new images of watched tags that it deploys, as `TAG@DIGEST`. */
+  readonly imageUpdates?: readonly string[] | undefined;
   /** By claim, the VolumeSnapshots that were taken before the release. */
   readonly snapshots?: Readonly<Record<string, string>> | undefined;
   /** Nobody has asked for them. */
@@ -88,13 +92,18 @@ function recordsOf(context: StackAccess): Promise<readonly (StackObject & Secret
 
 /** The releases as they are stored, oldest first. A Secret without a readable summary is left out. */
 export async function storedReleases(context: StackAccess): Promise<readonly Release[]> {
+  return await releasesIn(context, await recordsOf(context));
+}
+
+/** The releases of the stack among these Secrets, which may be those of a backup. */
+export async function releasesIn(context: StackAccess, secrets: readonly Secret[]): Promise<readonly Release[]> {
   const releases: Release[] = [];
-  for (const { data = {}, metadata } of await recordsOf(context)) {
+  for (const { data = {}, metadata } of secrets) {
     const summary = summaryIn(data['release']);
     if (summary === undefined || metadata.name !== recordName(context.stack, summary.number)) continue;
     const isKnown = decodeText(data['format']) === planFormat;
     const content = isKnown ? await decompressed(context, data['plan']).catch(() => undefined) : undefined;
-    releases.push({ ...summary, uid: metadata.uid, content });
+    releases.push({ ...summary, uid: metadata.uid ?? '', content });
   }
   return releases.sort((one, other) => one.number - other.number);
 }

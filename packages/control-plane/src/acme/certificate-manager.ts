@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { ApiError, formatTime, isClientError, resources, type Secret } from '@berth/api';
 import { type AcmeSettings, acmeObjectNames, acmeSettingsOf } from '@berth/api/ingress';
+import { isCopyNamespace } from '@berth/api/internal';
 import { areRoutesCompiled, type CertificateRequest, certificateRequests, routeInputs } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
 import { KeyedWorkStatus, messageOf, WorkStatus, type World } from '@berth/world';
@@ -18,9 +19,11 @@ import {
   earliestRepeatMs,
   type OrderHistory,
   type OrderIdentity,
+  previewHistoryKey,
   withCertificate,
   withDelay,
   withOrder,
+  withPreviewCertificate,
 } from './order-history.ts';
 import { type ChallengePlan, PendingChallenges } from './pending-challenges.ts';
 import { issuedIdOf, RenewalAdvice } from './renewal-advice.ts';
@@ -38,6 +41,7 @@ interface Order extends CertificateRequest {
   readonly namespace: string;
   readonly settings: AcmeSettings;
   readonly identity: OrderIdentity;
+  readonly historyKey: string;
 }
 
 /** Further orders wait. A namespace has one order at a time, so it cannot occupy all of them. */
@@ -116,14 +120,14 @@ export class CertificateManager implements AsyncDisposable {
     this.#checkAfter(checkIntervalMs);
     for (const order of settings === undefined
       ? []
-      : certificateRequests(cache).map((each) => orderOf(each, settings))) {
+      : certificateRequests(cache).map((each) => orderOf(each, settings, cache))) {
       const { identity, namespace, secretName } = order;
       const secret = cache.of(resources.secrets).get(`${namespace}/${secretName}`);
       const id = issuedIdOf(secret, order.settings.directory);
       if (id !== undefined) issued.add(id);
       let startMs = this.#dueMs(order, secret);
       if (startMs <= nowMs) {
-        const history = this.#objects.history(namespace, nowMs);
+        const history = this.#objects.history(order.historyKey, nowMs);
         reports.add(`${namespace}/${reportNameOf(secretName)}`);
         startMs = earliestOrderMs(history, identity);
         if (earliestRepeatMs(history, identity) > nowMs) repeated.set(order, startMs);
@@ -250,13 +254,13 @@ export class CertificateManager implements AsyncDisposable {
   }
 
   async #attempt(order: Order): Promise<void> {
-    const { identity, namespace, secretName: name, settings } = order;
+    const { historyKey, identity, namespace, secretName: name, settings } = order;
     const { clock } = this.#options.world;
     const before = await this.#objects.latestSecret({ namespace, name });
     const nowMs = clock.wallMs();
     if (this.#dueMs(order, before) > nowMs) return;
-    await this.#objects.changeHistory(namespace, nowMs, (history) => withOrder(history, identity, nowMs));
-    const attempt = attemptCount(this.#objects.history(namespace, nowMs), identity);
+    await this.#objects.changeHistory(order.historyKey, nowMs, (history) => withOrder(history, identity, nowMs));
+    const attempt = attemptCount(this.#objects.history(order.historyKey, nowMs), identity);
     const plan = this.#challenges.plan(order, attempt);
     let dueMs: number;
     try {
@@ -269,18 +273,32 @@ export class CertificateManager implements AsyncDisposable {
       return;
     }
     const atMs = clock.wallMs();
-    await this.#objects.changeHistory(namespace, atMs, (history) => withCertificate(history, identity, atMs, dueMs));
+    await this.#objects.changeHistory(order.historyKey, atMs, (history) =>
+      withCertificate(
+        historyKey === previewHistoryKey ? withPreviewCertificate(history, atMs) : history,
+        identity,
+        atMs,
+        dueMs,
+      ),
+    );
   }
 
   /** Gets a certificate for the hosts that do not need the wildcards. The failed order keeps its report and its delay. */
   async #fallBack(failed: Order, attempt: number, before: Secret | undefined): Promise<void> {
     const nowMs = this.#options.world.clock.wallMs();
-    const order = orderOf({ ...failed, hosts: fallbackHosts(failed, before, nowMs + criticalMs) }, failed.settings);
-    const { hosts, identity, namespace, settings } = order;
-    const earliestMs = earliestOrderMs(this.#objects.history(namespace, nowMs), identity);
+    const order = orderOf(
+      { ...failed, hosts: fallbackHosts(failed, before, nowMs + criticalMs) },
+      failed.settings,
+      this.#options.cache,
+    );
+    const { hosts, identity, settings } = order;
+    const earliestMs = earliestOrderMs(this.#objects.history(order.historyKey, nowMs), identity);
     if (hosts.length === 0 || Math.max(this.#dueMs(order, before), earliestMs) > nowMs) return;
     const note = (change: (history: OrderHistory) => OrderHistory) =>
-      this.#objects.changeHistory(namespace, nowMs, (history) => ({ ...change(history), attempts: history.attempts }));
+      this.#objects.changeHistory(order.historyKey, nowMs, (history) => ({
+        ...change(history),
+        attempts: history.attempts,
+      }));
     await note((history) => withOrder(history, identity, nowMs));
     await this.#issue(order, this.#challenges.plan(order, attempt), issuedIdOf(before, settings.directory)).then(
       (dueMs) => note((history) => withCertificate(history, identity, nowMs, dueMs)),
@@ -344,8 +362,12 @@ export class CertificateManager implements AsyncDisposable {
     const { about, hosts, identity, namespace, secretName } = order;
     const nowMs = this.#options.world.clock.wallMs();
     const delayMs = error instanceof AcmeError ? error.retryAfterMs : 0;
-    await this.#objects.changeHistory(namespace, nowMs, (history) => withDelay(history, identity, nowMs, delayMs));
-    const retry = formatTime(Math.max(earliestOrderMs(this.#objects.history(namespace, nowMs), identity), nowMs));
+    await this.#objects.changeHistory(order.historyKey, nowMs, (history) =>
+      withDelay(history, identity, nowMs, delayMs),
+    );
+    const retry = formatTime(
+      Math.max(earliestOrderMs(this.#objects.history(order.historyKey, nowMs), identity), nowMs),
+    );
     const expiry = expiryMs === undefined ? '' : ` The present certificate expires at ${formatTime(expiryMs)}.`;
     // A report has at most 1,024 bytes.
     const cause = Buffer.from(`no certificate for ${hosts.join(', ').slice(0, 200)}: ${messageOf(error)}`).toString(
@@ -378,12 +400,14 @@ export class CertificateManager implements AsyncDisposable {
   }
 }
 
-function orderOf(request: CertificateRequest, settings: AcmeSettings): Order {
+function orderOf(request: CertificateRequest, settings: AcmeSettings, cache: Pick<ObjectCache, 'of'>): Order {
   const { about, hosts, secretName } = request;
   // Corrected settings end the delay too.
   const subject = createHash('sha256')
     .update(JSON.stringify([settings, hosts]))
     .digest('hex')
     .slice(0, 16);
-  return { ...request, namespace: about.metadata.namespace ?? '', settings, identity: { secretName, subject } };
+  const { namespace = '' } = about.metadata;
+  const historyKey = isCopyNamespace(cache.of(resources.namespaces).get(namespace)) ? previewHistoryKey : namespace;
+  return { ...request, namespace, historyKey, settings, identity: { secretName, subject } };
 }

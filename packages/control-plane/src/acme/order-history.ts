@@ -8,6 +8,8 @@ export interface OrderHistory {
   /** By the name of the Secret: the attempts since its last success. */
   readonly attempts: readonly Attempts[];
   readonly issued: readonly Issued[];
+  /** When the certificates of the last week were issued. Only the history of previews has it. */
+  readonly previewsAtMs?: readonly number[];
 }
 
 /** The latest certificate for one Secret and subject. */
@@ -44,11 +46,18 @@ const repeatMemoryMs = 36 * hourMs;
 /** The oldest further certificates of a namespace are forgotten. */
 const issuedMax = 100;
 
+/** All previews share one history, which outlasts their namespaces. No namespace can have this name. */
+export const previewHistoryKey = '_previews';
+const weekMs = 7 * 24 * hourMs;
+/** Let's Encrypt issues 50 new certificates for a domain in a week. Previews leave the rest to production. */
+const previewCertificatesPerWeekMax = 30;
+
 /** Drops what no longer delays an order. Text that cannot be read counts as no history. */
 export function parseHistory(text: string | undefined, nowMs: number): OrderHistory {
   try {
-    const { attempts, issued = [], orderedAtMs } = JSON.parse(text ?? '') as OrderHistory;
+    const { attempts, issued = [], orderedAtMs, previewsAtMs } = JSON.parse(text ?? '') as OrderHistory;
     return {
+      ...(previewsAtMs && { previewsAtMs: previewsAtMs.filter((atMs) => Math.abs(nowMs - atMs) < weekMs) }),
       orderedAtMs: orderedAtMs.filter((atMs) => Math.abs(nowMs - atMs) < hourMs),
       attempts: attempts.filter(({ retryAtMs }) => Math.abs(nowMs - retryAtMs) <= delayMsMax),
       issued: issued.filter(
@@ -71,7 +80,20 @@ export function attemptCount(history: OrderHistory, order: OrderIdentity): numbe
 
 export function earliestOrderMs(history: OrderHistory, order: OrderIdentity): number {
   const limitEndsMs = (history.orderedAtMs.at(-ordersPerHourMax) ?? -hourMs) + hourMs;
-  return Math.max(attemptsOf(history, order)?.retryAtMs ?? 0, limitEndsMs, earliestRepeatMs(history, order));
+  return Math.max(
+    attemptsOf(history, order)?.retryAtMs ?? 0,
+    limitEndsMs,
+    earliestRepeatMs(history, order),
+    previewLimitEndMs(history),
+  );
+}
+
+export function previewLimitEndMs({ previewsAtMs = [] }: OrderHistory): number {
+  return (previewsAtMs.at(-previewCertificatesPerWeekMax) ?? -weekMs) + weekMs;
+}
+
+export function withPreviewCertificate(history: OrderHistory, atMs: number): OrderHistory {
+  return { ...history, previewsAtMs: [...(history.previewsAtMs ?? []), atMs] };
 }
 
 /** An order counts as failed from its start, so that a crash or a change of leader cannot repeat it without delay. */

@@ -19,6 +19,7 @@ import {
   restoreFromAnnotation,
 } from '@berth/api/backup';
 import type { ListObjects } from '@berth/api/health';
+import { copySourceOf } from '@berth/api/internal';
 import { claimsSharingCopies, claimsToBackUp, claimUsers, type SavedGroup, savedGroups } from '@berth/controllers';
 import type { Requester } from '@berth/registry';
 import type { Authorize } from '../authz/access.ts';
@@ -34,7 +35,13 @@ import {
 } from './backup-catalog.ts';
 import type { BackupContext } from './backup-context.ts';
 import { followReferences, savedClaims } from './backup-references.ts';
-import { unfinishedGroup, withOwnHostDirectories, withoutKeptDirectories } from './host-directory-copies.ts';
+import { requireHostAccess } from './host-directory-access.ts';
+import {
+  unfinishedGroup,
+  withDirectoryClaims,
+  withOwnHostDirectories,
+  withoutKeptDirectories,
+} from './host-directory-copies.ts';
 import type { OpenedTarget } from './opened-target.ts';
 import { deniedStatuses } from './saved-status.ts';
 
@@ -53,6 +60,7 @@ export interface ContentsRequest {
   readonly replaces: boolean;
   readonly authorize: Authorize;
   readonly requester: Requester;
+  readonly isAdministrator: boolean;
 }
 
 /** Further claims that share pods with one claim are not named in its warning. */
@@ -67,10 +75,15 @@ export async function backupContents(request: ContentsRequest): Promise<BackupCo
   const isWanted = (volume: Pick<SavedVolume, 'claim' | 'namespace'>): boolean =>
     volume.namespace === namespace && (claim?.from ?? volume.claim) === volume.claim;
   const lost = await dropLostSources(request, saved);
-  const { objects, volumes: all } = withOwnHostDirectories(
-    { objects: saved.objects, volumes: manifest.volumes.filter(isWanted) },
-    request,
-  );
+  const data = { objects: saved.objects, volumes: manifest.volumes.filter(isWanted) };
+  const isForCopy = copySourceOf(cache.of(resources.namespaces).get(into))?.namespace === namespace;
+  for (const volume of isForCopy && !request.isAdministrator ? data.volumes : [])
+    await requireHostAccess(
+      context,
+      volume,
+      distinctCopies([volume]).map(({ path }) => path),
+    );
+  const { objects, volumes: all } = isForCopy ? withDirectoryClaims(data) : withOwnHostDirectories(data, request);
   const kept = request.replaces ? [] : cache.of(resources.persistentVolumeClaims).list(into);
   const volumes = all.map((volume) => withoutKeptDirectories(volume, kept));
   const repository = target.volumes(namespace);

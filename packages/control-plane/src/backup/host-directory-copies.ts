@@ -9,7 +9,9 @@ import {
   parseHostDirectories,
   restoreFromAnnotation,
   restoreSourceOf,
+  savedHostDirectory,
 } from '@berth/api/backup';
+import { copiedPartName } from '@berth/api/internal';
 import type { SavedVolume } from './backup-catalog.ts';
 
 interface SavedData {
@@ -51,6 +53,18 @@ export function withOwnHostDirectories(saved: SavedData, { claim, into, namespac
     ...(hostDirectories && { hostDirectories: hostDirectories.map((copy) => ({ ...copy, path: moved(copy.path) })) }),
   }));
   return { objects, volumes };
+}
+
+/** A StackCopy gets each host directory in a claim, which is erased with it. */
+export function withDirectoryClaims({ objects, volumes }: SavedData): SavedData {
+  const all = volumes.flatMap(({ hostDirectories = [], ...volume }) => [
+    volume,
+    ...hostDirectories.map(({ bytes, path, snapshot }) => ({
+      ...volume,
+      ...{ bytes, snapshot, claim: copiedPartName(path), directory: savedHostDirectory },
+    })),
+  ]);
+  return { objects, volumes: [...new Map(all.map((each) => [each.claim, each])).values()] };
 }
 
 /** Without `--replace`, existing claims keep their data, also a directory that they share with a missing claim. */

@@ -25,7 +25,10 @@ export async function localRestoreTask(
   if (task.kind !== 'stage-local') return task;
   const owner = taskOwner(context, namespace, claim);
   if (source.kind === 'upload') return { ...task, owner };
-  const saved = snapshotFiles({ claim, name: source.name, namespace, nodeName, paths }, context.dependencies.cache);
+  const saved = snapshotFiles(
+    { claim, isCopy: source.isCopy, name: source.name, namespace, nodeName, paths },
+    context.dependencies.cache,
+  );
   if (typeof saved === 'string') throw new Error(saved);
   return { ...task, owner, saved };
 }

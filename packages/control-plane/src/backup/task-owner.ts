@@ -1,4 +1,5 @@
 import { type PersistentVolumeClaim, resourceAmount, resources } from '@berth/api';
+import { isCopyNamespace } from '@berth/api/internal';
 import type { TaskOwner } from '@berth/api/volume-copy';
 import type { BackupContext } from './backup-context.ts';
 
@@ -13,6 +14,7 @@ export function taskOwner(
   const sizes = [present, saved].flatMap((claim) => [claim?.spec?.resources?.requests, claim?.status?.capacity]);
   return {
     namespace,
+    ...(isCopyNamespace(cache.of(resources.namespaces).get(namespace)) && { isCopy: true }),
     claimBytes: Math.max(...sizes.map((each) => resourceAmount('storage', each?.['storage'] ?? '0'))),
   };
 }

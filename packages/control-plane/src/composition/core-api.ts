@@ -16,6 +16,7 @@ import { browserSessionStore } from '../browser/session-store.ts';
 import { serverRoutes } from '../cluster/server-routes.ts';
 import { CopyLoop } from '../copies/copy-loop.ts';
 import { copyObservers } from '../copies/copy-observers.ts';
+import { WatchLoop } from '../copies/watch-loop.ts';
 import { clusterHealthRoutes } from '../health/cluster-health-routes.ts';
 import type { ControlPlaneMonitor } from '../health/control-plane-monitor.ts';
 import { whileLeader } from '../loops/while-leader.ts';
@@ -119,6 +120,7 @@ export async function openCoreApi(core: Core, ports: CoreApiPorts): Promise<ApiS
   );
   const nodes = copyObservers({ ...core, ...ports, reports: ports.feeds?.reports });
   parts.use(whileLeader(store, (fence) => new CopyLoop({ ...core, accessFor, nodes }, fence)));
+  parts.use(whileLeader(store, (fence) => new WatchLoop({ ...core, accessFor }, fence)));
   const open = parts.move();
   return { ...api, [Symbol.asyncDispose]: () => open.disposeAsync() };
 }

@@ -4,6 +4,7 @@ import { imageProvider } from '../images/image-section.ts';
 import { proxyProvider } from '../ingress/proxy-provider.ts';
 import { overlayProvider } from '../overlay/overlay-provider.ts';
 import { poolAddressProvider } from '../overlay/pool-address-provider.ts';
+import { sealOpeningProvider } from '../policy/opening-provider.ts';
 import { PolicyProvider } from '../policy/policy-provider.ts';
 import { sealProvider } from '../policy/seal-provider.ts';
 import { publicDnsProvider } from '../public-dns/public-dns-provider.ts';
@@ -18,6 +19,7 @@ export const sectionProviders: readonly OpenSectionProvider[] = [
   poolAddressProvider,
   ({ cache }) => new PolicyProvider(cache),
   sealProvider,
+  sealOpeningProvider,
   volumeTaskProvider,
   directoryProvider,
   fileSystemProvider,

@@ -1,5 +1,5 @@
 import { resources } from '@berth/api';
-import { hasVerdict } from '@berth/api/internal';
+import { awaitsPlan, hasVerdict, type StackCopy } from '@berth/api/internal';
 import type { Fence } from '@berth/store';
 import { RetryLoop, timerMsMax } from '@berth/world';
 import { releaseWriteContext } from '../releases/release-admission.ts';
@@ -11,13 +11,14 @@ interface CopyLoopOptions extends attempts.CopyOptions {
 }
 
 const { stackCopies } = resources;
+const keyOf = ({ metadata, spec }: StackCopy): string => `${metadata.uid} ${spec.planSha256}`;
 
-/** The leader's task. It rehearses each StackCopy without a verdict, and loads the code when the first one appears. */
+/** The leader's task. It works on each StackCopy without a verdict, and loads the code when the first one appears. */
 export class CopyLoop implements AsyncDisposable {
   readonly #options: CopyLoopOptions;
   readonly #fence: Fence;
   readonly #parts = new DisposableStack();
-  /** By the UID of the copy. */
+  /** By `keyOf`. */
   readonly #runs = new Map<string, Disposable>();
 
   constructor(options: CopyLoopOptions, fence: Fence) {
@@ -39,20 +40,20 @@ export class CopyLoop implements AsyncDisposable {
     const open = options.cache
       .of(stackCopies)
       .list()
-      .filter((copy) => !hasVerdict(copy));
-    for (const [uid, run] of this.#runs) {
-      if (open.some(({ metadata }) => metadata.uid === uid)) continue;
+      .filter((copy) => !hasVerdict(copy) && !awaitsPlan(copy));
+    for (const [key, run] of this.#runs) {
+      if (open.some((copy) => keyOf(copy) === key)) continue;
       run[Symbol.dispose]();
-      this.#runs.delete(uid);
+      this.#runs.delete(key);
     }
-    for (const copy of open.filter(({ metadata }) => !this.#runs.has(metadata.uid))) {
+    for (const copy of open.filter((each) => !this.#runs.has(keyOf(each)))) {
       const { CopyAttempt } = await (options.code ?? import('./copy-attempt.ts'));
       if (this.#parts.disposed) return;
       const run = new DisposableStack();
       const attempt = run.use(new CopyAttempt(options, copy, { ...releaseWriteContext, fence: this.#fence }));
       // An attempt that cannot store the status is repeated, and continues from the stored one.
       run.use(new RetryLoop('stackCopies', () => attempt.run(), { ...options, overdueMs: timerMsMax })).request();
-      this.#runs.set(copy.metadata.uid, run);
+      this.#runs.set(keyOf(copy), run);
     }
   }
 }

@@ -1,5 +1,6 @@
 // Whether the nodes have room for a copy. A figure that a node has not reported yet refuses nothing, because the agent
 // enforces the same limits.
+
 import {
   agentLacks,
   formatBytes,
@@ -12,6 +13,7 @@ import {
   wholeAmount,
 } from '@berth/api';
 import {
+  type CopySource,
   copyMarginBytes,
   copyMemoryBytesMin,
   copySourceOf,
@@ -19,9 +21,11 @@ import {
   reserveBytes,
   type StackCopy,
   storageCommand,
+  tooManyPreviews,
   volumeFileSystemOf,
 } from '@berth/api/internal';
 import { stackLabel } from '@berth/api/stack';
+import type { BackupPlacement } from '@berth/compose/internal';
 import type { ObjectCache } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
 import type { NodeReports } from '../sections/node-reports.ts';
@@ -41,34 +45,100 @@ interface Share {
   readonly claims: readonly string[];
 }
 
-/** A further copy in the same namespace is refused. */
+/** A further copy in the same namespace is refused. Previews have a limit of their own. */
 const copiesPerNamespaceMax = 3;
 /** The part of the data that a migration may write again, such as a table with a new column type. */
 const rewrittenShare = 0.5;
+
+const simulated = 'this cluster is simulated, and runs no containers';
 
 const { namespaces, nodes, persistentVolumeClaims, persistentVolumes, pods } = resources;
 
 /** Why the nodes have no room for a copy with these claims of its source. Undefined if they have. */
 export function missingRoom(ports: RoomPorts, copy: StackCopy, claims: readonly string[]): string | undefined {
-  if (ports.reports === undefined) return 'this cluster is simulated, and runs no containers';
+  if (ports.reports === undefined) return simulated;
   const obstacles = sharesOf(ports, copy, claims).flatMap((share) => {
     const node = ports.cache.of(nodes).get(share.nodeName);
     if (node === undefined || !isNodeReady(node))
       return `node ${share.nodeName} has data or services of the stack, and is not ready. See "berth status"`;
     if (node.spec.unschedulable === true && share.claims.length > 0)
       return `node ${share.nodeName} has data of the stack, and is cordoned. Try again after its maintenance`;
-    return missingSupport(node) ?? missingMemory(ports, node, share) ?? missingSpace(ports, copy, share) ?? [];
+    return missingSupport(node) ?? missingMemory(ports, node, share.pods) ?? missingSpace(ports, copy, share) ?? [];
   });
   return tooManyCopies(ports, copy) ?? (obstacles.join('. Also, ') || undefined);
 }
 
-function tooManyCopies({ cache }: RoomPorts, { metadata: { namespace, uid } }: StackCopy): string | undefined {
+/**
+ * The node for claims that are restored from a backup. Another node than their own comes first, because that shows that
+ * the backup is enough without it, and spares production.
+ */
+export function nodeForBackup(
+  ports: RoomPorts,
+  copy: StackCopy,
+  { bytes, claims, isBound }: BackupPlacement,
+): { readonly nodeName: string } | { readonly obstacle: string } {
+  const { cache } = ports;
+  if (ports.reports === undefined) return { obstacle: simulated };
+  const shares = sharesOf(ports, copy, claims);
+  const own = shares.flatMap((share) => (share.claims.length > 0 ? (cache.of(nodes).get(share.nodeName) ?? []) : []));
+  const architectureOf = ({ status }: Node) => status?.nodeInfo?.architecture;
   const others = cache
-    .of(namespaces)
+    .of(nodes)
     .list()
-    .filter(({ metadata }) => metadata.deletionTimestamp === undefined)
-    .flatMap((each) => copySourceOf(each) ?? [])
-    .filter((source) => source.namespace === namespace && source.uid !== uid);
+    .filter(
+      (node) =>
+        !own.includes(node) &&
+        (own.length === 0 || (!isBound && own.every((each) => architectureOf(each) === architectureOf(node)))),
+    )
+    .filter(({ spec }) => !spec.taints?.some(({ effect }) => effect !== 'PreferNoSchedule'));
+  const running = shares.flatMap((share) => share.pods);
+  const choices = [...others, ...own]
+    .filter((node) => isNodeReady(node) && node.spec.unschedulable !== true)
+    .map((node) => {
+      const nodeName = node.metadata.name;
+      const obstacle =
+        missingSupport(node) ?? missingMemory(ports, node, running) ?? missingRestoreSpace(ports, nodeName, bytes);
+      return { nodeName, obstacle };
+    });
+  const chosen = choices.find(({ obstacle }) => obstacle === undefined);
+  const obstacle =
+    tooManyCopies(ports, copy) ??
+    (chosen
+      ? undefined
+      : (choices.at(-1)?.obstacle ?? 'no node that could run the stack is ready and schedulable. See "berth status"'));
+  return obstacle === undefined ? { nodeName: chosen?.nodeName ?? '' } : { obstacle };
+}
+
+function missingRestoreSpace(ports: RoomPorts, nodeName: string, bytes: number): string | undefined {
+  const disk = diskOf(ports, nodeName);
+  if (disk === undefined || disk.freeBytes >= bytes + disk.keptBytes) return undefined;
+  return `node ${nodeName} has ${formatBytes(disk.freeBytes)} free for volumes, but the backup has ${formatBytes(bytes)}, and ${formatBytes(disk.keptBytes)} must stay free for production. Free some space there`;
+}
+
+function diskOf({ reports }: RoomPorts, nodeName: string) {
+  const disk = volumeFileSystemOf(reports?.get(fileSystemSection, nodeName)?.report);
+  if (disk === undefined) return undefined;
+  const { growableBytes = 0, hasReflinks } = disk;
+  const keptBytes = reserveBytes({ totalBytes: disk.totalBytes + growableBytes });
+  return { freeBytes: disk.freeBytes + growableBytes, keptBytes, hasReflinks };
+}
+
+function tooManyCopies({ cache }: RoomPorts, { metadata: { namespace, uid }, spec }: StackCopy): string | undefined {
+  const specOf = ({ name }: CopySource) => cache.of(resources.stackCopies).get(`${namespace}/${name}`)?.spec;
+  const { others = [], previews = [] } = Object.groupBy(
+    cache
+      .of(namespaces)
+      .list()
+      .filter(({ metadata }) => metadata.deletionTimestamp === undefined)
+      .flatMap((each) => copySourceOf(each) ?? [])
+      .filter((source) => source.namespace === namespace && source.uid !== uid),
+    (source) => (specOf(source)?.preview === undefined ? 'others' : 'previews'),
+  );
+  if (spec.preview !== undefined)
+    return tooManyPreviews(
+      spec.stack,
+      previews.flatMap((each) => (specOf(each)?.stack === spec.stack ? each.name : [])),
+    );
   if (others.length < copiesPerNamespaceMax) return undefined;
   const names = others.map(({ name }) => name).join(', ');
   return `the namespace ${namespace} already has ${others.length} copies with data (${names}), and the limit is ${copiesPerNamespaceMax}. Wait for one to end, or remove one with "berth stack rm STACK --copy NAME"`;
@@ -101,18 +171,20 @@ function missingSupport(node: Node): string | undefined {
   return `node ${name} cannot limit the memory of a copy, because it lacks the cgroup controller for memory. Add cgroup_enable=memory to its kernel command line, and reboot it`;
 }
 
-function missingMemory({ usage }: RoomPorts, node: Node, share: Share): string | undefined {
-  const known = usage.get(share.nodeName);
+/** The copy needs as much as these pods use. */
+function missingMemory({ usage }: RoomPorts, node: Node, running: readonly Pod[]): string | undefined {
+  const { name = '' } = node.metadata;
+  const known = usage.get(name);
   const capacity = node.status?.capacity?.['memory'];
   if (known?.node === undefined || capacity === undefined) return undefined;
   const totalBytes = wholeAmount(capacity);
   const availableBytes = Math.max(0, totalBytes - heldBytes(known.node));
-  const usedBytes = share.pods
-    .flatMap(({ metadata }) => known.pods.get(metadata.uid ?? '') ?? [])
+  const usedBytes = running
+    .flatMap(({ metadata, spec }) => usage.get(spec.nodeName ?? '')?.pods.get(metadata.uid ?? '') ?? [])
     .reduce((sum, container) => sum + heldBytes(container.usage), 0);
   const [neededBytes, marginBytes] = [Math.max(usedBytes, copyMemoryBytesMin), copyMarginBytes(totalBytes)];
   if (availableBytes >= neededBytes + marginBytes) return undefined;
-  return `node ${share.nodeName} has ${formatBytes(availableBytes)} of memory available, but the copy needs ${formatBytes(neededBytes)} there, and ${formatBytes(marginBytes)} must stay available for production. Stop other services there, or add memory`;
+  return `node ${name} has ${formatBytes(availableBytes)} of memory available, but the copy needs ${formatBytes(neededBytes)} there, and ${formatBytes(marginBytes)} must stay available for production. Stop other services there, or add memory`;
 }
 
 /** The cache of a large database fills any machine, and the kernel gives it up when memory is needed. */
@@ -122,11 +194,9 @@ function heldBytes(usage: agentV1.Usage | undefined): number {
 
 function missingSpace(ports: RoomPorts, copy: StackCopy, share: Share): string | undefined {
   const { nodeName } = share;
-  const disk = volumeFileSystemOf(ports.reports?.get(fileSystemSection, nodeName)?.report);
+  const disk = diskOf(ports, nodeName);
   if (disk === undefined) return undefined;
-  const { growableBytes = 0, hasReflinks } = disk;
-  const freeBytes = disk.freeBytes + growableBytes;
-  const keptBytes = reserveBytes({ totalBytes: disk.totalBytes + growableBytes });
+  const { freeBytes, hasReflinks, keptBytes } = disk;
   const dataBytes = dataBytesOf(ports, copy, share);
   const neededBytes = dataBytes * (rewrittenShare + (hasReflinks ? 0 : 1));
   if (freeBytes >= neededBytes + keptBytes) return undefined;

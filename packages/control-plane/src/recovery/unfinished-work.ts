@@ -144,7 +144,7 @@ function* endReleases(state: StateChanges, nowMs: number): Generator<string> {
 function* endCopies(state: StateChanges): Generator<string> {
   for (const copy of state.list(resources.stackCopies).filter((each) => !hasVerdict(each))) {
     state.delete(resources.stackCopies, copy);
-    yield `the rehearsal ${objectKey(copy.metadata)} was not finished, and does not continue`;
+    yield `the copy ${objectKey(copy.metadata)} was not finished, and does not continue`;
   }
 }
 

@@ -82,6 +82,7 @@ async function inject(
   const header = Buffer.from([response.headers['warning'] ?? []].flat().join(), 'latin1').toString();
   for (const [, text = ''] of request.ignoresWarnings ? [] : header.matchAll(/\b299 \S+ "((?:[^"\\]|\\.)*)"/g))
     warn(text.replaceAll(/\\(.)/g, '$1'));
+  if (response.statusCode === 204) return undefined;
   if (response.statusCode < 300) return parseExactJson(response.body);
   const { details, message, reason = 'Unknown' } = response.json();
   throw new ApiFailure(response.statusCode, reason, message, details?.causes, details?.kind);

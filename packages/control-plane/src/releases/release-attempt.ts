@@ -156,7 +156,7 @@ export async function planOf(
   { metadata, spec }: StackCopy | StackRelease,
 ): Promise<ReturnType<typeof parseRequest>> {
   const chunks: Buffer[] = [];
-  for (const name of spec.planSecrets) {
+  for (const name of spec.planSecrets ?? []) {
     const { data } = await author.json<Secret>({ path: `/api/v1/namespaces/${metadata.namespace}/secrets/${name}` });
     chunks.push(Buffer.from(data?.['plan'] ?? '', 'base64'));
   }

@@ -123,7 +123,7 @@ export class ReleaseLoop implements AsyncDisposable {
       .list(namespace)
       .filter(isPlan)
       .filter(({ metadata: { creationTimestamp, name } }) => {
-        const uses = ({ spec }: StackCopy | StackRelease): boolean => spec.planSecrets.includes(name);
+        const uses = ({ spec }: StackCopy | StackRelease): boolean => spec.planSecrets?.includes(name) === true;
         const ends = [...releases.filter(uses).map(isReleaseFinished), ...copies.filter(uses).map(hasVerdict)];
         if (ends.length > 0) return ends.every(Boolean);
         if (world.clock.wallMs() - (parseTime(creationTimestamp) ?? 0) >= orphanMs) return true;

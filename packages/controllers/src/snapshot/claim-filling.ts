@@ -36,7 +36,7 @@ import {
 import { failedRecord } from './clone-tasks.ts';
 import { contentOf, isLocalContent, type Snapshot } from './snapshot-binding.ts';
 import { contentCreation, hasOtherController, storageQuantity } from './snapshot-controller.ts';
-import { takenPart } from './snapshot-parts.ts';
+import { copiedPart } from './snapshot-parts.ts';
 
 const { nodes, persistentVolumeClaims, persistentVolumes, storageClasses } = resources;
 
@@ -101,7 +101,7 @@ function followCopy(claim: Claim, volume: Volume, record: CloneRecord, view: Vie
 
 /** A string says why the claim gets no volume now. */
 function volumeCreation(claim: Claim, storageClass: StorageClass, view: View): Write | string {
-  const source = localClassError(storageClass, claim) ?? takenPart(claim, view) ?? sourceOf(claim, view);
+  const source = localClassError(storageClass, claim) ?? copiedPart(claim, view) ?? sourceOf(claim, view);
   if (typeof source === 'string') return source;
   const { nodeName, sizeBytes } = source;
   const requested = claim.spec?.resources?.requests?.['storage'] ?? '0';
@@ -111,7 +111,7 @@ function volumeCreation(claim: Claim, storageClass: StorageClass, view: View): W
   if (node === undefined) return `node ${nodeName}, which stores the data source, was removed`;
   const isPlaced =
     allowsNode(storageClass, node.metadata.labels ?? {}) && (volumePlacementOf(claim)?.node ?? nodeName) === nodeName;
-  if (!isPlaced && !source.isTaken)
+  if (!isPlaced && !belongsToCopy(claim, view))
     return `the data source is on node ${nodeName}, which allowedTopologies of the class or berth.dev/volume-placement excludes: create a claim without that restriction`;
   const { metadata, ...volume } = withClaim(newLocalVolume(claim, storageClass, node), claim);
   const name = localVolumeName(claim);

@@ -1,5 +1,18 @@
-import { agentLacks, type LocalStageTask, type PersistentVolumeClaim, resources } from '@berth/api';
-import { copySourceOf, snapshotPartAnnotation } from '@berth/api/internal';
+import {
+  agentLacks,
+  isSameLocation,
+  type LocalStageTask,
+  localVolumeLocation,
+  type PersistentVolumeClaim,
+  resources,
+} from '@berth/api';
+import {
+  copiedPartName,
+  copySourceOf,
+  setAsideDirectory,
+  setAsideKind,
+  snapshotPartAnnotation,
+} from '@berth/api/internal';
 import {
   type CloneRecord,
   type CloneTask,
@@ -12,7 +25,7 @@ import {
 } from '@berth/api/volume-copy';
 import type { View } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
-import { type CloneSource, claimSource, snapshotSource } from './clone-source.ts';
+import { type CloneSource, claimSource, localClaim, snapshotSource } from './clone-source.ts';
 import { type Content, contentOf, type Snapshot } from './snapshot-binding.ts';
 
 /** The source of a snapshot, with the other members of its group. A string says why they cannot be copied now. */
@@ -41,13 +54,13 @@ export function groupSource({ metadata }: Snapshot, first: string, view: View): 
 
 interface SnapshotUse extends Readonly<Record<'claim' | 'name' | 'namespace' | 'nodeName', string>> {
   readonly paths: readonly string[];
+  readonly isCopy?: boolean | undefined;
 }
 
 /** Where a snapshot has the files of a claim and of host paths. A string says why they cannot be restored from it. */
-export function snapshotFiles(
-  { claim, name, namespace, nodeName, paths }: SnapshotUse,
-  view: Pick<View, 'of'>,
-): NonNullable<LocalStageTask['saved']> | string {
+export function snapshotFiles(use: SnapshotUse, view: Pick<View, 'of'>): NonNullable<LocalStageTask['saved']> | string {
+  const { claim, isCopy, name, namespace, nodeName, paths } = use;
+  if (isCopy === true) return refillFiles(use, view);
   const source = snapshotSource(namespace, name, view);
   if (typeof source === 'string') return source;
   if (source.nodeName !== nodeName)
@@ -80,21 +93,65 @@ function placesIn(
   ]);
 }
 
+/** As `snapshotFiles`, in the namespace `name` of a copy. Its StackCopy must be delivering its data to `namespace`. */
+function refillFiles(
+  { claim, name, namespace, nodeName, paths }: SnapshotUse,
+  view: Pick<View, 'of'>,
+): NonNullable<LocalStageTask['saved']> | string {
+  const owner = copySourceOf(view.of(resources.namespaces).get(name));
+  const copy = owner && view.of(resources.stackCopies).get(keyOf(owner.namespace, owner.name));
+  if (
+    copy?.metadata.uid !== owner?.uid ||
+    copy?.spec.refill?.namespace !== namespace ||
+    copy.status?.phase !== 'Delivering'
+  )
+    return `the namespace ${name} has no prepared data for ${namespace}`;
+  const directories = new Map<string, string>();
+  for (const part of [claim, ...paths]) {
+    const source = snapshotSource(name, copiedPartName(part), view);
+    if (typeof source === 'string') return source;
+    if (source.nodeName !== nodeName) return `claim ${claim} has moved to node ${nodeName} meanwhile: try again`;
+    directories.set(part, source.directory);
+  }
+  const placeOf = (part: string) => directories.get(part) as string;
+  return { claim: placeOf(claim), host: Object.fromEntries(paths.map((path) => [path, placeOf(path)])) };
+}
+
 /**
- * The part of a snapshot that a claim of a copy takes over. Only the snapshots that its own StackCopy owns qualify,
+ * The data of its source that a claim of a copy gets. It takes over only the snapshots that its own StackCopy owns,
  * because they are of no use afterwards. Undefined for a claim outside a copy.
  */
-export function takenPart({ metadata, spec }: PersistentVolumeClaim, view: View): CloneSource | string | undefined {
+export function copiedPart({ metadata, spec }: PersistentVolumeClaim, view: View): CloneSource | string | undefined {
   const owner = copySourceOf(view.of(resources.namespaces).get(metadata.namespace ?? ''));
   const part = metadata.annotations?.[snapshotPartAnnotation];
   if (owner === undefined || part === undefined) return undefined;
-  const { name = '' } = spec?.dataSourceRef ?? {};
-  const snapshot = view.of(snapshotResources.snapshots).get(keyOf(owner.namespace, name));
-  if (snapshot?.metadata.ownerReferences?.some(({ uid }) => uid === owner.uid) !== true)
-    return `the copy ${owner.name} has no VolumeSnapshot ${name}`;
+  const { kind, name = '' } = spec?.dataSourceRef ?? {};
+  if (kind === setAsideKind) return setAsideSource(owner.namespace, name, view);
   const source = snapshotSource(owner.namespace, name, view);
   if (typeof source === 'string') return source;
   const directory = placesIn(owner.namespace, name, source, view).get(part);
   if (directory === undefined) return `VolumeSnapshot ${name} does not contain ${part}`;
-  return { ...source, directory, sizeBytes: 0, isTaken: true };
+  const { ownerReferences = [] } =
+    view.of(snapshotResources.snapshots).get(keyOf(owner.namespace, name))?.metadata ?? {};
+  return {
+    ...source,
+    directory,
+    sizeBytes: 0,
+    ...(ownerReferences.some(({ uid }) => uid === owner.uid) && { isTaken: true }),
+  };
+}
+
+function setAsideSource(namespace: string, name: string, view: View): CloneSource | string {
+  const volume = localClaim(namespace, name, view)?.volume;
+  const former = volume && setAsideDirectory(volume);
+  if (former === undefined) return `claim ${name} has set no data aside`;
+  const { directory, nodeName } = former;
+  // An administrator may have given the directory to another team.
+  const isAdopted = view
+    .of(resources.persistentVolumes)
+    .list()
+    .some((each) => isSameLocation(former, localVolumeLocation(each)));
+  return isAdopted
+    ? `the data that claim ${name} has set aside belongs to another volume now`
+    : { nodeName, directory, pauseSeconds: 0, sizeBytes: 0 };
 }

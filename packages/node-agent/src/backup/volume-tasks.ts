@@ -302,6 +302,7 @@ export class VolumeTasks {
       // A node runs only one verification at a time.
       ...(task.kind === 'stage' && { turn: { namespace, kind: 'restore' } as const }),
       retryKey: task.snapshot,
+      isForCopy: task.owner?.isCopy,
       discard: () => this.#remove(path),
       signal: context.signal,
     };

@@ -20,12 +20,15 @@ interface Query extends Packet {
   readonly edns: Edns | undefined;
 }
 
+/** The next agent opens an address only after another query. */
+const allowedTtlSeconds = 5;
+
 export interface DnsResponderOptions {
   readonly zone: () => ClusterZone;
   readonly forwarder: DnsForwarder;
   /** The pod with this address, if it resolves names as in Docker. */
   readonly dockerClient?: ((address: string) => DockerClient | undefined) | undefined;
-  /** The pod with this address, if its namespace is sealed. Its queries are never forwarded. */
+  /** The pod with this address, if its namespace is sealed. Only the names that it may reach are looked up. */
   readonly sealedClient?: ((address: string) => SealedClient | undefined) | undefined;
   readonly world: World;
 }
@@ -48,8 +51,15 @@ export class DnsResponder {
     const { zone, forwarder, dockerClient, sealedClient } = this.#options;
     const shuffle = <T>(items: readonly T[]): readonly T[] => this.#shuffled(items);
     const [asking, sealed] = [dockerClient?.(client) ?? client, sealedClient?.(client)];
-    if (sealed !== undefined)
-      return this.#reply(query, sealedAnswer(zone(), question, shuffle, asking, sealed), overTcp);
+    if (sealed !== undefined) {
+      const answers =
+        question.type === 'A' ? await this.#allowedAnswers(query, sealed, { name: question.name, client }) : [];
+      const own =
+        answers.length > 0
+          ? { rcode: dnsRcode.noError, answers }
+          : sealedAnswer(zone(), question, shuffle, asking, sealed);
+      return this.#reply(query, own, overTcp);
+    }
     const answer = dnsAnswer(zone(), question, shuffle, asking);
     switch (answer.kind) {
       case 'own':
@@ -63,6 +73,20 @@ export class DnsResponder {
         return this.#reply(query, { rcode: dnsRcode.noError, answers: [...answer.answers, ...followed] }, overTcp);
       }
     }
+  }
+
+  /** The query is built again, so that nothing but the allowed name leaves the node. */
+  async #allowedAnswers(
+    query: Packet,
+    sealed: SealedClient,
+    { client, name }: ForwardedQuery,
+  ): Promise<readonly Answer[]> {
+    const plain = name.replace(/\.$/, '').toLowerCase();
+    const open = sealed.openerFor?.(plain);
+    if (open === undefined) return [];
+    const found = await this.#follow(query, 'A', { name: plain, client }, false);
+    const addresses = await open(found.flatMap((each) => (each.type === 'A' ? each.data : [])));
+    return addresses.map((data) => ({ type: 'A', name, ttl: allowedTtlSeconds, data }));
   }
 
   async #follow(

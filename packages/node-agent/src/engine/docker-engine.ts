@@ -13,6 +13,7 @@ import {
   listDockerImages,
   loadDockerImages,
   pullDockerImage,
+  resolveDockerImage,
   tagParameters,
 } from './docker-images.ts';
 import { engineInfoOf } from './docker-info.ts';
@@ -235,6 +236,10 @@ export class DockerEngine implements Engine {
   ): Promise<void> {
     await pullDockerImage(this.#docker.streams, reference, credentials, watcher);
     await this.#pulled?.add((await this.inspectImage(reference))?.id);
+  }
+
+  resolveImage(reference: string, credentials: RegistryCredentials | undefined): Promise<string> {
+    return resolveDockerImage(this.#docker.work, reference, credentials);
   }
 
   listImages(): Promise<readonly ImageRecord[]> {

@@ -40,6 +40,20 @@ export async function pullDockerImage(
   }
 }
 
+export async function resolveDockerImage(
+  docker: Docker,
+  reference: string,
+  credentials: RegistryCredentials | undefined,
+): Promise<string> {
+  try {
+    const options = { authconfig: authConfig(credentials) as Docker.AuthConfig };
+    return (await docker.getImage(withDefaultTag(reference)).distribution(options)).Descriptor.digest;
+  } catch (thrown) {
+    const error = engineErrorOf(thrown, `asking the registry for ${reference}`);
+    throw error.code === 'unreachable' ? error : new EngineError('registry', error.message, { cause: thrown });
+  }
+}
+
 /**
  * Marks an image that Berth built, and its purpose. Cluster teardown finds such images by this label, even untagged.
  */

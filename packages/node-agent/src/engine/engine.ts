@@ -48,6 +48,8 @@ export interface Engine {
   /** Returns undefined if the image is not on this host. */
   inspectImage(reference: string): Promise<ImageRecord | undefined>;
   pullImage(reference: string, credentials: RegistryCredentials | undefined, watcher?: PullWatcher): Promise<void>;
+  /** The digest that a tag has in its registry. It pulls nothing, and rejects as a pull does. */
+  resolveImage?(reference: string, credentials: RegistryCredentials | undefined): Promise<string>;
   listImages(): Promise<readonly ImageRecord[]>;
   /**
    * Removes an image with all its tags, unless any container uses it, including stopped ones and those of other tools.

@@ -191,8 +191,8 @@ async function inspectionOf(upload: AsyncIterable<Buffer>): Promise<ImageInspect
   // The name becomes a part of a path of the engine's API.
   if (typeof name !== 'string' || !/^[\w[][\w.:@/\]-]{0,400}$/.test(name) || /\/\.*(?:\/|$)/.test(name))
     throw new BadRequest(`name: must be the name of an image, got ${JSON.stringify(name)}`);
-  if (pull !== 'always' && pull !== 'missing' && pull !== 'never')
-    throw new BadRequest(`pull: must be always, missing or never, got ${JSON.stringify(pull)}`);
+  if (pull !== 'always' && pull !== 'missing' && pull !== 'never' && pull !== 'resolve' && pull !== 'tag')
+    throw new BadRequest(`pull: must be always, missing, never, resolve or tag, got ${JSON.stringify(pull)}`);
   const isData = (data: unknown) =>
     typeof data === 'object' && data !== null && Object.values(data).every((each) => typeof each === 'string');
   if (!Array.isArray(pullSecrets) || !pullSecrets.every(isData))

@@ -8,6 +8,7 @@ import { registryNames } from '../engine/image-digest.ts';
 import { type EventSink, type ImageProvider, PodStepError, type PreviousRuns } from '../pod-model/pod-ports.ts';
 import type { SpecifiedContainer } from '../pod-model/pod-situation.ts';
 import type { ConfigView } from '../pod-spec/config-store.ts';
+import { isCopyPod } from '../pod-spec/copy-pods.ts';
 import { imageVolumesOf } from '../volume/image-volumes.ts';
 import { findImageFor, type ImageOwner, ownerOfPod } from './image-ownership.ts';
 import { ImagePulls } from './image-pulls.ts';
@@ -125,8 +126,9 @@ export class EngineImageProvider implements ImageProvider {
     for (const reference of present === undefined ? missing : [present.reference])
       try {
         await this.#ensureImage(pod, container, { reference, pullPolicy: 'IfNotPresent' }, signal);
-        // The next deploy reads the tag, and must not take an older image for a new one.
-        if (present === undefined) await this.#options.engine.tagImage(reference, shortImageName(image));
+        // The next deploy reads the tag, and must not take an older image for a new one, or the image of a copy.
+        if (present === undefined && !isCopyPod(pod, this.#options.config))
+          await this.#options.engine.tagImage(reference, shortImageName(image));
         return true;
       } catch (error) {
         if (!(error instanceof PodStepError)) throw error;
@@ -206,6 +208,12 @@ export class EngineImageProvider implements ImageProvider {
   ): Promise<ImageRecord | undefined> {
     const { defaultRegistry, engine, onUse } = this.#options;
     const credentials = credentialsIn(pullSecrets, name, defaultRegistry);
+    if (pull === 'resolve') return await this.#resolve(name, credentials);
+    if (pull === 'tag') {
+      const image = await this.provide({ name, pull: 'missing', pullSecrets }, owner, signal);
+      if (image !== undefined) await engine.tagImage(image.id, shortImageName(withDigest(name, undefined)));
+      return image;
+    }
     const found = pull === 'always' ? undefined : await findImageFor(engine, name, owner);
     if (found !== undefined && (await this.#hasCredentialsFor(found, credentials))) return found;
     if (pull === 'never') return undefined;
@@ -213,6 +221,21 @@ export class EngineImageProvider implements ImageProvider {
     const pulled = await findImageFor(engine, name, owner);
     onUse?.(pulled?.id ?? '');
     return pulled;
+  }
+
+  /** The record has only a name with the digest. */
+  async #resolve(name: string, credentials: readonly RegistryCredentials[]): Promise<ImageRecord> {
+    const { engine } = this.#options;
+    let failure: unknown = new EngineError('invalid', 'this engine cannot ask a registry');
+    for (const one of credentials.length === 0 ? [undefined] : credentials)
+      try {
+        const digest = await engine.resolveImage?.(name, one);
+        if (digest !== undefined)
+          return { id: '', names: [withDigest(repositoryOf(name), digest)], sizeBytes: 0, user: '' };
+      } catch (error) {
+        failure = error;
+      }
+    throw failure;
   }
 
   async #hasCredentialsFor({ id }: ImageRecord, credentials: readonly RegistryCredentials[]): Promise<boolean> {

@@ -1,8 +1,9 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Cidr, Namespace, Pod } from '@berth/api';
-import { isSealed, type RefusedFlow, type SealEntry } from '@berth/api/internal';
+import { isSealed, type RefusedFlow, type SealEntry, type SealOpenings } from '@berth/api/internal';
 import { RetryLoop, writeFileAtomically } from '@berth/world';
+import type { SealedClient } from '../dns/sealed-answer.ts';
 import { bridgeName, sealTableName } from '../network/interface-names.ts';
 import type { KernelTables } from '../network/nft-tool.ts';
 import type { SandboxIdentity } from '../pod-model/container-identity.ts';
@@ -10,6 +11,7 @@ import { PodStepError } from '../pod-model/pod-ports.ts';
 import { AddressHolds } from '../policy/address-holds.ts';
 import type { PolicyEnforcerOptions } from '../policy/policy-enforcer.ts';
 import { PolicyTables } from '../policy/policy-tables.ts';
+import { AllowedDestinations } from './allowed-destinations.ts';
 import { RefusalRecords } from './refusal-records.ts';
 import { recordsName, sealRulesets } from './seal-ruleset.ts';
 import { readSavedSeals, type SavedSeals, type SealedSandbox, sealsFileIn } from './sealed-sandboxes.ts';
@@ -32,6 +34,7 @@ export class SealEnforcer implements AsyncDisposable {
   readonly #holds: AddressHolds;
   readonly #records: RefusalRecords;
   readonly #loop: RetryLoop;
+  readonly #allowed: AllowedDestinations;
   readonly #sandboxes = new Map<string, SealedSandbox>();
   #peers: ReadonlyMap<string, SealEntry> | undefined;
   #range: Cidr | undefined;
@@ -45,6 +48,7 @@ export class SealEnforcer implements AsyncDisposable {
     const { commands, nft, runtimeDir, scope, world } = options;
     this.#options = options;
     this.#loop = new RetryLoop('seals', () => this.#sync(), options);
+    this.#allowed = new AllowedDestinations([options.clusterCidr, options.serviceCidr]);
     this.#tables = new PolicyTables(sealTableName(scope), commands, nft);
     this.#holds = new AddressHolds(join(runtimeDir, 'held-sealed-addresses'), world.clock);
     this.#records = new RefusalRecords(join(runtimeDir, 'seal-refusals.json'), world.clock);
@@ -74,6 +78,11 @@ export class SealEnforcer implements AsyncDisposable {
     await this.#loop.running;
   }
 
+  updateOpenings(openings: ReadonlyMap<string, SealOpenings>): void {
+    this.#allowed.update(openings);
+    this.#loop.request();
+  }
+
   containersChanged(): void {
     if (this.#trackSandboxes()) this.#loop.request();
   }
@@ -96,10 +105,25 @@ export class SealEnforcer implements AsyncDisposable {
   }
 
   /** Undefined unless a sealed pod has the address. */
-  dnsClientAt(address: string): { readonly namespace: string; placeholderFor(name: string): string } | undefined {
+  dnsClientAt(address: string): SealedClient | undefined {
     const sandbox = this.#sandboxes.values().find((each) => each.address === address);
-    const placeholderFor = (name: string) => this.#records.placeholderFor(sandbox?.namespaceUid ?? '', name);
-    return sandbox && { namespace: sandbox.namespace, placeholderFor };
+    return (
+      sandbox && {
+        namespace: sandbox.namespace,
+        placeholderFor: (name) => this.#records.placeholderFor(sandbox.namespaceUid, name),
+        openerFor: (name) =>
+          this.#allowed.allows(sandbox, name) ? (found) => this.#open(sandbox, name, found) : undefined,
+      }
+    );
+  }
+
+  async #open(sandbox: SealedSandbox, name: string, addresses: readonly string[]): Promise<readonly string[]> {
+    const before = this.#allowed.flowsOf(sandbox).map(({ address }) => address);
+    const usable = this.#allowed.learn(sandbox, name, addresses);
+    if (this.#allowed.flowsOf(sandbox).length !== before.length || !usable.every((each) => before.includes(each)))
+      this.#loop.request();
+    await this.#loop.running;
+    return usable;
   }
 
   /** Restores tables that another program removed. */
@@ -153,7 +177,11 @@ export class SealEnforcer implements AsyncDisposable {
     this.#written = [...ended, ...sandboxes];
     await this.#save({ sandboxes: this.#written, peers: [...peers] });
     const { clusterCidr, scope, serviceCidr } = this.#options;
-    const input = { sandboxes, peers, bridge: bridgeName(scope), range, clusterCidr, serviceCidr };
+    const openings = {
+      proxies: this.#allowed.proxies,
+      allowed: sandboxes.flatMap((each) => this.#allowed.flowsOf(each)),
+    };
+    const input = { ...openings, sandboxes, peers, bridge: bridgeName(scope), range, clusterCidr, serviceCidr };
     this.#applied = undefined;
     await this.#tables.apply(sandboxes.length === 0 ? 'absent' : sealRulesets(input));
     this.#applied = new Set(sandboxes.map(({ id }) => id));

@@ -7,6 +7,7 @@ import { macOf } from '../network/node-bridge.ts';
 import type { Chain, NamedSet, Ruleset } from '../network/ruleset.ts';
 import { deniedFlowSeconds, plainSet } from '../policy/policy-ruleset.ts';
 import type { PolicyRulesets } from '../policy/policy-tables.ts';
+import type { AllowedFlow } from './allowed-destinations.ts';
 import type { SealedSandbox } from './sealed-sandboxes.ts';
 
 export interface SealRulesetInput {
@@ -14,6 +15,9 @@ export interface SealRulesetInput {
   readonly sandboxes: readonly SealedSandbox[];
   /** By the UID of the namespace. */
   readonly peers: ReadonlyMap<string, SealEntry>;
+  /** By the UID of a preview's namespace, the ingress proxies that may connect to its pods. */
+  readonly proxies?: ReadonlyMap<string, readonly string[]>;
+  readonly allowed?: readonly AllowedFlow[];
   readonly bridge: string;
   /** The pod CIDR of this node. */
   readonly range: Cidr;
@@ -39,7 +43,7 @@ export function recordsName({ id }: Pick<SealedSandbox, 'id'>): string {
 
 /** In the forward hook, a packet has the real addresses of both ends, so the rules need no state of its connection. */
 function packetRuleset(input: SealRulesetInput): Ruleset {
-  const { bridge, clusterCidr, peers, range, sandboxes, serviceCidr } = input;
+  const { allowed = [], bridge, clusterCidr, peers, proxies, range, sandboxes, serviceCidr } = input;
   const [sets, chains] = [new Map<string, NamedSet>(), new Map<string, Chain>()];
   const isRemote = (address: string): boolean => isIpv4(address) && !cidrContains(range, parseIpv4(address));
   const remotePod = (field: string): string => `ip ${field} ${clusterCidr} ip ${field} != ${formatCidr(range)}`;
@@ -47,6 +51,10 @@ function packetRuleset(input: SealRulesetInput): Ruleset {
   // This node may not know yet that a new pod of another node is a peer. The client repeats its SYN after 1 s.
   const attempt = 'ip saddr . tcp sport . ip daddr';
   const firstAttempt = `${remotePod('daddr')} ${attempt} != @attempts`;
+  const flows = new Set(allowed.map(({ address, port, source }) => `${source} . ${address} . ${port}`));
+  sets.set('allowed', plainSet('ipv4_addr . ipv4_addr . inet_service', [...flows]));
+  const toAllowed = 'ip saddr . ip daddr . tcp dport @allowed ct direction original return';
+  const fromAllowed = 'ip daddr . ip saddr . tcp sport @allowed ct direction reply return';
   const remotePeers: string[] = [];
   for (const [uid, members] of Map.groupBy(sandboxes, ({ namespaceUid }) => namespaceUid)) {
     const name = shortHash(uid);
@@ -54,11 +62,21 @@ function packetRuleset(input: SealRulesetInput): Ruleset {
     remotePeers.push(...remote);
     sets.set(`peers-${name}`, plainSet('ipv4_addr', [...members.map(({ address }) => address), ...remote]));
     const toPeer = `ip daddr @peers-${name} return`;
-    chains.set(`from-${name}`, { rules: [toPeer, `${firstAttempt} add @attempts { ${attempt} } drop`, 'goto refuse'] });
-    const fromPeer = [`ip saddr @peers-${name} return`, 'meta l4proto icmp ct state related return'];
+    sets.set(`proxies-${name}`, plainSet('ipv4_addr', proxies?.get(uid) ?? []));
+    const toProxy = `ip daddr @proxies-${name} ct direction reply return`;
+    const fromProxy = `ip saddr @proxies-${name} meta l4proto tcp ct direction original return`;
+    chains.set(`from-${name}`, {
+      rules: [toPeer, toProxy, toAllowed, `${firstAttempt} add @attempts { ${attempt} } drop`, 'goto refuse'],
+    });
+    const fromPeer = [
+      `ip saddr @peers-${name} return`,
+      fromProxy,
+      fromAllowed,
+      'meta l4proto icmp ct state related return',
+    ];
     chains.set(`to-${name}`, { rules: [...fromPeer, `${remotePod('saddr')} drop`, 'goto refuse'] });
     // The Service table refuses a Service without endpoints, which is no attempt to leave.
-    const inside = [toPeer, toResolver, `ip daddr ${serviceCidr} return`, `${firstAttempt} return`];
+    const inside = [toPeer, toAllowed, toResolver, `ip daddr ${serviceCidr} return`, `${firstAttempt} return`];
     for (const sandbox of members) addRecords({ sets, chains }, recordsName(sandbox), inside);
   }
   const byAddress = (chainOf: (sandbox: SealedSandbox) => string): NamedSet => ({

@@ -65,11 +65,12 @@ export const sealedContents: AdmissionStep = {
     kind.namespaced &&
     (describesNetwork(kind)
       ? operation === 'create' || operation === 'update'
-      : operation === 'create' && !isAllowed(kind)),
+      : (operation === 'create' || (operation === 'update' && isRoute(kind))) && !isAllowed(kind)),
   // The namespace is read only for an object that a seal would refuse. What it had before its seal can be deleted.
   skipsAdmit: (draft, request) =>
     obstacleOf(draft, request, []) === undefined ||
     (request.before !== undefined &&
+      !isRoute(request.kind) &&
       deepEqual(draft['spec'], request.before['spec']) &&
       obstacleOf(request.before as ObjectDraft, request, []) !== undefined),
   async admit(draft, request) {
@@ -85,6 +86,11 @@ export const sealedContents: AdmissionStep = {
     throw forbidden({ group: kind.group, resource: kind.plural }, name.name, reason);
   },
 };
+
+/** Servers write these for a preview. A change could remove its password. */
+function isRoute({ resource }: Kind): boolean {
+  return resource === resources.ingresses.resource || resource === resources.routeMiddlewares.resource;
+}
 
 function describesNetwork({ resource }: Kind): boolean {
   return resource === resources.services.resource || podTemplatePath(resource) !== undefined;

@@ -7,11 +7,13 @@ import { allVerbs, type Kind, kind, statusSubresource } from '../../kind/kind.ts
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
 import { type Condition, condition } from '../../meta/v1/condition.ts';
 import { required } from '../../schema/field.ts';
-import { flag, int32, list, nested, text, time } from '../../schema/field-builder.ts';
+import { flag, int32, list, nested, text, texts, time } from '../../schema/field-builder.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { formatAge } from '../../text/age.ts';
 import { checkDnsLabel } from '../../text/name-format.ts';
 import { type BackupContent, backupContentFields, checkScope } from './backup.ts';
+import { type ReleaseAuthor, releaseAuthor } from './stack-release.ts';
 
 /** The condition of a schedule whose target is missing, read-only or not for its namespace. */
 export const targetUnusableCondition = 'TargetUnusable';
@@ -29,6 +31,7 @@ export interface BackupScheduleSpec extends BackupContent {
   readonly suspend?: boolean;
   readonly keep: BackupRetention;
   readonly verify?: boolean;
+  readonly start?: { readonly acceptedLosses?: readonly string[]; readonly author?: ReleaseAuthor };
 }
 
 export interface BackupScheduleStatus {
@@ -53,6 +56,15 @@ const retention: Message<BackupRetention> = message({
   },
 });
 
+const start: Message<NonNullable<BackupScheduleSpec['start']>> = message({
+  name: 'berth.v1.ScheduledProofs',
+  description: 'How the stacks are started from each backup.',
+  fields: {
+    acceptedLosses: texts(1, 'The tables that may be empty or missing.', atomicList),
+    author: nested(2, 'The user who has last written the spec. The server sets it.', releaseAuthor),
+  },
+});
+
 const spec: Message<BackupScheduleSpec> = message({
   name: 'berth.v1.BackupScheduleSpec',
   description: 'When backups are made, and how long they are kept.',
@@ -63,6 +75,7 @@ const spec: Message<BackupScheduleSpec> = message({
     suspend: flag(5, 'Starts no further backups.'),
     keep: required(nested(6, 'Which backups of this schedule are kept.', retention)),
     verify: flag(7, 'Verifies each backup before older ones expire.'),
+    start: nested(8, 'Starts each stack with data from each backup, in a sealed copy.', start),
   },
 });
 

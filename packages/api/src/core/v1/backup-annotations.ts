@@ -123,8 +123,13 @@ export interface CopyCaveats {
   readonly usedWith?: readonly string[];
 }
 
-/** A VolumeSnapshot in the namespace of the Restore, or a tar archive that its client sends. */
-export type LocalSource = { readonly kind: 'snapshot'; readonly name: string } | { readonly kind: 'upload' };
+/**
+ * A VolumeSnapshot in the namespace of the Restore, or a tar archive that its client sends. With `isCopy`, `name` is the
+ * namespace of a copy that refills this one, and has a snapshot for each claim and directory.
+ */
+export type LocalSource =
+  | { readonly kind: 'snapshot'; readonly name: string; readonly isCopy?: boolean }
+  | { readonly kind: 'upload' };
 
 function isLocalSource(value: unknown): value is LocalSource {
   return isFields(value) && (value['kind'] === 'upload' || (value['kind'] === 'snapshot' && isText(value['name'])));

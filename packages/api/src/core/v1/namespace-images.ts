@@ -129,7 +129,11 @@ export interface ListedImage {
 /** The body of a request to `nodeimages/inspect`. */
 export interface ImageInspection {
   readonly name: string;
-  readonly pull: 'always' | 'missing' | 'never';
+  /**
+   * `resolve` pulls nothing, and gives only the digest that the tag has in the registry. `tag` is like `missing`, and
+   * gives the image of a name with a digest the tag of that name. Agents before 0.6.0 refuse both.
+   */
+  readonly pull: 'always' | 'missing' | 'never' | 'resolve' | 'tag';
   /** The `data` of pull secrets. */
   readonly pullSecrets: readonly Readonly<Record<string, string>>[];
 }

@@ -51,6 +51,11 @@ export function withVolumeHistory<T extends Annotated>(volume: T, history: Volum
   return { ...volume, metadata: { ...volume.metadata, annotations } };
 }
 
+/** The directory with the writes that the volume's last restore or failover has given up. Its generation is the time. */
+export function setAsideDirectory(volume: Annotated): NonNullable<VolumeHistory['former']>[number] | undefined {
+  return volumeHistoryOf(volume).former?.findLast(({ isFailedOver, isReplaced }) => isFailedOver || isReplaced);
+}
+
 export function isSameLocation(a: CopyLocation, b: CopyLocation | undefined): boolean {
   return a.nodeName === b?.nodeName && a.directory === b.directory;
 }

@@ -1,4 +1,4 @@
-import { basename, dirname } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import type { Pod } from '@berth/api';
 import { usesHostDirectory } from '@berth/api/backup';
 import {
@@ -9,7 +9,7 @@ import {
   snapshotPartsDirectory,
 } from '@berth/api/volume-copy';
 import type { HostCommands } from '../../host/host-commands.ts';
-import { flush } from '../copy/rsync.ts';
+import { exitOf, flush } from '../copy/rsync.ts';
 import type { DirectoryQuota } from '../directory-quota.ts';
 import { ignoring, OpenPath } from '../files/open-path.ts';
 import { removeVolumeData } from '../records/data-removal.ts';
@@ -46,8 +46,9 @@ export class VolumeClones {
       await flush(commands, path, signal);
       return (await existing.stat()).ctimeMs;
     }
-    if (takes !== undefined) return await this.#take(takes, directory, signal);
+    if (takes !== undefined) return await this.#take(this.#snapshotPath(takes), directory, signal);
     if (source === undefined) throw new Error(`the directory ${path} is missing`);
+    if (/\/\d+$/.test(source.directory)) return await this.#copyPart(source.directory, directory, signal);
     const request = {
       title: isSnapshotDirectory(directory) ? 'the snapshot' : 'the clone',
       // The capture asks for the space of its passes.
@@ -89,12 +90,38 @@ export class VolumeClones {
     return capture.takenAtMs;
   }
 
-  /** A rename needs no space, also without reflinks. */
-  async #take(saved: string, directory: string, signal: AbortSignal): Promise<number> {
-    const { commands, directories, quota } = this.#options;
+  /** Gives a copy of a stack one part of a snapshot that stays. No pod can change it, so it needs no capture. */
+  async #copyPart(saved: string, directory: string, signal: AbortSignal): Promise<number> {
+    const { commands, directories, space } = this.#options;
+    const [from, staging] = [this.#snapshotPath(saved), directories.restoreStaging(directory)];
+    const discard = () => removeVolumeData(this.#options, basename(staging), 'discarded');
+    await discard();
+    const files = { path: staging, claimBytes: undefined };
+    await space.write({ title: 'the clone', bytes: 0, isForCopy: true, files, discard, signal }, async (grant) => {
+      await using volumes = await OpenPath.trusted(directories.own(directories.persistent));
+      await volumes.makeDirectory(basename(staging), 0o700);
+      const copying = commands.startOnHost('cp', ['-a', '--reflink=auto', '-T', from, join(staging, 'new')]);
+      const { code, errors } = await exitOf(copying, grant.signal);
+      if (code !== 0) throw new Error(errors);
+      // A removal begins with a rename, so a snapshot that still exists was complete throughout the copy.
+      await using _present = await OpenPath.trusted(directories.own(from));
+    });
+    await flush(commands, staging, signal);
+    const takenMs = await this.#take(join(staging, 'new'), directory, signal);
+    await discard();
+    return takenMs;
+  }
+
+  #snapshotPath(saved: string): string {
     if (!isSnapshotDirectory(saved.replace(/\/\d+$/, '')))
       throw new Error(`${JSON.stringify(saved)} is not a snapshot`);
-    const [from, path] = [directories.persistentVolume(saved), directories.persistentVolume(directory)];
+    return this.#options.directories.persistentVolume(saved);
+  }
+
+  /** A rename needs no space, also without reflinks. */
+  async #take(from: string, directory: string, signal: AbortSignal): Promise<number> {
+    const { commands, directories, quota } = this.#options;
+    const path = directories.persistentVolume(directory);
     await quota.includeFiles(from, path);
     await using parent = await OpenPath.trusted(directories.own(dirname(from)));
     await using volumes = await OpenPath.trusted(directories.own(directories.persistent));

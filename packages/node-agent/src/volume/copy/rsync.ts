@@ -199,7 +199,10 @@ function start(
   return child;
 }
 
-async function exitOf(child: ChildProcess, signal: AbortSignal): Promise<{ code: number | null; errors: string }> {
+export async function exitOf(
+  child: ChildProcess,
+  signal: AbortSignal,
+): Promise<{ code: number | null; errors: string }> {
   let errors = '';
   child.stderr?.on('data', (bytes: Buffer) => {
     if (errors.length < errorLengthMax) errors += bytes.toString();
