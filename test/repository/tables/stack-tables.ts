@@ -11,11 +11,11 @@ import {
 } from '@berth/compose';
 import { codes, type PageRow, type TableSource } from './page-rows.ts';
 
-const page = 'docs/reference/stacks.md';
+const page = 'docs/reference/compose-keys.md';
 
 export const stackTables: readonly TableSource[] = [
   {
-    page,
+    page: 'docs/reference/stacks.md',
     heading: 'Differences from Compose',
     rows: () =>
       Object.entries(differences).map(([id, { berth, compose, reason, shows }]) => [

@@ -44,7 +44,7 @@ export const ingressRules: readonly AnnotationRule[] = [
     key: 'berth.dev/request-match',
     kinds: ['Ingress'],
     schema: anyText('JSON with `pathPattern`, `method`, `headers` or `query`'),
-    effect: 'The further conditions in the rule of a [Traefik router](stacks.md#traefik-labels).',
+    effect: 'The further conditions in the rule of a [Traefik router](stack-hosts.md#traefik-labels).',
     onInvalid: 'warn',
     setBy: 'writer',
   },

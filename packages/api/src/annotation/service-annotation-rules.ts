@@ -44,7 +44,7 @@ export const serviceRules: readonly AnnotationRule[] = [
     'berth.dev/target-ports',
     ['Service', 'NetworkPolicy'],
     'a JSON object of port names and lists of numbers',
-    "The [container ports of a stack's revisions](stacks.md#port-changes), by the pod label `berth.dev/port-index`.",
+    "The [container ports of a stack's revisions](stack-updates.md#port-changes), by the pod label `berth.dev/port-index`.",
   ),
   rule(
     'berth.dev/address-pool',

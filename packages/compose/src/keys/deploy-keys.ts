@@ -3,7 +3,7 @@ import { asSpecified, ignored, type KeyTable, supported, unsupported } from './k
 const updateKeys: KeyTable = {
   delay: supported('how long a new replica must be ready'),
   failure_action: supported(
-    '[`rollback`](#rollback), or `pause` and `continue`, which [keep a failed update](stack-releases.md#when-a-release-fails)',
+    '[`rollback`](stack-updates.md#rollback), or `pause` and `continue`, which [keep a failed update](stack-releases.md#when-a-release-fails)',
   ),
   max_failure_ratio: ignored('a single replica that does not become ready stops an update'),
   monitor: supported('how long a new replica must be ready'),
@@ -46,7 +46,7 @@ export const deployKeys: KeyTable = {
     }),
   }),
   restart_policy: supported('', {
-    condition: supported('`none` and `on-failure` can make it a Job, see above'),
+    condition: supported('`none` and `on-failure` can [make it a Job](stacks.md#servers-and-scripts)'),
     delay: ignored('the delay before a restart grows from 100 ms to 1 min'),
     max_attempts: supported('applies to Jobs'),
     window: ignored('the delay before a restart is reset after a run of 10 s'),

@@ -13,7 +13,9 @@ export const networkKeys: KeyTable = {
   enable_ipv6: ignored('pods have no IPv6 address'),
   external: supported('shared with other stacks, whose services are found as NAME.STACK'),
   internal: supported('a service with only internal networks reaches nothing outside them, except DNS'),
-  ipam: supported("[`pod-addresses`](#differences-from-compose): addresses come from the cluster's pod network"),
+  ipam: supported(
+    "[`pod-addresses`](stacks.md#differences-from-compose): addresses come from the cluster's pod network",
+  ),
   labels: ignored('a network is not an object of the cluster'),
   name: supported('other stacks may join it under this name'),
 };
@@ -25,7 +27,7 @@ export const volumeKeys: KeyTable = {
   ),
   external,
   labels,
-  name: supported('[identifies the volume](#volumes-and-data); the default is `STACK_KEY`'),
+  name: supported('[identifies the volume](stack-volumes.md#rename-a-volume); the default is `STACK_KEY`'),
 };
 
 export const configKeys: KeyTable = {

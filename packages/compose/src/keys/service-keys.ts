@@ -2,7 +2,7 @@ import { buildKeys } from './build-keys.ts';
 import { deployKeys } from './deploy-keys.ts';
 import { asSpecified, ignored, type KeyTable, supported, unsupported } from './key-support.ts';
 
-const fileAttribute = supported('also applies to a [`file`](#secrets-and-configs), as in Swarm');
+const fileAttribute = supported('also applies to a [`file`](stack-secrets.md), as in Swarm');
 const healthcheckKeys: KeyTable = {
   disable: asSpecified,
   interval: asSpecified,
@@ -58,7 +58,9 @@ const networkKeys: KeyTable = {
   driver_opts: ignored('a pod has one interface for all its networks'),
   gw_priority: ignored('a pod has one interface for all its networks'),
   interface_name: ignored('the interface is eth0'),
-  ipv4_address: supported('[reaches the service](#static-addresses) from its stack; the pods have other addresses'),
+  ipv4_address: supported(
+    '[reaches the service](stack-networking.md#static-addresses) from its stack; the pods have other addresses',
+  ),
   ipv6_address: ignored('pods have no IPv6 address'),
   link_local_ips: ignored("pods get an address from their node's range"),
   mac_address: ignored('pods get a generated MAC address'),
@@ -101,7 +103,7 @@ export const serviceKeys: KeyTable = {
   cpus: asSpecified,
   cpuset: ignored('the node chooses the CPUs'),
   credential_spec: unsupported('Windows only'),
-  depends_on: supported('[start order](#start-order) and [restarts](#restarts-and-health-checks)'),
+  depends_on: supported('[start order](stack-health.md#start-order) and [restarts](stack-health.md#restart-a-service)'),
   deploy: supported('', deployKeys),
   develop: ignored('used only by `docker compose watch`'),
   device_cgroup_rules: unsupported('device cgroup rules; list the devices in `devices`'),
@@ -159,7 +161,7 @@ export const serviceKeys: KeyTable = {
   pull_policy: supported('only a deploy pulls because of it; `daily`, `weekly` and `every_…` pull at every deploy'),
   pull_refresh_after: ignored('images are pulled according to `pull_policy`'),
   read_only: asSpecified,
-  restart: supported('`no` and `on-failure` can make it a Job, see above'),
+  restart: supported('`no` and `on-failure` can [make it a Job](stacks.md#servers-and-scripts)'),
   runtime: unsupported('other container runtimes'),
   scale: asSpecified,
   secrets: supported('', contentKeys),
