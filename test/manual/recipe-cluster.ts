@@ -34,6 +34,7 @@ const routedKinds = {
   Service: '/api/v1/services',
   Secret: '/api/v1/secrets',
   Entrance: '/apis/berth.dev/v1/entrances',
+  RouteMiddleware: '/apis/berth.dev/v1/routemiddlewares',
   Ingress: '/apis/networking.k8s.io/v1/ingresses',
 };
 
@@ -135,7 +136,8 @@ export class RecipeCluster implements AsyncDisposable {
   async visit(url: string, options: RequestOptions = {}): Promise<Reply & { readonly subject?: unknown }> {
     const { hostname: servername, pathname, protocol } = new URL(url);
     if (protocol === 'http:') return await this.#lab.get(servername, pathname, options);
-    const socket = connectTls({ host: '127.0.0.1', port: this.#lab.tlsPort, servername, rejectUnauthorized: false });
+    const plain = connect({ host: '127.0.0.1', port: this.#lab.tlsPort, localAddress: options.localAddress });
+    const socket = connectTls({ socket: plain, servername, rejectUnauthorized: false });
     await once(socket, 'secureConnect');
     const subject = socket.getPeerCertificate().subject.CN;
     const reply = await this.#lab.get(servername, pathname, {

@@ -205,3 +205,22 @@ test('A maintenance page', async () => {
   await run(end);
   expect((await echoOf(`${site}/cart`)).name).toBe('shop/web');
 });
+
+test('Limit a path to your office, and HSTS', async () => {
+  const office = recipe('Limit a path to your office');
+  const labelsOf = (yaml: string) => parse(yaml.replace('198.51.100.0/24', '127.0.0.2/32')).services.web.labels;
+  const labels = { ...labelsOf(office.yaml), ...labelsOf(recipe('HSTS').yaml) };
+  // The test has no authority, so the site uses the certificate of a wildcard host.
+  const { services, secrets } = parse(recipe('A purchased certificate').yaml);
+  const wildcard = { ...web, 'x-berth-host': { ...services.web['x-berth-host'], host: '*.example.com' } };
+  await cluster.fixture.file('shop.crt', certificatePem('wildcard', { keys, names: ['*.example.com'] }));
+  const labelled = { image: 'web', restart: 'always', labels };
+  await cluster.fixture.file('compose.yaml', stringify({ services: { web: labelled, wildcard, db }, secrets }));
+  await run(...office.lines);
+  expect(await cluster.visit('https://any.example.com/')).toMatchObject({ status: 200, subject: 'wildcard' });
+  const visit = (path: string, localAddress: string) =>
+    cluster.visit(`https://shop.example.com${path}`, { localAddress });
+  expect((await visit('/admin/users', '127.0.0.1')).status).toBe(403);
+  expect((await visit('/admin/users', '127.0.0.2')).status).toBe(200);
+  expect((await visit('/', '127.0.0.1')).headers['strict-transport-security']).toBe('max-age=31536000');
+});

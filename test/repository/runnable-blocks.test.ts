@@ -39,6 +39,7 @@ test('code fences use only known languages and tags', () => {
     'yaml',
     'ini',
     'hcl',
+    'dockerfile',
     'runnable',
     'cluster',
     'terminal',
