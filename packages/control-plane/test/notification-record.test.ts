@@ -154,7 +154,7 @@ test('many long problems of one namespace give a short message and a small recor
   const leader = new Leader();
   const many = Array.from({ length: 1_000 }, (_, at) => job(`j${at}`, '語'.repeat(5_000)));
   const [text = ''] = leader.sees(2, many);
-  expect(text).toMatch(/1000 problems[\s\S]*And 99\d more/);
+  expect(text).toMatch(/1000 problems[\s\S]*And 980 more/);
   expect(Buffer.byteLength(text)).toBeLessThan(4_000);
   expect(JSON.stringify(leader.record).length).toBeLessThan(20_000);
   expect(leader.sees(2, [...many, job('a', 'failed', 'blog')])).toEqual(one('blog/a'));
@@ -177,7 +177,20 @@ test('namespaces take turns in a full message, at the beginning and at the end o
 test('after the first problem of each namespace, critical problems get the room before warnings', () => {
   const jobs = Array.from({ length: 20 }, (_, at) => job(`j${at}`, 'x'.repeat(300), 'blog'));
   const [text = ''] = new Leader().sees(2, [...jobs, ...unavailable('shop', 12, 'x'.repeat(300))]);
-  expect(text.match(/^Warning/gm)).toHaveLength(1);
+  expect(text.match(/^Warning.*: /gm)).toHaveLength(1);
+});
+
+test.each(['text', 'slack'] as const)('after a lost server, a %s message names every restore first', (format) => {
+  const leader = new Leader();
+  leader.format = format;
+  const claims = Array.from({ length: 12 }, (_, at) => ({ kind: 'PersistentVolumeClaim', ...inShop(`data-${at}`) }));
+  const teams = Array.from({ length: 40 }, (_, at) => ({ ...web, namespace: `team-${at}` }));
+  const [text = ''] = leader.sees(2, [
+    ...teams.map((subject) => healthProblem('PodNodeLost', subject, 'lost')),
+    ...claims.map((subject) => healthProblem('VolumeUnavailable', subject, 'its node was removed')),
+  ]);
+  expect(text.match(/(?:Critical|Warning) \w+/g)?.slice(0, 12)).toEqual(Array(12).fill('Critical VolumeUnavailable'));
+  expect(text).toContain('berth backup restore');
 });
 
 test('critical problems of the cluster do not wait for the turns of namespaces', () => {

@@ -19,13 +19,13 @@ import {
   healthProblem,
   type ListObjects,
   type ProblemSubject,
-  problemCodes,
   subjectText,
   worstState,
 } from './health-problem.ts';
 import { imageProblems } from './image-health.ts';
 import { networkHealthKinds, networkProblems, trafficProblems } from './network-health.ts';
 import { nodeProblems } from './node-health.ts';
+import { orderedProblems } from './problem-order.ts';
 import { releaseProblems } from './release-health.ts';
 import { refusedCopies } from './space-health.ts';
 import { withStackRemedies } from './stack-remedies.ts';
@@ -56,7 +56,7 @@ export interface ClusterHealth {
   readonly state: HealthState;
   /** RFC 3339. */
   readonly checkedAt: string;
-  /** The most severe first, then from the control plane down to pods. */
+  /** Those that need an action first, then the most severe, then from the control plane down to pods. */
   readonly problems: readonly HealthProblem[];
   readonly controlPlane: { readonly state: HealthState; readonly servers: readonly ServerHealth[] };
   readonly zones: readonly ZoneHealth[];
@@ -129,7 +129,7 @@ export function clusterHealth(
   const inspected = inspectWorkloads(list, nowMs, outage);
   const volumeNames = volumeNamesOf(list(resources.persistentVolumeClaims));
   const { problems: staleStandbys, standbys } = inspectStandbys(list, nowMs);
-  const found = ordered([
+  const found = orderedProblems([
     ...controlPlane.problems,
     ...unavailableApis(list),
     ...nodeProblems(list(resources.nodes)),
@@ -184,13 +184,6 @@ function withoutCopies(list: ListObjects): ListObjects {
   );
   if (copies.size === 0) return list;
   return (kind) => list(kind).filter(({ metadata }) => !copies.has(metadata.namespace ?? ''));
-}
-
-function ordered(problems: readonly HealthProblem[]): readonly HealthProblem[] {
-  const codes = Object.keys(problemCodes);
-  const rank = ({ code, severity }: HealthProblem): number =>
-    (severity === 'Critical' ? 0 : codes.length + 1) + codes.indexOf(code);
-  return problems.toSorted((a, b) => rank(a) - rank(b));
 }
 
 function unavailableApis(list: ListObjects): readonly HealthProblem[] {

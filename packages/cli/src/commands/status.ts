@@ -1,6 +1,6 @@
 import { formatAge, formatDuration, parseTime } from '@berth/api';
 import { type HealthProblem, type HealthResponse, type HealthState, healthKinds, subjectText } from '@berth/api/health';
-import { describeFileSystem, problemTexts } from '@berth/api/internal';
+import { describeFileSystem, dividedProblems, problemTexts } from '@berth/api/internal';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { evaluateLocally } from '../earlier-releases/local-health.ts';
 import { continuedText } from '../terminal/plain-text.ts';
@@ -15,7 +15,7 @@ export interface StatusOptions {
   readonly output?: 'json' | 'wide';
 }
 
-/** Without `-o wide`, more problems with the same code, and more rollouts, are only counted. */
+/** Without `-o wide`, more rollouts, and more problems with the same code that need no action, are only counted. */
 const listedMax = 5;
 
 /** `berth status`: prints the server's health model. The exit code is 1 when there is a problem. */
@@ -140,7 +140,9 @@ function printProblems(
     );
     terminal.line(`    ${continuedText(action)}`);
   };
-  for (const [code, alike] of Map.groupBy(problems, (problem) => problem.code)) {
+  const { actions, others } = dividedProblems(problems);
+  for (const problem of actions) print(problem);
+  for (const [code, alike] of Map.groupBy(others, (problem) => problem.code)) {
     for (const problem of alike.slice(0, limit)) print(problem);
     if (alike.length > limit)
       terminal.line(`! ${alike.length - limit} more problems of type ${code}; -o wide lists all`);

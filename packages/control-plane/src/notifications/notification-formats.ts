@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { formatTime } from '@berth/api';
 import type { HealthProblem, NotificationSettings } from '@berth/api/health';
-import { problemTexts } from '@berth/api/internal';
+import { actionTest, problemTexts } from '@berth/api/internal';
 
 export interface Alert {
   readonly key: string;
@@ -80,24 +80,38 @@ function titleOf({ count, kind }: Notification, clusterId: string): string {
 function textOf(notification: Notification, clusterId: string, fits: (text: string) => boolean): string {
   const { alerts, atMs, count, kind, open } = notification;
   const title = `${titleOf(notification, clusterId)} (${formatTime(atMs)})`;
-  const fitting: (Alert & { readonly text: string })[] = [];
-  for (const alert of alerts) {
-    const { code, severity } = alert.problem;
-    const { action, message, subject } = problemTexts(alert.problem);
-    const about = `${code}, ${subject}`;
-    const texts = {
-      begun: `${severity} ${about}: ${message}\n    ${action}`,
-      ended: `Resolved ${about}`,
-      test: message,
-    };
-    if (!fits([title, ...fitting.map(({ text }) => text), texts[kind]].join('\n'))) break;
-    fitting.push({ ...alert, text: texts[kind] });
-  }
-  const lines = [title, ...fitting.toSorted(bySeverity).map(({ text }) => text)];
-  const omitted = count - fitting.length;
+  const needsAction = actionTest(alerts.map(({ problem }) => problem));
+  const isAction = ({ problem }: Alert): boolean => kind === 'begun' && needsAction(problem);
+  const fitting = new Map<Alert, string>();
+  const add = (alert: Alert, form: 'full' | 'brief'): boolean => {
+    const text = alertTexts(alert, kind)[form];
+    const isFitting = fits([title, ...new Map(fitting).set(alert, text).values()].join('\n'));
+    if (isFitting) fitting.set(alert, text);
+    return isFitting;
+  };
+  // Every problem that needs an action is named before the second one is explained.
+  alerts.slice(0, 1).every((alert) => add(alert, 'full'));
+  alerts
+    .slice(1)
+    .filter(isAction)
+    .every((alert) => add(alert, 'brief'));
+  alerts.every((alert) => add(alert, 'full'));
+  const ordered = [...fitting].toSorted(([a], [b]) => Number(isAction(b)) - Number(isAction(a)) || bySeverity(a, b));
+  const lines = [title, ...ordered.map(([, text]) => text)];
+  const omitted = count - fitting.size;
   if (omitted > 0) lines.push(`And ${omitted} more. Run "berth status -o wide".`);
+  else if (ordered.some(([alert, text]) => text !== alertTexts(alert, kind).full))
+    lines.push('Run "berth status" for the remaining actions.');
   if (open.length > 0) lines.push('Other problems that began at the same time continue. Run "berth status".');
   return lines.join('\n');
+}
+
+function alertTexts({ problem }: Alert, kind: Notification['kind']): Readonly<Record<'full' | 'brief', string>> {
+  const { code, severity } = problem;
+  const { action, message, subject } = problemTexts(problem);
+  const about = `${code}, ${subject}`;
+  const texts = { begun: `${severity} ${about}: ${message}\n    ${action}`, ended: `Resolved ${about}`, test: message };
+  return { full: texts[kind], brief: `${severity} ${about}` };
 }
 
 function slackBody(plain: string): { readonly text: string; readonly [option: string]: unknown } {

@@ -1,4 +1,5 @@
 import { type HealthProblem, subjectText } from '@berth/api/health';
+import { actionTest, nodeLossConsequences } from '@berth/api/internal';
 import { type Alert, bySeverity, type Notification, printable } from './notification-formats.ts';
 import type { Observation } from './problem-observation.ts';
 
@@ -15,21 +16,6 @@ const alertsMax = 30;
 /** The oldest message is dropped beyond this number. */
 const unsentMax = 10;
 
-/** Warnings that the loss of a node causes, some of them minutes later. */
-const consequences: ReadonlySet<string> = new Set([
-  'ImageDegraded',
-  'PodNodeLost',
-  'PodNotReady',
-  'PodStuckTerminating',
-  'PodUnschedulable',
-  'PublicDnsDegraded',
-  'RequestsFailing',
-  'RolloutStalled',
-  'RouteDegraded',
-  'StandbyIncomplete',
-  'FailoverBlocked',
-  'StandbyStale',
-]);
 const consequencesWithinMs = 15 * 60_000;
 
 type Entry = Alert & {
@@ -161,7 +147,7 @@ function isNodeLoss({ problem, state }: Entry): boolean {
 }
 
 function followsFrom(losses: readonly Entry[], { problem, startMs }: Entry): boolean {
-  return consequences.has(problem.code) && losses.some((loss) => startMs - loss.startMs < consequencesWithinMs);
+  return nodeLossConsequences.has(problem.code) && losses.some((loss) => startMs - loss.startMs < consequencesWithinMs);
 }
 
 /** Whether a problem concerns a lost node, or a workload that is already known to lack its pods. */
@@ -181,13 +167,17 @@ function alertOf({ key, problem, startMs }: Alert): Alert {
 }
 
 function listed(alerts: readonly Entry[], open: readonly Entry[]): Pick<Notification, 'alerts' | 'open'> {
-  const first = (entries: readonly Entry[]) => inTurns(entries).slice(0, alertsMax).map(alertOf);
+  const first = (entries: readonly Entry[]): readonly Alert[] => {
+    const needsAction = actionTest(entries.map(({ problem }) => problem));
+    const parts = [true, false].map((wanted) => entries.filter(({ problem }) => needsAction(problem) === wanted));
+    return parts.flatMap(inTurns).slice(0, alertsMax).map(alertOf);
+  };
   return { alerts: first(alerts), open: first(open) };
 }
 
 /**
- * The order in which problems get the room of a message. First come the most severe problem of each namespace and the
- * critical ones of the cluster. The others follow by severity, and the namespaces take turns.
+ * The order within the problems that need an action, and within the others. First come the most severe problem of each
+ * namespace and the critical ones of the cluster. The rest follow by severity, and the namespaces take turns.
  */
 function inTurns(entries: readonly Entry[]): readonly Entry[] {
   const byNamespace = Map.groupBy(entries.toSorted(bySeverity), ({ problem }) => problem.subject.namespace);

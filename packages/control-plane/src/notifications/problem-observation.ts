@@ -10,7 +10,7 @@ import { copyLocations, copyStateOf } from '@berth/api/volume-copy';
 
 /** One check of the health model, as notifications need it. */
 export interface Observation {
-  /** By a key that stays the same while a problem lasts, the most severe first. */
+  /** By a key that stays the same while a problem lasts, in the order of the health model. */
   readonly problems: ReadonlyMap<string, HealthProblem>;
   /** Whether an upgrade or a reboot is stopping machines on purpose. */
   readonly isRestarting: boolean;

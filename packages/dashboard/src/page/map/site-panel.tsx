@@ -1,4 +1,5 @@
 import { type HealthProblem, subjectText } from '@berth/api/health';
+import { listedProblems } from '@berth/api/internal';
 import { counted } from '@berth/scenario';
 import type { ReactElement } from 'react';
 import { problemTarget } from '../model/problems.ts';
@@ -70,10 +71,11 @@ interface ProblemListProps {
 
 export function ProblemList({ problems, routing }: ProblemListProps): ReactElement | null {
   if (problems.length === 0) return null;
-  const more = problems.length - problemsMax;
+  const listed = listedProblems(problems, problemsMax);
+  const more = problems.length - listed.length;
   return (
     <ul className="map-problems" aria-label="Problems">
-      {problems.slice(0, problemsMax).map((problem) => (
+      {listed.map((problem) => (
         <li key={`${problem.code} ${subjectText(problem.subject)} ${problem.pod ?? problem.message}`}>
           <a href={routing.href(problemTarget(problem))}>
             <ConditionText health={stateCondition(problem.severity).health} label={subjectText(problem.subject)} />

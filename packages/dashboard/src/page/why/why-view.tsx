@@ -1,6 +1,6 @@
 import { formatAge } from '@berth/api';
 import { type HealthProblem, type HealthResponse, subjectText } from '@berth/api/health';
-import { problemTexts } from '@berth/api/internal';
+import { listedProblems, problemTexts } from '@berth/api/internal';
 import { type ReactElement, useMemo } from 'react';
 import { type ObjectOf, pathOfKind } from '../cluster/kinds.ts';
 import { useApiQuery } from '../cluster/use-api-query.ts';
@@ -13,7 +13,7 @@ import { ControlPlane } from './control-plane.tsx';
 import { PodReasons } from './pod-reasons.tsx';
 
 const everyMs = 2_000;
-/** More problems are only counted. */
+/** More problems are only counted, unless they need an action. */
 const listedMax = 200;
 
 /** The problems of the health model, each with its cause and what to do. */
@@ -49,7 +49,7 @@ export function WhyView({ routing }: { readonly routing: Routing }): ReactElemen
         {noticeOf('pods', isPast ? pods : chosen)}
         {health.problem === undefined ? null : <p role="alert">The health check failed: {health.problem}</p>}
         <ul className="problem-list">
-          {problems?.slice(0, listedMax).map((problem) => (
+          {listedProblems(problems ?? [], listedMax).map((problem) => (
             <li key={`${problem.code} ${subjectText(problem.subject)} ${problem.pod ?? problem.message}`}>
               <ProblemEntry problem={problem} routing={routing} isShown={pod !== undefined && problem.pod === name} />
             </li>
