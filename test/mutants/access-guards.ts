@@ -8,6 +8,11 @@ export const accessGuards: readonly GuardGroup[] = [
     tests: ['node-agent/test/image/listed-images.test.ts'],
   },
   {
+    name: 'SSH keys of a new server',
+    code: { 'cli/src/access/account-keys.ts': { only: ['keysToCopy'] } },
+    tests: ['cli/test/account-keys.test.ts'],
+  },
+  {
     name: 'authors of releases',
     code: { 'control-plane/src/releases/release-admission.ts': {}, 'control-plane/src/authn/delegations.ts': {} },
     tests: ['control-plane/test/guards/release-authors.test.ts'],

@@ -125,6 +125,24 @@ test('a closed client does not retry', async () => {
   expect(sleep).toHaveBeenCalledOnce();
 });
 
+test('ssh gives a machine that was found through DNS neither the configuration nor the agent of the user', async () => {
+  const { read, root, script } = sshStandIn();
+  vi.stubEnv('PATH', `${root}:${process.env['PATH']}`);
+  script('ssh', `echo "$*" >>${root}/calls; exit 255`);
+  const { ca = '', clientCertificate = '', clientKey = '' } = cluster.client.access;
+  const account = { destination: 'berth-1@127.0.0.1', port: 22, forward: '127.0.0.1:6443', hostKeys: [] };
+  const servers = [{ name: 'a', url: 'https://127.0.0.1:1', account }];
+  const value = encodeAccess({ ca, clientCertificate, clientKey, sshKey: '', stacks: [], servers, names: ['a.test'] });
+  using client = new ApiClient(decodeAccess(value, async () => ['127.0.0.1', '::1']));
+  await expect(client.json({ path: '/version' })).rejects.toThrow('https://[::1]:1');
+  const calls = read('calls').trim().split('\n');
+  for (const call of calls.filter((each) => !each.endsWith('@::1')))
+    expect(call).toContain('StrictHostKeyChecking=yes');
+  expect(calls.find((each) => each.endsWith('@::1'))).toMatch(
+    /^-F \/dev\/null .*IdentityAgent=none.*UserKnownHostsFile=\/dev\/null.*ForwardAgent=no.* -W 127.0.0.1:6443 /,
+  );
+});
+
 test('a key that sshd refuses gives no access, and a server without SSH does not prevent a revocation', async () => {
   const { read, root, script } = sshStandIn();
   vi.stubEnv('PATH', `${root}:${process.env['PATH']}`);

@@ -1,4 +1,3 @@
-import { hash } from 'node:crypto';
 import { once } from 'node:events';
 import { CertificateTrust, messageOf } from '@berth/world';
 import { type AccessServer, type ForwardingAccount, sshTargetOf } from '../client/access-value.ts';
@@ -6,6 +5,7 @@ import type { ApiClient } from '../client/api-client.ts';
 import type { SavedServer, SshTarget } from '../client/saved-servers.ts';
 import { openTunnel } from '../client/ssh-tunnel.ts';
 import { SshHost } from '../remote/ssh.ts';
+import { type AccountKeys, accountOf, authorizedKey } from './account-keys.ts';
 import type { SshKeyPair } from './ssh-key.ts';
 
 /** After this time, a new key counts as not working. */
@@ -19,7 +19,8 @@ const addition = `PATH="$PATH:/usr/sbin:/sbin"; home=/home/$1; umask 022
 id "$1" >/dev/null 2>&1 ||
   useradd --system --no-create-home --home-dir "$home" --shell /bin/false --password '*' --comment "Berth user $2" "$1"
 mkdir -p "$home/.ssh"
-printf '%s\\n' "$3" >>"$home/.ssh/authorized_keys"
+shift 2
+for line; do grep -qsxF -- "$line" "$home/.ssh/authorized_keys" || printf '%s\\n' "$line" >>"$home/.ssh/authorized_keys"; done
 ! command -v restorecon >/dev/null || restorecon -R "$home"
 set -- /etc/ssh/ssh_host_ed25519_key.pub; [ -e "$1" ] || set -- /etc/ssh/ssh_host_*_key.pub
 echo "berth-host-keys=$(awk '{ printf "%s %s,", $1, $2 }' "$@")"`;
@@ -36,18 +37,18 @@ pkill -KILL -u "$1" '^sshd' || [ $? = 1 ]
 userdel --force "$1"
 echo berth-removed=yes`;
 
-/** Each user has an account, so that the connections of one can be closed. Not every user name is a valid account name. */
-function accountOf(user: string): string {
-  return `berth-${hash('sha256', user).slice(0, 12)}`;
-}
-
 function hostOf({ destination, options }: SshTarget): SshHost {
   return new SshHost(destination, { sshOption: options });
 }
 
-/** `port-forwarding` also allows listening. No option forbids that, so it is limited to a port that only root can bind. */
-function authorizedKey({ forward }: SshTarget, { publicKey }: SshKeyPair): string {
-  return `restrict,port-forwarding,permitopen="${forward}",permitlisten="127.0.0.1:1",command="/bin/false" ${publicKey}`;
+/** Creates the account if it is missing, and adds the keys that it lacks. Returns the machine's host keys. */
+export async function addKeys(host: SshHost, forward: string, { keys, user }: AccountKeys): Promise<readonly string[]> {
+  const values = await host.values(addition, [
+    accountOf(user),
+    user,
+    ...keys.map((key) => authorizedKey(forward, key)),
+  ]);
+  return (values.get('host-keys') ?? '').split(',').filter(Boolean);
 }
 
 /** Lets the key reach the API on the machine of a server. Rejects, and removes the key again, unless that works. */
@@ -58,9 +59,8 @@ async function addAccount(
   key: SshKeyPair,
 ): Promise<ForwardingAccount> {
   const [host, name] = [hostOf(ssh), accountOf(user)];
-  const values = await host.values(addition, [name, user, authorizedKey(ssh, key)]);
+  const hostKeys = await addKeys(host, ssh.forward, { user, keys: [key.publicKey] });
   const { hostName, port } = await host.address();
-  const hostKeys = (values.get('host-keys') ?? '').split(',').filter(Boolean);
   const account = { destination: `${name}@${hostName}`, port, forward: ssh.forward, hostKeys };
   try {
     await expectApi(client, sshTargetOf(account, key.privateKey));

@@ -4,6 +4,7 @@ import type { ApiClient } from '../client/api-client.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { addAccounts, removeAccounts } from './forwarding-accounts.ts';
 import { allowHostAccess, forbidHostAccess, hostAccessOf, stackWorkloads } from './host-access.ts';
+import { checkSearchNames, searchNote, stackHosts } from './search-names.ts';
 import { generateSshKey, type SshKeyPair } from './ssh-key.ts';
 import { ensureNamespace, type StackRole, setStackRoles } from './stack-roles.ts';
 
@@ -11,6 +12,8 @@ export interface StackAccessFlags {
   readonly deploy?: readonly string[];
   readonly read?: readonly string[];
   readonly allowHostAccess?: boolean;
+  /** Where the value looks for servers that it does not list. By default, the host names of the stacks. */
+  readonly dnsName?: readonly string[];
   /** `https://host:port` of the API, for a user who connects without SSH. */
   readonly server?: string;
 }
@@ -31,8 +34,12 @@ export async function grantStackAccess(
   flags: StackAccessFlags,
 ): Promise<number> {
   const roles = rolesOf(name, flags);
+  checkSearchNames(flags.dnsName ?? []);
   for (const [stack, role] of roles)
     await checkStack(client, terminal, stack, role === 'edit' && !flags.allowHostAccess);
+  const stacks = [...roles.keys()];
+  // The address of --server is usually a load balancer, which outlives the servers.
+  const names = flags.dnsName ?? (flags.server === undefined ? await stackHosts(client, stacks) : []);
   const key = generateSshKey();
   const servers = await reachableServers(client, terminal, { name, key }, flags);
   try {
@@ -42,9 +49,10 @@ export async function grantStackAccess(
     }
     const { caCertificate: ca, clientCertificate, clientKey, expiresAt } = await issue();
     const lost = await setStackRoles(client, name, roles);
-    const stacks = [...roles.keys()];
-    terminal.line(encodeAccess({ servers, stacks, ca, clientCertificate, clientKey, sshKey: key.privateKey }));
+    terminal.line(encodeAccess({ servers, names, stacks, ca, clientCertificate, clientKey, sshKey: key.privateKey }));
     if (lost.length > 0) terminal.error(`${name} no longer has access to ${lost.join(', ')}.`);
+    if (flags.server === undefined || names.length > 0)
+      terminal.error(searchNote(names, { isChosen: flags.dnsName !== undefined }));
     for (const line of summary(name, expiresAt, flags)) terminal.error(line);
     return 0;
   } catch (error) {
@@ -102,7 +110,20 @@ async function reachableServers(
   for (const failure of failures) terminal.error(`Warning: ${failure}`);
   for (const { url } of done.filter(({ account }) => account === undefined))
     terminal.error(`Note: ${name} can use ${url} only directly, so that port must be open.`);
+  const unknown = await unsavedServers(client);
+  if (logins.length > 0 && unknown.length > 0)
+    terminal.error(
+      `Warning: ${name} gets no SSH key on ${unknown.join(', ')}, which this context does not list. Run "berth server add" for each, which copies the key.`,
+    );
   return done;
+}
+
+/** The servers that were added from another computer. Empty for a user who may not list servers. */
+async function unsavedServers(client: ApiClient): Promise<readonly string[]> {
+  const { items } = await client
+    .json<{ readonly items: readonly { readonly name: string }[] }>({ path: '/berth/v1/servers' })
+    .catch(() => ({ items: [] }));
+  return items.map(({ name }) => name).filter((name) => !client.access.servers?.some((each) => each.name === name));
 }
 
 function summary(name: string, expiresAt: string, flags: StackAccessFlags): readonly string[] {
@@ -126,9 +147,11 @@ export async function removeStackAccess(client: ApiClient, terminal: Terminal, n
   if (done.length > 0) terminal.line(`the SSH keys of ${name} were removed from ${done.join(', ')}`);
   const lost = await setStackRoles(client, name, new Map());
   if (lost.length > 0) terminal.line(`${name} no longer has a role in ${lost.join(', ')}`);
-  if (lost.length > 0 && (servers.length === 0 || servers.some(({ ssh }) => ssh === undefined)))
+  const withoutLogin = servers.flatMap((each) => (each.ssh === undefined && each.name) || []);
+  const missed = [...withoutLogin, ...(await unsavedServers(client))];
+  if (lost.length > 0 && missed.length > 0)
     terminal.error(
-      `Note: this context has no SSH login for some servers. If ${name} has an SSH key there, repeat the command on the computer that has added it.`,
+      `Note: this context has no SSH login for ${missed.join(', ')}. If ${name} has an SSH key there, repeat the command on the computer that has added these servers.`,
     );
   if (failures.length === 0) return 0;
   terminal.error(

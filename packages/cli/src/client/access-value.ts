@@ -6,6 +6,14 @@ import { userCache } from '../machine/user-cache.ts';
 import { ApiFailure, ServerUnreachable } from './api-client.ts';
 import type { ClusterAccess } from './kubeconfig.ts';
 import { isSshDestination, type SavedServer, type SshTarget } from './saved-servers.ts';
+import {
+  isSearchName,
+  nameMemory,
+  type Resolver,
+  type ServerSearch,
+  systemResolver,
+  withHost,
+} from './server-search.ts';
 
 /** An SSH account that can only forward connections to the API of its machine. */
 export interface ForwardingAccount {
@@ -27,6 +35,8 @@ export interface AccessServer {
 /** The content of `BERTH_ACCESS`. Certificates and keys are PEM. */
 export interface AccessValue {
   readonly servers: readonly AccessServer[];
+  /** DNS names that lead to the cluster's present servers. Version 0.5.0 neither writes nor reads them. */
+  readonly names?: readonly string[];
   readonly stacks: readonly string[];
   readonly ca: string;
   readonly clientCertificate: string;
@@ -44,7 +54,7 @@ export function encodeAccess(value: AccessValue): string {
 }
 
 /** Errors never repeat the text, which is a secret. */
-export function decodeAccess(text: string): ClusterAccess {
+export function decodeAccess(text: string, resolve: Resolver = systemResolver): ClusterAccess {
   const value = parsed(text.trim());
   if (value === undefined)
     throw new Error(
@@ -56,6 +66,7 @@ export function decodeAccess(text: string): ClusterAccess {
     servers: servers.map(
       ({ account, name, url }): SavedServer => ({ name, url, ...(account && { ssh: sshTargetOf(account, sshKey) }) }),
     ),
+    search: searchOf(value, resolve),
     ca,
     clientCertificate,
     clientKey,
@@ -65,13 +76,50 @@ export function decodeAccess(text: string): ClusterAccess {
   };
 }
 
+function searchOf({ clientCertificate, names = [], servers, sshKey }: AccessValue, resolve: Resolver): ServerSearch {
+  const memory = nameMemory(clientCertificate);
+  return {
+    names: [...new Set([...names, ...memory.names])],
+    remember: memory.remember,
+    serversAt: async (name) =>
+      (await resolve(name)).flatMap((address) => servers.map((server) => serverLike(server, address, sshKey))),
+  };
+}
+
+/** A server at another address, with the same ports and account. */
+function serverLike({ account, url }: AccessServer, address: string, sshKey: string): SavedServer {
+  const direct = { name: '', url: `https://${withHost(`:${new URL(url).port || 443}`, address)}` };
+  if (account === undefined) return direct;
+  const { destination, forward, port } = account;
+  const ssh = {
+    destination: destination.replace(/[^@]*$/, address),
+    // A server that listens on one address has no port on loopback.
+    forward: forward.startsWith('127.0.0.1:') ? forward : withHost(forward, address),
+    options: [...loginOptions(port, sshKey), ...unverifiedOptions],
+    isUnverified: true,
+  };
+  return { ...direct, ssh };
+}
+
+/** The tunnel carries only TLS, which proves the server. The log level suppresses the machine's banner. */
+const unverifiedOptions = [
+  'StrictHostKeyChecking=no',
+  'UserKnownHostsFile=/dev/null',
+  'PreferredAuthentications=publickey',
+  'ForwardAgent=no',
+  'LogLevel=ERROR',
+];
+
 function parsed(text: string): AccessValue | undefined {
   if (!text.startsWith(prefix)) return undefined;
   try {
     const json = gunzipSync(Buffer.from(text.slice(prefix.length), 'base64url'), { maxOutputLength: bytesMax });
     const value = JSON.parse(json.toString()) as AccessValue;
     const texts = [value.ca, value.clientCertificate, value.clientKey, value.sshKey, ...value.stacks];
-    const isValid = texts.every((each) => typeof each === 'string') && value.servers.every(isServer);
+    const isValid =
+      texts.every((each) => typeof each === 'string') &&
+      value.servers.every(isServer) &&
+      (value.names ?? []).every(isSearchName);
     return isValid && value.servers.length > 0 ? value : undefined;
   } catch {
     return undefined;
@@ -94,20 +142,26 @@ function isServer({ account, url }: AccessServer): boolean {
 /** The options take precedence over the user's configuration, whose keys and known hosts do not count. */
 export function sshTargetOf({ destination, forward, hostKeys, port }: ForwardingAccount, sshKey: string): SshTarget {
   const options = [
+    ...loginOptions(port, sshKey),
+    'HostKeyAlias=berth',
+    `UserKnownHostsFile=${cachedFile(hostKeys.map((key) => `berth ${key}\n`).join(''))}`,
+    'StrictHostKeyChecking=yes',
+  ];
+  return { destination, forward, options };
+}
+
+function loginOptions(port: number, sshKey: string): readonly string[] {
+  return [
     `Port=${port}`,
     `IdentityFile=${cachedFile(sshKey)}`,
     'IdentitiesOnly=yes',
     'IdentityAgent=none',
-    'HostKeyAlias=berth',
-    `UserKnownHostsFile=${cachedFile(hostKeys.map((key) => `berth ${key}\n`).join(''))}`,
     'GlobalKnownHostsFile=/dev/null',
-    'StrictHostKeyChecking=yes',
     'CheckHostIP=no',
     'UpdateHostKeys=no',
     'BatchMode=yes',
     'ConnectTimeout=8',
   ];
-  return { destination, forward, options };
 }
 
 /** ssh reads keys only from files. Returns the path as an option of ssh spells it. */

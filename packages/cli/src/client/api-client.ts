@@ -92,7 +92,7 @@ export class ApiClient implements Disposable {
 
   /** A client for the same user on another server, and no other. It is closed with this client. */
   at(server: string, saved?: SavedServer): ApiClient {
-    const access = { ...this.#access, server, servers: saved && [saved] };
+    const access = { ...this.#access, server, servers: saved && [saved], search: undefined };
     return new ApiClient(access, { agent: this.#agent.child(access), warn: this.#warn });
   }
 

@@ -133,7 +133,7 @@ export class ClusterAgent extends Agent {
   async #connect(servers: readonly SavedServer[], trust: CertificateTrust): Promise<TLSSocket> {
     await this.#first;
     const { connectToAny } = await import('./server-routes.ts');
-    const { route, socket } = await connectToAny(servers, trust, this.#closing.signal);
+    const { route, socket } = await connectToAny(servers, trust, this.#closing.signal, this.#access.search);
     routes.set(socket, route);
     return tuned(socket);
   }

@@ -3,13 +3,16 @@ import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { decodeYamlText, readYaml } from '@berth/api/basics';
 import { type SavedServer, savedCluster } from './saved-servers.ts';
+import type { ServerSearch } from './server-search.ts';
 
 /** The address and credentials of one user for one cluster. Certificates and keys are PEM. */
 export interface ClusterAccess {
   readonly server: string;
   /** If present, connections go to any of these. */
   readonly servers?: readonly SavedServer[] | undefined;
-  /** Where those are saved. */
+  /** Only from `BERTH_ACCESS`: finds other servers if those do not respond. */
+  readonly search?: ServerSearch | undefined;
+  /** Where the servers are saved. */
   readonly savedIn?: { readonly path: string; readonly context: string };
   readonly ca: string | undefined;
   readonly clientCertificate: string | undefined;

@@ -5,6 +5,8 @@ export interface SshTarget {
   readonly options: readonly string[];
   /** `host:port` of the API, as that machine reaches it. */
   readonly forward: string;
+  /** The machine may be anyone's, so ssh reads no configuration, which could offer it keys or an agent. */
+  readonly isUnverified?: boolean;
 }
 
 /** A server that `berth server add` has recorded in a kubeconfig. */

@@ -6,6 +6,7 @@ import type { TLSSocket } from 'node:tls';
 import { type CertificateTrust, messageOf, realWorld, writeFileAtomicallySync } from '@berth/world';
 import { userCache } from '../machine/user-cache.ts';
 import type { SavedServer, SshTarget } from './saved-servers.ts';
+import type { ServerSearch } from './server-search.ts';
 import { canAsk, openTunnel } from './ssh-tunnel.ts';
 
 /** One way to a server: through SSH if `ssh` is set, and otherwise directly. */
@@ -29,67 +30,150 @@ const timeoutMs = { direct: 10_000, ssh: 30_000, asking: 120_000 } as const;
 /** A server without a leader is taken if no ready one has been found this long after it. */
 const unreadyWaitMs = 5_000;
 
+/** After this time, a name counts as having no address. */
+const lookupTimeoutMs = 10_000;
+/** Further routes of a search are not tried. An address has two. */
+const foundRoutesMax = 32;
+
 const labelOf = ({ ssh, url }: Route): string => (ssh === undefined ? url : `ssh ${ssh.destination}`);
+const routesOf = ({ ssh, url }: SavedServer): readonly Route[] =>
+  ssh === undefined ? [{ url }] : [{ url }, { url, ssh }];
 
 /**
- * Connects to the first ready server that proves its identity: directly, or else through SSH, or else to the next server.
- * The route that worked last is tried without delay, also by later commands. If no server is ready, any is taken.
+ * Connects to the first ready server that proves its identity: directly, or else through SSH, or else to the next server,
+ * or else to one that `search` finds. The route that worked last is tried without delay, also by later commands. If no
+ * server is ready, any is taken.
  */
 export async function connectToAny(
   servers: readonly SavedServer[],
   trust: CertificateTrust,
   signal: AbortSignal,
+  search?: ServerSearch,
 ): Promise<Connection> {
   const memory = routeMemory(servers);
   const isLast = (route: Route): boolean => labelOf(route) === memory.last;
   const routes = servers
-    .map(({ ssh, url }): readonly Route[] => (ssh === undefined ? [{ url }] : [{ url }, { url, ssh }]))
+    .map(routesOf)
     .toSorted((a, b) => Number(b.some(isLast)) - Number(a.some(isLast)))
     .flat();
-  const failures = new Map<Route, string>();
-  /** Routes whose ssh has given up early, as it does if it needs a password. */
-  const refused: Route[] = [];
-  const found = new AbortController();
-  const stop = AbortSignal.any([signal, found.signal]);
-  let connection: Connection | undefined;
-  let unready: Route | undefined;
-  using timers = new DisposableStack();
-  const attempt = async (route: Route, mayAsk = false): Promise<void> => {
-    const startMs = realWorld.clock.monotonicMs();
-    try {
-      const socket = await handshake(route, trust, { mayAsk, signal: stop, needsReady: servers.length > 1 && !mayAsk });
-      if (stop.aborted) return void socket.destroy();
-      connection = { route, socket };
-      found.abort();
-    } catch (error) {
-      failures.set(route, messageOf(error));
-      if (error instanceof NotReady) {
-        if (unready === undefined) timers.use(setTimeout(() => found.abort(), unreadyWaitMs));
-        unready ??= route;
-      } else if (route.ssh && !mayAsk && realWorld.clock.monotonicMs() - startMs < timeoutMs.direct)
-        refused.push(route);
-    }
-  };
-  const attempts: Promise<void>[] = [];
-  for (const [index, route] of routes.entries()) {
-    const started = attempt(route);
-    attempts.push(started);
-    if (!routes.slice(index + 1).some(isLast)) await atMost(headStartMs[route.ssh ? 'ssh' : 'direct'], started);
-  }
-  await Promise.all(attempts);
-  if (connection === undefined && unready !== undefined)
-    return { route: unready, socket: await handshake(unready, trust, { mayAsk: false, signal, needsReady: false }) };
-  // Questions for passwords must come one at a time.
-  if (connection === undefined && canAsk()) for (const route of refused) await attempt(route, true);
-  if (connection === undefined)
-    throw new Error(
-      ['no route works', ...routes.map((each) => `${labelOf(each)}: ${failures.get(each)}`)].join('\n  '),
-    );
-  if (!isLast(connection.route)) memory.save(labelOf(connection.route));
+  using race = new RouteRace(trust, signal, { needsReady: servers.length + (search?.names.length ?? 0) > 1, isLast });
+  const wasFound = memory.last !== undefined && !routes.some(isLast);
+  const early = search && wasFound ? trySearch(race, search, routes) : undefined;
+  if (early !== undefined) await atMost(headStartMs.ssh, early);
+  await race.startInOrder(routes);
+  if (search) await (early ?? trySearch(race, search, routes));
+  const connection = await race.result();
+  if (race.isReady && !isLast(connection.route)) memory.save(labelOf(connection.route));
   return connection;
 }
 
-async function atMost(milliseconds: number, work: Promise<void>): Promise<void> {
+/** Tries all addresses at the same time, because any of them can be dead. A listed route keeps its host key. */
+async function trySearch(race: RouteRace, search: ServerSearch, listed: readonly Route[]): Promise<void> {
+  if (race.stop.aborted) return;
+  const known = new Set(listed.map(labelOf));
+  const knownMax = known.size + foundRoutesMax;
+  const isNew = (route: Route): boolean =>
+    known.size < knownMax && !known.has(labelOf(route)) && Boolean(known.add(labelOf(route)));
+  const tryName = async (name: string): Promise<void> => {
+    const servers = await search.serversAt(name);
+    const lists = servers.map((server) => routesOf(server).filter(isNew));
+    race.failures.set(name, 'it has no other address');
+    if (lists.flat().length > 0) race.failures.delete(name);
+    const last = lists.flat().filter(race.isLast);
+    await race.startInOrder(last);
+    await Promise.all(lists.map((routes) => race.startInOrder(routes.filter((route) => !last.includes(route)))));
+  };
+  const tries = search.names.map((name) => {
+    race.failures.set(name, `no address within ${lookupTimeoutMs / 1_000} s`);
+    return tryName(name).catch((error: unknown) => void race.failures.set(name, messageOf(error)));
+  });
+  await atMost(lookupTimeoutMs, Promise.race([Promise.all(tries), race.stopped]));
+}
+
+/** The attempts for one connection, which all stop when one has succeeded. */
+class RouteRace implements Disposable {
+  /** By the label of a route, or by a DNS name. */
+  readonly failures = new Map<string, string>();
+  readonly isLast: (route: Route) => boolean;
+  readonly stop: AbortSignal;
+  readonly stopped: Promise<unknown>;
+  readonly #trust: CertificateTrust;
+  readonly #signal: AbortSignal;
+  readonly #needsReady: boolean;
+  readonly #found = new AbortController();
+  readonly #attempts: Promise<void>[] = [];
+  /** Routes whose ssh has given up early, as it does if it needs a password. */
+  readonly #refused: Route[] = [];
+  #connection: Connection | undefined;
+  #unready: { readonly route: Route; readonly timer: NodeJS.Timeout } | undefined;
+
+  constructor(
+    trust: CertificateTrust,
+    signal: AbortSignal,
+    { isLast, needsReady }: { readonly needsReady: boolean; readonly isLast: (route: Route) => boolean },
+  ) {
+    this.#trust = trust;
+    this.#signal = signal;
+    this.#needsReady = needsReady;
+    this.isLast = isLast;
+    this.stop = AbortSignal.any([signal, this.#found.signal]);
+    this.stopped = once(this.stop, 'abort');
+  }
+
+  /** Whether the result is more than a last resort. */
+  get isReady(): boolean {
+    return this.#connection !== undefined;
+  }
+
+  /** Gives each route a head start, unless the one that worked last is still to come. */
+  async startInOrder(routes: readonly Route[]): Promise<void> {
+    for (const [index, route] of routes.entries()) {
+      const started = this.#attempt(route);
+      this.#attempts.push(started);
+      if (!routes.slice(index + 1).some(this.isLast)) await atMost(headStartMs[route.ssh ? 'ssh' : 'direct'], started);
+    }
+  }
+
+  async result(): Promise<Connection> {
+    // A late answer for a name adds attempts.
+    for (const attempt of this.#attempts) await attempt;
+    if (this.#connection === undefined && this.#unready !== undefined) {
+      const { route } = this.#unready;
+      const options = { mayAsk: false, signal: this.#signal, needsReady: false };
+      return { route, socket: await handshake(route, this.#trust, options) };
+    }
+    // Questions for passwords must come one at a time.
+    if (this.#connection === undefined && canAsk()) for (const route of this.#refused) await this.#attempt(route, true);
+    if (this.#connection !== undefined) return this.#connection;
+    throw new Error(['no route works', ...this.failures.entries().map((each) => each.join(': '))].join('\n  '));
+  }
+
+  [Symbol.dispose](): void {
+    clearTimeout(this.#unready?.timer);
+    this.#found.abort();
+  }
+
+  async #attempt(route: Route, mayAsk = false): Promise<void> {
+    const startMs = realWorld.clock.monotonicMs();
+    // The error lists the routes in the order of their start.
+    this.failures.set(labelOf(route), 'no response');
+    try {
+      const options = { mayAsk, signal: this.stop, needsReady: this.#needsReady && !mayAsk };
+      const socket = await handshake(route, this.#trust, options);
+      if (this.stop.aborted) return void socket.destroy();
+      this.#connection = { route, socket };
+      this.#found.abort();
+    } catch (error) {
+      this.failures.set(labelOf(route), messageOf(error));
+      const isEarly = realWorld.clock.monotonicMs() - startMs < timeoutMs.direct;
+      if (error instanceof NotReady)
+        this.#unready ??= { route, timer: setTimeout(() => this.#found.abort(), unreadyWaitMs) };
+      else if (route.ssh && !route.ssh.isUnverified && !mayAsk && isEarly) this.#refused.push(route);
+    }
+  }
+}
+
+async function atMost(milliseconds: number, work: Promise<unknown>): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
   using _timer = setTimeout(resolve, milliseconds);
   await Promise.race([work, promise]);

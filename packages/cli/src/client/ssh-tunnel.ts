@@ -41,10 +41,13 @@ export function canAsk(): boolean {
 
 /** A TCP connection to a server's API from its own machine. Only with `mayAsk` does ssh ask for a password. */
 export function openTunnel(
-  { destination, forward, options }: SshTarget,
+  { destination, forward, isUnverified, options }: SshTarget,
   { mayAsk = false }: { readonly mayAsk?: boolean } = {},
 ): Duplex {
-  const flags = sshFlags(mayAsk ? options : ['BatchMode=yes', ...options]);
+  const flags = [
+    ...(isUnverified ? ['-F', '/dev/null'] : []),
+    ...sshFlags(mayAsk ? options : ['BatchMode=yes', ...options]),
+  ];
   // In a process group of its own, ssh outlasts Ctrl-C, after which a command may still have requests to send.
   const child = spawn('ssh', [...flags, '-W', forward, '--', destination], { detached: !mayAsk });
   const { stderr, stdin, stdout } = child;

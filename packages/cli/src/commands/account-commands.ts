@@ -46,6 +46,10 @@ export function accountCommands(
       .option('--deploy <stack...>', 'stacks that the user may deploy and operate; they need not exist yet')
       .option('--read <stack...>', 'stacks that the user may only read, without their secrets')
       .option('--allow-host-access', 'let the stacks of --deploy use bind mounts and privileges, which can give root')
+      .option(
+        '--dns-name <name...>',
+        'DNS names at which the value finds later servers (default: the hosts of the stacks)',
+      )
       .option('--group <name...>', 'groups of the user, to which roles can be bound');
   accounts
     .command('revoke <name>')

@@ -61,6 +61,7 @@ export async function addAccount(
   if (!URL.canParse(server) || new URL(server).protocol !== 'https:')
     throw new Error(`--server must look like https://10.0.0.1:6443, got "${server}"`);
   if (allowHostAccess && deploy === undefined) throw new Error('--allow-host-access needs --deploy');
+  if (flags.dnsName && !deploy && !read) throw new Error('--dns-name needs --deploy or --read');
   const issue = () => issueCertificate(client, { name, accountType }, flags);
   if (deploy !== undefined || read !== undefined)
     return (await import('../access/stack-access.ts')).grantStackAccess(client, terminal, { name, issue }, flags);

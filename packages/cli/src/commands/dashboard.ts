@@ -31,6 +31,10 @@ export async function dashboard(client: ApiClient, terminal: Terminal): Promise<
     terminal.error(
       `Your browser may not trust this cluster's certificate. Its SHA-256 fingerprint is:\n${fingerprint}`,
     );
+  if (route?.ssh?.isUnverified)
+    terminal.error(
+      'BERTH_ACCESS has no host key for this server, so compare that fingerprint before you accept the certificate.',
+    );
   if (forward === undefined) return 0;
   using stop = stopSignal();
   terminal.error('The dashboard is forwarded through SSH while this command runs. Press Ctrl-C to stop it.');

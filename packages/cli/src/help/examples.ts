@@ -224,7 +224,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'admin revoke': ['berth admin revoke jane'],
   'user add': [
     'berth user add ci-shop --deploy shop --ttl 365d',
-    'berth user add jane --deploy blog --read shop',
+    'berth user add jane --deploy blog --read shop --dns-name servers.example.com',
     'berth user add alex --group shop-team > alex.kubeconfig',
   ],
   'user list': ['berth user list'],

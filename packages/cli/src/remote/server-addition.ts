@@ -3,6 +3,7 @@ import { isIPv4, isIPv6 } from 'node:net';
 import { resolve } from 'node:path';
 import { splitAddress } from '@berth/api';
 import { certificatesIn, messageOf } from '@berth/world';
+import { copyAccounts } from '../access/account-copies.ts';
 import { ApiClient, ApiFailure } from '../client/api-client.ts';
 import { defaultKubeconfig, type KubeconfigContext, loadKubeconfig, serverKubeconfig } from '../client/kubeconfig.ts';
 import { readMembers } from '../client/members.ts';
@@ -121,6 +122,8 @@ export async function addServer(
       },
   );
   if (path !== serverKubeconfig) updateContext(path, contextName, selected(addition, all));
+  using listed = new ApiClient(loadKubeconfig(path, contextName));
+  await copyAccounts(listed.withRetries(world), terminal, name, flags);
   await restored?.prepare(client.withRetries(world));
   const args = [...serverUrls(servers).flatMap((url) => ['--server', url]), ...plan.agentArgs];
   await ensureService(addition, 'agent', { program, client: client.withRetries(world), args });

@@ -27,6 +27,7 @@ export async function showHosts(context: StackContext): Promise<void> {
     ingresses = await read();
   }
   const hosts = new Set(ingresses.flatMap(({ spec }) => spec?.rules ?? []).flatMap(({ host }) => host ?? []));
+  context.client.access.search?.remember([...ingresses.flatMap(addressesOf), ...hosts]);
   const deployments = await objectsOf<StackObject & Deployment>(context, resources.deployments, selectorOf(stack));
   const idle = deployments.filter(({ spec }) => spec.replicas === 0).map(serviceOf);
   const reports = await Promise.all(ingresses.map((each) => reportsOf(each, context, { hosts, idle })));
