@@ -9,7 +9,7 @@ export const accessGuards: readonly GuardGroup[] = [
   },
   {
     name: 'SSH keys of a new server',
-    code: { 'cli/src/access/account-keys.ts': { only: ['keysToCopy'] } },
+    code: { 'cli/src/remote/account-keys.ts': { only: ['keysToCopy'] } },
     tests: ['cli/test/account-keys.test.ts'],
   },
   {

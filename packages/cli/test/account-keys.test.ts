@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { accountOf, authorizedKey, keysToCopy } from '../src/access/account-keys.ts';
+import { accountOf, authorizedKey, keysToCopy } from '../src/remote/account-keys.ts';
 
 const line = (user: string, key: string, forward = '127.0.0.1:6443'): string =>
   `${accountOf(user)} ${authorizedKey(forward, `ssh-ed25519 ${key}`)}`;

@@ -7,11 +7,11 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { freePorts, temporaryDirectory } from '@berth/testing';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { copyAccounts } from '../src/access/account-copies.ts';
-import { accountOf } from '../src/access/account-keys.ts';
 import { type AccessValue, decodeAccess, encodeAccess } from '../src/client/access-value.ts';
 import { ApiClient } from '../src/client/api-client.ts';
 import { addAccount, type NewAccountFlags, revokeAccount } from '../src/commands/account.ts';
+import { copyAccounts } from '../src/remote/account-copies.ts';
+import { accountOf } from '../src/remote/account-keys.ts';
 import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
 import { type SshMachine, startSshMachine } from './ssh-machine.ts';
 

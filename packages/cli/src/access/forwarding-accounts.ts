@@ -4,26 +4,12 @@ import { type AccessServer, type ForwardingAccount, sshTargetOf } from '../clien
 import type { ApiClient } from '../client/api-client.ts';
 import type { SavedServer, SshTarget } from '../client/saved-servers.ts';
 import { openTunnel } from '../client/ssh-tunnel.ts';
+import { accountOf, addKeys } from '../remote/account-keys.ts';
 import { SshHost } from '../remote/ssh.ts';
-import { type AccountKeys, accountOf, authorizedKey } from './account-keys.ts';
 import type { SshKeyPair } from './ssh-key.ts';
 
 /** After this time, a new key counts as not working. */
 const probeTimeoutMs = 30_000;
-
-/**
- * Root owns the account's files. The password `*` matches nothing, and sshd does not regard it as a lock. Other types of
- * host keys are used only without an Ed25519 key, because they make the value longer.
- */
-const addition = `PATH="$PATH:/usr/sbin:/sbin"; home=/home/$1; umask 022
-id "$1" >/dev/null 2>&1 ||
-  useradd --system --no-create-home --home-dir "$home" --shell /bin/false --password '*' --comment "Berth user $2" "$1"
-mkdir -p "$home/.ssh"
-shift 2
-for line; do grep -qsxF -- "$line" "$home/.ssh/authorized_keys" || printf '%s\\n' "$line" >>"$home/.ssh/authorized_keys"; done
-! command -v restorecon >/dev/null || restorecon -R "$home"
-set -- /etc/ssh/ssh_host_ed25519_key.pub; [ -e "$1" ] || set -- /etc/ssh/ssh_host_*_key.pub
-echo "berth-host-keys=$(awk '{ printf "%s %s,", $1, $2 }' "$@")"`;
 
 /** Removes the keys that contain `$2`, and the account with its last key. Its connections end after no new one can begin. */
 const removal = `PATH="$PATH:/usr/sbin:/sbin"; home=/home/$1
@@ -39,16 +25,6 @@ echo berth-removed=yes`;
 
 function hostOf({ destination, options }: SshTarget): SshHost {
   return new SshHost(destination, { sshOption: options });
-}
-
-/** Creates the account if it is missing, and adds the keys that it lacks. Returns the machine's host keys. */
-export async function addKeys(host: SshHost, forward: string, { keys, user }: AccountKeys): Promise<readonly string[]> {
-  const values = await host.values(addition, [
-    accountOf(user),
-    user,
-    ...keys.map((key) => authorizedKey(forward, key)),
-  ]);
-  return (values.get('host-keys') ?? '').split(',').filter(Boolean);
 }
 
 /** Lets the key reach the API on the machine of a server. Rejects, and removes the key again, unless that works. */

@@ -3,13 +3,13 @@ import { isIPv4, isIPv6 } from 'node:net';
 import { resolve } from 'node:path';
 import { splitAddress } from '@berth/api';
 import { certificatesIn, messageOf } from '@berth/world';
-import { copyAccounts } from '../access/account-copies.ts';
 import { ApiClient, ApiFailure } from '../client/api-client.ts';
 import { defaultKubeconfig, type KubeconfigContext, loadKubeconfig, serverKubeconfig } from '../client/kubeconfig.ts';
 import { readMembers } from '../client/members.ts';
 import { canSaveOption, type SavedCluster, type SavedServer, savedCluster } from '../client/saved-servers.ts';
 import { typed } from '../installation.ts';
 import { flagValue } from '../service/flag-value.ts';
+import { copyAccounts } from './account-copies.ts';
 import { type ChoiceFlags, type ClusterChoice, chooseCluster, type LocalClusters } from './cluster-choice.ts';
 import { closedPortNotes } from './cluster-ports.ts';
 import {

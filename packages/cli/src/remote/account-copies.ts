@@ -1,15 +1,13 @@
 import { messageOf } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
 import type { SshTarget } from '../client/saved-servers.ts';
-import { SshHost, type SshOptions } from '../remote/ssh.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { keysToCopy, type UserState } from './account-keys.ts';
-import { addKeys } from './forwarding-accounts.ts';
+import { addKeys, keysToCopy, type UserState } from './account-keys.ts';
+import { SshHost, type SshOptions } from './ssh.ts';
 
-const listing = `for file in /home/berth-*/.ssh/authorized_keys; do
-  [ -f "$file" ] || continue
-  account=\${file#/home/}
-  sed "s/^/berth-key=\${account%%/*} /" "$file"
+const listing = `cd /home 2>/dev/null || exit 0
+for account in berth-*; do
+  [ ! -f "$account/.ssh/authorized_keys" ] || sed "s/^/berth-key=$account /" "$account/.ssh/authorized_keys"
 done`;
 
 /**
