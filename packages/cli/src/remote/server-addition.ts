@@ -9,6 +9,7 @@ import { readMembers } from '../client/members.ts';
 import { canSaveOption, type SavedCluster, type SavedServer, savedCluster } from '../client/saved-servers.ts';
 import { typed } from '../installation.ts';
 import { flagValue } from '../service/flag-value.ts';
+import { copyAccounts } from './account-copies.ts';
 import { type ChoiceFlags, type ClusterChoice, chooseCluster, type LocalClusters } from './cluster-choice.ts';
 import { closedPortNotes } from './cluster-ports.ts';
 import {
@@ -121,6 +122,8 @@ export async function addServer(
       },
   );
   if (path !== serverKubeconfig) updateContext(path, contextName, selected(addition, all));
+  using listed = new ApiClient(loadKubeconfig(path, contextName));
+  await copyAccounts(listed.withRetries(world), terminal, name, flags);
   await restored?.prepare(client.withRetries(world));
   const args = [...serverUrls(servers).flatMap((url) => ['--server', url]), ...plan.agentArgs];
   await ensureService(addition, 'agent', { program, client: client.withRetries(world), args });

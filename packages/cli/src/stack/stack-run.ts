@@ -35,7 +35,7 @@ export async function runInService(
   const { tty, variables } = processSettings(flags);
   const all = await liveServices(context, [], { includesIdle: true });
   const service = resolveService(context, all, name);
-  if (copyRunOf(all.get(service.name)?.workload ?? { metadata: {} }) === 'prepare')
+  if (copyRunOf(service.live.workload) === 'prepare')
     throw new Error(
       `${name} has "run: prepare" in x-berth-copy, and would change the real data. Only previews and refills run it`,
     );
