@@ -13,10 +13,10 @@ interface AxeViolation {
 }
 
 /** Launches the distribution's Chromium. */
-export async function openBrowser(): Promise<Browser> {
+export async function openBrowser(flags: readonly string[] = []): Promise<Browser> {
   const executablePath = execFileSync('sh', ['-c', 'command -v chromium'], { encoding: 'utf8' }).trim();
   // These tests run as root, for which Chromium's sandbox is not available.
-  return await chromium.launch({ executablePath, args: ['--no-sandbox'] });
+  return await chromium.launch({ executablePath, args: ['--no-sandbox', ...flags] });
 }
 
 export interface Visit {

@@ -38,7 +38,8 @@ type DataProblem = Exclude<
   | ('NoLeader' | 'WritesFailing' | 'AdmissionBlocked' | 'QuorumAtRisk' | 'StoreDamaged' | 'SnapshotOverdue')
   | ('ClockSkew' | 'AbandonedServer' | 'HistoryShortened' | 'APIServiceUnavailable' | 'ZoneDown')
   | ('WorkloadUnavailable' | 'WakeFailed' | 'ReplicasNotCreated' | 'JobFailed' | 'ReleaseFailed' | 'ReleaseStalled')
-  | 'ScheduleOverdue'
+  // A long test with a real database follows the remedy of a failed proof.
+  | ('ScheduleOverdue' | 'BackupNotProven')
   | ('LoadBalancerCondition' | 'PublicDnsDegraded' | 'PolicyOverLimit')
 >;
 
