@@ -123,6 +123,7 @@ export { type VolumeNames, volumeNamesOf, withVolumeNames } from './core/v1/volu
 export { hasLongLists } from './earlier-releases/long-lists.ts';
 export { neededFeatures } from './features/feature-table.ts';
 export { type ExpiringCertificate, expiringCertificateAnnotation, expiryMessage } from './health/certificate-health.ts';
+export { proofProblems, stackProofs } from './health/copy-health.ts';
 export { actionTest, dividedProblems, listedProblems, nodeLossConsequences } from './health/problem-order.ts';
 export { releaseProblem, releaseTitle } from './health/release-health.ts';
 export { overdueSchedule } from './health/schedule-health.ts';

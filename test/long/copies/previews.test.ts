@@ -55,7 +55,7 @@ async function visit(path: string, password?: string) {
     robots: response.headers()['x-robots-tag'],
     issuer,
     url: page.url(),
-    text: (await page.innerText('body')).trim(),
+    text: (await page.textContent('body'))?.trim(),
   };
 }
 const password = () => succeed('stack', 'previews', 'shop', '--password');
@@ -131,8 +131,8 @@ test('a service reaches only the destination that the file allows it', async () 
   await run('sh', [
     '-ec',
     `ip netns add outside-host; ip link add outside0 type veth peer name eth0 netns outside-host
-    ip address add 192.0.2.1/24 dev outside0; ip link set outside0 up
-    ip -n outside-host address add 192.0.2.2/24 dev eth0; ip -n outside-host link set eth0 up; ip -n outside-host route add default via 192.0.2.1`,
+    ip address add 203.0.113.249/30 dev outside0; ip link set outside0 up
+    ip -n outside-host address add 203.0.113.250/30 dev eth0; ip -n outside-host link set eth0 up; ip -n outside-host route add default via 203.0.113.249`,
   ]);
   await writeFile(join(directory, 'index.html'), 'outside');
   for (const port of ['8443', '8444']) {
@@ -157,13 +157,13 @@ test('a service reaches only the destination that the file allows it', async () 
     const name = questions[0]?.name ?? '';
     asked.add(name);
     resolver.send(
-      encode({ type: 'response', id, questions, answers: [{ type: 'A', name, ttl: 5, data: '192.0.2.2' }] }),
+      encode({ type: 'response', id, questions, answers: [{ type: 'A', name, ttl: 5, data: '203.0.113.250' }] }),
       port,
       address,
     );
   });
-  await once(resolver.bind(0, '192.0.2.1'), 'listening');
-  const stubDomains = JSON.stringify({ 'outside.test': [`192.0.2.1:${resolver.address().port}`] });
+  await once(resolver.bind(0, '203.0.113.249'), 'listening');
+  const stubDomains = JSON.stringify({ 'outside.test': [`203.0.113.249:${resolver.address().port}`] });
   await cluster.kubectl
     .in('kube-system')
     .apply({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'kube-dns' }, data: { stubDomains } });
@@ -178,7 +178,7 @@ test('a service reaches only the destination that the file allows it', async () 
     ['web', 'login.outside.test:8444'],
     ['web', 'mail.outside.test:8443'],
     ['db', 'login.outside.test:8443'],
-    ['db', '192.0.2.2:8443'],
+    ['db', '203.0.113.250:8443'],
   ] as const)
     expect(await fetched(service, place)).toMatch(/refused.*exit 1$/s);
   expect([...asked]).toEqual(['login.outside.test']);

@@ -1,4 +1,5 @@
 // The phases of `berth stack rollback --data`: the volumes switch before the writes, and are unlocked after them.
+
 import { isFinalPhase, type Pod, resources } from '@berth/api';
 import {
   type ComparedObject,
@@ -16,7 +17,7 @@ import {
 import type { DeployContext } from '../cluster/deploy-context.ts';
 import { stackMembers } from '../cluster/stack-kinds.ts';
 import { applyObject, beginRemoval, manifestOf, objectsOf, type StackObject } from '../cluster/stack-objects.ts';
-import { selectorOf } from '../cluster/stack-scope.ts';
+import { selectorOf, stackCommandLine } from '../cluster/stack-scope.ts';
 import {
   type LaterWorkload,
   laterWorkloads,
@@ -111,6 +112,8 @@ export async function unlockVolumes(run: ReleaseRun): Promise<StatusChange> {
   const restore = await untilRestore(run, () => false);
   terminal.line('the data is restored');
   for (const line of keptDataLines(restore, request.data?.pins)) terminal.line(line);
+  if (!request.details?.refillOf)
+    terminal.line(`To take rows out of the previous data, run "${stackCommandLine('open', context)} --set-aside".`);
   await replaceCrashedPods(context);
   return { message: undefined };
 }

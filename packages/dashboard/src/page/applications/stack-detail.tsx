@@ -12,6 +12,7 @@ import { onDemand } from '../shell/on-demand.tsx';
 import type { Routing } from '../shell/routing.ts';
 import { UrlList } from './address-section.tsx';
 import { ApplicationList } from './application-list.tsx';
+import { ProofNote } from './proof-note.tsx';
 import { ReleaseSection } from './release-section.tsx';
 import { VolumeSection } from './volume-section.tsx';
 
@@ -51,6 +52,7 @@ export function StackDetail({ routing, stack }: { readonly stack: Stack; readonl
       )}
       {schedules === undefined ? null : <Schedules {...{ namespace, routing, schedules }} />}
       {claimNames.length === 0 ? null : <VolumeSection {...{ claimNames, namespace, routing }} />}
+      {claimNames.length === 0 ? null : <ProofNote stack={stack} />}
       <ReleaseSection stack={stack} />
     </article>
   );
