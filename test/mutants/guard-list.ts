@@ -205,6 +205,21 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: ['compose/test/rehearsal-verdicts.test.ts'],
     },
     {
+      name: 'verdict of a proof',
+      code: { 'compose/src/copies/proof-verdicts.ts': {} },
+      tests: ['compose/test/proof-verdicts.test.ts'],
+    },
+    {
+      name: 'deploy of an image update',
+      code: { 'compose/src/updates/update-rules.ts': {} },
+      tests: ['compose/test/update-rules.test.ts'],
+    },
+    {
+      name: 'destinations of a preview',
+      code: { 'node-agent/src/seal/allowed-destinations.ts': {} },
+      tests: ['node-agent/test/seal/allowed-destinations.test.ts'],
+    },
+    {
       name: 'deletion of a copy',
       code: { 'controllers/src/stack-copy.ts': {} },
       tests: ['controllers/test/stack-copy.test.ts'],

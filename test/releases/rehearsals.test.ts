@@ -1,85 +1,10 @@
-// Rehearsals with the real commands, controllers and leader in virtual time. The test plays the nodes' copies of data.
-import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { type ApiObject, type Kind, resources } from '@berth/api';
+import { resources } from '@berth/api';
 import { copySourceOf, hasVerdict } from '@berth/api/internal';
-import { cloneRecordOf, snapshotResources, withCloneRecord } from '@berth/api/volume-copy';
 import { stackReleases } from '@berth/compose';
-import { describe, expect, onTestFinished, test } from 'vitest';
-import { type DeployOptions, deploy } from '../../packages/cli/src/stack/deploy.ts';
-import { readStack } from '../../packages/cli/src/stack/stack-project.ts';
+import { describe, expect, test } from 'vitest';
 import { rollBackStack } from '../../packages/cli/src/stack/stack-rollback.ts';
-import { VirtualCluster } from '../support/commands/virtual-cluster.ts';
-
-const waiting = { dryRun: false, wait: true, timeoutSeconds: 90 };
-
-function shop(version: number, more: object = {}): object {
-  const migrated = { migrate: { condition: 'service_completed_successfully' } };
-  const services = {
-    db: { image: 'db:1', restart: 'always', volumes: ['data:/data'], ports: ['127.0.0.1:5432:5432'] },
-    migrate: { image: `app:${version}`, depends_on: ['db'] },
-    web: {
-      ...{ image: `app:${version}`, depends_on: migrated, ports: ['8080:80'], secrets: ['key'] },
-      ...{ 'x-berth-host': { host: 'shop.test', port: 80 }, deploy: { replicas: 2 } },
-    },
-    nightly: { image: `app:${version}`, 'x-berth-schedule': '* * * * *', profiles: ['never'] },
-  };
-  return { services: { ...services, ...more }, volumes: { data: {} }, secrets: { key: { file: 'compose.json' } } };
-}
-
-async function openShop() {
-  const cluster = await VirtualCluster.open({ modelledNodes: 2 });
-  const directory = mkdtempDisposableSync(join(tmpdir(), 'berth-rehearsal-'));
-  onTestFinished(() => cluster[Symbol.asyncDispose]().finally(directory.remove));
-  const { cache, registry } = cluster.core;
-  const list = <T extends ApiObject>(kind: Kind<T>, namespace?: string) => cache.of(kind).list(namespace);
-  const writes = { requester: { user: 'node', groups: ['system:masters'] }, cause: 'test' };
-  for (const kind of [resources.persistentVolumes, registry.kinds.of(snapshotResources.contents)] as readonly Kind[])
-    cluster.world.timers.every(200, () => {
-      for (const { metadata } of list(kind).filter((each) => cloneRecordOf(each) && !cloneRecordOf(each)?.outcome)) {
-        const done = (each: ApiObject) => {
-          const record = cloneRecordOf(each);
-          return record && withCloneRecord(each, { ...record, outcome: { state: 'done', takenAtMs: 1 } });
-        };
-        void registry.modify(kind, metadata, 'object', done, writes).catch(() => undefined);
-      }
-    });
-  const own = { ...cluster.contextOf({ namespace: 'shop' }), stack: 'shop', namespace: 'shop' };
-  let output: string[] = [];
-  const print = (text = ''): void => void output.push(text);
-  const context = { ...own, terminal: { ...own.terminal, line: print, error: print } };
-  async function run(project: object, options: Partial<DeployOptions> = {}) {
-    output = [];
-    const file = join(directory.path, 'compose.json');
-    writeFileSync(file, JSON.stringify(project));
-    const read = await readStack('shop', { composeFile: [file] }, context.terminal, { hasLocalNodes: false });
-    if (read === undefined) throw new Error(output.join('\n'));
-    const code = await deploy(context, read, { ...waiting, push: false, registryAuth: false, ...options });
-    return { code, output: output.join('\n') };
-  }
-  const copies = () => list(resources.namespaces).filter((each) => copySourceOf(each));
-  /** Without a real node, a deleted volume waits for the removal of its directory. */
-  const leftovers = () =>
-    [
-      ...copies(),
-      ...list(registry.kinds.of(snapshotResources.snapshots)),
-      ...list(registry.kinds.of(snapshotResources.contents)),
-      ...list(resources.secrets, 'shop').filter(({ type }) => type === 'berth.dev/release-plan'),
-      ...list(resources.persistentVolumes).filter(
-        ({ spec, status }) => spec?.claimRef?.namespace !== 'shop' && status?.phase !== 'Released',
-      ),
-    ].map(({ metadata }) => metadata.name);
-  const production = () =>
-    [resources.pods, resources.persistentVolumeClaims, resources.deployments, resources.services].flatMap((kind) =>
-      list(kind as Kind, 'shop').map(({ metadata }) => `${metadata.name} ${metadata.uid} ${metadata.generation}`),
-    );
-  expect((await run(shop(1))).code, output.join('\n')).toBe(0);
-  const untilClean = () => cluster.eventually(async () => expect(leftovers()).toEqual([]));
-  const imageOf = (pod: string, namespace = '') =>
-    cache.of(resources.pods).get(`${namespace}/${pod}`)?.spec.containers[0]?.image;
-  return { cluster, context, copies, imageOf, list, production, run, untilClean, printed: () => output.join('\n') };
-}
+import type { VirtualCluster } from '../support/commands/virtual-cluster.ts';
+import { openShop, shop, waiting } from './copied-shop.ts';
 
 const orders = (rows: number) => [{ place: 'db', name: 'shop', tables: { orders: rows } }];
 
@@ -314,7 +239,7 @@ test.each(moments)('a new leader after request %i reaches the same verdict, and 
   let requests = 0;
   cluster.afterReleaseRequest = () => void (++requests === moment && cluster.replaceLeader(1_000));
   const { code, output } = await run(shop(2), { rehearse: 'only' });
-  expect([code, migrations.size, output.match(/new release/g)?.length, requests > moment]).toEqual([0, 1, 1, true]);
+  expect([code, migrations.size, output.match(/✓ new release/g)?.length, requests > moment]).toEqual([0, 1, 1, true]);
   await untilClean();
 });
 

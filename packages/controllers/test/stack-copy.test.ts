@@ -171,3 +171,35 @@ test('a finalizer keeps no data, and what appears after its copy has gone is del
     ['a'],
   ]);
 });
+
+test('the last passed proof stays, however old it is and however many have failed since', () => {
+  const { begin, names, wait } = shop();
+  const prove = (name: string, phase: string, spec: object = { purpose: 'Proof' }): void => {
+    begin(name, spec).end(phase);
+    wait(dayMs / 2);
+  };
+  prove('earlier', 'Passed');
+  prove('passed', 'Passed');
+  prove('other', 'Passed', { purpose: 'Proof', stack: 'blog' });
+  for (const name of 'abcdef') prove(name, 'Failed');
+  for (const name of 'vwxyz') begin(name).end('Failed');
+  wait(dayMs);
+  expect(names(resource).toSorted()).toEqual([...'bcdef', 'other', 'passed']);
+});
+
+test('previews and opened data stay until they expire, whatever the verdicts of later copies', () => {
+  const { begin, wait, withData } = shop();
+  const names = [...'abcdef'];
+  for (const name of names) {
+    begin(name, { purpose: 'Inspection', keep: true }).end('Failed');
+    wait(1_000);
+  }
+  begin('preview', { purpose: 'Preview', planSha256: '0', preview: { lifetimeSeconds: 3 * 86_400 } }).end('Passed');
+  begin('building', { purpose: 'Preview', preview: { lifetimeSeconds: 3 * 86_400 } });
+  wait(dayMs / 2);
+  expect(withData().toSorted()).toEqual([...names, 'preview']);
+  wait(2 * dayMs);
+  expect(withData()).toEqual(['preview']);
+  wait(dayMs / 2);
+  expect(withData()).toEqual([]);
+});

@@ -32,7 +32,7 @@ afterAll(async () => {
 });
 
 const change = (keys: object = {}) => ({ services: { db: { image, ...keys } } });
-const running = () => succeed('stack', 'exec', 'shop', 'db', 'printenv', 'BUILD');
+const running = () => succeed('stack', 'exec', 'shop', 'db', 'sh', '-c', 'echo $BUILD');
 const updates = (word: string, ...flags: readonly string[]) => berth('stack', 'updates', word, 'shop', ...flags);
 
 /** Only the registry gets the image, although the node shares this engine. */

@@ -110,7 +110,7 @@ test('the orders that a rollback has set aside are opened with the release that 
   expect(await sql('select count(*) from orders')).toBe('0');
   await opened(['--set-aside'], async (copy) => {
     expect([await sql('select sum(id) from orders', ...copy), await invoiceIn(copy)]).toEqual(['15', 'third']);
-    expect(await succeed('stack', 'exec', ...copy, 'shop', 'web', 'printenv', 'VERSION')).toBe('2');
+    expect(await succeed('stack', 'exec', ...copy, 'shop', 'web', 'sh', '-c', 'echo $VERSION')).toBe('2');
   });
 });
 

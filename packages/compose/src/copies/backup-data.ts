@@ -55,7 +55,8 @@ function readBackup<T>({ ports, source }: CopyRun, query: Readonly<Record<string
 /** The release that served when the backup was made, with the configs and secrets of that time. */
 export async function savedStack(run: CopyRun): Promise<SavedStack> {
   const { source } = run;
-  const saved = await readBackup<BackupContents>(run);
+  // Without `replace`, the answer lacks the host directories that the stack still has.
+  const saved = await readBackup<BackupContents>(run, { replace: true });
   const ofKind = <T extends ApiObject>(kind: string) => saved.objects.filter((each): each is T => each.kind === kind);
   const members = saved.objects.filter(
     (each) => each.metadata.labels?.[stackLabel] === source.stack && each.kind !== 'PersistentVolumeClaim',

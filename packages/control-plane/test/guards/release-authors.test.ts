@@ -42,6 +42,41 @@ test('the same holds for the copy of a stack', async () => {
   await expect(authorAfter('status', {}, resources.stackCopies)).rejects.toThrow('only servers write the status');
 });
 
+/** The spec that is stored after an update from `before`. */
+async function specAfter(kind: object, spec: object, before: object, requester: object = ann, operation = 'update') {
+  const draft = { spec };
+  const request = { before: { spec: before }, context: { requester }, kind, name: { name: 'shop' }, operation };
+  if (releaseAdmission.appliesTo(kind as never, operation as never))
+    await releaseAdmission.complete?.(draft as never, request as never);
+  return draft.spec;
+}
+
+test.each([resources.stackCopies, resources.imageWatches])(
+  'whoever changes the spec of a $kind becomes its author',
+  async (kind) => {
+    const stored = { author: { user: 'root' } };
+    expect(await specAfter(kind, stored, stored)).toEqual(stored);
+    expect(await specAfter(kind, { ...stored, keep: true }, stored)).toEqual({ author: ann, keep: true });
+    expect(await authorAfter('create', {}, kind)).toEqual(ann);
+    await expect(authorAfter('status', {}, kind)).rejects.toThrow('only servers write the status');
+  },
+);
+
+test('a schedule has an author only if it starts stacks, and only its controller passes that on', async () => {
+  const { backupSchedules, stackCopies } = resources;
+  const named = { author: { user: 'root' } };
+  for (const operation of ['create', 'update'])
+    expect(await specAfter(backupSchedules, { start: named }, {}, ann, operation)).toEqual({ start: { author: ann } });
+  expect(await specAfter(backupSchedules, { verify: true }, {})).toEqual({ verify: true });
+  const controller = { user: 'system:controller:scheduled-proof', groups: ['system:servers'] };
+  expect(await specAfter(stackCopies, named, {}, controller)).toEqual(named);
+  for (const other of [
+    { ...controller, groups: [] },
+    { ...controller, user: 'system:controller:job' },
+  ])
+    expect(await specAfter(stackCopies, named, {}, other)).toEqual({ author: other });
+});
+
 test('a delegation holds only inside the process, and until it is closed or revoked', async () => {
   let isRevoked = false;
   const delegations = new Delegations(() => isRevoked);
