@@ -1,8 +1,9 @@
-// A shop on a cluster in virtual time, for the tests of its copies. The fixture plays the nodes' copies of data.
+// A shop on a cluster in virtual time, for the tests of its copies. The fixture plays the nodes' proxies and copies of data.
 import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type ApiObject, type Kind, resources } from '@berth/api';
+import { type ApiObject, type Kind, type Node, resources } from '@berth/api';
+import { proxyStatusAnnotation } from '@berth/api/ingress';
 import { copySourceOf } from '@berth/api/internal';
 import { cloneRecordOf, snapshotResources, withCloneRecord } from '@berth/api/volume-copy';
 import { expect, onTestFinished } from 'vitest';
@@ -44,6 +45,16 @@ export async function openShop() {
         void registry.modify(kind, metadata, 'object', done, writes).catch(() => undefined);
       }
     });
+  const proxy = {
+    [proxyStatusAnnotation]: JSON.stringify({ state: 'ready', ports: [10_000, 10_001], challenges: [] }),
+  };
+  for (const { metadata } of list(resources.nodes)) {
+    const withProxy = (node: Node): Node => ({
+      ...node,
+      metadata: { ...node.metadata, annotations: { ...node.metadata.annotations, ...proxy } },
+    });
+    await cluster.world.run(registry.modify(resources.nodes, metadata, 'object', withProxy, writes));
+  }
   const own = { ...cluster.contextOf({ namespace: 'shop' }), stack: 'shop', namespace: 'shop' };
   let output: string[] = [];
   const print = (text = ''): void => void output.push(text);

@@ -23,8 +23,12 @@ test('only peers and the resolver are open, so the metadata address 169.254.169.
   const chain = sets.get('from-pods')?.elements?.get('10.244.1.2')?.replace('jump ', '') ?? '';
   const allowed = chain.replace('from', 'peers');
   expect([...(sets.get(allowed)?.elements?.keys() ?? [])]).toEqual(['10.244.1.2', '10.244.2.2']);
+  const proxies = chain.replace('from', 'proxies');
+  expect([proxies, 'allowed'].map((name) => sets.get(name)?.elements?.size)).toEqual([0, 0]);
   expect(chains.get(chain)?.rules).toEqual([
     `ip daddr @${allowed} return`,
+    `ip daddr @${proxies} ct direction reply return`,
+    'ip saddr . ip daddr . tcp dport @allowed ct direction original return',
     expect.stringMatching(/^ip daddr 10\.244\.0\.0\/16 .* drop$/),
     'goto refuse',
   ]);
