@@ -2,7 +2,7 @@
 import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type ApiObject, type Kind, type Node, resources } from '@berth/api';
+import { type ApiObject, type Kind, type Namespace, type Node, resources, type Stored } from '@berth/api';
 import { proxyStatusAnnotation } from '@berth/api/ingress';
 import { copySourceOf } from '@berth/api/internal';
 import { cloneRecordOf, snapshotResources, withCloneRecord } from '@berth/api/volume-copy';
@@ -10,9 +10,13 @@ import { expect, onTestFinished } from 'vitest';
 import { type DeployOptions, deploy } from '../../packages/cli/src/stack/deploy.ts';
 import { deployPreview, type PreviewFlags } from '../../packages/cli/src/stack/stack-preview.ts';
 import { readStack } from '../../packages/cli/src/stack/stack-project.ts';
-import { VirtualCluster } from '../support/commands/virtual-cluster.ts';
+import { type CommandContext, VirtualCluster } from '../support/commands/virtual-cluster.ts';
 
-export const waiting = { dryRun: false, wait: true, timeoutSeconds: 90 };
+export const waiting: Pick<DeployOptions, 'dryRun' | 'wait' | 'timeoutSeconds'> = {
+  dryRun: false,
+  wait: true,
+  timeoutSeconds: 90,
+};
 
 export function shop(version: number, more: object = {}): object {
   const migrated = { migrate: { condition: 'service_completed_successfully' } };
@@ -28,7 +32,26 @@ export function shop(version: number, more: object = {}): object {
   return { services: { ...services, ...more }, volumes: { data: {} }, secrets: { key: { file: 'compose.json' } } };
 }
 
-export async function openShop() {
+interface Outcome {
+  readonly code: number;
+  readonly output: string;
+}
+
+export interface CopiedShop {
+  readonly cluster: VirtualCluster;
+  readonly context: CommandContext & { readonly stack: string; readonly namespace: string };
+  run(project: object, options?: Partial<DeployOptions>): Promise<Outcome>;
+  preview(name: string, project: object, flags?: Partial<PreviewFlags>): Promise<Outcome>;
+  printed(): string;
+  list<T extends ApiObject>(kind: Kind<T>, namespace?: string): readonly Stored<T>[];
+  copies(): readonly Stored<Namespace>[];
+  imageOf(pod: string, namespace?: string): string | undefined;
+  /** The identities and generations of the stack's own objects. */
+  production(): readonly string[];
+  untilClean(): Promise<void>;
+}
+
+export async function openShop(): Promise<CopiedShop> {
   const cluster = await VirtualCluster.open({ modelledNodes: 2 });
   const directory = mkdtempDisposableSync(join(tmpdir(), 'berth-rehearsal-'));
   onTestFinished(() => cluster[Symbol.asyncDispose]().finally(directory.remove));

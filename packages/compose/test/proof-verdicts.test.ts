@@ -73,5 +73,6 @@ test('the report says what could not be compared, and an unreadable database pro
 
 test('tables that the application creates at its start do not count', () => {
   const [first, other] = [[database({}), database({}, { place: 'blog' })], database({ posts: 1 }, { place: 'wiki' })];
-  expect(firstCounts(first, [database({ migrations: 9 }), other])).toEqual([...first, other]);
+  const newFile = database({ sessions: 0 }, { place: 'volume uploads' });
+  expect(firstCounts(first, [database({ migrations: 9 }), newFile, other])).toEqual([...first, other]);
 });

@@ -68,7 +68,21 @@ function shopFile({
   return { services: { ...changed, ...Object.fromEntries(merged) }, volumes: { data: {} } };
 }
 
-export async function shopSuite(nodes: number) {
+export interface ShopSuite {
+  readonly cluster: ReturnType<typeof suiteWithCluster>;
+  readonly directory: string;
+  berth(...args: readonly string[]): Promise<string>;
+  succeed(...args: readonly string[]): Promise<string>;
+  project(change?: ShopChange, stack?: string): Promise<readonly string[]>;
+  deploy(change?: ShopChange, ...flags: readonly string[]): Promise<string>;
+  sql(statement: string, ...flags: readonly string[]): Promise<string>;
+  get(host: string, path?: string): Promise<string>;
+  proxyOf(port: number): Promise<{ readonly host: string; readonly port: number }>;
+  volumes(): Promise<readonly string[]>;
+  untilNoCopy(own: readonly string[]): Promise<void>;
+}
+
+export async function shopSuite(nodes: number): Promise<ShopSuite> {
   const directory = await mkdtemp(join(tmpdir(), 'berth-copies-'));
   const cluster = suiteWithCluster(async (each) => {
     await buildProgramsImage();

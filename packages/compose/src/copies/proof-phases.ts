@@ -53,6 +53,8 @@ export const inspectionSteps: CopySteps<PastSession> = {
   Starting: startRest,
 };
 
+/** No deploy waits for a proof, and an uncounted table could hide a loss. */
+const proofCountSeconds = 60;
 /** The user came for the data, so a service that does not start is only a warning. */
 const inspectionLimits = { steadyMs: 0, restartsMax: 2, timeoutSeconds: 60 };
 
@@ -123,7 +125,7 @@ async function judgeData(session: PastSession): Promise<StepResult> {
       ...(await verdictOf(session, settled.failures)),
       lines: serviceLines(planned.title, settled.started, settled),
     };
-  const tables = JSON.stringify(await countAfterStart(run, countSeconds));
+  const tables = JSON.stringify(await countAfterStart(run, proofCountSeconds));
   return { phase: 'Starting', backup: { time: run.status.backup?.time ?? '', tables } };
 }
 
@@ -139,7 +141,7 @@ async function judgeServices(session: PastSession): Promise<StepResult> {
   const { failures, found, lines } = await start(session, planned, async () => ({
     answers: await requestPages(run, { routes, wanted: routes }, (each) => (isFailing(each) ? patienceMs(each, 0) : 0)),
     // A server that was not recognized has only started now.
-    tables: await countAfterStart(run, 1),
+    tables: await countAfterStart(run, countSeconds),
   }));
   const tables = firstCounts(tablesIn(backup), found?.tables ?? []);
   const earlier = lastProof(copies, time)?.status?.backup;

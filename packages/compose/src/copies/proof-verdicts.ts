@@ -68,10 +68,11 @@ export function dataVerdict(databases: readonly CountedDatabase[], lines: readon
   return unread && inconclusive(`the tables of ${unread.place} cannot be read: ${unread.problem}`);
 }
 
-/** An application creates tables at its start, so the first count of a place decides. */
+/** An application creates tables at its start, so the later count only adds servers that have started since. */
 export function firstCounts(
   first: readonly CountedDatabase[],
   later: readonly CountedDatabase[],
 ): readonly CountedDatabase[] {
-  return [...first, ...later.filter(({ place }) => !first.some((each) => each.place === place))];
+  const servers = later.filter(({ place }) => !place.startsWith('volume '));
+  return [...first, ...servers.filter(({ place }) => !first.some((each) => each.place === place))];
 }
