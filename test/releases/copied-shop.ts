@@ -12,7 +12,7 @@ import { deployPreview, type PreviewFlags } from '../../packages/cli/src/stack/s
 import { readStack } from '../../packages/cli/src/stack/stack-project.ts';
 import { type CommandContext, VirtualCluster } from '../support/commands/virtual-cluster.ts';
 
-export const waiting: Pick<DeployOptions, 'dryRun' | 'wait' | 'timeoutSeconds'> = {
+export const waiting = {
   dryRun: false,
   wait: true,
   timeoutSeconds: 90,

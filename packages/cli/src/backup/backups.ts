@@ -17,12 +17,14 @@ import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';
 import { omissionLines, omittedMounts } from '../client/omitted-mounts.ts';
+import { save } from '../client/saved-object.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import { type OutputFlags, printJson } from '../terminal/list-output.ts';
+import { progressLines } from '../terminal/progress-display.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { showingPresentVolumes } from '../volume/volume-names.ts';
-import { backupApi, knownTargetObstacle, save } from './targets.ts';
+import { backupApi, knownTargetObstacle } from './targets.ts';
 
 export interface Selection {
   /** Undefined for the whole cluster. */
@@ -134,19 +136,6 @@ async function createBackup(
   else if (isUnverified && phase !== 'Failed' && warning === undefined)
     terminal.error(`backup ${name} was not verified: ${oldServerAdvice}`);
   return phase === 'Completed' && !isInconsistent && !isUnverified ? 0 : 1;
-}
-
-const logIntervalMs = 10_000;
-
-/** Shows a status line on a terminal. Other outputs get a line from time to time. */
-export function progressLines(terminal: Terminal, { clock }: Pick<World, 'clock'>): (text: string) => void {
-  let printedMs = clock.monotonicMs();
-  return (text) => {
-    terminal.status(text);
-    if (terminal.isInteractive || clock.monotonicMs() - printedMs < logIntervalMs) return;
-    printedMs = clock.monotonicMs();
-    terminal.line(text);
-  };
 }
 
 export async function schedule(

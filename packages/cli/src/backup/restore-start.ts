@@ -20,8 +20,8 @@ import { watchRelease } from '../stack/release-watch.ts';
 import { ReviewDialogue, type ReviewFlags } from '../stack/review-dialogue.ts';
 import { type StackContext, stackCommandLine } from '../stack/stack-context.ts';
 import { confirmed } from '../terminal/confirmation.ts';
+import { progressLines } from '../terminal/progress-display.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { progressLines } from './backups.ts';
 
 export interface RestoreContext {
   readonly client: ApiClient;

@@ -11,6 +11,7 @@ import {
 import { targetWriteObstacle } from '@berth/api/internal';
 import { credentialKeys, type RepositoryAccess } from '@berth/restic';
 import type { ApiClient } from '../client/api-client.ts';
+import { save } from '../client/saved-object.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
 export interface AccessFlags {
@@ -124,17 +125,4 @@ export async function enableTarget(client: ApiClient, terminal: Terminal, name: 
   await patchForRestore(client, `${backupApi}/backuptargets/${encodeURIComponent(name)}`, { spec: { readOnly: null } });
   terminal.line(`backup target ${name} accepts backups`);
   return 0;
-}
-
-/** Creates the object at `path`, or replaces everything but its metadata. */
-export async function save(
-  client: ApiClient,
-  path: string,
-  object: object,
-  query: Readonly<Record<string, string>> = {},
-): Promise<void> {
-  const present = await findObject(client, path);
-  await (present === undefined
-    ? client.json({ method: 'POST', path: path.slice(0, path.lastIndexOf('/')), query, body: object })
-    : client.json({ method: 'PUT', path, query, body: { ...object, metadata: present.metadata } }));
 }

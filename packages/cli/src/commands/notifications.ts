@@ -9,8 +9,8 @@ import {
   notificationSettingsOf,
   notificationTestPath,
 } from '@berth/api/health';
-import { save } from '../backup/targets.ts';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+import { save } from '../client/saved-object.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
 export interface NotificationFlags {

@@ -10,7 +10,7 @@ import {
 } from '@berth/api/internal';
 import { found } from '@berth/client';
 import { removeCopy, stackCopyPath } from '@berth/compose/internal';
-import { progressLines } from '../backup/backups.ts';
+import { progressLines } from '../terminal/progress-display.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { RolloutDisplay } from './rollout-display.ts';
 import { exitCodes } from './rollout-report.ts';

@@ -15,7 +15,7 @@ import {
   watchedImages,
   withServing,
 } from '@berth/compose/internal';
-import { save } from '../backup/targets.ts';
+import { save } from '../client/saved-object.ts';
 import { type OutputFlags, printJson } from '../terminal/list-output.ts';
 import { continuedText } from '../terminal/plain-text.ts';
 import { followCopy } from './copy-display.ts';

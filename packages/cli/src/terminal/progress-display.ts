@@ -1,3 +1,4 @@
+import type { World } from '@berth/world';
 import type { Terminal } from './terminal.ts';
 
 /** The progress of one task. */
@@ -42,5 +43,18 @@ export function progressDisplay(terminal: Terminal): ProgressDisplay {
       for (const { mark, name, note } of rows)
         terminal.line(`${terminal.style(styles[mark], marks[mark])} ${name.padEnd(width())}  ${note}`);
     },
+  };
+}
+
+const logIntervalMs = 10_000;
+
+/** Shows a status line on a terminal. Other outputs get a line from time to time. */
+export function progressLines(terminal: Terminal, { clock }: Pick<World, 'clock'>): (text: string) => void {
+  let printedMs = clock.monotonicMs();
+  return (text) => {
+    terminal.status(text);
+    if (terminal.isInteractive || clock.monotonicMs() - printedMs < logIntervalMs) return;
+    printedMs = clock.monotonicMs();
+    terminal.line(text);
   };
 }

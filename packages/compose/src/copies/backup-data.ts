@@ -180,7 +180,7 @@ async function untilRestored(run: CopyRun): Promise<void> {
       const text = `claim ${name} cannot be restored: ${error}`;
       throw error.includes(spaceRefusalText) ? new Error(text) : new BackupFault(text);
     }
-    if (!claims.some(awaitsRestore)) return;
+    if (!claims.some((claim) => awaitsRestore(claim))) return;
     const progress = states.flatMap((each) => (each.progress ? `${each.name}: ${each.progress}` : []));
     await run.save({ message: progress.join('; ') || undefined });
   }

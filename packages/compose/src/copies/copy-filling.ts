@@ -14,8 +14,6 @@ import type { CopyRun } from './copy-run.ts';
 import type { CopyService } from './copy-workloads.ts';
 
 const pollMs = 100;
-/** The condition of a claim has it if its copy is not repeated. */
-const failedCopyAdvice = '. To try again';
 /** The namespace and the claims need no copying, so the copy ends if they take longer. */
 const preparationMs = 60_000;
 
@@ -82,10 +80,8 @@ export async function fillCopy(run: CopyRun, data: CopyData): Promise<readonly R
         ({ spec, status }) => spec?.dataSourceRef && status?.phase !== 'Bound',
       );
       const { message = '', reason } = waiting?.status?.conditions?.[0] ?? {};
-      if (message.includes(failedCopyAdvice))
-        throw new Error(
-          `the data of ${waiting?.metadata.name} cannot be copied: ${message.split(failedCopyAdvice)[0]}`,
-        );
+      if (reason === 'CopyFailed')
+        throw new Error(`the data of ${waiting?.metadata.name} cannot be copied: ${message}`);
       isCopying = reason === 'Provisioning';
       return waiting === undefined || isCopying || message;
     });

@@ -1,8 +1,6 @@
-import { createHash } from 'node:crypto';
 import { ApiError, formatTime, isClientError, resources, type Secret } from '@berth/api';
 import { type AcmeSettings, acmeObjectNames, acmeSettingsOf } from '@berth/api/ingress';
-import { isCopyNamespace } from '@berth/api/internal';
-import { areRoutesCompiled, type CertificateRequest, certificateRequests, routeInputs } from '@berth/controllers';
+import { areRoutesCompiled, certificateRequests, routeInputs } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
 import { KeyedWorkStatus, messageOf, WorkStatus, type World } from '@berth/world';
 import type { Logger } from 'pino';
@@ -12,13 +10,13 @@ import { createServerRequest, generateKeyPair } from '../pki/x509.ts';
 import type { NodeReports } from '../sections/node-reports.ts';
 import { AcmeClient, AcmeError, type PublishChallenges, WildcardError } from './acme-client.ts';
 import { AcmeObjects, type AcmeObjectsOptions, type IssuedCertificate, reportNameOf } from './acme-objects.ts';
+import { type Order, orderOf } from './certificate-order.ts';
 import { certificateIn, fallbackHosts, renewalMs } from './certificate-secrets.ts';
 import {
   attemptCount,
   earliestOrderMs,
   earliestRepeatMs,
   type OrderHistory,
-  type OrderIdentity,
   previewHistoryKey,
   withCertificate,
   withDelay,
@@ -35,13 +33,6 @@ export interface CertificateManagerOptions extends Pick<AcmeObjectsOptions, 'reg
   readonly world: Pick<World, 'clock' | 'failures' | 'timers'>;
   readonly log: Logger;
   readonly recordEvent: RecordEvent;
-}
-
-interface Order extends CertificateRequest {
-  readonly namespace: string;
-  readonly settings: AcmeSettings;
-  readonly identity: OrderIdentity;
-  readonly historyKey: string;
 }
 
 /** Further orders wait. A namespace has one order at a time, so it cannot occupy all of them. */
@@ -398,16 +389,4 @@ export class CertificateManager implements AsyncDisposable {
     const about = { apiVersion, kind, namespace, name: metadata.name, uid: metadata.uid };
     this.#options.recordEvent({ about, type, reason, message, component: 'acme-controller' });
   }
-}
-
-function orderOf(request: CertificateRequest, settings: AcmeSettings, cache: Pick<ObjectCache, 'of'>): Order {
-  const { about, hosts, secretName } = request;
-  // Corrected settings end the delay too.
-  const subject = createHash('sha256')
-    .update(JSON.stringify([settings, hosts]))
-    .digest('hex')
-    .slice(0, 16);
-  const { namespace = '' } = about.metadata;
-  const historyKey = isCopyNamespace(cache.of(resources.namespaces).get(namespace)) ? previewHistoryKey : namespace;
-  return { ...request, namespace, historyKey, settings, identity: { secretName, subject } };
 }

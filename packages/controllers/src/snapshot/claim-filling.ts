@@ -6,6 +6,7 @@ import {
   type StorageClass,
   volumePlacementOf,
 } from '@berth/api';
+import { snapshotPartAnnotation } from '@berth/api/internal';
 import {
   type CloneRecord,
   cloneRecordOf,
@@ -80,6 +81,9 @@ function fillingPlan(claim: Claim, storageClass: StorageClass, view: View, now: 
     record?.outcome?.state === 'failed'
       ? record.outcome.error
       : `volume ${volume.metadata.name} was changed or deleted`;
+  // The StackCopy of such a claim ends with this reason.
+  if (claim.metadata.annotations?.[snapshotPartAnnotation] !== undefined)
+    return { writes: waiting(claim, { type: 'Warning', reason: 'CopyFailed', message: error }, now) };
   return { writes: failed(`${error}. To try again, delete the claim and create it again`) };
 }
 

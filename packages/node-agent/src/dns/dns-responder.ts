@@ -8,13 +8,14 @@ import {
   RECURSION_AVAILABLE,
   TRUNCATED_RESPONSE,
 } from 'dns-packet';
+import type { SealedClient } from '../seal/placeholder-addresses.ts';
 import type { ClusterZone } from './cluster-zone.ts';
 import { dnsAnswer, dnsRcode } from './dns-answer.ts';
 import type { DnsForwarder, ForwardedQuery } from './dns-forwarder.ts';
 import type { DockerClient } from './docker-names.ts';
 import { type Edns, optRecords, readEdns, responseBytesMax, responseCodes } from './edns.ts';
 import { encodeResponse } from './response-encoding.ts';
-import { type SealedClient, sealedAnswer } from './sealed-answer.ts';
+import { sealedAnswer } from './sealed-answer.ts';
 
 interface Query extends Packet {
   readonly edns: Edns | undefined;

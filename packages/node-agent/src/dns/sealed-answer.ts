@@ -1,16 +1,8 @@
 import type { Answer, Question } from 'dns-packet';
+import type { SealedClient } from '../seal/placeholder-addresses.ts';
 import type { ClusterZone } from './cluster-zone.ts';
 import { type DnsAnswer, dnsAnswer, dnsRcode } from './dns-answer.ts';
 import type { DockerClient } from './docker-names.ts';
-
-/** A pod of a sealed namespace. */
-export interface SealedClient {
-  readonly namespace: string;
-  /** The address at which a refused connection shows this outside name. */
-  placeholderFor(name: string): string;
-  /** For a name that the pod may reach: opens the seal for its real addresses, and resolves with those that it may use. */
-  openerFor?(name: string): ((addresses: readonly string[]) => Promise<readonly string[]>) | undefined;
-}
 
 /** In seconds. */
 const ttl = 5;

@@ -15,3 +15,12 @@ export function placeholderOf(name: string, namesByAddress: ReadonlyMap<string, 
     if ((namesByAddress.get(address) ?? name) === name) return address;
   }
 }
+
+/** A pod of a sealed namespace, as the resolver sees it. */
+export interface SealedClient {
+  readonly namespace: string;
+  /** The address at which a refused connection shows this outside name. */
+  placeholderFor(name: string): string;
+  /** For a name that the pod may reach: opens the seal for its real addresses, and resolves with those that it may use. */
+  openerFor?(name: string): ((addresses: readonly string[]) => Promise<readonly string[]>) | undefined;
+}
