@@ -201,6 +201,7 @@ test('the objects, network and usage of a cluster with applications', async () =
     listRequests: { namespace },
     summarizeRequests: { namespace },
     getRequestHistory: { namespace },
+    listStackSurvival: { namespace },
     listUsualPages: { namespace },
     listUnroutedRequests: {},
     summarizeUnroutedRequests: {},

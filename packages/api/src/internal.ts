@@ -109,6 +109,15 @@ export { type ExpiringCertificate, expiringCertificateAnnotation, expiryMessage 
 export { actionTest, dividedProblems, listedProblems, nodeLossConsequences } from './health/problem-order.ts';
 export { releaseProblem, releaseTitle } from './health/release-health.ts';
 export { overdueSchedule } from './health/schedule-health.ts';
+export {
+  type LossOutcome,
+  outcomeText,
+  type StackSurvival,
+  type StackSurvivalList,
+  type SurvivalOutcome,
+  survivalOutcomes,
+  survivalPath,
+} from './health/stack-survival.ts';
 export { problemTexts } from './health/volume-problems.ts';
 export { releaseImages } from './images/release-images.ts';
 export { annotationsBytesMax, annotationsFit } from './meta/v1/object-meta-validation.ts';

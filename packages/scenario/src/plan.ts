@@ -1,3 +1,4 @@
+import type { StackSurvival } from '@berth/api/internal';
 import { Field } from './field-reader.ts';
 import { readScenario, scenarioFields } from './parse-scenario.ts';
 import type { Finding, Report } from './report.ts';
@@ -105,6 +106,8 @@ export interface PlanResult {
   readonly plannedBy: string;
   readonly runs: readonly PlanRun[];
   readonly upgrade?: UpgradeResult;
+  /** What the plan's losses mean for the stacks, before its changes. It does not affect the verdict. */
+  readonly stacks?: readonly StackSurvival[];
   readonly verdict: 'passed' | 'failed' | 'notSettled';
 }
 

@@ -104,7 +104,7 @@ test('a port that another firewall blocks is named before anything is installed,
 
 test('a third server joins after an interruption, and the ports are open only between the machines', async () => {
   await interrupt(third, 'berth-server.service starts');
-  expect(await user.run(...add(third))).toContain('survives the loss of any 1');
+  expect(await user.run(...add(third))).toContain('can still be managed after the loss of any 1');
   expect(readFileSync(join(user.home, '.kube/config'), 'utf8').match(/destination:/g)).toHaveLength(3);
   for (const machine of [first, second, third]) await untilSiteAnswers(machine);
   const direct = [first, second, third].map(({ address }) =>

@@ -26,6 +26,7 @@ const exportedTypes: Readonly<Record<string, readonly string[]>> = {
     'RouteHistoryResponse',
     'RevisionHistoryResponse',
   ],
+  'packages/api/src/health/stack-survival.ts': ['StackSurvivalList'],
   'packages/api/src/requests/request-responses.ts': [
     'RequestList',
     'RequestSummary',

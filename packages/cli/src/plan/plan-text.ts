@@ -1,3 +1,4 @@
+import type { StackSurvival } from '@berth/api/internal';
 import {
   counted,
   durationText,
@@ -9,6 +10,7 @@ import {
   type UpgradeResult,
   type WorkloadResult,
 } from '@berth/scenario';
+import { survivalLines } from '../stack/survival-report.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
@@ -41,6 +43,7 @@ export function planLines(styles: Styles, result: PlanResult, sourceName: string
       ...new Set(runs.flatMap(({ accepted = [] }) => accepted.map(({ message }) => `ACCEPTED  ${message}`))),
       ...shortened(distinct(({ notes = [] }) => notes)).map((text) => `${styles.style('dim', 'NOTE')}  ${text}`),
     ],
+    plannedSurvivalLines(result.stacks ?? []),
     upgrade === undefined ? [] : upgradeLines(styles, upgrade, result.plannedBy),
     [
       ...(runs[0]?.zone === undefined ? podLines(runs) : []),
@@ -51,6 +54,12 @@ export function planLines(styles: Styles, result: PlanResult, sourceName: string
     ],
   ];
   return sections.filter(({ length }) => length > 0).flatMap((lines, index) => (index === 0 ? lines : ['', ...lines]));
+}
+
+function plannedSurvivalLines(stacks: readonly StackSurvival[]): readonly string[] {
+  const more =
+    stacks.length > listedMax ? [`and ${counted(stacks.length - listedMax, 'more stack')}; see -o json`] : [];
+  return [...stacks.slice(0, listedMax).flatMap((each) => survivalLines(each, 'In the present state, if')), ...more];
 }
 
 function scenarioSections(styles: Styles, runs: readonly PlanRun[]): readonly (readonly string[])[] {

@@ -32,6 +32,7 @@ import {
 } from './machine-addition.ts';
 import { addContext, updateContext } from './saved-context.ts';
 import { SshHost } from './ssh.ts';
+import { stackOutlook } from './stack-outlook.ts';
 
 export interface ServerAdditionFlags extends AdditionFlags, ChoiceFlags {
   /** More flags for `berth server install`. */
@@ -135,7 +136,8 @@ export async function addServer(
   for (const note of await closedPortNotes(updated)) terminal.line(note);
   const lines = contextLines({ contextName, path, devKubeconfig: context.devKubeconfig });
   if (restored) return await restored.finish(addition, updated.withRetries(world), lines);
-  for (const line of [...lines, ...nextSteps(addition)]) terminal.line(line);
+  const { statements, steps } = await stackOutlook(updated.withRetries(world), name);
+  for (const line of [...statements, ...lines, ...nextSteps(addition, steps)]) terminal.line(line);
   return 0;
 }
 
@@ -274,7 +276,7 @@ async function toleranceText(client: ApiClient): Promise<string> {
     return `The cluster has ${count} servers, but cannot reach ${lost.join(', ')}. See "berth status".`;
   if (count === 1) return 'The cluster has 1 server. Add two more to survive the loss of a machine.';
   if (count === 2) return 'The cluster has 2 servers, and tolerates no loss yet: it needs both. Add a third server.';
-  return `The cluster has ${count} servers, and survives the loss of any ${Math.floor((count - 1) / 2)}.`;
+  return `The cluster has ${count} servers, and can still be managed after the loss of any ${Math.floor((count - 1) / 2)}.`;
 }
 
 function contextLines({
@@ -288,8 +290,8 @@ function contextLines({
   return lines;
 }
 
-function nextSteps({ machine, name }: Addition): readonly string[] {
-  const lines = [`  ${typed.berth} stack deploy -c compose.yaml NAME`];
+function nextSteps({ machine, name }: Addition, ofStacks: readonly string[]): readonly string[] {
+  const lines = ofStacks.length > 0 ? [...ofStacks] : [`  ${typed.berth} stack deploy -c compose.yaml NAME`];
   if (machine.architecture !== process.arch)
     lines.push(
       `${name} is ${machine.architecture}, and this computer is ${process.arch}. A deploy builds images for the server, for which your Docker needs emulation: Docker Desktop has it, and on Linux the package qemu-user-static.`,

@@ -35,11 +35,18 @@ import { deployedServices } from './deployed-services.ts';
 import { restoreNotes } from './restore-notes.ts';
 import { portRanges } from './rollout-report.ts';
 import { type StackContext, stackCommandLine } from './stack-context.ts';
+import { optionalSurvival, protectionHint, survivalLines } from './survival-report.ts';
 
 type ListContext = Pick<StackContext, 'client' | 'terminal' | 'world'>;
 
-/** `berth stack ls`: the stacks of one namespace or of the cluster. A user who may not list all namespaces gets that of the current context. */
-export async function listStacks({ client, terminal, world }: ListContext, flags: ListFlags = {}): Promise<number> {
+interface FoundStacks {
+  /** By namespace and name. */
+  readonly places: ReadonlyMap<string, { readonly stack: string; readonly namespace: string }>;
+  readonly copies: Awaited<ReturnType<typeof stackCopies>>;
+}
+
+/** The stacks of one namespace or of the cluster. A user who may not list all namespaces gets that of the current context. */
+export async function findStacks(client: StackContext['client'], flags: ListFlags = {}): Promise<FoundStacks> {
   const workloadsIn = async (namespace: string | undefined): Promise<readonly StackObject[]> => {
     const lists = [resources.deployments, resources.daemonSets, resources.jobs, resources.cronJobs].map((kind) =>
       client.json<{ readonly items: readonly StackObject[] }>({
@@ -61,6 +68,12 @@ export async function listStacks({ client, terminal, world }: ListContext, flags
   }
   const copies = (await Promise.all([...places.values()].map((place) => stackCopies({ client, ...place })))).flat();
   for (const copy of copies) places.delete(`${copyNamespace(copy)}/${copy.spec.stack}`);
+  return { places, copies };
+}
+
+/** `berth stack ls`. */
+export async function listStacks({ client, terminal, world }: ListContext, flags: ListFlags = {}): Promise<number> {
+  const { copies, places } = await findStacks(client, flags);
   const stacks = [...places]
     .sort(([one], [other]) => (one < other ? -1 : 1))
     .map(async ([, { namespace, stack }]) => {
@@ -85,10 +98,11 @@ export async function listStacks({ client, terminal, world }: ListContext, flags
 /** `berth stack ps`: lists the services of a stack with their replicas and ports. Exit code 1 if one is not ready. */
 export async function showStack(context: StackContext, { output }: OutputFlags = {}): Promise<number> {
   const { stack, terminal, world } = context;
+  const asked = optionalSurvival(context);
   const [services, releases = []] = await Promise.all([deployedServices(context), releaseObjects(context)]);
   const published = await objectsOf<StackObject & Service>(context, resources.services, selectorOf(stack));
   const items = [...services].map(([name, live]) => serviceItem(name, live, published, world.clock.wallMs()));
-  if (output === 'json') printJson(terminal, { items });
+  if (output === 'json') printJson(terminal, { items, survival: await asked });
   else for (const line of serviceTables(items, world.clock.wallMs())) terminal.line(line);
   const release = currentRelease(releases);
   const problem = releaseProblem(release);
@@ -105,6 +119,9 @@ export async function showStack(context: StackContext, { output }: OutputFlags =
     const overdue = workload.kind === 'CronJob' ? overdueSchedule(workload, world.clock.wallMs()) : undefined;
     if (overdue) terminal.error(`Warning: ${name} is overdue: ${overdue.message}. ${overdue.action}`);
   }
+  const survival = output === 'json' ? undefined : await asked;
+  for (const line of survival ? ['', ...survivalLines(survival), ...protectionHint(survival)] : [])
+    terminal.error(line);
   // The replicas behind a host that gives only errors are ready.
   const hasFailedHost = (release?.status?.failedHosts ?? []).length > 0;
   return !hasFailedHost && items.every(({ state }) => state === 'ready') ? 0 : 1;

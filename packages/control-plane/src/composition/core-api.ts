@@ -34,6 +34,7 @@ import { usageHistoryRoutes } from '../rest/metrics/usage-history-routes.ts';
 import { usageRoutes } from '../rest/metrics/usage-routes.ts';
 import { placementRoutes } from '../rest/placement-routes.ts';
 import type { ApiServerOptions, RouteExtension } from '../rest/server-options.ts';
+import { survivalRoute } from '../rest/survival-route.ts';
 import type { SchedulerConfig } from '../scheduling/placement-engine.ts';
 import { PlacementQuestions } from '../scheduling/placement-questions.ts';
 import type { NodeReports } from '../sections/node-reports.ts';
@@ -156,7 +157,9 @@ function coreRoutes(app: FastifyInstance, server: HandlerDependencies, core: Cor
   sealRoute(app, server);
   certificateRoute(app, server);
   issuerRoutes(app, { tokens, apiAddress: self.apiAddress });
-  placementRoutes(app, server, new PlacementQuestions({ cache, schedulers, timers, podFailures: core.podFailures }));
+  const questions = new PlacementQuestions({ cache, schedulers, timers, podFailures: core.podFailures });
+  placementRoutes(app, server, questions);
+  survivalRoute(app, server, { questions, isSimulated: ports.network !== undefined });
   exportRoutes(app, server, { ...ports, settings: core.settings, caBundle: core.signer.trusted }, ports.planner);
   app.get('/metrics', async (_request, reply) => reply.type(metrics.contentType).send(await metrics.metrics()));
 }

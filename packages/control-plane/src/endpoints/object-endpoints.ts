@@ -192,6 +192,19 @@ export const placementEndpoints: EndpointGroup = {
       response: json('NodeLoss'),
     },
     {
+      id: 'listStackSurvival',
+      method: 'GET',
+      path: '/survival/{namespace}',
+      summary: 'States [what happens to each stack](stack-survival.md) if one machine is lost.',
+      callers: { kind: 'objects', permission: '`list` on `pods` and `persistentvolumeclaims`' },
+      stability: 'stable',
+      parameters: {
+        namespace: { description: 'The namespace of the stacks.' },
+        stack: { description: 'Selects one stack.' },
+      },
+      response: json('StackSurvivalList'),
+    },
+    {
       ...administered,
       id: 'getRebalancing',
       method: 'GET',

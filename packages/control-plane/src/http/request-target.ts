@@ -79,7 +79,12 @@ function nonResourceTarget(method: string, path: string): RequestTarget {
   const equivalent =
     archive ??
     (method === 'GET'
-      ? (explainedPod(path) ?? listedLogs(path) ?? loggedRequests(path) ?? measuredObjects(path) ?? apiSchemas(path))
+      ? (explainedPod(path) ??
+        judgedStacks(path) ??
+        listedLogs(path) ??
+        loggedRequests(path) ??
+        measuredObjects(path) ??
+        apiSchemas(path))
       : (restoredClaim(path) ?? sealedNamespace(path)));
   // It waits for nodes that read gigabytes.
   const isSummary = loggedRequests(path) !== undefined && path.endsWith('/summary');
@@ -103,6 +108,13 @@ function explainedPod(path: string): Access | undefined {
   const [, namespace, name] = /^\/berth\/v1\/explain\/([-a-z0-9]+)\/([-.a-z0-9]+)\/?$/.exec(path) ?? [];
   if (namespace === undefined || name === undefined) return undefined;
   return { verb: 'get', path, resource: { group: '', version: 'v1', plural: 'pods', namespace, name } };
+}
+
+/** A user who may list the pods of a namespace sees their nodes already. */
+function judgedStacks(path: string): Access | undefined {
+  const [, namespace] = /^\/berth\/v1\/survival\/([-a-z0-9]+)\/?$/.exec(path) ?? [];
+  if (namespace === undefined) return undefined;
+  return { verb: 'list', path, resource: { group: '', version: 'v1', plural: 'pods', namespace } };
 }
 
 /** A user who may update a claim may give it back its deleted data. */

@@ -117,6 +117,16 @@ export class PlacementQuestions {
     return (await this.#ask((session) => groups.map((nodes) => session.nodeLoss(nodes).stranded))).answer;
   }
 
+  /** For each group of nodes, where the replacements of its pods would go if only that group were lost, by UID. */
+  async replacements(groups: readonly (readonly string[])[]): Promise<readonly ReadonlyMap<string, string>[]> {
+    const placedBy = (session: Session, nodes: readonly string[]): ReadonlyMap<string, string> => {
+      const placed = new Map<string, string>();
+      session.nodeLoss(nodes, (uid, nodeName) => placed.set(uid, nodeName));
+      return placed;
+    };
+    return (await this.#ask((session) => groups.map((nodes) => placedBy(session, nodes)))).answer;
+  }
+
   /** For each new pod by itself: why it would stay pending, or undefined. */
   async refusals(newPods: readonly Pod[]): Promise<readonly (string | undefined)[]> {
     const refusalOf = (session: Session, pod: Pod): string | undefined => {

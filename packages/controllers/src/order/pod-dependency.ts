@@ -207,6 +207,10 @@ function find(dependency: PodDependency, namespace: string | undefined, view: Vi
 }
 
 /** One replica may be unavailable, so that a lost node does not prevent other workloads from starting. */
+export function availableNeeded(wanted: number): number {
+  return Math.min(wanted, Math.max(1, wanted - 1));
+}
+
 function unmetReasons(dependency: StartDependency, namespace: string | undefined, view: View): readonly string[] {
   const { kind, until } = dependency;
   const displayName = dependencyName(dependency);
@@ -227,7 +231,7 @@ function unmetReasons(dependency: StartDependency, namespace: string | undefined
   if (wanted === 0 && wakerOf(view, found) !== undefined) return [`${displayName} sleeps, and is being woken`];
   if (until === 'started') return wanted === 0 ? [] : unstarted();
   const available = (kind === 'DaemonSet' ? status.numberAvailable : status.availableReplicas) ?? 0;
-  return available >= Math.min(wanted, Math.max(1, wanted - 1))
+  return available >= availableNeeded(wanted)
     ? []
     : [`${displayName} has ${available} of ${wanted} replicas available`];
 }

@@ -249,6 +249,13 @@ export function refreshInMs(group: StandbyGroup, view: View, now: Now): number {
   );
 }
 
+/** The age that the copies reach with the schedule of `refreshInMs`, if each refresh takes as long as the last one. */
+export function standbyAgeMaxMs(members: readonly StandbyMember[]): number {
+  const intervalMs = 1_000 * Math.min(...members.map(({ request }) => request.intervalSeconds));
+  const durationMs = Math.max(...members.map(({ standby }) => standby.complete?.durationMs ?? 0));
+  return Math.max(intervalMs, 2 * durationMs + restMs);
+}
+
 /** Starts a refresh if one is due. If the plan is interrupted, the next one starts another refresh. */
 export function refreshWrites(group: StandbyGroup, view: View, now: Now): readonly Write[] {
   const members = refreshedMembers(group);

@@ -26,6 +26,7 @@ import { promoteCanaries } from './canary-promotion.ts';
 import { freeCapacity, missingCapacity } from './capacity.ts';
 import { changesBeforeFaults, comparedReport, hasChanges } from './compared-report.ts';
 import { assumed, noteOutsideParts, noteUnusedAssumptions, notSimulated, rolledBack } from './model-limits.ts';
+import { plannedSurvival } from './planned-survival.ts';
 import { hasZoneFaults, unjudgedIn, withoutUnjudged } from './unjudged-checks.ts';
 import { checkUpgrade } from './upgrade-check.ts';
 
@@ -108,6 +109,7 @@ export async function planForks(state: ForkState, request: PlanRequest, host: Pl
   let unused: Fork | undefined = await forks.start();
   const zones = request.eachZone ? zonesOf(unused) : [undefined];
   if (zones.length === 0) throw new ScenarioError('no node that you may list has a zone, so no zone can be lost');
+  const stacks = await plannedSurvival(unused, request);
   const runs: PlanRun[] = [];
   let ofChanges: readonly Finding[] | undefined;
   for (const zone of zones)
@@ -130,6 +132,7 @@ export async function planForks(state: ForkState, request: PlanRequest, host: Pl
     source: state.source,
     plannedBy: serverVersion['gitVersion'] ?? '',
     runs,
+    ...(stacks.length > 0 && { stacks }),
     ...(request.upgrade ? { upgrade: await checkUpgrade(state) } : {}),
   };
   return withAccepted({ ...result, verdict: verdictOf(result) }, request.accept ?? []);

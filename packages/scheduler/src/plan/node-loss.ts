@@ -20,7 +20,12 @@ const unreachable = { key: 'node.kubernetes.io/unreachable', effect: 'NoExecute'
  * Simulates the loss of nodes. The nodes are tainted as unreachable, and pods that do not tolerate that are placed
  * again as if they were new, highest priority first. No pods are preempted for them.
  */
-export function tryNodeLoss(cluster: Cluster, slots: readonly number[], classOf: (pod: PodId) => PodClass): NodeLoss {
+export function tryNodeLoss(
+  cluster: Cluster,
+  slots: readonly number[],
+  classOf: (pod: PodId) => PodClass,
+  onPlace?: (uid: string, nodeName: string) => void,
+): NodeLoss {
   using simulation = new Simulation(cluster);
   for (const slot of slots) simulation.relabel(slot, lost(cluster.nodes.facts[slot] as NodeFacts));
   const leaving = slots.flatMap((slot) => cluster.podsOn(slot)).filter((pod) => leaves(cluster, pod));
@@ -31,7 +36,10 @@ export function tryNodeLoss(cluster: Cluster, slots: readonly number[], classOf:
     const podClass = classOf(pod);
     const slot = podClass.best();
     if (slot < 0) stranded.push(cluster.pods.uids[pod] as string);
-    else simulation.place(pod, slot, podClass.chooseDevices(slot));
+    else {
+      simulation.place(pod, slot, podClass.chooseDevices(slot));
+      onPlace?.(cluster.pods.uids[pod] as string, (cluster.nodes.facts[slot] as NodeFacts).name);
+    }
   }
   return { moved: leaving.length - stranded.length, stranded };
 }

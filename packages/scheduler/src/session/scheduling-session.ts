@@ -196,11 +196,11 @@ class SchedulingSession implements Session {
     return result;
   }
 
-  nodeLoss(names: readonly string[]): NodeLoss {
+  nodeLoss(names: readonly string[], onPlace?: (uid: string, nodeName: string) => void): NodeLoss {
     const { nodes } = this.#cluster;
     nodes.order.settle();
     const slots = names.map((name) => nodes.slotOf(name)).filter((slot) => slot >= 0);
-    return tryNodeLoss(this.#cluster, slots, (pod) => this.#decisions.classOf(pod));
+    return tryNodeLoss(this.#cluster, slots, (pod) => this.#decisions.classOf(pod), onPlace);
   }
 
   planMoves(limits: RebalanceLimits): RebalancePlan {

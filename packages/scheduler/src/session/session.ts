@@ -86,7 +86,7 @@ export interface Session {
   /** How many more pods like this one fit now, all rules observed. */
   headroom(pod: Pod | SchedulingView, replicasMax: number): Headroom;
   /** What would become of the pods on these nodes if the nodes were lost together. */
-  nodeLoss(names: readonly string[]): NodeLoss;
+  nodeLoss(names: readonly string[], onPlace?: (uid: string, nodeName: string) => void): NodeLoss;
   /** Which pods should run elsewhere; nothing is changed. */
   planMoves(limits: RebalanceLimits): RebalancePlan;
   stats(): SessionStats;

@@ -13,6 +13,7 @@ import type { Routing } from '../shell/routing.ts';
 import { UrlList } from './address-section.tsx';
 import { ApplicationList } from './application-list.tsx';
 import { ReleaseSection } from './release-section.tsx';
+import { SurvivalSection } from './survival-section.tsx';
 import { VolumeSection } from './volume-section.tsx';
 
 const RequestPanel = onDemand('the requests', async () => (await import('../graphs/request-panel.tsx')).RequestPanel);
@@ -51,6 +52,7 @@ export function StackDetail({ routing, stack }: { readonly stack: Stack; readonl
       )}
       {schedules === undefined ? null : <Schedules {...{ namespace, routing, schedules }} />}
       {claimNames.length === 0 ? null : <VolumeSection {...{ claimNames, namespace, routing }} />}
+      <SurvivalSection stack={stack} />
       <ReleaseSection stack={stack} />
     </article>
   );

@@ -1,0 +1,59 @@
+/** From the best to the worst. */
+export const survivalOutcomes = ['Serves', 'Returns', 'NeedsFailover', 'Unknown', 'StaysDown', 'NeedsBackup'] as const;
+
+export type SurvivalOutcome = (typeof survivalOutcomes)[number];
+
+/** The worst that happens to a service of a stack if some machines are lost together. */
+export interface LossOutcome {
+  readonly nodes: readonly string[];
+  readonly outcome: SurvivalOutcome;
+  /** The service that decides. Absent if the stack keeps serving, or the cause is not in a service. */
+  readonly service?: string;
+  /** The volume or the host directory that decides. */
+  readonly volume?: string;
+  /** Why, for people. */
+  readonly reason?: string;
+  /** The writes that the failovers lose, as a time. Absent if no volume fails over. */
+  readonly lossSeconds?: number;
+  /** A standby copy is not being refreshed in time, so `lossSeconds` is no limit. */
+  readonly isLossGrowing?: boolean;
+  /** With `NeedsBackup`: when the last backup of `volume` began, in RFC 3339. Absent if it has none. */
+  readonly backupTime?: string;
+  /** The remaining servers have no quorum, so nothing is replaced and no failover can run. */
+  readonly losesQuorum: boolean;
+}
+
+export interface StackSurvival {
+  readonly stack: string;
+  readonly namespace: string;
+  /** Only the nodes whose loss can affect the stack. */
+  readonly losses: readonly LossOutcome[];
+  /** What the statement does not know or cover. */
+  readonly notes: readonly string[];
+}
+
+export interface StackSurvivalList {
+  readonly items: readonly StackSurvival[];
+}
+
+export function survivalPath(namespace: string): string {
+  return `/berth/v1/survival/${namespace}`;
+}
+
+const headlines: Readonly<Record<SurvivalOutcome, string>> = {
+  Serves: 'keeps serving',
+  Returns: 'returns by itself',
+  NeedsFailover: 'needs a failover',
+  Unknown: 'may stay down',
+  StaysDown: 'stays down',
+  NeedsBackup: 'needs a backup',
+};
+
+/** Such as `needs a failover, and loses at most 5 minutes of writes`. */
+export function outcomeText({ isLossGrowing, lossSeconds, outcome }: LossOutcome): string {
+  if (lossSeconds === undefined) return headlines[outcome];
+  // Rounded up, so that it never states less than can be lost.
+  const minutes = Math.max(1, Math.ceil(lossSeconds / 60));
+  const time = minutes > 180 ? `${Math.ceil(minutes / 60)} hours` : `${minutes} minute${minutes === 1 ? '' : 's'}`;
+  return `${headlines[outcome]}, and loses ${isLossGrowing ? `${time} of writes or more` : `at most ${time} of writes`}`;
+}

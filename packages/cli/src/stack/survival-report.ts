@@ -1,0 +1,61 @@
+import {
+  type LossOutcome,
+  outcomeText,
+  type StackSurvival,
+  type StackSurvivalList,
+  survivalPath,
+} from '@berth/api/internal';
+import { stackCommandLine } from '@berth/compose/internal';
+import type { ApiClient } from '../client/api-client.ts';
+import { cellText } from '../terminal/plain-text.ts';
+
+interface StackPlace {
+  readonly client: ApiClient;
+  readonly namespace: string;
+  readonly stack: string;
+}
+
+/** After this time, `berth stack ps` does without the statement. */
+const optionalMs = 1_000;
+
+export async function readSurvival(
+  { client, namespace, stack }: StackPlace,
+  options: { readonly signal?: AbortSignal } = {},
+): Promise<StackSurvival | undefined> {
+  return (await client.json<StackSurvivalList>({ path: survivalPath(namespace), query: { stack }, ...options }))
+    .items[0];
+}
+
+/** Undefined if the server does not answer in time, denies the request, or is of a release before 0.6.0. */
+export function optionalSurvival(place: StackPlace): Promise<StackSurvival | undefined> {
+  return readSurvival(place, { signal: AbortSignal.timeout(optionalMs) }).catch(() => undefined);
+}
+
+/** One line for each different outcome. */
+export function survivalLines(survival: StackSurvival, opening = 'If'): readonly string[] {
+  const { losses, namespace, notes, stack } = survival;
+  const rows = [...Map.groupBy(losses, (loss) => lossText(loss, survival))].map(
+    ([text, same]) => `  ${same.map(({ nodes }) => nodes.join(' and ')).join(' or ')}: ${text}`,
+  );
+  if (rows.length + notes.length === 0) return [];
+  const title = `${opening} a server is lost, the stack ${stack}${namespace === stack ? '' : ` in ${namespace}`}:`;
+  return [title, ...[...rows, ...notes.map((note) => `  Note: ${note}.`)].map((line) => `  ${cellText(line.trim())}`)];
+}
+
+function lossText(loss: LossOutcome, place: StackSurvival): string {
+  const { losesQuorum, outcome, reason } = loss;
+  const sentences = [outcomeText(loss), ...(reason === undefined ? [] : [reason])];
+  if (outcome === 'NeedsFailover') sentences.push(`Then run "${stackCommandLine('failover', place)}"`);
+  if (losesQuorum && outcome !== 'StaysDown') sentences.push('The cluster cannot be managed without this server');
+  return `${sentences.join('. ')}.`;
+}
+
+export function needsProtection({ losses }: StackSurvival): boolean {
+  return losses.some(({ outcome }) => outcome === 'NeedsBackup');
+}
+
+/** Without a quorum no failover can run, so such a cluster needs servers first. */
+export function protectionHint(survival: StackSurvival): readonly string[] {
+  if (!needsProtection(survival) || survival.losses.some(({ losesQuorum }) => losesQuorum)) return [];
+  return [`"${stackCommandLine('protect', survival)}" keeps standby copies of its data on other servers.`];
+}
