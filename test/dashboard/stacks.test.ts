@@ -90,7 +90,6 @@ test('a stack is one application, which a team can roll back and a viewer can se
     .getByRole('row', { name: /needs a backup site: the volume .*berth stack protect wiki -n shop/ })
     .waitFor();
   await viewer.page.getByText('this cluster is simulated, and makes no standby copies').waitFor();
-  await viewer.page.screenshot({ path: '/tmp/survival.png', fullPage: true }); // SHOT
   await viewer.page.getByRole('link', { name: /^search Deployment/ }).click();
   await viewer.page.getByRole('link', { name: 'Stack wiki' }).waitFor();
   // Chromium also logs every 4xx response.

@@ -105,7 +105,6 @@ test.each(seeds)('the stated survival agrees with the simulated loss of each mac
     const { lossSeconds, outcome = 'Serves', reason } = survival?.losses[0] ?? {};
     const simulated = await simulatedLoss(fork, node);
     const context = `${node}: ${reason}; ${survival?.notes}; ${JSON.stringify(file)}`;
-    if (process.env['TALLY']) console.log('TALLY', outcome, simulated.outcome);
     expect(outcome, context).toBe(simulated.outcome);
     if (outcome === 'Returns' || outcome === 'NeedsFailover')
       expect(lossSeconds ?? 0, context).toBeGreaterThanOrEqual(simulated.lostSeconds);

@@ -1,5 +1,6 @@
 import { resources } from '@berth/api';
 import { lastBackupTimeAnnotation } from '@berth/api/backup';
+import { proxyNodeLabel } from '@berth/api/ingress';
 import { expect, test } from 'vitest';
 import { plan, stateOf } from '../../../test/support/rehearsal/forked-state.ts';
 import { modelContext } from '../../rehearsal/src/fork/machines.ts';
@@ -65,4 +66,43 @@ test('a plan of a user who may not list the nodes claims nothing', async () => {
   await using shop = await deployedShop(shopWith({}), 3, later);
   const state = { ...shop.state, source: { ...shop.state.source, placement: 'none' } } as const;
   expect(await textOf({ ...shop, state })).toContain('Note: the outcome is not known');
+});
+
+const reserving = (cpus: string, constraints: readonly string[] = []) => ({
+  resources: { reservations: { cpus } },
+  placement: { constraints },
+});
+
+test('a replacement takes the capacity that a failover needs', async () => {
+  const services = {
+    db: { image: 'db:1', volumes: ['data:/data'], deploy: reserving('2') },
+    web: { image: 'web:1', deploy: reserving('1.5', ['node.hostname != node-3']) },
+    other: { image: 'other:1', deploy: reserving('1', ['node.hostname == node-2']) },
+  };
+  await using shop = await deployedShop({ ...shopWith(standby), services }, 3, later);
+  await copyFor(shop, 10);
+  expect(await textOf(shop)).toContain('db: the volume data cannot fail over: node node-2 has too little free cpu');
+});
+
+test('a replacement waits for a dependency that keeps too few replicas', async () => {
+  const services = {
+    api: { image: 'api:1', deploy: { ...reserving('1', ['node.hostname != node-3']), replicas: 3 } },
+    web: { image: 'web:1', depends_on: { api: { condition: 'service_healthy' } } },
+    other: { image: 'other:1', deploy: reserving('2.5', ['node.hostname == node-2']) },
+  };
+  const api = { ...services.api, healthcheck: { test: 'true' } };
+  await using shop = await deployedShop({ services: { ...services, api } }, 3, later);
+  expect(await textOf(shop)).toContain('stays down. web: it waits for api, which would have 1 of 3 replicas');
+});
+
+test('a sleeping service needs another node, and its host name another proxy', async () => {
+  const web = { image: 'web:1', expose: [80], 'x-berth-host': 'shop.test', 'x-berth-autoscale': { min: 0 } };
+  await using shop = await deployedShop({ services: { web } }, 3, later);
+  await patch(shop, resources.deployments, 'shop/web', { spec: { replicas: 0 } });
+  await shop.world.runFor(5_000);
+  expect(await statementOf(shop, 'node-1')).toBeUndefined();
+  await patch(shop, resources.nodes, 'node-1', { metadata: { labels: { [proxyNodeLabel]: 'true' } } });
+  expect(await textOf(shop)).toContain('stays down. no other server accepts the requests');
+  for (const name of later) await patch(shop, resources.nodes, name, { spec: { unschedulable: true } });
+  expect(await textOf(shop)).toContain('stays down. web: it sleeps, and can wake on no other server');
 });

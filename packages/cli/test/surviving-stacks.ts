@@ -19,7 +19,11 @@ export async function patch({ core, world }: Running, kind: Kind, key: string, v
 }
 
 /** Modelled nodes copy no data, so this reports what their agents would. */
-export async function copyFor(cluster: Running, seconds: number, { isConsistent = true } = {}): Promise<void> {
+export async function copyFor(
+  cluster: Running,
+  seconds: number,
+  { isConsistent = true }: { readonly isConsistent?: boolean } = {},
+): Promise<void> {
   for (let passed = 0; passed < seconds; passed += 2) {
     for (const volume of cluster.core.cache.of(resources.persistentVolumes).list()) {
       const { standby } = copyStateOf(volume);
