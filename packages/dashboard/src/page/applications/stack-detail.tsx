@@ -14,6 +14,7 @@ import { UrlList } from './address-section.tsx';
 import { ApplicationList } from './application-list.tsx';
 import { ProofNote } from './proof-note.tsx';
 import { ReleaseSection } from './release-section.tsx';
+import { SurvivalSection } from './survival-section.tsx';
 import { VolumeSection } from './volume-section.tsx';
 
 const RequestPanel = onDemand('the requests', async () => (await import('../graphs/request-panel.tsx')).RequestPanel);
@@ -53,6 +54,7 @@ export function StackDetail({ routing, stack }: { readonly stack: Stack; readonl
       {schedules === undefined ? null : <Schedules {...{ namespace, routing, schedules }} />}
       {claimNames.length === 0 ? null : <VolumeSection {...{ claimNames, namespace, routing }} />}
       {claimNames.length === 0 ? null : <ProofNote stack={stack} />}
+      <SurvivalSection stack={stack} />
       <ReleaseSection stack={stack} />
     </article>
   );
