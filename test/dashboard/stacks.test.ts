@@ -96,6 +96,27 @@ test('a stack is one application, which a team can roll back and a viewer can se
   expect(viewer.pageErrors.filter((text) => !text.startsWith('Failed to load resource'))).toEqual([]);
 });
 
+test("a stack's page says when a backup was last proven, and that a later one has failed", async () => {
+  const { page } = await dashboard().open('#/applications', { as: 'view' });
+  const proof = (backup: string, hoursAgo: number, phase: string) => {
+    const finishedAt = new Date(dashboard().fork.world.clock.wallMs() - hoursAgo * 3_600_000).toISOString();
+    return {
+      metadata: { name: backup, namespace: 'shop', uid: backup, resourceVersion: '1', creationTimestamp: finishedAt },
+      spec: { stack: 'wiki', purpose: 'Proof', data: { backup } },
+      status: { phase, finishedAt, backup: { time: finishedAt }, message: 'the database in db has no tables' },
+    };
+  };
+  const items = [proof('monday', 26, 'Passed'), proof('tuesday', 2, 'Failed')];
+  // A simulated cluster has no backups.
+  await page.route(/\/stackcopies(?!.*watch=)/, (route) =>
+    route.fulfill({ json: { items, metadata: { resourceVersion: String(dashboard().fork.core.cache.revision) } } }),
+  );
+  await page.getByRole('link', { name: /^wiki Stack/ }).click();
+  await page.getByText(/^Proven .* ago, from monday/).waitFor();
+  await page.getByText('The backup tuesday has failed its proof: the database in db has no tables').waitFor();
+  await expectAccessible(page, 'stack-proof');
+});
+
 test("a stack's page shows a week of requests, and a click on a peak lists those that failed", async () => {
   using node = recordedWeek();
   const { page } = await dashboard().open('#/applications', { as: 'view' });
