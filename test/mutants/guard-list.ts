@@ -133,6 +133,19 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       ],
     },
     {
+      name: 'claims of a protected stack',
+      code: {
+        'controllers/src/volume-copy/protected-claims.ts': { only: ['claimProtection'] },
+        'api/src/core/v1/stack-protection.ts': { only: ['ownAnnotations'] },
+      },
+      tests: ['controllers/test/volume-copy/protected-claims.test.ts'],
+    },
+    {
+      name: 'conversion of a host directory',
+      code: { 'compose/src/convert/path-places.ts': { only: ['hasStayingUser'] } },
+      tests: ['compose/test/directory-conversion.test.ts'],
+    },
+    {
       name: 'revisions that a failover judges',
       code: { 'controllers/src/volume-copy/serving-users.ts': {} },
       tests: ['controllers/test/volume-copy/serving-users.test.ts'],

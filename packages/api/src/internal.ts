@@ -91,15 +91,30 @@ export {
   type AttachedPath,
   type CopiedFiles,
   type CopyWriter,
+  convertedFromAnnotation,
   copiedFilesAnnotation,
   copiedFilesOf,
   copyWritersAnnotation,
   copyWritersOf,
+  pendingConversion,
   projectPathsAnnotation,
   projectPathsOf,
 } from './core/v1/stack-data-records.ts';
 export { deployedDigests, imageIdAnnotation } from './core/v1/stack-images.ts';
 export { extraHostsAnnotation, extraHostsOf, isExtraHost } from './core/v1/stack-names.ts';
+export {
+  type ClaimProtection,
+  defaultIntervals,
+  isLeftUnprotected,
+  protectedAnnotations,
+  protectionFault,
+  protectionLabel,
+  protectionName,
+  protectionObject,
+  protectionOf,
+  protectionRecordOf,
+  type StackProtection,
+} from './core/v1/stack-protection.ts';
 export { composeVolumeAnnotation, pathLabel, volumeLabelOf } from './core/v1/volume-labels.ts';
 export { holdsData, type NamedVolume, namedVolumes, resolveVolume } from './core/v1/volume-lookup.ts';
 export { type VolumeNames, volumeNamesOf, withVolumeNames } from './core/v1/volume-wording.ts';

@@ -13,6 +13,8 @@ export class ClientWithImages extends ApiClient {
   readonly images: Map<string, InspectedImage> = new Map();
   readonly inspections: ImageInspection[] = [];
   nodes: Readonly<Record<string, NodeWithImages>> = { n1: { state: 'ready' } };
+  /** Of every node. By default, they are other machines. */
+  address = '192.0.2.1';
   /** The images that no registry has. */
   readonly unpublished: Set<string> = new Set();
 
@@ -40,7 +42,7 @@ export class ClientWithImages extends ApiClient {
 
   override async text(wanted: ApiRequest): Promise<string> {
     if (wanted.path.endsWith('/nodeimages')) {
-      const common = { address: '192.0.2.1', schedulable: true, architecture: 'amd64' };
+      const common = { address: this.address, schedulable: true, architecture: 'amd64' };
       const nodes = Object.entries(this.nodes);
       return JSON.stringify({
         items: nodes.map(([name, { state }]) => ({ name, ready: state !== 'not ready', ...common })),

@@ -1,4 +1,5 @@
 export type { Codec } from './cluster/deploy-context.ts';
+export { isStoppedService } from './cluster/service-state.ts';
 export { SharedReads, type SharingClient } from './cluster/shared-reads.ts';
 export { stackCommandLine } from './cluster/stack-scope.ts';
 export { isBuildOf, isRemoteContext } from './convert/build-plan.ts';

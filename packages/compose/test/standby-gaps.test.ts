@@ -1,3 +1,4 @@
+import { protectionObject } from '@berth/api/internal';
 import { expect, test } from 'vitest';
 import { type Converted, convert, deployed } from '../../../test/support/compose/converted.ts';
 
@@ -13,16 +14,14 @@ volumes: { ${volumes} }`,
 const gapsOf = ({ warnings }: Converted) => warnings.filter((text) => text.includes('cannot fail over'));
 const remote = { hasLocalNodes: false, cluster: {} };
 
-test.each(['/data', './init:/data'])('the remedy for %s gives the same claim a standby copy', (mount) => {
+test.each(['/data', './init:/data'])('the remedy for %s is the protection of the stack', (mount) => {
   const first = convert(file(mount), remote);
-  expect(gapsOf(first)).toEqual([expect.stringContaining('cache cannot fail over, because its data at /data')]);
-  const claim = /`name: (\S+)`/.exec(gapsOf(first).join())?.[1] ?? '';
-  const volumes = `rows: { ${standby} }, kept: { name: ${claim}, ${standby} }`;
-  const second = convert(file('kept:/data', volumes), { ...remote, cluster: deployed(first) });
+  expect(gapsOf(first)).toEqual([
+    expect.stringMatching(/cache cannot fail over.* at \/data .*"berth stack protect shop"/),
+  ]);
+  const configMaps = new Map([['shop.protection', protectionObject('shop', {})]]);
+  const second = convert(file(mount), { ...remote, cluster: { ...deployed(first), configMaps } });
   expect([second.errors, gapsOf(second)]).toEqual([[], []]);
-  expect(second.find('PersistentVolumeClaim', claim)).toMatchObject({
-    metadata: { annotations: { 'berth.dev/standby-interval': '5m' } },
-  });
 });
 
 test('a directory of the node has to be imported', () => {

@@ -57,10 +57,7 @@ export interface View {
   of(resource: Resource): KindView<ApiObject>;
   /** Every kind that is currently served. Returns a new array after each change. */
   kinds(): readonly Kind[];
-  /**
-   * Includes the kinds of extension API servers, for a controller with `seesExtensions`. Returns a new array after each
-   * change. Default: `kinds`.
-   */
+  /** As `kinds`, which is its default, but with those of extension API servers if the controller `seesExtensions`. */
   ownerKinds?(): readonly OwnerKind[];
   /** Objects of every kind that name this uid in any owner reference, sorted by resource, then key. */
   dependents(uid: string): readonly Dependent[];
@@ -89,6 +86,8 @@ export interface View {
   revisionTraffic?(replicaSet: ObjectKey): readonly RevisionTraffic[];
   /** The servers that lack the feature. Changes trigger no watch. Default: none. */
   earlierServers?(feature: Feature): readonly string[] | 'unknown';
+  /** Of the node's volumes. Undefined until its agent has reported it to this leader. Changes trigger no watch. */
+  hasReflinks?(nodeName: string): boolean | undefined;
   readonly metrics: MetricReadings;
   /** Default: no proxy reports. */
   readonly proxyDemand?: DemandReadings | undefined;

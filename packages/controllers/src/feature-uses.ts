@@ -139,6 +139,7 @@ export const usedBy: Readonly<
     use(resources.services, ({ metadata }) => hasLongLists(metadata), 'metadata.annotations'),
   ],
   extraHosts: podMetadata(({ annotations }) => annotations?.[extraHostsAnnotation] !== undefined),
+  stackProtection: [],
   requestLog: [],
   sealedNamespaces: [use(resources.namespaces, isSealed, 'metadata.annotations')],
   requestLogSettings: [

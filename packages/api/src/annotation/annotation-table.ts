@@ -14,6 +14,7 @@ import { backupRules } from './backup-annotation-rules.ts';
 import { dockerRules } from './docker-annotation-rules.ts';
 import { ingressRules, ingressStateRules } from './ingress-annotation-rules.ts';
 import { removeAfterRule } from './node-removal.ts';
+import { protectionRules } from './protection-annotation-rules.ts';
 import { rolloutStepRules } from './rollout-annotation-rules.ts';
 import { sealRules } from './seal-annotation-rules.ts';
 import { serviceRules } from './service-annotation-rules.ts';
@@ -224,8 +225,7 @@ const volumeCopyRules: readonly AnnotationRule[] = [
       ['berth.dev/failover-after', "Switches to the standby copy when the volume's node is lost for this long."],
     ] as const
   ).map(([key, effect]) => checked(key, claim, durationSchema(key), effect)),
-  kept('folder.berth.dev/history', volume, 'Its former directories, and a conflict with the records of the nodes.'),
-  kept('folder.berth.dev/copies', volume, 'The state of its move and its standby copy.'),
+  ...protectionRules,
 ];
 
 const storageRules: readonly AnnotationRule[] = [

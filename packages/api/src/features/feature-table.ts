@@ -211,6 +211,7 @@ const rows = {
     needs: 'servers',
     earlier: 'removes a protection',
   },
+  stackProtection: { title: 'protected stacks', since: '0.6.0', needs: 'servers', earlier: 'harmless' },
   sealedNamespaces: {
     title: 'sealed namespaces and copies of stacks',
     since: '0.6.0',

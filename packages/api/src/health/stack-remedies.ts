@@ -1,11 +1,22 @@
 // The user of a stack has no pod template to correct, so its problems name the stack's own commands.
-import { type StackServiceName, stackServiceOf } from '../core/v1/stack-names.ts';
+import { type StackServiceName, stackLabel, stackServiceOf } from '../core/v1/stack-names.ts';
 import type { ApiObject } from '../kind/api-object.ts';
 import type { Kind } from '../kind/kind.ts';
 import * as resources from '../resources.ts';
 import { type HealthProblem, healthProblem, type ListObjects, type ProblemCode } from './health-problem.ts';
 
 const kinds: readonly Kind[] = [resources.daemonSets, resources.deployments, resources.ingresses];
+
+function standbyRemedyOf(code: ProblemCode, stack: string, namespace?: string): string | undefined {
+  const protect = (flags = ''): string =>
+    `"berth stack protect ${stack}${namespace === stack ? '' : ` -n ${namespace}`}${flags}"`;
+  const remedies: Partial<Record<ProblemCode, string>> = {
+    StandbyStale: `Repair the cause in the message. If a refresh takes too long, run ${protect(' --interval 1h')}, and remove any berth.dev/standby-interval from the volume's labels.`,
+    StandbyInconsistent: `Repair the cause in the message. If the pause is too short, run ${protect(' --pause 30s')}, and remove any berth.dev/standby-pause from the volume's labels.`,
+    StandbyIncomplete: `Run ${protect()}, which gives every volume a standby copy and names what prevents one.`,
+  };
+  return remedies[code];
+}
 
 function remedyOf(code: ProblemCode, { service, stack }: StackServiceName, namespace?: string): string | undefined {
   const command = (words: string): string => `"berth stack ${words}${namespace === stack ? '' : ` -n ${namespace}`}"`;
@@ -35,12 +46,21 @@ export function withStackRemedies(problems: readonly HealthProblem[], list: List
       stackServiceOf(metadata.labels),
     ]),
   );
+  const stacks = new Map(
+    list(resources.persistentVolumeClaims).map(({ metadata }) => [
+      `PersistentVolumeClaim ${metadata.namespace}/${metadata.name}`,
+      metadata.labels?.[stackLabel],
+    ]),
+  );
   return problems.map((problem) => {
     const { action, pod, source, subject } = problem;
     const code = problem.code as ProblemCode;
-    const service = services.get(`${subject.kind} ${subject.namespace}/${subject.name}`);
-    const remedy = service && source === undefined ? remedyOf(code, service, subject.namespace) : undefined;
-    if (remedy === undefined) return problem;
+    const key = `${subject.kind} ${subject.namespace}/${subject.name}`;
+    const [service, stack] = [services.get(key), stacks.get(key)];
+    const remedy = service
+      ? remedyOf(code, service, subject.namespace)
+      : stack && standbyRemedyOf(code, stack, subject.namespace);
+    if (!remedy || source !== undefined) return problem;
     const general = healthProblem(code, subject, '').action.replaceAll('NAME', () => `${pod} -n ${subject.namespace}`);
     return action.endsWith(general) ? { ...problem, action: action.slice(0, -general.length) + remedy } : problem;
   });

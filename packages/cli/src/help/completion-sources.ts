@@ -106,6 +106,7 @@ export const argumentSources: Readonly<Record<string, readonly Source[]>> = {
   'stack cp': [stacks, servicePaths, servicePaths],
   'stack port-forward': [stacks, services, words()],
   'stack top': [stacks, services],
+  'stack protect': [stacks],
   'stack stop': [stacks, services],
   'stack start': [stacks, services],
   'stack logs': [stacks, services],

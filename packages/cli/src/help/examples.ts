@@ -92,6 +92,11 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'stack cp': ['berth stack cp shop web:/app/report.csv .', 'berth stack cp shop logo.png web:/data'],
   'stack port-forward': ['berth stack port-forward shop db 15432:5432'],
   'stack top': ['berth stack top shop web'],
+  'stack protect': [
+    'berth stack protect shop',
+    'berth stack protect shop --interval 5m',
+    'berth stack protect shop --off',
+  ],
   'stack stop': ['berth stack stop shop worker'],
   'stack start': ['berth stack start shop'],
   'stack scale': ['berth stack scale shop web=3', 'berth stack scale shop --factor 0.5 # Halve every service'],

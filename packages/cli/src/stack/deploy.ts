@@ -3,10 +3,12 @@ import {
   applyObject,
   type CheckedPlan,
   contentKey,
+  forgetReads,
   isVersion,
   manifestOf,
   nameOf,
   objectsIn,
+  type PlanOptions,
   plannedRestarts,
   planStack,
   prepareInNamespace,
@@ -21,6 +23,7 @@ import { type ReviewRequest, reviewPlan, withOtherProfiles } from '@berth/compos
 import { questioner } from '../terminal/confirmation.ts';
 import { requireLocalRestores } from '../volume/archive-transfer.ts';
 import { deletedData } from './checkout-facts.ts';
+import { convertDirectories, convertiblePaths } from './directory-conversion.ts';
 import { outgoingCopy } from './directory-copies.ts';
 import type { BuildFlags } from './image-choice.ts';
 import { sendToNodes, supplyImages } from './image-supply.ts';
@@ -39,6 +42,7 @@ export interface DeployOptions
     Pick<RehearsalOptions, 'acceptLoss' | 'keep'>,
     BuildFlags,
     ReviewFlags,
+    Pick<PlanOptions, 'convertiblePaths'>,
     Pick<ReviewRequest, 'factsFor'> {
   readonly dryRun: boolean | 'client';
   /** False: the user's `docker login` is not stored in the namespace. */
@@ -75,7 +79,8 @@ export async function deploy(own: StackContext, whole: ReadStack, options: Deplo
     const [facts, deleted] = await Promise.all([options.factsFor?.(releases, created), deletedData(context, claims)]);
     return { ...facts, findings: [...(facts?.findings ?? []), ...deleted] };
   };
-  if (options.dryRun) return await dryRun(context, await select(), { ...options, factsFor }, dialogue);
+  if (options.dryRun)
+    return await dryRun(context, await select(), await withConversions(shared, { ...options, factsFor }), dialogue);
   if (options.rehearse === 'only')
     return await rehearseOnly(context, shared, await select(), { ...options, factsFor }, dialogue);
   if (!options.rehearse && (options.keep || options.acceptLoss))
@@ -85,15 +90,7 @@ export async function deploy(own: StackContext, whole: ReadStack, options: Deplo
   const code = await release(given, options, async () => {
     isPlanned = false;
     readPlanAhead(shared);
-    const read = await select();
-    const checked = await prepareInNamespace(shared, read, async () => {
-      if (!(await confirmBeforeImages(shared, read, options, dialogue))) return undefined;
-      const plan = await planWithImages(shared, read, options);
-      const reviewed = plan && (await reviewPlan(shared, plan, { factsFor }));
-      if (!reviewed || !(await dialogue.confirm(reviewed))) return undefined;
-      await sendDirectories(shared, plan);
-      return reviewed.checked;
-    });
+    const checked = await preparePlan(context, shared, await select(), { ...options, factsFor }, dialogue);
     if (checked === undefined) return exitCodes.failed;
     const changesNothing = await isUnchanged(shared, checked);
     if (options.rehearse && changesNothing) context.terminal.line('Nothing changes, so there is nothing to rehearse.');
@@ -110,6 +107,41 @@ export async function deploy(own: StackContext, whole: ReadStack, options: Deplo
   });
   if (isPlanned) await suggestRollbacks(context, code);
   return code;
+}
+
+/** Plans and reviews the release, and sends its files. After a conversion of directories, it plans again with their claims. */
+async function preparePlan(
+  context: StackContext,
+  shared: StackContext,
+  read: ReadStack,
+  given: DeployOptions,
+  dialogue: ReviewDialogue,
+): Promise<CheckedPlan | undefined> {
+  const prepare = (options: DeployOptions) =>
+    prepareInNamespace(shared, read, async () => {
+      if (!(await confirmBeforeImages(shared, read, options, dialogue))) return undefined;
+      const plan = await planWithImages(shared, read, options);
+      const reviewed = plan && (await reviewPlan(shared, plan, options));
+      if (!reviewed || !(await dialogue.confirm(reviewed))) return undefined;
+      await sendDirectories(shared, plan);
+      return reviewed.checked;
+    });
+  const checked = await prepare(await withConversions(shared, given));
+  if (checked?.plan.conversions === undefined) return checked;
+  await convertDirectories(context, checked.plan, given.timeoutSeconds * 1_000);
+  forgetReads(shared);
+  // The user has confirmed this release already, and its services are down until it begins.
+  const plan = await planWithImages(shared, read, given);
+  const reviewed = plan && (await reviewPlan(shared, plan, given));
+  if (reviewed !== undefined && reviewed.checked === undefined) dialogue.report(reviewed);
+  if (plan !== undefined) await sendDirectories(shared, plan);
+  return reviewed?.checked;
+}
+
+/** A conversion deletes its services, so it needs a deploy that creates all of them again, and that no rehearsal can stop. */
+async function withConversions(context: StackContext, options: DeployOptions): Promise<DeployOptions> {
+  if (options.rehearse || (options.services ?? []).length > 0) return options;
+  return { ...options, convertiblePaths: await convertiblePaths(context) };
 }
 
 function sendDirectories(context: StackContext, { copies }: StackPlan): Promise<void> {
@@ -202,5 +234,14 @@ async function planWithImages(
   readPlanAhead(shared);
   const nodes = (await knownNodes(shared)) ?? [];
   const program = localProgram(shared, nodes);
-  return await planStack(shared, read, { program, nodes, built, existing, registryAuth, forceRecreate, pullTimeoutMs });
+  return await planStack(shared, read, {
+    program,
+    nodes,
+    convertiblePaths: options.convertiblePaths,
+    built,
+    existing,
+    registryAuth,
+    forceRecreate,
+    pullTimeoutMs,
+  });
 }

@@ -28,6 +28,7 @@ import { isForbidden, NamespaceImages } from '../image/node-images.ts';
 import { presentRevision, restoreCommand } from '../restore/claim-deletions.ts';
 import { canAsk, confirmed } from '../terminal/confirmation.ts';
 import { type StackContext, stackCommandLine } from './stack-context.ts';
+import { removeProtection } from './stack-protection.ts';
 
 /**
  * `berth stack rm`: deletes everything except the volumes, unless `--volumes` is set. Also deletes the namespace if the
@@ -67,6 +68,7 @@ export async function removeStack(
   await Promise.all(objects.filter((object) => !isLast(object)).map(remove));
   await Promise.all(objects.filter(isLast).map(remove));
   await removeReleases(context);
+  if (volumes) await removeProtection(context);
   const claims = (
     await objectsOf<StackObject & PersistentVolumeClaim>(context, resources.persistentVolumeClaims, selectorOf(stack))
   ).filter((claim) => !isTerminating(claim));

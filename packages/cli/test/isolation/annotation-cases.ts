@@ -12,7 +12,7 @@ export const annotationValues: Annotations = {
   ...each(
     'true',
     `berth.dev/pin-image-digests berth.dev/auto-rollback berth.dev/follow-config berth.dev/exclude-from-backup
-    berth.dev/hold-requests
+    berth.dev/hold-requests berth.dev/protect
     berth.dev/keep-path prometheus.io/scrape kubernetes.io/tls-acme kubernetes.io/enforce-mountable-secrets`,
   ),
   ...each(

@@ -22,7 +22,7 @@ export function bindMount(mount: BindMount, storage: StackStorage): ResolvedMoun
       warnOfUnsentFiles(mount, place, storage.conversion);
       return nodePath(mount, place, storage.conversion);
     case 'claim':
-      return directoryClaim(mount, place.root, storage);
+      return directoryClaim(mount, place, storage);
     case 'copy':
       return readOnlyCopy(mount, storage);
   }

@@ -41,6 +41,8 @@ export interface ClusterFacts {
   readonly images: ReadonlyMap<string, ImageFacts>;
   /** For images that the stack builds: the name that pods use in place of the one in the file. */
   readonly references?: ReadonlyMap<string, string>;
+  /** The host directories that this deploy may copy into claims, with their sizes in bytes. */
+  readonly convertiblePaths?: ReadonlyMap<string, number> | undefined;
   /** Nodes whose agent cannot hand the data of a pod over to its successor. */
   readonly outdatedNodes: ReadonlySet<string>;
   /** A server or agent is of 0.5.0. It would warn of the annotations of an update that starts first, and ignore them. */

@@ -1,4 +1,11 @@
-import { type CopyWriter, copiedFilesAnnotation, copyWritersAnnotation, pathLabel } from '@berth/api/internal';
+import {
+  type CopyWriter,
+  convertedFromAnnotation,
+  copiedFilesAnnotation,
+  copyWritersAnnotation,
+  pathLabel,
+  pendingConversion,
+} from '@berth/api/internal';
 import { originText } from '../document/problems.ts';
 import { pathBelow, resolvePath } from '../syntax/file-path.ts';
 import { shellWord } from '../syntax/shell-words.ts';
@@ -8,9 +15,10 @@ import { compareCopy, copyRecord, type FileChange } from './copied-files.ts';
 import type { BindMount } from './declared-mounts.ts';
 import { nameFor, namesText, seedOf } from './local-files.ts';
 import { type Conversion, imageName, present } from './object-parts.ts';
+import type { ClaimPlace } from './path-places.ts';
 import { localPath, projectPath, type ServiceMount } from './project-paths.ts';
 import type { ResolvedMount, StackStorage } from './stack-storage.ts';
-import { claimOf } from './volume-sources.ts';
+import { claimOf, defaultClaimBytes } from './volume-sources.ts';
 import { isServer, restartsAlways } from './workloads.ts';
 
 interface DirectoryClaim {
@@ -21,13 +29,18 @@ interface DirectoryClaim {
 }
 
 /** The claim for the local directory `root`, which is filled from it once. */
-export function directoryClaim(mount: BindMount, root: string, storage: StackStorage): ResolvedMount {
+export function directoryClaim(mount: BindMount, { from, root }: ClaimPlace, storage: StackStorage): ResolvedMount {
   const { conversion, places } = storage;
   const { cluster, files } = conversion;
   const claimName = nameFor('dir', root, conversion);
   const existing = cluster?.claims.get(claimName);
+  const convertedFrom =
+    from === undefined ? existing?.metadata.annotations?.[convertedFromAnnotation] : pendingConversion;
   const isCopied =
-    cluster !== undefined && !isBound(existing) && (files.list(localPath(root, conversion)) ?? []).length > 0;
+    from === undefined &&
+    cluster !== undefined &&
+    !isBound(existing) &&
+    (files.list(localPath(root, conversion)) ?? []).length > 0;
   const deployed = deployedSeed(claimName, storage);
   const seed = isCopied ? seedOf(claimName, root, deployed, conversion) : deployed;
   if (isCopied && seed !== undefined)
@@ -39,19 +52,26 @@ export function directoryClaim(mount: BindMount, root: string, storage: StackSto
     });
     const own = { claimName, root, writers };
     const { changes, record } =
-      existing === undefined || isCopied
-        ? { record: cluster && copyRecord(root, conversion), changes: undefined }
-        : compareCopy(root, existing, seed, conversion);
+      from !== undefined
+        ? { record: 'off', changes: undefined }
+        : existing === undefined || isCopied
+          ? { record: cluster && copyRecord(root, conversion), changes: undefined }
+          : compareCopy(root, existing, seed, conversion);
     if (changes !== undefined) conversion.problems.warn((writers[0] ?? mount).at, changeText(own, changes, conversion));
     if (existing === undefined) warnOfInnerClaims(mount, own, storage);
     const annotations = present({
       [copiedFilesAnnotation]: record,
+      [convertedFromAnnotation]: convertedFrom,
       [copyWritersAnnotation]: isCopied
         ? JSON.stringify(writers.map((each) => writerOf(each, root, conversion)))
         : existing?.metadata.annotations?.[copyWritersAnnotation],
     });
     const label = pathLabel(projectPath(root, conversion));
-    storage.claims.set(claimName, claimOf(claimName, conversion, { annotations, label }));
+    // The data needs room to grow, because a volume that has outgrown its claim gets no standby copy.
+    const neededBytes = 2 ** 30 * Math.ceil((2 * (cluster?.convertiblePaths?.get(from ?? '') ?? 0)) / 2 ** 30);
+    const bytes = neededBytes > defaultClaimBytes ? neededBytes : undefined;
+    storage.claims.set(claimName, claimOf(claimName, conversion, { annotations, bytes, label }));
+    if (from !== undefined) storage.conversions.push({ claimName, path: from });
   }
   const subPath = pathBelow(root, mount.path) || undefined;
   return { hint: 'dir', source: { persistentVolumeClaim: { claimName } }, subPath, seed };

@@ -1,6 +1,12 @@
 import { podTemplateHash } from '@berth/api';
-import { isPinClaim, isSystemPath } from '@berth/api/backup';
-import { type AttachedPath, copiedFilesAnnotation, projectPathsOf } from '@berth/api/internal';
+import { hostMountsOf, isPinClaim, isSystemPath, isWithin } from '@berth/api/backup';
+import {
+  type AttachedPath,
+  convertedFromAnnotation,
+  copiedFilesAnnotation,
+  pendingConversion,
+  projectPathsOf,
+} from '@berth/api/internal';
 import { baseName, dirName, pathBelow, resolvePath } from '../syntax/file-path.ts';
 import { deployedVolumes, isBound } from './cluster-facts.ts';
 import type { BindMount } from './declared-mounts.ts';
@@ -26,13 +32,23 @@ export interface NodePlace extends AttachedPath {
   readonly isLocal: boolean;
 }
 
-/** Where the files of a bind mount are. `root` is the local directory that a claim stands for. */
-export type Place = NodePlace | { readonly type: 'claim'; readonly root: string } | { readonly type: 'copy' };
+export interface ClaimPlace {
+  readonly type: 'claim';
+  /** The local directory that the claim stands for. */
+  readonly root: string;
+  /** The host directory that still has the data, and that this deploy copies into the claim. */
+  readonly from?: string;
+}
+
+/** Where the files of a bind mount are. */
+export type Place = NodePlace | ClaimPlace | { readonly type: 'copy' };
 
 /** A place that an earlier deploy has chosen for the path or one of its parents. */
 interface Candidate {
   readonly place: Place;
   readonly isMounted: boolean;
+  /** It is a claim that has replaced a host directory. */
+  readonly isConverted?: boolean;
   /** The length of the local path that it was chosen for. */
   readonly depth: number;
 }
@@ -94,11 +110,13 @@ export class PathPlaces {
     const [existing] = [...this.#attachedAbove(key), ...(isCopy ? [] : this.#claimsAbove(mount.path, root))].toSorted(
       (one, other) =>
         Number(other.isMounted) - Number(one.isMounted) ||
+        Number(other.isConverted === true) - Number(one.isConverted === true) ||
         other.depth - one.depth ||
         // A claim that no service mounts is newer than the record of a path, or it would never have been created.
         (one.isMounted ? 0 : Number(other.place.type === 'claim') - Number(one.place.type === 'claim')),
     );
-    if (existing !== undefined) return existing.place;
+    const converted = existing?.place.type === 'node' && root !== undefined ? this.#conversionOf(root) : undefined;
+    if (existing !== undefined) return converted ?? existing.place;
     if (isCopy) return { type: 'copy' };
     const outer = root ?? mount.path;
     const around = this.#pathAround(projectPath(outer, this.#conversion)) ?? this.#unrecordedPath(mount, outer);
@@ -106,6 +124,19 @@ export class PathPlaces {
       return this.#onNode(key, { path: resolvePath(around, pathBelow(outer, mount.path) ?? '') });
     if (this.#isNodeCheckout) return this.#onNode(key, { path: mount.path });
     return root === undefined ? { type: 'copy' } : { type: 'claim', root };
+  }
+
+  /** A directory becomes a claim only if all its users follow, so that its data never has two places. */
+  #conversionOf(root: string): ClaimPlace | undefined {
+    const conversion = this.#conversion;
+    const [attached] = this.#attachedAbove(projectPath(root, conversion));
+    if (attached?.place.type !== 'node' || !attached.isMounted || attached.place.kind === 'file') return undefined;
+    const from = attached.place.path;
+    const hasInnerClaim = this.mounts.some(
+      ({ path }) => pathBelow(root, path) !== undefined && this.#claimsAbove(path, root).some((each) => each.isMounted),
+    );
+    const isFree = !hasInnerClaim && !hasStayingUser(from, this.mounts, conversion);
+    return conversion.cluster?.convertiblePaths?.has(from) && isFree ? { type: 'claim', root, from } : undefined;
   }
 
   #placeOfCode(path: string, key: string, attached: Candidate | undefined): Place {
@@ -175,7 +206,8 @@ export class PathPlaces {
     for (let each = root === undefined ? dirName(path) : path; each !== '/'; each = dirName(each)) {
       const name = nameFor('dir', each, conversion);
       const claim = cluster?.claims.get(name);
-      if (claim === undefined) continue;
+      const convertedFrom = claim?.metadata.annotations?.[convertedFromAnnotation];
+      if (claim === undefined || convertedFrom === pendingConversion) continue;
       const isMounted = mounted.includes(name);
       // 0.4.0 left the claim of an inner directory behind when the file got a mount of its parent.
       const isLeftBehind = !isMounted && claim.metadata.annotations?.[copiedFilesAnnotation] === undefined;
@@ -183,6 +215,7 @@ export class PathPlaces {
         found.push({
           place: { type: 'claim', root: each },
           isMounted,
+          isConverted: convertedFrom !== undefined,
           depth: isLeftBehind && each !== root ? 0 : each.length,
         });
     }
@@ -266,6 +299,21 @@ export class PathPlaces {
       problems.warn(mount.at, `${attachment.path} no longer exists, so the services now mount ${path}`);
     return { ...attachment, path };
   }
+}
+
+/** Whether a mount with an absolute path, or a deployed service of another profile, would keep using the directory. */
+function hasStayingUser(directory: string, mounts: readonly ServiceMount[], conversion: Conversion): boolean {
+  const { cluster, project } = conversion;
+  const absolute = mounts.flatMap(({ isRelative, path, readOnly }) =>
+    isRelative ? [] : { path, isWritten: !readOnly },
+  );
+  const inactive = [...project.inactive.keys()].flatMap((service) => {
+    const deployed = cluster?.workloads.get(objectName(service));
+    return hostMountsOf((deployed && templateOf(deployed.workload).spec) ?? { containers: [] });
+  });
+  return [...absolute, ...inactive].some(
+    ({ isWritten, path }) => isWithin(directory, path) || (isWritten && isWithin(path, directory)),
+  );
 }
 
 /** The claim that keeps a workload on its node. `isPinClaim` recognizes it by this name and by its size. */

@@ -39,6 +39,13 @@ export interface Handover {
   readonly image: string;
 }
 
+/** A host directory whose data must be copied into a claim while its services are stopped. */
+export interface DirectoryConversion {
+  readonly claimName: string;
+  /** On the node. */
+  readonly path: string;
+}
+
 /** The mounts of all services, and the objects and transfers that the mounts resolved so far require. */
 export class StackStorage {
   readonly conversion: Conversion;
@@ -51,6 +58,7 @@ export class StackStorage {
   readonly copies: Map<string, DirectoryCopy> = new Map();
   /** By image name. */
   readonly handovers: Map<string, Handover> = new Map();
+  readonly conversions: DirectoryConversion[] = [];
   /** Services whose old pod has to stop before the new one starts, because it hands data over. */
   readonly stoppedFirst: Set<string> = new Set();
   /** By key, for the named volumes that are mounted or external. */

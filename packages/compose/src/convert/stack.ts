@@ -29,7 +29,7 @@ import { type PodGroup, podTemplate, sharedService } from './pods.ts';
 import { publishingServices } from './ports.ts';
 import { backendsOf, withHeldRequests } from './routed-workloads.ts';
 import { scheduled } from './schedules.ts';
-import { type DirectoryCopy, type Handover, StackStorage } from './stack-storage.ts';
+import { type DirectoryConversion, type DirectoryCopy, type Handover, StackStorage } from './stack-storage.ts';
 import { warnOfStandbyGaps } from './standby-gaps.ts';
 import {
   type Condition,
@@ -88,6 +88,8 @@ export interface Stack extends ExternalObjects {
   readonly builds: readonly BuildPlan[];
   readonly copies: readonly DirectoryCopy[];
   readonly handovers: readonly Handover[];
+  /** They must be carried out before any object is written. */
+  readonly conversions?: readonly DirectoryConversion[];
   /** The file turns off the snapshots that a release takes by itself. */
   readonly skipsSnapshots?: true;
   /** By workload, what `x-berth-copy` says of its service, also for the services of other profiles. */
@@ -147,6 +149,7 @@ export function stackOf(given: Conversion): Stack {
     builds,
     copies: [...storage.copies.values()],
     handovers: [...storage.handovers.values()],
+    ...(storage.conversions.length > 0 && { conversions: storage.conversions }),
     inactive: new Set([...project.inactive.keys()].map(objectName)),
     project: { name: project.top.text('name'), dir: project.dir },
     ...(project.top.flag('x-berth-snapshots') === false && { skipsSnapshots: true }),

@@ -11,7 +11,7 @@ import { bytesText } from './resources.ts';
 import type { ResolvedMount, StackStorage } from './stack-storage.ts';
 
 /** Compose volumes have no size, but claims need one. */
-const defaultClaimBytes = 10 * 2 ** 30;
+export const defaultClaimBytes: number = 10 * 2 ** 30;
 const sizeKey = 'x-berth-size';
 
 interface ClaimOptions {

@@ -34,6 +34,7 @@ export interface PlanOptions extends BuildResults {
   readonly registryAuth: boolean;
   /** If absent, no images are pulled. */
   readonly pullTimeoutMs?: number;
+  readonly convertiblePaths?: ClusterFacts['convertiblePaths'];
 }
 
 /** A stack as it has to be written into this cluster. */
@@ -94,6 +95,7 @@ export async function planStack(
     configMaps: new Map((present[0] ?? []).map((each) => [each.metadata.name, each as ConfigMap])),
     images: imageFacts(read, inspections, options),
     references,
+    convertiblePaths: options.convertiblePaths,
     outdatedNodes: inspections.unreachableNodes,
     lacksServingUpdates: nodes.some(
       ({ ready, version }) => ready && version !== '' && !supports(version, 'servingUpdates'),

@@ -1,13 +1,21 @@
 // Which data is behind each mounted path, before and after.
 import { type ApiObject, deepEqual, imageNamespace, type PersistentVolumeClaim } from '@berth/api';
-import { copiedFilesAnnotation, imageBaseName, pathLabel, projectPathsOf, volumeLabelOf } from '@berth/api/internal';
+import {
+  convertedFromAnnotation,
+  copiedFilesAnnotation,
+  imageBaseName,
+  pathLabel,
+  pendingConversion,
+  projectPathsOf,
+  volumeLabelOf,
+} from '@berth/api/internal';
 import { isBound, recordedImageFacts } from '../convert/cluster-facts.ts';
 import { stackLabel } from '../convert/object-parts.ts';
 import { dockerNameOf } from '../convert/volume-claims.ts';
 import { type Mount, mountsIn } from '../convert/workload-mounts.ts';
 import { pathBelow, resolvePath } from '../syntax/file-path.ts';
 import { type Check, containersIn, distinct, type ServiceContainer } from './comparison.ts';
-import { finding } from './findings.ts';
+import { type Finding, finding } from './findings.ts';
 
 /** A volume, or a directory of a node or an NFS server. */
 interface Store {
@@ -133,12 +141,27 @@ function comparedPaths(old: ServiceContainer, next: ServiceContainer): readonly 
   return from && to && from !== to ? [...paths, [from, to]] : paths;
 }
 
+function isPending({ place }: Store, planned: readonly ApiObject[]): boolean {
+  const claim = claimsIn(planned).find(({ metadata }) => metadata.name === place);
+  return claim?.metadata.annotations?.[convertedFromAnnotation] === pendingConversion;
+}
+
+function conversionFinding({ label, name }: Store): Finding {
+  return finding(
+    'other-data',
+    name,
+    `the stack is protected, so ${label} becomes a volume, which can have a standby copy. Its services stop while the data is copied`,
+    'The directory stays on the node, but they no longer see changes in it',
+  );
+}
+
 export const otherData: Check = (running, planned) => {
   const storeOf = storesOf(running.objects, planned.objects);
   return successions(running.objects, planned.objects).flatMap(({ next, old }) =>
     comparedPaths(old, next).flatMap(([from, to]) => {
       const [had, gets] = [mountAt(old, from), mountAt(next, to)];
       const [store, other] = [had && storeOf(had), gets && storeOf(gets)];
+      if (had?.source.hostPath && other && isPending(other, planned.objects)) return conversionFinding(other);
       if (!had || !store?.hasData) return [];
       const isAt = (key: 'label' | 'place'): boolean =>
         resolvePath(store[key], `.${had.inner}`) === (other && resolvePath(other[key], `.${gets?.inner}`));

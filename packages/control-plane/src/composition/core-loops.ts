@@ -38,6 +38,8 @@ export interface CoreLoopPorts {
   readonly apiServers?: ApiServers;
   /** The servers that lack a feature. Default: by the records of the members. */
   earlierServers?(feature: Feature): readonly string[];
+  /** Default: no node has reported its file system. */
+  hasReflinks?(nodeName: string): boolean | undefined;
   /** Replaces the controllers, for tests of the simulation. */
   readonly controllers?: readonly Controller[];
   /** Changes each controller, for a fork that lacks some objects. */
@@ -84,6 +86,7 @@ export function startCoreLoops(core: Core, ports: CoreLoopPorts): AsyncDisposabl
         canaries: {
           earlierServers: ports.earlierServers ?? recentEarlierServers(store, self.name, world),
           revisionTraffic: (replicaSet) => revisions.of(replicaSet),
+          hasReflinks: (nodeName) => ports.hasReflinks?.(nodeName),
         },
         extensionContent: (namespace) => sweeps.contentOf(namespace),
         extensions: objects,

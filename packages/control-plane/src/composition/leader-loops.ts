@@ -1,3 +1,4 @@
+import { fileSystemSection, volumeFileSystemOf } from '@berth/api/internal';
 import { defaultTimings } from '@berth/controllers';
 import type { Fence } from '@berth/store';
 import { CertificateManager } from '../acme/certificate-manager.ts';
@@ -81,6 +82,8 @@ export function startLeaderLoops(
       sessions: nodes.directory,
       apiServers: apiServerAddresses(state.store, state.self, state.group?.members),
       usage: nodes.usage,
+      hasReflinks: (nodeName) =>
+        volumeFileSystemOf(nodes.feeds.reports.get(fileSystemSection, nodeName)?.report)?.hasReflinks,
       schedulers: options.schedulers,
       timings: options.timings,
       retention: options.retention,

@@ -36,7 +36,7 @@ export interface ControllersOptions {
   readonly proxyDemand?: DemandReadings & { onHeld(listener: (serviceKey: string) => void): Disposable };
   /** Default: no extension API servers. */
   readonly extensionContent?: View['extensionContent'];
-  readonly canaries?: Pick<View, 'earlierServers' | 'revisionTraffic'>;
+  readonly canaries?: Pick<View, 'earlierServers' | 'hasReflinks' | 'revisionTraffic'>;
   /** Default: there are none. */
   readonly extensions?: LoopExtensions;
   /** The fence of the leadership term in which these loops run. Every write carries it. */

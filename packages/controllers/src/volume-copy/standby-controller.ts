@@ -30,6 +30,7 @@ import {
 } from './claimed-volume.ts';
 import { failoverDecision, failoverStep, failoverWrites, isFailingOver } from './failover.ts';
 import { removedNodeOf } from './failover-consent.ts';
+import { hasProtectedStack, protectedClaimKeys, protectionWrites } from './protected-claims.ts';
 import { blockedState, type ConditionState, groupState, standbyState, unavailable } from './standby-conditions.ts';
 import {
   activityOf,
@@ -50,11 +51,13 @@ import {
   resultWrites,
 } from './standby-refresh.ts';
 
-const { persistentVolumeClaims, persistentVolumes } = resources;
+const { configMaps, persistentVolumeClaims, persistentVolumes } = resources;
 
 /** Nodes and their sessions are polled, because they change far more often than a standby depends on them. */
 const recheckMs = 2_000;
 const failoverRecheckMs = 1_000;
+/** A protected stack may begin to mount an existing claim, which changes neither the claim nor its volume. */
+const externalRecheckMs = 3_000;
 
 /**
  * Keeps the standby copies that claims ask for, and fails over to them. The key is the claim. Each claim writes its own
@@ -74,10 +77,14 @@ export const standbyController: Controller = {
       resource: persistentVolumes.resource,
       keys: (volume) => [claimKeyOf(volume as Volume), ...groupKeys(volume as Volume)],
     },
+    { resource: configMaps.resource, keys: protectedClaimKeys },
   ],
   reconcile(view, key, now): Plan {
     const claim = view.of(persistentVolumeClaims).get(key);
     if (claim === undefined) return { writes: [] };
+    // This comes first, so that no copy is discarded between the removal of a volume's label and the stack's default.
+    const defaults = protectionWrites(claim, view);
+    if (defaults.length > 0) return { writes: defaults };
     const own = claimedVolume(claim, view);
     const isWanted = standbyRequestOf(claim) !== undefined && !isDeleting(claim);
     if (own === undefined || (!isWanted && own.copies.standby === undefined))
@@ -86,6 +93,7 @@ export const standbyController: Controller = {
           () => requestWrites(claim, own, view, now),
           () => withoutStandby(claim, own, now),
         ),
+        ...(hasProtectedStack(claim, view) && { requeueAfterMs: externalRecheckMs }),
       };
     const group = standbyGroupOf(own, view);
     const activity = activityOf(group);

@@ -1,12 +1,20 @@
 import { resources, zoneOfNode } from '@berth/api';
+import { stackLabel } from '@berth/api/stack';
 import { type Standby, standbyLocations, withAttempt } from '@berth/api/volume-copy';
 import type { Now, View, Write } from '../controller.ts';
-import { type ClaimedVolume, copiesWrite, isConnected, isReady, newDirectory } from './claimed-volume.ts';
+import {
+  type ClaimedVolume,
+  claimedVolume,
+  copiesWrite,
+  isConnected,
+  isReady,
+  newDirectory,
+} from './claimed-volume.ts';
 import { chooseNode, type NodeChoice, supportsCaptures } from './copy-placement.ts';
 import { removableCopies } from './last-copies.ts';
 import type { StandbyGroup } from './standby-group.ts';
 
-const { nodes } = resources;
+const { nodes, persistentVolumeClaims } = resources;
 
 /** The node that should have the group's copies. A node that has some of them is preferred. */
 export function standbyNode({ members, nodeName, requesters, volumes }: StandbyGroup, view: View): NodeChoice {
@@ -28,6 +36,13 @@ export function standbyNode({ members, nodeName, requesters, volumes }: StandbyG
     .of(nodes)
     .list()
     .filter(({ metadata }) => isAllowed(metadata.name));
+  const used = stackStandbyNodes(volumes, view);
+  const shared = chooseNode(
+    candidates.filter((node) => used.includes(node.metadata.name) && supportsCaptures(node)),
+    volumes,
+    view,
+  );
+  if ('nodeName' in shared) return shared;
   // An earlier agent cannot receive a consistent copy of several claims.
   const capable = chooseNode(candidates.filter(supportsCaptures), volumes, view);
   if ('nodeName' in capable) return capable;
@@ -35,6 +50,18 @@ export function standbyNode({ members, nodeName, requesters, volumes }: StandbyG
   return {
     obstacle: `no node is in ${zone === undefined ? `another zone than node ${nodeName}` : `the zone ${zone}`}`,
   };
+}
+
+/** The standby nodes of the stack's other volumes on the same node. With one of them, the stack stays together. */
+function stackStandbyNodes([first]: readonly ClaimedVolume[], view: View): readonly string[] {
+  const { labels, namespace = '' } = first?.claim.metadata ?? {};
+  const stack = labels?.[stackLabel];
+  const claims =
+    stack === undefined ? [] : view.of(persistentVolumeClaims).labelled(namespace, { [stackLabel]: stack });
+  return claims.flatMap((claim) => {
+    const other = claimedVolume(claim, view);
+    return other?.location.nodeName === first?.location.nodeName ? (other?.copies.standby?.nodeName ?? []) : [];
+  });
 }
 
 /** Directs all refreshes to one node. A complete copy on another node stays until a refresh has replaced it. */

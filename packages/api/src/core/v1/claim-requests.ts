@@ -11,9 +11,9 @@ export const failoverFromAnnotation = 'berth.dev/failover-from';
 /** With the same value as `failover-from`, the request overrides an obstacle of placement. */
 export const failoverForceAnnotation = 'berth.dev/failover-force';
 
-const standbyIntervalAnnotation = 'berth.dev/standby-interval';
+export const standbyIntervalAnnotation = 'berth.dev/standby-interval';
 const standbyZoneAnnotation = 'berth.dev/standby-zone';
-const standbyPauseAnnotation = 'berth.dev/standby-pause';
+export const standbyPauseAnnotation = 'berth.dev/standby-pause';
 const failoverAfterAnnotation = 'berth.dev/failover-after';
 export const standbyAnnotations: readonly string[] = [
   standbyIntervalAnnotation,

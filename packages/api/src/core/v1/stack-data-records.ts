@@ -8,6 +8,10 @@ export const projectPathsAnnotation = 'berth.dev/project-paths';
 export const copiedFilesAnnotation = 'berth.dev/copied-files';
 /** On the claim of a relative directory: the containers that must be able to write to the copy. */
 export const copyWritersAnnotation = 'berth.dev/copy-writers';
+/** On the claim of a relative directory: the host directory whose data it has got, or `pendingConversion`. */
+export const convertedFromAnnotation = 'berth.dev/converted-from';
+/** The directory still has the valid data. */
+export const pendingConversion = 'pending';
 
 export interface AttachedPath {
   /** On the node. */
