@@ -20,6 +20,7 @@ import {
   withTimeoutFlag,
   withWaitFlags,
 } from './stack-flags.ts';
+import { stackProtectCommand } from './stack-protect-command.ts';
 import { stackServiceCommands, withCopyFlag } from './stack-service-commands.ts';
 
 interface RollbackFlags extends WaitFlags {
@@ -87,6 +88,7 @@ export function stackCommand(stack: Command, commands: ObjectCommands): void {
   stackCopyCommands(stack, withStack);
   stackServiceCommands(stack, withStack);
   addChanges(stack, withStack);
+  stackProtectCommand(stack.command('protect <name>'), withStack);
   stackEnvCommand(stack.command('env'), withStack);
 }
 

@@ -77,10 +77,14 @@ async function pairsOf({
   const copied = namedVolumes(data.sources).filter(
     ({ isDirectory, storedName }) => !isDirectory || data.directories.has(storedName),
   );
-  const all = namedVolumes(claims).map((volume) => ({
-    volume,
-    source: copied.find(({ label }) => label === volume.label),
-  }));
+  const own = namedVolumes(claims);
+  const namesake = (volume: NamedVolume) => copied.find(({ label }) => label === volume.label);
+  // A claim that only keeps a service with its directory has another name in each stack.
+  const holderLike = ({ claim }: NamedVolume) => {
+    const directories = own.filter((each) => each.isDirectory && each.claim === claim).map(namesake);
+    return copied.find((each) => !holdsData(each) && directories.some((other) => other?.claim === each.claim));
+  };
+  const all = own.map((volume) => ({ volume, source: holdsData(volume) ? namesake(volume) : holderLike(volume) }));
   const pairs = all.flatMap(({ source, volume }) =>
     source ? { volume, claim: copiedPartName(source.storedName) } : [],
   );
@@ -109,7 +113,7 @@ async function prepare(session: CopySession): Promise<StepResult> {
   if (!pairs.some(({ volume }) => holdsData(volume)))
     return inconclusive(`${refilled.stack} has no volume with the name of a volume of ${source.stack}`);
   const obstacle = (await copyObstacle(run, servicesOf(planned), data)) ?? (await missingRoom(run, data));
-  const text = `${source.stack} has no data with the name ${listed(kept)}, which stays as it is`;
+  const text = `${listed(kept)} of ${refilled.stack} stays as it is, because ${source.stack} has no data of that name and kind`;
   return obstacle === undefined
     ? { phase: 'Copying', lines: kept.length > 0 ? [{ subject: 'data', result: 'warning', text }] : [] }
     : inconclusive(obstacle);
