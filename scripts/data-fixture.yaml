@@ -202,6 +202,11 @@ kind: StackCopy
 metadata: { name: notes-copy, namespace: shop }
 spec: { stack: notes, planSecrets: [notes-plan], planSha256: "0" }
 ---
+apiVersion: berth.dev/v1
+kind: StackMove
+metadata: { name: notes-move, namespace: shop }
+spec: { stack: notes, mode: Failover }
+---
 apiVersion: example.com/v1
 kind: Widget
 metadata: { name: first, namespace: shop }

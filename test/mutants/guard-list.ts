@@ -133,6 +133,14 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       ],
     },
     {
+      name: 'failovers of stacks',
+      code: {
+        'controllers/src/stack-move/stack-move-controller.ts': { only: ['isAsAnnounced'] },
+        'controllers/src/stack-move/stack-services.ts': { only: ['lostPodWrites'] },
+      },
+      tests: ['controllers/test/stack-move.test.ts'],
+    },
+    {
       name: 'revisions that a failover judges',
       code: { 'controllers/src/volume-copy/serving-users.ts': {} },
       tests: ['controllers/test/volume-copy/serving-users.test.ts'],

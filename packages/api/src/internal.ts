@@ -20,6 +20,13 @@ export {
   type StackCopyStatus,
 } from './berth/v1/stack-copy-status.ts';
 export {
+  isMoveFinished,
+  type StackMove,
+  type StackMoveSpec,
+  type StackMoveStatus,
+  type StackMoveVolume,
+} from './berth/v1/stack-move.ts';
+export {
   currentRelease,
   isReleaseFinished,
   planSecretsMax,
@@ -56,6 +63,7 @@ export {
   routedPortsAnnotation,
   startPeriodAnnotation,
 } from './core/v1/docker-restarts.ts';
+export { failoverCommand } from './core/v1/failover-command.ts';
 export { digestsOf, type ImageOrigin, imageOrigin } from './core/v1/image-origin.ts';
 export {
   abbreviatedImage,
@@ -176,6 +184,7 @@ export { isContainedKind, isWorkloadKind, podTemplateIn, withinSeal } from './re
 export { rolloutStateOf } from './rollout/rollout-state.ts';
 export type { ConversionTask, SwitchResult } from './storage/v1/conversion-task.ts';
 export { disposableAnnotation, isDisposable } from './storage/v1/local-volume.ts';
+export { volumeNodeText } from './storage/v1/volume-faults.ts';
 export {
   automaticSnapshotLabel,
   conversionStallMs,

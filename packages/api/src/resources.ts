@@ -31,6 +31,7 @@ export { nodeMaintenance as nodeMaintenances } from './berth/v1/node-maintenance
 export { restore as restores } from './berth/v1/restore.ts';
 export { routeMiddleware as routeMiddlewares } from './berth/v1/route-middleware.ts';
 export { stackCopy as stackCopies } from './berth/v1/stack-copy.ts';
+export { stackMove as stackMoves } from './berth/v1/stack-move.ts';
 export { stackRelease as stackReleases } from './berth/v1/stack-release.ts';
 export { storageConversion as storageConversions } from './berth/v1/storage-conversion.ts';
 export { certificateSigningRequest as certificateSigningRequests } from './certificates/v1/certificate-signing-request.ts';

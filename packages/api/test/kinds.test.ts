@@ -16,7 +16,7 @@ test('the stable kinds are served', () => {
       "autoscaling/v2: HorizontalPodAutoscaler",
       "autoscaling/v1: HorizontalPodAutoscaler",
       "batch/v1: CronJob Job",
-      "berth.dev/v1: Backup BackupSchedule BackupTarget Drill Entrance HealthReport LoadedImage NodeMaintenance Restore RouteMiddleware StackCopy StackRelease StorageConversion",
+      "berth.dev/v1: Backup BackupSchedule BackupTarget Drill Entrance HealthReport LoadedImage NodeMaintenance Restore RouteMiddleware StackCopy StackMove StackRelease StorageConversion",
       "certificates.k8s.io/v1: CertificateSigningRequest ClusterTrustBundle PodCertificateRequest",
       "coordination.k8s.io/v1: Lease",
       "discovery.k8s.io/v1: EndpointSlice",

@@ -7,7 +7,7 @@ function labelsOfNew(kind: Kind): object {
   return object.metadata.labels;
 }
 
-test.each(['backups', 'drills', 'nodeMaintenances', 'restores', 'storageConversions'] as const)(
+test.each(['backups', 'drills', 'nodeMaintenances', 'restores', 'stackMoves', 'storageConversions'] as const)(
   'Velero skips %s, which would run again after its restore',
   (name) => expect(labelsOfNew(resources[name])).toEqual({ team: 'shop', 'velero.io/exclude-from-backup': 'true' }),
 );

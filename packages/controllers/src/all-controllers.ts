@@ -58,6 +58,7 @@ import { localSources } from './snapshot/claim-filling.ts';
 import { snapshotContentController } from './snapshot/content-controller.ts';
 import { snapshotController } from './snapshot/snapshot-controller.ts';
 import { stackCopyController } from './stack-copy.ts';
+import { stackMoveController } from './stack-move/stack-move-controller.ts';
 import { statefulSetController } from './stateful-set/stateful-set-controller.ts';
 import { storageConversionController } from './storage-conversion/conversion-controller.ts';
 import { attachmentController } from './volume/attachment-controller.ts';
@@ -131,6 +132,7 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     snapshotController,
     snapshotContentController,
     stackCopyController,
+    stackMoveController,
     endpointSliceController,
     endpointsObjectController,
     endpointMirroringController,

@@ -31,6 +31,7 @@ import {
   extraHostsAnnotation,
   hasLongLists,
   isConversionFinished,
+  isMoveFinished,
   isReleaseFinished,
   isSealed,
 } from '@berth/api/internal';
@@ -134,6 +135,7 @@ export const usedBy: Readonly<
   ],
   servingUpdates: [],
   storageConversions: [use(resources.storageConversions, (each) => !isConversionFinished(each), 'spec')],
+  stackMoves: [use(resources.stackMoves, (each) => !isMoveFinished(each), 'spec')],
   longLists: [
     ...podMetadata(hasLongLists),
     use(resources.services, ({ metadata }) => hasLongLists(metadata), 'metadata.annotations'),

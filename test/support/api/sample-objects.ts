@@ -113,6 +113,7 @@ const sampleBodies: Readonly<Record<string, object>> = {
   },
   BackupTarget: { spec: { url: '/backups', secretName: 'backups' } },
   StackCopy: { spec: { stack: 'sample', planSecrets: ['plan'], planSha256: '0' } },
+  StackMove: { spec: { stack: 'sample', mode: 'Failover' } },
   StackRelease: { spec: { stack: 'sample', sequence: 1, planSecrets: ['plan'], planSha256: '0' } },
   StorageConversion: { spec: { action: 'UseLoopFile' } },
   NodeMaintenance: { spec: { nodeName: 'node-1' } },

@@ -202,6 +202,12 @@ const rows = {
     needs: 'both',
     earlier: 'removes a protection',
   },
+  stackMoves: {
+    title: 'failovers and moves of whole stacks',
+    since: '0.6.0',
+    needs: 'servers',
+    earlier: 'stops serving',
+  },
   longLists: { title: 'long lists in the settings of stacks', since: '0.6.0', needs: 'both', earlier: 'stops serving' },
   extraHosts: { title: 'extra hosts with underscores', since: '0.6.0', needs: 'both', earlier: 'stops serving' },
   requestLog: { title: 'the request log', since: '0.6.0', needs: 'both', earlier: 'harmless' },

@@ -1,9 +1,12 @@
 import { standbyTimeMs } from '../core/v1/claim-requests.ts';
+import { failoverCommand } from '../core/v1/failover-command.ts';
 import { isNodeReady } from '../core/v1/node.ts';
 import type { PersistentVolumeClaim } from '../core/v1/persistent-volume-claim.ts';
 import type { Pod } from '../core/v1/pod.ts';
 import { podClaims } from '../core/v1/pod-claims.ts';
+import { stackLabel } from '../core/v1/stack-names.ts';
 import * as resources from '../resources.ts';
+import { volumeNodeText } from '../storage/v1/volume-faults.ts';
 import { checkDnsSubdomain } from '../text/name-format.ts';
 import { type HealthProblem, healthProblem, type ListObjects } from './health-problem.ts';
 
@@ -72,10 +75,30 @@ export function withLostVolumes(problem: HealthProblem, pods: readonly Pod[], in
     .flatMap(({ isEphemeral, name }) => (isEphemeral ? [] : (index.claims.get(`${namespace}/${name}`) ?? [])))
     .filter(({ status }) => status?.phase === 'Bound');
   if (claims[0] === undefined) return problem;
-  const [node] = lost.size === 1 ? lost : ['NODE'];
+  const [node = 'NODE'] = lost.size === 1 ? lost : [];
   const remedy = claims.every((claim) => standbyTimeMs(claim) !== undefined)
-    ? `switch it off and run "berth volume failover ${claims[0].metadata.name} --from ${node} -n ${namespace}"`
+    ? `switch it off and run "${failoverCommand(claims[0], node)}"`
     : `run "berth node remove ${node}" if it is lost permanently, and restore the backup that "berth status" then names`;
   const action = `If "berth volume list -n ${namespace}" shows its data on a node that is not ready, start that node, or ${remedy}. ${problem.action}`;
   return { ...problem, action };
+}
+
+/**
+ * Adds the failover to the problem of a lost node on which stacks have data with standby copies. These stacks stay down
+ * until a user acts, so the problem is critical. The command comes first, because notifications shorten an action.
+ */
+export function withNodeFailover(problem: HealthProblem, list: ListObjects): HealthProblem {
+  if (problem.code !== 'NodeNotReady') return problem;
+  const { name } = problem.subject;
+  const isWaiting = list(resources.persistentVolumeClaims).some(
+    (claim) =>
+      claim.metadata.labels?.[stackLabel] !== undefined &&
+      standbyTimeMs(claim) !== undefined &&
+      claim.status?.conditions?.some(
+        ({ message, type }) => type === 'Waiting' && message?.startsWith(volumeNodeText(name)),
+      ),
+  );
+  if (!isWaiting) return problem;
+  const action = `If it does not return, switch it off and run "berth node failover ${name}", which starts its stacks on their standby copies. ${problem.action}`;
+  return { ...problem, severity: 'Critical', action };
 }

@@ -12,7 +12,7 @@ import type { VolumeFileSystem } from '../storage/v1/volume-file-system.ts';
 import { formatTime } from '../text/time.ts';
 import { backupProblems, withLastBackup } from './backup-health.ts';
 import { certificateProblems } from './certificate-health.ts';
-import { claimsDeletedInUse } from './claim-health.ts';
+import { claimsDeletedInUse, withNodeFailover } from './claim-health.ts';
 import {
   type HealthProblem,
   type HealthState,
@@ -132,7 +132,7 @@ export function clusterHealth(
   const found = orderedProblems([
     ...controlPlane.problems,
     ...unavailableApis(list),
-    ...nodeProblems(list(resources.nodes)),
+    ...nodeProblems(list(resources.nodes)).map((problem) => withNodeFailover(problem, list)),
     ...inspected.problems,
     ...releaseProblems(list),
     ...networkProblems(list),

@@ -6,6 +6,8 @@ import {
   standbyRequestOf,
   standbyTimeMs,
 } from '../core/v1/claim-requests.ts';
+import { failoverCommand } from '../core/v1/failover-command.ts';
+import { stackLabel } from '../core/v1/stack-names.ts';
 import * as resources from '../resources.ts';
 import { formatDuration } from '../text/age.ts';
 import { formatTime, parseTime } from '../text/time.ts';
@@ -43,7 +45,10 @@ export function inspectStandbys(
     const blocked = claim.status.conditions?.find(({ type }) => type === failoverBlockedCondition);
     if (blocked !== undefined) {
       const message = `no failover is possible now: ${blocked.message}`;
-      problems.push(healthProblem('FailoverBlocked', subject, message, blocked.lastTransitionTime));
+      const problem = healthProblem('FailoverBlocked', subject, message, blocked.lastTransitionTime);
+      const forced = `"${failoverCommand(claim, 'NODE')} --force"`;
+      const isOfStack = claim.metadata.labels?.[stackLabel] !== undefined;
+      problems.push(isOfStack ? { ...problem, action: problem.action.replace(/"berth .*"/, () => forced) } : problem);
     }
     if (pauseSeconds !== undefined && condition?.reason === 'FilesChanged') {
       const message = `the claim has no consistent standby copy: ${condition.message}`;

@@ -5,8 +5,9 @@ import { nodeAddCommand } from './machine-commands.ts';
 import type { DrainFlags } from './node-drain.ts';
 import type { NodeRemovalFlags } from './node-removal.ts';
 import type { ObjectCommands } from './object-commands.ts';
+import { nodeFailoverCommand } from './stack-move-commands.ts';
 
-/** `berth node add|drain|cordon|uncordon|storage|remove`. */
+/** `berth node add|drain|cordon|uncordon|storage|failover|remove`. */
 export function nodeCommand(node: Command, { terminal, withClient, world }: ObjectCommands): void {
   node.description('manage the machines that run pods');
   nodeAddCommand(node, { terminal, withClient, world });
@@ -34,6 +35,7 @@ export function nodeCommand(node: Command, { terminal, withClient, world }: Obje
       withClient(async (client) => (await import('./node-cordon.ts')).uncordonNode(client, terminal, name)),
     );
   storageCommand(node, { terminal, withClient, world });
+  nodeFailoverCommand(node, { terminal, withClient, world });
   node
     .command('remove <name>')
     .description('remove a node and revoke its access immediately; to return, it must join again')

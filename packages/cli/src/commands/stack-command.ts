@@ -11,6 +11,7 @@ import { withJsonFlag, withListFlags } from './list-flags.ts';
 import type { ObjectCommands } from './object-commands.ts';
 import { withRequestFlags } from './request-flags.ts';
 import { stackEnvCommand, withFileFlags } from './stack-env-command.ts';
+import { stackMoveCommands } from './stack-move-commands.ts';
 import { stackServiceCommands, withCopyFlag } from './stack-service-commands.ts';
 
 interface NamespaceFlags {
@@ -97,6 +98,7 @@ export function stackCommand(stack: Command, commands: ObjectCommands): void {
   addReleases(stack, withStack);
   stackServiceCommands(stack, withStack);
   addChanges(stack, withStack);
+  stackMoveCommands(stack, withStack);
   stackEnvCommand(stack.command('env'), withStack);
 }
 

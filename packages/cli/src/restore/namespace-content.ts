@@ -121,7 +121,7 @@ function skipReason(
   if (owner !== undefined && !dataKinds.has(kind) && !(isCustomResource(object) && isRestored(owner.uid)))
     return 'its controller creates it again if needed';
   if (kind === 'Lease') return 'its holder acquires it again';
-  if (['Backup', 'Restore', 'StackCopy', 'StackRelease'].includes(kind)) return 'it would run again';
+  if (['Backup', 'Restore', 'StackCopy', 'StackMove', 'StackRelease'].includes(kind)) return 'it would run again';
   if (wouldBeRetaken(object)) return 'it would be taken again, with other data';
   if (kind === 'LoadedImage') return 'load the image again, or restore it from a backup';
   if (kind === 'HealthReport') return 'its health check reports again';

@@ -15,6 +15,8 @@ export interface HostCheck {
 export interface HostResult {
   /** Where the service has answered without an error. */
   readonly url?: URL;
+  /** Nothing has answered, or the answer was a server error. */
+  readonly isDown?: true;
   readonly warnings: readonly string[];
 }
 
@@ -39,7 +41,9 @@ export async function checkHost(start: URL, check: HostCheck): Promise<HostResul
     const problem = problemOf(visit, check);
     if (problem === undefined || clock.monotonicMs() >= endMs) {
       const warnings = [...new Set(visit.warnings), ...(await dnsWarnings(start.hostname, check))];
-      return problem === undefined ? { url: visit.url, warnings } : { warnings: [problem, ...warnings] };
+      if (problem === undefined) return { url: visit.url, warnings };
+      const isDown = visit.response.kind !== 'answered' || visit.response.status >= 500;
+      return { warnings: [problem, ...warnings], ...(isDown && { isDown }) };
     }
     await timers.sleep(retryMs);
   }

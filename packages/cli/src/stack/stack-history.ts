@@ -4,6 +4,7 @@ import { rehearsalCell, stackCopies } from '@berth/compose/internal';
 import { type OutputFlags, printJson } from '../terminal/list-output.ts';
 import { formatTable } from '../terminal/table.ts';
 import { deployedServices } from './deployed-services.ts';
+import { moveHistory, moveRows } from './move-records.ts';
 import type { StackContext } from './stack-context.ts';
 
 const columns = ['release', 'result', 'time', 'user', 'commit', 'images'] as const;
@@ -11,7 +12,11 @@ const columns = ['release', 'result', 'time', 'user', 'commit', 'images'] as con
 /** `berth stack history`: lists the releases, oldest first. */
 export async function showHistory(context: StackContext, { output }: OutputFlags): Promise<number> {
   const { stack, terminal } = context;
-  const [releases, copies] = await Promise.all([stackReleases(context), stackCopies(context)]);
+  const [releases, copies, moves] = await Promise.all([
+    stackReleases(context),
+    stackCopies(context),
+    moveHistory(context),
+  ]);
   // This fails if the stack does not exist.
   if (releases.length === 0) await deployedServices(context);
   const hasSettings = releases.some(({ settingsVersion }) => settingsVersion !== undefined);
@@ -28,9 +33,11 @@ export async function showHistory(context: StackContext, { output }: OutputFlags
       rehearsal: rehearsalCell(release) ?? '-',
     }))
     .map((cells) => shown.map((column) => cells[column]));
-  if (output === 'json') printJson(terminal, { items: releases.map(summaryOf) });
+  if (output === 'json') printJson(terminal, { items: releases.map(summaryOf), ...(moves.length > 0 && { moves }) });
   else if (rows.length === 0) terminal.line(`the stack ${stack} has no recorded release; its next deploy records one`);
   else for (const line of formatTable([shown.map((each) => each.toUpperCase()), ...rows])) terminal.line(line);
+  if (output !== 'json' && moves.length > 0)
+    for (const line of ['', ...formatTable(moveRows(moves))]) terminal.line(line);
   const last = copies.findLast(hasVerdict);
   const { finishedAt = '', message, phase } = last?.status ?? {};
   if (last !== undefined && phase !== 'Passed' && finishedAt > (releases.at(-1)?.time ?? ''))

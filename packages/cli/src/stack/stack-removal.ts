@@ -27,6 +27,7 @@ import { shortId } from '../image/local-images.ts';
 import { isForbidden, NamespaceImages } from '../image/node-images.ts';
 import { presentRevision, restoreCommand } from '../restore/claim-deletions.ts';
 import { canAsk, confirmed } from '../terminal/confirmation.ts';
+import { removeMove, stackMoves } from './move-records.ts';
 import { type StackContext, stackCommandLine } from './stack-context.ts';
 
 /**
@@ -46,6 +47,7 @@ export async function removeStack(
   // An active release would create its objects again.
   await removeReleaseObjects(context);
   for (const copy of await stackCopies(context)) await removeCopy(context, copy);
+  for (const move of await stackMoves(context)) await removeMove(context, move);
   const kinds = [...(await managedKinds(context)), ...(volumes ? [resources.persistentVolumeClaims] : [])];
   const objects = (await Promise.all(kinds.map((kind) => objectsOf(context, kind, selectorOf(stack))))).flat();
   const own = await found<StackObject>(client, `/api/v1/namespaces/${namespace}`);

@@ -151,6 +151,7 @@ export const kindCases: Readonly<Record<string, readonly TeamObject[]>> = {
   ],
   ServiceAccount: sample('ServiceAccount'),
   StackCopy: [object('StackCopy', first, { spec: { stack: first, planSecrets: ['tls'], planSha256: '0' } })],
+  StackMove: [object('StackMove', first, { spec: { stack: first, mode: 'Failover', confirmed: true } })],
   StackRelease: [
     object('StackRelease', `${first}.1`, {
       spec: { stack: first, sequence: 1, planSecrets: ['tls'], planSha256: '0' },

@@ -69,9 +69,13 @@ function objectsIn({ cache, registry }: BackupDependencies, namespace: string): 
   return [...new Set([...names].map((resource) => registry.kinds.of(resource)))]
     .filter(
       ({ resource }) =>
-        ![resources.events, resources.backups, resources.loadedImages, resources.stackCopies].some(
-          (kind) => kind.resource === resource,
-        ),
+        ![
+          resources.events,
+          resources.backups,
+          resources.loadedImages,
+          resources.stackCopies,
+          resources.stackMoves,
+        ].some((kind) => kind.resource === resource),
     )
     .flatMap(({ apiVersion, kind, resource }) =>
       cache

@@ -89,11 +89,14 @@ function textOf(notification: Notification, clusterId: string, fits: (text: stri
     if (isFitting) fitting.set(alert, text);
     return isFitting;
   };
+  // The command that fails over a lost node ends most of the other problems.
+  for (const alert of alerts)
+    if (alert.problem.code === 'NodeNotReady' && alert.problem.severity === 'Critical') add(alert, 'full');
   // Every problem that needs an action is named before the second one is explained.
   alerts.slice(0, 1).every((alert) => add(alert, 'full'));
   alerts
     .slice(1)
-    .filter(isAction)
+    .filter((alert) => isAction(alert) && !fitting.has(alert))
     .every((alert) => add(alert, 'brief'));
   alerts.every((alert) => add(alert, 'full'));
   const ordered = [...fitting].toSorted(([a], [b]) => Number(isAction(b)) - Number(isAction(a)) || bySeverity(a, b));

@@ -6,7 +6,7 @@ import {
   recoveryRetentionDays,
   restoreSourceOf,
 } from '@berth/api/backup';
-import { hasVerdict, isConversionFinished, isReleaseFinished, releaseTitle } from '@berth/api/internal';
+import { hasVerdict, isConversionFinished, isMoveFinished, isReleaseFinished, releaseTitle } from '@berth/api/internal';
 import {
   awaitsClone,
   cloneRecordOf,
@@ -35,6 +35,7 @@ export function stopUnfinishedWork(state: StateChanges, nowMs: number): readonly
     ...abortRestores(state),
     ...endReleases(state, nowMs),
     ...endCopies(state),
+    ...endMoves(state, nowMs),
     ...endConversions(state),
   ];
 }
@@ -145,6 +146,22 @@ function* endCopies(state: StateChanges): Generator<string> {
   for (const copy of state.list(resources.stackCopies).filter((each) => !hasVerdict(each))) {
     state.delete(resources.stackCopies, copy);
     yield `the rehearsal ${objectKey(copy.metadata)} was not finished, and does not continue`;
+  }
+}
+
+/** Its confirmation was for another state. The requests that it has written on claims follow the rules of volumes. */
+function* endMoves(state: StateChanges, nowMs: number): Generator<string> {
+  for (const move of state.list(resources.stackMoves).filter((each) => !isMoveFinished(each))) {
+    const { spec, status } = move;
+    const end = {
+      phase: 'Failed',
+      message: 'a recovery of the cluster has ended it',
+      finishedAt: formatTime(nowMs),
+    } as const;
+    if (status?.startedAt === undefined) state.delete(resources.stackMoves, move);
+    else state.put(resources.stackMoves, { ...move, status: { ...status, ...end } });
+    if (spec.confirmed)
+      yield `the ${spec.mode.toLowerCase()} of the stack ${spec.stack} was not finished. Its volumes may still switch, and "berth volume list" shows where they are`;
   }
 }
 

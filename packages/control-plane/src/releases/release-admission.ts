@@ -1,7 +1,7 @@
 import { forbidden, resources } from '@berth/api';
 import type { AdmissionStep, WriteContext } from '@berth/registry';
 
-const { stackCopies, stackReleases } = resources;
+const { stackCopies, stackMoves, stackReleases } = resources;
 
 export const releaseWriteContext: WriteContext = {
   requester: { user: 'system:berth:stack-releases', groups: ['system:masters'] },
@@ -12,8 +12,10 @@ export const releaseWriteContext: WriteContext = {
 export const releaseAdmission: AdmissionStep = {
   name: 'stack-releases',
   appliesTo: ({ resource }, operation) =>
-    [stackCopies.resource, stackReleases.resource].includes(resource) &&
-    (operation === 'create' || operation === 'status'),
+    [stackCopies.resource, stackReleases.resource].includes(resource)
+      ? operation === 'create' || operation === 'status'
+      : // Its author is only shown in the history.
+        resource === stackMoves.resource && operation === 'create',
   permit({ context: { cause, requester }, kind, name, operation }) {
     const refusal = (why: string) => forbidden({ group: kind.group, resource: kind.plural }, name.name, why);
     if (operation === 'status' && cause !== releaseWriteContext.cause)

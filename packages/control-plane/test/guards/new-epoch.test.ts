@@ -194,6 +194,18 @@ test.each([
 });
 
 test.each([
+  [{ phase: 'Planned' }, ['deleted']],
+  [
+    { phase: 'Switching', startedAt: '2026-01-01T00:00:00Z' },
+    [expect.objectContaining({ status: expect.objectContaining({ phase: 'Failed' }) })],
+  ],
+  [{ phase: 'Succeeded' }, []],
+])('a StackMove with the status %j does not continue', (status, expected) => {
+  const spec = { stack: 'shop', mode: 'Failover', confirmed: true };
+  expect(begin({ [`${resources.stackMoves.resource} a`]: { spec, status } }).written).toEqual(expected);
+});
+
+test.each([
   ['Starting', ['deleted']],
   ['Completed', []],
 ])('a StorageConversion in the phase %s is %j', (phase, expected) => {

@@ -21,11 +21,9 @@ import {
   type Claim,
   type ClaimedVolume,
   claimedVolume,
-  companionsOf,
   conditionWrites,
   copiesWrite,
   isReady,
-  laterUsersOf,
   newAttempt,
   newDirectory,
   requestRemoval,
@@ -34,6 +32,7 @@ import {
 } from './claimed-volume.ts';
 import { chooseNode, type NodeChoice } from './copy-placement.ts';
 import { removableCopies } from './last-copies.ts';
+import { moveGroupOf } from './move-group.ts';
 import { commitWrites, type MoveStep, type MovingVolume, moveStep, moveWrite, waiting, write } from './move-steps.ts';
 
 const { nodes, persistentVolumeClaims, persistentVolumes, podDisruptionBudgets, pods } = resources;
@@ -168,7 +167,7 @@ function nextStep(
   now: Now,
 ): MoveStep {
   const { name } = own.claim.metadata;
-  const companions = companionsOf(own, view, laterUsersOf);
+  const companions = moveGroupOf(own, to, view);
   if (companions.some(({ volume }) => volumeAccess(volume).state === 'failingOver'))
     return waiting('a failover is in progress');
   const other = companions.find(({ copies }) => (copies.move?.claim ?? name) !== name)?.copies.move?.claim;

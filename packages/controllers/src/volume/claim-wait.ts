@@ -14,6 +14,7 @@ import {
   volumeFaultOn,
   volumeHistoryOf,
 } from '@berth/api';
+import { failoverCommand, volumeNodeText } from '@berth/api/internal';
 import { awaitsClone, copyStateOf } from '@berth/api/volume-copy';
 import { findCondition, withoutCondition } from '../conditions.ts';
 import type { Now, View } from '../controller.ts';
@@ -49,7 +50,7 @@ export function withWait({ status }: Pick<Claim, 'status'>, wait: Wait | undefin
 export function waitForNode(claim: Claim, volume: Stored<PersistentVolume>, view: View): Wait | undefined {
   const local = localVolumeLocation(volume);
   if (local !== undefined)
-    return waitForAdoption(claim, local, volume) ?? waitForVolumeNode(local.nodeName, volume, view);
+    return waitForAdoption(claim, local, volume) ?? waitForVolumeNode(claim, local.nodeName, volume, view);
   const writer = claimSharing(claim) === 'everywhere' ? undefined : userOnUnreachableNode(claim, view);
   if (writer === undefined) return undefined;
   const { nodeName = '' } = writer.spec;
@@ -104,13 +105,12 @@ export function waitForPodTermination({ metadata }: Stored<Pod>, volume: Stored<
   };
 }
 
-function waitForVolumeNode(nodeName: string, volume: PersistentVolume, view: View): Wait | undefined {
+function waitForVolumeNode(claim: Claim, nodeName: string, volume: PersistentVolume, view: View): Wait | undefined {
   const node = view.of(resources.nodes).get(nodeName);
-  const what = `for node ${nodeName}, which stores the volume's data`;
+  const what = volumeNodeText(nodeName);
   const { complete, fence, removedNode } = copyStateOf(volume).standby ?? {};
   const hasCopy = complete !== undefined && complete.isLost !== true;
-  const { name, namespace } = volume.spec?.claimRef ?? {};
-  const failover = `\`berth volume failover ${name} --from ${nodeName} -n ${namespace}\``;
+  const failover = `\`${failoverCommand(claim, nodeName)}\``;
   if (hasCopy && (node === undefined ? removedNode === nodeName : isUnreachable(node)))
     return {
       reason: 'NodeSilent',

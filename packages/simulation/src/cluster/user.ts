@@ -168,7 +168,7 @@ export class User {
     if (change.operation !== 'move') return;
     // A move waits for as long as its target is cordoned or full, so the user cancels it at some time.
     await this.#cluster.environment.virtual.timers.sleep(1_000 + 100 * change.pick);
-    await this.#request((registry) => moveCancellation(change)(registry, context));
+    await this.#request((registry) => moveCancellation(change)(registry, context), 404);
   }
 
   async #convert({ rounds }: Change & { readonly kind: 'convert' }): Promise<void> {

@@ -5,6 +5,7 @@ import {
   objectsWrittenAnnotation,
   type RestoreSource,
 } from '@berth/api/backup';
+import { stackLabel } from '@berth/api/stack';
 import type { Registry, WriteContext } from '@berth/registry';
 import type { Cluster } from '../hosts/cluster.ts';
 import type { StoredState } from '../invariants/stored-state.ts';
@@ -38,14 +39,42 @@ export function operationRequest(change: VolumeOperation, { nodes }: Cluster, st
   if (chosen === undefined) return undefined;
   const { nodeName } = chosen.location;
   const others = nodes.filter(({ host }) => host.name !== nodeName);
-  if (operation === 'move') return annotate(pick, moveToAnnotation, others[(pick >> 1) % others.length]?.host.name);
+  const to = others[(pick >> 1) % others.length]?.host.name;
+  if (operation === 'move')
+    return isForStack(change) && to !== undefined
+      ? stackRequest(name, 'Move', to)
+      : annotate(pick, moveToAnnotation, to);
   // Without a fence, the user has to make sure that the node is switched off.
   const isOff = nodes.some(({ host }) => host.name === nodeName && !host.isUp);
-  return isOff || chosen.standby?.fence?.isConfirmed ? annotate(pick, failoverFromAnnotation, nodeName) : undefined;
+  if (!isOff && !chosen.standby?.fence?.isConfirmed) return undefined;
+  return isForStack(change)
+    ? stackRequest(name, 'Failover', nodeName)
+    : annotate(pick, failoverFromAnnotation, nodeName);
 }
 
-export function moveCancellation({ pick }: VolumeOperation): Request {
-  return annotate(pick, moveToAnnotation, undefined);
+function isForStack({ pick }: VolumeOperation): boolean {
+  return pick % 5 === 4;
+}
+
+/** Makes the database a stack, and asks for the operation on all its volumes. */
+function stackRequest(name: string, mode: 'Move' | 'Failover', node: string): Request {
+  const stack = databaseName.name;
+  const patch = { type: 'merge', value: { metadata: { labels: { [stackLabel]: stack } } } } as const;
+  return async (registry, context) => {
+    for (const claim of databaseClaims)
+      await registry.patch(resources.persistentVolumeClaims, { namespace, name: claim }, 'object', patch, context);
+    await creation(resources.stackMoves as Kind, name, { stack, mode, node, confirmed: true })(registry, context);
+  };
+}
+
+export function moveCancellation(change: VolumeOperation): Request {
+  if (!isForStack(change)) return annotate(change.pick, moveToAnnotation, undefined);
+  const patch = { type: 'merge', value: { spec: { cancelled: true } } } as const;
+  return async (registry, context) => {
+    // A recovery ends the StackMove, and leaves its request on the claim.
+    for (const index of databaseClaims.keys()) await annotate(index, moveToAnnotation, undefined)(registry, context);
+    await registry.patch(resources.stackMoves, { namespace, name: change.name }, 'object', patch, context);
+  };
 }
 
 export function annotate(pick: number, key: string, value: string | undefined): Request {
