@@ -23,20 +23,22 @@ async function write(team: Team, rows: string): Promise<void> {
   for (const path of pathsOf(team)) await writeFile(join(path, 'rows'), rows);
 }
 
-async function deployed(data: string, cache: string, mounts = ''): Promise<Team> {
-  const team = await Team.create(cluster);
-  await team.patch(team.core, { metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } } });
-  await mkdir(join(cluster.path(team.name), 'files'), { recursive: true });
+/** A later release is only submitted. */
+function deployTag(team: Team, tag: number, [data, cache, mounts]: readonly string[]): Promise<string> {
   const text = `volumes: {db_data: ${data}, cache: ${cache}}
 services:
   db: {image: "db:1", ${server}, volumes: ["db_data:/data"${mounts}]}
   redis: {image: "redis:1", ${server}, volumes: ["cache:/data"]}
-  migrate: {image: "once:1", restart: "no", depends_on: [db]}
-  web: {image: "app:1", ${server}, x-berth-host: ${team.name}.test, expose: [80], depends_on: {migrate: {condition: service_completed_successfully}}}`;
-  const output = await stackCommand(team, async (context) =>
-    deploy(context, await projectOf(team, context, text), waiting),
-  );
-  expect(output).toMatch(/exit 0$/);
+  migrate: {image: "once:${tag}", restart: "no", depends_on: [db]}
+  web: {image: "app:${tag}", ${server}, x-berth-host: ${team.name}.test, expose: [80], depends_on: {migrate: {condition: service_completed_successfully}}}`;
+  return stackCommand(team, async (context) => deploy(context, await projectOf(team, context, text), { ...waiting, wait: tag === 1 }));
+}
+
+async function deployed(data: string, cache: string, mounts = ''): Promise<Team> {
+  const team = await Team.create(cluster);
+  await team.patch(team.core, { metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } } });
+  await mkdir(join(cluster.path(team.name), 'files'), { recursive: true });
+  expect(await deployTag(team, 1, [data, cache, mounts])).toMatch(/exit 0$/);
   await write(team, 'copied');
   return team;
 }
@@ -48,7 +50,7 @@ function untilCopied(team: Team, count: number): Promise<void> {
   }, 200);
 }
 
-test('stacks move, and fail over with the commands that their problems name', { timeout: 180_000 }, async () => {
+test('stacks move, and fail over with the commands that their problems name', { timeout: 300_000 }, async () => {
   const [moving, whole, partial, bound] = [
     await deployed('{}', '{}'),
     await deployed(standby, standby),
@@ -73,6 +75,7 @@ test('stacks move, and fail over with the commands that their problems name', { 
   await untilCopied(whole, 2);
   await untilCopied(partial, 1);
   expect(await whole.run(`berth stack failover ${whole.name} --yes`)).toMatch(/berth stack move.*exit 1$/s);
+  await partial.backUp();
   await write(whole, 'newer');
   const old = pathsOf(whole);
   await cluster.stopNode('n1');
@@ -90,6 +93,8 @@ test('stacks move, and fail over with the commands that their problems name', { 
   expect(await whole.run('berth node failover n1 --yes')).toContain('only an administrator');
   expect(await whole.run(`berth stack history ${whole.name}`)).not.toContain('failover');
 
+  // This release waits for the database.
+  expect(await deployTag(whole, 2, [standby, standby, ''])).toMatch(/exit 0$/);
   const output = await stackCommand(whole, (context) => failOverStack(context, { yes: true }));
   expect(output).toMatch(/all services are ready.*Remove the DNS records of.*--set-aside.*exit 0$/s);
   expect(placesOf(whole).filter((place) => place.startsWith('n2'))).toEqual(['n2 copied', 'n2 copied']);
@@ -101,5 +106,16 @@ test('stacks move, and fail over with the commands that their problems name', { 
   await cluster.startNode('n1');
   await eventually(async () => expect(placesOf(whole)).toEqual(['n2 copied', 'n2 copied']));
   expect(old.map(rowsIn)).toEqual(['newer', 'newer']);
-  expect(await whole.succeed(`berth stack rm ${whole.name}`)).not.toContain('stackmove');
+  await whole.succeed(`berth stack rm ${whole.name}`);
+  expect(await whole.read(`/apis/berth.dev/v1/namespaces/${whole.name}/stackmoves`)).toMatchObject({ items: [] });
+
+  await cluster.stopNode('n1');
+  const advice = await eventually(async () => {
+    const refusal = await partial.run(`berth stack failover ${partial.name} --yes`);
+    expect(refusal).toMatch(/no volume of the stack \S+ can fail over.*exit 1$/s);
+    return refusal;
+  }, 500);
+  await cluster.succeed(`${commandIn(advice, 'berth node remove')} --yes`);
+  await partial.succeed(`${commandIn(advice, 'berth backup restore')} --yes`);
+  await eventually(async () => expect(placesOf(partial)).toEqual(['n2 copied', 'n2 copied']));
 });
