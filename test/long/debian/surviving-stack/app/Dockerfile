@@ -1,0 +1,2 @@
+FROM berth.test/survival-base:1
+COPY app.py /
