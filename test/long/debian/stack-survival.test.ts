@@ -133,7 +133,7 @@ test('one machine with a stack grows to three under traffic, and the stack is pr
   access = (await user.run(berth, 'user', 'add', 'ci-shop', '--deploy', 'shop')).trim();
   startTraffic();
   await addServer(second);
-  await user.run(berth, ...printedCommand(await addServer(third), 'stack protect'), '--yes');
+  await user.run(berth, ...printedCommand(await addServer(third), 'stack protect'), '--interval', '1m');
   await untilProtected();
   await expectWrites(third);
 });

@@ -31,7 +31,9 @@ services:
   redis: {image: "redis:1", ${server}, volumes: ["cache:/data"]}
   migrate: {image: "once:${tag}", restart: "no", depends_on: [db]}
   web: {image: "app:${tag}", ${server}, x-berth-host: ${team.name}.test, expose: [80], depends_on: {migrate: {condition: service_completed_successfully}}}`;
-  return stackCommand(team, async (context) => deploy(context, await projectOf(team, context, text), { ...waiting, wait: tag === 1 }));
+  return stackCommand(team, async (context) =>
+    deploy(context, await projectOf(team, context, text), { ...waiting, wait: tag === 1 }),
+  );
 }
 
 async function deployed(data: string, cache: string, mounts = ''): Promise<Team> {
@@ -103,13 +105,7 @@ test('stacks move, and fail over with the commands that their problems name', { 
 
   const rest = await cluster.run('berth node failover n1 --yes');
   expect(rest).toMatch(new RegExp(`${partial.name}: db_data is on node n2.*not available again: .*exit 1$`, 's'));
-  await cluster.startNode('n1');
-  await eventually(async () => expect(placesOf(whole)).toEqual(['n2 copied', 'n2 copied']));
-  expect(old.map(rowsIn)).toEqual(['newer', 'newer']);
-  await whole.succeed(`berth stack rm ${whole.name}`);
-  expect(await whole.read(`/apis/berth.dev/v1/namespaces/${whole.name}/stackmoves`)).toMatchObject({ items: [] });
 
-  await cluster.stopNode('n1');
   const advice = await eventually(async () => {
     const refusal = await partial.run(`berth stack failover ${partial.name} --yes`);
     expect(refusal).toMatch(/no volume of the stack \S+ can fail over.*exit 1$/s);
@@ -118,4 +114,10 @@ test('stacks move, and fail over with the commands that their problems name', { 
   await cluster.succeed(`${commandIn(advice, 'berth node remove')} --yes`);
   await partial.succeed(`${commandIn(advice, 'berth backup restore')} --yes`);
   await eventually(async () => expect(placesOf(partial)).toEqual(['n2 copied', 'n2 copied']));
+
+  await cluster.startNode('n1');
+  await eventually(async () => expect(placesOf(whole)).toEqual(['n2 copied', 'n2 copied']));
+  expect(old.map(rowsIn)).toEqual(['newer', 'newer']);
+  await whole.succeed(`berth stack rm ${whole.name}`);
+  expect(await whole.read(`/apis/berth.dev/v1/namespaces/${whole.name}/stackmoves`)).toMatchObject({ items: [] });
 });

@@ -1,7 +1,6 @@
 import { formatTime, type Pod, resources, standbyCondition, volumeAccess, volumeFaultOn } from '@berth/api';
-import { hostDirectoriesOf, isHostDirectory, lastBackupOf } from '@berth/api/backup';
+import { hostDirectoriesOf, isHostDirectory, isPinClaim, lastBackupOf } from '@berth/api/backup';
 import {
-  holdsData,
   isMoveFinished,
   namedVolumes,
   type StackMove,
@@ -59,7 +58,7 @@ function plannedMove(move: StackMove, all: readonly ClaimedVolume[], view: View)
         : 'the stack is failing over: wait until that has ended',
     );
   const volumes = all.filter(({ location }) => location.nodeName !== to);
-  const directories = directoriesOf(volumes, view);
+  const directories = [...new Set([...directoriesOf(volumes, view), ...pinnedDirectories(volumes, view)])];
   if (directories.length > 0)
     return refused(
       `a move does not copy directories of a node, and the stack uses ${directories.join(', ')}. Run ${commandOf(move, 'protect')}, which turns a directory such as ./data into a volume`,
@@ -133,7 +132,9 @@ export function copyOf(own: ClaimedVolume, move: StackMove, view: View): CopyFac
   if (placement !== undefined && move.spec.force !== true)
     return { obstacle: `its services could not start: ${placement}. Remove that obstacle, or pass --force` };
   const isInconsistent = findCondition(own.claim.status?.conditions, standbyCondition)?.reason === 'FilesChanged';
+  const pinned = pinnedDirectories(group.volumes, view).join(', ');
   const warning = [
+    ...(pinned === '' ? [] : [`its service reads ${pinned}, which is not copied and must exist on node ${to}`]),
     ...(isInconsistent ? ['files changed while it was copied, so a database may not start from it'] : []),
     ...(placement === undefined ? [] : [`its services wait while ${placement}`]),
   ].join('; ');
@@ -147,7 +148,7 @@ function entryOf(own: ClaimedVolume, view: View): StackMoveVolume {
   const { name, namespace } = claim.metadata;
   const named = namedVolumes(view.of(persistentVolumeClaims).list(namespace));
   const found = named.find(({ storedName }) => storedName === name);
-  const directories = found && !holdsData(found) ? directoriesOf([own], view).join(', ') : '';
+  const directories = pinnedDirectories([own], view).join(', ');
   return { claim: name, name: directories || (found?.shownName ?? name), from: location.nodeName };
 }
 
@@ -164,12 +165,19 @@ function directoriesOf(volumes: readonly ClaimedVolume[], view: View): readonly 
       .map(({ hostPath }) => hostPath?.path)
       .filter(isHostDirectory);
   });
-  const paths = [...new Set([...volumes.flatMap(({ claim }) => hostDirectoriesOf(claim)), ...written])];
-  const named = namedVolumes(
-    view.of(persistentVolumeClaims).list(volumes[0]?.claim.metadata.namespace ?? ''),
-    () => paths,
-  );
-  return named.flatMap(({ isDirectory, shownName }) => (isDirectory ? shownName : []));
+  return shownPaths([...volumes.flatMap(({ claim }) => hostDirectoriesOf(claim)), ...written], volumes, view);
+}
+
+/** The directories for which a deploy has tied services to their node, also if they only read them. */
+function pinnedDirectories(volumes: readonly ClaimedVolume[], view: View): readonly string[] {
+  const pins = volumes.filter(({ claim }) => isPinClaim(claim));
+  const paths = podsOf(pins, view).flatMap(({ spec }) => (spec.volumes ?? []).map(({ hostPath }) => hostPath?.path));
+  return shownPaths(paths.filter(isHostDirectory), volumes, view);
+}
+
+function shownPaths(paths: readonly string[], [first]: readonly ClaimedVolume[], view: View): readonly string[] {
+  const claims = view.of(persistentVolumeClaims).list(first?.claim.metadata.namespace ?? '');
+  return namedVolumes(claims, () => paths).flatMap(({ isDirectory, shownName }) => (isDirectory ? shownName : []));
 }
 
 function addressesOf(nodeName: string, view: View): readonly string[] {

@@ -10,7 +10,7 @@ import { type ReleaseAuthor, releaseAuthor } from './stack-release.ts';
 
 const modes = ['Failover', 'Move'] as const;
 const endPhases = ['Succeeded', 'Failed', 'Cancelled', 'Refused'] as const;
-const phases = ['Planned', 'Switching', 'Starting', ...endPhases] as const;
+const activePhases = ['Planned', 'Switching', 'Starting'] as const;
 
 export interface StackMoveSpec {
   readonly stack: string;
@@ -37,7 +37,7 @@ export interface StackMoveVolume {
 }
 
 export interface StackMoveStatus {
-  readonly phase?: (typeof phases)[number];
+  readonly phase?: (typeof activePhases | typeof endPhases)[number];
   readonly message?: string;
   readonly node?: string;
   readonly addresses?: readonly string[];
@@ -88,7 +88,9 @@ const status: Message<StackMoveStatus> = message({
   name: 'berth.v1.StackMoveStatus',
   description: 'The plan and the progress, from which a new leader continues.',
   fields: {
-    phase: choice(1, 'The present step, or the result. `Refused` has changed nothing.', { values: phases }),
+    phase: choice(1, 'The present step, or the result. `Refused` has changed nothing.', {
+      values: [...activePhases, ...endPhases],
+    }),
     message: text(2, 'What it waits for, or why it has not succeeded.'),
     node: text(3, 'The target of a move, or the lost node.'),
     addresses: texts(4, 'The addresses of the lost node, which DNS records may name.', atomicList),
