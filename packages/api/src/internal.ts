@@ -184,7 +184,6 @@ export { isContainedKind, isWorkloadKind, podTemplateIn, withinSeal } from './re
 export { rolloutStateOf } from './rollout/rollout-state.ts';
 export type { ConversionTask, SwitchResult } from './storage/v1/conversion-task.ts';
 export { disposableAnnotation, isDisposable } from './storage/v1/local-volume.ts';
-export { volumeNodeText } from './storage/v1/volume-faults.ts';
 export {
   automaticSnapshotLabel,
   conversionStallMs,

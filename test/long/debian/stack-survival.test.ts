@@ -4,8 +4,8 @@
 
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { type HealthResponse, type PersistentVolumeClaim, standbyTimeMs } from '@berth/api';
+import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { makePackageImage } from '../../images/package-image.ts';
 import { attempt } from '../../system/support/command.ts';
@@ -72,19 +72,13 @@ async function addServer(machine: NamespaceMachine): Promise<string> {
 
 /** Writes through the published machines in turn, until the resources are disposed. */
 function startTraffic(): void {
-  const end = new AbortController();
-  const running = (async () => {
-    for (let id = 0; !end.signal.aborted; id++) {
-      const machine = [...published][id % published.size];
-      const answer = machine && (await get(machine, `/write/${id}`).catch(() => undefined));
-      if (answer === `${id}`) acknowledged.set(answer, Date.now());
-      await sleep(250);
-    }
-  })();
-  resources.defer(async () => {
-    end.abort();
-    await running;
-  });
+  let count = 0;
+  const write = async (id: number): Promise<void> => {
+    const machine = [...published][id % published.size];
+    const answer = machine && (await get(machine, `/write/${id}`).catch(() => undefined));
+    if (answer === `${id}`) acknowledged.set(answer, Date.now());
+  };
+  resources.use(realWorld.timers.every(500, () => void write(count++)));
 }
 
 /** The arguments of a command that Berth has printed. */

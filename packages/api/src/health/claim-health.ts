@@ -6,7 +6,7 @@ import type { Pod } from '../core/v1/pod.ts';
 import { podClaims } from '../core/v1/pod-claims.ts';
 import { stackLabel } from '../core/v1/stack-names.ts';
 import * as resources from '../resources.ts';
-import { volumeNodeText } from '../storage/v1/volume-faults.ts';
+import { localVolumeLocation } from '../storage/v1/local-volume.ts';
 import { checkDnsSubdomain } from '../text/name-format.ts';
 import { type HealthProblem, healthProblem, type ListObjects } from './health-problem.ts';
 
@@ -90,13 +90,16 @@ export function withLostVolumes(problem: HealthProblem, pods: readonly Pod[], in
 export function withNodeFailover(problem: HealthProblem, list: ListObjects): HealthProblem {
   if (problem.code !== 'NodeNotReady') return problem;
   const { name } = problem.subject;
+  const volumes = new Set(
+    list(resources.persistentVolumes).flatMap((volume) =>
+      localVolumeLocation(volume)?.nodeName === name ? volume.metadata.name : [],
+    ),
+  );
   const isWaiting = list(resources.persistentVolumeClaims).some(
     (claim) =>
+      volumes.has(claim.spec?.volumeName ?? '') &&
       claim.metadata.labels?.[stackLabel] !== undefined &&
-      standbyTimeMs(claim) !== undefined &&
-      claim.status?.conditions?.some(
-        ({ message, type }) => type === 'Waiting' && message?.startsWith(volumeNodeText(name)),
-      ),
+      standbyTimeMs(claim) !== undefined,
   );
   if (!isWaiting) return problem;
   const action = `If it does not return, switch it off and run "berth node failover ${name}", which starts its stacks on their standby copies. ${problem.action}`;

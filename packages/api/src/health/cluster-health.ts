@@ -92,6 +92,7 @@ export const healthKinds: readonly Kind[] = [
   resources.loadedImages,
   resources.nodes,
   resources.persistentVolumeClaims,
+  resources.persistentVolumes,
   resources.pods,
   resources.replicaSets,
   resources.restores,

@@ -52,7 +52,7 @@ function untilCopied(team: Team, count: number): Promise<void> {
   }, 200);
 }
 
-test('stacks move, and fail over with the commands that their problems name', { timeout: 300_000 }, async () => {
+test('stacks move, and fail over with the commands that their problems name', async () => {
   const [moving, whole, partial, bound] = [
     await deployed('{}', '{}'),
     await deployed(standby, standby),

@@ -14,7 +14,7 @@ import {
   volumeFaultOn,
   volumeHistoryOf,
 } from '@berth/api';
-import { failoverCommand, volumeNodeText } from '@berth/api/internal';
+import { failoverCommand } from '@berth/api/internal';
 import { awaitsClone, copyStateOf } from '@berth/api/volume-copy';
 import { findCondition, withoutCondition } from '../conditions.ts';
 import type { Now, View } from '../controller.ts';
@@ -107,7 +107,7 @@ export function waitForPodTermination({ metadata }: Stored<Pod>, volume: Stored<
 
 function waitForVolumeNode(claim: Claim, nodeName: string, volume: PersistentVolume, view: View): Wait | undefined {
   const node = view.of(resources.nodes).get(nodeName);
-  const what = volumeNodeText(nodeName);
+  const what = `for node ${nodeName}, which stores the volume's data`;
   const { complete, fence, removedNode } = copyStateOf(volume).standby ?? {};
   const hasCopy = complete !== undefined && complete.isLost !== true;
   const failover = `\`${failoverCommand(claim, nodeName)}\``;

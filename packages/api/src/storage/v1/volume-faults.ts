@@ -61,11 +61,6 @@ export function volumeFaultOn(
   return omitted > 0 ? 'DirectoryMayBeMissing' : undefined;
 }
 
-/** Begins the message of a claim that waits for its node. A claim has no field for the node, so readers compare this. */
-export function volumeNodeText(nodeName: string): string {
-  return `for node ${nodeName}, which stores the volume's data`;
-}
-
 /** The condition that says why the claim's local volume cannot be used. */
 export function volumeFaultOf({ status }: PersistentVolumeClaim): PersistentVolumeClaimCondition | undefined {
   return status?.conditions?.find(({ reason, type }) => type === 'Waiting' && faults.some((each) => each === reason));
