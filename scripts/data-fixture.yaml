@@ -207,6 +207,11 @@ kind: ImageWatch
 metadata: { name: notes, namespace: shop }
 spec: { suspend: true }
 ---
+apiVersion: berth.dev/v1
+kind: StackMove
+metadata: { name: notes-move, namespace: shop }
+spec: { stack: notes, mode: Failover }
+---
 apiVersion: example.com/v1
 kind: Widget
 metadata: { name: first, namespace: shop }

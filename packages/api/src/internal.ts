@@ -36,6 +36,13 @@ export {
   type StackCopyStatus,
 } from './berth/v1/stack-copy-status.ts';
 export {
+  isMoveFinished,
+  type StackMove,
+  type StackMoveSpec,
+  type StackMoveStatus,
+  type StackMoveVolume,
+} from './berth/v1/stack-move.ts';
+export {
   currentRelease,
   isReleaseFinished,
   planSecretsMax,
@@ -72,6 +79,7 @@ export {
   routedPortsAnnotation,
   startPeriodAnnotation,
 } from './core/v1/docker-restarts.ts';
+export { failoverCommand } from './core/v1/failover-command.ts';
 export { digestsOf, type ImageOrigin, imageOrigin } from './core/v1/image-origin.ts';
 export {
   abbreviatedImage,

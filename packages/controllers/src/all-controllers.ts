@@ -59,6 +59,7 @@ import { localSources } from './snapshot/claim-filling.ts';
 import { snapshotContentController } from './snapshot/content-controller.ts';
 import { snapshotController } from './snapshot/snapshot-controller.ts';
 import { stackCopyController } from './stack-copy.ts';
+import { stackMoveController } from './stack-move/stack-move-controller.ts';
 import { statefulSetController } from './stateful-set/stateful-set-controller.ts';
 import { storageConversionController } from './storage-conversion/conversion-controller.ts';
 import { attachmentController } from './volume/attachment-controller.ts';
@@ -133,6 +134,7 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     snapshotContentController,
     stackCopyController,
     scheduledProofController,
+    stackMoveController,
     endpointSliceController,
     endpointsObjectController,
     endpointMirroringController,

@@ -12,7 +12,7 @@ import type { VolumeFileSystem } from '../storage/v1/volume-file-system.ts';
 import { formatTime } from '../text/time.ts';
 import { backupProblems, withLastBackup } from './backup-health.ts';
 import { certificateProblems } from './certificate-health.ts';
-import { claimsDeletedInUse } from './claim-health.ts';
+import { claimsDeletedInUse, withNodeFailover } from './claim-health.ts';
 import { imageUpdateProblems, type ProofHealth, proofProblems, stackProofs } from './copy-health.ts';
 import {
   type HealthProblem,
@@ -96,6 +96,7 @@ export const healthKinds: readonly Kind[] = [
   resources.loadedImages,
   resources.nodes,
   resources.persistentVolumeClaims,
+  resources.persistentVolumes,
   resources.pods,
   resources.replicaSets,
   resources.restores,
@@ -138,7 +139,7 @@ export function clusterHealth(
   const found = orderedProblems([
     ...controlPlane.problems,
     ...unavailableApis(list),
-    ...nodeProblems(list(resources.nodes)),
+    ...nodeProblems(list(resources.nodes)).map((problem) => withNodeFailover(problem, list)),
     ...inspected.problems,
     ...releaseProblems(list),
     ...networkProblems(list),

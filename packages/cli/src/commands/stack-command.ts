@@ -21,6 +21,7 @@ import {
   withWaitFlags,
 } from './stack-flags.ts';
 import { stackProtectCommand } from './stack-protect-command.ts';
+import { stackMoveCommands } from './stack-move-commands.ts';
 import { stackServiceCommands, withCopyFlag } from './stack-service-commands.ts';
 
 interface RollbackFlags extends WaitFlags {
@@ -89,6 +90,7 @@ export function stackCommand(stack: Command, commands: ObjectCommands): void {
   stackServiceCommands(stack, withStack);
   addChanges(stack, withStack);
   stackProtectCommand(stack.command('protect <name>'), withStack);
+  stackMoveCommands(stack, withStack);
   stackEnvCommand(stack.command('env'), withStack);
 }
 

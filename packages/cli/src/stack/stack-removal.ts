@@ -36,6 +36,7 @@ import { shortId } from '../image/local-images.ts';
 import { isForbidden, NamespaceImages } from '../image/node-images.ts';
 import { presentRevision, restoreCommand } from '../restore/claim-deletions.ts';
 import { canAsk, confirmed } from '../terminal/confirmation.ts';
+import { removeMove, stackMoves } from './move-records.ts';
 import { type StackContext, stackCommandLine } from './stack-context.ts';
 import { removeProtection } from './stack-protection.ts';
 
@@ -57,6 +58,7 @@ export async function removeStack(
   await removeReleaseObjects(context);
   if (await imageWatchOf(context)) await beginRemoval(client, imageWatchPath(context));
   for (const copy of await stackCopies(context)) await removeCopy(context, copy);
+  for (const move of await stackMoves(context)) await removeMove(context, move);
   const kinds = [...(await managedKinds(context)), ...(volumes ? [resources.persistentVolumeClaims] : [])];
   const objects = (await Promise.all(kinds.map((kind) => objectsOf(context, kind, selectorOf(stack))))).flat();
   const own = await found<StackObject>(client, `/api/v1/namespaces/${namespace}`);

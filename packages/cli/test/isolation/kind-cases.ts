@@ -157,6 +157,7 @@ export const kindCases: Readonly<Record<string, readonly TeamObject[]>> = {
       spec: { stack: first, purpose: 'Refill', refill: { namespace: first, stack: first } },
     }),
   ],
+  StackMove: [object('StackMove', first, { spec: { stack: first, mode: 'Failover', confirmed: true } })],
   StackRelease: [
     object('StackRelease', `${first}.1`, {
       spec: { stack: first, sequence: 1, planSecrets: ['tls'], planSha256: '0' },

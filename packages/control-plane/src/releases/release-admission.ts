@@ -1,7 +1,7 @@
 import { deepEqual, forbidden, resources } from '@berth/api';
 import type { AdmissionStep, WriteContext } from '@berth/registry';
 
-const { backupSchedules, imageWatches, stackCopies, stackReleases } = resources;
+const { backupSchedules, imageWatches, stackCopies, stackMoves, stackReleases } = resources;
 
 export const releaseWriteContext: WriteContext = {
   requester: { user: 'system:berth:stack-releases', groups: ['system:masters'] },
@@ -12,6 +12,8 @@ const operations: Readonly<Record<string, readonly string[]>> = {
   [backupSchedules.resource]: ['create', 'update'],
   [imageWatches.resource]: ['create', 'update', 'status'],
   [stackCopies.resource]: ['create', 'update', 'status'],
+  // Its author is only shown in the history.
+  [stackMoves.resource]: ['create'],
   [stackReleases.resource]: ['create', 'status'],
 };
 
