@@ -226,7 +226,9 @@ async function dryRun(
 export async function planWithImages(
   shared: StackContext,
   whole: ReadStack,
-  options: BuildFlags & SendingGuard & Pick<DeployOptions, 'forceRecreate' | 'registryAuth' | 'timeoutSeconds'>,
+  options: BuildFlags &
+    SendingGuard &
+    Pick<DeployOptions, 'convertiblePaths' | 'forceRecreate' | 'registryAuth' | 'timeoutSeconds'>,
 ): Promise<StackPlan | undefined> {
   const { forceRecreate = false, registryAuth = true, timeoutSeconds } = options;
   const pullTimeoutMs = timeoutSeconds * 1_000;
