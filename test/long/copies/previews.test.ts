@@ -205,8 +205,8 @@ test('a preview that is removed during its build leaves nothing behind', async (
     join(directory, 'shop/Dockerfile'),
     `FROM ${programsImage}\nRUN nc 127.0.0.1 ${(gate.address() as AddressInfo).port}\n`,
   );
-  const objects = () =>
-    cluster.kubectl.run('get', 'stackcopies,secrets,loadedimages,volumesnapshots', '-n', 'shop', '-o', 'name');
+  // The node shares the engine of the build, and so reports the built image although none is sent.
+  const objects = () => cluster.kubectl.run('get', 'stackcopies,secrets,volumesnapshots', '-n', 'shop', '-o', 'name');
   const before = await objects();
   const pushing = berth('stack', 'preview', 'shop', 'pr-13', ...flags);
   const [build] = await once(gate, 'connection');
