@@ -93,6 +93,12 @@ test('a passed update is deployed within its window, and not again after a rollb
   expect(await running()).toBe('3');
 });
 
+test('after a rollback, the next image is still rehearsed and deployed', async () => {
+  await publish('5');
+  await updates('check');
+  await until({ what: 'the update serves', withinMs: 120_000, poll: running, condition: (build) => build === '5' });
+});
+
 test('a registry that fails is reported after the second check', async () => {
   registry.kill();
   expect(await updates('check')).toMatch(/Not checked: \S+postgres:17.*exit 6$/s);

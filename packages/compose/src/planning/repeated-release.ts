@@ -35,6 +35,14 @@ export async function nodeAccess({
   return { nodes, program: { inspectImage } };
 }
 
+/** A rollback pins the images whose tags have moved, so only the release to which it has returned names the tags. */
+export function withOriginalImages(release: Release, all: readonly Release[]): Release {
+  const origin = all.find(({ number }) => number === release.rollbackOf);
+  if (origin === undefined) return release;
+  const { content, images, oneOff } = withOriginalImages(origin, all);
+  return { ...release, content, images, oneOff };
+}
+
 /** A string says why the stack is in no state that can be deployed again without its user. */
 export async function settledRelease(context: DeployContext): Promise<Release | string> {
   const [releases, live] = await Promise.all([stackReleases(context, { dryRun: true }), liveServices(context)]);
@@ -43,7 +51,9 @@ export async function settledRelease(context: DeployContext): Promise<Release | 
   if (newest.result !== 'served' || !isDeployed(newest, live))
     return `release ${newest.number} of ${context.stack} does not serve. Deploy the stack again, or roll it back`;
   const [stopped] = [...live].find(([, { workload }]) => isStopped(workload)) ?? [];
-  return stopped ? `${stopped} of ${context.stack} is stopped. Run "${stackCommandLine('start', context)}"` : newest;
+  return stopped
+    ? `${stopped} of ${context.stack} is stopped. Run "${stackCommandLine('start', context)}"`
+    : withOriginalImages(newest, releases);
 }
 
 export function usesImage(workload: Workload, image: string): boolean {
