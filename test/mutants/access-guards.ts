@@ -160,14 +160,11 @@ export const accessGuards: readonly GuardGroup[] = [
       'control-plane/src/backup/backup-task-check.ts': {},
       'control-plane/src/backup/restore-task-check.ts': {},
       'control-plane/src/backup/local-tasks.ts': {},
-      'controllers/src/snapshot/snapshot-parts.ts': { only: ['snapshotFiles'] },
+      'controllers/src/snapshot/snapshot-parts.ts': {
+        only: ['snapshotFiles', 'refillFiles', 'copiedPart', 'setAsideSource'],
+      },
     },
     tests: ['control-plane/test/guards/task-credentials.test.ts', 'control-plane/test/guards/copied-data.test.ts'],
-  },
-  {
-    name: 'data of a copy',
-    code: { 'controllers/src/snapshot/snapshot-parts.ts': { only: ['refillFiles', 'copiedPart', 'setAsideSource'] } },
-    tests: ['control-plane/test/guards/copied-data.test.ts'],
   },
   {
     name: 'pod reports',

@@ -213,6 +213,13 @@ export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string
   'controllers/src/rollout/revision-writes.ts': {
     'proofWrites: [serving.stable].find -> findLast': oneElement,
   },
+  'compose/src/copies/proof-verdicts.ts': {
+    'dataVerdict: databases.find -> findLast': anyCause,
+  },
+  'compose/src/updates/update-rules.ts': {
+    'withServing: images.find -> findLast': oneElement,
+    'withCheck: updates.find -> findLast': oneElement,
+  },
   'controllers/src/snapshot/snapshot-parts.ts': {
     'snapshotFiles: [claim, ...paths].find -> findLast': anyCause,
   },

@@ -133,3 +133,8 @@ test('a passed update is deployed only within its window, which can span midnigh
     'Deploying',
   ]);
 });
+
+test('updates in the same state are taken in the order of their names', () => {
+  const status = withUpdate({ updates: [update('Found', { image: 'redis:7' })] }, update('Found'));
+  expect(nextUpdate(watch({}, status), 0)?.image).toBe(image);
+});

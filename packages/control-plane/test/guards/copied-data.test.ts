@@ -73,8 +73,9 @@ test('a copy reads data that was set aside, unless another volume has it now', (
   const from = (...persistentVolumes: readonly object[]) =>
     partOf({ persistentVolumeClaims, persistentVolumes }, { kind: setAsideKind, name: 'data' });
   const replaced = volume('pv', [{ nodeName: 'n1', directory: 'old', isReplaced: true }]);
-  expect([from(replaced), from(volume('pv')), from(replaced, volume('old'))]).toEqual([
+  expect([from(replaced), from(volume('pv')), from(), from(replaced, volume('old'))]).toEqual([
     { nodeName: 'n1', directory: 'old', pauseSeconds: 0, sizeBytes: 0 },
+    'claim data has set no data aside',
     'claim data has set no data aside',
     'the data that claim data has set aside belongs to another volume now',
   ]);
