@@ -216,6 +216,9 @@ export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string
   'compose/src/copies/proof-verdicts.ts': {
     'dataVerdict: databases.find -> findLast': anyCause,
   },
+  'compose/src/copies/verdicts.ts': {
+    'uncountedVerdict: after.find -> findLast': anyCause,
+  },
   'compose/src/updates/update-rules.ts': {
     'withServing: images.find -> findLast': oneElement,
     'withCheck: updates.find -> findLast': oneElement,

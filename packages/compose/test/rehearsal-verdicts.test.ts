@@ -2,7 +2,13 @@ import { type CountedDatabase, parseTableCounts, type RefusedConnection, tableLi
 import { describe, expect, test } from 'vitest';
 import { isBroken, pageLines, pagesOf, workingPages } from '../src/copies/page-checks.ts';
 import { drainingTables, latestCounts, listed, type TableComparison, tableLines } from '../src/copies/table-losses.ts';
-import { type Circumstances, controlVerdict, refusalLines, releaseVerdict } from '../src/copies/verdicts.ts';
+import {
+  type Circumstances,
+  controlVerdict,
+  refusalLines,
+  releaseVerdict,
+  uncountedVerdict,
+} from '../src/copies/verdicts.ts';
 import type { HostAnswer, HostRoute } from '../src/phases/host-verdicts.ts';
 
 type Tables = CountedDatabase['tables'];
@@ -335,4 +341,21 @@ describe('the verdict', () => {
     ]);
     expect(shown(refusalLines([api, to('web', '192.0.2.1', 0)]))).toEqual(['note: web to api.test:443, 192.0.2.1']);
   });
+});
+
+test('a release is not judged if a database that had tables cannot be counted afterwards', () => {
+  const before: readonly CountedDatabase[] = [
+    { place: 'db', name: 'shop', tables: { orders: 1 } },
+    { place: 'cache', name: '', tables: {} },
+  ];
+  const silent = { place: 'db', name: '', tables: {}, problem: 'the time was over' };
+  const after = [{}, { place: 'cache' }, { name: 'shop' }].map((change) => ({ ...silent, ...change }));
+  expect(
+    [...after, { place: 'db', name: '', tables: {} }].map((each) => uncountedVerdict(before, [each])?.message),
+  ).toEqual([
+    'the tables of db cannot be counted after the release: the time was over',
+    undefined,
+    undefined,
+    undefined,
+  ]);
 });

@@ -89,3 +89,7 @@ test('a delegation holds only inside the process, and until it is closed or revo
   delegation[Symbol.dispose]();
   expect(await requesterAt()).toBeUndefined();
 });
+
+test('the history names the user who has created a StackMove', async () => {
+  expect(await authorAfter('create', {}, resources.stackMoves)).toEqual(ann);
+});
