@@ -112,7 +112,7 @@ test("a stack's page says when a backup was last proven, and that a later one ha
     route.fulfill({ json: { items, metadata: { resourceVersion: String(dashboard().fork.core.cache.revision) } } }),
   );
   await page.getByRole('link', { name: /^wiki Stack/ }).click();
-  await page.getByText(/^Proven .* ago, from monday/).waitFor();
+  await page.getByText(/Proven .* ago, from monday/).waitFor();
   await page.getByText('The backup tuesday has failed its proof: the database in db has no tables').waitFor();
   await expectAccessible(page, 'stack-proof');
 });

@@ -5,7 +5,7 @@ import type { ReactElement } from 'react';
 import { useClock, useObjectsAt } from '../cluster/viewing.ts';
 import type { Stack } from '../model/stacks.ts';
 import { Part } from '../shell/data-table.tsx';
-import { ConditionText } from '../shell/mark.tsx';
+import { Mark } from '../shell/mark.tsx';
 
 /** When the stack was last started from a backup. It shows nothing to a user who may not list the copies. */
 export function ProofNote({ stack: { name, namespace } }: { readonly stack: Stack }): ReactElement | null {
@@ -26,15 +26,14 @@ export function ProofNote({ stack: { name, namespace } }: { readonly stack: Stac
             one.
           </>
         ) : (
-          <ConditionText
-            health="good"
-            label={`Proven ${formatAge(provenAt, nowMs)} ago, from ${backup?.replace(/@.*/, '')}`}
-          />
+          <>
+<Mark health="good" /> Proven {formatAge(provenAt, nowMs)} ago, from {backup?.replace(/@.*/, '')}
+</>
         )}
       </p>
       {problem && (
-        <p className="long">
-          <ConditionText health="bad" label={problem.message.replace(/^t/, 'T')} />
+        <p>
+          <Mark health="bad" /> {problem.message.replace(/^t/, 'T')}
         </p>
       )}
     </Part>
