@@ -126,7 +126,6 @@ export {
 } from './core/v1/stack-data-records.ts';
 export { deployedDigests, imageIdAnnotation } from './core/v1/stack-images.ts';
 export { extraHostsAnnotation, extraHostsOf, isExtraHost } from './core/v1/stack-names.ts';
-export { setAsideDirectory } from './core/v1/volume-history.ts';
 export {
   type ClaimProtection,
   defaultIntervals,
@@ -140,12 +139,14 @@ export {
   protectionRecordOf,
   type StackProtection,
 } from './core/v1/stack-protection.ts';
+export { setAsideDirectory } from './core/v1/volume-history.ts';
 export { composeVolumeAnnotation, pathLabel, volumeLabelOf } from './core/v1/volume-labels.ts';
 export { holdsData, type NamedVolume, namedVolumes, resolveVolume } from './core/v1/volume-lookup.ts';
 export { type VolumeNames, volumeNamesOf, withVolumeNames } from './core/v1/volume-wording.ts';
 export { hasLongLists } from './earlier-releases/long-lists.ts';
 export { neededFeatures } from './features/feature-table.ts';
 export { type ExpiringCertificate, expiringCertificateAnnotation, expiryMessage } from './health/certificate-health.ts';
+export { stacksOfClaim } from './health/claim-health.ts';
 export { proofProblems, stackProofs } from './health/copy-health.ts';
 export { actionTest, dividedProblems, listedProblems, nodeLossConsequences } from './health/problem-order.ts';
 export { releaseProblem, releaseTitle } from './health/release-health.ts';

@@ -53,6 +53,17 @@ function stack(spec: object, { copy = {}, hasCacheCopy = true } = {}) {
   };
 }
 
+test('an external volume fails over with the stack that mounts it, and that of another stack does not', () => {
+  const { cluster, move, step } = stack({});
+  for (const [name, user] of Object.entries({ media: 'default', wiki: 'wiki' })) {
+    const claim = { metadata: { annotations: { 'berth.dev/standby-interval': '1m' } } };
+    cluster.addVolume(name, { copies: { standby: standbyOf() }, claim });
+    cluster.addPod(name, { metadata: { labels: { [stackLabel]: user } } }, [name]);
+  }
+  step();
+  expect(move().status?.volumes?.map(({ claim }) => claim)).toEqual(['cache', 'data', 'media']);
+});
+
 test('a failover asks for nothing before its plan is confirmed, and the plan expires', () => {
   const { cluster, move, requests, step } = stack({});
   expect([step(), step(), ...requests(failoverFromAnnotation)]).toEqual(['Planned', 'Planned', undefined, undefined]);

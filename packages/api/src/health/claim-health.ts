@@ -98,10 +98,18 @@ export function withNodeFailover(problem: HealthProblem, list: ListObjects): Hea
   const isWaiting = list(resources.persistentVolumeClaims).some(
     (claim) =>
       volumes.has(claim.spec?.volumeName ?? '') &&
-      claim.metadata.labels?.[stackLabel] !== undefined &&
-      standbyTimeMs(claim) !== undefined,
+      standbyTimeMs(claim) !== undefined &&
+      stacksOfClaim(claim, list(resources.pods)).length > 0,
   );
   if (!isWaiting) return problem;
   const action = `If it does not return, switch it off and run "berth node failover ${name}", which starts its stacks on their standby copies. ${problem.action}`;
   return { ...problem, severity: 'Critical', action };
+}
+
+/** The stacks that a failover of the claim concerns: its owner, and those whose pods mount it as an external volume. */
+export function stacksOfClaim({ metadata }: PersistentVolumeClaim, pods: readonly Pod[]): readonly string[] {
+  const users = pods.filter(
+    (pod) => pod.metadata.namespace === metadata.namespace && podClaims(pod).some(({ name }) => name === metadata.name),
+  );
+  return [...new Set([{ metadata }, ...users].flatMap((each) => each.metadata.labels?.[stackLabel] ?? []))];
 }

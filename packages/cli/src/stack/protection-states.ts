@@ -144,7 +144,7 @@ function pathStates(context: StackName, { claims, services }: StackData): readon
         ? `Run ${deploy} from a checkout with these files, which then travel with the stack`
         : kind === 'file'
           ? 'Add `:ro` if no service writes to the file, or else mount its directory, and deploy'
-          : `Run ${deploy} on ${node}, as a user who can read all of the data. It copies each such directory into a volume, with a short stop`;
+          : `Run ${deploy} on ${node}, as a user who can read all of the data, and with --no-rehearse if the stack rehearses its releases. It copies each such directory into a volume, with a short stop`;
     const text = isWritten
       ? `no standby copy: it is ${path} on ${node}`
       : `other nodes may lack it: it is ${path} on ${node}`;

@@ -1,10 +1,11 @@
-import { formatDuration, localVolumeLocation, type PersistentVolume, parseTime } from '@berth/api';
+import { formatDuration, localVolumeLocation, type PersistentVolume, type Pod, parseTime } from '@berth/api';
 import {
   copyNamespacePrefix,
   isMoveFinished,
   type StackMove,
   type StackMoveSpec,
   type StackMoveVolume,
+  stacksOfClaim,
 } from '@berth/api/internal';
 import { stackLabel } from '@berth/api/stack';
 import { confirmed } from '../terminal/confirmation.ts';
@@ -57,12 +58,14 @@ export async function failOverNode(context: ClusterContext, node: string, flags:
   );
   const claims = (await listClaims(client, undefined)).filter(({ spec }) => names.has(spec?.volumeName ?? ''));
   const stacks = new Map<string, StackContext>();
-  for (const { labels, name, namespace = '' } of claims.map(({ metadata }) => metadata)) {
-    const stack = labels?.[stackLabel];
+  const pods = await itemsOf<Pod>(client, `/api/v1/pods?labelSelector=${stackLabel}`);
+  for (const claim of claims) {
+    const { name, namespace = '' } = claim.metadata;
+    const own = stacksOfClaim(claim, pods);
     // A copy of a stack is not worth a failover, and its claims have no standby copies.
-    if (namespace.startsWith(copyNamespacePrefix) && stack !== namespace) continue;
-    if (stack !== undefined) stacks.set(`${namespace}/${stack}`, { ...context, namespace, stack });
-    else
+    if (namespace.startsWith(copyNamespacePrefix) && !own.includes(namespace)) continue;
+    for (const stack of own) stacks.set(`${namespace}/${stack}`, { ...context, namespace, stack });
+    if (own.length === 0)
       terminal.error(
         `Warning: claim ${namespace}/${name} belongs to no stack, and needs "berth volume failover ${name} --from ${node} -n ${namespace}"`,
       );

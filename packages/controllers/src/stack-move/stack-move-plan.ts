@@ -6,8 +6,8 @@ import {
   type StackMove,
   type StackMoveStatus,
   type StackMoveVolume,
+  stacksOfClaim,
 } from '@berth/api/internal';
-import { stackLabel } from '@berth/api/stack';
 import { findCondition } from '../conditions.ts';
 import type { View } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';
@@ -29,7 +29,8 @@ export function plannedStatus(move: StackMove, view: View): StackMoveStatus {
   const { namespace = '' } = move.metadata;
   const volumes = view
     .of(persistentVolumeClaims)
-    .labelled(namespace, { [stackLabel]: move.spec.stack })
+    .list(namespace)
+    .filter((claim) => stacksOfClaim(claim, podsOf([{ claim }], view)).includes(move.spec.stack))
     .flatMap((claim) => (isDeleting(claim) ? [] : (claimedVolume(claim, view) ?? [])));
   if (volumes.length === 0) return refused(`the stack ${move.spec.stack} has no volume on a node`);
   return move.spec.mode === 'Move' ? plannedMove(move, volumes, view) : plannedFailover(move, volumes, view);
@@ -61,7 +62,7 @@ function plannedMove(move: StackMove, all: readonly ClaimedVolume[], view: View)
   const directories = [...new Set([...directoriesOf(volumes, view), ...pinnedDirectories(volumes, view)])];
   if (directories.length > 0)
     return refused(
-      `a move does not copy directories of a node, and the stack uses ${directories.join(', ')}. Run ${commandOf(move, 'protect')}, which turns a directory such as ./data into a volume`,
+      `a move does not copy directories of a node, and the stack uses ${directories.join(', ')}. Run ${commandOf(move, 'protect')}, which says how to turn a directory such as ./data into a volume`,
     );
   const obstacle =
     volumes.flatMap((each) => sourceObstacle(each, view) ?? [])[0] ??
@@ -152,7 +153,7 @@ function entryOf(own: ClaimedVolume, view: View): StackMoveVolume {
   return { claim: name, name: directories || (found?.shownName ?? name), from: location.nodeName };
 }
 
-function podsOf(volumes: readonly ClaimedVolume[], view: View): readonly Pod[] {
+function podsOf(volumes: readonly Pick<ClaimedVolume, 'claim'>[], view: View): readonly Pod[] {
   return volumes.length === 0 ? [] : [...usersOf(volumes, view), ...laterUsersOf(volumes, view)];
 }
 
