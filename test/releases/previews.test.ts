@@ -2,6 +2,7 @@
 import { resources } from '@berth/api';
 import type { copyActivities } from '@berth/api/internal';
 import { expect, test } from 'vitest';
+import { storedPreviewSettings } from '../../packages/cli/src/stack/preview-settings.ts';
 import { removePreview } from '../../packages/cli/src/stack/stack-preview.ts';
 import { openShop, shop } from './copied-shop.ts';
 
@@ -84,6 +85,15 @@ test('a preview that would touch production, or show what production hides, is r
   );
   await untilClean();
   expect(list(resources.stackCopies)).toEqual([]);
+});
+
+test('a refused domain is not remembered, and a removal names a stack that does not exist', async () => {
+  const { context, preview } = await openShop();
+  expect((await preview('pr-1', shop(2))).code).toBe(0);
+  expect((await preview('pr-2', shop(2), { domain: 'preview.tset' })).code).toBe(6);
+  expect((await storedPreviewSettings(context))?.domain).toBe('localhost');
+  expect(await removePreview(context, 'pr-3')).toBe(0);
+  await expect(removePreview({ ...context, stack: 'sohp' }, 'pr-1')).rejects.toThrow('sohp');
 });
 
 test('a stack has five previews, which do not prevent a rehearsal, and expire after their last push', async () => {

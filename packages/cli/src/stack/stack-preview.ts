@@ -79,7 +79,11 @@ export async function deployPreview(given: StackContext, name: string, flags: Pr
   if (isCovered(host, hostsIn(read.shared)))
     throw new Error(`${host} is a host of the stack itself. Choose another name, or another --domain`);
   const preview = { host, lifetimeSeconds: flags.expires, dataId: context.world.random.uuid() };
-  const stored = await storePreviewSettings(context, settings);
+  // A domain with a typo must not move the other previews, so it is remembered only when it has worked.
+  const stored = await storePreviewSettings(context, {
+    ...settings,
+    domain: (await storedPreviewSettings(context))?.domain || settings.domain,
+  });
   const reserved = await reserve(context, name, preview);
   let submitted: StackCopy | undefined;
   try {
@@ -102,6 +106,7 @@ export async function deployPreview(given: StackContext, name: string, flags: Pr
     Failed: 'The preview has failed',
     Inconclusive: 'There is no preview',
   });
+  if (code === 0 && stored.domain !== settings.domain) await storePreviewSettings(context, settings);
   if (code === 0) printAccess(context, copy, stored);
   else if (copy.status?.preview?.dataId === undefined) await removeCopy(context, copy);
   else
@@ -211,7 +216,7 @@ export async function removePreview(context: StackContext, name: string): Promis
     context.client,
     stackCopyPath(context, objectNameOf(context, encodeURIComponent(name))),
   );
-  if (copy !== undefined) await removeCopy(context, copy);
+  await (copy === undefined ? deployedServices(context) : removeCopy(context, copy));
   context.terminal.line(
     copy ? `the preview ${name} is deleted with its data` : `${context.stack} has no preview ${name}`,
   );
@@ -232,6 +237,7 @@ export async function listPreviews(
     return 0;
   }
   const previews = (await stackCopies(context)).filter(({ spec }) => spec.preview !== undefined);
+  if (previews.length === 0) await deployedServices(context);
   const items = await Promise.all(
     previews.map(async (copy) => {
       const hasData = await hasNamespace({ ...context, namespace: copyNamespace(copy) }).catch(() => false);
