@@ -180,7 +180,7 @@ async function deliver(session: CopySession): Promise<StepResult> {
     if (release === undefined) await submit(session, refilled);
     else if (!isReleaseFinished(release))
       await run.save({ release: release.metadata.name, message: activityOf(release) });
-    else return resultOf(release, refilled);
+    else return resultOf(release, refilled, run.source);
   }
 }
 
@@ -214,7 +214,7 @@ async function submit(session: CopySession, refilled: DeployContext): Promise<vo
   if (result === undefined || result === 'refused') throw new Error(`you may not deploy the stack ${refilled.stack}`);
 }
 
-function resultOf({ status = {} }: StackRelease, refilled: DeployContext): StepResult {
+function resultOf({ status = {} }: StackRelease, refilled: DeployContext, source: DeployContext): StepResult {
   const { error, message = error, phase, release } = status;
   if (phase === 'Succeeded') {
     const lines = [
@@ -225,7 +225,7 @@ function resultOf({ status = {} }: StackRelease, refilled: DeployContext): StepR
   const hint =
     release === undefined
       ? ''
-      : `. See "${stackCommandLine('logs', refilled)}". The data has the database passwords of its source, unless the preparing service changes them`;
+      : `. See "${stackCommandLine('logs', refilled)}". The data has the database passwords of ${source.stack}. If ${refilled.stack} has other ones, let the preparing service set them, deploy ${source.stack}, and refill again. A rollback does not return the earlier data`;
   return {
     phase: 'Failed',
     services: undefined,
