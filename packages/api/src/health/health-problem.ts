@@ -265,7 +265,7 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   ),
   BackupNotProven: warning(
     'The last attempt to start a stack from its backup has failed, or had no result.',
-    'Remove the cause in the message, and create a backup if the data was the cause. Then run "berth backup verify BACKUP -n {namespace} --start".',
+    'If the backup lacks data, correct that, create a new backup, and prove the new one. Otherwise, remove the cause, and run "berth backup verify BACKUP -n {namespace} --start".',
   ),
   BackupOverdue: warning(
     'A BackupSchedule has had no complete and consistent backup at its last two times.',
