@@ -6,6 +6,7 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { until } from '../../system/support/waiting.ts';
+import { programsImage } from '../rehearsals/shop-images.ts';
 import { shopSuite } from './shop.ts';
 
 const { berth, deploy, directory, get, project, sql, succeed, untilNoCopy, volumes, cluster } = await shopSuite(2);
@@ -114,12 +115,23 @@ test('the orders that a rollback has set aside are opened with the release that 
   });
 });
 
+test('a backup whose volumes are all empty fails, although no database shows that', async () => {
+  const web = { image: programsImage, command: ['sleep', '3600'], init: true, volumes: ['./uploads:/uploads'] };
+  const [, file = ''] = await project({}, 'notes');
+  await writeFile(file, JSON.stringify({ services: { web } }));
+  await succeed('stack', 'deploy', 'notes', '-c', file);
+  await succeed('backup', 'create', 'blank', '-n', 'notes');
+  expect(await berth('backup', 'verify', 'blank', '-n', 'notes', '--start')).toMatch(/are empty.*exit 1$/s);
+});
+
 test('staging on the other node gets the prepared data and its own migration, and the names cannot be exchanged', async () => {
   const [db, web] = await Promise.all([nodeOf('shop', 'db'), nodeOf('shop', 'web')]);
   const awayFrom = (node: string) => ({ deploy: { placement: { constraints: [`node.hostname != ${node}`] } } });
   const migration =
     'create table if not exists customers (id int, email text); alter table customers add if not exists vip bool';
-  const change = { host: 'staging.test', migration, services: { db: awayFrom(db), web: awayFrom(web) } };
+  const worker = { image: programsImage, command: ['sleep', '3600'], init: true, volumes: ['./uploads:/uploads'] };
+  const services = { db: awayFrom(db), web: awayFrom(web), worker: { ...worker, ...awayFrom(web) } };
+  const change = { host: 'staging.test', migration, services };
   await succeed('stack', 'deploy', 'staging', ...(await project(change, 'staging')));
   await succeed('stack', 'refill', 'staging', '--from', 'shop', '--yes');
   const inStaging = await succeed(

@@ -42,11 +42,13 @@ export function stackProofs(list: ListObjects): readonly ProofHealth[] {
   });
 }
 
-/** The last verdict counts, unless it is about an older backup than one that has passed. */
+/** The last verdict counts, unless it is about an older backup than one that has passed, or says nothing about that one. */
 export function proofProblems(list: ListObjects): readonly HealthProblem[] {
   return [...proofsByStack(list).values()].flatMap((proofs) => {
-    const provenTime = lastProof(proofs)?.status?.backup?.time ?? '';
+    const proven = lastProof(proofs);
+    const provenTime = proven?.status?.backup?.time ?? '';
     const last = proofs
+      .filter(({ spec, status }) => status?.phase !== 'Inconclusive' || spec.data?.backup !== proven?.spec.data?.backup)
       .filter(({ status }) => (status?.backup?.time ?? provenTime) >= provenTime)
       .toSorted((one, other) => (one.status?.finishedAt ?? '').localeCompare(other.status?.finishedAt ?? ''))
       .at(-1);

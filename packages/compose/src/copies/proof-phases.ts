@@ -88,7 +88,7 @@ function gapLines({ data, planned, servicesOf }: CopySession, stack: SavedStack)
   const sizes = savedBytes(stack);
   const ofDatabases = servicesOf(planned).flatMap(databaseClaims);
   const line = (result: ReportLine['result'], text: string): ReportLine => ({ subject: 'restore', result, text });
-  return data.claims.flatMap((claim) => {
+  const lines = data.claims.flatMap((claim) => {
     const { annotations, name = '' } = claim.metadata;
     const title = annotations?.[snapshotPartAnnotation] ?? `claim ${name}`;
     const { inconsistency } = caveats?.[name] ?? {};
@@ -101,6 +101,9 @@ function gapLines({ data, planned, servicesOf }: CopySession, stack: SavedStack)
       ? []
       : line('warning', `the copy of ${title} is not consistent: ${inconsistency}`);
   });
+  // An application that starts on empty volumes looks healthy.
+  const isEmpty = data.claims.length > 0 && sizes.values().every((bytes) => bytes === 0);
+  return isEmpty ? [...lines, line('failed', 'all volumes in the backup are empty')] : lines;
 }
 
 async function fill({ data, planned, run, servicesOf, stack }: PastSession): Promise<StepResult> {

@@ -81,8 +81,12 @@ async function pairsOf({
   const namesake = (volume: NamedVolume) => copied.find(({ label }) => label === volume.label);
   // A claim that only keeps a service with its directory has another name in each stack.
   const holderLike = ({ claim }: NamedVolume) => {
-    const directories = own.filter((each) => each.isDirectory && each.claim === claim).map(namesake);
-    return copied.find((each) => !holdsData(each) && directories.some((other) => other?.claim === each.claim));
+    const paths = own
+      .filter(({ storedName }) => hostDirectoriesOf(claim).includes(storedName))
+      .flatMap((each) => namesake(each)?.storedName ?? []);
+    return copied.find(
+      (each) => !holdsData(each) && hostDirectoriesOf(each.claim).some((path) => paths.includes(path)),
+    );
   };
   const all = own.map((volume) => ({ volume, source: holdsData(volume) ? namesake(volume) : holderLike(volume) }));
   const pairs = all.flatMap(({ source, volume }) =>
