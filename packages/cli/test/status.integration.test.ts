@@ -719,6 +719,8 @@ test('every problem of the health model is provoked by a test', () => {
     // See test/releases/release-order.test.ts.
     'ReleaseFailed',
     'ReleaseStalled',
+    // See copy-health.test.ts of the package api.
+    ...['BackupNotProven', 'ImageUpdateReady', 'ImageUpdateFailed', 'ImageCheckFailed'],
   ];
   expect(provoked.toSorted()).toEqual(Object.keys(problemCodes).toSorted());
 });
