@@ -46,6 +46,16 @@ test('the loss of a failover is the interval, or the age of a stale copy, and a 
   expect(await textOf(shop)).toContain('the copy is not consistent');
 });
 
+test('a file that other servers may lack does not hide the failover', async () => {
+  const { services, volumes } = shopWith(standby);
+  const web = { image: 'web:1', volumes: ['/srv/web.conf:/web.conf:ro'] };
+  await using shop = await deployedShop({ services: { ...services, web }, volumes }, 3, later);
+  await copyFor(shop, 10);
+  expect(await textOf(shop)).toMatch(
+    /may stay down, and loses at most 2 minutes.*web.conf\. It needs a failover in any case, for db.*stack failover shop/,
+  );
+});
+
 test('an image that only the lost node has keeps a service down', async () => {
   await using shop = await deployedShop({ services: { web: { image: 'web:1' } } }, 3, later);
   expect(await textOf(shop)).toBe('node-1: returns by itself. web: it starts on another server.');

@@ -43,9 +43,10 @@ export function survivalLines(survival: StackSurvival, opening = 'If'): readonly
 }
 
 function lossText(loss: LossOutcome, place: StackSurvival): string {
-  const { losesQuorum, outcome, reason } = loss;
+  const { losesQuorum, lossSeconds, outcome, reason } = loss;
   const sentences = [outcomeText(loss), ...(reason === undefined ? [] : [reason])];
-  if (outcome === 'NeedsFailover') sentences.push(`Then run "${stackCommandLine('failover', place)}"`);
+  if (outcome === 'NeedsFailover' || (outcome === 'Unknown' && lossSeconds !== undefined))
+    sentences.push(`Then run "${stackCommandLine('failover', place)}"`);
   if (losesQuorum && outcome !== 'StaysDown') sentences.push('The cluster cannot be managed without this server');
   return `${sentences.join('. ')}.`;
 }

@@ -71,8 +71,14 @@ function outcomeOf(parts: StackParts, loss: Loss, view: View, { nowMs, servers }
   ];
   const isStopped = losesQuorum(loss, servers, view);
   const ranked = (isStopped ? withoutQuorum(parts, findings, servers) : findings).toSorted(worstFirst);
-  const worst = withLargestLoss(ranked[0] ?? { outcome: 'Serves' }, ranked);
-  const reason = worst.reason && `${subjectOf(worst, parts)}${worst.reason}`;
+  const [first = { outcome: 'Serves' }] = ranked;
+  // What is not known must not hide a failover that is certainly needed.
+  const failover = first.outcome === 'Unknown' ? ranked.find(({ outcome }) => outcome === 'NeedsFailover') : undefined;
+  const worst = withLargestLoss({ ...failover, ...first }, ranked);
+  const textOf = (each: Finding) => each.reason && `${subjectOf(each, parts)}${each.reason}`;
+  const reason = failover
+    ? `${textOf(first)}. It needs a failover in any case, for ${textOf(failover)}`
+    : textOf(first);
   return { nodes: loss.nodes, ...worst, ...(reason && { reason }), losesQuorum: isStopped };
 }
 
