@@ -18,8 +18,7 @@ const lostServer = [
 ];
 const actions = [...many('VolumeUnavailable', 12), ...many('NodeNotReady', 1), ...many('FailoverBlocked', 7)];
 
-/** The message of each problem that `berth status` lists, and its counts. */
-async function printed(problems: readonly HealthProblem[]): Promise<readonly string[]> {
+async function outputFor(problems: readonly HealthProblem[]): Promise<readonly string[]> {
   const health: HealthResponse = {
     ...{ clusterId: 'test', servedBy: 'server-0', revision: 1, hidden: [] },
     ...clusterHealth(() => [], { servers: [], problems }, 0),
@@ -28,7 +27,12 @@ async function printed(problems: readonly HealthProblem[]): Promise<readonly str
   };
   const terminal = recordingTerminal();
   await status({ json: async () => health } as unknown as ApiClient, terminal);
-  return terminal.take().out.flatMap((line) => /^! (?:.*: )?([^;]*)/.exec(line)?.[1] ?? []);
+  return terminal.take().out;
+}
+
+/** The message of each problem that `berth status` lists, and its counts. */
+async function printed(problems: readonly HealthProblem[]): Promise<readonly string[]> {
+  return (await outputFor(problems)).flatMap((line) => /^! (?:.*: )?([^;]*)/.exec(line)?.[1] ?? []);
 }
 
 test('after the loss of a server, every restore and failover comes first, and only consequences are counted', async () => {
@@ -40,6 +44,12 @@ test('after the loss of a server, every restore and failover comes first, and on
     ...Array(5).fill('StandbyStale'),
     '3 more problems of type StandbyStale',
   ]);
+});
+
+test('the command of a failover is also the last line', async () => {
+  const lost = healthProblem('NodeNotReady', { kind: 'Node', name: 'n1' }, 'it is silent');
+  const waiting = { ...lost, severity: 'Critical', action: 'Run "berth node failover n1"' } as const;
+  expect((await outputFor([waiting, ...many('PodNodeLost', 3)])).at(-1)).toBe(`Begin with node n1. ${waiting.action}`);
 });
 
 test('a problem that no lost node explains is not counted, nor is one of a newer server', async () => {

@@ -64,6 +64,16 @@ test('an external volume fails over with the stack that mounts it, and that of a
   expect(move().status?.volumes?.map(({ claim }) => claim)).toEqual(['cache', 'data', 'media']);
 });
 
+test('a move leaves a claim alone that once kept a service with its directory', () => {
+  const { cluster, move, step } = stack({ mode: 'Move', node: 'b' });
+  cluster.addVolume('db-node-4567', { claim: { metadata: { labels } } });
+  cluster.edit('persistentvolumeclaims', 'default/db-node-4567', ({ spec }) => ({
+    spec: { ...spec, resources: { requests: { storage: '1Mi' } } },
+  }));
+  step();
+  expect(move().status?.volumes?.map(({ claim }) => claim)).toEqual(['cache', 'data']);
+});
+
 test('a failover asks for nothing before its plan is confirmed, and the plan expires', () => {
   const { cluster, move, requests, step } = stack({});
   expect([step(), step(), ...requests(failoverFromAnnotation)]).toEqual(['Planned', 'Planned', undefined, undefined]);

@@ -160,6 +160,10 @@ function printProblems(
     if (alike.length > limit)
       terminal.line(`! ${alike.length - limit} more problems of type ${code}; -o wide lists all`);
   }
+  // The consequences of a lost node fill a terminal, so its command is repeated below them.
+  for (const { action, code, severity, subject } of actions)
+    if (code === 'NodeNotReady' && severity === 'Critical' && problems.length > 1)
+      terminal.line(continuedText(`Begin with node ${subject.name}. ${action}`));
   if (state !== 'Healthy') return;
   terminal.line(terminal.style('green', hidden.length === 0 ? 'The cluster is healthy.' : 'No problem was found.'));
 }

@@ -1,7 +1,8 @@
 // A deploy of a protected stack moves the data of its host directories into claims, because only claims get standby copies.
-import { type PersistentVolumeClaim, resources } from '@berth/api';
+import { localVolumeLocation, type PersistentVolume, type PersistentVolumeClaim, resources } from '@berth/api';
 import { hostDirectoriesAnnotation, hostDirectoriesOf, hostMountsOf, isWithin } from '@berth/api/backup';
 import { convertedFromAnnotation } from '@berth/api/internal';
+import { found } from '@berth/client';
 import {
   applyObject,
   type LiveService,
@@ -21,7 +22,7 @@ import { claimsIn, isStoppedService } from '@berth/compose/internal';
 import { messageOf } from '@berth/world';
 import { packedBytes } from '../volume/directory-packing.ts';
 import { pathSource } from '../volume/import-sources.ts';
-import { claimPath } from '../volume/volume-access.ts';
+import { claimPath, ifStatus } from '../volume/volume-access.ts';
 import { importInto } from '../volume/volume-import.ts';
 import { areLocal, knownNodes } from './local-plan.ts';
 import type { StackContext } from './stack-context.ts';
@@ -40,6 +41,23 @@ function usersOf(path: string, services: Iterable<LiveService>): readonly LiveSe
   );
 }
 
+/** An interrupted conversion leaves its services without pods. Their volumes name the node, if the user may read them. */
+async function nodesOf(
+  { client, namespace }: StackContext,
+  { allPods, workload }: LiveService,
+): Promise<readonly string[]> {
+  const names = allPods.flatMap(({ spec }) => spec.nodeName ?? []);
+  if (names.length > 0) return names;
+  for (const name of claimsIn(templateOf(workload).spec ?? { containers: [] })) {
+    const { volumeName } = (await found<PersistentVolumeClaim>(client, claimPath({ name, namespace })))?.spec ?? {};
+    const path = `/api/v1/persistentvolumes/${volumeName}`;
+    const volume = volumeName && (await found<PersistentVolume>(client, path).catch(ifStatus(403)));
+    const location = volume ? localVolumeLocation(volume) : undefined;
+    if (location !== undefined) return [location.nodeName];
+  }
+  return [];
+}
+
 /** The sizes of the paths that a protected stack writes to on exactly one node, if that node is this machine. */
 export async function convertiblePaths(context: StackContext): Promise<ReadonlyMap<string, number>> {
   const sizes = new Map<string, number>();
@@ -49,7 +67,7 @@ export async function convertiblePaths(context: StackContext): Promise<ReadonlyM
   const nodes = (await knownNodes(context)) ?? [];
   for (const path of written) {
     const users = usersOf(path, services);
-    const names = new Set(users.flatMap(({ allPods }) => allPods.flatMap(({ spec }) => spec.nodeName ?? [])));
+    const names = new Set((await Promise.all(users.map((each) => nodesOf(context, each)))).flat());
     const own = nodes.filter(({ name }) => names.has(name));
     const isHere = names.size === 1 && own.length === 1 && areLocal(own);
     if (!isHere || users.some(({ workload }) => workload.kind === 'DaemonSet')) continue;

@@ -1,4 +1,5 @@
 // Judges each place in which a stack keeps data or files: would another node have them after a failover?
+
 import {
   failoverBlockedCondition,
   formatDuration,
@@ -11,9 +12,11 @@ import {
 } from '@berth/api';
 import { hostMountsOf, isPinClaim } from '@berth/api/backup';
 import {
+  convertedFromAnnotation,
   isLeftUnprotected,
   namedVolumes,
   pathLabel,
+  pendingConversion,
   projectPathsOf,
   protectionRecordOf,
   type StackProtection,
@@ -57,6 +60,7 @@ export function dataStates(context: StackName, data: StackData): readonly DataSt
     ({ claim, isDirectory, storedName }) =>
       !isDirectory &&
       !isPinClaim(claim) &&
+      claim.metadata.annotations?.[convertedFromAnnotation] !== pendingConversion &&
       (mounted.includes(storedName) || claim.metadata.labels?.[stackLabel] === context.stack),
   );
   const paths = pathStates(context, data);

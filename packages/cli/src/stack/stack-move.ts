@@ -1,4 +1,5 @@
-import { formatDuration, localVolumeLocation, type PersistentVolume, type Pod, parseTime } from '@berth/api';
+import { formatDuration, localVolumeLocation, type PersistentVolume, type Pod, parseTime, podClaims } from '@berth/api';
+import { isPinClaim } from '@berth/api/backup';
 import {
   copyNamespacePrefix,
   isMoveFinished,
@@ -64,6 +65,12 @@ export async function failOverNode(context: ClusterContext, node: string, flags:
     const own = stacksOfClaim(claim, pods);
     // A copy of a stack is not worth a failover, and its claims have no standby copies.
     if (namespace.startsWith(copyNamespacePrefix) && !own.includes(namespace)) continue;
+    // The conversion of a directory leaves an unused claim without data.
+    if (
+      isPinClaim(claim) &&
+      !pods.some((pod) => pod.metadata.namespace === namespace && podClaims(pod).some((each) => each.name === name))
+    )
+      continue;
     for (const stack of own) stacks.set(`${namespace}/${stack}`, { ...context, namespace, stack });
     if (own.length === 0)
       terminal.error(
@@ -71,7 +78,7 @@ export async function failOverNode(context: ClusterContext, node: string, flags:
       );
   }
   if (stacks.size === 0)
-    throw new Error(`no stack has data on node ${node}; "berth volume list" shows where the data is`);
+    throw new Error(`no stack has data on a node named ${node}; "berth volume list" shows where the data is`);
   const plans = await Promise.all([...stacks.values()].map((each) => plannedFailover(each, { ...flags, from: node })));
   return await failOver(context, plans, flags);
 }
@@ -187,7 +194,7 @@ function showPlan({ context, move: { status = {} } }: Operation): void {
   for (const { name, obstacle } of stuck) terminal.error(`Volume ${name} of ${stack} cannot fail over: ${obstacle}.`);
   if (stuck.length > 0) terminal.error(`The services that use ${stuck.map(({ name }) => name).join(', ')} stay down.`);
   for (const line of restoreAdvice(context, stuck)) terminal.error(line);
-  if (phase === 'Refused') terminal.error(`berth: nothing was changed: ${message}`);
+  if (phase === 'Refused') terminal.error(`berth: nothing was changed in ${stack}: ${message}`);
 }
 
 function restoreAdvice({ namespace }: StackContext, stuck: readonly StackMoveVolume[]): readonly string[] {

@@ -129,7 +129,11 @@ test('a deploy on the node copies a host directory into a claim, to which every 
   expect(interrupted).toMatch(/the services keep their directories.*exit 1$/s);
   await eventually(async () => expect(cluster.running(local.name).length).toBe(2));
   await writeFile(join(directory, 'rows'), 'precious');
-  const converted = await onNode(local, localFile, { yes: true });
+  expect(await protect(local)).toMatch(/\.\/data +no standby copy.*exit 1$/s);
+  // A command that is killed cannot start the services again.
+  await local.succeed(`berth stack stop ${local.name}`);
+  const admin = Object.create(local, { kubeconfig: { value: cluster.fixture.kubeconfig } });
+  const converted = await onNode(admin, localFile, { yes: true });
   expect(converted).toMatch(/exit 0$/);
   const usesOnlyClaim = async (rows: string) => {
     await local.until(`db:1 on ${rows}`);

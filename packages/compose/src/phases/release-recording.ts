@@ -6,7 +6,13 @@ import { present } from '../convert/object-parts.ts';
 import { templateOf } from '../convert/workload-template.ts';
 import { objectsIn, type StackPlan } from '../planning/stack-plan.ts';
 import { surplusObjects } from '../planning/stack-pruning.ts';
-import { asApplied, isSameContent, type ReleaseContent, releaseContent } from '../records/release-content.ts';
+import {
+  asApplied,
+  isSameContent,
+  isWorkload,
+  type ReleaseContent,
+  releaseContent,
+} from '../records/release-content.ts';
 import { stackReleases, userName } from '../records/release-history.ts';
 import { releaseWithInputs } from '../records/release-inputs.ts';
 import {
@@ -126,10 +132,19 @@ function unrecorded({ terminal }: DeployContext, error: unknown): undefined {
 /** Adds a record for a stack that serves without one, as after a deploy with 0.3.0. */
 async function withRunningRelease(
   context: StackAccess,
-  { live, members }: StackPlan,
+  { live, members, services }: StackPlan,
   releases: readonly Release[],
 ): Promise<readonly Release[]> {
-  if (live.size === 0 || releases.some((each) => isDeployed(each, live))) return releases;
+  // A stack that only lacks services which the plan creates again, as after a conversion, is no release to return to.
+  const returning = services.filter(({ name }) => !live.has(name)).map(({ name }) => name);
+  const isKnown = ({ content }: Release): boolean => {
+    const objects = content?.objects.filter(
+      (each) => !isWorkload(each) || !returning.includes(each.metadata.name ?? ''),
+    );
+    return content !== undefined && isDeployed({ content: { ...content, objects: objects ?? [] } }, live);
+  };
+  if (live.size === 0 || releases.some((each) => isDeployed(each, live)) || releases.slice(-1).some(isKnown))
+    return releases;
   const content = releaseContent(asApplied(members));
   const { content: _content, ...summary } = observed({ ...nextSummary(releases, content), content }, live, releases);
   const isUseful = workloadsOf({ content }).length > 0 && (summary.result === 'served' || releases.length === 0);

@@ -31,6 +31,8 @@ export function plannedStatus(move: StackMove, view: View): StackMoveStatus {
     .of(persistentVolumeClaims)
     .list(namespace)
     .filter((claim) => stacksOfClaim(claim, podsOf([{ claim }], view)).includes(move.spec.stack))
+    // The conversion of a directory leaves a claim that names the node of the old data for a rollback.
+    .filter((claim) => !isPinClaim(claim) || podsOf([{ claim }], view).length > 0)
     .flatMap((claim) => (isDeleting(claim) ? [] : (claimedVolume(claim, view) ?? [])));
   if (volumes.length === 0) return refused(`the stack ${move.spec.stack} has no volume on a node`);
   return move.spec.mode === 'Move' ? plannedMove(move, volumes, view) : plannedFailover(move, volumes, view);

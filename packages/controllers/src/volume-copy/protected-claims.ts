@@ -2,8 +2,10 @@ import { deepEqual, resources } from '@berth/api';
 import { isPinClaim } from '@berth/api/backup';
 import {
   type ClaimProtection,
+  convertedFromAnnotation,
   isLeftUnprotected,
   isSealed,
+  pendingConversion,
   protectedAnnotations,
   protectionLabel,
   protectionName,
@@ -31,6 +33,8 @@ function claimProtection(claim: Claim, view: View): ClaimProtection | undefined 
   const own = claimedVolume(claim, view);
   // The failover of a pin would start its service on a node that lacks its host directories.
   if (own === undefined || isPinClaim(claim) || isLeftUnprotected(claim)) return undefined;
+  // The data is still in the directory from which this claim is being converted.
+  if (claim.metadata.annotations?.[convertedFromAnnotation] === pendingConversion) return undefined;
   if (isSealed(view.of(namespaces).get(namespace))) return undefined;
   const { nodeName } = own.location;
   for (const stack of stacksOf(claim, view)) {

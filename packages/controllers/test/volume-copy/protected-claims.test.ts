@@ -118,6 +118,12 @@ test('a pin, a claim that is left out, and a claim in a sealed namespace get no 
   expect([pin, cache, sealed].map((each) => each.interval())).toEqual([undefined, undefined, undefined]);
 });
 
+test('the claim of an interrupted conversion gets no copy', () => {
+  const cluster = new StackCluster();
+  cluster.annotate({ 'converted-from': 'pending' });
+  expect(cluster.interval()).toBeUndefined();
+});
+
 test('a claim without a local volume asks for no copy', () => {
   const cluster = new StackCluster();
   const metadata = { name: 'other', namespace: 'default', labels: { 'berth.dev/stack': 'shop' } };
