@@ -264,3 +264,11 @@ test.each(moments)(
     expect(production()).toEqual(before);
   },
 );
+
+test('a stack that lacks a service until its next deploy is no release to which a rollback could return', async () => {
+  const { cluster, context, run } = await openShop();
+  await cluster.client.json({ method: 'DELETE', path: '/apis/apps/v1/namespaces/shop/deployments/web' });
+  await cluster.world.runFor(60_000);
+  expect((await run(shop(2))).code).toBe(0);
+  expect((await stackReleases(context)).map(({ user }) => user)).toEqual(['admin', 'admin']);
+});

@@ -184,7 +184,7 @@ export class VolumeDisk {
       names.push(claim === '' ? name : `${name} (claim ${claim})`);
     }
     if (names.length === 0) return undefined;
-    const message = `${this.#directories.persistent} has directories without a PersistentVolume: ${someOf(names)}. They may have the latest data of a claim, or belong to another claim with its name: run "berth volume list", then adopt them with "berth volume adopt", or check their content before you delete them with "berth volume erase"`;
+    const message = `${this.#directories.persistent} has directories without a PersistentVolume: ${someOf(names)}. They may have the latest data of a claim, or belong to another claim with its name: run "berth volume list", then adopt them with "berth volume adopt", or check their content before you delete them with "berth volume erase". After the failover of a stack, "berth stack open STACK --set-aside" opens them`;
     return { reason: 'DirectoryWithoutVolume', message };
   }
 
