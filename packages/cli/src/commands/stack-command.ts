@@ -20,8 +20,8 @@ import {
   withTimeoutFlag,
   withWaitFlags,
 } from './stack-flags.ts';
-import { stackProtectCommand } from './stack-protect-command.ts';
 import { stackMoveCommands } from './stack-move-commands.ts';
+import { stackProtectCommand } from './stack-protect-command.ts';
 import { stackServiceCommands, withCopyFlag } from './stack-service-commands.ts';
 
 interface RollbackFlags extends WaitFlags {

@@ -27,8 +27,8 @@ export function ProofNote({ stack: { name, namespace } }: { readonly stack: Stac
           </>
         ) : (
           <>
-<Mark health="good" /> Proven {formatAge(provenAt, nowMs)} ago, from {backup?.replace(/@.*/, '')}
-</>
+            <Mark health="good" /> Proven {formatAge(provenAt, nowMs)} ago, from {backup?.replace(/@.*/, '')}
+          </>
         )}
       </p>
       {problem && (
