@@ -63,7 +63,7 @@ export { warnOfOmission, withOtherProfiles } from './planning/other-profiles.ts'
 export { checkPlan } from './planning/plan-checks.ts';
 export { plannedLogins } from './planning/registry-auth.ts';
 export { imageWatchOf, imageWatchPath } from './planning/rejected-images.ts';
-export { settledRelease } from './planning/repeated-release.ts';
+export { servedRelease, settledRelease } from './planning/repeated-release.ts';
 export { planRollback } from './planning/rollback-plan.ts';
 export { newStackOf } from './planning/stack-plan.ts';
 export { envText } from './project/env-reading.ts';

@@ -3,12 +3,13 @@
 import { found, given } from '@berth/api';
 import { serversLack } from '@berth/api/backup';
 import type { ImageUpdate, ImageWatch, ImageWatchSpec, StackCopy } from '@berth/api/internal';
-import { notPrepared, stackReleases } from '@berth/compose';
+import { notPrepared } from '@berth/compose';
 import {
   imageWatchOf,
   imageWatchPath,
   planUpdates,
   pullUpdates,
+  servedRelease,
   settledRelease,
   stackCommandLine,
   stackCopyPath,
@@ -43,7 +44,7 @@ async function saveWatch(context: StackContext, { author: _author, ...spec }: Im
 /** Throws unless the stack pulls a tag for each of the services, or for any if none is named. */
 async function imagesOf(context: StackContext, services: readonly string[]): Promise<readonly string[]> {
   await deployedServices(context);
-  const served = (await stackReleases(context, { dryRun: true })).findLast(({ result }) => result === 'served');
+  const served = await servedRelease(context);
   if (served === undefined) throw new Error(`no release of ${context.stack} has served yet. Deploy it first`);
   const expected = 'whose image a registry has under a tag. Built, loaded and pinned images get no updates';
   const unknown = services.find((name) => watchedImages(served, { services: [name] }).length === 0);

@@ -36,11 +36,18 @@ export async function nodeAccess({
 }
 
 /** A rollback pins the images whose tags have moved, so only the release to which it has returned names the tags. */
-export function withOriginalImages(release: Release, all: readonly Release[]): Release {
+function withOriginalImages(release: Release, all: readonly Release[]): Release {
   const origin = all.find(({ number }) => number === release.rollbackOf);
   if (origin === undefined) return release;
   const { content, images, oneOff } = withOriginalImages(origin, all);
   return { ...release, content, images, oneOff };
+}
+
+/** The last release that has served, with the tags of its images. */
+export async function servedRelease(context: DeployContext): Promise<Release | undefined> {
+  const releases = await stackReleases(context, { dryRun: true });
+  const served = releases.findLast(({ result }) => result === 'served');
+  return served && withOriginalImages(served, releases);
 }
 
 /** A string says why the stack is in no state that can be deployed again without its user. */

@@ -17,8 +17,7 @@ import type { DeployContext } from '../cluster/deploy-context.ts';
 import { liveServices } from '../cluster/stack-view.ts';
 import { stackCopyPath, submitCopy } from '../copies/copy-submission.ts';
 import { awaitTurn, releaseObjects, releaseStartedBy, submitRelease } from '../phases/release-submission.ts';
-import { nodeAccess, settledRelease, withOriginalImages } from '../planning/repeated-release.ts';
-import { stackReleases } from '../records/release-history.ts';
+import { nodeAccess, servedRelease, settledRelease } from '../planning/repeated-release.ts';
 import { planUpdates, pullSecretsOf, pullUpdates } from './update-release.ts';
 import {
   nextCheckMs,
@@ -46,9 +45,8 @@ export async function watchStep(context: DeployContext, watch: ImageWatch): Prom
   const nowMs = context.world.clock.wallMs();
   // These come first, so that a release which has succeeded is also seen to serve.
   const releases = (await releaseObjects(context)) ?? [];
-  const records = await stackReleases(context, { dryRun: true });
-  const served = records.findLast(({ result }) => result === 'served');
-  const images = served === undefined ? [] : watchedImages(withOriginalImages(served, records), spec);
+  const served = await servedRelease(context);
+  const images = served === undefined ? [] : watchedImages(served, spec);
   const status = withServing(stored, images);
   if (nextCheckMs(watch) <= nowMs) return { status: await check(context, { ...watch, status }, images), dueMs: nowMs };
   const update = nextUpdate({ ...watch, status }, nowMs);
