@@ -230,7 +230,7 @@ describe('an image of a namespace', () => {
 test.each([
   ['{"name": "../containers/x"}', 'name: must be the name of an image'],
   ['{"name": "a/../../containers/x"}', 'name: must be the name of an image'],
-  ['{"name": "a", "pull": "often"}', 'pull: must be always, missing or never'],
+  ['{"name": "a", "pull": "often"}', 'pull: must be always, missing, never, resolve or tag'],
   ['{"name": "a", "pullSecrets": [1]}', 'pullSecrets: must be a list'],
   ['{', 'the body must be JSON'],
   ['{"name": "a", "pull": "missing"}', 'manifest unknown'],
