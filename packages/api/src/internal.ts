@@ -87,6 +87,7 @@ export {
   hasDigest,
   imageBaseName,
   imageTag,
+  isDatabaseImage,
   isImageId,
   isPinnedImage,
   isSameImage,

@@ -1,7 +1,7 @@
 // The steps that the purposes of a copy share.
 
 import { startDependencies } from '@berth/api';
-import { type ActiveCopyPhase, imageBaseName, type ReportLine } from '@berth/api/internal';
+import { type ActiveCopyPhase, isDatabaseImage, type ReportLine } from '@berth/api/internal';
 import { liveServices } from '../cluster/stack-view.ts';
 import { dependencyOf, inStartOrder } from '../convert/start-order.ts';
 import { templateOf } from '../convert/workload-template.ts';
@@ -33,7 +33,6 @@ export const steadyMs = 5_000;
 export const countSeconds = 5;
 const pagesAtOnce = 4;
 const pageRetryMs = 500;
-const databaseImage = /^(?:postgres(?:ql)?|postgis|timescaledb|pgvector|mysql|mariadb|percona[\w-]*)$/;
 const databaseDirectory = /\/(?:postgres(?:ql)?|pgdata|mysql|mariadb)(?:\/|$)/;
 
 export function sessionOf(
@@ -121,8 +120,7 @@ export function databaseClaims({ role, workload }: CopyService): readonly string
   const { containers = [], volumes = [] } = templateOf(workload).spec ?? {};
   const mounts = containers.flatMap(({ image = '', volumeMounts = [] }) =>
     volumeMounts.filter(
-      ({ mountPath, readOnly }) =>
-        !readOnly && (databaseImage.test(imageBaseName(image)) || databaseDirectory.test(mountPath)),
+      ({ mountPath, readOnly }) => !readOnly && (isDatabaseImage(image) || databaseDirectory.test(mountPath)),
     ),
   );
   const mounted = volumes.filter(({ name }) => role === 'serves' && mounts.some((each) => each.name === name));

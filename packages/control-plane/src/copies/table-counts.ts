@@ -2,7 +2,7 @@
 import { localVolumeLocation, type Pod, podClaims, resources } from '@berth/api';
 import {
   type CountedDatabase,
-  imageBaseName,
+  isDatabaseImage,
   parseTableCounts,
   snapshotPartAnnotation,
   sqliteTablesPath,
@@ -40,8 +40,6 @@ interface Output {
 const graceMs = 10_000;
 /** A longer output is cut. */
 const outputLengthMax = 4 * 2 ** 20;
-/** Such a container is reported even if it has no shell to say that it runs a server. */
-const databaseImage = /^(?:postgres(?:ql)?|postgis|timescaledb|pgvector|mysql|mariadb|percona[\w-]*)$/;
 
 /** Never rejects. What cannot be counted has a `problem`. */
 export async function countTables(ports: CountPorts, request: CountRequest): Promise<readonly CountedDatabase[]> {
@@ -85,9 +83,8 @@ function countInContainer(
   { metadata, spec }: Pod,
   container: string,
 ): Promise<readonly CountedDatabase[]> {
-  const isExpected = databaseImage.test(
-    imageBaseName(spec.containers.find(({ name }) => name === container)?.image ?? ''),
-  );
+  // Such a container is reported even if it has no shell to say that it runs a server.
+  const isExpected = isDatabaseImage(spec.containers.find(({ name }) => name === container)?.image ?? '');
   return counted(ports, request, { place: container, isExpected }, async (output, signal) => {
     const command = ['sh', '-c', countScript, 'sh', String(request.limitSeconds)];
     const streams = { stdin: false, stdout: true, stderr: true, tty: false };
