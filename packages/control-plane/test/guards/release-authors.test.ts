@@ -52,7 +52,7 @@ async function specAfter(kind: object, spec: object, before: object, requester: 
 }
 
 test.each([resources.stackCopies, resources.imageWatches])(
-  'whoever changes the spec of a $kind becomes its author',
+  'the user who changes the spec of a $kind becomes its author',
   async (kind) => {
     const stored = { author: { user: 'root' } };
     expect(await specAfter(kind, stored, stored)).toEqual(stored);
