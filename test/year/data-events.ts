@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import type { PersistentVolumeClaim } from '@berth/api';
+import type { Order } from '../long/shop/order-client.ts';
 import { attempt } from '../system/support/command.ts';
 import { remedyIn } from './messages.ts';
 import { compareSite, deploy, deployCommand, recoveryMsMax, type Scene, siteAnswers } from './scene.ts';
@@ -22,6 +23,17 @@ export async function backUp(scene: Scene): Promise<string> {
   const name = `backup-${scene.nextNumber()}`;
   await runBackup(scene, `berth backup create ${name}`);
   return name;
+}
+
+/** docs/reference/backup-proofs.md. The proof must find the orders that the site had before the backup. */
+export async function backUpAndProve(scene: Scene): Promise<void> {
+  const { hasCopies, operator, site } = scene;
+  const { length } = (await site.read<readonly Order[]>('/orders')) ?? [];
+  const name = await backUp(scene);
+  if (!hasCopies) return;
+  const result = await operator.run(`berth backup verify ${name} -n orders --start`);
+  const found = Number(/ rows: .*\borders ([\d,]*\d)/.exec(result.output)?.[1]?.replaceAll(',', ''));
+  operator.compare(result, { provenOrders: length }, { provenOrders: Math.min(found, length) });
 }
 
 /** The colleague mistakes production for the laptop, some orders after a backup. */
@@ -79,7 +91,7 @@ export async function expandVolume(scene: Scene, output: string): Promise<void> 
   const remedy = remedyIn(output, /x-berth-size/);
   project.edit({ uploadsMiB: 2 * project.settings.uploadsMiB });
   await scene.team.administrator.pull();
-  const result = await operator.run(deployCommand(scene));
+  const result = await operator.run(deployCommand());
   const size = (await uploadsClaim(scene)).status?.capacity?.['storage'];
   operator.compare(result, { size: `${project.settings.uploadsMiB}Mi` }, { size });
   await runBackup(scene, remedy);

@@ -1,5 +1,6 @@
+import { deployUpdate, publishImage, removePreview, startPreview } from './copy-events.ts';
 import {
-  backUp,
+  backUpAndProve,
   deleteStack,
   deleteVolume,
   dropTable,
@@ -9,7 +10,17 @@ import {
   restoreStack,
   restoreVolume,
 } from './data-events.ts';
-import { addNode, fillDisk, freeDisk, loseServer, reboot, restoreServer } from './machine-events.ts';
+import {
+  addNode,
+  fillDisk,
+  fillDiskBesidePreview,
+  freeDisk,
+  freeDiskForPreview,
+  loseServer,
+  reboot,
+  restoreServer,
+} from './machine-events.ts';
+import { crashAtStart, emptyTable, migrateRealRows, renameVolume, runOldJob } from './refused-releases.ts';
 import {
   brokenDeploy,
   changeKey,
@@ -25,7 +36,7 @@ import {
   rollBackData,
 } from './release-events.ts';
 import { awaitNight, lookUpOrder, restartWeb, runJob, startWorker, stopWorker } from './routine-events.ts';
-import { deploy, type YearEvent } from './scene.ts';
+import { deploy, withoutRehearsal, type YearEvent } from './scene.ts';
 import {
   closeDuringDeploy,
   closeDuringRollback,
@@ -36,6 +47,11 @@ import {
   logInAgain,
   replaceColleague,
 } from './team-events.ts';
+
+/** A bad commit that must not reach production. The team then reverts it. */
+function refused(cause: YearEvent['cause']): YearEvent {
+  return { weight: 1, failsNoRequest: true, cause, respond: correctFile };
+}
 
 /** Events with a problem happen once: Berth does not report a problem again if it returns within minutes. */
 export const events: Readonly<Record<string, YearEvent>> = {
@@ -66,7 +82,7 @@ export const events: Readonly<Record<string, YearEvent>> = {
   'nightly-job': { weight: 2, isOncePerYear: true, cause: awaitNight },
   restart: { weight: 3, cause: restartWeb },
   'stopped-worker': { weight: 1, cause: stopWorker, respond: startWorker },
-  backup: { weight: 3, cause: backUp },
+  backup: { weight: 3, cause: backUpAndProve },
   'unwanted-release': { weight: 2, failsNoRequest: true, cause: release, respond: rollBack },
   'mistyped-tag': {
     weight: 3,
@@ -89,6 +105,20 @@ export const events: Readonly<Record<string, YearEvent>> = {
     respond: rollBack,
   },
   'bad-migration': { weight: 1, cause: failingMigration, respond: rollBackData },
+  'migration-on-real-rows': refused(migrateRealRows),
+  'emptied-table': refused(emptyTable),
+  'crash-at-start': refused(crashAtStart),
+  'renamed-volume': refused(renameVolume),
+  'old-job': { weight: 1, failsNoRequest: true, cause: runOldJob },
+  preview: { weight: 2, failsNoRequest: true, cause: startPreview, respond: removePreview },
+  'image-update': { weight: 1, isOncePerYear: true, failsNoRequest: true, cause: publishImage, respond: deployUpdate },
+  'full-disk-with-copy': {
+    weight: 1,
+    isOncePerYear: true,
+    failsNoRequest: true,
+    cause: fillDiskBesidePreview,
+    respond: freeDiskForPreview,
+  },
   'hanging-schedule': {
     weight: 1,
     isOncePerYear: true,
@@ -100,7 +130,7 @@ export const events: Readonly<Record<string, YearEvent>> = {
   'memory-leak': {
     weight: 1,
     isOncePerYear: true,
-    cause: (scene) => release(scene, { bug: 'leak' }),
+    cause: (scene) => release(scene, { bug: 'leak' }, { flags: withoutRehearsal(scene) }),
     problem: /ContainerOutOfMemory, deployment orders\/worker/,
     respond: fixLeak,
   },

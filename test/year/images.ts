@@ -21,6 +21,7 @@ const dockerfiles = {
   'postgres:1': postgresDockerfile(nameOf('postgres:base')),
   'nginx:1': nginxDockerfile('1'),
   'nginx:2': nginxDockerfile('2'),
+  'nginx:patched': nginxDockerfile('patched'),
 };
 const names = Object.keys({ ...packages, ...dockerfiles }).map(nameOf);
 
@@ -50,4 +51,9 @@ export async function loadImages(stack: AsyncDisposableStack, registry: Registry
   });
   await run('docker', ['load', '--input', archive]);
   for (const name of ['nginx:1', 'nginx:2']) await registry.push(nameOf(name), name);
+}
+
+/** Moves a tag of nginx to another image, as its maintainers do after a security fix. */
+export function patchProxyImage(registry: Registry, tag: string): Promise<void> {
+  return registry.push(nameOf('nginx:patched'), `nginx:${tag}`);
 }

@@ -1,6 +1,6 @@
 // How the team sets up its server, its access and its stack: docs/start/one-machine.md and the guides that it links.
 
-import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { log } from '../load/command-line.ts';
 import { imageArchive } from './images.ts';
@@ -36,7 +36,7 @@ export async function startSystem({ machines, ownAddress, team }: Installation, 
 }
 
 export async function install(installation: Installation, { authority, receiverUrl }: OutsideServices): Promise<void> {
-  const { backups, hasTeamFeatures, operator, project, registry, site, team, uploads } = installation;
+  const { backups, hasCopies, operator, project, registry, site, team, uploads } = installation;
   const { home } = team.administrator.laptop;
   log('installing Berth');
   writeFileSync(join(home, 'authority.crt'), authority.ca);
@@ -49,13 +49,9 @@ export async function install(installation: Installation, { authority, receiverU
   ])
     await operator.run(`berth ${command}`);
   log('deploying the application');
-  if (hasTeamFeatures) {
-    await operator.run(`berth stack env import orders ${project.variablesFile}`);
-    await operator.run(`berth stack env use orders ${productionFiles}`);
-  }
-  for (const member of [team.colleague, team.pipeline])
-    if (hasTeamFeatures) await grantAccess(installation, member);
-    else cpSync(join(home, '.kube'), join(member.laptop.home, '.kube'), { recursive: true });
+  await operator.run(`berth stack env import orders ${project.variablesFile}`);
+  await operator.run(`berth stack env use orders ${productionFiles}${hasCopies ? ' --rehearse' : ''}`);
+  for (const member of [team.colleague, team.pipeline]) await grantAccess(installation, member);
   await deploy(installation, { answersWithinMs: recoveryMsMax });
   uploads.push(await site.upload(1));
 }

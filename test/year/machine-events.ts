@@ -2,6 +2,7 @@ import { existsSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { hasFailed } from '../load/requests.ts';
 import { attempt, run } from '../system/support/command.ts';
+import { removePreview, startPreview } from './copy-events.ts';
 import { backUp } from './data-events.ts';
 import { grantAccess, rentMachine, startSystem } from './installation.ts';
 import { release } from './release-events.ts';
@@ -27,6 +28,25 @@ export async function freeDisk(scene: Scene): Promise<void> {
   rmSync(dumpPath(scene));
   await awaitRecovery(scene);
   await release(scene);
+}
+
+/** The node must stop the preview by itself, while production still has space. */
+export async function fillDiskBesidePreview(scene: Scene): Promise<void> {
+  await startPreview(scene);
+  await fillDisk(scene);
+  const isStopped = async () =>
+    (await scene.operator.run('berth stack previews orders')).output.includes(' stopped ') || undefined;
+  if (await within(recoveryMsMax, scene.signal, isStopped, 3_000)) return;
+  rmSync(dumpPath(scene));
+  throw new Error('the preview still runs on a full disk');
+}
+
+/** The next push takes new data. */
+export async function freeDiskForPreview(scene: Scene): Promise<void> {
+  rmSync(dumpPath(scene));
+  await awaitRecovery(scene);
+  await startPreview(scene);
+  await removePreview(scene);
 }
 
 export async function reboot(scene: Scene): Promise<void> {

@@ -1,5 +1,7 @@
 // What the operator reads in Berth's messages.
 
+import type { Result } from './operator.ts';
+
 /** The first quoted `berth` command in the message, from the first match of `topic` on. */
 export function remedyIn(message: string, topic: RegExp): string {
   const start = message.search(topic);
@@ -12,4 +14,9 @@ export function remedyIn(message: string, topic: RegExp): string {
 export function announcedTimeMs(message: string): number | undefined {
   const match = /All writes since (\S+) are set aside|This restores the state of (\S+)/.exec(message);
   return match === null ? undefined : Date.parse(match[1] ?? match[2] ?? '');
+}
+
+export function expectRefusal({ code, command, output }: Result, reason: RegExp): void {
+  if (code === 0 || !reason.test(output))
+    throw new Error(`${command} exited with ${code}; expected a refusal that matches ${reason}`);
 }

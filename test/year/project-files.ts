@@ -8,7 +8,9 @@ import { siteHost } from './site.ts';
 /** What the team changes in its files during the year. */
 export interface Settings {
   readonly version: number;
-  readonly bug: 'crash' | 'errors' | 'hang' | 'leak' | 'migration' | undefined;
+  readonly bug: 'crash' | 'empty' | 'errors' | 'hang' | 'leak' | 'migration' | 'rows' | undefined;
+  /** The directory of the database. */
+  readonly databaseDirectory: string;
   readonly paymentKey: string;
   readonly shippingKey: string;
   readonly proxyTag: string;
@@ -22,10 +24,12 @@ export class ProjectFiles {
   readonly directory: string;
   readonly variablesFile: string;
   readonly passwordFile: string;
+  /** The tags of the proxy that the registry has moved to a patched image. */
+  readonly patchedTags = new Set<string>();
   readonly #registry: string;
   #settings: Settings = {
     ...{ version: 1, bug: undefined, paymentKey: 'payment-1', shippingKey: 'shipping-1' },
-    ...{ proxyTag: '1', workerMiB: 64, uploadsMiB: 4 },
+    ...{ proxyTag: '1', workerMiB: 64, uploadsMiB: 4, databaseDirectory: './data' },
   };
   #previous: Settings = this.#settings;
 
@@ -58,7 +62,7 @@ export class ProjectFiles {
       isMigrated: true,
       paymentKey,
       shippingKey,
-      proxyTag,
+      proxyTag: this.patchedTags.has(proxyTag) ? 'patched' : proxyTag,
       workerMiB,
     };
   }
@@ -66,7 +70,8 @@ export class ProjectFiles {
   /** Commits the changes. */
   edit(changes: Partial<Settings>): void {
     [this.#previous, this.#settings] = [this.#settings, { ...this.#settings, ...changes }];
-    const { version, bug, paymentKey, shippingKey, proxyTag, workerMiB, uploadsMiB } = this.#settings;
+    const { version, bug, paymentKey, shippingKey, proxyTag, workerMiB, uploadsMiB, databaseDirectory } =
+      this.#settings;
     const production = {
       services: {
         proxy: {
@@ -74,6 +79,7 @@ export class ProjectFiles {
           pull_policy: 'always',
           'x-berth-host': { host: siteHost, port: 80 },
         },
+        db: { volumes: [`${databaseDirectory}:/var/lib/postgresql/data`] },
         worker: { mem_limit: `${workerMiB}m` },
       },
       volumes: { uploads: { 'x-berth-size': `${uploadsMiB}Mi` } },

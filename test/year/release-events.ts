@@ -1,7 +1,7 @@
 import { remedyIn } from './messages.ts';
 import type { Settings } from './project-files.ts';
 import { awaitNight } from './routine-events.ts';
-import { compareSite, type DeployOptions, deploy, deployCommand, type Scene } from './scene.ts';
+import { compareSite, type DeployOptions, deploy, deployCommand, type Scene, withoutRehearsal } from './scene.ts';
 
 const rollbackCommand = 'berth stack rollback orders';
 
@@ -25,7 +25,7 @@ export async function changeKey(
 ): Promise<string> {
   const value = `key-${scene.nextNumber()}`;
   scene.project.edit({ [key]: value });
-  if (scene.hasTeamFeatures) await scene.operator.run(`berth stack env set orders ${keyVariables[key]}=${value}`);
+  await scene.operator.run(`berth stack env set orders ${keyVariables[key]}=${value}`);
   return deploy(scene, options);
 }
 
@@ -34,11 +34,15 @@ export async function failingDeploy(scene: Scene, changes: Partial<Settings>, fl
   const { operator, project, team } = scene;
   project.edit(changes);
   await team.pipeline.pull();
-  return compareSite(scene, await operator.attempt(deployCommand(scene, flags), team.pipeline));
+  return compareSite(scene, await operator.attempt(deployCommand(flags), team.pipeline));
 }
 
 export function failingMigration(scene: Scene): Promise<string> {
-  return failingDeploy(scene, { version: scene.nextNumber(), bug: 'migration' }, '--snapshot');
+  return failingDeploy(
+    scene,
+    { version: scene.nextNumber(), bug: 'migration' },
+    `--snapshot ${withoutRehearsal(scene)}`,
+  );
 }
 
 export function correctFile(scene: Scene): Promise<string> {
@@ -54,7 +58,7 @@ export async function rollBack(scene: Scene): Promise<void> {
 }
 
 export async function brokenDeploy(scene: Scene, bug: 'crash' | 'errors'): Promise<void> {
-  const output = await failingDeploy(scene, { version: scene.nextNumber(), bug });
+  const output = await failingDeploy(scene, { version: scene.nextNumber(), bug }, withoutRehearsal(scene));
   const remedy = remedyIn(output, /To return to release/);
   if (remedy !== rollbackCommand) throw new Error(`the deploy names "${remedy}"; expected "${rollbackCommand}"`);
 }

@@ -22,8 +22,8 @@ export interface Installation {
   readonly uploads: string[];
   /** The backup target, an SFTP server that all machines reach. */
   readonly backups: RemoteTarget;
-  /** False for 0.4.0, which has no stored settings and no `BERTH_ACCESS`. The team then shares files instead. */
-  readonly hasTeamFeatures: boolean;
+  /** False for 0.5.0, where the team can neither rehearse a release nor prove a backup. */
+  readonly hasCopies: boolean;
   readonly signal: AbortSignal;
   /** A number that no earlier call has returned, for versions and names. */
   nextNumber(): number;
@@ -69,9 +69,13 @@ export async function compareSite(scene: Installation, result: Result, limitMs?:
 
 export const productionFiles = '-c compose.yaml -c compose.prod.yaml';
 
-export function deployCommand({ hasTeamFeatures, project }: Installation, flags = ''): string {
-  const inputs = hasTeamFeatures ? '' : `${productionFiles} --env-file ${project.variablesFile}`;
-  return ['berth stack deploy orders', flags, inputs].filter(Boolean).join(' ');
+export function deployCommand(flags = ''): string {
+  return `berth stack deploy orders ${flags}`.trim();
+}
+
+/** The flag of a team in a hurry, with which a bad release reaches production. */
+export function withoutRehearsal({ hasCopies }: Installation): string {
+  return hasCopies ? '--no-rehearse' : '';
 }
 
 export interface DeployOptions {
@@ -88,7 +92,7 @@ export async function deploy(scene: Installation, options: DeployOptions = {}): 
   const { operator, team } = scene;
   const member = options.member ?? team.next();
   await member.pull();
-  const command = deployCommand(scene, options.flags);
+  const command = deployCommand(options.flags);
   const result = await operator.run(member === team.pipeline ? command : onTerminal(command), member);
   return compareSite(scene, result, options.answersWithinMs);
 }

@@ -1,6 +1,6 @@
 import { hash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import type { IncomingMessage } from 'node:http';
+import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import { request } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -34,8 +34,10 @@ export class Site {
   readonly #address: string;
   readonly #ca: string;
   readonly #signal: AbortSignal;
+  readonly #headers: OutgoingHttpHeaders;
 
-  constructor(address: string, ca: string, signal: AbortSignal) {
+  constructor(address: string, ca: string, signal: AbortSignal, headers: OutgoingHttpHeaders = { host: siteHost }) {
+    this.#headers = headers;
     this.#address = address;
     this.#ca = ca;
     this.#signal = signal;
@@ -44,6 +46,14 @@ export class Site {
   /** The same site through the proxy of another machine. */
   at(address: string): Site {
     return new Site(address, this.#ca, this.#signal);
+  }
+
+  /** A preview on the same machine. */
+  preview(host: string, password: string): Site {
+    return new Site(this.#address, this.#ca, this.#signal, {
+      host,
+      authorization: `Basic ${btoa(`preview:${password}`)}`,
+    });
   }
 
   /** The first successful response. It is never repeated, so an outdated one is not hidden. */
@@ -66,7 +76,7 @@ export class Site {
 
   async #send<T>(method: string, path: string, body?: Buffer): Promise<T> {
     const signal = AbortSignal.timeout(body === undefined ? 4_000 : 60_000);
-    const target = { host: this.#address, ca: this.#ca, headers: { host: siteHost } };
+    const target = { host: this.#address, ca: this.#ca, headers: this.#headers };
     const outgoing = request({ ...target, method, path, agent: false, signal });
     const [response] = (await once(outgoing.end(body), 'response')) as [IncomingMessage];
     const [status = 0, content] = [response.statusCode, await text(response)];

@@ -2,17 +2,12 @@
 
 import { hasFailed } from '../load/requests.ts';
 import { grantAccess } from './installation.ts';
-import { remedyIn } from './messages.ts';
-import { onTerminal, type Result } from './operator.ts';
+import { expectRefusal, remedyIn } from './messages.ts';
+import { onTerminal } from './operator.ts';
 import { changeKey, failingDeploy, release } from './release-events.ts';
 import { runJob } from './routine-events.ts';
 import { compareSite, deploy, deployCommand, recoveryMsMax, type Scene } from './scene.ts';
 import { within } from './site.ts';
-
-function expectRefusal({ code, command, output }: Result, reason: RegExp): void {
-  if (code === 0 || !reason.test(output))
-    throw new Error(`${command} exited with ${code}; expected a refusal that matches ${reason}`);
-}
 
 /** The colleague's clone has the files and variables for development, and so has the shell. */
 export async function forgetFlags(scene: Scene): Promise<void> {
@@ -30,7 +25,7 @@ export async function deployStaleClone(scene: Scene): Promise<void> {
   await team.colleague.pull();
   project.edit({ version: scene.nextNumber() });
   await deploy(scene, { member: team.pipeline });
-  expectRefusal(await operator.attempt(onTerminal(deployCommand(scene)), team.colleague), /pull or merge/);
+  expectRefusal(await operator.attempt(onTerminal(deployCommand()), team.colleague), /pull or merge/);
 }
 
 /** The last row of the history, once its release has ended. */
@@ -54,7 +49,7 @@ export async function deployTwiceAtOnce(scene: Scene): Promise<void> {
     versions.set(project.commit.slice(0, 8), project.settings.version);
     await member.pull();
   }
-  const results = await Promise.all(members.map((member) => operator.run(deployCommand(scene), member)));
+  const results = await Promise.all(members.map((member) => operator.run(deployCommand(), member)));
   const [row, facts] = [await lastRelease(scene), await site.facts()];
   const version = [...versions].find(([commit]) => row.includes(commit))?.[1] ?? 'that of a commit in the history';
   for (const result of results) operator.compare(result, { webVersion: version, workerVersion: version }, facts);
@@ -66,7 +61,7 @@ export async function closeDuringDeploy(scene: Scene): Promise<void> {
   project.edit({ version: scene.nextNumber() });
   await team.colleague.pull();
   const isMigrated = async () => (await site.read<number[][]>('/migration'))?.[0]?.[0] === project.settings.version;
-  await operator.interrupt(deployCommand(scene), team.colleague, isMigrated);
+  await operator.interrupt(deployCommand(), team.colleague, isMigrated);
   await lastRelease(scene);
   await runJob(scene);
 }
@@ -103,7 +98,7 @@ export async function replaceColleague(scene: Scene): Promise<void> {
   const { operator, team } = scene;
   const { colleague } = team;
   await operator.run(`berth user revoke ${colleague.name}`);
-  for (const command of [deployCommand(scene), 'berth stack logs orders'])
+  for (const command of [deployCommand(), 'berth stack logs orders'])
     expectRefusal(await operator.attempt(command, colleague), /denied|revoked/);
   await changeKey(scene, 'paymentKey');
   colleague.name = `colleague-${scene.nextNumber()}`;

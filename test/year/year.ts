@@ -51,7 +51,7 @@ export async function runYear({ calendar, directory, program, signal }: YearOpti
   const installation = {
     ...{ ...services, machines, operator, project, team, signal },
     site: new Site(address, authority.root, signal),
-    hasTeamFeatures: !/\b0\.4\./.test(await run(program, ['--version'])),
+    hasCopies: !/\b0\.5\./.test(await run(program, ['--version'])),
     uploads: [],
     nextNumber: () => ++number,
   };

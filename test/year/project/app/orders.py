@@ -120,6 +120,14 @@ def migrate():
     if BUG == "migration":
         query("delete from orders where shipped")
         query("alter table orders drop column no_such_column")
+    if BUG == "empty":
+        query("delete from orders where shipped is not null")
+    if BUG == "rows":
+        # Only the keys of real orders are too long for the new column.
+        query("alter table orders rename to old_orders")
+        query("create table orders (id serial, key varchar(4) unique, shipped boolean default false)")
+        query("insert into orders select * from old_orders")
+        query("drop table old_orders")
     query("insert into migrations values (%s)", VERSION)
 
 
