@@ -225,7 +225,7 @@ test('a node port at 127.0.0.1 can be served by a pod on another host', async ()
   const program = `require('node:http').createServer((_, answer) => answer.end('far')).listen(8080, () => console.log('up'))`;
   await withOtherMachine(node.block, program, async (ip) => {
     const far = { ...endpoint(server), ip, nodeName: 'far', hostname: 'far' };
-    const others = [{ nodeName: 'far', nodeIp: ip, podCidr: node.block.nodeCidr(3), zone: '' }];
+    const others = [{ nodeName: 'far', nodeIp: ip, podCidr: node.block.remoteCidr, zone: '' }];
     await routeBeside(others, service({}, { nodePort: node.block.port(4), endpoints: [far] }));
     // The removal of another cluster from this machine must not close it.
     const [nodeName, dataDir] = [`other-${node.name}`, `${node.directory}/other`];

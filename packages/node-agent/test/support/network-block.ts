@@ -11,7 +11,10 @@ export interface NetworkBlock {
   /** Large enough for four nodes. */
   readonly podCidr: string;
   readonly serviceCidr: string;
+  /** The subnets repeat after three nodes. A worker counts the nodes of all files that it has run. */
   nodeCidr(index: number): string;
+  /** For a node on another machine. It is never the subnet of a local node. */
+  readonly remoteCidr: string;
   /** `number` from 1. */
   serviceIp(number: number): string;
   /** Outside of the cluster; `number` from 0 to 3. */
@@ -36,7 +39,8 @@ function block(index: number): NetworkBlock {
   return {
     podCidr: `10.251.${index * 4}.0/22`,
     serviceCidr: `10.252.${index}.0/24`,
-    nodeCidr: (number) => `10.251.${index * 4 + (number % 4)}.0/24`,
+    nodeCidr: (number) => `10.251.${index * 4 + (number % 3)}.0/24`,
+    remoteCidr: `10.251.${index * 4 + 3}.0/24`,
     serviceIp: (number) => `10.252.${index}.${number}`,
     externalIp: (number) => `198.51.100.${index * 4 + number}`,
     port: (number) => 31_000 + index * 10 + number,
