@@ -97,6 +97,15 @@ test('a fault hides no failure of an overlapping event, and accounts for none lo
   expect([reportOf(failingAt(95)).holds, reportOf(failingAt(96)).holds]).toEqual([true, false]);
 });
 
+test('the report lists each failed request that is not allowed, and no other', () => {
+  const statuses: Readonly<Record<string, number>> = { '22 dc-1 read': 500, '23 dc-2 order': 503, '5 dc-1 read': 0 };
+  const record = recordOf([upgrade, canary], (...request) => statuses[request.join(' ')] ?? 200);
+  expect(reportOf({ ...record, startedAt: '2027-01-05T10:00:00Z' }).table.match(/^- .*/gm)).toEqual([
+    '- 2027-01-05T10:00:05.000Z (no event): read at dc-1, after 0.1 s: no response',
+    '- 2027-01-05T10:00:23.000Z (upgrade of Berth): order at dc-2, after 0.1 s: status 503',
+  ]);
+});
+
 const good = recordOf([upgrade]);
 test.each<[string, GameDayRecord]>([
   ['a failure between events', recordOf([upgrade], (second) => (second === 5 ? 0 : 200))],

@@ -25,14 +25,18 @@ export function reportOf(record: GameDayRecord): Report {
       `healthy for at most ${seconds(falselyHealthyMs(record))} while requests kept failing; results at most ${seconds(statusGapMs(record))} apart`,
     ],
   ];
+  const forbidden = [...failures].flatMap(([event, own]) =>
+    own.filter((request) => !mayFail(request, event)).map((request) => failureLine(record, request, event)),
+  );
   const holds =
     orders !== undefined &&
     orders.acknowledged > 0 &&
     wrongOrders(orders) === 0 &&
-    failures.entries().every(([event, own]) => own.every((request) => mayFail(request, event))) &&
+    forbidden.length === 0 &&
     events.every((event) => event.failure === undefined && requests.some((request) => overlaps(request, event)));
   const abort = abortReason === undefined ? '' : `\n\nThe run was aborted (orders: not compared): ${abortReason}`;
-  return { table: markdownTable(rows) + abort, svg: pictureOf(record), holds };
+  const list = forbidden.length === 0 ? '' : `\n\nThese requests were not allowed to fail:\n${forbidden.join('\n')}`;
+  return { table: markdownTable(rows) + list + abort, svg: pictureOf(record), holds };
 }
 
 /** A fault accounts for the failures of requests that start at most this long after its repair has ended. */
@@ -42,6 +46,15 @@ function mayFail({ startMs }: RequestRecord, event: EventRecord | undefined): bo
   const fault = event?.fault;
   if (fault === undefined) return event?.kind === 'bad-canary';
   return startMs <= (fault.repairedMs ?? fault.repairMs) + recoveryMsMax;
+}
+
+/** It has the time of day, to find the request in the logs. */
+function failureLine({ startedAt }: GameDayRecord, request: RequestRecord, event: EventRecord | undefined): string {
+  const { detail, endMs, error, kind, site = 'no site', startMs, status } = request;
+  const time = startedAt === undefined ? seconds(startMs) : new Date(Date.parse(startedAt) + startMs).toISOString();
+  const result = [status === 0 ? 'no response' : `status ${status}`, error, detail].filter(Boolean).join(', ');
+  const during = event === undefined ? 'no event' : eventNames[event.kind];
+  return `- ${time} (${during}): ${kind} at ${site}, after ${seconds(endMs - startMs)}: ${result}`;
 }
 
 function wrongOrders({ lost, duplicated, unsent = [] }: OrderComparison): number {
