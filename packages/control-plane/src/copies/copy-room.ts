@@ -179,12 +179,17 @@ function missingMemory({ usage }: RoomPorts, node: Node, running: readonly Pod[]
   if (known?.node === undefined || capacity === undefined) return undefined;
   const totalBytes = wholeAmount(capacity);
   const availableBytes = Math.max(0, totalBytes - heldBytes(known.node));
-  const usedBytes = running
+  const containers = running
     .flatMap(({ metadata, spec }) => usage.get(spec.nodeName ?? '')?.pods.get(metadata.uid ?? '') ?? [])
-    .reduce((sum, container) => sum + heldBytes(container.usage), 0);
+    .map((container) => ({ service: container.name, bytes: heldBytes(container.usage) }));
+  const usedBytes = containers.reduce((sum, { bytes }) => sum + bytes, 0);
   const [neededBytes, marginBytes] = [Math.max(usedBytes, copyMemoryBytesMin), copyMarginBytes(totalBytes)];
   if (availableBytes >= neededBytes + marginBytes) return undefined;
-  return `node ${name} has ${formatBytes(availableBytes)} of memory available, but the copy needs ${formatBytes(neededBytes)} there, and ${formatBytes(marginBytes)} must stay available for production. Stop other services there, or add memory`;
+  const large = containers.find(({ bytes }) => 2 * bytes > neededBytes);
+  const remedy = large
+    ? `The service ${large.service} uses ${formatBytes(large.bytes)}, and would do so in the copy too. Give it a smaller cache or fewer workers, stop other services there, or add memory`
+    : 'Stop other services there, or add memory';
+  return `node ${name} has ${formatBytes(availableBytes)} of memory available, but the copy needs ${formatBytes(neededBytes)} there, and ${formatBytes(marginBytes)} must stay available for production. ${remedy}`;
 }
 
 /** The cache of a large database fills any machine, and the kernel gives it up when memory is needed. */

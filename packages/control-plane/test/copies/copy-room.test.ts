@@ -79,7 +79,7 @@ function refusal(setting: Setting): string | undefined {
   const usage = {
     node: { memoryBytes: nodeBytes, fileCacheBytes: cacheBytes },
     pods: new Map([
-      ['db', [{ usage: { memoryBytes: stackBytes, fileCacheBytes: cacheBytes } }]],
+      ['db', [{ name: 'db', usage: { memoryBytes: stackBytes, fileCacheBytes: cacheBytes } }]],
       ['other', [{ usage: { memoryBytes: 700 * MiB } }]],
     ]),
     activity: { pods: new Map(['db', 'web'].map((uid) => [uid, activity])) },
@@ -143,6 +143,14 @@ test.each<[Setting, string]>([
   [{ copies: ['default', 'default', 'default', 'default'] }, 'already has 3 copies with data (shop-1, shop-2, shop-3)'],
 ])('a copy is refused with %j', (setting, text) => {
   expect(refusal(setting)).toContain(text);
+});
+
+test('a refusal names the service that needs more than half of the memory', () => {
+  const remedyWith = (size: number) => refusal({ stackBytes: size * MiB, nodeBytes: 1750 * MiB })?.split('. ')[1];
+  expect([800, 32].map(remedyWith)).toEqual([
+    'The service db uses 800 MiB, and would do so in the copy too',
+    'Stop other services there, or add memory',
+  ]);
 });
 
 test('reflinks are suggested only if the copy would fit with them', () => {
