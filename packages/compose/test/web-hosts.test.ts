@@ -145,3 +145,15 @@ test.each([
   const { errors } = withService({ 'x-berth-host': { host: 'a.test', ...setting } });
   expect(errors).toEqual([expect.stringContaining(message)]);
 });
+
+test.each([
+  [{}, [3000], ['but the image exposes 3000; name the program\'s port, as in `expose: ["3000"]`']],
+  [{}, [80, 3000], []],
+  [{}, [], []],
+  [{ expose: ['80'] }, [9000], []],
+  [{ 'x-berth-host': { host: 'a.test', port: 80, redirect_from: ['b.test'] } }, [9000], []],
+])('with %j and an image that exposes %j, the default port causes the warnings %j', (keys, ports, warnings) => {
+  const file = JSON.stringify({ services: { web: { image: 'web', 'x-berth-host': 'a.test', ...keys } } });
+  const converted = convert(file, { cluster: { images: new Map([['web', { volumes: [], ports }]]) } });
+  expect(converted.warnings).toEqual(warnings.map((text) => expect.stringContaining(text)));
+});

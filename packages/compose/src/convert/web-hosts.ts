@@ -9,6 +9,7 @@ import {
 import { tlsAcmeAnnotation } from '@berth/api/ingress';
 import { describeValue, type Origin } from '../document/compose-value.ts';
 import { Fields } from '../document/fields.ts';
+import { imageFactsOf } from './cluster-facts.ts';
 import {
   certificateOf,
   certificateSecret,
@@ -71,6 +72,8 @@ export function webObjects(
     const found = `the service has several ports (${known.slice(0, 5).join(', ')}), and none is chosen`;
     return service.fields.error(hostKey, `${found}; set \`port\` in the long form`) ?? [];
   }
+  if (known.length === 0 && declared.some(({ port, redirectedAt }) => port === undefined && redirectedAt === undefined))
+    warnOfImagePorts(service, conversion);
   const all = [...conversion.project.services].flatMap(([owner, fields]) =>
     declaredRoutes(fields).map((route) => ({ ...route, owner })),
   );
@@ -137,6 +140,16 @@ function certificatesOf(
     if (!certificates.has(host)) certificates.set(host, { certificate, host, service: owner });
   }
   return certificates;
+}
+
+/** The default stays at 80, because an image can serve that port and expose only those of its base image. */
+function warnOfImagePorts(service: ComposeService, conversion: Conversion): void {
+  const ports = imageFactsOf(service, conversion)?.ports ?? [];
+  if (ports.length === 0 || ports.includes(80)) return;
+  service.fields.warn(
+    hostKey,
+    `requests go to port 80, but the image exposes ${ports.slice(0, 5).join(', ')}; name the program's port, as in \`expose: ["${ports[0]}"]\``,
+  );
 }
 
 function warnOfProxyPorts(service: ComposeService, { project }: Conversion): void {

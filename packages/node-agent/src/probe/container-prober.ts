@@ -153,7 +153,7 @@ export class ContainerProber implements Disposable {
     if (port !== undefined && !(await checker.check({ tcpSocket: { port } }, target, timeoutMs)).ok)
       result = {
         ok: false,
-        message: `its test passes, but the proxy cannot connect: the program must listen on 0.0.0.0:${port}`,
+        message: `its test passes, but the proxy cannot connect: the program must listen on 0.0.0.0:${port}, or \`port\` in x-berth-host must name its port`,
       };
     if (result.ok || result.responded || world.clock.monotonicMs() - beganMs < timeoutMs) return result;
     return stalls.stalledMsSince(beganMs) > timeoutMs * stalledShareMax ? { ...result, isInconclusive: true } : result;
