@@ -122,19 +122,32 @@ async function rowsOnStandby(): Promise<number> {
 const current = (...args: string[]): Promise<string> => run(join(root, 'berth'), args, { env, timeoutMs: 900_000 });
 const deployStack = ['stack', 'deploy', 'notes', '-c', join(import.meta.dirname, 'running-stack.yaml')];
 
-/** The cluster carries out the first deploy afterwards, which must restart nothing. */
-async function upgrade(): Promise<void> {
-  await berth('upgrade', 'apply', packages.current);
-  await current(...deployStack);
-}
+const deployWaiting = ['stack', 'deploy', 'jobs', '-c', join(import.meta.dirname, 'waiting-stack.yaml')];
+const releasePhases = async (): Promise<readonly string[]> =>
+  (await kubectl.run('get', 'stackreleases', '-n', 'jobs', '-o', 'jsonpath={.items[*].status.phase}')).split(' ');
 
-async function downgrade(): Promise<void> {
-  await current('upgrade', 'apply', packages.released);
-  await berth(...deployStack);
+/**
+ * One version begins a release and applies the package of the other, which must finish that release. The next deploy of
+ * the other stack must restart nothing.
+ */
+async function changePackage(name: keyof typeof packages): Promise<void> {
+  const [before, after] = name === 'current' ? [berth, current] : [current, berth];
+  await before('stack', 'env', 'set', 'jobs', `STEP=${name}`);
+  await before(...deployWaiting, '--no-wait');
+  await expect.poll(() => kubectl.run('get', 'pods', '-n', 'jobs')).toMatch(/^migrate\S* .* Running /m);
+  await before('upgrade', 'apply', packages[name]);
+  const stepOfWorker = () => after('stack', 'exec', 'jobs', 'worker', 'sh', '-c', 'echo $STEP');
+  expect(await stepOfWorker()).not.toContain(name);
+  await after('stack', 'exec', 'jobs', 'gate', 'touch', `/tmp/open/${name}`);
+  await expect.poll(() => releasePhases().then(distinct), { interval: 1_000 }).toEqual(['Succeeded']);
+  expect(await stepOfWorker()).toContain(name);
+  await after(...deployStack);
 }
 
 test('the released cluster gets a stack, a waiting canary, a standby copy and a protected route', async () => {
-  await Promise.all([database.create(), release(stable), berth(...deployStack)]);
+  await berth('stack', 'env', 'set', 'notes', 'MODE=production');
+  await berth('stack', 'env', 'set', 'jobs', 'STEP=first');
+  await Promise.all([database.create(), release(stable), berth(...deployStack), berth(...deployWaiting)]);
   const copies = ['berth.dev/standby-interval=20s', 'berth.dev/failover-after=2m'];
   await kubectl.run('annotate', 'pvc', database.claim, ...copies);
   await kubectl.run('expose', 'deployment', 'web', '--port=80', '--target-port=8080');
@@ -153,11 +166,11 @@ test('the released cluster gets a stack, a waiting canary, a standby copy and a 
 });
 
 test.each(['current', 'released'] as const)(
-  'the change to the %s package keeps the stack, the canary, the standby copy, the protection and all containers',
+  'the change to the %s package finishes a release, and keeps the stack, its settings, the canary, the standby copy, the protection and all containers',
   async (name) => {
     const [containers, before] = await Promise.all([runningContainers(), standby()]);
     const responses = await underTraffic(async () => {
-      await (name === 'current' ? upgrade() : downgrade());
+      await changePackage(name);
       await database.untilWriting();
       await expect.poll(rowsOnStandby, { interval: 1_000 }).toBeGreaterThan(database.acknowledged().length);
     });

@@ -1,4 +1,5 @@
-# /cgi-bin/page has the status 200 only if `front` finds `back` by its name, and `back` has its volume's file.
+# /cgi-bin/page has the status 200 only if `front` finds `back` by its name, `back` has its volume's file,
+# and the deploy has used the stored settings.
 services:
   back:
     image: berth.test/system:1
@@ -21,6 +22,7 @@ configs:
     content: |
       #!/bin/sh
       wget -q -O /dev/null http://back:8080/row && status=200 || status=500
+      [ "${MODE:-unset}" = production ] || status=500
       printf 'HTTP/1.0 %s X\r\n\r\n' $$status
 volumes:
   data:
