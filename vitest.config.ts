@@ -24,8 +24,26 @@ const integrationTests = [
   'test/repository/**/*.test.ts',
 ];
 
-/** `npm test` runs these files whatever their durations: the repository checks, and a stack on a real server. */
-const requiredTests = ['test/repository/**/*.test.ts', 'packages/cli/test/release-cycle.integration.test.ts'];
+/**
+ * `npm test` runs these files whatever their durations: a stack on a real server, and the repository checks except the
+ * one that needs the type checker.
+ */
+const requiredTests = [
+  'test/repository/**/!(page-tables).test.ts',
+  'packages/cli/test/release-cycle.integration.test.ts',
+];
+
+/** These files take long, and their code rarely changes. They are long tests that stay beside their fixtures. */
+const longTests = [
+  'packages/cli/test/completion-shells.integration.test.ts',
+  'packages/cli/test/data/sftp-target.integration.test.ts',
+  'packages/node-agent/test/ingress/request-cost.integration.test.ts',
+  'packages/node-agent/test/overlay/overlay.integration.test.ts',
+  'packages/node-agent/test/overlay/pool-addresses.integration.test.ts',
+  'packages/rehearsal/test/argo-cd.integration.test.ts',
+  'packages/store/test/etcd/etcd-faults.test.ts',
+  'test/dashboard/downloads.test.ts',
+];
 
 /** The sum of the recorded durations that `npm test` may have. With the static checks, about 90 s on 2 cores. */
 const budgetSeconds = 75;
@@ -36,13 +54,14 @@ const filesOf = (patterns: readonly string[]): string[] =>
 const files = filesOf(['packages/*/test/**/*.test.ts', 'test/**/*.{test,system}.ts']);
 const integrationFiles = new Set(filesOf(integrationTests));
 const requiredFiles = new Set(filesOf(requiredTests));
-const missing = requiredTests.find((pattern) => filesOf([pattern]).length === 0);
-if (missing !== undefined) throw new Error(`requiredTests in vitest.config.ts: no file matches ${missing}`);
+const missing = [...requiredTests, ...longTests].find((pattern) => filesOf([pattern]).length === 0);
+if (missing !== undefined) throw new Error(`vitest.config.ts: no file matches ${missing}`);
 
 /** The kind of a file follows from its path and from what it requires. */
 function kindOf(file: string): string {
   const requirements = requirementsOf(file);
   if (file.startsWith('test/long/')) return 'long';
+  if (longTests.includes(file)) return 'long-files';
   if (file.startsWith('test/system/')) return 'system';
   if (requirements.includes('docker')) return file.startsWith('packages/') ? 'engine' : 'system';
   if (requirements.includes('chromium')) return 'browser';
@@ -158,6 +177,7 @@ const config: ViteUserConfig = defineConfig({
         hookTimeout: 1_800_000,
         expect: { poll: { timeout: 120_000 } },
       },
+      { ...serverSettings, ...project('long-files', 6), maxWorkers: 1 },
     ].map((test) => ({ test })),
   },
 });

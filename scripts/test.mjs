@@ -23,7 +23,7 @@ const commands = {
     other: '`npm test` runs the checks, and the fast tests that need only Node.js.',
   },
   long: {
-    args: projects('cases', 'long'),
+    args: projects('cases', 'long', 'long-files'),
     other: '`npm test` and `npm run test:system` run the other tests.',
   },
 };
