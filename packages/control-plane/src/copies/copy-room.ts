@@ -63,7 +63,9 @@ export function missingRoom(ports: RoomPorts, copy: StackCopy, claims: readonly 
       return `node ${share.nodeName} has data or services of the stack, and is not ready. See "berth status"`;
     if (node.spec.unschedulable === true && share.claims.length > 0)
       return `node ${share.nodeName} has data of the stack, and is cordoned. Try again after its maintenance`;
-    return missingSupport(node) ?? missingMemory(ports, node, share.pods) ?? missingSpace(ports, copy, share) ?? [];
+    return (
+      missingSupport(node) ?? missingMemory(ports, copy, node, share.pods) ?? missingSpace(ports, copy, share) ?? []
+    );
   });
   return tooManyCopies(ports, copy) ?? (obstacles.join('. Also, ') || undefined);
 }
@@ -97,7 +99,9 @@ export function nodeForBackup(
     .map((node) => {
       const nodeName = node.metadata.name;
       const obstacle =
-        missingSupport(node) ?? missingMemory(ports, node, running) ?? missingRestoreSpace(ports, nodeName, bytes);
+        missingSupport(node) ??
+        missingMemory(ports, copy, node, running) ??
+        missingRestoreSpace(ports, nodeName, bytes);
       return { nodeName, obstacle };
     });
   const chosen = choices.find(({ obstacle }) => obstacle === undefined);
@@ -172,13 +176,24 @@ function missingSupport(node: Node): string | undefined {
 }
 
 /** The copy needs as much as these pods use. */
-function missingMemory({ usage }: RoomPorts, node: Node, running: readonly Pod[]): string | undefined {
+function missingMemory(ports: RoomPorts, copy: StackCopy, node: Node, running: readonly Pod[]): string | undefined {
+  const { cache, usage } = ports;
   const { name = '' } = node.metadata;
   const known = usage.get(name);
   const capacity = node.status?.capacity?.['memory'];
   if (known?.node === undefined || capacity === undefined) return undefined;
   const totalBytes = wholeAmount(capacity);
-  const availableBytes = Math.max(0, totalBytes - heldBytes(known.node));
+  const namespaceOf = ({ metadata }: Pod) => cache.of(namespaces).get(metadata.namespace ?? '');
+  const staying = cache
+    .of(pods)
+    .list()
+    .filter((pod) => known.pods.has(pod.metadata.uid ?? ''))
+    .filter((pod) => [pod, namespaceOf(pod)].every((each) => each?.metadata.deletionTimestamp === undefined));
+  // The memory of the last copy is free before the next one has its data.
+  const leavingBytes = [...known.pods]
+    .flatMap(([uid, own]) => (staying.some(({ metadata }) => metadata.uid === uid) ? [] : own))
+    .reduce((sum, container) => sum + heldBytes(container.usage), 0);
+  const availableBytes = Math.max(0, totalBytes - heldBytes(known.node) + leavingBytes);
   const containers = running
     .flatMap(({ metadata, spec }) => usage.get(spec.nodeName ?? '')?.pods.get(metadata.uid ?? '') ?? [])
     .map((container) => ({ service: container.name, bytes: heldBytes(container.usage) }));
@@ -186,9 +201,15 @@ function missingMemory({ usage }: RoomPorts, node: Node, running: readonly Pod[]
   const [neededBytes, marginBytes] = [Math.max(usedBytes, copyMemoryBytesMin), copyMarginBytes(totalBytes)];
   if (availableBytes >= neededBytes + marginBytes) return undefined;
   const large = containers.find(({ bytes }) => 2 * bytes > neededBytes);
-  const remedy = large
-    ? `The service ${large.service} uses ${formatBytes(large.bytes)}, and would do so in the copy too. Give it a smaller cache or fewer workers, stop other services there, or add memory`
-    : 'Stop other services there, or add memory';
+  const sources = staying.flatMap((pod) => namespaceOf(pod) ?? []).flatMap((each) => copySourceOf(each) ?? []);
+  const hasOtherCopy = sources.some(
+    ({ namespace, uid }) => namespace === copy.metadata.namespace && uid !== copy.metadata.uid,
+  );
+  const remedy = hasOtherCopy
+    ? 'Another copy or a preview runs there. Wait for it, or remove it with "berth stack rm STACK --copy NAME"; "berth stack ls" has its name'
+    : large
+      ? `The service ${large.service} uses ${formatBytes(large.bytes)}, and would do so in the copy too. Give it a smaller cache or fewer workers, stop other services there, or add memory`
+      : 'Stop other services there, or add memory';
   return `node ${name} has ${formatBytes(availableBytes)} of memory available, but the copy needs ${formatBytes(neededBytes)} there, and ${formatBytes(marginBytes)} must stay available for production. ${remedy}`;
 }
 

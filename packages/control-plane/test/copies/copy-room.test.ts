@@ -27,6 +27,9 @@ interface Setting {
   readonly isMeasured?: boolean;
   /** The source namespace of each copy that exists. The first is the one that asks. */
   readonly copies?: readonly string[];
+  /** The index of the copy that has the other pod of 700 MiB. */
+  readonly copyOfOther?: number;
+  readonly leaving?: 'pod' | 'namespace';
 }
 
 /** One node with 2 GiB of memory and a disk of 40 GiB, on which two pods of the stack share the claim `data`. */
@@ -49,6 +52,11 @@ function refusal(setting: Setting): string | undefined {
     spec: { nodeName },
     status: { phase: setting.phase },
   });
+  const [blog, leaving] = [pod('other', 'blog'), (what: string) => setting.leaving === what && deleted];
+  const other = {
+    ...blog,
+    metadata: { ...blog.metadata, namespace: `copy-${setting.copyOfOther}`, ...leaving('pod') },
+  };
   const csi = { driver: localVolumeDriver, volumeHandle: 'pv', volumeAttributes: { node } };
   const objects: Record<
     string,
@@ -61,13 +69,18 @@ function refusal(setting: Setting): string | undefined {
         status: { capacity: setting.capacity ?? { memory: '2Gi' }, conditions },
       },
     ],
-    [resources.pods.resource]: [pod('db', 'shop'), pod('web', 'shop'), pod('other', 'blog')],
+    [resources.pods.resource]: [pod('db', 'shop'), pod('web', 'shop'), other],
     [resources.persistentVolumeClaims.resource]: [{ metadata: { name: 'data' }, spec: { volumeName: 'pv' } }],
     [resources.persistentVolumes.resource]: [{ metadata: { name: 'pv' }, spec: { csi } }],
     [resources.namespaces.resource]: copies.map((namespace, at) => {
       const source = JSON.stringify({ namespace, namespaceUid: 'u', name: `shop-${at}`, uid: String(at) });
       return {
-        metadata: { annotations: { [sealAnnotation]: 'true', [copyOfAnnotation]: source }, ...setting.deleted },
+        metadata: {
+          name: `copy-${at}`,
+          annotations: { [sealAnnotation]: 'true', [copyOfAnnotation]: source },
+          ...setting.deleted,
+          ...leaving('namespace'),
+        },
       };
     }),
   };
@@ -151,6 +164,16 @@ test('a refusal names the service that needs more than half of the memory', () =
     'The service db uses 800 MiB, and would do so in the copy too',
     'Stop other services there, or add memory',
   ]);
+});
+
+test('the memory of a copy counts as free once it is being deleted, and a refusal names a copy that stays', () => {
+  const full: Setting = { nodeBytes: 1750 * MiB, copies: ['default', 'default', 'staging'], copyOfOther: 1 };
+  expect([refusal({ ...full, leaving: 'pod' }), refusal({ ...full, leaving: 'namespace' })]).toEqual([
+    undefined,
+    undefined,
+  ]);
+  const isNamed = (copyOfOther: number) => refusal({ ...full, copyOfOther })?.includes('Another copy or a preview');
+  expect([0, 1, 2].map(isNamed)).toEqual([false, true, false]);
 });
 
 test('reflinks are suggested only if the copy would fit with them', () => {
