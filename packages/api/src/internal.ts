@@ -247,6 +247,7 @@ export { isSecretName, masked, secretsOf } from './text/secret-masking.ts';
 export { shellWord } from './text/shell-word.ts';
 export {
   type CountedDatabase,
+  manyRows,
   parseTableCounts,
   sqliteTablesPath,
   tableLine,

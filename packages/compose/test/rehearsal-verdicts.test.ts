@@ -29,6 +29,7 @@ describe('tables', () => {
     more: Partial<TableComparison> = {},
   ) => shown(tableLines({ before, after, draining: [], accepted: [], ...more }));
   const intact = (text: string): string => `passed: no table was emptied or lost: ${text}`;
+  const sampled = 'unchecked: too large to count in time, so only checked for rows: a';
   const lost = (name: string, text: string) =>
     `failed: ${name}: ${text}. If that is intended, pass --accept-loss ${name}`;
 
@@ -39,6 +40,27 @@ describe('tables', () => {
     ['a dropped table', { a: 1 }, {}, [lost('a', '1 row before, and the table is gone')]],
     ['fewer rows', { a: 2000 }, { a: 1000 }, ['warning: a: 2,000 rows before, 1,000 after']],
     ['a tenth of the rows', { a: 100 }, { a: 10 }, ['warning: a: 100 rows before, 10 after']],
+    ['a tenth of the estimate', { a: -50_000 }, { a: 5000 }, [intact('1 with about 50,000 rows'), sampled]],
+    ['less than that', { a: -50_000 }, { a: 4999 }, [lost('a', 'about 50,000 rows before, 4,999 after'), sampled]],
+    ['a small estimate afterwards', { a: 900_000 }, { a: -20_000 }, [intact('1 with 900,000 rows'), sampled]],
+    [
+      'a large table that is counted under only one of its names',
+      { a: 900_000 },
+      { b: -20_000 },
+      ['warning: a is gone, and the new b has many rows too'],
+    ],
+    [
+      'large tables of two sizes',
+      { a: 30_000 },
+      { b: 20_000 },
+      [lost('a', '30,000 rows before, and the table is gone')],
+    ],
+    [
+      'a large table, and a new small one',
+      { a: -20_000 },
+      { b: 19_999 },
+      [lost('a', 'about 20,000 rows before, and the table is gone'), sampled],
+    ],
     ['less than a tenth', { a: 100 }, { a: 9 }, [lost('a', '100 rows before, 9 after')]],
     ['less than a tenth of few rows', { a: 99 }, { a: 1 }, ['warning: a: 99 rows before, 1 after']],
     ['a renamed table', { a: 3 }, { b: 3 }, [intact('1 with 3 rows'), 'note: a is gone, and the new b has 3 rows too']],
@@ -109,6 +131,9 @@ describe('tables', () => {
 
   test('the second count replaces only what it has reached', () => {
     const silent = db({}, { name: '', problem: 'no answer' });
+    expect(latestCounts([db({ a: 9, b: -1, c: -30_000 })], [db({ a: -20_000, b: -20_000, c: -1 })])).toEqual([
+      db({ a: 9, b: -20_000, c: -30_000 }),
+    ]);
     expect(latestCounts([db({ a: 9, b: 9, c: 9, d: 0, e: 9 })], [db({ a: 0, b: -1, c: null, d: -1 })])).toEqual([
       db({ a: 0, b: 9, c: 9, d: -1 }),
     ]);

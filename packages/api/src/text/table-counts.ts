@@ -6,13 +6,19 @@ export const sqliteTablesPath = '/sqlite-tables';
 /** In place of a number: the table has rows, but the time did not suffice to count them. */
 export const uncountedRows = -1;
 
+/**
+ * A large table is first counted up to this number. If it has that many rows, it reports the database's estimate as a
+ * negative number, until a complete count replaces that.
+ */
+export const manyRows = 20_000;
+
 /** The tables of one database of a stack. */
 export interface CountedDatabase {
   /** The service of its server, or the volume of its file. */
   readonly place: string;
   /** The name of the database, or the path of the file. Empty if `problem` concerns the whole place. */
   readonly name: string;
-  /** By table, the number of rows or `uncountedRows`. It is null if the table was not read in time. */
+  /** By table, the number of rows, `uncountedRows` or a negated estimate. It is null if the table was not read in time. */
   readonly tables: Readonly<Record<string, number | null>>;
   /** Why its tables are not known. */
   readonly problem?: string;

@@ -1,7 +1,7 @@
 // Whether the tables of a backup show that it has the data.
 
 import { type CountedDatabase, type ReportLine, uncountedRows } from '@berth/api/internal';
-import { listed, tableLines } from './table-losses.ts';
+import { listed, tableLines, totalRows } from './table-losses.ts';
 import { inconclusive, type Verdict } from './verdicts.ts';
 
 /** The counts of the last passed proof, and when its backup began. */
@@ -19,16 +19,17 @@ export function inventoryLines(databases: readonly CountedDatabase[]): readonly 
   return databases.flatMap(({ name, place, problem, tables }) => {
     const title = name === '' ? place : `${name} in ${place}`;
     const all = Object.entries(tables).map(([table, rows]) => ({ table, rows: rows ?? uncountedRows }));
-    const isLarge = ({ rows }: (typeof all)[number]): boolean => rows === uncountedRows;
-    const sorted = all.toSorted((one, other) => Number(isLarge(other)) - Number(isLarge(one)) || other.rows - one.rows);
-    const total = counted(
-      all.reduce((sum, { rows }) => sum + Math.max(0, rows), 0),
-      'row',
+    const isUnknown = ({ rows }: (typeof all)[number]): boolean => rows === uncountedRows;
+    const sorted = all.toSorted(
+      (one, other) => Number(isUnknown(other)) - Number(isUnknown(one)) || Math.abs(other.rows) - Math.abs(one.rows),
     );
+    const total = totalRows(Object.values(tables));
     const names = sorted.map(
-      (each) => `${each.table} ${isLarge(each) ? '(not counted)' : each.rows.toLocaleString('en')}`,
+      ({ rows, table }) =>
+        `${table} ${rows === uncountedRows ? '(not counted)' : `${rows < 0 ? 'about ' : ''}${Math.abs(rows).toLocaleString('en')}`}`,
     );
-    const text = `${title} has ${counted(all.length, 'table')} and ${all.some(isLarge) ? 'at least ' : ''}${total}: ${listed(names)}`;
+    const precision = total.isEstimate ? 'about ' : all.some(isUnknown) ? 'at least ' : '';
+    const text = `${title} has ${counted(all.length, 'table')} and ${precision}${counted(total.rows, 'row')}: ${listed(names)}`;
     if (problem !== undefined) return line('unchecked', `the tables of ${title}: ${problem}`);
     return all.length === 0 ? [] : line('passed', text);
   });

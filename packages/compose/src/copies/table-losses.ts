@@ -1,5 +1,5 @@
 // Compares the tables of a copy before and after a release.
-import { type CountedDatabase, type ReportLine, uncountedRows } from '@berth/api/internal';
+import { type CountedDatabase, manyRows, type ReportLine, uncountedRows } from '@berth/api/internal';
 
 export interface TableComparison {
   readonly before: readonly CountedDatabase[];
@@ -29,7 +29,8 @@ const namedMax = 8;
 
 const titleOf = ({ name, place }: CountedDatabase): string => (name === '' ? place : `${name} in ${place}`);
 const countText = (rows: number): string => `${rows.toLocaleString('en')} ${rows === 1 ? 'row' : 'rows'}`;
-const rowsText = (rows: number): string => (rows === uncountedRows ? 'some rows' : countText(rows));
+const rowsText = (rows: number): string =>
+  rows === uncountedRows ? 'some rows' : `${rows < 0 ? 'about ' : ''}${countText(Math.abs(rows))}`;
 const line = (result: ReportLine['result'], text: string): ReportLine => ({ subject: 'data', result, text });
 
 function tablesOf(databases: readonly CountedDatabase[]): ReadonlyMap<string, Table> {
@@ -42,9 +43,20 @@ function tablesOf(databases: readonly CountedDatabase[]): ReadonlyMap<string, Ta
   return new Map(all);
 }
 
+/** An estimate is too rough to show a smaller loss than that of nearly all rows. A new table has none yet. */
 function hasFewer(before: number | null, after: number | null | undefined): boolean {
-  const later = after ?? uncountedRows;
-  return later !== uncountedRows && later < (before ?? 0);
+  const [earlier, later] = [before ?? 0, after ?? uncountedRows];
+  return later >= 0 && later < (earlier < uncountedRows ? -earlier * keptPartMin : earlier);
+}
+
+function mayBeEqual(one: number, other: number): boolean {
+  return one === other || (Math.min(one, other) < 0 && Math.min(Math.abs(one), Math.abs(other)) >= manyRows);
+}
+
+/** The rows of the tables, or their estimate. */
+export function totalRows(counts: readonly (number | null)[]): { readonly rows: number; readonly isEstimate: boolean } {
+  const known = counts.flatMap((rows) => (rows === null || rows === uncountedRows ? [] : rows));
+  return { rows: known.reduce((sum, rows) => sum + Math.abs(rows), 0), isEstimate: known.some((rows) => rows < 0) };
 }
 
 /** The keys of the tables that have fewer rows in the second count. */
@@ -72,7 +84,8 @@ export function latestCounts(
     const known = new Map(Object.entries(earlierOnes.get(keyOf(database))?.tables ?? {}));
     const tables = Object.entries(database.tables).map(([name, rows]) => {
       const earlier = known.get(name) ?? null;
-      return [name, rows === null ? earlier : rows === uncountedRows ? earlier || rows : rows] as const;
+      const isEarlierBetter = rows === null || (rows < 0 && Math.abs(earlier ?? 0) > 0 && earlier !== uncountedRows);
+      return [name, isEarlierBetter ? earlier : rows] as const;
     });
     return { ...database, tables: Object.fromEntries(tables) };
   });
@@ -95,17 +108,24 @@ export function tableLines(comparison: TableComparison): readonly ReportLine[] {
   const compared = [...earlier.values()].filter((each) => later.has(each.key) || isKnown(each));
   const filled = new Set([...later.values()].filter(({ key }) => !earlier.get(key)?.rows));
   const changes = compared.flatMap((table) => changeOf(table, later.get(table.key), filled, comparison) ?? []);
-  const isUncounted = (table: Table | undefined): boolean => table?.rows === null || table?.rows === uncountedRows;
+  const isUncounted = (table: Table | undefined): boolean => table !== undefined && (table.rows ?? uncountedRows) < 0;
   const late = compared.filter((each) => isUncounted(each) || isUncounted(later.get(each.key)));
   const { skipped = [], sampled = [] } = Object.groupBy(late, ({ key, rows }) =>
     rows === null || later.get(key)?.rows === null ? 'skipped' : 'sampled',
   );
   const names = (tables: readonly Table[]): string => listed(tables.map(({ name }) => name));
-  const total = compared.reduce((sum, { rows }) => sum + Math.max(0, rows ?? 0), 0);
+  const total = totalRows(compared.map(({ rows }) => rows));
   const count = compared.length - skipped.length;
   const isIntact = count > 0 && changes.every(({ result }) => result === 'note');
   return [
-    ...(isIntact ? [line('passed', `no table was emptied or lost: ${count} with ${countText(total)}`)] : []),
+    ...(isIntact
+      ? [
+          line(
+            'passed',
+            `no table was emptied or lost: ${count} with ${total.isEstimate ? 'about ' : ''}${countText(total.rows)}`,
+          ),
+        ]
+      : []),
     ...changes,
     ...(sampled.length > 0
       ? [line('unchecked', `too large to count in time, so only checked for rows: ${names(sampled)}`)]
@@ -134,20 +154,22 @@ function changeOf(
 ): ReportLine | undefined {
   if (rows === null || rows === 0) return undefined;
   const title = before.length > 1 ? `${name} of ${titleOf(database)}` : name;
-  const isFew = rows !== uncountedRows && rows < fewRows;
+  const isFew = rows > 0 && rows < fewRows;
   const isTransient = draining.includes(key) || transientName.test(name) || (isFew && jobsName.test(name));
   if (now !== undefined && now.rows !== 0) {
     if (!hasFewer(rows, now.rows) || isTransient) return undefined;
     const text = `${title}: ${rowsText(rows)} before, ${now.rows?.toLocaleString('en')} after`;
-    return isFew || (now.rows ?? 0) >= rows * keptPartMin ? line('warning', text) : lossLine(text, name, accepted);
+    return isFew || (now.rows ?? 0) >= Math.abs(rows) * keptPartMin
+      ? line('warning', text)
+      : lossLine(text, name, accepted);
   }
-  const successor = filled.values().find((each) => each.rows === rows);
+  const successor = filled.values().find((each) => mayBeEqual(each.rows ?? 0, rows));
   if (successor !== undefined) {
     filled.delete(successor);
-    const result = rows === uncountedRows ? 'warning' : 'note';
+    const result = rows > 0 && successor.rows === rows ? 'note' : 'warning';
     return line(
       result,
-      `${title} is ${now ? 'empty' : 'gone'}, and the new ${successor.name} has ${rowsText(rows)} too`,
+      `${title} is ${now ? 'empty' : 'gone'}, and the new ${successor.name} has ${successor.rows === rows ? rowsText(rows) : 'many rows'} too`,
     );
   }
   const loss = `${title}: ${rowsText(rows)} before, ${now ? '0 after' : 'and the table is gone'}`;
