@@ -1,11 +1,13 @@
 import { detached, type UsualPage } from '@berth/api/internal';
 import type { LoggedRequest } from '@berth/proxy/internal';
 import { hashText } from '@berth/world';
-import { hasToken } from './path-groups.ts';
+import { hasToken, pathGroup } from './path-groups.ts';
 
 /** A site keeps this many hosts, and each host this many paths. Those with the least weight leave first. */
 const hostsMax = 20;
 const pagesMax = 100;
+/** Paths such as `/orders/1` and `/orders/2` run the same code, and must not displace the other pages. */
+const similarPagesMax = 3;
 /** Of the paths with too few requests, a site remembers this many of the latest. */
 const candidatesMax = 2000;
 /** A mail scanner and the recipient both request a secret link, so a path that looks like one needs more requests. */
@@ -111,8 +113,11 @@ function decay(host: Host, day: number): void {
 
 /** Assets get only the places that pages leave. */
 function bestPages({ pages }: Host): readonly (readonly [string, Page])[] {
+  const ranked = [...pages].sort(([, a], [, b]) => b.weight - a.weight);
+  const groups = Map.groupBy(ranked, ([path]) => pathGroup(path));
+  const kept = new Set(groups.values().flatMap((similar) => similar.slice(0, similarPagesMax)));
   const { asset = [], page = [] } = Object.groupBy(
-    [...pages].sort(([, a], [, b]) => b.weight - a.weight),
+    ranked.filter((each) => kept.has(each)),
     ([path]) => (assetName.test(path) ? 'asset' : 'page'),
   );
   return [...page, ...asset].slice(0, pagesMax);

@@ -305,6 +305,13 @@ describe('usual pages', () => {
     expect(readFileSync(files(node, '*/*/pages.json')[0] ?? '', 'utf8')).not.toMatch(/once|reset/);
   });
 
+  test('have only the three most requested of the paths that differ in a number', async () => {
+    using node = new RecordingNode();
+    node.send(...[1, 2, 3, 4, 5].flatMap((id) => many(2 + id, () => ({ path: `/orders/${id}` }))));
+    node.send({ path: '/imprint' }, { path: '/imprint' });
+    expect(await pagesOf(node)).toEqual(['/orders/5', '/orders/4', '/orders/3', '/imprint']);
+  });
+
   test('survive quiet weeks and a crawler, and leave when other pages are requested for weeks', async () => {
     using node = new RecordingNode();
     node.send(...many(5, () => ({ path: '/pricing' })));
