@@ -215,8 +215,13 @@ test('a rollback that fails prints the way back', async () => {
   expect([await team.user.rollBack(), team.user.running]).toEqual([0, ['web:2']]);
 });
 
-test('the log lines of a failure keep the message above a long stack trace', () => {
-  const frames = Array.from({ length: 80 }, (_, index) => `    at frame${index}`);
+test.each([
+  '    at frame',
+  '\tfrom /gems/rack/builder.rb:116:in `new',
+  '/gems/rack/builder.rb:116:in `new',
+  '#12 /app/vendor/Kernel.php(144): handle',
+])('the log lines of a failure keep the message above a long stack trace like %j', (frame) => {
+  const frames = Array.from({ length: 80 }, (_, index) => `${frame}${index}`);
   const text = ['Error: no such table', ...frames, 'Node.js v24'].join('\n');
   expect(lastLinesOf(text)).toEqual(['Error: no such table', ...frames.slice(0, 3), 'Node.js v24']);
 });

@@ -29,7 +29,9 @@ export interface StackLogsOptions {
 const colours: readonly Style[] = ['cyan', 'green', 'yellow', 'bold'];
 const pollIntervalMs = 1_000;
 
-const readLines = 200;
+const readLines = 500;
+/** A line of a stack trace of Node.js, Java, .NET, Ruby or PHP, which print the message first. */
+const frame = /^\s+at |^\s+from \S+:\d+|^\S+\.rb:\d+:in \S+$|^#\d+ \//;
 /** Enough for the message of an error, its first frames, and the fields that Node.js prints after them. */
 const shownLines = 30;
 const slowStartAdvice =
@@ -40,7 +42,7 @@ const closedPortAdvice = (port: number | string): string =>
 /** Of a stack trace, only the first frames stay, so that the message above it is shown. */
 export function lastLinesOf(text: string): readonly string[] {
   const lines = text.split('\n').filter((line) => line !== '');
-  const isFrame = (index: number): boolean => /^\s+at /.test(lines[index] ?? '');
+  const isFrame = (index: number): boolean => frame.test(lines[index] ?? '');
   return lines.filter((_, index) => ![0, 1, 2, 3].every((back) => isFrame(index - back))).slice(-shownLines);
 }
 
