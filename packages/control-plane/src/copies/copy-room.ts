@@ -202,15 +202,21 @@ function missingMemory(ports: RoomPorts, copy: StackCopy, node: Node, running: r
   if (availableBytes >= neededBytes + marginBytes) return undefined;
   const large = containers.find(({ bytes }) => 2 * bytes > neededBytes);
   const sources = staying.flatMap((pod) => namespaceOf(pod) ?? []).flatMap((each) => copySourceOf(each) ?? []);
-  const hasOtherCopy = sources.some(
+  const other = sources.find(
     ({ namespace, uid }) => namespace === copy.metadata.namespace && uid !== copy.metadata.uid,
   );
-  const remedy = hasOtherCopy
-    ? 'Another copy or a preview runs there. Wait for it, or remove it with "berth stack rm STACK --copy NAME"; "berth stack ls" has its name'
+  const remedy = other
+    ? otherCopyRemedy(ports, other)
     : large
       ? `The service ${large.service} uses ${formatBytes(large.bytes)}, and would do so in the copy too. Give it a smaller cache or fewer workers, stop other services there, or add memory`
       : 'Stop other services there, or add memory';
   return `node ${name} has ${formatBytes(availableBytes)} of memory available, but the copy needs ${formatBytes(neededBytes)} there, and ${formatBytes(marginBytes)} must stay available for production. ${remedy}`;
+}
+
+function otherCopyRemedy({ cache }: RoomPorts, { name, namespace }: CopySource): string {
+  const { preview, stack = 'STACK' } = cache.of(resources.stackCopies).get(`${namespace}/${name}`)?.spec ?? {};
+  const [kind, shown] = preview ? ['preview', name.slice(stack.length + 1)] : ['copy', name];
+  return `The ${kind} ${shown} runs there. Wait until it ends, or remove it with "berth stack rm ${stack} --copy ${shown} -n ${namespace}"`;
 }
 
 /** The cache of a large database fills any machine, and the kernel gives it up when memory is needed. */

@@ -29,6 +29,7 @@ interface Setting {
   readonly copies?: readonly string[];
   /** The index of the copy that has the other pod of 700 MiB. */
   readonly copyOfOther?: number;
+  readonly isPreview?: true;
   readonly leaving?: 'pod' | 'namespace';
 }
 
@@ -70,6 +71,9 @@ function refusal(setting: Setting): string | undefined {
       },
     ],
     [resources.pods.resource]: [pod('db', 'shop'), pod('web', 'shop'), other],
+    [resources.stackCopies.resource]: [
+      { metadata: { name: 'shop-1' }, spec: { stack: 'shop', ...(setting.isPreview && { preview: {} }) } },
+    ],
     [resources.persistentVolumeClaims.resource]: [{ metadata: { name: 'data' }, spec: { volumeName: 'pv' } }],
     [resources.persistentVolumes.resource]: [{ metadata: { name: 'pv' }, spec: { csi } }],
     [resources.namespaces.resource]: copies.map((namespace, at) => {
@@ -172,8 +176,13 @@ test('the memory of a copy counts as free once it is being deleted, and a refusa
     undefined,
     undefined,
   ]);
-  const isNamed = (copyOfOther: number) => refusal({ ...full, copyOfOther })?.includes('Another copy or a preview');
-  expect([0, 1, 2].map(isNamed)).toEqual([false, true, false]);
+  const remedy = (copyOfOther: number) => refusal({ ...full, copyOfOther })?.match(/The (?:copy|preview) .*/)?.[0];
+  expect([0, 1, 2].map(remedy)).toEqual([
+    undefined,
+    'The copy shop-1 runs there. Wait until it ends, or remove it with "berth stack rm shop --copy shop-1 -n default"',
+    undefined,
+  ]);
+  expect(refusal({ ...full, isPreview: true })).toMatch(/The preview 1 runs there.* --copy 1 /);
 });
 
 test('reflinks are suggested only if the copy would fit with them', () => {
