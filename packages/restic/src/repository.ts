@@ -145,8 +145,7 @@ export class Repository {
         ]),
         onLine(line) {
           const message = backupMessage(line);
-          if (message.message_type === 'status')
-            onProgress?.(`${formatBytes(message.bytes_done ?? 0)} of ${formatBytes(message.total_bytes ?? 0)}`);
+          if (message.message_type === 'status') onProgress?.(backupProgress(message));
           const { snapshot_id: snapshot, total_bytes_processed: bytes = 0, total_files_processed: files = 0 } = message;
           if (snapshot !== undefined) copy = { snapshot, files, bytes };
         },
@@ -318,12 +317,21 @@ interface BackupMessage {
   readonly message_type?: string;
   readonly item?: string;
   readonly bytes_done?: number;
+  readonly files_done?: number;
+  readonly total_files?: number;
   readonly total_bytes?: number;
   readonly snapshot_id?: string;
   readonly total_files_processed?: number;
   readonly total_bytes_processed?: number;
   /** restic 0.14 reports the error number, and later versions a text. */
   readonly error?: { readonly Err?: number; readonly message?: string };
+}
+
+/** Many small files take long after most bytes have been read. */
+function backupProgress({ bytes_done = 0, files_done = 0, total_bytes = 0, total_files = 0 }: BackupMessage): string {
+  const files =
+    total_files < 1_000 ? '' : `, ${files_done.toLocaleString('en')} of ${total_files.toLocaleString('en')} files`;
+  return `${formatBytes(bytes_done)} of ${formatBytes(total_bytes)}${files}`;
 }
 
 function backupMessage(line: string): BackupMessage {

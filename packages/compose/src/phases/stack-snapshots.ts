@@ -18,6 +18,7 @@ type Claim = PersistentVolumeClaim;
 
 const snapshotLabel = 'berth.dev/snapshot-of';
 const pollMs = 100;
+const silenceMsMax = 5_000;
 
 const nameOf = ({ metadata }: Claim | VolumeSnapshot): string => metadata.name ?? '';
 
@@ -195,6 +196,9 @@ async function untilReady(run: ReleaseRun, name: string): Promise<void> {
   const { context } = run;
   const { client, world } = context;
   run.change({ message: `taking volumesnapshot/${name}` });
+  using _notice = world.timers.after(silenceMsMax, () =>
+    context.terminal.line(`taking volumesnapshot/${name}, which takes longer for a volume with many files`),
+  );
   for (; !run.isCancelled; await world.timers.sleep(pollMs)) {
     const { status } = await client.json<VolumeSnapshot>({ path: `${snapshotsPath(context)}/${name}` });
     if (status?.readyToUse === true) return;

@@ -158,7 +158,9 @@ export class VolumeTasks {
     const verdict = consistency.isConsistent
       ? { ...consistency, ...(pauseWarning !== undefined && { pauseWarning }) }
       : { isConsistent: false, inconsistency: consistency.reason };
-    return (direct ?? (await this.#upload(task, context, capture))).map((copy) => ({ ...copy, ...verdict }));
+    const copies = direct ?? (await this.#upload(task, context, capture));
+    context.progress('removing the temporary copy on the node');
+    return copies.map((copy) => ({ ...copy, ...verdict }));
   }
 
   async #upload(
