@@ -196,13 +196,14 @@ async function untilReady(run: ReleaseRun, name: string): Promise<void> {
   const { context } = run;
   const { client, world } = context;
   run.change({ message: `taking volumesnapshot/${name}` });
-  using _notice = world.timers.after(silenceMsMax, () =>
-    context.terminal.line(`taking volumesnapshot/${name}, which takes longer for a volume with many files`),
-  );
+  let noticeMs = world.clock.wallMs() + silenceMsMax;
   for (; !run.isCancelled; await world.timers.sleep(pollMs)) {
     const { status } = await client.json<VolumeSnapshot>({ path: `${snapshotsPath(context)}/${name}` });
     if (status?.readyToUse === true) return;
     if (status?.error !== undefined) throw new Error(status.error.message);
+    if (world.clock.wallMs() < noticeMs) continue;
+    context.terminal.line(`taking volumesnapshot/${name}, which takes longer for a volume with many files`);
+    noticeMs = Number.POSITIVE_INFINITY;
   }
 }
 
