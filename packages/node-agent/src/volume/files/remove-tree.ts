@@ -1,3 +1,6 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { allSettled, type EntryName, ignoring, OpenPath } from './open-path.ts';
 
@@ -17,6 +20,29 @@ interface Removal {
 export async function removeTree(path: string, onProgress?: () => void): Promise<void> {
   await using parent = await OpenPath.trusted(dirname(path), onProgress).catch(ignoring('ENOENT'));
   if (parent !== undefined) await removeEntry(parent, basename(path));
+}
+
+/**
+ * As `removeTree`, for a volume or a capture. `rm` follows no link either, and needs a twentieth of the CPU time for many
+ * small directories. It would enter a bind mount, so it runs only if no mount point has the directory's name in its path.
+ */
+export async function removeLargeTree(path: string, onProgress: () => void): Promise<void> {
+  await using found = await OpenPath.trusted(path, onProgress).catch(ignoring('ENOENT'));
+  // An agent in a container reaches the host's files through one of its processes.
+  const [, owner = '/proc/self'] = /^(\/proc\/\d+)\/root\//.exec(path) ?? [];
+  const name = basename(path);
+  if (found && /^[\w.-]+$/.test(name) && !hasMountPoint(await readFile(`${owner}/mountinfo`, 'utf8'), name)) {
+    // It ends with the closed pipe if this process is killed.
+    const child = spawn('rm', ['-rfv', '--one-file-system', '--', path], { stdio: ['ignore', 'pipe', 'ignore'] });
+    child.stdout.on('data', onProgress);
+    await once(child, 'close').catch(() => undefined);
+  }
+  // This reports why anything is left.
+  await removeTree(path, onProgress);
+}
+
+function hasMountPoint(table: string, name: string): boolean {
+  return table.split('\n').some((line) => line.split(' ')[4]?.split('/').includes(name));
 }
 
 /**

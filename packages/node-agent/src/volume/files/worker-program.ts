@@ -1,3 +1,4 @@
+import { removeLargeTree } from './remove-tree.ts';
 import { directAccess } from './volume-operations.ts';
 import type { FromWorker, ToWorker } from './volume-worker.ts';
 
@@ -18,11 +19,11 @@ send({ type: 'ready' });
 
 async function run({ id, input, name, path }: Extract<ToWorker, { type: 'run' }>): Promise<void> {
   let reportedMs = performance.now();
-  const access = directAccess(() => {
+  const onProgress = (): void => {
     if (performance.now() - reportedMs < progressEveryMs) return;
     reportedMs = performance.now();
     send({ type: 'progress', id });
-  });
+  };
   const callback = (value: unknown): Promise<unknown> => {
     const answer = Promise.withResolvers<unknown>();
     waiting.set(id, answer);
@@ -30,7 +31,11 @@ async function run({ id, input, name, path }: Extract<ToWorker, { type: 'run' }>
     return answer.promise;
   };
   try {
-    send({ type: 'done', id, value: await access.run(name, path, input as never, callback as never) });
+    const running =
+      name === 'remove'
+        ? removeLargeTree(path, onProgress)
+        : directAccess(onProgress).run(name, path, input as never, callback as never);
+    send({ type: 'done', id, value: await running });
   } catch (error) {
     send({ type: 'done', id, error: error instanceof Error ? error.message : String(error) });
   } finally {
