@@ -1,6 +1,6 @@
 // The phases before the first service of a copy starts.
 
-import { formatDuration, resources } from '@berth/api';
+import { formatDuration, localVolumeDriver, resources } from '@berth/api';
 import { localityTest, type ReportLine, sealObstacle } from '@berth/api/internal';
 import type { VolumeSnapshot } from '@berth/api/volume-copy';
 import { pathOf } from '@berth/client';
@@ -14,6 +14,7 @@ import type { CopyRun } from './copy-run.ts';
 import type { CopyService } from './copy-workloads.ts';
 
 const pollMs = 100;
+const quickCaptureMs = 5_000;
 /** The namespace and the claims need no copying, so the copy ends if they take longer. */
 const preparationMs = 60_000;
 
@@ -51,15 +52,33 @@ export async function createClaims({ target }: CopyRun, claims: CopyData['claims
 }
 
 /** Creates the snapshots together, so that their moments are close, and waits for them. */
-export async function captureData(context: DeployContext, snapshots: readonly VolumeSnapshot[]): Promise<void> {
+export async function captureData(
+  run: CopyRun,
+  context: DeployContext,
+  snapshots: readonly VolumeSnapshot[],
+): Promise<void> {
   const { client, world } = context;
   await Promise.all(snapshots.map((body) => created(client, { path: snapshotsPath(context), body })));
-  for (const { metadata } of snapshots)
+  const slowMs = world.clock.wallMs() + quickCaptureMs;
+  for (const { metadata, spec } of snapshots) {
+    const claim = spec.source.persistentVolumeClaimName ?? '';
+    const message = `waiting for the node to capture ${claim}`;
     for (; ; await world.timers.sleep(pollMs)) {
       const { status } = await client.json<VolumeSnapshot>({ path: `${snapshotsPath(context)}/${metadata.name}` });
       if (status?.readyToUse === true) break;
-      if (status?.error !== undefined) throw new Error(`the data cannot be copied: ${status.error.message ?? ''}`);
+      if (status?.error !== undefined) throw new Error(captureFailure(claim, status.error.message ?? ''));
+      if (world.clock.wallMs() >= slowMs && run.status.message !== message) await run.save({ message });
     }
+  }
+}
+
+/** The user has made no snapshot and no pod, so the remedies of a snapshot's error need other words. */
+export function captureFailure(claim: string, error: string): string {
+  const cause = error
+    .replace(`${localVolumeDriver}: `, '')
+    .replace('To try again, create a new snapshot', 'If the node was only busy, repeat the command')
+    .replace(/(berth\.dev\/\S+) on the pod/, '$1 in the `annotations` of the services that mount it');
+  return `the volume ${claim} cannot be copied: ${cause}`;
 }
 
 export function elapsedText({ source }: CopyRun, beginMs: number): string {
@@ -71,7 +90,7 @@ export async function fillCopy(run: CopyRun, data: CopyData): Promise<readonly R
   const { source, target } = run;
   const beginMs = source.world.clock.wallMs();
   await untilNamespace(run);
-  await captureData(source, data.snapshots);
+  await captureData(run, source, data.snapshots);
   await createClaims(run, data.claims);
   // Earlier data is copied instead of taken over, which takes as long as it needs.
   for (let isCopying = true; isCopying; await source.world.timers.sleep(isCopying ? pollMs : 0))

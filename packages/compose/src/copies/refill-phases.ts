@@ -143,7 +143,7 @@ async function moveData(session: CopySession): Promise<StepResult> {
     metadata: { name: copiedPartName(volume.storedName) },
     spec: { source: { persistentVolumeClaimName: claim } },
   }));
-  await captureData(target, snapshots);
+  await captureData(run, target, snapshots);
   return { phase: 'Delivering' };
 }
 
