@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFile } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
+import { readText } from './agent-files.ts';
 import { allSettled, type EntryName, ignoring, OpenPath } from './open-path.ts';
 
 /** Each level holds two descriptors. Deeper directories are moved to the top of the tree and removed from there. */
@@ -31,7 +31,7 @@ export async function removeLargeTree(path: string, onProgress: () => void): Pro
   // An agent in a container reaches the host's files through one of its processes.
   const [, owner = '/proc/self'] = /^(\/proc\/\d+)\/root\//.exec(path) ?? [];
   const name = basename(path);
-  if (found && /^[\w.-]+$/.test(name) && !hasMountPoint(await readFile(`${owner}/mountinfo`, 'utf8'), name)) {
+  if (found && /^[\w.-]+$/.test(name) && !hasMountPoint(await readText(`${owner}/mountinfo`), name)) {
     // It ends with the closed pipe if this process is killed.
     const child = spawn('rm', ['-rfv', '--one-file-system', '--', path], { stdio: ['ignore', 'pipe', 'ignore'] });
     child.stdout.on('data', onProgress);
@@ -41,8 +41,8 @@ export async function removeLargeTree(path: string, onProgress: () => void): Pro
   await removeTree(path, onProgress);
 }
 
-function hasMountPoint(table: string, name: string): boolean {
-  return table.split('\n').some((line) => line.split(' ')[4]?.split('/').includes(name));
+function hasMountPoint(table: string | undefined, name: string): boolean {
+  return table === undefined || table.split('\n').some((line) => line.split(' ')[4]?.split('/').includes(name));
 }
 
 /**
