@@ -379,3 +379,18 @@ test('a copy must fit into its claim, in which holes and further hard links do n
   await nodes.run({ sizeBytes: 3 * 2 ** 20 });
   expect(fingerprint(nodes.copy)).toBe(fingerprint(nodes.data));
 });
+
+test.each(['XFS', 'ext4'])('on %s, the second directory of a standby copy leaves the first as it is', async (type) => {
+  using _xfs = type === 'XFS' ? mountSmallXfs(join(scratch.path, 'target')) : undefined;
+  const nodes = new TwoNodes();
+  shell(nodes.data, 'head -c 8M /dev/urandom >table; echo old >mapped; echo x >gone; ln table link');
+  await nodes.run(refreshOf('data'));
+  const first = fingerprint(nodes.copy);
+  nodes.sender = nodes.newSender();
+  shell(nodes.data, `echo new >mapped; touch -r ${nodes.copy}/mapped mapped; rm gone; echo row >>table`);
+  const freeKiB = () => Number(shell(nodes.copy, 'sync -f .; df --output=avail . | tail -n 1'));
+  const before = freeKiB();
+  await nodes.run({ ...refreshOf('data'), directory: 'spare', basis: 'copy' });
+  expect([nodes.copy, join(nodes.copy, '../spare')].map(fingerprint)).toEqual([first, fingerprint(nodes.data)]);
+  if (type === 'XFS') expect(before - freeKiB()).toBeLessThan(4096);
+});

@@ -48,6 +48,8 @@ export interface CopyTask extends KnownCopies {
   readonly pauseSeconds?: number;
   /** For `standby`: the volumes that the capture includes. */
   readonly refresh?: GroupRefresh;
+  /** For `standby`: the directory of the complete copy on the same node. */
+  readonly basis?: string;
 }
 
 export interface RemovalTask extends KnownCopies {
@@ -99,7 +101,11 @@ export function volumeTasks(volume: PersistentVolume): readonly AssignedVolumeTa
     nodeName: copy.nodeName,
     task: { kind: 'remove', directory: copy.directory, wasValid: copy.wasValid === true, knownMs: copy.knownMs },
   }));
-  const copy = (attempt: CopyAttempt | undefined, to: CopyLocation, how: Pick<CopyTask, 'mode' | 'pauseSeconds'>) => {
+  const copy = (
+    attempt: CopyAttempt | undefined,
+    to: CopyLocation,
+    how: Pick<CopyTask, 'basis' | 'mode' | 'pauseSeconds'>,
+  ) => {
     if (attempt === undefined || attempt.endedMs !== undefined) return;
     const sizeBytes = resourceAmount('storage', volume.spec?.capacity?.['storage'] ?? '0');
     const task = {
@@ -125,7 +131,13 @@ export function volumeTasks(volume: PersistentVolume): readonly AssignedVolumeTa
     tasks.push({ id: targetCheck.id, nodeName: standby.nodeName, task: { kind: 'check', directory, asOfMs } });
   }
   const known = standby.replacement === undefined && knownCopies(standby);
-  copy(standby.attempt, refreshLocation(standby), { mode: 'standby', ...known, ...(pauseSeconds && { pauseSeconds }) });
+  const basis = standby.replacement === undefined && complete && { basis: complete.directory };
+  copy(standby.attempt, refreshLocation(standby), {
+    mode: 'standby',
+    ...known,
+    ...basis,
+    ...(pauseSeconds && { pauseSeconds }),
+  });
   const valid = localVolumeLocation(volume);
   if (valid === undefined) return tasks;
   const { directory, nodeName } = valid;

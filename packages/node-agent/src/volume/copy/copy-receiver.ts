@@ -17,12 +17,13 @@ import {
   type CopyResult,
   checkedPath,
   copyRecordsPath,
+  type FinishedCopy,
   finishedCopy,
   podsMounting,
   recordFinished,
 } from './copy-records.ts';
 import type { CaptureDescription } from './refresh-captures.ts';
-import { flush, type PassOptions, type PassResult, receiveVolume, updatesSparseFiles } from './rsync.ts';
+import { cloneFiles, flush, type PassOptions, type PassResult, receiveVolume, updatesSparseFiles } from './rsync.ts';
 
 /** A comparison that still finds differences after this many passes fails. */
 const verificationsMax = 3;
@@ -60,6 +61,17 @@ export interface CopyReceiverOptions {
   readonly log: Log;
 }
 
+/** The files that a task finds in its directory, or clones into it. */
+interface EarlierFiles {
+  readonly capturedMs: number | undefined;
+  readonly clonedFrom?: string | undefined;
+}
+
+/** A file that changed while it was read can have the right size and time, and the wrong content. */
+function isReliable(task: CopyTask, copy: FinishedCopy | undefined): boolean {
+  return copy?.isTrusted === true && (copy.result.isConsistent || task.pauseSeconds === undefined);
+}
+
 /** The size of a volume is known only on its own node, so a copy has no estimate. */
 export function copySpaceRequest(task: CopyTask, path: string): Omit<SpaceRequest, 'discard' | 'signal'> {
   const { mode, namespace, refresh, sizeBytes } = task;
@@ -88,18 +100,22 @@ export class CopyReceiver {
     // An earlier process has reported this result, so a server may already count on the copy.
     const previous = await finishedCopy(directories, task.directory);
     if (previous?.taskId === context.id) return previous.result;
-    // A file that changed while it was read can have the right size and time, and the wrong content.
-    const isReliable =
-      previous?.isTrusted === true && (previous.result.isConsistent || task.pauseSeconds === undefined);
     const isNew = (await listNames(directories.own(path))).length === 0;
-    const comparison = task.mode !== 'standby' || isReliable || isNew ? 'update' : 'verify';
+    const comparison = task.mode !== 'standby' || isReliable(task, previous) || isNew ? 'update' : 'verify';
+    const basis = isNew && task.basis !== undefined ? await this.#basis(task, task.basis) : undefined;
     const request = { ...copySpaceRequest(task, path), discard: () => this.#discard(task), signal: context.signal };
     const result = await this.#options.space.write(request, (grant) =>
-      this.#passes(task, { ...context, ...grant }, comparison, previous?.result.capturedMs),
+      this.#passes(task, { ...context, ...grant }, comparison, basis ?? { capturedMs: previous?.result.capturedMs }),
     );
     await flush(commands, path, context.signal);
     await recordFinished(directories, task.directory, context.id, result);
     return result;
+  }
+
+  async #basis(task: CopyTask, directory: string): Promise<EarlierFiles | undefined> {
+    const { directories } = this.#options;
+    const [clonedFrom, copy] = [checkedPath(directories, directory), await finishedCopy(directories, directory)];
+    return isReliable(task, copy) ? { clonedFrom, capturedMs: copy?.result.capturedMs } : undefined;
   }
 
   /** A copy that was refused before its first pass can still be complete. */
@@ -112,7 +128,7 @@ export class CopyReceiver {
     task: CopyTask,
     context: TaskContext & SpaceGrant,
     comparison: 'update' | 'verify',
-    capturedMs: number | undefined,
+    { capturedMs, clonedFrom }: EarlierFiles,
   ): Promise<CopyResult> {
     const isSparse = await updatesSparseFiles(this.#options.commands);
     let started = 0;
@@ -127,6 +143,7 @@ export class CopyReceiver {
         if (kind === 'verify' || current.bytes >= createdBytes) context.progress(current);
       };
       return this.#pass(task, { ...context, progress }, source, {
+        clonedFrom,
         kind,
         isFirst,
         isSparse: isSparse || kind === 'create',
@@ -175,7 +192,7 @@ export class CopyReceiver {
     task: CopyTask,
     { id, progress, signal }: TaskContext,
     source: PassSource,
-    how: Omit<PassOptions, 'progress' | 'signal'>,
+    { clonedFrom, ...how }: Omit<PassOptions, 'progress' | 'signal'> & Pick<EarlierFiles, 'clonedFrom'>,
   ): Promise<PassResult> {
     const { commands, connect, directories } = this.#options;
     // Connects before it changes anything: the server rejects a task that is outdated.
@@ -189,6 +206,7 @@ export class CopyReceiver {
         sizeBytes: task.sizeBytes,
         timers: this.#options.timers,
       };
+      if (how.isFirst && clonedFrom !== undefined) await cloneFiles(commands, clonedFrom, place.path, signal);
       return await receiveVolume(place, peer, { ...how, progress, signal });
     } finally {
       peer.destroy();

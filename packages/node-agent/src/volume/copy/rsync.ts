@@ -118,6 +118,29 @@ export async function flush(commands: RsyncPlace['commands'], path: string, sign
   if (code !== 0) throw new Error(`${path} could not be written to disk: sync ended with the exit code ${code}`);
 }
 
+const cloning = `
+reflinks=
+cd "$2"
+echo >.probe
+cp --reflink=always .probe .probe-clone 2>/dev/null && reflinks=yes
+rm -f .probe .probe-clone
+[ -z "$reflinks" ] || exec cp -a -x --reflink=always -T "$1" .
+`;
+
+/**
+ * Fills an empty directory with clones of the files of a copy, so that rsync sends and stores only the differences.
+ * Without reflinks, the directory stays empty.
+ */
+export async function cloneFiles(
+  commands: RsyncPlace['commands'],
+  from: string,
+  to: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const { code, errors } = await exitOf(commands.startOnHost('sh', ['-ec', cloning, 'sh', from, to]), signal);
+  if (code !== 0) throw new Error(`the last copy could not be cloned: ${errors}`);
+}
+
 /** Serves the volume to the receiver at the other end of `peer`. Resolves when the receiver has finished. */
 export async function sendVolume(place: RsyncPlace, peer: ChannelEnd, signal: AbortSignal): Promise<void> {
   const child = start(place, 'send', ['--server', '--daemon', '--config=/daemon.conf', '.']);
