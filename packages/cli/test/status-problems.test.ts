@@ -49,7 +49,13 @@ test('after the loss of a server, every restore and failover comes first, and on
 test('the command of a failover is also the last line', async () => {
   const lost = healthProblem('NodeNotReady', { kind: 'Node', name: 'n1' }, 'it is silent');
   const waiting = { ...lost, severity: 'Critical', action: 'Run "berth node failover n1"' } as const;
-  expect((await outputFor([waiting, ...many('PodNodeLost', 3)])).at(-1)).toBe(`Begin with node n1. ${waiting.action}`);
+  const output = await outputFor([waiting, ...many('PodNodeLost', 3), ...many('QuorumAtRisk', 1)]);
+  expect(output.slice(-4)).toEqual([
+    expect.stringContaining('QuorumAtRisk'),
+    expect.any(String),
+    '! 3 more warnings may follow from the loss of a node; -o wide lists all',
+    `Begin with node n1. ${waiting.action}`,
+  ]);
 });
 
 test('a problem that no lost node explains is not counted, nor is one of a newer server', async () => {

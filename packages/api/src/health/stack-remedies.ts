@@ -11,7 +11,7 @@ function standbyRemedyOf(code: ProblemCode, stack: string, namespace?: string): 
   const protect = (flags = ''): string =>
     `"berth stack protect ${stack}${namespace === stack ? '' : ` -n ${namespace}`}${flags}"`;
   const remedies: Partial<Record<ProblemCode, string>> = {
-    StandbyStale: `Repair the cause in the message. If a refresh takes too long, run ${protect(' --interval 1h')}, and remove any berth.dev/standby-interval from the volume's labels.`,
+    StandbyStale: `Repair the cause in the message. If refreshes take too long for an interval that you have set, run ${protect(' --interval auto')}, and remove any berth.dev/standby-interval from the volume's labels.`,
     StandbyInconsistent: `Repair the cause in the message. If the pause is too short, run ${protect(' --pause 30s')}, and remove any berth.dev/standby-pause from the volume's labels.`,
     StandbyIncomplete: `Run ${protect()}, which gives every volume a standby copy and names what prevents one.`,
   };
@@ -29,6 +29,7 @@ function remedyOf(code: ProblemCode, { service, stack }: StackServiceName, names
     RouteDegraded: cause,
     ContainerFailing: `Run ${look}.`,
     PodNotReady: `Run ${look}.`,
+    PodNodeLost: `Bring the node back. If it does not return, ${command(`ps ${stack}`)} shows what the stack needs, such as a failover.`,
     RequestsFailing: `Run ${command(`requests ${stack} --status 5xx`)} and ${command(`logs ${stack} ${service}`)}, and check the services that it depends on.`,
     RolloutStalled: correction,
     RolledBack: correction,

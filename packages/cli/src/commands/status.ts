@@ -1,6 +1,6 @@
 import { formatAge, formatDuration, parseTime } from '@berth/api';
 import { type HealthProblem, type HealthResponse, type HealthState, healthKinds, subjectText } from '@berth/api/health';
-import { describeFileSystem, dividedProblems, problemTexts } from '@berth/api/internal';
+import { describeFileSystem, dividedProblems, nodeLossConsequences, problemTexts } from '@berth/api/internal';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { evaluateLocally } from '../earlier-releases/local-health.ts';
 import { continuedText } from '../terminal/plain-text.ts';
@@ -155,15 +155,20 @@ function printProblems(
   };
   const { actions, others } = dividedProblems(problems);
   for (const problem of actions) print(problem);
-  for (const [code, alike] of Map.groupBy(others, (problem) => problem.code)) {
+  const lostNodes = actions.filter(({ code, severity }) => code === 'NodeNotReady' && severity === 'Critical');
+  // Their remedies would compete with the failover.
+  const { counted = [], listed = [] } = Object.groupBy(others, ({ code }) =>
+    lostNodes.length > 0 && Number.isFinite(limit) && nodeLossConsequences.has(code) ? 'counted' : 'listed',
+  );
+  for (const [code, alike] of Map.groupBy(listed, (problem) => problem.code)) {
     for (const problem of alike.slice(0, limit)) print(problem);
     if (alike.length > limit)
       terminal.line(`! ${alike.length - limit} more problems of type ${code}; -o wide lists all`);
   }
-  // The consequences of a lost node fill a terminal, so its command is repeated below them.
-  for (const { action, code, severity, subject } of actions)
-    if (code === 'NodeNotReady' && severity === 'Critical' && problems.length > 1)
-      terminal.line(continuedText(`Begin with node ${subject.name}. ${action}`));
+  if (counted.length > 0)
+    terminal.line(`! ${counted.length} more warnings may follow from the loss of a node; -o wide lists all`);
+  for (const { action, subject } of problems.length > 1 ? lostNodes : [])
+    terminal.line(continuedText(`Begin with node ${subject.name}. ${action}`));
   if (state !== 'Healthy') return;
   terminal.line(terminal.style('green', hidden.length === 0 ? 'The cluster is healthy.' : 'No problem was found.'));
 }

@@ -184,6 +184,8 @@ function showPlan({ context, move: { status = {} } }: Operation): void {
   if (rows.length > 0) {
     terminal.line(`The stack ${stack} fails over from node ${node}:`);
     for (const line of formatTable([['VOLUME', 'COPY ON', 'AGE', 'LOST'], ...rows])) terminal.line(line);
+    if (new Set(usable.map(({ copyTime }) => copyTime)).size > 1)
+      terminal.line('The copies are from different times, so a database can name a file that another volume lacks.');
   }
   for (const { name, predatesRestore, warning } of usable) {
     if (predatesRestore)
