@@ -130,6 +130,7 @@ export { extraHostsAnnotation, extraHostsOf, isExtraHost } from './core/v1/stack
 export {
   type ClaimProtection,
   defaultIntervals,
+  expectedAgeSeconds,
   isLeftUnprotected,
   protectedAnnotations,
   protectionFault,

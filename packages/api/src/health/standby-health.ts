@@ -8,6 +8,7 @@ import {
 } from '../core/v1/claim-requests.ts';
 import { failoverCommand } from '../core/v1/failover-command.ts';
 import { stackLabel } from '../core/v1/stack-names.ts';
+import { expectedAgeSeconds } from '../core/v1/stack-protection.ts';
 import * as resources from '../resources.ts';
 import { formatDuration } from '../text/age.ts';
 import { formatTime, parseTime } from '../text/time.ts';
@@ -31,8 +32,9 @@ export function inspectStandbys(
   const standbys: StandbyHealth[] = [];
   const problems: HealthProblem[] = [];
   for (const claim of list(resources.persistentVolumeClaims)) {
-    const { intervalSeconds, pauseSeconds } = standbyRequestOf(claim) ?? {};
-    if (intervalSeconds === undefined || claim.status?.phase !== 'Bound') continue;
+    const request = standbyRequestOf(claim);
+    if (request === undefined || claim.status?.phase !== 'Bound') continue;
+    const [intervalSeconds, { pauseSeconds }] = [expectedAgeSeconds(claim, request.intervalSeconds), request];
     const { name, namespace = '' } = claim.metadata;
     const copyMs = standbyTimeMs(claim);
     const age = copyMs === undefined ? {} : { ageSeconds: Math.max(0, Math.floor((nowMs - copyMs) / 1_000)) };

@@ -13,6 +13,7 @@ import {
 import { hostMountsOf, isPinClaim } from '@berth/api/backup';
 import {
   convertedFromAnnotation,
+  expectedAgeSeconds,
   isLeftUnprotected,
   namedVolumes,
   pathLabel,
@@ -92,8 +93,9 @@ function claimVerdict(context: StackName, claim: PersistentVolumeClaim, data: St
   if (reason === 'FilesChanged') return fault(`not consistent: ${message}`, `${spaceRemedy}. ${pause}`);
   if (isFailing) return fault(message, `Remove that cause. ${spaceRemedy}. ${pause}`);
   const ageMs = Math.max(0, data.nowMs - (standbyTimeMs(claim) ?? 0));
-  if (reason !== 'Consistent' || ageMs > 2_000 * request.intervalSeconds) return { kind: 'copying', text: message };
-  const copy = `standby copy on ${nodeName ?? 'another node'}, ${formatDuration(ageMs)} old, at most ${formatDuration(request.intervalSeconds * 1_000)}`;
+  const expectedMs = 1_000 * expectedAgeSeconds(claim, request.intervalSeconds);
+  if (reason !== 'Consistent' || ageMs > 2 * expectedMs) return { kind: 'copying', text: message };
+  const copy = `standby copy on ${nodeName ?? 'another node'}, ${formatDuration(ageMs)} old, at most ${formatDuration(expectedMs)}`;
   if (blocked !== undefined)
     return fault(`${copy}, but no failover is possible: ${blocked.message}`, 'Let its services run on that node');
   if (group?.status === 'False')

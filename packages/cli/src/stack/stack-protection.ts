@@ -1,4 +1,4 @@
-import { type ConfigMap, type PersistentVolumeClaim, resources, standbyRequestOf } from '@berth/api';
+import { type ConfigMap, formatDuration, type PersistentVolumeClaim, resources, standbyRequestOf } from '@berth/api';
 import {
   defaultIntervals,
   protectionFault,
@@ -20,6 +20,7 @@ import {
   type StackObject,
 } from '@berth/compose';
 import { requireFeature } from '../client/server-features.ts';
+import { progressLines } from '../terminal/progress-display.ts';
 import { type DataState, dataStates } from './protection-states.ts';
 import { type StackContext, stackCommandLine } from './stack-context.ts';
 
@@ -94,6 +95,7 @@ async function awaitCopies(
   const { terminal, world } = context;
   const startMs = world.clock.wallMs();
   const announced = new Set<string>();
+  const showProgress = progressLines(terminal, world);
   for (let faults = { text: '', sinceMs: startMs }; ; await world.timers.sleep(pollIntervalMs)) {
     const [claims, services] = await Promise.all([claimsOf(context), liveServices(context)]);
     const nowMs = world.clock.wallMs();
@@ -107,8 +109,8 @@ async function awaitCopies(
       return states;
     }
     const progress = `waiting for the copies of ${(copying.length > 0 ? copying : names('fault')).join(', ')}`;
-    if (terminal.isInteractive) terminal.status(`${progress} (${Math.round((nowMs - startMs) / 1_000)} s)`);
-    else if (copying.some((name) => !announced.has(name))) terminal.line(progress);
+    if (!terminal.isInteractive && copying.some((name) => !announced.has(name))) terminal.line(progress);
+    else showProgress(`${progress} (${formatDuration(nowMs - startMs)})`);
     for (const name of copying) announced.add(name);
   }
 }

@@ -18,6 +18,8 @@ import { isDeleting } from '../ownership.ts';
 import { type Claim, type ClaimedVolume, claimedVolume, isReady, laterUsersOf, usersOf } from './claimed-volume.ts';
 
 const { configMaps, namespaces, persistentVolumeClaims } = resources;
+/** The duration of a first copy is not known, and it sends all data. */
+const firstCopyMs = 900_000;
 
 /** Gives a claim the standby annotations that the protection of its stack asks for, and removes them when that ends. */
 export function protectionWrites(claim: Claim, view: View): readonly Write[] {
@@ -46,6 +48,7 @@ function claimProtection(claim: Claim, view: View): ClaimProtection | undefined 
         nodeName,
         hasReflinks: view.hasReflinks?.(nodeName),
         standby: standbyOf(own, view),
+        ageMinMs: ageMinMs(own, view),
       };
   }
   return undefined;
@@ -55,6 +58,19 @@ function standbyOf({ copies: { standby }, location }: ClaimedVolume, view: View)
   if (standby === undefined) return undefined;
   const areReady = [location, standby].every(({ nodeName }) => isReady(nodeName, view));
   return { nodeName: standby.nodeName, isFailing: standby.lastError !== undefined || !areReady };
+}
+
+/** The copies of a namespace take turns on their node, so the slowest one decides. A fault excuses no delay. */
+function ageMinMs(own: ClaimedVolume, view: View): number {
+  const { isFailing, nodeName } = standbyOf(own, view) ?? {};
+  if (isFailing !== false) return 0;
+  const ages = view
+    .of(persistentVolumeClaims)
+    .list(own.claim.metadata.namespace)
+    .flatMap((claim) => claimedVolume(claim, view)?.copies.standby ?? [])
+    .filter((standby) => standby.nodeName === nodeName)
+    .map(({ complete }) => (complete ? 2 * complete.durationMs : firstCopyMs));
+  return Math.max(...ages);
 }
 
 /** The stack that owns the claim, and those that mount it as an external volume. */

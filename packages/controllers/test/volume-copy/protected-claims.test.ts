@@ -1,5 +1,5 @@
-import { resources, standbyRequestOf, standbyTimeMs } from '@berth/api';
-import { protectionObject, type StackProtection, sealAnnotation } from '@berth/api/internal';
+import { resources, standbyRequestOf, standbyTimeMs, volumeCopiesOf, volumeTasks } from '@berth/api';
+import { expectedAgeSeconds, protectionObject, type StackProtection, sealAnnotation } from '@berth/api/internal';
 import { expect, test } from 'vitest';
 import type { Claim } from '../../src/volume-copy/claimed-volume.ts';
 import { CopyingCluster } from '../support/copying-cluster.ts';
@@ -61,6 +61,33 @@ test("the interval follows the node's file system, and stays while that is unkno
     Object.assign(cluster, { reflinks }).interval(),
   );
   expect(intervals).toEqual([900, 60, 60, 900]);
+});
+
+test('slow refreshes raise the age that is expected, unless the user has set the interval or a refresh cannot run', () => {
+  const expected = (durationMs: number, protection: StackProtection = {}, isReachable = true) => {
+    const cluster = new StackCluster('data', protection);
+    cluster.run(10);
+    const { standby } = volumeCopiesOf(cluster.volume());
+    if (!isReachable) cluster.setReachable(standby?.nodeName ?? '', false);
+    cluster.record({ standby: { ...standby, complete: { ...standby?.complete, durationMs } } });
+    const intervalSeconds = cluster.interval() ?? 0;
+    return expectedAgeSeconds(cluster.claim, intervalSeconds);
+  };
+  expect([30_000, 31_000, 150_000, 7_200_000].map((durationMs) => expected(durationMs))).toEqual([60, 120, 300, 3600]);
+  expect([expected(150_000, { interval: '1m' }), expected(150_000, {}, false)]).toEqual([60, 60]);
+});
+
+test('a refresh may clone the complete copy, unless it writes to another node', () => {
+  const cluster = new StackCluster();
+  cluster.run(10);
+  const { standby } = volumeCopiesOf(cluster.volume());
+  const attempt = { id: 'next', startedMs: 0 };
+  const basisWith = (fields: object) => {
+    cluster.record({ standby: { ...standby, attempt, ...fields } });
+    return volumeTasks(cluster.volume()).flatMap(({ task }) => (task.kind === 'copy' ? [task.basis] : []));
+  };
+  expect(basisWith({})).toEqual([standby?.complete?.directory ?? 'a complete copy']);
+  expect(basisWith({ replacement: { nodeName: 'other', directory: 'new', attempt } })).toEqual([undefined]);
 });
 
 test('an invalid setting has the default', () => {

@@ -16,6 +16,8 @@ const protectionRecordAnnotation = 'berth.dev/protected-by';
 /** Without reflinks, each refresh copies the whole volume on its node, and pauses for the files that have changed. */
 export const defaultIntervals = { withReflinks: '1m', withoutReflinks: '15m' } as const;
 const defaultPause = '5s';
+/** Coarse steps keep the claim from changing with each refresh. A refresh that needs more than the last is a problem. */
+const expectedAgeMinutes = [2, 5, 10, 15, 30, 60];
 
 /** Durations as in the annotations. An absent one has its default. */
 export interface StackProtection {
@@ -30,6 +32,8 @@ export interface ProtectionRecord {
   /** The volume's node, if it has reported that it has no reflinks. */
   readonly nodeWithoutReflinks?: string;
   readonly hasReflinks?: true;
+  /** The age that the copy reaches, if the data is too large for the default interval. */
+  readonly expectedAgeSeconds?: number;
   /** For users who cannot read the volume. Absent while the copy has no node. */
   readonly standby?: { readonly nodeName: string; readonly isFailing: boolean } | undefined;
 }
@@ -74,6 +78,12 @@ export function protectionRecordOf({ metadata }: Annotated): ProtectionRecord | 
   );
 }
 
+/** The age that the claim's copy should keep. Only an interval that nobody has chosen gives way to slow refreshes. */
+export function expectedAgeSeconds(claim: Annotated, intervalSeconds: number): number {
+  const stored = Number(protectionRecordOf(claim)?.expectedAgeSeconds) || 0;
+  return Math.max(intervalSeconds, stored);
+}
+
 /** The annotations without those of the setting. A value that a user has changed or applied is the claim's own. */
 function ownAnnotations(claim: Annotated): Readonly<Record<string, string>> {
   const added = protectionRecordOf(claim)?.added ?? {};
@@ -91,6 +101,8 @@ export interface ClaimProtection extends StackProtection, Pick<ProtectionRecord,
   readonly nodeName: string | undefined;
   /** Undefined while the node has not reported it, as after a change of the leader. The last report then applies. */
   readonly hasReflinks: boolean | undefined;
+  /** The age that the copy reaches because of the duration of the refreshes. */
+  readonly ageMinMs: number;
 }
 
 /** All annotations that the claim should have with this protection, or without any. */
@@ -100,7 +112,7 @@ export function protectedAnnotations(
 ): Readonly<Record<string, string>> {
   const own = ownAnnotations(claim);
   if (protection === undefined) return own;
-  const { hasReflinks, interval, nodeName, pause = defaultPause, stack, standby } = protection;
+  const { ageMinMs, hasReflinks, interval, nodeName, pause = defaultPause, stack, standby } = protection;
   const last = protectionRecordOf(claim);
   const facts =
     hasReflinks === undefined
@@ -111,5 +123,8 @@ export function protectedAnnotations(
     [standbyPauseAnnotation]: pause,
   };
   const added = Object.fromEntries(Object.entries(wanted).filter(([key]) => own[key] === undefined));
-  return { ...own, ...added, [protectionRecordAnnotation]: JSON.stringify({ stack, added, ...facts, standby }) };
+  const isSlow = interval === undefined && standbyIntervalAnnotation in added && ageMinMs > 60_000;
+  const minutes = expectedAgeMinutes.find((each) => 60_000 * each >= ageMinMs) ?? Math.max(...expectedAgeMinutes);
+  const record = { stack, added, ...facts, standby, ...(isSlow && { expectedAgeSeconds: 60 * minutes }) };
+  return { ...own, ...added, [protectionRecordAnnotation]: JSON.stringify(record) };
 }
