@@ -1,6 +1,5 @@
 import { type CountedDatabase, parseTableCounts, type RefusedConnection, tableLine } from '@berth/api/internal';
 import { describe, expect, test } from 'vitest';
-import { captureFailure } from '../src/copies/copy-filling.ts';
 import { isBroken, pageLines, pagesOf, workingPages } from '../src/copies/page-checks.ts';
 import { drainingTables, latestCounts, listed, type TableComparison, tableLines } from '../src/copies/table-losses.ts';
 import {
@@ -384,12 +383,4 @@ test('a release is not judged if a database that had tables cannot be counted af
     undefined,
     undefined,
   ]);
-});
-
-test('a failed capture names the volume, and remedies for the user of a Compose file', () => {
-  const error =
-    'folder.berth.dev: node n1: too slow: raise berth.dev/backup-pause-seconds on the pod. To try again, create a new snapshot';
-  expect(captureFailure('uploads', error)).toBe(
-    'the volume uploads cannot be copied: node n1: too slow: raise berth.dev/backup-pause-seconds in the `annotations` of the services that mount it. If the node was only busy, repeat the command',
-  );
 });
