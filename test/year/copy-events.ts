@@ -7,33 +7,33 @@ import { compareSite, recoveryMsMax, type Scene } from './scene.ts';
 import { siteHost } from './site.ts';
 
 const previewDomain = `preview.${siteHost}`;
-const previewCommand = 'berth stack preview orders pr-1';
 
 /** docs/reference/previews.md. The colleague's checkout has another version, and the preview has production's orders. */
-export async function startPreview(scene: Scene): Promise<void> {
+export async function startPreview(scene: Scene, name = `pr-${scene.nextNumber()}`): Promise<string> {
   const { load, operator, site, team } = scene;
   const [version, key] = [scene.nextNumber(), load.acknowledged.at(-1)?.key];
   await team.colleague.pull();
   await team.colleague.shell(`echo '{"version": ${version}}' >app/release.json`);
   const result = await operator
-    .run(`${previewCommand} --domain ${previewDomain}`, team.colleague)
+    .run(`berth stack preview orders ${name} --domain ${previewDomain}`, team.colleague)
     .finally(() => team.colleague.shell('git checkout --quiet app/release.json'));
   const password = (await operator.run('berth stack previews orders --password', team.colleague)).output.trim();
-  const preview = site.preview(`pr-1.${previewDomain}`, password);
+  const preview = site.preview(`${name}.${previewDomain}`, password);
   const { webVersion } = await preview.facts(recoveryMsMax);
   const hasOrder = (await preview.read<readonly Order[]>('/orders'))?.some(([each]) => each === key);
   // The check that follows every event fails if production has this file.
   await preview.upload(0.25);
-  const withWrongPassword = await site.preview(`pr-1.${previewDomain}`, 'wrong').read('/orders', 0);
+  const withWrongPassword = await site.preview(`${name}.${previewDomain}`, 'wrong').read('/orders', 0);
   operator.compare(
     result,
     { webVersion: version, hasOrder: true, withWrongPassword: undefined },
     { webVersion, hasOrder, withWrongPassword },
   );
+  return name;
 }
 
-export async function removePreview({ operator, team }: Scene): Promise<void> {
-  const result = await operator.run(`${previewCommand} --rm`, team.colleague);
+export async function removePreview({ operator, team }: Scene, name: string): Promise<void> {
+  const result = await operator.run(`berth stack preview orders ${name} --rm`, team.colleague);
   const previews = (await operator.run('berth stack previews orders')).output.trim();
   operator.compare(result, { previews: 'orders has no previews' }, { previews });
 }

@@ -31,22 +31,21 @@ export async function freeDisk(scene: Scene): Promise<void> {
 }
 
 /** The node must stop the preview by itself, while production still has space. */
-export async function fillDiskBesidePreview(scene: Scene): Promise<void> {
-  await startPreview(scene);
+export async function fillDiskBesidePreview(scene: Scene): Promise<string> {
+  const name = await startPreview(scene);
   await fillDisk(scene);
   const isStopped = async () =>
     (await scene.operator.run('berth stack previews orders')).output.includes(' stopped ') || undefined;
-  if (await within(recoveryMsMax, scene.signal, isStopped, 3_000)) return;
+  if (await within(recoveryMsMax, scene.signal, isStopped, 3_000)) return name;
   rmSync(dumpPath(scene));
   throw new Error('the preview still runs on a full disk');
 }
 
 /** The next push takes new data. */
-export async function freeDiskForPreview(scene: Scene): Promise<void> {
+export async function freeDiskForPreview(scene: Scene, name: string): Promise<void> {
   rmSync(dumpPath(scene));
   await awaitRecovery(scene);
-  await startPreview(scene);
-  await removePreview(scene);
+  await removePreview(scene, await startPreview(scene, name));
 }
 
 export async function reboot(scene: Scene): Promise<void> {
