@@ -25,7 +25,7 @@ export class ProjectFiles {
   readonly variablesFile: string;
   readonly passwordFile: string;
   /** The tags of the proxy that the registry has moved to a patched image. */
-  readonly patchedTags = new Set<string>();
+  readonly patchedTags: Set<string> = new Set();
   readonly #registry: string;
   #settings: Settings = {
     ...{ version: 1, bug: undefined, paymentKey: 'payment-1', shippingKey: 'shipping-1' },

@@ -1,5 +1,6 @@
 import { type CountedDatabase, uncountedRows } from '@berth/api/internal';
 import { expect, test } from 'vitest';
+import { captureFailure } from '../src/copies/copy-filling.ts';
 import { dataVerdict, firstCounts, inventoryLines, proofLines } from '../src/copies/proof-verdicts.ts';
 
 const database = (tables: CountedDatabase['tables'], more: Partial<CountedDatabase> = {}): CountedDatabase => ({
@@ -75,4 +76,12 @@ test('tables that the application creates at its start do not count', () => {
   const [first, other] = [[database({}), database({}, { place: 'blog' })], database({ posts: 1 }, { place: 'wiki' })];
   const newFile = database({ sessions: 0 }, { place: 'volume uploads' });
   expect(firstCounts(first, [database({ migrations: 9 }), newFile, other])).toEqual([...first, other]);
+});
+
+test('a failed capture names the volume, and remedies for the user of a Compose file', () => {
+  const error =
+    'folder.berth.dev: node n1: too slow: raise berth.dev/backup-pause-seconds on the pod. To try again, create a new snapshot';
+  expect(captureFailure('uploads', error)).toBe(
+    'the volume uploads cannot be copied: node n1: too slow: raise berth.dev/backup-pause-seconds in the `annotations` of the services that mount it. If the node was only busy, repeat the command',
+  );
 });

@@ -61,7 +61,7 @@ export async function captureData(
   await Promise.all(snapshots.map((body) => created(client, { path: snapshotsPath(context), body })));
   const slowMs = world.clock.wallMs() + quickCaptureMs;
   for (const { metadata, spec } of snapshots) {
-    const claim = spec.source.persistentVolumeClaimName ?? '';
+    const claim = spec?.source?.persistentVolumeClaimName ?? '';
     const message = `waiting for the node to capture ${claim}`;
     for (; ; await world.timers.sleep(pollMs)) {
       const { status } = await client.json<VolumeSnapshot>({ path: `${snapshotsPath(context)}/${metadata.name}` });

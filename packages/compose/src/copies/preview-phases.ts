@@ -261,20 +261,15 @@ async function routeState(
   ]);
   const missing = hosts.find((host) => !secrets.some(({ metadata }) => metadata.name === `${host}-tls`));
   const [report] = reports;
-  if (missing !== undefined && report !== undefined)
-    return { text: certificateFault(missing, report.spec.message), isFinal: true };
+  if (missing !== undefined && report !== undefined) {
+    const record = missing.replace(/^[^.]+/, '*');
+    const remedy = `Check that the DNS record ${record} points to your servers. If earlier previews have had this name, choose another`;
+    return { text: `it has no certificate yet: ${report.spec.message} ${remedy}`, isFinal: true };
+  }
   for (const ingress of ingresses) {
     const { problems, state } = ingressStatusOf(ingress);
     const text = ['its routes are not served', ...problems].join(': ');
     if (!state.startsWith('Served')) return { text, isFinal: false };
   }
   return missing === undefined ? undefined : { text: `${missing} has no certificate yet`, isFinal: false };
-}
-
-/** `message` is that of the report on the host's certificate. */
-export function certificateFault(host: string, message: string): string {
-  const [, time] = /The next order is at (\S+)\./.exec(message) ?? [];
-  return time === undefined
-    ? `it has ${message} Check that the DNS record ${host.replace(/^[^.]+/, '*')} points to your servers`
-    : `earlier previews have had several certificates for ${host}, and authorities limit that. Choose another name, or push again after ${time}`;
 }
