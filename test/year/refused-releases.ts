@@ -12,7 +12,9 @@ import { deployCommand, type Scene } from './scene.ts';
 async function expectUnchanged(scene: Scene, before: Facts, result: Result, reason: RegExp): Promise<void> {
   const after = await productionFacts(scene);
   if (!isDeepStrictEqual(after, before))
-    throw new Error(`${result.command} has changed production from ${JSON.stringify(before)} to ${JSON.stringify(after)}`);
+    throw new Error(
+      `${result.command} has changed production from ${JSON.stringify(before)} to ${JSON.stringify(after)}`,
+    );
   expectRefusal(result, reason);
 }
 
