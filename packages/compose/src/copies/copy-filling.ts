@@ -67,7 +67,7 @@ export async function captureData(
       const { status } = await client.json<VolumeSnapshot>({ path: `${snapshotsPath(context)}/${metadata.name}` });
       if (status?.readyToUse === true) break;
       if (status?.error !== undefined) throw new Error(captureFailure(claim, status.error.message ?? ''));
-      if (world.clock.wallMs() >= slowMs && run.status.message !== message) await run.save({ message });
+      if (world.clock.wallMs() >= slowMs) await run.save({ message });
     }
   }
 }

@@ -84,7 +84,7 @@ export function latestCounts(
     const known = new Map(Object.entries(earlierOnes.get(keyOf(database))?.tables ?? {}));
     const tables = Object.entries(database.tables).map(([name, rows]) => {
       const earlier = known.get(name) ?? null;
-      const isEarlierBetter = rows === null || (rows < 0 && Math.abs(earlier ?? 0) > 0 && earlier !== uncountedRows);
+      const isEarlierBetter = rows === null || (rows < 0 && ![null, 0, uncountedRows].includes(earlier));
       return [name, isEarlierBetter ? earlier : rows] as const;
     });
     return { ...database, tables: Object.fromEntries(tables) };

@@ -41,15 +41,10 @@ function claimProtection(claim: Claim, view: View): ClaimProtection | undefined 
   const { nodeName } = own.location;
   for (const stack of stacksOf(claim, view)) {
     const protection = protectionOf(view.of(configMaps).get(keyOf(namespace, protectionName(stack))));
-    if (protection !== undefined)
-      return {
-        ...protection,
-        stack,
-        nodeName,
-        hasReflinks: view.hasReflinks?.(nodeName),
-        standby: standbyOf(own, view),
-        ageMinMs: ageMinMs(own, view),
-      };
+    if (protection === undefined) continue;
+    const standby = standbyOf(own, view);
+    const hasReflinks = view.hasReflinks?.(nodeName);
+    return { ...protection, stack, nodeName, hasReflinks, standby, ageMinMs: ageMinMs(namespace, standby, view) };
   }
   return undefined;
 }
@@ -61,14 +56,13 @@ function standbyOf({ copies: { standby }, location }: ClaimedVolume, view: View)
 }
 
 /** The copies of a namespace take turns on their node, so the slowest one decides. A fault excuses no delay. */
-function ageMinMs(own: ClaimedVolume, view: View): number {
-  const { isFailing, nodeName } = standbyOf(own, view) ?? {};
-  if (isFailing !== false) return 0;
+function ageMinMs(namespace: string, own: ClaimProtection['standby'], view: View): number {
+  if (own === undefined || own.isFailing) return 0;
   const ages = view
     .of(persistentVolumeClaims)
-    .list(own.claim.metadata.namespace)
+    .list(namespace)
     .flatMap((claim) => claimedVolume(claim, view)?.copies.standby ?? [])
-    .filter((standby) => standby.nodeName === nodeName)
+    .filter((standby) => standby.nodeName === own.nodeName)
     .map(({ complete }) => (complete ? 2 * complete.durationMs : firstCopyMs));
   return Math.max(...ages);
 }
