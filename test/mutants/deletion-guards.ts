@@ -220,6 +220,7 @@ export const deletionGuards: readonly GuardGroup[] = [
     },
     tests: [
       'control-plane/test/copies/copy-room.test.ts',
+      'control-plane/test/copies/copy-nodes.test.ts',
       'node-agent/test/usage/copy-guard.test.ts',
       'controllers/test/volume/volume-reclaim.test.ts',
     ],

@@ -144,6 +144,9 @@ export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string
   'control-plane/src/backup/task-credentials.ts': {
     'taskWithCredentials: source.tasks(object).find -> findLast': uniqueKey,
   },
+  'control-plane/src/copies/copy-room.ts': {
+    'missingMemory: containers.find -> findLast': 'Only one container can use more than half of the sum.',
+  },
   'control-plane/src/earlier-releases/unsupported-pods.ts': {
     'podForAgent: podFeatures(pod.spec).find -> findLast': anyCause,
   },

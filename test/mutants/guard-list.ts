@@ -223,7 +223,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'compose/src/copies/table-losses.ts': {},
         'compose/src/copies/page-checks.ts': {},
       },
-      tests: ['compose/test/rehearsal-verdicts.test.ts'],
+      tests: ['compose/test/rehearsal-verdicts.test.ts', 'compose/test/table-losses.test.ts'],
     },
     {
       name: 'verdict of a proof',

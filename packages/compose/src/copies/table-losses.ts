@@ -1,5 +1,5 @@
 // Compares the tables of a copy before and after a release.
-import { type CountedDatabase, manyRows, type ReportLine, uncountedRows } from '@berth/api/internal';
+import { type CountedDatabase, manyRows, type ReportLine, shellWord, uncountedRows } from '@berth/api/internal';
 
 export interface TableComparison {
   readonly before: readonly CountedDatabase[];
@@ -55,7 +55,7 @@ function mayBeEqual(one: number, other: number): boolean {
 
 /** The rows of the tables, or their estimate. */
 export function totalRows(counts: readonly (number | null)[]): { readonly rows: number; readonly isEstimate: boolean } {
-  const known = counts.flatMap((rows) => (rows === null || rows === uncountedRows ? [] : rows));
+  const known = counts.map((rows) => rows ?? 0).filter((rows) => rows !== uncountedRows);
   return { rows: known.reduce((sum, rows) => sum + Math.abs(rows), 0), isEstimate: known.some((rows) => rows < 0) };
 }
 
@@ -181,8 +181,4 @@ function changeOf(
 function lossLine(loss: string, name: string, accepted: readonly string[]): ReportLine {
   if (accepted.includes(name)) return line('warning', loss + acceptedSuffix(name));
   return line('failed', `${loss}. If that is intended, pass --accept-loss ${shellWord(name)}`);
-}
-
-function shellWord(text: string): string {
-  return /^[\w.-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }
