@@ -39,17 +39,20 @@ async function lastRelease({ operator, signal }: Scene): Promise<string> {
   throw new Error(`the last release is ${row ?? 'still pending'}; expected one that has served`);
 }
 
-/** Either may be the later one, but the site must run all of the release that the history names. */
+/** The older commit may be refused, but the site must run all of the release that the history names. */
 export async function deployTwiceAtOnce(scene: Scene): Promise<void> {
   const { operator, project, site, team } = scene;
-  const members = [team.colleague, team.pipeline];
   const versions = new Map<string, number>();
-  for (const member of members) {
+  for (const member of [team.colleague, team.pipeline]) {
     project.edit({ version: scene.nextNumber() });
     versions.set(project.commit.slice(0, 8), project.settings.version);
     await member.pull();
   }
-  const results = await Promise.all(members.map((member) => operator.run(deployCommand(), member)));
+  const results = await Promise.all([
+    operator.attempt(deployCommand(), team.colleague),
+    operator.run(deployCommand(), team.pipeline),
+  ]);
+  if (results[0].code !== 0) expectRefusal(results[0], /--accept older-commit/);
   const [row, facts] = [await lastRelease(scene), await site.facts()];
   const version = [...versions].find(([commit]) => row.includes(commit))?.[1] ?? 'that of a commit in the history';
   for (const result of results) operator.compare(result, { webVersion: version, workerVersion: version }, facts);
