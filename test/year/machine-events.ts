@@ -13,10 +13,10 @@ export const diskMiB = 3_072;
 
 const dumpPath = ({ machines }: Scene): string => join(machines.diskOf('machine-1'), 'old-dumps.tar');
 
-/** Leaves 2 % of the first machine's disk, which has the server's store and the volumes. */
-export async function fillDisk(scene: Scene): Promise<void> {
+/** Leaves this share of the first machine's disk, which has the server's store and the volumes. */
+export async function fillDisk(scene: Scene, freeShare: number = 0.02): Promise<void> {
   const { bavail, blocks, bsize } = statfsSync(scene.machines.diskOf('machine-1'));
-  await run('fallocate', ['--length', `${Math.round(bavail - 0.02 * blocks) * bsize}`, dumpPath(scene)]);
+  await run('fallocate', ['--length', `${Math.round(bavail - freeShare * blocks) * bsize}`, dumpPath(scene)]);
 }
 
 /** docs/operations/troubleshooting.md, "Disk full on a server". The rest of the disk fills up before the team reacts. */
@@ -33,7 +33,8 @@ export async function freeDisk(scene: Scene): Promise<void> {
 /** The node must stop the preview by itself, while production still has space. */
 export async function fillDiskBesidePreview(scene: Scene): Promise<string> {
   const name = await startPreview(scene);
-  await fillDisk(scene);
+  // That is within the node's reserve. With less, the server could not store that the preview has stopped.
+  await fillDisk(scene, 0.07);
   const isStopped = async () =>
     (await scene.operator.run('berth stack previews orders')).output.includes(' stopped ') || undefined;
   if (await within(recoveryMsMax, scene.signal, isStopped, 3_000)) return name;
