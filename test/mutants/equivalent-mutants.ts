@@ -300,6 +300,15 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'rollbackWrites: candidate === undefined -> false': 'Narrows the type: only a candidate fails.',
     'rollbackWrites: stable === undefined -> false': 'Narrows the type: a rollback needs a stable revision.',
   },
+  'node-agent/src/request-log/site-store.ts': {
+    'excess: size(b) > size(a) -> >=': 'Either of two equally large sites may give up a file.',
+    'excess: others.files.bytes > budgetBytes * unroutedShare -> >=': 'Moves the limit by one byte.',
+    'excess: bytesOf(sites) <= budgetBytes -> <': 'Moves the limit by one byte.',
+  },
+  'node-agent/src/request-log/request-answers.ts': {
+    'answerQuestion: filter.route === undefined || site.stack !== undefined || site.name == -> true':
+      'Saves reading the files of other routes, whose records the filter rejects.',
+  },
   'node-agent/src/pod-plan/container-progress.ts': {
     "isReady: progress.kind !== 'running' -> false": 'Narrows the type: no other state has started.',
   },

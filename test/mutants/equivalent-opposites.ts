@@ -255,6 +255,7 @@ export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string
     'requireReadable: (await this.#ports.mountsBelow(path)).find -> findLast': anyCause,
     'commit: this.#ports.runningPods().find -> findLast': anyCause,
   },
+  'node-agent/src/request-log/site-store.ts': { 'excess: sites.find -> findLast': uniqueKey },
   'node-agent/src/volume/local-volumes.ts': {
     'removeDirectory: disk.volumes?.find -> findLast': anyCause,
   },

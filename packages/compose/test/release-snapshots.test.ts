@@ -96,6 +96,7 @@ test('neither a rollback nor a file that turns them off wants snapshots', () => 
   expect(isWanted(changed, { 'x-berth-snapshots': false })).toBe(false);
   expect(isWanted(changed, { 'x-berth-snapshots': true })).toBe(true);
   expect(isWanted(changed, {}, { returnsTo: {} })).toBe(false);
+  expect(isWanted(changed, {}, { returnsData: true })).toBe(false);
 });
 
 test.each([

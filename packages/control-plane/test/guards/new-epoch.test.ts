@@ -283,3 +283,19 @@ test.each([
   expect(notes.includes('of the stack shop was not finished')).toBe(expected.length > 0);
   expect(written.map(({ status }) => status.phase)).toEqual(expected);
 });
+
+const stackMove = (confirmed: boolean, status: object) => ({ spec: { stack: 'shop', mode: 'Failover', confirmed }, status });
+
+test.each<[string, State[string], string, readonly string[]]>([
+  ['stackcopies', { status: { phase: 'Capturing' } }, 'the copy x was not finished', ['deleted']],
+  ['stackcopies', { status: { phase: 'Passed' } }, '', []],
+  ['stackmoves', stackMove(true, { startedAt: 'earlier' }), 'the failover of the stack shop was not finished', ['Failed']],
+  ['stackmoves', stackMove(false, {}), '', ['deleted']],
+  ['stackmoves', stackMove(true, { phase: 'Succeeded' }), '', []],
+  ['storageconversions', {}, 'the conversion of the volumes of node x was not finished', ['deleted']],
+  ['storageconversions', { status: { phase: 'Completed' } }, '', []],
+])('one of the %s with %j does not continue', (resource, object, note, expected) => {
+  const { notes, written } = begin({ [`${resource}.berth.dev x`]: object });
+  expect(notes.split(/[,.]/)[0]).toBe(note);
+  expect(written.map((each) => each.status?.phase ?? each)).toEqual(expected);
+});

@@ -88,7 +88,7 @@ export class SiteStore {
     for (const { files } of this.#sites.values()) files.save(nowMs);
     for (const [path, { files }] of this.#sites)
       if ((files.bytes === 0 || files.expiryMs <= nowMs) && files.expire(nowMs)) this.#sites.delete(path);
-    for (let site = this.excess(budgetBytes); site !== undefined; site = this.excess(budgetBytes))
+    for (let site = this.excess(budgetBytes); site?.files.bytes; site = this.excess(budgetBytes))
       site.files.shrink(nowMs);
   }
 

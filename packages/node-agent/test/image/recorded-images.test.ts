@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream';
 import type { ImageEntry, ReportedImage } from '@berth/api';
 import { FakeWorld, temporaryDirectory } from '@berth/testing';
 import { expect, test } from 'vitest';
@@ -156,6 +157,14 @@ test.each([
     expect([node.engine.names.get(name), (await node.engine.listImages()).length]).toEqual(expected);
   },
 );
+
+test("containerd's image store gets a copy as an OCI layout", async () => {
+  const node = { ...nodeWith({ contentId }), hasContainerdStore: true };
+  const upload = Readable.from([await archiveOf(savedImage('right', name))]);
+  // This engine lists the files of a layout, but cannot load it.
+  await receiveCopy(node, { name, contentId, sizeBytes: 1, owner }, upload, new AbortController().signal).catch(String);
+  expect(node.engine.files).toContain('index.json');
+});
 
 test.each([
   ['an outdated image', ['web:1'], 'Copying', 'IfNotPresent', true],

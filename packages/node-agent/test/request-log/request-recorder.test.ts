@@ -8,6 +8,7 @@ import {
   RecordingNode,
   type SentRequest,
 } from '../../../../test/support/node-agent/recording-node.ts';
+import { logBudgetBytes } from '../../src/request-log/log-space.ts';
 import { pathGroup } from '../../src/request-log/path-groups.ts';
 import { answerQuestion } from '../../src/request-log/request-answers.ts';
 import { RequestRecorder } from '../../src/request-log/request-recorder.ts';
@@ -164,6 +165,15 @@ test('a request has the release of its replica, also during a rollout, after a f
   expect(counts((await node.ask({ view: 'summary' })).byRelease)).toEqual({ 'shop 1': 2, 'shop 2': 7 });
 });
 
+test('two stacks of a namespace keep their releases apart', async () => {
+  const releases = ['shop', 'blog'].map((name, at) => ({ stack: name, release: at + 1, beganMs: 1, hasServed: true }));
+  using node = new RecordingNode([loggedNamespace('shop', { stacks: { 'Ingress/web': 'shop' }, releases })]);
+  node.send({});
+  expect(await node.records()).toMatchObject([{ release: 1 }]);
+  const shown = (await history(node, { stack: 'shop' })).releases?.map((each) => each.stack);
+  expect(new Set(shown)).toEqual(new Set(['shop']));
+});
+
 test('the marks of releases outlive their records', async () => {
   using node = new RecordingNode();
   for (const release of [1, 2, 3]) {
@@ -210,6 +220,11 @@ describe('the disk space', () => {
     node.send(...many(800, () => ({ target: 'blog/Ingress/web/web' })));
     node.send(...many(4000, (at) => ({ target: `shop/Ingress/web-${at % 8}/web` })));
     expect(await node.records({ namespaceUid: 'blog-uid' })).toHaveLength(800);
+  });
+
+  test('is the minimum if the disk lacks inodes', () => {
+    const disk = { totalBytes: 1e12, freeBytes: 1e12, totalInodes: 1e6, freeInodes: 10 };
+    expect(logBudgetBytes(2 ** 30, 0, disk)).toBe(2 ** 24);
   });
 
   test('is given back when the disk lacks its reserve, down to a minimum', () => {
@@ -303,6 +318,12 @@ describe('usual pages', () => {
     node.nowMs += minuteMs;
     node.record();
     expect(readFileSync(files(node, '*/*/pages.json')[0] ?? '', 'utf8')).not.toMatch(/once|reset/);
+  });
+
+  test('can be asked for one route of a stack', async () => {
+    using node = new RecordingNode([loggedNamespace('shop', { stacks: { 'Ingress/web': 'shop', 'Ingress/api': 'shop' } })]);
+    node.send(...many(4, (at) => (at < 2 ? { path: '/web' } : { path: '/api', target: 'shop/Ingress/api/api' })));
+    expect((await node.ask({ view: 'pages', filter: { route: 'Ingress/api' } })).pages).toMatchObject([{ path: '/api' }]);
   });
 
   test('have only the three most requested of the paths that differ in a number', async () => {
