@@ -241,6 +241,10 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
   'controllers/src/volume-copy/copy-cleanup-controller.ts': {
     'copyCleanupController: !hasCopies(volume) -> false': 'Without copies, the plan is empty anyway.',
   },
+  'controllers/src/volume-copy/completed-jobs.ts': {
+    'stoppedJobs: stacks.length === 0 -> false': 'Saves the list of Jobs.',
+    'stoppedJobs: spec.parallelism !== 0 -> true': 'Saves an update that changes nothing.',
+  },
   'controllers/src/volume-copy/failover.ts': {
     'failoverWrites: standby -> true': 'Narrows the type: a volume that fails over has a standby copy.',
     'endWrites: copies.standby === undefined -> false':

@@ -30,6 +30,7 @@ export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string
       'All images with one content ID have the same content.',
   },
   'compose/src/review/data-findings.ts': {
+    'isPending: claimsIn(planned).find -> findLast': uniqueKey,
     'successions: all.find -> findLast': uniqueKey,
     'successions: similar.find -> findLast': 'Nothing tells which of several similar services was renamed.',
     'successions: similar.find -> findLast (2)': 'Nothing tells which of several similar services was renamed.',
@@ -148,7 +149,7 @@ export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string
     'missingMemory: containers.find -> findLast': 'Only one container can use more than half of the sum.',
   },
   'control-plane/src/earlier-releases/unsupported-pods.ts': {
-    'podForAgent: podFeatures(pod.spec).find -> findLast': anyCause,
+    'podForAgent: neededFeatures(pod.spec, namespace).find -> findLast': anyCause,
   },
   'control-plane/src/gateway/local-volume-reports.ts': {
     'mustRemove: finalizers[0] -> last': oneElement,
@@ -228,6 +229,9 @@ export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string
   },
   'controllers/src/snapshot/snapshot-parts.ts': {
     'snapshotFiles: [claim, ...paths].find -> findLast': anyCause,
+  },
+  'controllers/src/volume-copy/completed-jobs.ts': {
+    'stoppedJobs: switched[0] -> last': 'The claims share a namespace.',
   },
   'controllers/src/volume-copy/failover.ts': {
     'targetOf: members[0] -> last': 'No failover starts unless all copies are on one node.',

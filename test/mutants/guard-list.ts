@@ -259,7 +259,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: ['compose/test/review-data.test.ts', 'compose/test/review-origin.test.ts'],
     },
     {
-      name: 'review of the hosts, ports and inputs of a stack',
+      name: 'review of the exposure and the inputs of a stack',
       code: {
         'compose/src/review/exposure.ts': {},
         'compose/src/review/exposure-findings.ts': { only: ['exposureFindings', 'databasePorts'] },

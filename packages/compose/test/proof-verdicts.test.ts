@@ -26,6 +26,7 @@ test('the report has the tables of each database, the largest first', () => {
     database({ small: 1, large: 2_000, medium: 30 }),
     database({ few: 1, huge: uncountedRows, late: null }, { name: '', place: 'volume files' }),
     database({ only: 1 }),
+    database({ estimated: -30_000 }),
     database({}, { name: 'postgres' }),
     database({}, { problem: 'access denied' }),
   ];
@@ -33,6 +34,7 @@ test('the report has the tables of each database, the largest first', () => {
     'passed: shop in db has 3 tables and 2,031 rows: large 2,000, medium 30, small 1',
     'passed: volume files has 3 tables and at least 1 row: huge (not counted), late (not counted), few 1',
     'passed: shop in db has 1 table and 1 row: only 1',
+    'passed: shop in db has 1 table and about 30,000 rows: estimated about 30,000',
     'unchecked: the tables of shop in db: access denied',
   ]);
 });

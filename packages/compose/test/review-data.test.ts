@@ -1,6 +1,8 @@
+import { convertedFromAnnotation, pendingConversion } from '@berth/api/internal';
 import { expect, test } from 'vitest';
+import { objectsIn } from '../src/index.ts';
 import { findingText } from '../src/review/findings.ts';
-import { releaseOf, reviewed, type Version } from './reviewed.ts';
+import { converted, releaseOf, reviewed, type Version } from './reviewed.ts';
 
 const service = (mounts: string, more: object = {}) => ({
   image: 'a',
@@ -207,4 +209,18 @@ test('after the removal of a stack, an empty volume is doubtful while a kept one
   const unbound = (all: readonly never[]) => JSON.parse(JSON.stringify(running(all)).replaceAll('volumeName', 'x'));
   for (const each of [foreign, unbound])
     expect(reviewed(db('old:/data'), db('new:/data'), { running: each as never }).found).toEqual([]);
+});
+
+test.each([
+  ['/srv/a', 'new', true],
+  ['/srv/a', 'old', false],
+  ['other', 'new', false],
+])('a change from %s to the volume new is a conversion or not if %s waits for one', (source, waiting, expected) => {
+  const next = db('old:/files new:/data');
+  const annotations = { [convertedFromAnnotation]: pendingConversion };
+  const objects = objectsIn(converted(next).stack).map((each) =>
+    each.metadata.name === waiting ? { ...each, metadata: { ...each.metadata, annotations } } : each,
+  );
+  const { findings } = reviewed(db(`old:/files ${source}:/data`), next, { objects });
+  expect(findings.map((each) => findingText(each).includes('becomes a volume'))).toEqual([expected]);
 });

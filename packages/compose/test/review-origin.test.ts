@@ -190,6 +190,31 @@ test('a rollback names the values that return, and the services that it starts o
   ]);
 });
 
+describe('a rollback over migrated data', () => {
+  const version = web({}, {});
+  const [fails, works] = ['fails', 'works'].map((rollback) => ({ rehearsal: { rollback } }));
+
+  test.each<[string, readonly (object | undefined)[], number, readonly string[]]>([
+    ['asks about the latest release whose rehearsal has shown that', [{}, fails, fails, works], 1, ['migrated-data:3']],
+    ['does not ask about its own release or an earlier one', [fails, fails, works], 2, []],
+    [
+      'asks if it returns to the code of an earlier release',
+      [{}, fails, { rollbackOf: 1 }, {}],
+      3,
+      ['migrated-data:2'],
+    ],
+    ['does not ask after the latest restore', [{}, { restoreOf: 'a' }, fails, { restoreOf: 'b' }], 1, []],
+    ['asks about a release since the restore', [{}, { restoreOf: 'a' }, fails], 1, ['migrated-data:3']],
+  ])('%s', (_title, records, number, expected) => {
+    const releases = records.map((more, index) => releaseOf(version, index + 1, more));
+    const found = (returnsData: boolean) =>
+      reviewed(version, version, { releases, returnsTo: releases[number - 1], returnsData }).found.filter((each) =>
+        each.startsWith('migrated-data'),
+      );
+    expect([found(false), found(true)]).toEqual([expected, []]);
+  });
+});
+
 test('an acceptance covers its code or its subject, and never an obstacle', () => {
   const all = [
     finding('other-data', 'a', ''),

@@ -222,3 +222,14 @@ test('the seal checks no deletion, no status and no other kind with its annotati
     for (const kind of [resources.pods, resources.ingresses])
       expect(sealedContents.appliesTo(kind, operation)).toBe(false);
 });
+
+test('only a server changes the route of a preview, also if just an annotation goes', async () => {
+  const ref = { resource: 'ingresses.networking.k8s.io', namespace: 'copy', name: 'web' };
+  const spec = { defaultBackend: { service: { name: 'web', port: { number: 80 } } } };
+  const route = (annotations: object) => ({ metadata: { name: 'web', annotations }, spec });
+  await engine.registry.create(ref.resource, 'copy', route({ 'example.com/password': 'on' }), server);
+  expect(await refusal(engine.registry.update(ref, route({}), admin))).toContain('the kind Ingress');
+  await engine.registry.update(ref, route({}), server);
+  const kinds = [resources.routeMiddlewares, resources.endpoints];
+  expect(kinds.map((kind) => sealedContents.appliesTo(kind, 'update'))).toEqual([true, false]);
+});

@@ -42,7 +42,11 @@ test('only peers and the resolver are open, so the metadata address 169.254.169.
 
 async function agentWith(apply: (commands: string) => void, runtimeDir: string) {
   const sandbox = (id: string, podIp: string) =>
-    ({ id, identity: { role: 'sandbox', namespace: id.replace(/-.*/, ''), podIp }, state: {} }) as ObservedContainer;
+    ({
+      id,
+      identity: { role: 'sandbox', pod: 'web', namespace: id.replace(/-.*/, ''), podIp },
+      state: {},
+    }) as ObservedContainer;
   const enforcer = new SealEnforcer({
     commands: { run: async () => '{"nftables":[]}' } as unknown as HostCommands,
     nft: { apply: async (commands: readonly string[]) => apply(commands.join('\n')) } as NftTool,
@@ -85,4 +89,15 @@ test('a sealed sandbox is connected after the kernel has its rules, and never wi
   expect(enforcer.dnsClientAt('10.244.1.2')?.namespace).toBe('sealed');
   expect(enforcer.dnsClientAt('10.244.1.3')).toBeUndefined();
   await expect(admit(enforcer, 'sealed-host')).rejects.toThrow('no address of its own');
+});
+
+test('only an allowed name can open the seal for its addresses', async () => {
+  await using directory = await temporaryDirectory('seal');
+  await using enforcer = await agentWith(() => undefined, directory.path);
+  await admit(enforcer, 'sealed');
+  const openings = { proxies: [], allowed: { web: ['pay.example:443'] }, clusterAddresses: [] };
+  enforcer.updateOpenings(new Map([['', openings]]));
+  const client = enforcer.dnsClientAt('10.244.1.2');
+  expect(await client?.openerFor('pay.example')?.(['192.0.2.7'])).toEqual(['192.0.2.7']);
+  expect(client?.openerFor('mail.example')).toBeUndefined();
 });
