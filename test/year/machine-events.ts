@@ -45,6 +45,9 @@ export async function fillDiskBesidePreview(scene: Scene): Promise<string> {
 /** The next push takes new data. */
 export async function freeDiskForPreview(scene: Scene, name: string): Promise<void> {
   rmSync(dumpPath(scene));
+  // The node reports its free space only every few seconds.
+  const hasSpace = async () => /GiB free/.test((await scene.operator.attempt('berth status')).output) || undefined;
+  await within(recoveryMsMax, scene.signal, hasSpace, 2_000);
   await awaitRecovery(scene);
   await removePreview(scene, await startPreview(scene, name));
 }

@@ -1,5 +1,6 @@
 import { PassThrough } from 'node:stream';
 import { ApiError, directoryCreatedAnnotation, localVolumeDriver, localVolumeFinalizer } from '@berth/api';
+import { disposableAnnotation } from '@berth/api/internal';
 import { realWorld } from '@berth/world';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
@@ -286,6 +287,16 @@ describe('the directory of a volume', () => {
   ])('that %s may be removed by the node: %s', (_what, isRemoved, volume) => {
     const requests = new NodeAssignment('n1', givenCache({ persistentVolumes: [volume] })).removal('pv');
     expect([requests.length > 0, reported(volume, { gone: true }) !== undefined]).toEqual([isRemoved, isRemoved]);
+  });
+
+  test('is erased at once only if it belongs to a copy', () => {
+    const isErased = (claimUid: string) => {
+      const { metadata, spec } = volumeWith({ annotations: { [disposableAnnotation]: 'copy' } });
+      const persistentVolumes = [{ metadata, spec: { ...spec, claimRef: { uid: claimUid } } }];
+      const [request] = new NodeAssignment('n1', givenCache({ persistentVolumes })).removal('pv');
+      return request?.$case === 'removeFolder' && request.value.disposable;
+    };
+    expect(['copy', 'other'].map(isErased)).toEqual([true, undefined]);
   });
 
   test('is recorded as created once, and only by its own node', () => {
