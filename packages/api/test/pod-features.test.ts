@@ -1,4 +1,5 @@
 import { decodeObject, podFeatures, podSummary, resources } from '@berth/api';
+import { neededFeatures, sealAnnotation } from '@berth/api/internal';
 import { expect, test } from 'vitest';
 import { createErrors } from '../../../test/support/api/created-object.ts';
 import { container, errorsOf, metadata } from '../../../test/support/api/sample-specs.ts';
@@ -86,4 +87,13 @@ test("a completed container does not hide another's failure", () => {
   expect(
     podSummary(decodeObject(resources.pods, { metadata, spec: main({}), status: { containerStatuses } }).object).status,
   ).toBe('Error');
+});
+
+test('a pod of a sealed namespace needs an agent that seals it, besides its own features', () => {
+  const spec = { containers: [], schedulingGroup: { podGroupName: 'g' } };
+  const sealed = { metadata: { annotations: { [sealAnnotation]: 'true' } } };
+  expect([sealed, undefined].map((namespace) => neededFeatures(spec, namespace))).toEqual([
+    ['podGroups', 'sealedNamespaces'],
+    ['podGroups'],
+  ]);
 });

@@ -149,6 +149,36 @@ test.each<[keyof typeof resources, boolean, object]>([
   expect(lostFeatures(cluster, '0.2.0')).toEqual(isNamed ? [['podGroups', [expect.stringContaining(kind)]]] : []);
 });
 
+const annotated = (annotations: object) => ({ metadata: { name: 'a', annotations }, spec: { containers: [] } });
+const withHosts = annotated({ 'docker.berth.dev/extra-hosts': '[]' });
+const withAliases = annotated({ 'berth.dev/dns-aliases': Array.from({ length: 33 }, (_, at) => `a${at}`).join() });
+const hostsTemplate = { spec: { template: withHosts } };
+
+test.each<[string, readonly string[], object]>([
+  [resources.stackReleases.resource, ['restoreReleases'], { status: { phase: 'RollingOut', backup: {} } }],
+  [resources.stackReleases.resource, [], { status: { phase: 'Succeeded', backup: {} } }],
+  [resources.storageConversions.resource, ['storageConversions'], {}],
+  [resources.storageConversions.resource, [], { status: { phase: 'Completed' } }],
+  [resources.stackMoves.resource, ['stackMoves'], {}],
+  [resources.stackMoves.resource, [], { status: { phase: 'Succeeded' } }],
+  [resources.entrances.resource, ['requestLogSettings'], { spec: { requestLog: { disabled: true } } }],
+  [resources.entrances.resource, ['requestLogSettings'], { spec: { requestLog: { shortenClients: true } } }],
+  ['services', ['longLists'], withAliases],
+  ['pods', ['longLists'], withAliases],
+  ['pods', ['extraHosts'], withHosts],
+  ['pods', [], { ...withHosts, status: { phase: 'Succeeded' } }],
+  [resources.cronJobs.resource, ['extraHosts'], { spec: { jobTemplate: hostsTemplate } }],
+  [resources.daemonSets.resource, ['extraHosts'], hostsTemplate],
+  [resources.deployments.resource, ['extraHosts'], hostsTemplate],
+  [resources.jobs.resource, ['extraHosts'], hostsTemplate],
+  [resources.jobs.resource, [], { ...hostsTemplate, metadata: owned }],
+  [resources.statefulSets.resource, ['extraHosts'], hostsTemplate],
+])('a return to 0.5.0 with object %# of %s loses %j', (resource, expected, object) => {
+  const cluster = new FakeCluster();
+  cluster.create(resource, { metadata: { name: 'a' }, ...object });
+  expect(lostFeatures(cluster, '0.5.0').map(([feature]) => feature)).toEqual(expected);
+});
+
 test('a use names its field, and only kinds that run pods have one', () => {
   const object = { apiVersion: 'v1', kind: 'Any', metadata: {}, ...template };
   expect([...podUses(resources.jobs.resource, object)]).toEqual([['podGroups', 'spec.template.spec.schedulingGroup']]);

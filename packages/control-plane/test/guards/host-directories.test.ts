@@ -11,6 +11,7 @@ import type { BackupContext } from '../../src/backup/backup-context.ts';
 import { requireHostAccess } from '../../src/backup/host-directory-access.ts';
 import {
   unfinishedGroup,
+  withDirectoryClaims,
   withOwnHostDirectories,
   withoutKeptDirectories,
 } from '../../src/backup/host-directory-copies.ts';
@@ -108,4 +109,14 @@ test.each([
   const saved = { objects: [podWith('/srv/data'), ...claims], volumes };
   const { objects } = withOwnHostDirectories(saved, { namespace: 'shop', into: 'trial', claim: undefined });
   expect(objects[0]).toEqual(podWith('/srv/data.copy-trial'));
+});
+
+test('a copy keeps each claim, and gets one further claim for a directory that several share', () => {
+  const hostDirectories = [{ path: '/srv/data', snapshot: 'directory', bytes: 7 }];
+  const volumes = ['a', 'b'].map((claim) => ({ claim, snapshot: claim, hostDirectories }) as unknown as SavedVolume);
+  expect(withDirectoryClaims({ objects: [], volumes }).volumes).toEqual([
+    { claim: 'a', snapshot: 'a' },
+    { claim: expect.stringMatching(/^directory-/), snapshot: 'directory', bytes: 7, directory: 'files' },
+    { claim: 'b', snapshot: 'b' },
+  ]);
 });
