@@ -17,7 +17,10 @@ export async function forgetFlags(scene: Scene): Promise<void> {
   const plain = onTerminal('PAYMENT_KEY=development berth stack deploy orders');
   await compareSite(scene, await operator.run(plain, team.colleague));
   const withoutProduction = onTerminal('berth stack deploy orders -c compose.yaml');
-  expectRefusal(await operator.attempt(withoutProduction, team.colleague), /would no longer be served/);
+  expectRefusal(
+    await operator.attempt(withoutProduction, team.colleague),
+    /- host orders\.test|would no longer be served/,
+  );
 }
 
 export async function deployStaleClone(scene: Scene): Promise<void> {
@@ -25,7 +28,10 @@ export async function deployStaleClone(scene: Scene): Promise<void> {
   await team.colleague.pull();
   project.edit({ version: scene.nextNumber() });
   await deploy(scene, { member: team.pipeline });
-  expectRefusal(await operator.attempt(onTerminal(deployCommand()), team.colleague), /pull or merge/);
+  expectRefusal(
+    await operator.attempt(onTerminal(deployCommand()), team.colleague),
+    /is older than the commit|pull or merge/,
+  );
 }
 
 /** The last row of the history, once its release has ended. */
