@@ -106,7 +106,7 @@ function pluralOf(kind: string): string {
   return kind
     .toLowerCase()
     .replace(/(?<!a)y$/, 'ie')
-    .replace(/s$/, 'se')
+    .replace(/(s|ch)$/, '$1e')
     .concat('s');
 }
 
