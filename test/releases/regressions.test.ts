@@ -233,6 +233,14 @@ const cases: readonly (readonly [string, Partial<Setup>, ...Step[]])[] = [
     badMigration,
     { do: 'stopAndStart' },
   ],
+  [
+    'a stop completes a waiting release that removes a service',
+    { tool: 'stack', strategy: 'manualCanary', hasBackend: true },
+    { do: 'release', with: 'backend' },
+    { do: 'apply' },
+    { do: 'scale', replicas: 1 },
+    { do: 'stopStack', until: 'start' },
+  ],
 ];
 
 for (const [title, setup, ...steps] of cases)
