@@ -234,7 +234,7 @@ const cases: readonly (readonly [string, Partial<Setup>, ...Step[]])[] = [
     { do: 'stopAndStart' },
   ],
   [
-    'a stop completes a waiting release that removes a service',
+    'a stack is stopped while a release that removes a service waits',
     { tool: 'stack', strategy: 'manualCanary', hasBackend: true },
     { do: 'release', with: 'backend' },
     { do: 'apply' },

@@ -3,6 +3,7 @@ import { clusterHealth } from '@berth/api/health';
 import { expect, test } from 'vitest';
 import { cancelRelease, watchStack } from '../../packages/cli/src/stack/release-watch.ts';
 import { showStack } from '../../packages/cli/src/stack/stack-tables.ts';
+import { stopServices } from '../../packages/compose/src/services/stopped-services.ts';
 import { StackUser } from './stack-user.ts';
 
 const patient = { timeoutSeconds: 900 };
@@ -125,6 +126,26 @@ test('a cancel stops the migration, and the next deploy runs it again', async ()
   expect(problemsOf(user)).toEqual([expect.stringContaining('has failed: it was cancelled')]);
   user.cluster.runTimesMs.clear();
   expect([await user.deploy(shop('web:2', {}, 'migrate:2')), user.started]).toEqual([0, ['migrate:2', 'web:2']]);
+});
+
+test.each([
+  [['web'], ['migrate:2'], '1 served, 2 failed'],
+  [[], [], '1 served, 2 failed'],
+  [['mail'], ['migrate:2'], '1 served, 2 served'],
+])('a stop of %j during a migration leaves %j running, and the history is %s', async (names, migrating, history) => {
+  const user = await StackUser.open();
+  const version = (tag: number) => ({
+    services: { ...shop(`web:${tag}`, {}, `migrate:${tag}`).services, mail: { image: 'mail:1' } },
+  });
+  user.cluster.runTimesMs.set('migrate:2', 120_000);
+  await user.deploy(version(1));
+  await user.deploy(version(2), { timeoutSeconds: 10 });
+  await stopServices(user.context, names, { timeoutMs: 60_000 });
+  await user.cluster.world.runFor(5_000);
+  expect(user.running.filter((image) => image.startsWith('migrate'))).toEqual(migrating);
+  await user.cluster.world.runFor(180_000);
+  expect(await user.history()).toBe(history);
+  expect(await user.deploy(version(2), patient)).toBe(0);
 });
 
 test('a deploy that another one overtakes while it plans is planned again', async () => {

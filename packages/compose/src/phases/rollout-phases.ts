@@ -6,7 +6,7 @@ import { optionalSurgeAnnotation, startPeriodAnnotation } from '@berth/api/inter
 import { podCondition } from '@berth/api/stack';
 import { contentKey } from '../cluster/content-versions.ts';
 import { podProblem } from '../cluster/pod-problem.ts';
-import { serviceState } from '../cluster/service-state.ts';
+import { isStoppedService, serviceState } from '../cluster/service-state.ts';
 import { type LiveService, liveServices } from '../cluster/stack-view.ts';
 import { isIdle } from '../convert/idle-workloads.ts';
 import type { StackService } from '../convert/stack.ts';
@@ -79,7 +79,7 @@ async function untilSettled(
   }));
   const progress = new RolloutProgress(followed, isReverting ? [] : run.status.services);
   const deadlineMs = (parseTime(run.status.rolloutStartedAt ?? '') ?? 0) + (ports.timeoutSeconds ?? Infinity) * 1_000;
-  for (let first: Live | undefined; ; ) {
+  for (let first: Live | undefined, stopped: StackService | undefined; ; ) {
     const live = await liveServices(context, request.plan.services);
     first ??= live;
     for (const each of services) {
@@ -91,14 +91,21 @@ async function untilSettled(
           `Warning: no node has capacity for a further replica of ${each.name}, so an old one stops first`,
         );
     }
+    // Without replicas it would count as ready, although its new version has not been tried.
+    const untried = services.filter((each) =>
+      progress.reports.some(({ name, step }) => name === each.name && step !== 'ready'),
+    );
+    stopped ??= untried.find((each) => isStoppedIn(live, each) && !isStoppedIn(first, each));
     const nowMs = context.world.clock.wallMs();
     progress.advance(({ workload }) => live.get(workload.metadata.name ?? ''), nowMs);
     const { reports } = progress;
     const verdict = verdictOf(reports);
     const ending = { live, reports, services: shown(reports) };
+    const migration = migrations.find((each) => isRunning(live.get(nameOf(each))))?.name;
+    if (stopped !== undefined && migration === undefined)
+      return { ...ending, outcome: 'Cancelled', message: `${stopped.name} was stopped` };
     if (verdict !== undefined && verdict !== 'manualStep')
       return { ...ending, outcome: outcomes[verdict], message: failureOf(ending.services) };
-    const migration = migrations.find((each) => isRunning(live.get(nameOf(each))))?.name;
     const overdue = nowMs >= deadlineMs;
     const isFailing =
       reports.some(({ step }) => givenUp.has(step)) || services.some((each) => hasProblem(live.get(nameOf(each))));
@@ -112,6 +119,11 @@ async function untilSettled(
       progress.isTiming ? pollMs.timing : Math.min(pollMs.idle, overdue ? Infinity : deadlineMs - nowMs),
     );
   }
+}
+
+function isStoppedIn(live: Live | undefined, service: StackService): boolean {
+  const found = live?.get(nameOf(service));
+  return found !== undefined && isStoppedService(found.workload);
 }
 
 /** Whether an old replica stops because the new one cannot be scheduled beside it. */
@@ -134,7 +146,7 @@ function hasProblem(live: LiveService | undefined): boolean {
 
 /** Whether a Job has a running container, or is about to get one. */
 function isRunning(live: LiveService | undefined): boolean {
-  if (live === undefined) return false;
+  if (live === undefined || isStoppedService(live.workload)) return false;
   const { isCompleted, phase } = serviceState(live.workload, live.pods);
   if (isCompleted || phase === 'failed') return false;
   const containers = live.pods.flatMap(({ status }) => status?.containerStatuses ?? []);
