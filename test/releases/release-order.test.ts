@@ -142,7 +142,7 @@ test.each([
   await user.deploy(version(2), { timeoutSeconds: 10 });
   await stopServices(user.context, names, { timeoutMs: 60_000 });
   await user.cluster.world.runFor(5_000);
-  expect(user.running.filter((image) => image.startsWith('migrate'))).toEqual(migrating);
+  expect(user.running.filter((image) => image?.startsWith('migrate'))).toEqual(migrating);
   await user.cluster.world.runFor(180_000);
   expect(await user.history()).toBe(history);
   expect(await user.deploy(version(2), patient)).toBe(0);

@@ -98,6 +98,6 @@ test('only an allowed name can open the seal for its addresses', async () => {
   const openings = { proxies: [], allowed: { web: ['pay.example:443'] }, clusterAddresses: [] };
   enforcer.updateOpenings(new Map([['', openings]]));
   const client = enforcer.dnsClientAt('10.244.1.2');
-  expect(await client?.openerFor('pay.example')?.(['192.0.2.7'])).toEqual(['192.0.2.7']);
-  expect(client?.openerFor('mail.example')).toBeUndefined();
+  expect(await client?.openerFor?.('pay.example')?.(['192.0.2.7'])).toEqual(['192.0.2.7']);
+  expect(client?.openerFor?.('mail.example')).toBeUndefined();
 });
