@@ -284,12 +284,20 @@ test.each([
   expect(written.map(({ status }) => status.phase)).toEqual(expected);
 });
 
-const stackMove = (confirmed: boolean, status: object) => ({ spec: { stack: 'shop', mode: 'Failover', confirmed }, status });
+const stackMove = (confirmed: boolean, status: object) => ({
+  spec: { stack: 'shop', mode: 'Failover', confirmed },
+  status,
+});
 
 test.each<[string, State[string], string, readonly string[]]>([
   ['stackcopies', { status: { phase: 'Capturing' } }, 'the copy x was not finished', ['deleted']],
   ['stackcopies', { status: { phase: 'Passed' } }, '', []],
-  ['stackmoves', stackMove(true, { startedAt: 'earlier' }), 'the failover of the stack shop was not finished', ['Failed']],
+  [
+    'stackmoves',
+    stackMove(true, { startedAt: 'earlier' }),
+    'the failover of the stack shop was not finished',
+    ['Failed'],
+  ],
   ['stackmoves', stackMove(false, {}), '', ['deleted']],
   ['stackmoves', stackMove(true, { phase: 'Succeeded' }), '', []],
   ['storageconversions', {}, 'the conversion of the volumes of node x was not finished', ['deleted']],

@@ -321,9 +321,13 @@ describe('usual pages', () => {
   });
 
   test('can be asked for one route of a stack', async () => {
-    using node = new RecordingNode([loggedNamespace('shop', { stacks: { 'Ingress/web': 'shop', 'Ingress/api': 'shop' } })]);
+    using node = new RecordingNode([
+      loggedNamespace('shop', { stacks: { 'Ingress/web': 'shop', 'Ingress/api': 'shop' } }),
+    ]);
     node.send(...many(4, (at) => (at < 2 ? { path: '/web' } : { path: '/api', target: 'shop/Ingress/api/api' })));
-    expect((await node.ask({ view: 'pages', filter: { route: 'Ingress/api' } })).pages).toMatchObject([{ path: '/api' }]);
+    expect((await node.ask({ view: 'pages', filter: { route: 'Ingress/api' } })).pages).toMatchObject([
+      { path: '/api' },
+    ]);
   });
 
   test('have only the three most requested of the paths that differ in a number', async () => {
