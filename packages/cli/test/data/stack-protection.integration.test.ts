@@ -90,8 +90,9 @@ test('one node is named as the cause, and with a second one, volumes that are us
   const refused = await protect(shop);
   expect(refused).toMatch(/no node is in another zone.*berth server add.*exit 1$/s);
   for (const name of ['n2', 'n3']) await cluster.startNode(name);
-  const output = await protect(shop);
-  expect(output).toMatch(/uploads +standby copy on n[23], \S+ old, at most (?:1m|60s).*exit 0$/s);
+  expect(await protect(shop)).toMatch(/uploads +standby copy on n[23], \S+ old.*exit 0$/s);
+  // A claim keeps its allowance for the first copies of the others until its controller runs again.
+  await eventually(async () => expect((await protect(shop)).match(/ old, at most (?:1m|60s)$/gm)).toHaveLength(3));
   const standbys = [];
   for (const { metadata } of await claimsOf(shop))
     standbys.push(copyStateOf(await cluster.volumeOf(shop.name, metadata.name ?? '')).standby);
