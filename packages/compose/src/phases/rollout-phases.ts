@@ -92,10 +92,9 @@ async function untilSettled(
         );
     }
     // Without replicas it would count as ready, although its new version has not been tried.
-    const untried = services.filter((each) =>
-      progress.reports.some(({ name, step }) => name === each.name && step !== 'ready'),
-    );
-    stopped ??= untried.find((each) => isStoppedIn(live, each) && !isStoppedIn(first, each));
+    stopped ??= services
+      .filter((each) => isStoppedIn(live, each) && !isStoppedIn(first, each))
+      .find((each) => progress.reports.some(({ name, step }) => name === each.name && step !== 'ready'));
     const nowMs = context.world.clock.wallMs();
     progress.advance(({ workload }) => live.get(workload.metadata.name ?? ''), nowMs);
     const { reports } = progress;

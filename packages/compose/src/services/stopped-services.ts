@@ -44,13 +44,7 @@ export async function stopServices(
     const turn = left.filter((name) => !needed.includes(name)).flatMap((name) => live.get(name) ?? []);
     const stopping = turn.filter(({ workload }) => !hasFinished(workload));
     for (const service of stopping) await stop(context, service);
-    // The stop can complete a release that has waited, which then removes its former services.
-    await awaitEach(context, stopping.map(nameOf), {
-      deadlineMs,
-      state: 'stopped',
-      obstacleOf: remainingPod,
-      mayGo: true,
-    });
+    await awaitEach(context, stopping.map(nameOf), { deadlineMs, state: 'stopped', obstacleOf: remainingPod });
     left = left.filter((name) => needed.includes(name));
   }
 }
@@ -192,15 +186,13 @@ function unreadiness({ allPods, workload }: LiveService): Obstacle | undefined {
 interface Awaited {
   readonly deadlineMs: number;
   readonly state: string;
-  /** The removal of a service is no failure. */
-  readonly mayGo?: true;
   obstacleOf(service: LiveService): Obstacle | undefined;
 }
 
 async function awaitEach(
   context: DeployContext,
   names: readonly string[],
-  { deadlineMs, mayGo, obstacleOf, state }: Awaited,
+  { deadlineMs, obstacleOf, state }: Awaited,
 ): Promise<void> {
   const { clock, timers } = context.world;
   for (const left = new Set(names); left.size > 0; ) {
@@ -208,9 +200,9 @@ async function awaitEach(
     for (const name of left) {
       const service = live.get(name);
       const obstacle = service ? obstacleOf(service) : { note: 'it was deleted', isPermanent: true };
-      if (obstacle === undefined || (mayGo && service === undefined)) {
+      if (obstacle === undefined) {
         left.delete(name);
-        context.terminal.line(`${name} ${service ? state : 'was removed'}`);
+        context.terminal.line(`${name} ${state}`);
       } else if (obstacle.isPermanent || clock.wallMs() >= deadlineMs)
         throw new Error(`${name} is not ${state}: ${obstacle.note}`);
     }
