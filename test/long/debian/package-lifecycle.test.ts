@@ -173,6 +173,7 @@ test('the released package forms a cluster of two machines whose Ingress answers
     berth agent install --server https://${first.address}:6443 --token-file agent.token
     berth node add debian@${second.address} --package /srv/released.deb`);
   await apply(deployment(2), service, ingress);
+  await first.shell('berth stack env set notes MODE=production');
   await deployStack();
   await untilStackResolves();
   await untilAllAnswer(first, second);
