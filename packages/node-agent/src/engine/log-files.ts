@@ -44,8 +44,10 @@ export class LogFiles implements AsyncDisposable {
 
   /** With `follow`, later output is read too. Without a `world`, the caller must call `scan` to find new files. */
   static async open(path: string, { follow, world }: { follow: boolean; world?: World }): Promise<LogFiles> {
-    const log = new LogFiles(path, follow);
+    await using opening = new AsyncDisposableStack();
+    const log = opening.use(new LogFiles(path, follow));
     await log.#hold();
+    opening.move();
     if (follow) log.#timer = world?.timers.every(scanIntervalMs, () => void log.scan());
     return log;
   }

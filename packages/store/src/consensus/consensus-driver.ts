@@ -208,7 +208,7 @@ export class ConsensusDriver {
     this.#disk?.close();
     this.#administration.close();
     this.#transport.close();
-    await this.#snapshots.idle();
+    await this.#snapshots.close();
     // After a failed write, nothing more is written, not even the final watermark.
     if (!failed) await this.#writer.close();
     await this.#opened.promises.close();

@@ -60,28 +60,28 @@ export class IncomingSnapshot {
 
   /** Closes the finished file and returns its path. */
   async complete(snapshotId: number): Promise<string> {
-    await this.#close();
+    await this.close();
     return this.path(snapshotId);
   }
 
   async discard(snapshotId: number): Promise<void> {
     if (this.#file !== undefined && this.#file.snapshotId !== snapshotId) return;
-    await this.#close();
+    await this.close();
     await this.#clear();
+  }
+
+  async close(): Promise<void> {
+    await this.#file?.handle.close();
+    this.#file = undefined;
   }
 
   async #begin({ snapshotId, base }: SnapshotMeta): Promise<void> {
-    await this.#close();
+    await this.close();
     await this.#clear();
     const meta: PartialSnapshotMeta = { snapshotId, base: Buffer.from(encodeBase(base)).toString('base64') };
     const handle = await this.#disk.open(this.path(snapshotId), 'w+');
-    await this.#disk.writeFile(this.#metaPath, JSON.stringify(meta));
     this.#file = { snapshotId, handle, bytes: 0 };
-  }
-
-  async #close(): Promise<void> {
-    await this.#file?.handle.close();
-    this.#file = undefined;
+    await this.#disk.writeFile(this.#metaPath, JSON.stringify(meta));
   }
 
   async #clear(): Promise<void> {

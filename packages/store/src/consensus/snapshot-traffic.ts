@@ -49,8 +49,9 @@ export class SnapshotTraffic {
     }
   }
 
-  async idle(): Promise<void> {
+  async close(): Promise<void> {
     await this.#files;
+    await this.#incoming.close();
   }
 
   async #work(

@@ -66,9 +66,9 @@ export class FileImport implements SnapshotImport {
   }
 
   async #endFile(): Promise<void> {
+    await this.#settling;
     const file = this.#file;
     this.#file = undefined;
-    await this.#settling;
     if (file === undefined) return;
     this.#settling = this.#settle(file, this.#name);
     // Avoid an unhandled rejection: the next `await` gets the error.

@@ -47,7 +47,7 @@ export async function readSnapshot(
   pieces: AsyncIterable<Uint8Array>,
   visitor: SnapshotVisitor,
 ): Promise<SnapshotSummary> {
-  const input = new PieceReader(pieces);
+  await using input = new PieceReader(pieces);
   const head = await readHead(input);
   await visitor.head(head);
   let records = 0;
@@ -107,7 +107,8 @@ function readCount(bytes: Uint8Array): number {
 
 /** Reads only the header. */
 export async function readSnapshotHead(pieces: AsyncIterable<Uint8Array>): Promise<SnapshotHead> {
-  return await readHead(new PieceReader(pieces));
+  await using input = new PieceReader(pieces);
+  return await readHead(input);
 }
 
 async function readHead(input: PieceReader): Promise<SnapshotHead> {
@@ -131,7 +132,7 @@ const nothing = Buffer.alloc(0);
  * Reads exact byte counts from pieces of any size, and hashes what it reads. A piece is valid until the next one is
  * requested, and returned views until the next `gather`. Only data that spans pieces is copied.
  */
-class PieceReader {
+class PieceReader implements AsyncDisposable {
   readonly #pieces: AsyncIterator<Uint8Array>;
   readonly #hash = createHash('sha256');
   #piece: Buffer = nothing;
@@ -144,6 +145,11 @@ class PieceReader {
 
   constructor(pieces: AsyncIterable<Uint8Array>) {
     this.#pieces = pieces[Symbol.asyncIterator]();
+  }
+
+  /** Lets the source close its file if the reading ends early. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#pieces.return?.();
   }
 
   get position(): number {

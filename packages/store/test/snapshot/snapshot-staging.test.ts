@@ -1,8 +1,9 @@
-import { appendFile, mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises';
+import { appendFile, type FileHandle, mkdir, open, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { Replica } from '../../src/embedded/replica.ts';
 import { SnapshotStaging } from '../../src/embedded/snapshot-staging.ts';
+import { realDisk } from '../../src/host/disk.ts';
 import type { ImportedState } from '../../src/snapshot/snapshot-import.ts';
 import { fillState, keysInUse, sentFiles } from '../state-in-use.ts';
 import { testDirectory } from '../test-directory.ts';
@@ -66,6 +67,7 @@ test.each([
   expect(await member.staging.stage(member.complete(1), member.replica)).toMatchObject({ kind: 'snapshot-damaged' });
   await member.close();
   expect(await member.states()).toEqual([]);
+  expect(member.openFiles()).toEqual([]);
 });
 
 /** The parts of a member that receive a snapshot. */
@@ -74,11 +76,20 @@ class Member {
   readonly staging: SnapshotStaging;
   staged: ImportedState | undefined;
   readonly replica: Replica;
+  readonly #handles: FileHandle[] = [];
 
   constructor(path: string) {
     this.path = path;
-    this.staging = new SnapshotStaging(path, (damage) => {
+    const damaged = (damage: string): never => {
       throw new Error(damage);
+    };
+    this.staging = new SnapshotStaging(path, damaged, {
+      ...realDisk,
+      open: async (...args) => {
+        const handle = await open(...args);
+        this.#handles.push(handle);
+        return handle;
+      },
     });
     const stage: Replica['stage'] = (_directory, imported) => {
       this.staged = imported;
@@ -128,6 +139,11 @@ class Member {
       () => 0,
     );
     await appendFile(file, bytes.subarray(held, length));
+  }
+
+  /** Node.js ends the process when it collects the handle of a file that is still open. */
+  openFiles(): number[] {
+    return this.#handles.map(({ fd }) => fd).filter((fd) => fd !== -1);
   }
 
   async states(): Promise<string[]> {
