@@ -1,6 +1,6 @@
-# The Berth image contains the server, the agent and the CLI. It builds on any Debian-based image with Node 24.
+# The Berth image contains the server, the agent and the CLI. It builds on any Debian-based image with Node 26.
 # Set BASE_IMAGE to a local image on machines without registry access.
-ARG BASE_IMAGE=node:24-bookworm-slim
+ARG BASE_IMAGE=node:26-bookworm-slim
 
 FROM ${BASE_IMAGE} AS build
 WORKDIR /opt/berth

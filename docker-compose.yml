@@ -4,7 +4,7 @@
 #   KUBECONFIG=$PWD/kubeconfig kubectl get nodes -L topology.kubernetes.io/zone
 # To remove it completely (agents leave their pods running when they stop, so the cleanup service removes them):
 #   docker compose stop && docker compose run --rm cleanup && docker compose down --volumes
-# Without registry access, set BERTH_BASE_IMAGE to a local image with Node 24. BERTH_NETWORK sets the first three octets of the servers' network.
+# Without registry access, set BERTH_BASE_IMAGE to a local image with Node 26. BERTH_NETWORK sets the first three octets of the servers' network.
 
 x-berth: &berth # server-1 builds this image. No registry can exist below .invalid, which matters to Compose 1: it ignores pull_policy.
   image: berth.invalid/berth:local
@@ -43,7 +43,7 @@ services:
       context: .
       network: host
       args:
-        BASE_IMAGE: ${BERTH_BASE_IMAGE:-node:24-bookworm-slim}
+        BASE_IMAGE: ${BERTH_BASE_IMAGE:-node:26-bookworm-slim}
     command: server --name server-1 --data-dir /data --advertise-address ${BERTH_NETWORK:-10.90.0}.11 --region local --zone dc-1
     networks: { servers: { ipv4_address: "${BERTH_NETWORK:-10.90.0}.11" } }
     ports: ["127.0.0.1:6443:6443"]

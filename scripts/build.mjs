@@ -26,8 +26,8 @@ if (!existsSync(join(root, 'node_modules'))) {
     mkdirSync(place);
   }
 }
-// npm runs this script with the user's Node, which may be too old to strip types.
-if (Number.parseInt(process.versions.node, 10) < 24) {
+// npm runs this script with the user's Node, which may be too old for the sources.
+if (Number.parseInt(process.versions.node, 10) < 26) {
   run(join(root, pinnedNode, 'bin/node'), process.argv.slice(1));
   process.exit();
 }

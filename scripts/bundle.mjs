@@ -190,7 +190,7 @@ export async function writeBundle() {
     platform: 'node',
     external: absentModules,
     experimental: { attachDebugInfo: 'none' },
-    transform: { target: 'node24' },
+    transform: { target: 'node26' },
     plugins: [ownModules(late), libraries()],
     onLog(level, log) {
       if (level === 'warn' && log.code === 'UNRESOLVED_IMPORT') throw new Error(log.message);

@@ -73,7 +73,7 @@ const options = {
   input: { command: entryId },
   platform: 'node',
   experimental: { attachDebugInfo: 'none' },
-  transform: { target: 'node24' },
+  transform: { target: 'node26' },
   plugins: [checkoutModules, { name: 'own-imports', ...ownImports }],
   onLog(level, log) {
     if (level === 'warn' && log.code === 'UNRESOLVED_IMPORT') throw new Error(log.message);

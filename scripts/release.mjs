@@ -45,7 +45,7 @@ async function release(args) {
   // The bundle contains the installed libraries, so they must be those of the lock file.
   await ensurePackages();
   const directory = args[0] === undefined ? join(root, defaultDirectory) : resolve(args[0]);
-  if (Number.parseInt(process.versions.node, 10) < 24) return await runHere(node, [process.argv[1], directory]);
+  if (Number.parseInt(process.versions.node, 10) < 26) return await runHere(node, [process.argv[1], directory]);
   const { writeRelease } = await import('./release-steps.mjs');
   await writeRelease(directory);
   return 0;

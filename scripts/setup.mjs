@@ -21,7 +21,7 @@ import { confirm, step } from './terminal.mjs';
 
 export const root = fileURLToPath(new URL('..', import.meta.url));
 const nodePath = 'node_modules/.bin/node';
-/** The pinned Node 24 that runs everything of Berth. */
+/** The pinned Node 26 that runs everything of Berth. */
 export const node = join(root, nodePath);
 
 const isRoot = process.getuid?.() === 0;
@@ -34,16 +34,16 @@ const has = (command) => succeeds('sh', '-c', `command -v ${command} || ls /usr/
 /** The locked packages contain Node only for these platforms. Elsewhere, as on macOS, Berth uses the installed Node. */
 const hasPinnedNode = process.platform === 'linux' && ['x64', 'arm64'].includes(process.arch);
 
-/** Throws a clear error if this Node is too old for the setup. */
+/** Throws a clear error if this Node is too old for the setup. Pipelines written for 0.5.0 start it with Node 20 or 24. */
 function expectNode() {
   const major = Number(process.versions.node.split('.')[0]);
-  if (!hasPinnedNode && major < 24)
+  if (!hasPinnedNode && major < 26)
     throw new Error(
-      `on ${process.platform}/${process.arch}, Berth needs Node 24 or newer, but this is ${process.version}; upgrade Node`,
+      `on ${process.platform}/${process.arch}, Berth needs Node 26 or newer, but this is ${process.version}; upgrade Node`,
     );
   if (major < 20)
     throw new Error(
-      `Berth's setup needs Node 20 or newer, but this is ${process.version}; upgrade Node (the setup then installs its own Node 24)`,
+      `Berth's setup needs Node 20 or newer, but this is ${process.version}; upgrade Node (the setup then installs its own Node 26)`,
     );
 }
 

@@ -31,7 +31,7 @@ async function bundle(source: string): Promise<readonly [string, string]> {
     input: source,
     platform: 'node',
     external: isLibrary,
-    transform: { target: 'node24' },
+    transform: { target: 'node26' },
     write: false,
     plugins: [
       {

@@ -21,6 +21,8 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
+      - uses: actions/setup-node@v6
+        with: { node-version: 26 }
       - run: npm test
 
   system:
@@ -31,6 +33,8 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
+      - uses: actions/setup-node@v6
+        with: { node-version: 26 }
       - run: sudo env "PATH=$PATH" npm run test:system
 
   long:

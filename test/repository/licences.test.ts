@@ -12,7 +12,7 @@ const allowed: ReadonlySet<string> = new Set([
   'MIT',
   'MPL-2.0',
   'OFL-1.1',
-  'Python-2.0',
+  'PSF-2.0',
   'Unlicense',
 ]);
 

@@ -70,12 +70,12 @@ test('the launcher finds its directory through a chain of links, with a readlink
 test.each([
   ['Linux', 'x86_64', 'arm64', 'this package is for arm64, but the machine is x86_64'],
   ['Linux', 'aarch64', 'x64', 'this package is for x64, but the machine is aarch64'],
-  ['Darwin', 'arm64', 'x64', 'Node 24 or newer is required'],
+  ['Darwin', 'arm64', 'x64', 'Node 26 or newer is required'],
 ])('on %s %s with an old Node.js, a package for %s says what to install', (system, machine, bundled, message) => {
   const home = mkdtempSync(join(root, 'package-'));
   mkdirSync(join(home, `packages/node_modules/node-linux-${bundled}`), { recursive: true });
   copyFileSync(join(root, 'berth'), join(home, 'berth'));
-  writeFileSync(join(home, 'node'), '#!/bin/sh\necho v20.0.0\n', { mode: 0o755 });
+  writeFileSync(join(home, 'node'), '#!/bin/sh\necho v24.0.0\n', { mode: 0o755 });
   writeFileSync(join(home, 'uname'), `#!/bin/sh\n[ $1 = -s ] && echo ${system} || echo ${machine}\n`, { mode: 0o755 });
   const env = { PATH: `${home}:${process.env['PATH']}` };
   expect(spawnSync('sh', [join(home, 'berth'), 'get'], { env, encoding: 'utf8' })).toMatchObject({

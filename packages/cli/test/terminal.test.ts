@@ -16,7 +16,7 @@ function screen(options: {
   const output = Object.assign(new PassThrough(), { isTTY: options.isTTY, columns: options.columns ?? 80 });
   const errors = new PassThrough();
   const terminal = streamTerminal({ output, errors, env: options.env ?? {} });
-  return { terminal, text: () => String(output.read() ?? '') };
+  return { terminal, text: () => String(output.read(output.readableLength) ?? '') };
 }
 
 test('columns align, three spaces apart, colours not counted, no spaces at the end', () => {

@@ -33,7 +33,7 @@ function serve(socket: Socket): void {
   let prefaceLeft = preface.length;
   socket.on('error', () => socket.destroy());
   socket.write(settingsFrame([[settings.initialWindowSize, windowBytesMax]]));
-  socket.on('data', (chunk) => {
+  socket.on('data', (chunk: Buffer) => {
     const skipped = Math.min(prefaceLeft, chunk.length);
     prefaceLeft -= skipped;
     const answers = [...reader.read(chunk.subarray(skipped))].flatMap(answersTo);

@@ -23,7 +23,7 @@ const methods: ReadonlyMap<string, Method> = new Map([
  */
 export async function openKvServer(store: KvStore, address: string): Promise<void> {
   const server = createServer();
-  server.on('stream', (stream, headers) => {
+  server.on('stream', (stream: ServerHttp2Stream, headers) => {
     const method = methods.get(headers[':path'] ?? '');
     let received: Buffer | undefined;
     stream.on('error', () => undefined);

@@ -41,7 +41,7 @@ export class UnaryClient {
     const at = endpoint.lastIndexOf(':');
     this.#ca = endpoint;
     this.#socket = connect({ host: endpoint.slice(0, at), port: Number(endpoint.slice(at + 1)), noDelay: true });
-    this.#socket.on('data', (chunk) => this.#take(chunk));
+    this.#socket.on('data', (chunk: Buffer) => this.#take(chunk));
     this.#socket.on('error', (error) => this.#lose(error));
     this.#socket.on('close', () => this.#lose(new Error(`${endpoint} has closed the connection`)));
     const wanted = [

@@ -9,7 +9,7 @@ const packages = `systemd-sysv systemd-resolved libpam-systemd udev dbus kmod pr
   linux-image-cloud-amd64 tiny-initramfs apparmor busybox-static ca-certificates ufw firewalld`;
 /** What Berth's package needs besides. The machines have no way out, so apt finds these in a directory. */
 const dependencies =
-  'docker.io docker-cli nftables conntrack wireguard-tools wireguard-go iputils-arping haproxy restic rsync xfsprogs inotify-tools';
+  'docker.io docker-cli libatomic1 nftables conntrack wireguard-tools wireguard-go iputils-arping haproxy restic rsync xfsprogs inotify-tools';
 
 /** xfsprogs asks for a new initramfs, which cannot be built without a root device. So `update-tirfs` does nothing. */
 const build = `set -e

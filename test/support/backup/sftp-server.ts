@@ -45,6 +45,7 @@ export async function startSftpServer(root: string, host = '127.0.0.1'): Promise
   const relay = stack.use(
     await startRelay(host, () => {
       const { stdin, stdout } = spawn(program, [...args, '-i'], { stdio: ['pipe', 'pipe', 'ignore'] });
+      // @ts-expect-error Node accepts a pair of its own streams, but its declarations list only web streams.
       return Duplex.from({ readable: stdout, writable: stdin });
     }),
   );

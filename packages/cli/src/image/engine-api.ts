@@ -18,6 +18,7 @@ export class EngineApi extends Agent implements Disposable {
 
   override createConnection(): Duplex {
     const child = spawn('docker', ['system', 'dial-stdio'], { stdio: ['pipe', 'pipe', 'ignore'] });
+    // @ts-expect-error Node accepts a pair of its own streams, but its declarations list only web streams.
     const socket = Duplex.from({ readable: child.stdout, writable: child.stdin });
     child.on('error', (error) => socket.destroy(error));
     const ignored = (): Duplex => socket;

@@ -48,7 +48,7 @@ class WorkerLink {
     });
     this.#worker.once('online', () => setFlagsFromString('--initial-old-space-size=0'));
     this.#worker.on('message', receive);
-    this.#worker.on('error', (error) => failed(`the consensus thread failed: ${error.stack ?? error.message}`));
+    this.#worker.on('error', (error: Error) => failed(`the consensus thread failed: ${error.stack ?? error.message}`));
     this.#worker.on('exit', (code) => {
       this.#ended.resolve();
       if (!this.#stopping) failed(`the consensus thread exited with code ${code}`);

@@ -20,7 +20,7 @@ export class HeaderReader implements Disposable {
     this.#inflate.write(block, () => resolve());
     await promise;
     this.#inflate.off('error', reject);
-    return parse((this.#inflate.read() as Buffer | null) ?? Buffer.alloc(0));
+    return parse((this.#inflate.read(this.#inflate.readableLength) as Buffer | null) ?? Buffer.alloc(0));
   }
 
   [Symbol.dispose](): void {
