@@ -22,6 +22,8 @@ interface ReleasedObject {
 
 /** Controllers rewrite or delete these when the nodes of the old cluster do not connect. */
 const derivedKinds = ['Endpoints', 'EndpointSlice'];
+/** A server deletes these within a day of their creation, so they are looked up only in the store. */
+const expiringKinds = ['StackCopy', 'StackMove'];
 const caConfigMaps = ['kube-root-ca.crt', 'extension-apiserver-authentication'];
 /** The only release that did not encrypt Secrets. */
 const firstRelease = 'eb41f69';
@@ -40,7 +42,8 @@ export function fixtureChecks(fixture: string): void {
     // No key is in the repository, so a server cannot read encrypted Secrets, and therefore does not start to serve
     // custom resources, which include the Gateway API. These are looked up only in the store.
     const hasEncrypted = basename(fixture) !== firstRelease && objects.some(({ kind }) => kind === 'Secret');
-    const unservedKinds = hasEncrypted ? ['Secret', 'Widget', 'GatewayClass', 'Gateway', 'HTTPRoute'] : [];
+    const unreadableKinds = hasEncrypted ? ['Secret', 'Widget', 'GatewayClass', 'Gateway', 'HTTPRoute'] : [];
+    const unservedKinds = [...unreadableKinds, ...expiringKinds];
     const keys = await readStoppedMember(realWorld, join(dataDir, 'store'), (valuesIn) =>
       valuesIn({ from: '/', to: '0' }).map(({ key }) => key),
     );
