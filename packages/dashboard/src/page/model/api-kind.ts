@@ -13,42 +13,6 @@ export interface ApiKind {
   readonly subresources: readonly string[];
 }
 
-/** The response of aggregated discovery. The versions of a group are in order of preference. */
-export interface Discovery {
-  readonly items: readonly {
-    readonly metadata?: { readonly name?: string };
-    readonly versions?: readonly { readonly version: string; readonly resources?: readonly DiscoveredResource[] }[];
-  }[];
-}
-
-interface DiscoveredResource {
-  readonly resource: string;
-  readonly responseKind?: { readonly kind?: string };
-  readonly scope: string;
-  readonly verbs?: readonly string[];
-  readonly shortNames?: readonly string[];
-  readonly subresources?: readonly { readonly subresource: string }[];
-}
-
-export function kindsOfDiscovery({ items }: Discovery): readonly ApiKind[] {
-  const kinds = new Map<string, ApiKind>();
-  for (const { metadata, versions = [] } of items) {
-    const group = metadata?.name ?? '';
-    for (const { resources = [], version } of versions)
-      for (const { resource, responseKind, scope, shortNames = [], subresources = [], verbs = [] } of resources) {
-        const id = group === '' ? resource : `${resource}.${group}`;
-        if (kinds.has(id) || responseKind?.kind === undefined) continue;
-        kinds.set(id, {
-          ...{ id, group, version, resource, verbs, shortNames },
-          kind: responseKind.kind,
-          isNamespaced: scope === 'Namespaced',
-          subresources: subresources.map(({ subresource }) => subresource),
-        });
-      }
-  }
-  return [...kinds.values()];
-}
-
 /** The kind of an object or of a reference to one, whichever version it names. */
 export function findKind(
   kinds: readonly ApiKind[],

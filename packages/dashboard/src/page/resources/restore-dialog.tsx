@@ -3,7 +3,7 @@ import { type ReactElement, useEffect, useState } from 'react';
 import { applyRestore, planRestore } from '../cluster/restore.ts';
 import { comparedYaml, isSecret } from '../model/object-yaml.ts';
 import { Dialog } from '../shell/dialog.tsx';
-import { timeText } from '../timeline/change-summary.tsx';
+import { timeText } from '../timeline/clock-time.ts';
 import { Checkbox } from './detail-parts.tsx';
 import { TextDiff } from './text-diff.tsx';
 

@@ -12,6 +12,7 @@ import { useCan } from '../cluster/permissions.ts';
 import { ActionButton } from '../shell/action-button.tsx';
 import { onDemand } from '../shell/on-demand.tsx';
 import { Wide } from '../shell/wide.tsx';
+import '../style/rollout-detail.css';
 
 const RevisionPanel = onDemand('the graphs', async () => (await import('../graphs/history-panels.tsx')).RevisionPanel);
 

@@ -2,6 +2,7 @@ import type { ReactElement } from 'react';
 import type { Replica } from '../model/applications.ts';
 import type { Rollout } from '../model/rollouts.ts';
 import { Mark } from '../shell/mark.tsx';
+import '../style/rollout-detail.css';
 
 /** Shows old and new replicas side by side while old ones remain. */
 export function ReplicaComparison({

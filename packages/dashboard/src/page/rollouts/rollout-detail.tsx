@@ -7,9 +7,10 @@ import { type Revision, type Rollout, stateTexts } from '../model/rollouts.ts';
 import { ActionButton } from '../shell/action-button.tsx';
 import { FieldChanges } from '../shell/field-changes.tsx';
 import type { Routing } from '../shell/routing.ts';
-import { withClockTimes } from '../timeline/change-summary.tsx';
+import { withClockTimes } from '../timeline/clock-time.ts';
 import { CanaryPanel } from './canary-panel.tsx';
 import { ReplicaComparison } from './replica-comparison.tsx';
+import '../style/rollout-detail.css';
 
 /** One rollout with its old and new replicas, what it is waiting for, and rollback actions. */
 export function RolloutDetail({

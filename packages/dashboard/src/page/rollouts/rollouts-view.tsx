@@ -5,7 +5,7 @@ import { useObjects, useObjectsAt, useViewing } from '../cluster/viewing.ts';
 import { type Rollout, rolloutsOf, stateTexts } from '../model/rollouts.ts';
 import { Empty, noticeOf } from '../shell/notice.tsx';
 import type { Routing } from '../shell/routing.ts';
-import { withClockTimes } from '../timeline/change-summary.tsx';
+import { withClockTimes } from '../timeline/clock-time.ts';
 import { ReplicaComparison } from './replica-comparison.tsx';
 import { RolloutDetail } from './rollout-detail.tsx';
 

@@ -1,6 +1,7 @@
 import { type ChangeRecord, type FieldDifference, requestsDeletion } from '@berth/api';
 import type { ReactElement } from 'react';
 import { FieldChanges } from '../shell/field-changes.tsx';
+import { timeText } from './clock-time.ts';
 
 const reportedMax = 3;
 
@@ -35,22 +36,6 @@ export function ChangeSummary({ change }: { readonly change: ChangeRecord }): Re
 function withoutJson(difference: FieldDifference): FieldDifference {
   const { after = '', before = '', field } = difference;
   return [before, after].some((value) => /^[[{…]/.test(value)) ? { field } : difference;
-}
-
-const clock = new Intl.DateTimeFormat(undefined, {
-  hour: '2-digit',
-  minute: '2-digit',
-  second: '2-digit',
-  hourCycle: 'h23',
-});
-
-export function timeText(time: string | number): string {
-  return clock.format(new Date(time));
-}
-
-/** Replaces the RFC 3339 times in controller messages, such as `2026-03-29T02:13:00Z`, with local times. */
-export function withClockTimes(text: string): string {
-  return text.replaceAll(/\b\d{4}-\d\d-\d\dT[\d:.]+Z/g, timeText);
 }
 
 /** `jane`, `the deployment controller`, `node node-1`. */

@@ -3,7 +3,7 @@ import { type ReactElement, useEffect, useMemo, useRef, useState } from 'react';
 import { useApiQuery } from '../cluster/use-api-query.ts';
 import { useViewing } from '../cluster/viewing.ts';
 import type { ChangeList } from '../model/change.ts';
-import { timeText } from './change-summary.tsx';
+import { timeText } from './clock-time.ts';
 
 const spans = [
   { minutes: 15, text: '15 min' },

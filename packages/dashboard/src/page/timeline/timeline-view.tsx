@@ -3,7 +3,8 @@ import { type ReactElement, useMemo, useState } from 'react';
 import { type ChangeGroup, groupByCause } from '../model/change.ts';
 import { Empty, Loading } from '../shell/notice.tsx';
 import type { Routing } from '../shell/routing.ts';
-import { ChangeSummary, timeText } from './change-summary.tsx';
+import { ChangeSummary } from './change-summary.tsx';
+import { timeText } from './clock-time.ts';
 import { useChanges } from './use-changes.ts';
 
 /** Lists all changes with their causes, up to the selected time. */
