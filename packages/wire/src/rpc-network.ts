@@ -1,3 +1,4 @@
+import { isIP } from 'node:net';
 import {
   ChannelCredentials,
   type ChannelOptions,
@@ -63,6 +64,7 @@ class KeepAliveCredentials extends ChannelCredentials {
     ...args: Parameters<ChannelCredentials['_createSecureConnector']>
   ): experimental.SecureConnector {
     const connector = this.#inner._createSecureConnector(...args);
+    omitAddressAsServerName(connector);
     return {
       connect: (socket) => connector.connect(socket.setKeepAlive(true, tcpKeepAliveMs)),
       waitForReady: () => connector.waitForReady(),
@@ -70,6 +72,12 @@ class KeepAliveCredentials extends ChannelCredentials {
       destroy: () => connector.destroy(),
     };
   }
+}
+
+/** grpc-js sends an IP address as the TLS server name, which Node.js refuses. Without a name, it verifies the address. */
+function omitAddressAsServerName(connector: experimental.SecureConnector): void {
+  const { connectionOptions } = connector as { readonly connectionOptions?: { servername?: string } };
+  if (isIP(connectionOptions?.servername ?? '') !== 0) delete connectionOptions?.servername;
 }
 
 export const grpcNetwork: RpcNetwork = {

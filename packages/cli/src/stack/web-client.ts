@@ -1,6 +1,7 @@
 import { lookup } from 'node:dns/promises';
 import { request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
+import { isIP } from 'node:net';
 import { TLSSocket } from 'node:tls';
 
 export type WebResponse =
@@ -32,7 +33,7 @@ export const webClient: WebClient = {
       let isConnected = false;
       const request = (url.protocol === 'https:' ? httpsRequest : httpRequest)(url, {
         hostname: address,
-        servername: url.hostname,
+        servername: isIP(url.hostname) === 0 ? url.hostname : '',
         headers: { host: url.host, 'user-agent': 'berth' },
         agent: false,
         timeout: connectSeconds * 1_000,

@@ -106,20 +106,22 @@ test('every certificate of a bundle is trusted: a root, an intermediate, or that
 test('the CA bundle for etcd is handled the same way', async () => {
   const server = new GrpcServer();
   onTestFinished(() => server.forceShutdown());
-  const key = KeyObject.from(leaf.privateKey).export({ type: 'pkcs8', format: 'pem' });
-  const presented = ServerCredentials.createSsl(null, [
-    { cert_chain: Buffer.from(leaf.pem), private_key: Buffer.from(key) },
-  ]);
-  const port = await promisify(server.bindAsync.bind(server))('127.0.0.1:0', presented);
-  const call = (ca: string): Promise<unknown> => {
+  const call = async (ca: string, { pem, privateKey }: Issued = leaf): Promise<unknown> => {
+    const key = KeyObject.from(privateKey).export({ type: 'pkcs8', format: 'pem' });
+    const presented = ServerCredentials.createSsl(null, [
+      { cert_chain: Buffer.from(pem), private_key: Buffer.from(key) },
+    ]);
+    const port = await promisify(server.bindAsync.bind(server))('127.0.0.1:0', presented);
     const client = new Client(`127.0.0.1:${port}`, etcdCredentials({ ca }), etcdChannelOptions);
     onTestFinished(() => client.close());
-    return new Promise((resolve) =>
+    return await new Promise((resolve) =>
       client.makeUnaryRequest('/a/b', Buffer.from, String, '', (error) => resolve(error?.code)),
     );
   };
   expect(await call(intermediate.pem)).toBe(status.UNIMPLEMENTED);
   expect(await call(root.pem)).toBe(status.UNAVAILABLE);
+  const ofOtherAddress = await issue('CN=other', { by: intermediate, address: '127.0.0.2' });
+  expect(await call(intermediate.pem, ofOtherAddress)).toBe(status.UNAVAILABLE);
 });
 
 test('entries of a bundle that are not certificates are skipped', async () => {
