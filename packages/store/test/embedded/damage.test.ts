@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { randomCases } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import fc from 'fast-check';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { realDisk } from '../../src/host/disk.ts';
 import { prefixRange, type Revision, revision, type StoreError } from '../../src/index.ts';
 import { closeStopped, openStopped, replay } from '../../src/recovery/stopped-member.ts';
@@ -28,7 +28,7 @@ beforeAll(async () => {
   last = await write(90, 140);
   stopped = join(scratch, 'stopped');
   killed = join(scratch, 'killed');
-  await cp(cluster.optionsOf(0).dataDirectory, killed, { recursive: true });
+  await vi.waitUntil(() => copyUnchanged(cluster.optionsOf(0).dataDirectory, killed), { timeout: 60_000 });
   await cluster.stop(0);
   await cp(cluster.optionsOf(0).dataDirectory, stopped, { recursive: true });
 });
@@ -37,6 +37,17 @@ afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
   await rm(scratch, { recursive: true, force: true });
 });
+
+/** False if LevelDB has replaced a file during the copy, which no killed process would leave. */
+async function copyUnchanged(source: string, target: string): Promise<boolean> {
+  const names = async (): Promise<string> => (await readdir(source, { recursive: true })).sort().join();
+  await rm(target, { recursive: true, force: true });
+  const before = await names();
+  await cp(source, target, { recursive: true }).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT') throw error;
+  });
+  return (await names()) === before;
+}
 
 const runs = randomCases(40);
 /** Grows with the number of runs. */
