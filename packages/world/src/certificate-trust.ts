@@ -2,12 +2,12 @@ import { X509Certificate } from 'node:crypto';
 import {
   type ConnectionOptions,
   checkServerIdentity,
-  connect,
   createSecureContext,
   getCACertificates,
   type SecureContext,
   type TLSSocket,
 } from 'node:tls';
+import { connectTls } from './tls-connection.ts';
 
 /** All values are PEM. */
 export interface TrustSettings {
@@ -38,7 +38,7 @@ export class CertificateTrust {
     // Only these options are passed on: a resumed session would skip the check of the name.
     const { host, port, servername, socket } = options;
     const place = { host, port, servername, socket } as ConnectionOptions;
-    const secured = connect({ ...place, secureContext: this.secureContext, rejectUnauthorized: false });
+    const secured = connectTls({ ...place, secureContext: this.secureContext, rejectUnauthorized: false });
     secured.once('secureConnect', () => {
       const error = secured.authorized
         ? undefined

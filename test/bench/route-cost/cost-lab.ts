@@ -3,10 +3,9 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { Agent } from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect } from 'node:tls';
 import { type ProxySectionEntry, proxySection } from '@berth/api';
 import { freePorts } from '@berth/testing';
-import { realWorld } from '@berth/world';
+import { connectTls, realWorld } from '@berth/world';
 import { EarlierServerState } from '../../../packages/node-agent/src/earlier-releases/earlier-servers.ts';
 import { silentLog } from '../../../packages/node-agent/src/logging/log.ts';
 import { NodeSections } from '../../../packages/node-agent/src/session/node-sections.ts';
@@ -147,7 +146,7 @@ export class CostLab {
       );
     const servername = hostOf(input, 0, 0).replace('*', 'a');
     const createConnection = () =>
-      connect({ host: '127.0.0.1', port: lab.tlsPort, servername, rejectUnauthorized: false });
+      connectTls({ host: '127.0.0.1', port: lab.tlsPort, servername, rejectUnauthorized: false });
     let peakMs = 0;
     for (const { path, ...options } of [...teamRequests(input), { path: '/', agent: undefined, createConnection }]) {
       const timesMs: number[] = [];

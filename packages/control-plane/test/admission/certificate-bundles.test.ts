@@ -5,7 +5,7 @@ import { execFile } from 'node:child_process';
 import { KeyObject, type webcrypto } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { createServer as createProxy } from 'node:http';
+import { createServer as createProxy, request } from 'node:http';
 import { createServer } from 'node:https';
 import { type AddressInfo, connect, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -13,7 +13,8 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
-import { realWorld } from '@berth/world';
+import { Worker } from 'node:worker_threads';
+import { CertificateTrust, realWorld } from '@berth/world';
 import { Client, Server as GrpcServer, ServerCredentials, status } from '@grpc/grpc-js';
 import * as x509 from '@peculiar/x509';
 import { expect, onTestFinished, test } from 'vitest';
@@ -101,6 +102,27 @@ test('every certificate of a bundle is trusted: a root, an intermediate, or that
   expect(await outcome({ ...leaf, pem: leaf.pem + intermediate.pem }, root.pem)).toBe('trusted');
   expect(await outcome(leaf, intermediate.pem)).toBe('trusted');
   expect(await outcome(leaf, leaf.pem)).toBe('trusted');
+});
+
+/** It runs in a thread of its own, and sets `replied` when it has written its part of the handshake. */
+const threadServer = `
+const { parentPort, workerData: { cert, key, replied } } = process.getBuiltinModule('node:worker_threads');
+const server = process.getBuiltinModule('node:https').createServer({ cert, key }, (_, response) => response.end('hello'));
+server.once('keylog', () => setImmediate(() => { Atomics.store(replied, 0, 1); Atomics.notify(replied, 0); }));
+server.listen(0, '127.0.0.1', () => parentPort.postMessage(server.address().port));`;
+
+test('a request succeeds although the server has replied to the handshake before the request is made', async () => {
+  const replied = new Int32Array(new SharedArrayBuffer(4));
+  const key = KeyObject.from(leaf.privateKey).export({ type: 'pkcs8', format: 'pem' });
+  const worker = new Worker(threadServer, { eval: true, execArgv: [], workerData: { cert: leaf.pem, key, replied } });
+  onTestFinished(async () => void (await worker.terminate()));
+  const [port] = await once(worker, 'message');
+  const plain = connect(port, '127.0.0.1');
+  await once(plain, 'connect');
+  const socket = new CertificateTrust({ ca: intermediate.pem }).connect({ socket: plain, servername: 'hook.test' });
+  expect(Atomics.wait(replied, 0, 0, 60_000)).not.toBe('timed-out');
+  const [response] = await once(request({ createConnection: () => socket }).end(), 'response');
+  expect(await text(response)).toBe('hello');
 });
 
 test('the CA bundle for etcd is handled the same way', async () => {

@@ -3,10 +3,11 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { connect, type Socket } from 'node:net';
-import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
+import { createServer as createTlsServer } from 'node:tls';
 import type { RouteAffinity } from '@berth/api';
 import { sectionEntry } from '@berth/proxy';
 import { freePorts } from '@berth/testing';
+import { connectTls } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
   type Entries,

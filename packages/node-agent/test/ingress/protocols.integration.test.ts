@@ -6,9 +6,10 @@ import { connect as connectHttp2 } from 'node:http2';
 import { createServer as createHttpsServer } from 'node:https';
 import { connect as connectTcp, createServer as createTcpServer } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { connect, createServer as createTlsServer, type TLSSocket } from 'node:tls';
+import { createServer as createTlsServer, type TLSSocket } from 'node:tls';
 import { promisify } from 'node:util';
 import type { ProxyTlsHost } from '@berth/api';
+import { connectTls } from '@berth/world';
 import { Client, credentials, Server, ServerCredentials, type ServerWritableStream, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
@@ -35,7 +36,7 @@ const tlsHost = (name: string, more: Partial<ProxyTlsHost>): Entries => ({
 });
 
 async function handshake(servername: string, protocol = 'http/1.1'): Promise<TLSSocket> {
-  const socket = connect({
+  const socket = connectTls({
     host: '127.0.0.1',
     port: lab.tlsPort,
     servername,

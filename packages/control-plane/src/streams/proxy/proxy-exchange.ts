@@ -5,7 +5,8 @@ import {
   request as openRequest,
 } from 'node:http';
 import type { Duplex, Readable } from 'node:stream';
-import { type ConnectionOptions, connect as openTls } from 'node:tls';
+import type { ConnectionOptions } from 'node:tls';
+import { connectTls } from '@berth/world';
 import { withoutSession } from '../../http/session-cookie.ts';
 
 export interface ProxiedRequest {
@@ -48,7 +49,7 @@ export function unverified(connection: Duplex): Duplex {
 
 /** Starts TLS over a connection and propagates the connection's errors. */
 export function secured(connection: Duplex, options: ConnectionOptions): Duplex {
-  const socket = openTls({ ...options, socket: connection });
+  const socket = connectTls({ ...options, socket: connection });
   connection.on('error', (error) => socket.destroy(error));
   return socket;
 }
