@@ -29,7 +29,6 @@ export { onSharedTick } from './shared-tick.ts';
 export { responseTimeout, StallDetector } from './stall-detector.ts';
 export { realThread, runInTurns } from './thread-control.ts';
 export type { Timers } from './timers.ts';
-export { connectTls } from './tls-connection.ts';
 export { timersOver, VirtualWorld, type VirtualWorldOptions } from './virtual-world.ts';
 export { failureText, KeyedWorkStatus, type WorkOptions, WorkStatus } from './work-status.ts';
 export type { WorkName } from './work-table.ts';

@@ -6,7 +6,7 @@ import { networkSettingsKey, resources } from '@berth/api';
 import { routeTable } from '@berth/controllers';
 import { sectionEntry } from '@berth/proxy';
 import { freePorts, until } from '@berth/testing';
-import { connectTls } from '@berth/world';
+import { connectTls } from '@berth/world/internal';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { certificatePem, tlsData } from '../../../../test/support/controllers/test-certificate.ts';
 import { type Entries, ProxyLab } from '../../../../test/support/node-agent/proxy-lab.ts';

@@ -1,4 +1,5 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { FakeWorld } from '@berth/testing';
@@ -19,7 +20,8 @@ let directory: string;
 beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), 'berth-images-'));
 });
-afterEach(() => rmSync(directory, { recursive: true, force: true }));
+// The record of used images may still be written.
+afterEach(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
 
 /** Pods have used `old`, then `middle`, then `new`. Each takes 10% of a disk that is otherwise 60% full. */
 async function nodeWithImages(change: Partial<ImageCleanerOptions> = {}) {

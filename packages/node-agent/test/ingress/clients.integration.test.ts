@@ -7,7 +7,7 @@ import { createServer as createTlsServer } from 'node:tls';
 import type { RouteAffinity } from '@berth/api';
 import { sectionEntry } from '@berth/proxy';
 import { freePorts } from '@berth/testing';
-import { connectTls } from '@berth/world';
+import { connectTls } from '@berth/world/internal';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
   type Entries,

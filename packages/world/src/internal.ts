@@ -1,0 +1,1 @@
+export { connectTls } from './tls-connection.ts';
