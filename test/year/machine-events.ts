@@ -25,8 +25,7 @@ export async function freeDisk(scene: Scene): Promise<void> {
   // It fails after it has allocated all free blocks.
   await attempt('fallocate', ['--length', `${diskMiB}MiB`, dumpPath(scene)]);
   await within(20_000, signal, () => load.recent(1_000).find(hasFailed));
-  rmSync(dumpPath(scene));
-  await awaitRecovery(scene);
+  await removeDump(scene);
   await release(scene);
 }
 
@@ -44,12 +43,17 @@ export async function fillDiskBesidePreview(scene: Scene): Promise<string> {
 
 /** The next push takes new data. */
 export async function freeDiskForPreview(scene: Scene, name: string): Promise<void> {
+  await removeDump(scene);
+  await removePreview(scene, await startPreview(scene, name));
+}
+
+/** The node reports its free space only every few seconds. Until then, it gets no rehearsal and no preview. */
+async function removeDump(scene: Scene): Promise<void> {
   rmSync(dumpPath(scene));
-  // The node reports its free space only every few seconds.
-  const hasSpace = async () => /GiB free/.test((await scene.operator.attempt('berth status')).output) || undefined;
+  const status = async () => (await scene.operator.attempt('berth status')).output;
+  const hasSpace = async () => /machine-1: .* GiB free/.test(await status()) || undefined;
   await within(recoveryMsMax, scene.signal, hasSpace, 2_000);
   await awaitRecovery(scene);
-  await removePreview(scene, await startPreview(scene, name));
 }
 
 export async function reboot(scene: Scene): Promise<void> {
