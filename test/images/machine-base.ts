@@ -66,7 +66,8 @@ export async function makeMachineBase(name: string): Promise<void> {
     addNativeLibraries(files);
     addNpm(files);
     files.set('/bin/busybox', pathOf('busybox'));
-    if (existsSync(certificates)) files.set(certificates, certificates);
+    // The cache lists the libraries that are outside the loader's default directories.
+    for (const file of [certificates, '/etc/ld.so.cache']) if (existsSync(file)) files.set(file, file);
     for (const [at, source] of files) copy(source, join(directory, 'files', at));
     for (const applet of applets) link('busybox', join(directory, 'files/bin', applet));
     link('/usr/bin/bash', join(directory, 'files/bin/sh'));

@@ -14,7 +14,7 @@ mkdir -p bin etc owned run seeded tmp var www
 cp /bin/busybox bin
 for name in $(bin/busybox --list); do [ -e bin/$name ] || ln -s busybox bin/$name; done
 cp "$1" bin/node
-cp -L --parents $(ldd "$1" | grep -o '[[:space:]]/[^ ]*') .
+cp -L --parents /etc/ld.so.cache $(ldd "$1" | grep -o '[[:space:]]/[^ ]*') .
 printf 'root:x:0:0::/:/bin/sh\napp:x:1000:1000::/owned:/bin/sh\n' >etc/passwd
 printf 'root:x:0:\napp:x:1000:\nmedia:x:2000:app\n' >etc/group
 ln -s /run var/run

@@ -40,7 +40,7 @@ done
 cp /bin/busybox root/bin/; ln -s busybox root/bin/sh; cp /etc/protocols root/etc/
 for program in ${programs.join(' ')}; do
   cp "$(command -v $program)" root/usr/bin/
-  cp -L --parents $(ldd "$(command -v $program)" | grep -o '/[^ ]*') root
+  cp -L --parents /etc/ld.so.cache $(ldd "$(command -v $program)" | grep -o '/[^ ]*') root
 done
 printf %s "$INIT" >root/init; chmod +x root/init
 (cd root && find . | busybox cpio -o -H newc) >initramfs 2>/dev/null

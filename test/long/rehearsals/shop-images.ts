@@ -10,7 +10,7 @@ const others = ['mariadbd', 'mariadb', 'mariadb-install-db', 'my_print_defaults'
 
 const assembly = `
 files="$* $(for name in ${others.join(' ')}; do PATH=$PATH:/usr/sbin:/usr/libexec command -v $name; done)"
-cp -L --parents $files $(ldd $files 2>/dev/null | grep -o '[[:space:]]/[^ ]*' | sort -u) .
+cp -L --parents /etc/ld.so.cache $files $(ldd $files 2>/dev/null | grep -o '[[:space:]]/[^ ]*' | sort -u) .
 for shared in /usr/share/postgresql* /usr/share/pgsql /usr/share/mysql /usr/share/mariadb; do [ ! -d $shared ] || cp -r --parents $shared .; done
 mkdir -p bin etc tmp run/mysqld usr/share/zoneinfo var/lib/postgresql
 cp /bin/busybox bin

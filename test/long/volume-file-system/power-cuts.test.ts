@@ -36,7 +36,7 @@ ${serialShell}`;
 const buildDisks = `mkdir -p upper/opt/pg/tmp upper/opt/pg/data upper/opt/pg/dev upper/opt/pg/bin upper/opt/pg/etc work merged
 cp "$NODE" upper/opt/node; cp agent.mjs upper/opt/; install init upper/init
 (cd upper/opt/pg
-cp -L --parents "$@" $(ldd "$@" | grep -o '[[:space:]]/[^ ]*' | sort -u) .
+cp -L --parents /etc/ld.so.cache "$@" $(ldd "$@" | grep -o '[[:space:]]/[^ ]*' | sort -u) .
 for shared in /usr/share/postgresql* /usr/share/pgsql; do [ ! -d $shared ] || cp -r --parents $shared .; done
 mkdir -p usr/share/zoneinfo; cp /bin/busybox bin/sh; echo postgres:x:999:999::/tmp:/bin/sh >etc/passwd; chmod -R a+rX .)
 mount -t overlay -o "lowerdir=$ROOT,upperdir=upper,workdir=work" overlay merged

@@ -29,7 +29,7 @@ wait $server
 `;
 
 const assembly = `
-cp -L --parents "$@" $(ldd "$@" | grep -o '[[:space:]]/[^ ]*' | sort -u) .
+cp -L --parents /etc/ld.so.cache "$@" $(ldd "$@" | grep -o '[[:space:]]/[^ ]*' | sort -u) .
 for shared in /usr/share/postgresql* /usr/share/pgsql; do [ ! -d $shared ] || cp -r --parents $shared .; done
 mkdir -p bin etc tmp usr/share/zoneinfo
 cp /bin/busybox bin

@@ -1,7 +1,10 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import type { ImageFile } from '@berth/node-agent';
+
+/** Only this file tells the loader about libraries outside its default directories, such as those of a newer GCC. */
+const loaderCache = '/etc/ld.so.cache';
 
 /**
  * The root file system of an image that runs Node programs: the pinned Node binary, its shared libraries and the
@@ -14,6 +17,9 @@ export async function nodeImageFiles(application: Readonly<Record<string, string
     ...['app/', 'bin/', 'etc/'].map((name) => ({ name, mode: 0o755 })),
     { name: 'tmp/', mode: 0o1777 },
     { name: 'etc/passwd', mode: 0o644, content: users },
+    ...(existsSync(loaderCache)
+      ? [{ name: loaderCache.slice(1), mode: 0o644, content: await readFile(loaderCache) }]
+      : []),
     ...Object.entries(application).map(([name, content]) => ({ name: `app/${name}`, mode: 0o644, content })),
     ...(await Promise.all(linkedLibraries().map((path) => program(path, path.slice(1))))),
     await program(process.execPath, 'bin/node'),
