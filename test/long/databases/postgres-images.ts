@@ -33,7 +33,7 @@ image=$0 prefix=$1 volume=$2 data=$3 old=$4
 programs="$(command -v bash sed | xargs realpath)"
 libraries=$(ldd $programs $old/bin/* $prefix/bin/postgres $prefix/bin/psql 2>/dev/null | grep -o '[[:space:]]/[^ ]*' | sort -u)
 cp -a --parents $prefix .
-cp -Ln --parents $programs $libraries . || true
+cp -Ln --parents /etc/ld.so.cache $programs $libraries . || true
 cp -rL --parents /usr/share/postgresql /usr/share/zoneinfo/UTC .
 rm -rf ./$prefix/lib/bitcode ./$prefix/lib/llvmjit* ./$prefix/include
 mkdir -p bin etc tmp var/run/postgresql ./$volume
