@@ -8,9 +8,9 @@ COPY package.json package-lock.json tsconfig.json berth LICENSE CHANGELOG.md GLO
 COPY docs docs
 COPY packages packages
 COPY scripts scripts
-# The optional dependencies of the command are Node.js, which the base image has. The root package brings rolldown.
+# The optional dependencies of the command are Node.js, which the base image has. The dashboard's Vite brings rolldown.
 RUN npm pkg delete optionalDependencies --workspace packages/cli \
-  && npm ci --workspace packages/cli --workspace packages/dashboard --include-workspace-root --ignore-scripts --no-audit --no-fund \
+  && npm ci --workspace packages/cli --workspace packages/dashboard --ignore-scripts --no-audit --no-fund \
   && node scripts/build.mjs --image /opt/built && rm -rf node_modules /root/.npm
 
 FROM ${BASE_IMAGE}

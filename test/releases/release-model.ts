@@ -1,7 +1,7 @@
 import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Violation } from './invariants.ts';
 import { history, isReady, releaseOf, rollbackOf, sitePods, workloadOf } from './observations.ts';
 import { ReleaseCluster } from './release-cluster.ts';
@@ -44,7 +44,7 @@ export async function runSequence({ setup, steps }: Sequence): Promise<void> {
 
 /** Runs the sequence of one seed. A failure is shrunk, and printed with its seed. */
 export function checkSeed(seed: number): Promise<void> {
-  return fc.assert(fc.asyncProperty(sequences, runSequence), { seed, numRuns: 1, unbiased: true });
+  return fc.assert(fc.property(sequences, runSequence), { seed, numRuns: 1, plugins: [fc.unbiased()] });
 }
 
 interface Run {

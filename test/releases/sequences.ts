@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** How the shop is deployed. It stays the same during a sequence. */
 export interface Setup {

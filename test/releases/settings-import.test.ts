@@ -4,7 +4,7 @@ import { rmSync } from 'node:fs';
 import { objectsIn } from '@berth/compose';
 import { storedSettings } from '@berth/compose/internal';
 import { randomCases } from '@berth/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { importVariables, useFiles } from '../../packages/cli/src/stack/stack-env.ts';
 import { readStack } from '../../packages/cli/src/stack/stack-project.ts';
@@ -68,7 +68,7 @@ test('importing and deleting the environment files of a project changes nothing'
   const team = await Checkouts.open();
   vi.stubEnv('FROM_SHELL', 'shell');
   let [count, compared] = [0, 0];
-  const property = fc.asyncProperty(projects, async ({ contents, db, directory, included, order, web }) => {
+  const property = fc.property(projects, async ({ contents, db, directory, included, order, web }) => {
     const context = { ...team.user.context, stack: `shop${++count}` };
     const project = { include: ['part/compose.yaml'], services: { web, db } };
     const files = {

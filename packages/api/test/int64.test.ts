@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { deepEqual, formatYaml, int64Of, parseExactJson, readYaml } from '../src/index.ts';
 
@@ -8,8 +8,8 @@ const integers = fc
 const texts = fc.oneof(fc.string({ unit: 'grapheme', maxLength: 4 }), fc.constant(':1234567890123456789,'));
 const values = fc.array(fc.oneof(integers, texts, fc.record({ name: texts, id: integers }, { noNullPrototype: true })));
 
-test('every 64-bit integer is written and read exactly, in JSON and in YAML', () => {
-  fc.assert(
+test('every 64-bit integer is written and read exactly, in JSON and in YAML', async () => {
+  await fc.assert(
     fc.property(values, fc.constantFrom(0, 2), (value, indent) => {
       expect(parseExactJson(JSON.stringify(value, null, indent))).toEqual(value);
       expect(readYaml(formatYaml(value), { depth: 10, entries: 1000 })[0]?.value).toEqual(value);

@@ -1,5 +1,5 @@
 import { applyJsonPatch, PatchError } from '@berth/api';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 // RFC 6902, appendix A, and the corner cases of its sections 4.1 to 4.6.
@@ -162,8 +162,8 @@ test('a failing patch leaves the document as it was', () => {
   expect(document).toEqual({ a: [1, 2, 3] });
 });
 
-test('adding and then removing at the same place changes nothing', () => {
-  fc.assert(
+test('adding and then removing at the same place changes nothing', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.jsonValue()), fc.nat(), fc.jsonValue(), (list, place, value) => {
       const path = `/list/${place % (list.length + 1)}`;
       const patch = [

@@ -1,5 +1,5 @@
 import { labelSelectorTerms, matchesLabels, parseLabelQuery, printLabelRequirements, SelectorError } from '@berth/api';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 const web = { app: 'web', tier: 'front', size: '10', 'example.com/team': 'a' };
@@ -48,7 +48,7 @@ test.each([
   expect(() => parseLabelQuery(query)).toThrow(message);
 });
 
-test('a printed selector parses to the same terms', () => {
+test('a printed selector parses to the same terms', async () => {
   const key = fc.stringMatching(/^[a-z][a-z0-9]{0,5}$/);
   const term = fc.oneof(
     key.map((name) => ({ key: name, operator: 'exists' as const, values: [] })),
@@ -61,7 +61,7 @@ test('a printed selector parses to the same terms', () => {
       .map(([name, operator, values]) => ({ key: name, operator, values: values.sort() })),
   );
   const byKey = { selector: (value: { readonly key: string }) => value.key, maxLength: 5 };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uniqueArray(term, byKey), (terms) => {
       const sorted = [...terms].sort((left, right) => (left.key < right.key ? -1 : 1));
       expect(parseLabelQuery(printLabelRequirements(sorted))).toEqual(sorted);

@@ -1,5 +1,5 @@
 import { applyMergePatch, PatchError } from '@berth/api';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 // RFC 7396, appendix A.
@@ -30,9 +30,9 @@ test.each([
 /** A patch may hold any key but one: see the next test. */
 const patches = fc.jsonValue().filter((patch) => !JSON.stringify(patch).includes('"__proto__":'));
 
-test('a patch applied twice changes nothing more, and the arguments stay as they are', () => {
-  fc.assert(
-    fc.property(fc.jsonValue({ noUnicodeString: true }), patches, (document, patch) => {
+test('a patch applied twice changes nothing more, and the arguments stay as they are', async () => {
+  await fc.assert(
+    fc.property(fc.jsonValue({ stringUnit: 'grapheme-ascii' }), patches, (document, patch) => {
       const before = JSON.stringify([document, patch]);
       const once = applyMergePatch(document, patch);
       expect(applyMergePatch(once, patch)).toEqual(once);

@@ -1,5 +1,5 @@
 import { generatedName, nameSuffix, nameSuffixLength, podTemplateHash } from '@berth/api';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { checkCidr, isIpAddress } from '../src/text/ip-address.ts';
 import {
@@ -100,9 +100,9 @@ test('a generated name is the base with a suffix, never longer than 63 character
   expect(generatedName('a'.repeat(70), suffix)).toHaveLength(63);
 });
 
-test('suffixes use only letters and digits that cannot spell words', () => {
-  fc.assert(
-    fc.property(fc.infiniteStream(fc.nat()), (numbers) => {
+test('suffixes use only letters and digits that cannot spell words', async () => {
+  await fc.assert(
+    fc.property(fc.iterator(fc.nat(), { minLength: Infinity }), (numbers) => {
       expect(nameSuffix((below) => (numbers.next().value ?? 0) % below)).toMatch(/^[bcdfghjklmnpqrstvwxz2456789]{5}$/);
     }),
   );

@@ -10,7 +10,7 @@ import {
   service,
   strictDecodingError,
 } from '@berth/api';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 const podWith = (spec: object, metadata: object = {}) => ({ kind: 'Pod', apiVersion: 'v1', metadata, spec });
@@ -241,7 +241,7 @@ test('decoding does not change its input and gives a fresh object', () => {
   expect(body).toEqual(podWith({ containers: [{ name: 'web', args: ['a'] }] }));
 });
 
-test('decoding any JSON returns an object or throws an API error', () => {
+test('decoding any JSON returns an object or throws an API error', async () => {
   const field = fc.constantFrom(
     'spec',
     'metadata',
@@ -256,7 +256,7 @@ test('decoding any JSON returns an object or throws an API error', () => {
   const { value } = fc.letrec((tie) => ({
     value: fc.oneof({ depthSize: 'small' }, fc.jsonValue(), fc.dictionary(field, tie('value')), fc.array(tie('value'))),
   }));
-  fc.assert(
+  await fc.assert(
     fc.property(value, (body) => {
       try {
         expect(decodeObject(pod, body).object.kind).toBe('Pod');
@@ -283,8 +283,8 @@ test.each([
   expect(duplicateFields(text)).toEqual(paths);
 });
 
-test('the output of JSON.stringify has no duplicate keys', () => {
-  fc.assert(
+test('the output of JSON.stringify has no duplicate keys', async () => {
+  await fc.assert(
     fc.property(fc.json(), (text) => {
       expect(duplicateFields(JSON.stringify(JSON.parse(text)))).toEqual([]);
     }),

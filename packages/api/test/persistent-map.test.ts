@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { bucketOf, PersistentMap } from '../src/section/persistent-map.ts';
 
@@ -6,9 +6,9 @@ const names = Array.from({ length: 20_000 }, (_, at) => `key-${at}`);
 /** Some of them share a leaf. */
 const keys = [...names.slice(0, 5), ...names.filter((name) => bucketOf(name, 4_096) < 2)];
 
-test('each version keeps its entries, and any two versions tell their differences', () => {
+test('each version keeps its entries, and any two versions tell their differences', async () => {
   const change = fc.tuple(fc.constantFrom(...keys), fc.constantFrom(1, 2, undefined));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.array(change)), (batches) => {
       let last = { map: new PersistentMap<number>(), model: new Map<string, number | undefined>() };
       const versions = batches.map((batch) => {

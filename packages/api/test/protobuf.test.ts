@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { decodeObject, decodeProtobufBody, type Kind, kindOfName, lease, pod } from '@berth/api';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 /** Request bodies captured from kubectl 1.33, in base64. */
@@ -236,9 +236,9 @@ test('a truncated body is rejected or decoded, and never crashes', () => {
   }
 });
 
-test('random bytes are rejected or decoded, and never crash', () => {
+test('random bytes are rejected or decoded, and never crash', async () => {
   const kind = kindOfName('pod') as Kind;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       try {
         const value = decodeProtobufBody(kind.message, body('v1', 'Pod', [...bytes]), bounds);

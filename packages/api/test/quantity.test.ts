@@ -9,7 +9,7 @@ import {
   resourceAmount,
   wholeAmount,
 } from '@berth/api';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 test.each([
@@ -79,16 +79,16 @@ const anyQuantity = fc
   )
   .map(([nanos, style]) => ({ nanos, style }));
 
-test('a printed quantity parses to the same amount', () => {
-  fc.assert(
+test('a printed quantity parses to the same amount', async () => {
+  await fc.assert(
     fc.property(anyQuantity, (quantity) => {
       expect(parseQuantity(formatQuantity(quantity)).nanos).toBe(quantity.nanos);
     }),
   );
 });
 
-test('a canonical text is its own canonical text', () => {
-  fc.assert(
+test('a canonical text is its own canonical text', async () => {
+  await fc.assert(
     fc.property(anyQuantity, (quantity) => {
       const text = formatQuantity(quantity);
       expect(canonicalQuantity(text)).toBe(text);
@@ -96,9 +96,9 @@ test('a canonical text is its own canonical text', () => {
   );
 });
 
-test('the fast path for canonical text agrees with the exact one', () => {
+test('the fast path for canonical text agrees with the exact one', async () => {
   const suffixes = ['', 'm', 'k', 'M', 'G', 'T', 'Ki', 'Mi', 'Gi', 'Ti'];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 2 ** 40 }), fc.constantFrom(...suffixes), (count, suffix) => {
       const text = `${count}${suffix}`;
       expect(canonicalQuantity(text)).toBe(formatQuantity(parseQuantity(text)));

@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { selecting, selectingServices, selectorKeys, serviceSelectorKeys } from '../src/index.ts';
 
-const labels = fc.dictionary(fc.constantFrom('a', 'a.b', 'b', 'c', 'd'), fc.constantFrom('', '1', '2'));
+const labels = fc.dictionary(fc.constantFrom<string>('a', 'a.b', 'b', 'c', 'd'), fc.constantFrom('', '1', '2'));
 
-test('the index finds exactly the selectors that match, each once', () => {
-  fc.assert(
+test('the index finds exactly the selectors that match, each once', async () => {
+  await fc.assert(
     fc.property(fc.array(labels), labels, (selectors, pod) => {
       const indexed = (key: string) =>
         selectors.flatMap((selector, at) => (selectorKeys('n', selector).includes(key) ? [at] : []));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   afterRestore,
@@ -62,8 +62,8 @@ const activities = fc.oneof(
   ),
 );
 
-test('a stored standby is written as it was read, with the fields of later releases', () => {
-  fc.assert(
+test('a stored standby is written as it was read, with the fields of later releases', async () => {
+  await fc.assert(
     fc.property(common, activities, (fields, parts) => {
       const stored = Object.assign({}, fields, ...parts);
       expect(written(read(stored))).toStrictEqual(stored);
@@ -95,7 +95,7 @@ test('the release of an abandoned failover does not count for the next one', () 
   expect(written(withFailover(standby, undefined))).toStrictEqual({ ...place, isFailingOver: true });
 });
 
-test('every sequence of transitions gives a state that is read back as it was written', () => {
+test('every sequence of transitions gives a state that is read back as it was written', async () => {
   const transitions = fc.constantFrom<(standby: Standby) => Standby>(
     (standby) => withAttempt(standby, attempt),
     (standby) => withAttempt(standby, undefined),
@@ -105,7 +105,7 @@ test('every sequence of transitions gives a state that is read back as it was wr
     (standby) => withFailover(standby, release),
     withoutFailover,
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(transitions), (steps) => {
       const standby = steps.reduce((state, step) => step(state), read({ ...place, later: 'kept' }));
       expect(read(written(standby) ?? {})).toEqual({ ...standby, unknownFields: { later: 'kept' } });

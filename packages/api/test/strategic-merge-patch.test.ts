@@ -1,5 +1,5 @@
 import { applyStrategicMergePatch, deployment, node, PatchError, pod, service } from '@berth/api';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 type Json = Readonly<Record<string, unknown>>;
@@ -196,8 +196,8 @@ const containerList = fc.uniqueArray(fc.record({ name: containerName, image: fc.
   selector: ({ name }) => name,
 });
 
-test('whatever the lists: every element of the patch is in the result as patched, every other as it was, no name twice', () => {
-  fc.assert(
+test('whatever the lists: every element of the patch is in the result as patched, every other as it was, no name twice', async () => {
+  await fc.assert(
     fc.property(containerList, containerList, (original, patch) => {
       const result = patchPod(podWith(...original), { spec: { containers: patch } }) as {
         spec: { containers?: Json[] };
@@ -214,8 +214,8 @@ test('whatever the lists: every element of the patch is in the result as patched
   );
 });
 
-test('with an order the named elements come in that order', () => {
-  fc.assert(
+test('with an order the named elements come in that order', async () => {
+  await fc.assert(
     fc.property(containerList, fc.shuffledSubarray(['a', 'b', 'c', 'd', 'e']), (original, order) => {
       const patch = { spec: { '$setElementOrder/containers': order.map((name) => ({ name })) } };
       const result = patchPod(podWith(...original), patch) as { spec: { containers: { name: string }[] } };

@@ -1,5 +1,5 @@
 import { applyMergePatch, applyStrategicMergePatch, deployment, pod, service, threeWayPatch } from '@berth/api';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 type Json = Readonly<Record<string, unknown>>;
@@ -192,8 +192,8 @@ function has(found: unknown, wanted: unknown): boolean {
   return Object.entries(wanted).every(([name, value]) => has((found as Json | undefined)?.[name], value));
 }
 
-test('for any applied and live object, the patch gives the desired state and is idempotent', () => {
-  fc.assert(
+test('for any applied and live object, the patch gives the desired state and is idempotent', async () => {
+  await fc.assert(
     fc.property(fc.option(object, { nil: undefined }), object, object, (applied, current, wanted) => {
       const result = applyStrategicMergePatch(pod.message, current, podPatch(applied, current, wanted));
       expect(has(result, wanted)).toBe(true);
@@ -204,8 +204,8 @@ test('for any applied and live object, the patch gives the desired state and is 
   );
 });
 
-test('fields that were applied before and are no longer desired are removed', () => {
-  fc.assert(
+test('fields that were applied before and are no longer desired are removed', async () => {
+  await fc.assert(
     fc.property(object, object, (applied, wanted) => {
       const result = applyStrategicMergePatch(pod.message, applied, podPatch(applied, applied, wanted)) as {
         metadata?: { labels?: Json; finalizers?: string[] };

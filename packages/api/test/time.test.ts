@@ -1,5 +1,5 @@
 import { formatAge, formatDuration, formatMicroTime, formatTime, parseTime } from '@berth/api';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 test.each([
@@ -13,8 +13,8 @@ test.each([
   expect(formatTime(wallMs)).toBe(text);
 });
 
-test("times agree with JavaScript's Date over three thousand years", () => {
-  fc.assert(
+test("times agree with JavaScript's Date over three thousand years", async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: -30_000_000_000, max: 64_000_000_000 }), (seconds) => {
       const text = new Date(seconds * 1000).toISOString().replace('.000Z', 'Z');
       expect(formatTime(seconds * 1000)).toBe(text);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { convert } from '../../../test/support/compose/converted.ts';
 import { envEntries } from '../src/document/env-file.ts';
@@ -139,9 +139,9 @@ const lines = [
   'A="1" D=4',
 ];
 
-test('an edit changes one value to any other, and nothing around it', () => {
+test('an edit changes one value to any other, and nothing around it', async () => {
   const values = fc.string({ unit: fc.constantFrom(...'a #$\'"\\\n\r\t={ä') });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...lines), values, (line, value) => {
       const edited = withValue(around(line), 'default', 'A', writtenValue(value));
       expect(read(edited)).toEqual({ ...read(around(line)), A: value });

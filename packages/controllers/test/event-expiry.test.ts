@@ -33,7 +33,7 @@ test('a flood of expired events is deleted in bounded steps', () => {
   const cluster = new FakeCluster();
   for (let at = 0; at < 250; at += 1) event(cluster, `e${at}`, 4_000_000);
   const steps: number[] = [];
-  for (let plan = controller.reconcile(cluster, key, cluster.now); plan.writes.length > 0; ) {
+  for (let plan = controller.reconcile(cluster, key, cluster.now); plan.writes.length > 0;) {
     steps.push(plan.writes.length);
     cluster.apply(plan);
     plan = controller.reconcile(cluster, key, cluster.now);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   type Entry,
@@ -33,8 +33,8 @@ const logActions: fc.Arbitrary<LogAction[]> = fc.array(
   { maxLength: 60 },
 );
 
-test('whatever is appended, truncated, compacted and evicted, the log knows the term of every index', () => {
-  fc.assert(
+test('whatever is appended, truncated, compacted and evicted, the log knows the term of every index', async () => {
+  await fc.assert(
     fc.property(logActions, (actions) => {
       const base = foundingBase(emptyConfiguration);
       const log = new RaftLog(base, new LogSummarizer(base).summary(), logIndex(0));
@@ -67,8 +67,8 @@ test('whatever is appended, truncated, compacted and evicted, the log knows the 
   );
 });
 
-test('the hint for a rejected append is the highest index with a term that is not higher', () => {
-  fc.assert(
+test('the hint for a rejected append is the highest index with a term that is not higher', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.nat({ max: 2 }), { maxLength: 20 }),
       fc.nat({ max: 22 }),
@@ -90,9 +90,7 @@ test('the hint for a rejected append is the highest index with a term that is no
 });
 
 type DiskAction =
-  | { kind: 'order'; grow: number }
-  | { kind: 'truncate'; back: number }
-  | { kind: 'complete'; count: number };
+  { kind: 'order'; grow: number } | { kind: 'truncate'; back: number } | { kind: 'complete'; count: number };
 
 const diskActions: fc.Arbitrary<DiskAction[]> = fc.array(
   fc.oneof(
@@ -103,8 +101,8 @@ const diskActions: fc.Arbitrary<DiskAction[]> = fc.array(
   { maxLength: 80 },
 );
 
-test('rule 24: an index is durable when the write that last touched it is finished', () => {
-  fc.assert(
+test('rule 24: an index is durable when the write that last touched it is finished', async () => {
+  await fc.assert(
     fc.property(diskActions, (actions) => {
       const queue = new PersistQueue(logIndex(0));
       /** Per index, the sequence of the write that put the present entry there. */

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   type Configuration,
@@ -95,8 +95,8 @@ test.each<[string, MembershipChange[], string]>([
   expect(changeConfiguration(initial(3, 1), changes)).toEqual({ ok: false, message });
 });
 
-test('the old and the new majority always share a voter during any change', () => {
-  fc.assert(
+test('the old and the new majority always share a voter during any change', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 5 }),
       fc.integer({ min: 0, max: 3 }),
@@ -123,8 +123,8 @@ test('the old and the new majority always share a voter during any change', () =
   );
 });
 
-test('a configuration survives encoding, and equal ones have equal bytes', () => {
-  fc.assert(
+test('a configuration survives encoding, and equal ones have equal bytes', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 5 }),
       fc.integer({ min: 0, max: 3 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   decodeBase,
@@ -128,8 +128,8 @@ function record(kind: Message['kind'], fields: Record<string, fc.Arbitrary<unkno
     .map((content) => ({ kind, ...content }) as unknown as Message);
 }
 
-test('every message survives encoding, and its pieces equal its bytes', () => {
-  fc.assert(
+test('every message survives encoding, and its pieces equal its bytes', async () => {
+  await fc.assert(
     fc.property(message, (sent) => {
       const encoded = encodeMessage(sent);
       expect(decodeMessage(encoded, testChecksum)).toEqual({ ok: true, message: sent });
@@ -139,8 +139,8 @@ test('every message survives encoding, and its pieces equal its bytes', () => {
   );
 });
 
-test('a truncated message or one with trailing bytes is rejected', () => {
-  fc.assert(
+test('a truncated message or one with trailing bytes is rejected', async () => {
+  await fc.assert(
     fc.property(message, fc.nat(), (sent, at) => {
       const encoded = encodeMessage(sent);
       expect(decodeMessage(encoded.subarray(0, at % encoded.length), testChecksum).ok).toBe(false);
@@ -149,8 +149,8 @@ test('a truncated message or one with trailing bytes is rejected', () => {
   );
 });
 
-test('arbitrary bytes are decoded or rejected, and never throw', () => {
-  fc.assert(
+test('arbitrary bytes are decoded or rejected, and never throw', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (noise) => {
       const decoded = decodeMessage(noise, testChecksum);
       if (decoded.ok) expect(encodeMessage(decoded.message)).toEqual(noise);
@@ -160,8 +160,8 @@ test('arbitrary bytes are decoded or rejected, and never throw', () => {
   );
 });
 
-test('a flipped bit in a valid message gives another valid message or an error, and never a changed entry', () => {
-  fc.assert(
+test('a flipped bit in a valid message gives another valid message or an error, and never a changed entry', async () => {
+  await fc.assert(
     fc.property(message, fc.nat(), fc.nat({ max: 7 }), (sent, at, bit) => {
       const encoded = encodeMessage(sent).slice();
       const place = at % encoded.length;
@@ -198,8 +198,8 @@ test('entries of an append must be consecutive, with terms that never decrease',
   expect(send(entry(5, 6)).ok).toBe(false);
 });
 
-test('a frame returns its position, origin and payload, and detects any flipped bit', () => {
-  fc.assert(
+test('a frame returns its position, origin and payload, and detects any flipped bit', async () => {
+  await fc.assert(
     fc.property(bytes, integer, integer, fc.nat(), fc.nat({ max: 7 }), (payload, session, sequence, at, bit) => {
       const place = { index: logIndex(9), term: term(4), kind: 2 };
       const { frame } = frameEntry(place, { session, sequence, ackedBelow: 3 }, payload, testChecksum);
@@ -215,8 +215,8 @@ test('a frame returns its position, origin and payload, and detects any flipped 
   );
 });
 
-test('a log base survives encoding', () => {
-  fc.assert(
+test('a log base survives encoding', async () => {
+  await fc.assert(
     fc.property(base, (sent) => {
       expect(decodeBase(encodeBase(sent))).toEqual(sent);
     }),

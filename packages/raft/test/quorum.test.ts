@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Configuration, MemberId } from '../src/index.ts';
 import { isQuorum, majority, quorumValue, tally } from '../src/membership/quorum.ts';
@@ -47,8 +47,8 @@ test.each([
   expect(majority(count)).toBe(expected);
 });
 
-test('the value of a quorum is the highest that a majority of each half has reached', () => {
-  fc.assert(
+test('the value of a quorum is the highest that a majority of each half has reached', async () => {
+  await fc.assert(
     fc.property(ids, ids, values, (voters, outgoing, reached) => {
       const found = quorumValue(configuration(voters, outgoing), (id) => reached[id] as number);
       const incoming = naiveValue(voters, reached);
@@ -57,8 +57,8 @@ test('the value of a quorum is the highest that a majority of each half has reac
   );
 });
 
-test('an election is won with a majority of each half, and lost when one half cannot give it any more', () => {
-  fc.assert(
+test('an election is won with a majority of each half, and lost when one half cannot give it any more', async () => {
+  await fc.assert(
     fc.property(ids, ids, votes, (voters, outgoing, cast) => {
       const outcomes = [naiveTally(voters, cast), ...(outgoing.length > 0 ? [naiveTally(outgoing, cast)] : [])];
       const expected = outcomes.includes('lost') ? 'lost' : outcomes.includes('open') ? 'open' : 'won';
@@ -67,8 +67,8 @@ test('an election is won with a majority of each half, and lost when one half ca
   );
 });
 
-test('two quorums of one configuration always share a member', () => {
-  fc.assert(
+test('two quorums of one configuration always share a member', async () => {
+  await fc.assert(
     fc.property(ids, ids, votes, votes, (voters, outgoing, first, second) => {
       const config = configuration(voters, outgoing);
       if (!isQuorum(config, (id) => first[id] === true) || !isQuorum(config, (id) => second[id] === true)) return;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { LabelIndex } from '../src/cache/label-index.ts';
 import type { StoredObject } from '../src/index.ts';
@@ -16,9 +16,9 @@ function objectOf(key: string, given: Readonly<Record<string, string>>): StoredO
   return { apiVersion: 'v1', kind: 'Pod', metadata };
 }
 
-test('after any changes, the index returns the same objects as a full scan', () => {
+test('after any changes, the index returns the same objects as a full scan', async () => {
   const query = fc.dictionary(word, word, { minKeys: 1, maxKeys: 2 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change), fc.constantFrom('ns1', 'ns2', 'ns3'), query, (changes, namespace, selector) => {
       const index = new LabelIndex();
       const all = new Map<string, StoredObject>();

@@ -14,8 +14,7 @@ export const heartbeatMs = 1_000;
 
 /** A task with its credentials. The result of `probe` is the ID of the repository as the node sees it. */
 export type VolumeTask =
-  | ResticTask<RepositoryAccess>
-  | { readonly kind: 'probe'; readonly repository: RepositoryAccess };
+  ResticTask<RepositoryAccess> | { readonly kind: 'probe'; readonly repository: RepositoryAccess };
 
 export interface CopiedVolume extends StoredCopy {
   readonly claim: string;

@@ -1,5 +1,5 @@
 import type { Node, Pod } from '@berth/api';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createSession, type Session, type Suggestion } from '../src/index.ts';
 import { decide } from './decisions.ts';
@@ -115,9 +115,9 @@ function apply(suggestion: Suggestion, nodes: Map<string, Node>, pods: Map<strin
   }
 }
 
-test('every suggestion, when it is followed, places the pod', () => {
+test('every suggestion, when it is followed, places the pod', async () => {
   let followed = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(someNode, { minLength: 1, maxLength: 4 }),
       fc.array(somePod, { minLength: 1, maxLength: 8 }),

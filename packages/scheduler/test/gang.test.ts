@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createSession, type Session } from '../src/index.ts';
 import { type Decisions, decide } from './decisions.ts';
@@ -83,9 +83,9 @@ test('two gangs that do not fit together do not block each other for ever', () =
   expect([...decide(session).placed.keys()]).toEqual(['two0', 'two1', 'two2']);
 });
 
-test('a gang of equal pods is placed exactly when some zone has capacity for all of them', () => {
+test('a gang of equal pods is placed exactly when some zone has capacity for all of them', async () => {
   const zoneSizes = fc.dictionary(fc.constantFrom('a', 'b', 'c'), fc.integer({ min: 1, max: 4 }), { minKeys: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(zoneSizes, fc.integer({ min: 1, max: 9 }), fc.constantFrom('300m', '500m', '1'), (sizes, size, cpu) => {
       const session = cluster(sizes);
       for (let at = 0; at < size; at += 1) session.upsertPod(member(`p${at}`, 'job', size, { cpu, topology: zoneKey }));

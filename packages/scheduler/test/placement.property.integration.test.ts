@@ -1,5 +1,5 @@
 import { randomCases } from '@berth/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createSession } from '../src/index.ts';
 import { decide } from './decisions.ts';
@@ -14,8 +14,8 @@ test.each([
   { clusters: 'many pods of few kinds', histories: replicatedHistory },
   { clusters: 'too little capacity for pods of several priorities', histories: crowdedHistory },
   { clusters: 'namespaces that compete', histories: sharedHistory },
-])('$clusters: every decision is the one that the slow reference makes, whatever happens', ({ histories }) => {
-  fc.assert(
+])('$clusters: every decision is the one that the slow reference makes, whatever happens', async ({ histories }) => {
+  await fc.assert(
     fc.property(histories, (events) => {
       const reference = new ReferenceScheduler(createSession({ nodeOrder: orderOf }));
       for (const event of events) reference.applyEvent(event);

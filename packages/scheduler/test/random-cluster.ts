@@ -1,5 +1,5 @@
 import type { Affinity, Node, Pod, PodAffinityTerm, Taint, Toleration, TopologySpreadConstraint } from '@berth/api';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { DisruptionBudget } from '../src/index.ts';
 import { hostKey, node, pod, zoneKey } from './objects.ts';
 

@@ -1,16 +1,16 @@
 import type { Node, Pod } from '@berth/api';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createSession } from '../src/index.ts';
 import { decide } from './decisions.ts';
 import { someNode, somePod } from './random-cluster.ts';
 
-test('any decision can be reproduced from the objects of its revision and the decisions before it', () => {
+test('any decision can be reproduced from the objects of its revision and the decisions before it', async () => {
   const scenario = fc.tuple(
     fc.array(someNode, { minLength: 1, maxLength: 5 }),
     fc.array(somePod, { minLength: 1, maxLength: 12 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(scenario, ([nodes, somePods]) => {
       const pods = [...new Map(somePods.map((each) => [each.metadata.uid, withoutPreemption(each)])).values()];
       const load = () => {

@@ -99,7 +99,7 @@ export class MachineTasks implements Disposable {
     const { directory, notReady, stableMs = 5_000, world } = this.#options;
     if (!directory.isOnTrial) return;
     let recorded = '';
-    for (let sinceMs = world.clock.monotonicMs(); world.clock.monotonicMs() - sinceMs < stableMs; ) {
+    for (let sinceMs = world.clock.monotonicMs(); world.clock.monotonicMs() - sinceMs < stableMs;) {
       await world.timers.sleep(healthPollMs, this.#closing.signal);
       const reasons = notReady().join('; ');
       if (reasons !== recorded) await directory.write('unhealthy', reasons);

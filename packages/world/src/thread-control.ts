@@ -32,7 +32,7 @@ export async function runInTurns<T>(
   { clock, timers }: Pick<World, 'clock' | 'timers'>,
   work: Iterator<void, T, void>,
 ): Promise<T> {
-  for (let startMs = clock.monotonicMs(); ; ) {
+  for (let startMs = clock.monotonicMs(); ;) {
     const next = work.next();
     if (clock.monotonicMs() - startMs >= turnMs) {
       await new Promise<void>((resolve) => timers.soon(resolve));

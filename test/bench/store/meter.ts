@@ -30,7 +30,7 @@ export class Meter {
   async openLoop(client: (index: number) => Ask, ratePerSecond: number): Promise<void> {
     const startMs = performance.now();
     const open = new Set<Promise<void>>();
-    for (let due = 0; ; ) {
+    for (let due = 0; ;) {
       const nowMs = performance.now();
       if (nowMs >= this.#endMs) break;
       for (; startMs + (due * 1000) / ratePerSecond <= nowMs; due++) {

@@ -82,7 +82,7 @@ export async function emulate(resources: AsyncDisposable, emulation: Emulation):
   qemu.stdin.on('error', () => undefined);
   const lines = createInterface({ input: qemu.stdout })[Symbol.asyncIterator]();
   const nextResult = async (): Promise<string> => {
-    for (let console = ''; ; ) {
+    for (let console = ''; ;) {
       const { done, value } = await lines.next();
       if (done) throw new Error(`the virtual machine has stopped:\n${console}`);
       console += `${value}\n`;

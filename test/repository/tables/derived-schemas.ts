@@ -1,15 +1,7 @@
 // Derives the JSON Schemas of the responses of `/berth/v1` from what the type checker knows about their handlers.
 
-import { isCallExpression, isPropertyAccessExpression, type Node } from 'typescript/unstable/ast';
-import {
-  API,
-  type Checker,
-  type Project,
-  SignatureKind,
-  SymbolFlags,
-  type Type,
-  TypeFlags,
-} from 'typescript/unstable/sync';
+import { isCallExpression, isPropertyAccessExpression, type Node } from 'typescript/ast';
+import { API, type Checker, type Project, SignatureKind, SymbolFlags, type Type, TypeFlags } from 'typescript/sync';
 import { endpointRoot, type JsonSchema } from '../../../packages/control-plane/src/endpoints/endpoint.ts';
 import { endpoints } from '../../../packages/control-plane/src/endpoints/endpoint-table.ts';
 import { writtenSchemas } from '../../../packages/control-plane/src/endpoints/written-schemas.ts';
@@ -40,7 +32,7 @@ const exportedTypes: Readonly<Record<string, readonly string[]>> = {
 export function derivedSchemasText(): string {
   const api = new API({ cwd: root });
   try {
-    const [project] = api.updateSnapshot({ openProjects: [`${root}tsconfig.json`] }).getProjects();
+    const [project] = api.createSnapshot({ openProjects: [`${root}tsconfig.json`] }).getProjects();
     if (project === undefined) throw new Error('TypeScript has not opened tsconfig.json');
     const schemas = new SchemaWriter(project.checker).write(responseTypes(project));
     const lines = [...schemas].map(([name, schema]) => `  "${name}": ${JSON.stringify(schema)}`);

@@ -6,13 +6,7 @@ export interface TimeGuarantee {
 }
 
 type GuaranteeName =
-  | 'demoAnswers'
-  | 'containerKilled'
-  | 'containerRemoved'
-  | 'podDeleted'
-  | 'nodeLost'
-  | 'hostLost'
-  | 'leaderLost';
+  'demoAnswers' | 'containerKilled' | 'containerRemoved' | 'podDeleted' | 'nodeLost' | 'hostLost' | 'leaderLost';
 
 /** The times that the page of guarantees lists. */
 export const guarantees: Readonly<Record<GuaranteeName, TimeGuarantee>> = {

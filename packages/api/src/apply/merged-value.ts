@@ -52,7 +52,7 @@ function mergedList(list: ItemsType, present: readonly unknown[], applied: reado
     if (next < wanted.length) take(next);
     next += 1;
   };
-  for (let at = 0; at < old.length; ) {
+  for (let at = 0; at < old.length;) {
     const element = old[at] as string;
     if (!isWanted.has(element)) {
       merged.push(present[at]);

@@ -58,17 +58,7 @@ export function conditionsOf(schema: CustomSchema): readonly (readonly [step: st
 
 /** The type of a schema keyword. `schema`: one schema, `schemas`: a list of schemas, `named`: a map of schemas. */
 type Content =
-  | 'text'
-  | 'number'
-  | 'integer'
-  | 'flag'
-  | 'texts'
-  | 'any'
-  | 'anys'
-  | 'schema'
-  | 'schemas'
-  | 'named'
-  | 'rules';
+  'text' | 'number' | 'integer' | 'flag' | 'texts' | 'any' | 'anys' | 'schema' | 'schemas' | 'named' | 'rules';
 
 const contents: Readonly<Record<string, Content>> = {
   id: 'text',

@@ -14,13 +14,7 @@ import type {
 export type RouteTable = Readonly<Record<string, RouteTableEntry>>;
 
 export type RouteTableEntry =
-  | ProxyFrontend
-  | ProxyTlsHost
-  | ProxyHost
-  | ProxyRoute
-  | ProxyCertificate
-  | ProxyChallenge
-  | ProxyClusterAddresses;
+  ProxyFrontend | ProxyTlsHost | ProxyHost | ProxyRoute | ProxyCertificate | ProxyChallenge | ProxyClusterAddresses;
 
 /** One port of a Gateway, or port 80 or 443 of all Ingresses. */
 export interface ProxyFrontend {

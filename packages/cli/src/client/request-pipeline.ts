@@ -100,7 +100,7 @@ export class RequestPipeline {
   }
 
   *#readChunks(into: Buffer[]): Generator<void, void> {
-    for (let size = -1; size !== 0; ) {
+    for (let size = -1; size !== 0;) {
       size = Number.parseInt(yield* this.#textBefore('\r\n'), 16);
       yield* this.#read(size, into);
       if ((yield* this.#textBefore('\r\n')) !== '') throw new Error('a chunk is longer than its size');
@@ -109,7 +109,7 @@ export class RequestPipeline {
 
   *#read(length: number, into: Buffer[]): Generator<void, void> {
     if (!Number.isSafeInteger(length) || length < 0) throw new Error('the response has no valid length');
-    for (let missing = length; missing > 0; ) {
+    for (let missing = length; missing > 0;) {
       while (this.#unread.length === 0) yield;
       const part = this.#unread.subarray(0, missing);
       this.#unread = this.#unread.subarray(part.length);

@@ -21,7 +21,7 @@ export async function* wholeLines(stream: AsyncIterable<Uint8Array>, label = '')
 function labelled(lines: Buffer, label: Buffer): Buffer {
   if (label.length === 0) return lines;
   const pieces: Buffer[] = [];
-  for (let start = 0; start < lines.length; ) {
+  for (let start = 0; start < lines.length;) {
     const end = lines.indexOf(lineFeed, start) + 1 || lines.length;
     pieces.push(label, lines.subarray(start, end));
     start = end;

@@ -38,7 +38,7 @@ export async function showNetworkStatus(
   return Number(status.nodes.some(isFailing));
 }
 
-export function networkStatusLines({ overlay, relays, nodes, omitted, simulated }: NetworkStatus): readonly string[] {
+function networkStatusLines({ overlay, relays, nodes, omitted, simulated }: NetworkStatus): readonly string[] {
   const summary =
     overlay === 'off'
       ? 'The overlay is off: nodes use plain routes. Switch it on with "berth network set overlay=on".'
@@ -128,7 +128,7 @@ export async function rotateKeys(
       body,
     });
     const deadlineMs = world.clock.monotonicMs() + rotationTimeoutMs;
-    for (let replaced = 0; replaced < overlayKeyRoles.length; ) {
+    for (let replaced = 0; replaced < overlayKeyRoles.length;) {
       if (world.clock.monotonicMs() > deadlineMs)
         throw new Error(
           `node ${name} has not replaced its keys within ${rotationTimeoutMs / 1000} s; it will when its agent is connected`,

@@ -42,7 +42,7 @@ export async function status(context: Context, subject: string, flags: RolloutFl
   const deployment = deploymentOf(context, subject, flags);
   const endMs = world.clock.monotonicMs() + (flags.wait === false ? 0 : (flags.timeout ?? Infinity) * 1_000);
   let rollout = await readRollout(client, deployment);
-  for (let shown = ''; ; ) {
+  for (let shown = ''; ;) {
     expectRevision(deployment, rollout, flags);
     const summary = `deployment/${deployment.name}: ${summaryOf(rollout)}`;
     if (summary !== shown && flags.output === undefined) terminal.line(summary);

@@ -36,7 +36,7 @@ export async function followDrill(client: ApiClient, name: string, options: Foll
   const { onEffect, signal, world } = options;
   const path = `${drillsPath}/${name}`;
   let shown = 0;
-  for (let seenMs = world.clock.monotonicMs(); world.clock.monotonicMs() - seenMs < patienceMs; ) {
+  for (let seenMs = world.clock.monotonicMs(); world.clock.monotonicMs() - seenMs < patienceMs;) {
     if (signal.aborted) {
       await client.withRetries(world).json({ method: 'DELETE', path });
       throw new DrillAborted(`the command was interrupted, and has deleted the drill ${name} to end its faults`);

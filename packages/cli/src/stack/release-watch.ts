@@ -121,7 +121,7 @@ export async function cancelRelease(
     await client.withRetries(world).json({ method: 'PATCH', path, contentType: 'application/merge-patch+json', body });
   }
   const printed = release.status?.output?.length ?? 0;
-  for (const endMs = world.clock.monotonicMs() + timeoutSeconds * 1_000; !isReleaseFinished(release); ) {
+  for (const endMs = world.clock.monotonicMs() + timeoutSeconds * 1_000; !isReleaseFinished(release);) {
     if (world.clock.monotonicMs() > endMs) {
       terminal.error(`berth: ${activityOf(release)} after ${timeoutSeconds} s, and ends as soon as it safely can`);
       return exitCodes.timedOut;

@@ -62,7 +62,7 @@ function extractWithByteNames(): ReturnType<typeof extract> {
 /** Encodes each byte of the records `LENGTH KEY=VALUE` as a character. A length includes its own digits. */
 function recordsInUtf8(bytes: Buffer): Buffer {
   const records: string[] = [];
-  for (let rest = bytes.toString('latin1'); Number.parseInt(rest, 10) > 0; ) {
+  for (let rest = bytes.toString('latin1'); Number.parseInt(rest, 10) > 0;) {
     const length = Number.parseInt(rest, 10);
     const record = rest.slice(0, length).replace(/^\d+/, '');
     records.push(String(Buffer.byteLength(record) + 8).padStart(8, '0') + record);

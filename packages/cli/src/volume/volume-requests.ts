@@ -158,7 +158,7 @@ async function untilPodsReady(context: VolumeContext, claim: ClaimName): Promise
   const { terminal, world } = context;
   const isReady = ({ status }: Pod) =>
     status?.conditions?.some((each) => each.type === 'Ready' && each.status === 'True') === true;
-  for (const endMs = world.clock.monotonicMs() + podStartMs; world.clock.monotonicMs() < endMs; ) {
+  for (const endMs = world.clock.monotonicMs() + podStartMs; world.clock.monotonicMs() < endMs;) {
     const pods = await podsOf(context, claim);
     if (pods.length > 0 && pods.every(isReady)) {
       for (const { metadata, spec } of pods) terminal.line(`pod ${metadata.name} is ready on node ${spec.nodeName}`);

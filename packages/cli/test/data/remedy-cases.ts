@@ -21,16 +21,7 @@ import {
 import { claim, commandIn, workload } from './team.ts';
 
 type OtherSubject =
-  | 'Server'
-  | 'Node'
-  | 'Pod'
-  | 'Container'
-  | 'Image'
-  | 'Route'
-  | 'Roll'
-  | 'Report'
-  | 'Request'
-  | 'Certificate';
+  'Server' | 'Node' | 'Pod' | 'Container' | 'Image' | 'Route' | 'Roll' | 'Report' | 'Request' | 'Certificate';
 /** A code counts as a problem about data, and needs a case, unless it is excluded here. */
 type DataProblem = Exclude<
   ProblemCode,

@@ -29,7 +29,7 @@ export async function runCopy(ports: CopyPorts, plan: () => Promise<ReleaseReque
     const state = { ...run.status.preview, plan: planSha256, startedAt: now() };
     await run.save({ phase: 'Preparing', preview: state, report: [], services: undefined, finishedAt: undefined });
   } else if (run.status.phase === undefined) await run.save({ phase: 'Preparing' });
-  for (let step: Step | undefined; !hasVerdict(run); ) {
+  for (let step: Step | undefined; !hasVerdict(run);) {
     let result: StepResult;
     try {
       step ??= await open(run, plan);

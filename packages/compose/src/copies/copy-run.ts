@@ -33,8 +33,7 @@ export interface ClaimPlace {
 
 /** How the hosts of a preview get certificates. The authority's limits allow the next order at `nextOrderMs`. */
 export type PreviewCertificates =
-  | { readonly kind: 'none' | 'wildcard' }
-  | { readonly kind: 'ordered'; readonly nextOrderMs: number };
+  { readonly kind: 'none' | 'wildcard' } | { readonly kind: 'ordered'; readonly nextOrderMs: number };
 
 /** What a copy needs of the leader. `namespace` is that of the source, and the client has the author's rights. */
 export interface CopyPorts extends Omit<DeployContext, 'terminal'> {

@@ -93,7 +93,7 @@ class TemplateReader {
     const parts: (string | Substitution)[] = [];
     let openBraces = 0;
     let literal = '';
-    for (; this.#position < this.#text.length; ) {
+    for (; this.#position < this.#text.length;) {
       const character = this.#text.charAt(this.#position);
       if (character === '$') {
         const part = this.#variable();

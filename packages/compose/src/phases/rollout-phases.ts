@@ -79,7 +79,7 @@ async function untilSettled(
   }));
   const progress = new RolloutProgress(followed, isReverting ? [] : run.status.services);
   const deadlineMs = (parseTime(run.status.rolloutStartedAt ?? '') ?? 0) + (ports.timeoutSeconds ?? Infinity) * 1_000;
-  for (let first: Live | undefined, stopped: StackService | undefined; ; ) {
+  for (let first: Live | undefined, stopped: StackService | undefined; ;) {
     const live = await liveServices(context, request.plan.services);
     first ??= live;
     for (const each of services) {

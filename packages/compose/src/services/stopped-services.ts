@@ -36,7 +36,7 @@ export async function stopServices(
   const deadlineMs = context.world.clock.wallMs() + timeoutMs;
   const all = await liveServices(context);
   const chosen = chosenNames(context, all, names);
-  for (let left = withDependencies(all, chosen).filter((name) => chosen.includes(name)); left.length > 0; ) {
+  for (let left = withDependencies(all, chosen).filter((name) => chosen.includes(name)); left.length > 0;) {
     const needed = left.flatMap((name, index) =>
       withDependencies(all, [name]).filter((each) => left.slice(0, index).includes(each)),
     );
@@ -195,7 +195,7 @@ async function awaitEach(
   { deadlineMs, obstacleOf, state }: Awaited,
 ): Promise<void> {
   const { clock, timers } = context.world;
-  for (const left = new Set(names); left.size > 0; ) {
+  for (const left = new Set(names); left.size > 0;) {
     const live = await liveServices(context);
     for (const name of left) {
       const service = live.get(name);

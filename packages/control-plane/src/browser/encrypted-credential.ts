@@ -2,8 +2,7 @@ import { createCipheriv, createDecipheriv, hkdfSync } from 'node:crypto';
 
 /** A client certificate (DER) or a bearer token. */
 export type Credential =
-  | { readonly kind: 'certificate'; readonly der: Buffer }
-  | { readonly kind: 'token'; readonly text: string };
+  { readonly kind: 'certificate'; readonly der: Buffer } | { readonly kind: 'token'; readonly text: string };
 
 const cipher = 'aes-256-gcm';
 const tagBytes = 16;

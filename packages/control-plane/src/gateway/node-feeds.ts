@@ -134,7 +134,7 @@ export class NodeFeeds implements Disposable {
     const isInProgress = this.#requests.has(session);
     this.#requests.set(session, requested);
     if (isInProgress) return;
-    for (let revision = -1; revision !== this.#requests.get(session) && !session.ended.aborted; ) {
+    for (let revision = -1; revision !== this.#requests.get(session) && !session.ended.aborted;) {
       revision = this.#requests.get(session) ?? requested;
       if (await this.awaitAllNodes(revision)) session.send({ $case: 'barrier', value: { revision } });
     }

@@ -95,7 +95,7 @@ export class PodStatusWriter {
     entry.isWorking = true;
     const { signal, nodeName } = entry.reporter;
     using status = new WorkStatus('nodeReports', { world, subject: `${nodeName}, pod status` });
-    for (let attempt = 0; entry.isWaiting && !signal.aborted; ) {
+    for (let attempt = 0; entry.isWaiting && !signal.aborted;) {
       entry.isWaiting = false;
       try {
         await this.#write(entry.reporter, entry.report);

@@ -166,7 +166,7 @@ class ProxyEntries {
 
   /** The tables in between lack entries, so they must not be sent. */
   *approach(table: Table, prepare: SectionContext['prepare']): Resumable<void> {
-    for (const keys = table.changedKeys(this.#table); keys.length > 0; ) {
+    for (const keys = table.changedKeys(this.#table); keys.length > 0;) {
       yield;
       const entries = this.update(this.#table.with(keys.splice(-entriesPerTurn).map((key) => [key, table.get(key)])));
       prepare?.(entries);

@@ -35,8 +35,7 @@ interface StoredToken extends TokenRecord {
 }
 
 type TokenVerdict =
-  | { readonly kind: 'accepted'; readonly token: TokenRecord }
-  | { readonly kind: 'rejected'; readonly message: string };
+  { readonly kind: 'accepted'; readonly token: TokenRecord } | { readonly kind: 'rejected'; readonly message: string };
 
 export interface NewToken {
   readonly role: TokenRole;

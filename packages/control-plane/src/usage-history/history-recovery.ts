@@ -91,7 +91,7 @@ export class HistoryRecovery {
 
   async #copyFrom(peer: HistoryPeer, fromSlot: number, toSlot: number): Promise<CopyOutcome> {
     const history = this.#options.history();
-    for (let cursor = 0; ; ) {
+    for (let cursor = 0; ;) {
       const response = await peer({ fromSlot, toSlot, cursor });
       if (response?.page === undefined) return 'no-response';
       mergePage(history.store, response.page, history.lastSlot);

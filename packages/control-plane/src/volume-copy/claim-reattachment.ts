@@ -74,7 +74,7 @@ async function lastState(
 ): Promise<Stored<PersistentVolume> | undefined> {
   if (name === undefined) return undefined;
   let last = await objectAt(registry, persistentVolumes, { name }, from);
-  for (let [low, high]: [number, number] = [from, until]; last !== undefined && low < high; ) {
+  for (let [low, high]: [number, number] = [from, until]; last !== undefined && low < high;) {
     const middle = Math.ceil((low + high) / 2);
     const found = await objectAt(registry, persistentVolumes, { name }, revision(middle));
     if (found?.metadata.uid === last.metadata.uid) [last, low] = [found, middle];

@@ -1,5 +1,5 @@
 import { type Kind, kinds } from '@berth/api';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { sampleBody } from '../../../../test/support/api/sample-objects.ts';
 import type { ServerFixture } from './server-fixture.ts';
 
@@ -180,7 +180,7 @@ export async function sendMalformed(
   seed: number,
 ): Promise<ReadonlyMap<number, number>> {
   const answers = new Map<number, number>();
-  const harmless = fc.asyncProperty(malformedRequest, async ({ body: content, headers, method, path: url }) => {
+  const harmless = fc.property(malformedRequest, async ({ body: content, headers, method, path: url }) => {
     const { code, text } = await server.call(method, url, content, headers);
     answers.set(code, (answers.get(code) ?? 0) + 1);
     if (code >= 500 && code !== 501) throw new Error(`${code} ${text}\n${server.logged.at(-1)}`);

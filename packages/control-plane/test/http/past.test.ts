@@ -138,7 +138,7 @@ test('the history of an object spans its deletions, names the writers, and can b
     by: { kind: 'user', name: 'berth-admin', client: 'kubectl-edit' },
   });
   const paged: unknown[] = [];
-  for (let before = ''; ; ) {
+  for (let before = ''; ;) {
     const { json } = await server.call('GET', `${configMaps}/a?history=true&limit=1${before}`);
     paged.push(...json.items);
     if (json.before === undefined) break;

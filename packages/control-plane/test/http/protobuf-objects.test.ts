@@ -1,5 +1,5 @@
 import { decodeObject, decodeProtobufBody, type Kind, kinds } from '@berth/api';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { protobufBody } from '../../src/rest/responses/protobuf-writer.ts';
 
@@ -58,8 +58,8 @@ function objectOf(fields: readonly NamedField[], depth: number): fc.Arbitrary<ob
 
 const inProtobuf = kinds.filter(({ jsonOnly }) => jsonOnly !== true);
 
-test.each(inProtobuf)('a random $apiVersion $kind is the same object in JSON and in protobuf', (kind) => {
-  fc.assert(
+test.each(inProtobuf)('a random $apiVersion $kind is the same object in JSON and in protobuf', async (kind) => {
+  await fc.assert(
     fc.property(objectOf(kind.message.fieldList, 0), (value) => {
       const json = { kind: kind.kind, apiVersion: kind.apiVersion, ...value };
       const read = decodeProtobufBody(kind.message, protobufBody(kind, value), bounds);

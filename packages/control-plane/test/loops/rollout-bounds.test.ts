@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { LoopCluster, node, slowRegistry, webDeployment } from './loop-cluster.ts';
 
@@ -41,7 +41,7 @@ async function settled({ replicas, maxSurge, maxUnavailable, seed }: Scenario): 
 }
 
 test('with all loops running over a slow store, the pod count always stays within maxSurge and maxUnavailable', async () => {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     scenarios.filter(({ maxSurge, maxUnavailable }) => maxSurge + maxUnavailable > 0),
     async (scenario) => {
       await using cluster = await settled(scenario);

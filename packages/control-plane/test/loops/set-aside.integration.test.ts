@@ -57,7 +57,7 @@ function fastThread(share: number) {
   const spin = (): never => {
     state.spins += 1;
     state.cpuMs += state.timeoutMs * share;
-    for (const endMs = realThread.cpuMs() + 5000; realThread.cpuMs() < endMs; );
+    for (const endMs = realThread.cpuMs() + 5000; realThread.cpuMs() < endMs;);
     throw new Error('the reconciliation was not terminated');
   };
   return { spin, state, thread };

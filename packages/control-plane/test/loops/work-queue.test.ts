@@ -1,5 +1,5 @@
 import { FakeWorld } from '@berth/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { RetryBackoff } from '../../src/loops/retry-backoff.ts';
 import { WorkQueue } from '../../src/loops/work-queue.ts';
@@ -48,9 +48,9 @@ test('a disposed queue holds neither keys nor timers', () => {
   expect(world.waiting).toBe(0);
 });
 
-test('in any order of add, take and done, no key is lost and none is processed concurrently', () => {
+test('in any order of add, take and done, no key is lost and none is processed concurrently', async () => {
   const moves = fc.array(fc.record({ move: fc.constantFrom('add', 'take', 'done'), key: fc.nat({ max: 3 }) }));
-  fc.assert(
+  await fc.assert(
     fc.property(moves, (sequence) => {
       const queue = queueIn(new FakeWorld());
       const inWork = new Set<string>();

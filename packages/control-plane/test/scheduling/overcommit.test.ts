@@ -2,7 +2,7 @@ import type { Pod, Stored } from '@berth/api';
 import { createRegistry, openObjectCache, type Registry } from '@berth/registry';
 import type { Store } from '@berth/store';
 import { realWorld } from '@berth/world';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import {
   addNode,
@@ -228,5 +228,5 @@ test('three servers that bind concurrently never overcommit a node, and eventual
     },
   );
   const delays = fc.array(fc.array(fc.nat(4), { minLength: 1, maxLength: 5 }), { minLength: 3, maxLength: 3 });
-  await fc.assert(fc.asyncProperty(tries, delays, bindConcurrently), { numRuns: 40 });
+  await fc.assert(fc.property(tries, delays, bindConcurrently), { numRuns: 40 });
 });

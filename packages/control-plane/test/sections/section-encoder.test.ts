@@ -1,5 +1,5 @@
 import { MergedMap, PersistentMap } from '@berth/api';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { PartReceiver } from '../../../node-agent/src/session/part-receiver.ts';
 import { ReceivedState } from '../../../node-agent/src/session/received-state.ts';
@@ -28,7 +28,7 @@ test('each version of a bucket, and each difference, is encoded once', () => {
   expect(encoder.difference(first, second)[0]).toBe(encoder.difference(first, second)[0]);
 });
 
-test('differences and interrupted transfers give the entries of the server, and the hashes of any other server', () => {
+test('differences and interrupted transfers give the entries of the server, and the hashes of any other server', async () => {
   const item = fc.record({
     text: fc.constantFrom('{', '"},{', '\u{1F600}', '\ud800', 'x'.repeat(400)),
     count: fc.nat(2),
@@ -38,7 +38,7 @@ test('differences and interrupted transfers give the entries of the server, and 
     layers: fc.dictionary(fc.constantFrom(...'xyz'), layer),
     cutAfter: fc.option(fc.nat(5), { freq: 2 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step), (steps) => {
       const [encoder, state] = [new SectionEncoder(name), new ReceivedState()];
       const offered = () => state.offer().hashes[name];

@@ -10,7 +10,7 @@ import {
 } from '@berth/api';
 import type { Requester } from '@berth/registry';
 import { realWorld } from '@berth/world';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Authorize } from '../../src/authz/access.ts';
 import { rbacAuthorizer, rulesByRoles } from '../../src/authz/authorization.ts';
@@ -193,7 +193,7 @@ describe('roles', () => {
   test('match the reference implementation for any roles and bindings', async () => {
     await server.call('POST', '/api/v1/namespaces', { metadata: { name: 'team' } });
     await fc.assert(
-      fc.asyncProperty(world, async (next) => {
+      fc.property(world, async (next) => {
         await replaceAll(next);
         await server.cache.waitFor(server.store.status().revision);
         const newest = async (): Promise<void> => undefined;

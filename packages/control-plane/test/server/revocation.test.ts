@@ -24,11 +24,7 @@ import {
 } from './authenticated-endpoints.ts';
 
 type Kind =
-  | 'an administrator'
-  | 'an administrator without a record'
-  | 'a node'
-  | 'a server'
-  | 'a server without a record';
+  'an administrator' | 'an administrator without a record' | 'a node' | 'a server' | 'a server without a record';
 
 /** The endpoints that each kind of client may use until it is revoked. */
 const ownEndpoints: Readonly<Record<Kind, readonly Endpoint[]>> = {

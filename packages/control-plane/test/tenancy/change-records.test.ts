@@ -44,7 +44,7 @@ describe('when one team writes more than the history keeps', () => {
   /** Follows `before` to the end. */
   async function changes(client: ApiClient, path: string): Promise<readonly string[]> {
     const lines: string[] = [];
-    for (let next: string | undefined = path; next !== undefined; ) {
+    for (let next: string | undefined = path; next !== undefined;) {
       const { body, status } = await client.get(next);
       expect(status, body.message).toBe(200);
       for (const { by, object, type, valuesDropped } of body.items as unknown as readonly ChangeRecord[])

@@ -2,8 +2,7 @@ import type { Job, Pod, PodFailurePolicyRule, Stored } from '@berth/api';
 
 /** What follows from a pod's failure. */
 export type FailureAction =
-  | { readonly kind: 'count' | 'ignore' | 'fail-index' }
-  | { readonly kind: 'fail-job'; readonly message: string };
+  { readonly kind: 'count' | 'ignore' | 'fail-index' } | { readonly kind: 'fail-job'; readonly message: string };
 
 /** The first matching rule decides. If none matches, the failure is counted. */
 export function failureAction({ spec }: Job, pod: Stored<Pod>): FailureAction {

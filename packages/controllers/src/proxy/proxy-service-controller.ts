@@ -27,8 +27,7 @@ import {
 
 /** The address that an Entrance requires. If it is unavailable, there must be no Service. */
 export type ServiceAddress =
-  | { readonly entrance: string; readonly pool: string; readonly address: string | undefined }
-  | 'unavailable';
+  { readonly entrance: string; readonly pool: string; readonly address: string | undefined } | 'unavailable';
 
 export interface RouteCompiler {
   routeTable(view: Pick<View, 'of'>): RouteTable | PersistentMap<RouteTableEntry>;

@@ -34,8 +34,7 @@ const revocationMs = 10_000;
 
 /** The messages are for a user who has asked for the failover. */
 export type FailoverDecision =
-  | { readonly kind: 'start' }
-  | { readonly kind: 'wait' | 'reject'; readonly message: string };
+  { readonly kind: 'start' } | { readonly kind: 'wait' | 'reject'; readonly message: string };
 
 const start: FailoverDecision = { kind: 'start' };
 const wait = (message: string): FailoverDecision => ({ kind: 'wait', message });

@@ -1,6 +1,6 @@
 import { formatTime } from '@berth/api';
 import { randomCases } from '@berth/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { FakeCluster, type Loose } from '../../../../test/support/controllers/fake-cluster.ts';
 import { deployment, namespace, node, readyStatus, settings } from '../../../../test/support/controllers/fixtures.ts';
@@ -235,8 +235,8 @@ function described(places: ReadonlySet<string>, cluster: FakeCluster): readonly 
   return [...new Set(forms)].sort();
 }
 
-test('after any changes, the cluster equals one created with the final state, and a full resync writes nothing', () => {
-  fc.assert(
+test('after any changes, the cluster equals one created with the final state, and a full resync writes nothing', async () => {
+  await fc.assert(
     fc.property(desiredStates, edits, (first, changes) => {
       const changed = new SimulatedCluster(first);
       changed.rest();

@@ -1,5 +1,5 @@
 import type { Deployment, ReplicaSet, Stored } from '@berth/api';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { replicaSet } from '../../../../test/support/controllers/fixtures.ts';
 import { rollingSizes } from '../../src/deployment/rolling-update.ts';
@@ -76,8 +76,8 @@ function move(rollout: Rollout, choice: number): void {
   }
 }
 
-test('in any order of reconciliations and readiness, a rollout stays within maxSurge and maxUnavailable', () => {
-  fc.assert(
+test('in any order of reconciliations and readiness, a rollout stays within maxSurge and maxUnavailable', async () => {
+  await fc.assert(
     fc.property(plans, (plan) => {
       const rollout = prepare(plan);
       const { maxSurge, maxUnavailable } = rolloutBounds(
@@ -97,8 +97,8 @@ test('in any order of reconciliations and readiness, a rollout stays within maxS
   );
 });
 
-test('whatever the order, every rollout ends with the wanted number of pods of the last image', () => {
-  fc.assert(
+test('whatever the order, every rollout ends with the wanted number of pods of the last image', async () => {
+  await fc.assert(
     fc.property(plans, (plan) => {
       const rollout = prepare({ ...plan, minReadySeconds: 0 });
       rollout.setImage('web:2');

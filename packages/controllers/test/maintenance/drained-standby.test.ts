@@ -1,5 +1,5 @@
 import { resources } from '@berth/api';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Loops } from '../../../../test/support/controllers/loops.ts';
 import { nodeMaintenanceController } from '../../src/index.ts';
@@ -73,7 +73,7 @@ class DrainedDatabase extends CopyingCluster {
   }
 }
 
-test('a node that is switched off directly after its drain loses no write in the automatic failover', () => {
+test('a node that is switched off directly after its drain loses no write in the automatic failover', async () => {
   const cases = fc.record({
     claims: fc.constantFrom(['data'], ['data', 'wal']),
     interval: fc.constantFrom('10s', '1h'),
@@ -83,7 +83,7 @@ test('a node that is switched off directly after its drain loses no write in the
     earlier: fc.constantFrom('none', 'drain', 'kubectl'),
     repeats: fc.array(fc.nat(2), { maxLength: 2 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(cases, ({ claims, earlier, failingSeconds, interval, pause, repeats, startSeconds }) => {
       const cluster = new DrainedDatabase({ ...automatic, ...pause, 'standby-interval': interval }, claims);
       if (earlier === 'kubectl') {

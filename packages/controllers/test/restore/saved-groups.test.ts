@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { FakeCluster } from '../../../../test/support/controllers/fake-cluster.ts';
 import { savedGroups } from '../../src/index.ts';
@@ -12,13 +12,13 @@ const specOf = {
   'cronjobs.batch': (spec: object) => ({ jobTemplate: { spec: { template: { spec } } } }),
 };
 
-test('in any order of binding, a restore joins the claims of each workload that could run, and none of two nodes', () => {
+test('in any order of binding, a restore joins the claims of each workload that could run, and none of two nodes', async () => {
   const user = fc.record({
     kind: fc.constantFrom(...Object.entries(specOf)),
     used: fc.subarray(names, { maxLength: 3 }),
   });
   const order = fc.shuffledSubarray(names, { minLength: names.length });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(user, { maxLength: 4 }), fc.subarray(names), order, (users, onFirst, bound) => {
       const cluster = new FakeCluster();
       for (const [

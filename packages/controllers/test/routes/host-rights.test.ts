@@ -1,6 +1,6 @@
 import { gatewayResources, resources } from '@berth/api';
 import { randomCases } from '@berth/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { certificateRequests, publicHosts } from '../../src/routes/table/route-compiler.ts';
 import { RouteCluster } from './route-cluster.ts';
@@ -105,8 +105,8 @@ const examples = forms.flatMap((form) =>
   ]),
 );
 
-test('a host stays with its owner, and no other namespace gets its requests, DNS answers or certificates', () => {
-  fc.assert(
+test('a host stays with its owner, and no other namespace gets its requests, DNS answers or certificates', async () => {
+  await fc.assert(
     fc.property(fc.boolean(), sequences, (isReserved, steps) => {
       const cluster = zoneCluster({ isReserved });
       const claims: Claim[] = [];

@@ -1,6 +1,6 @@
 import { buildVersionAnnotation, gatewayResources, type Kind, PersistentMap } from '@berth/api';
 import { FakeWorld, randomCases } from '@berth/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { certificatePem, tlsData } from '../../../../test/support/controllers/test-certificate.ts';
 import { proxyProvider } from '../../../control-plane/src/ingress/proxy-provider.ts';
@@ -200,10 +200,12 @@ class Server {
   }
 }
 
-test('after any changes, the cached compilation and the entries of a node equal fresh ones', () => {
-  fc.assert(
-    fc.property(fc.noBias(fc.infiniteStream(fc.nat())), (numbers) => {
-      const one: Choose = (...values) => values[numbers.next().value % values.length] as never;
+const endlessNumbers = fc.noBias(fc.iterator(fc.nat(), { minLength: Infinity }));
+
+test('after any changes, the cached compilation and the entries of a node equal fresh ones', async () => {
+  await fc.assert(
+    fc.property(endlessNumbers, (numbers) => {
+      const one: Choose = (...values) => values[(numbers.next().value ?? 0) % values.length] as never;
       const cluster = new RouteCluster();
       const [server, services] = [
         Server.following(cluster, undefined, one(true, false)),
@@ -230,14 +232,14 @@ test('after any changes, the cached compilation and the entries of a node equal 
   );
 });
 
-test('after any changes, the public zone of a name server equals a fresh one', () => {
+test('after any changes, the public zone of a name server equals a fresh one', async () => {
   domain = 'apps.test';
   onTestFinished(() => {
     domain = 'test';
   });
-  fc.assert(
-    fc.property(fc.noBias(fc.infiniteStream(fc.nat())), (numbers) => {
-      const one: Choose = (...values) => values[numbers.next().value % values.length] as never;
+  await fc.assert(
+    fc.property(endlessNumbers, (numbers) => {
+      const one: Choose = (...values) => values[(numbers.next().value ?? 0) % values.length] as never;
       const cluster = new RouteCluster();
       const server = Server.following(cluster, publicDnsProvider);
       cluster.add('Node', 'n1', { metadata: { labels: { 'berth.dev/public-dns': 'true' } }, spec: {} });

@@ -1,5 +1,5 @@
 import { provenAnnotation, resources, rolledBackAnnotation, volumeCopiesOf } from '@berth/api';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Loops } from '../../../../test/support/controllers/loops.ts';
 import { nodeMaintenanceController } from '../../src/index.ts';
@@ -78,13 +78,13 @@ const podFields = fc.record(
   { requiredKeys: [] },
 );
 
-test.each(kinds)('a drain and the standby copies treat a %s without pods like one with a pod', (kind) => {
+test.each(kinds)('a drain and the standby copies treat a %s without pods like one with a pod', async (kind) => {
   const cases = fc.record({
     traits: fc.tuple(nodeTraits, nodeTraits, nodeTraits),
     spec: podFields,
     isDrain: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(cases, ({ isDrain, spec, traits }) => {
       const [running, idle] = [withPod(spec), withPod(undefined)].map((cluster) => {
         workloads[kind](cluster, spec);

@@ -7,7 +7,7 @@ import {
   volumeTasks,
   withTaskReports,
 } from '@berth/api';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CopyingCluster, nodeNames } from '../support/copying-cluster.ts';
 
@@ -212,40 +212,45 @@ describe('under random interruptions', () => {
       ['data', 'logs'],
       { 'standby-interval': '10s', 'standby-pause': '5s', 'failover-after': '30s' },
     ],
-  ])('%s: one complete copy is valid, there is one writer, and a later move succeeds', (_title, claims, standby) => {
-    const choices = fc.array(fc.noBias(fc.nat(99_999)), { minLength: 400, maxLength: 400 });
-    fc.assert(
-      fc.property(fc.noShrink(choices), (events) => {
-        const cluster = started({ ...standby, 'move-to': 'b1' }, claims);
-        for (const name of claims) cluster.annotate(standby, name);
-        const lastCopies = new Set<string>();
-        const targets = (names: readonly string[]) =>
-          names
-            .flatMap((name) => volumeCopiesOf(cluster.volume(name)).move?.target ?? [])
-            .map(({ directory, nodeName }) => `${nodeName}/${directory}`);
-        for (const choice of events) {
-          const withoutSource = targets(claims.filter((name) => !cluster.nodeSession(cluster.nodeOf(name))?.connected));
-          interrupt(cluster, choice);
-          // The target of a move stays if the move ends while its source is unreachable.
-          for (const path of withoutSource) if (!targets(claims).includes(path)) lastCopies.add(path);
-          const obsolete = claims.flatMap((name) => volumeCopiesOf(cluster.volume(name)).obsolete ?? []);
-          expect(obsolete.filter((each) => withoutSource.includes(`${each.nodeName}/${each.directory}`))).toEqual([]);
-          cluster.check();
-        }
-        cluster.failing = undefined;
-        for (const name of nodeNames) cluster.setReachable(name, true);
-        for (const name of claims) cluster.annotate({ 'move-to': undefined }, name);
-        cluster.run(8);
-        expect(claims.map((name) => cluster.nodeOf(name))).toEqual(claims.map(() => podNode(cluster)));
-        expect(new Set(cluster.contents()).size).toBe(1);
-        cluster.annotate({ 'move-to': 'c1' });
-        cluster.run(14);
-        expect(podNode(cluster)).toBe('c1');
-        expect(cluster.orphans().filter((path) => !lastCopies.has(path))).toHaveLength(
-          cluster.events.filter(({ reason }) => reason === 'VolumeFailedOver').length,
-        );
-      }),
-      { numRuns: 30 },
-    );
-  });
+  ])(
+    '%s: one complete copy is valid, there is one writer, and a later move succeeds',
+    async (_title, claims, standby) => {
+      const choices = fc.array(fc.noBias(fc.nat(99_999)), { minLength: 400, maxLength: 400 });
+      await fc.assert(
+        fc.property(fc.noShrink(choices), (events) => {
+          const cluster = started({ ...standby, 'move-to': 'b1' }, claims);
+          for (const name of claims) cluster.annotate(standby, name);
+          const lastCopies = new Set<string>();
+          const targets = (names: readonly string[]) =>
+            names
+              .flatMap((name) => volumeCopiesOf(cluster.volume(name)).move?.target ?? [])
+              .map(({ directory, nodeName }) => `${nodeName}/${directory}`);
+          for (const choice of events) {
+            const withoutSource = targets(
+              claims.filter((name) => !cluster.nodeSession(cluster.nodeOf(name))?.connected),
+            );
+            interrupt(cluster, choice);
+            // The target of a move stays if the move ends while its source is unreachable.
+            for (const path of withoutSource) if (!targets(claims).includes(path)) lastCopies.add(path);
+            const obsolete = claims.flatMap((name) => volumeCopiesOf(cluster.volume(name)).obsolete ?? []);
+            expect(obsolete.filter((each) => withoutSource.includes(`${each.nodeName}/${each.directory}`))).toEqual([]);
+            cluster.check();
+          }
+          cluster.failing = undefined;
+          for (const name of nodeNames) cluster.setReachable(name, true);
+          for (const name of claims) cluster.annotate({ 'move-to': undefined }, name);
+          cluster.run(8);
+          expect(claims.map((name) => cluster.nodeOf(name))).toEqual(claims.map(() => podNode(cluster)));
+          expect(new Set(cluster.contents()).size).toBe(1);
+          cluster.annotate({ 'move-to': 'c1' });
+          cluster.run(14);
+          expect(podNode(cluster)).toBe('c1');
+          expect(cluster.orphans().filter((path) => !lastCopies.has(path))).toHaveLength(
+            cluster.events.filter(({ reason }) => reason === 'VolumeFailedOver').length,
+          );
+        }),
+        { numRuns: 30 },
+      );
+    },
+  );
 });

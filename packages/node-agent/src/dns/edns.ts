@@ -57,7 +57,7 @@ export function responseBytesMax(edns: Edns | undefined, transport: 'tcp' | 'udp
 
 /** A name ends with an empty label or a pointer of two bytes. */
 function nameEnd(message: Buffer, start: number): number {
-  for (let at = start; ; ) {
+  for (let at = start; ;) {
     const length = message[at] ?? 0;
     if (length === 0 || length > 63) return at + (length === 0 ? 1 : 2);
     at += length + 1;

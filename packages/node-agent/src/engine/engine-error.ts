@@ -13,13 +13,7 @@ export { messageOf } from '@berth/world';
  * | `failed` | any other engine error | after a back-off |
  */
 export type EngineErrorCode =
-  | 'not-found'
-  | 'conflict'
-  | 'invalid'
-  | 'start-failed'
-  | 'registry'
-  | 'unreachable'
-  | 'failed';
+  'not-found' | 'conflict' | 'invalid' | 'start-failed' | 'registry' | 'unreachable' | 'failed';
 
 export class EngineError extends Error {
   readonly code: EngineErrorCode;

@@ -37,7 +37,7 @@ async function* entriesBackwards(
 ): AsyncGenerator<{ readonly entry: LogEntry | undefined; readonly offset: number }> {
   /** The tail of an entry whose start has not been read yet. */
   let pending: Buffer = Buffer.alloc(0);
-  for (let start = bytes; start > 0; ) {
+  for (let start = bytes; start > 0;) {
     const length = Math.min(chunkBytes, start);
     start -= length;
     const { buffer, bytesRead } = await handle.read(Buffer.allocUnsafe(length), 0, length, start);

@@ -37,7 +37,7 @@ export class ProxyPlanner implements Disposable {
     } = this.#world;
     if (thread === undefined) return renderedPlan(job);
     // An attempt may have waited for a CPU, or have checked new entries, which the next need not repeat.
-    for (let spentMs = 0; spentMs < 3 * mainThreadMsMax && this.#worker === undefined; ) {
+    for (let spentMs = 0; spentMs < 3 * mainThreadMsMax && this.#worker === undefined;) {
       await timers.sleep(0);
       const { cpuMs, plan } = planWithin(thread, mainThreadMsMax, job);
       spentMs += Math.max(1, cpuMs);

@@ -70,7 +70,7 @@ export class AddressAnnouncer implements Disposable {
       steps.set(`with the command ${command}`, () =>
         commands.runOnHost(`${directory}/${command}`, [address, nodeName]),
       );
-    for (let failures = 0, due = [...steps]; !run.stop.signal.aborted; ) {
+    for (let failures = 0, due = [...steps]; !run.stop.signal.aborted;) {
       if (run.isRepeated) due = [...steps];
       run.isRepeated = false;
       await Promise.all(due.map(([name, step]) => this.#attempt(run, `${address} ${name}`, name, step)));

@@ -127,7 +127,7 @@ export class HostnameLauncher {
   ): Promise<boolean> {
     const { commands, engine, world } = this.#options;
     const endMs = world.clock.monotonicMs() + launchLimitMs;
-    for (let isSet = false; ; ) {
+    for (let isSet = false; ;) {
       const phase = await launchPhase(pid);
       if (phase === 'command') return false;
       if (phase !== 'exited' && !isSet) {

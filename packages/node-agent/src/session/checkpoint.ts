@@ -3,15 +3,7 @@ import { join } from 'node:path';
 import { unfinishedSuffix, writeFileAtomically } from '@berth/world';
 
 export type CheckpointKind =
-  | 'pods'
-  | 'config'
-  | 'node'
-  | 'network'
-  | 'differences'
-  | 'sections'
-  | 'changes'
-  | 'bases'
-  | 'offline';
+  'pods' | 'config' | 'node' | 'network' | 'differences' | 'sections' | 'changes' | 'bases' | 'offline';
 
 /** The methods of a checkpoint, for one that is not kept in files. */
 export type CheckpointStore = Pick<Checkpoint, keyof Checkpoint>;

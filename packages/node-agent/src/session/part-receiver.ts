@@ -29,7 +29,7 @@ export class PartReceiver {
     this.#unread.push(data);
     if (this.#missingBytes > 0) return [];
     const messages: ServerPayload[] = [];
-    for (let rest = Buffer.concat(this.#unread); ; ) {
+    for (let rest = Buffer.concat(this.#unread); ;) {
       const end = lengthBytes + (rest.length < lengthBytes ? 0 : rest.readUInt32BE());
       if (end > messageBytesMax) throw new Error(`a message has ${end} bytes, expected at most ${messageBytesMax}`);
       if (end > rest.length) {

@@ -103,7 +103,7 @@ export function savedSection(name: string, entries: readonly StoredEntry[]): Sec
   const differences: Uint8Array[] = [];
   // The differences of an older version remain if an agent is killed before it deletes them, or does not know them.
   if (journal.length >= 4 && journal.readUInt32BE() === crc32(whole))
-    for (let start = 4; start < journal.length; ) {
+    for (let start = 4; start < journal.length;) {
       const end = start + 4 + journal.readUInt32BE(start);
       differences.push(journal.subarray(start + 4, end));
       start = end;

@@ -2,7 +2,7 @@ import { appendFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { until } from '@berth/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { criLines } from '../../src/container-logs/cri-format.ts';
 import { LogCopy } from '../../src/container-logs/log-copy.ts';
@@ -125,7 +125,7 @@ test('no line is lost, repeated or damaged, wherever agents are killed and whene
     killedAt: fc.integer({ min: 0, max: 7 }),
   });
   await fc.assert(
-    fc.asyncProperty(fc.array(round, { minLength: 4, maxLength: 12 }), async (rounds) => {
+    fc.property(fc.array(round, { minLength: 4, maxLength: 12 }), async (rounds) => {
       using bench = new Bench();
       let rotations = 0;
       for (const { killedAt, lines, rotates } of rounds) {

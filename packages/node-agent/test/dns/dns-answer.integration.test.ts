@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { freePort } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { type Answer, decode, encode, type RecordType } from 'dns-packet';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import { ClusterZone } from '../../src/dns/cluster-zone.ts';
@@ -207,13 +207,13 @@ test('a response fits the size limit of the client, including the EDNS record', 
   }
 });
 
-test('compressed responses decode to the original records and never exceed their limit', () => {
+test('compressed responses decode to the original records and never exceed their limit', async () => {
   const name = fc.constantFrom('a.example', 'b.a.example', 'c');
   const record = fc.oneof(
     fc.record({ type: fc.constant('A' as const), name, ttl: fc.constant(5), data: fc.ipV4() }),
     fc.record({ type: fc.constant('CNAME' as const), name, ttl: fc.constant(5), data: name }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(record, { maxLength: 60 }),
       fc.array(record, { maxLength: 3 }),
@@ -245,12 +245,12 @@ test('external queries are forwarded, and fail if no upstream server responds', 
 
 test('arbitrary bytes never make the responder throw', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.uint8Array({ maxLength: 100 }), fc.boolean(), async (bytes, overTcp) => {
+    fc.property(fc.uint8Array({ maxLength: 100 }), fc.boolean(), async (bytes, overTcp) => {
       await responder.respond(bytes, overTcp);
     }),
   );
   await fc.assert(
-    fc.asyncProperty(fc.nat(40), fc.nat(255), async (at, value) => {
+    fc.property(fc.nat(40), fc.nat(255), async (at, value) => {
       const query = encode({ type: 'query', id: 1, questions: [{ type: 'A', name: 'web.default.svc.cluster.local' }] });
       query[at % query.length] = value;
       await responder.respond(query, false);

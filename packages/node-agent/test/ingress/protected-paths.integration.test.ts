@@ -5,7 +5,7 @@ import { posix } from 'node:path';
 import { unescape as decode } from 'node:querystring';
 import type { PathMatch, RouteFilter } from '@berth/api';
 import { eventually, randomCases } from '@berth/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Echo, filtered, host, ProxyLab, prefix, route } from '../../../../test/support/node-agent/proxy-lab.ts';
 
@@ -112,7 +112,7 @@ test.each([...Object.keys(matches), 'method', 'filter'])(
   'no spelling of a protected path reaches the pod of the host %s',
   async (name) => {
     const isSecret = name === 'exact' ? (path: string) => secrets.includes(path) : isBelow;
-    const property = fc.asyncProperty(mostly('', `http://${name}`), target, async (origin, path) => {
+    const property = fc.property(mostly('', `http://${name}`), target, async (origin, path) => {
       const { status, body } = await lab.get(name, origin + path);
       if (status === 200) expect(readings((JSON.parse(body) as Echo).url).filter(isSecret)).toEqual([]);
       else expect([400, 403]).toContain(status);

@@ -1,7 +1,7 @@
 // Requires: haproxy
 
 import type { ProxyRule } from '@berth/api';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { host, ProxyLab, route } from '../../../../test/support/node-agent/proxy-lab.ts';
 
@@ -21,7 +21,7 @@ function matchesGet({ method = 'GET', path: { type, value } }: ProxyRule, path: 
 test('of random rules, the first one that matches wins', async () => {
   await using lab = await ProxyLab.open();
   const statuses = [500, 501, 502, 503, 504, 505, 506, 507];
-  const hosts = fc.sample(fc.tuple(...statuses.map(() => match)), 50).map((matches) =>
+  const hosts = (await fc.sample(fc.tuple(...statuses.map(() => match)), { numRuns: 50 })).map((matches) =>
     matches.map(
       ({ method, path }, at): ProxyRule => ({
         path,

@@ -2,7 +2,7 @@
 
 import type { ProxyRule } from '@berth/api';
 import { routeFaults } from '@berth/proxy';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Entries, host, ProxyLab, prefix, route, site } from '../../../../test/support/node-agent/proxy-lab.ts';
 
@@ -40,7 +40,7 @@ const asBytes = (text: string) => Buffer.from(text).toString('latin1');
 const asPath = (text: string) => text.replaceAll(/[^!-~]|[?#\\]|%(?![0-9A-F]{2})/giu, encodeURIComponent);
 
 test('random text in matches, headers and paths arrives as that text', async () => {
-  const samples = fc.sample(fc.record({ name: token, value: printable, segment: printable }), 200);
+  const samples = await fc.sample(fc.record({ name: token, value: printable, segment: printable }), { numRuns: 200 });
   const entries = samples.map(({ name, value, segment }, index): Entries => {
     const quoted = value.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&');
     const rule: ProxyRule = prefix(`/p${segment}`, `r${index}`, {
@@ -86,7 +86,7 @@ test('random text in matches, headers and paths arrives as that text', async () 
 });
 
 test('random text in the pattern and location of a redirect arrives as that text', async () => {
-  const samples = fc.sample(printable, 100);
+  const samples = await fc.sample(printable, { numRuns: 100 });
   const entries = samples.map((text, index) => {
     const pattern = `^.*=${asPath(text).replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&')}(.)$`;
     return site(
@@ -100,7 +100,7 @@ test('random text in the pattern and location of a redirect arrives as that text
 });
 
 test('random text in every other field breaks no other route', async () => {
-  const entries = fc.sample(anything, 25).flatMap((text, sample) => {
+  const entries = (await fc.sample(anything, { numRuns: 25 })).flatMap((text, sample) => {
     const routes = [
       route('a', { filters: [{ type: 'requestHeaders', add: [{ name: text, value: 'v' }] }] }),
       route('a', { filters: [{ type: 'responseHeaders', set: [{ name: 'n', value: text }], remove: [text] }] }),

@@ -1,11 +1,11 @@
 import { cidrContains, cidrOf, formatCidr, formatIpv4, parseCidr, parseIpv4 } from '@berth/api';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { AddressPool, gatewayOf } from '../../src/network/address-pool.ts';
 import { neededRoutes } from '../../src/network/node-routes.ts';
 
-test('addresses and CIDRs round-trip through parsing and formatting', () => {
-  fc.assert(
+test('addresses and CIDRs round-trip through parsing and formatting', async () => {
+  await fc.assert(
     fc.property(fc.nat(2 ** 32 - 1), fc.integer({ min: 0, max: 32 }), (address, prefix) => {
       expect(parseIpv4(formatIpv4(address))).toBe(address);
       const block = cidrOf(address, prefix);

@@ -2,7 +2,7 @@ import assert from 'node:assert';
 import { parseCidr } from '@berth/api';
 import { dice, randomCases } from '@berth/testing';
 import type { agentV1 } from '@berth/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ClusterZone } from '../../src/dns/cluster-zone.ts';
 import { isClusterNameServer } from '../../src/dns/upstream-servers.ts';
@@ -25,7 +25,7 @@ function answersOf(zone: ClusterZone, routes: readonly agentV1.NodeRoute[]): unk
 
 test('after any changes, the rules, the zone and the served pods equal those of a full computation', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.noShrink(fc.nat()), async (seed) => {
+    fc.property(fc.noShrink(fc.nat()), async (seed) => {
       using host = new ModelledHost();
       const changes = new RandomChanges(dice(seed), host);
       for (let step = 0; step < 40; step++) {

@@ -1,6 +1,6 @@
 import { parseCidr } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import { CheckedTable } from '../../src/network/network-table-check.ts';
@@ -66,8 +66,8 @@ const evilService = fc
     }),
   );
 
-test('no text in a table can inject nft syntax, and the valid service is kept', () => {
-  fc.assert(
+test('no text in a table can inject nft syntax, and the valid service is kept', async () => {
+  await fc.assert(
     fc.property(fc.array(evilService, { maxLength: 5 }), fc.array(fc.tuple(evil, evil, evil)), (bad, routes) => {
       const { table } = checked(
         [...bad, good],

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { agentV1 } from '@berth/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { formatHostPorts, hostPortsOf, parseHostPorts, takenHostPort } from '../../src/network/host-ports.ts';
 import { nodeRuleset } from '../../src/network/node-ruleset.ts';
@@ -263,8 +263,8 @@ function sortElements(line: string): string {
   return JSON.stringify(entry);
 }
 
-test('the kernel accepts every incremental change, with the same result as a full replacement', () => {
-  fc.assert(
+test('the kernel accepts every incremental change, with the same result as a full replacement', async () => {
+  await fc.assert(
     fc.property(fc.array(someTable, { minLength: 2, maxLength: 5 }), (tables) => {
       const rulesets = tables.map((services) => ruleset(services));
       const steps = rulesets.map((to, index) => {

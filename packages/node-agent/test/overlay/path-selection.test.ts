@@ -18,7 +18,7 @@ function probing(slowdown = 1) {
       const changes: string[] = [];
       const select = (start: number) =>
         selector.select(tick) && changes.push(`${((tick - start) * tickMs) / 1000} ${selector.current}`);
-      for (const start = tick; tick < start + (seconds * 1000) / tickMs; ) {
+      for (const start = tick; tick < start + (seconds * 1000) / tickMs;) {
         tick += 1;
         const sent = selector.due(tick, slowdown, 0).map((path) => ({ path, sequence: ++probes }));
         for (const { path, sequence } of sent) selector.health(path)?.sent(sequence, tick, tick * tickMs);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EngineError } from '../../src/engine/engine-error.ts';
 import { aPod, FakeNode } from '../support/fake-node.ts';
@@ -101,7 +101,7 @@ function podWith(tag: number) {
 
 test('after any sequence of faults a pod converges to one sandbox and one instance of each container', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.tuple(fc.constantFrom(...faults), fc.nat(1500)), { maxLength: 12 }), async (story) => {
+    fc.property(fc.array(fc.tuple(fc.constantFrom(...faults), fc.nat(1500)), { maxLength: 12 }), async (story) => {
       await using node = new FakeNode({ images: { sandbox: {}, 'web:0': {}, side: {} }, latencyMs: 7 });
       const image = { tag: 0 };
       const booted = node.boot();

@@ -10,8 +10,7 @@ import { keyOf, messageCodes, messageLayoutVersion, rejectionCodes, statusCodes 
 
 /** Never throws, whatever the bytes. */
 export type DecodedMessage =
-  | { readonly ok: true; readonly message: Message }
-  | { readonly ok: false; readonly fault: string };
+  { readonly ok: true; readonly message: Message } | { readonly ok: false; readonly fault: string };
 
 /**
  * Decodes the output of `encodeMessage` and verifies lengths, ranges, entry order and checksums. Entries and chunks in

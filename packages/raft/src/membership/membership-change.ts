@@ -29,8 +29,7 @@ export interface ChangeRejection {
 }
 
 export type ChangedConfiguration =
-  | { readonly ok: true; readonly configuration: Configuration }
-  | { readonly ok: false; readonly message: string };
+  { readonly ok: true; readonly configuration: Configuration } | { readonly ok: false; readonly message: string };
 
 interface Draft {
   readonly voters: Set<MemberId>;

@@ -15,7 +15,7 @@ export async function causeChain(store: Store, kinds: KindDirectory, change: His
   const steps = [change];
   // The step at which a controller acted on a timer. That is the origin, unless a failure started the timer.
   let waited: number | undefined;
-  for (let last = change; steps.length < stepsMax; ) {
+  for (let last = change; steps.length < stepsMax;) {
     const cause = parseCause(last.cause);
     const origin = originOf(last, cause);
     if (origin?.kind === 'fault') return { steps, origin };

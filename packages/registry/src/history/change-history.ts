@@ -126,7 +126,7 @@ class BackwardReader {
   async #between(from: number, to: number): Promise<readonly Transaction[] | undefined> {
     const found: Transaction[] = [];
     let bytes = 0;
-    for (let next = from; next <= to; ) {
+    for (let next = from; next <= to;) {
       const page = await this.#store.history({ from: revision(next), limit: to - next + 1 });
       for (const transaction of page.transactions) {
         if (transaction.revision > to) break;

@@ -63,7 +63,7 @@ export async function missingCapacity(fork: Fork, { workloads }: Report): Promis
   const added: string[] = [];
   for (const like of candidates(fork)) {
     let count = 0;
-    for (let before = Number.POSITIVE_INFINITY; total() > 0 && total() < before && count < addedNodesMax; ) {
+    for (let before = Number.POSITIVE_INFINITY; total() > 0 && total() < before && count < addedNodesMax;) {
       before = total();
       // The pod network may have no block left for another node.
       if ((await world.run(addNodeLike(fork, like)).catch(() => undefined)) === undefined) return advice;

@@ -1,5 +1,5 @@
 import type { Node, Pod } from '@berth/api';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createSession, devicesAnnotation, NodeRoom, type Room } from '../../src/index.ts';
 import { node, type PodSketch, pod } from '../objects.ts';
@@ -112,9 +112,9 @@ const anyPod = fc.record({
   ),
 });
 
-test('what a session places fits, and what fits is placed, pod after pod', () => {
+test('what a session places fits, and what fits is placed, pod after pod', async () => {
   const target = node('n1', { memory: '8Gi', pods: '6', extra: { 'berth.dev/gpu': '3' } });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyPod, { maxLength: 12 }), (sketches) => {
       const session = createSession();
       const fit = new NodeRoom();

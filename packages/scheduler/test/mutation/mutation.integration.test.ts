@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { packageUrl, patchSources } from '../../../../test/mutants/source-patches.ts';
 import * as scheduler from '../../src/index.ts';
@@ -25,24 +25,29 @@ async function withFault(fault: PlantedFault, at: number): Promise<typeof schedu
 }
 
 /** The first of `count` histories, from a starting position, in which a scheduler differs from the reference. */
-function firstDifference(
+async function firstDifference(
   { createSession }: typeof scheduler,
   [kind, seed, run]: Place,
   count: number,
-): Place | undefined {
-  const property = fc.property(histories[kind], (events) => {
+): Promise<Place | undefined> {
+  const samples = await fc.sample(histories[kind], { seed, path: String(run), numRuns: count });
+  const index = samples.findIndex((events) => {
     const reference = new ReferenceScheduler(createSession({ nodeOrder: orderOf }));
-    for (const event of events) reference.applyEvent(event);
+    try {
+      for (const event of events) reference.applyEvent(event);
+      return false;
+    } catch {
+      return true;
+    }
   });
-  const { failed, numRuns } = fc.check(property, { seed, path: String(run), numRuns: count, endOnFailure: true });
-  return failed ? [kind, seed, run + numRuns - 1] : undefined;
+  return index === -1 ? undefined : [kind, seed, run + index];
 }
 
-function isFound(faulty: typeof scheduler, { foundAt, name }: PlantedFault): boolean {
-  if (foundAt !== undefined && firstDifference(faulty, foundAt, 1) !== undefined) return true;
+async function isFound(faulty: typeof scheduler, { foundAt, name }: PlantedFault): Promise<boolean> {
+  if (foundAt !== undefined && (await firstDifference(faulty, foundAt, 1)) !== undefined) return true;
   for (let seed = 1; seed <= rounds; seed += 1)
     for (const kind of kinds) {
-      const place = firstDifference(faulty, [kind, seed, 0], runs);
+      const place = await firstDifference(faulty, [kind, seed, 0], runs);
       if (place === undefined) continue;
       console.info(`${name}: the search is shorter with foundAt: ${JSON.stringify(place)}`);
       return true;
@@ -51,10 +56,11 @@ function isFound(faulty: typeof scheduler, { foundAt, name }: PlantedFault): boo
 }
 
 test.each(plantedFaults.map((fault, at) => ({ ...fault, at })))('found: $name', async (fault) => {
-  expect(isFound(await withFault(fault, fault.at), fault)).toBe(true);
+  expect(await isFound(await withFault(fault, fault.at), fault)).toBe(true);
 });
 
-test('without a fault, the histories that found one find nothing', () => {
+test('without a fault, the histories that found one find nothing', async () => {
   const places = plantedFaults.flatMap(({ foundAt }) => (foundAt === undefined ? [] : [foundAt]));
-  expect(places.filter((place) => firstDifference(scheduler, place, 1) !== undefined)).toEqual([]);
+  const differences = await Promise.all(places.map((place) => firstDifference(scheduler, place, 1)));
+  expect(differences.filter((place) => place !== undefined)).toEqual([]);
 });

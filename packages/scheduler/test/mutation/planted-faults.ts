@@ -164,7 +164,7 @@ export const plantedFaults: readonly PlantedFault[] = [
   },
   {
     name: 'more pods are preempted than needed',
-    foundAt: ['crowded', 1, 38],
+    foundAt: ['crowded', 1, 75],
     file: 'scheduler/src/preemption/victim-search.ts',
     find: 'if (podClass.admits(slot)) continue;',
     replace: 'if (false) continue;',

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { NodeOrder } from '../../src/node/node-order.ts';
 
@@ -24,9 +24,9 @@ test('nodes that are always inserted between the same neighbours keep their orde
   }
 });
 
-test('after any additions and removals, single or in bulk, nodes are ordered by hash and then by name', () => {
+test('after any additions and removals, single or in bulk, nodes are ordered by hash and then by name', async () => {
   const change = fc.record({ slot: fc.nat(40), hash: fc.nat(20), settles: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 120 }), (changes) => {
       const order = new NodeOrder(placeOf);
       const present = new Map<number, number>();

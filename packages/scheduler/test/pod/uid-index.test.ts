@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { UidIndex } from '../../src/pod/uid-index.ts';
 
-test('finds exactly the pods that it contains, after any additions and removals', () => {
-  fc.assert(
+test('finds exactly the pods that it contains, after any additions and removals', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(900), { minLength: 1, maxLength: 2_000 }), (changes) => {
       const uids: string[] = [];
       const index = new UidIndex(uids);

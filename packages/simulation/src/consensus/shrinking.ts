@@ -21,7 +21,7 @@ export function shrinkPlan(plan: Plan, fails: (plan: Plan) => boolean, maxRuns: 
     best = candidate;
     return true;
   };
-  for (let progress = true; progress && runs < maxRuns; ) {
+  for (let progress = true; progress && runs < maxRuns;) {
     progress = dropFaults(best.faults, (faults) => better({ ...best, faults }));
     for (const simplify of [...simplifications, ...optionsToDrop(best)]) {
       const candidate = simplify(best);
@@ -36,7 +36,7 @@ function dropFaults(faults: readonly Fault[], better: (faults: readonly Fault[])
   let kept = faults;
   let spared = false;
   for (let size = Math.ceil(kept.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
-    for (let at = 0; at < kept.length; ) {
+    for (let at = 0; at < kept.length;) {
       const fewer = [...kept.slice(0, at), ...kept.slice(at + size)];
       if (better(fewer)) {
         kept = fewer;

@@ -17,7 +17,7 @@ export function packFrames(entries: readonly Entry[]): Uint8Array<ArrayBuffer> {
 /** Unpacks entries whose frames are views of `packed`. Verifies checksums a last time before they are applied. */
 export function unpackFrames(packed: Uint8Array): Entry[] {
   const entries: Entry[] = [];
-  for (let at = 0; at < packed.length; ) {
+  for (let at = 0; at < packed.length;) {
     const parsed = parseEntryFrame(packed, at, crc32);
     if (!parsed.ok) throw new Error(`a committed entry is corrupt: ${parsed.fault}`);
     entries.push(parsed.entry);

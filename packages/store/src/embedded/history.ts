@@ -66,7 +66,7 @@ export class History {
     if (this.isSkipped(at)) throw new StoreError('compacted', `revision ${at} was lost when the cluster was restored`);
     const view = new PastView(range);
     // The current revision may advance while the disk is read, so loop until the in-memory history is reached.
-    for (let next = at + 1; next < this.#recentFrom; ) {
+    for (let next = at + 1; next < this.#recentFrom;) {
       const transactions = await this.#read(next, pageTransactions);
       view.add(transactions);
       next = (transactions.at(-1)?.revision ?? next) + 1;
@@ -102,7 +102,7 @@ export class History {
   /** A binary search between two revisions, both included. */
   async #lastAtOrBefore(wallMs: number, first: number, last: number): Promise<number | undefined> {
     let found: number | undefined;
-    for (let low = first, high = last; low <= high; ) {
+    for (let low = first, high = last; low <= high;) {
       const middle = Math.floor((low + high) / 2);
       const at = revisionFrom(this.#space.breaks.gaps, middle);
       if (at <= high && (await this.#wallMsAt(at)) <= wallMs) {

@@ -72,7 +72,7 @@ export class Scrubber {
     try {
       const { size } = await file.stat();
       if (size > this.#buffer.length) this.#buffer = new Uint8Array(size);
-      for (let at = 0; ; ) {
+      for (let at = 0; ;) {
         const { bytesRead } = await file.read(this.#buffer, at, size - at, at);
         at += bytesRead;
         if (bytesRead === 0 || at === size) return this.#buffer.subarray(0, at);

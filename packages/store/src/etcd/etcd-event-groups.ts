@@ -23,7 +23,7 @@ export interface EventGroup {
 export function groupEvents(keys: EtcdKeys, events: readonly etcdV3.Event[], lastWallMs: number): EventGroup[] {
   const groups: EventGroup[] = [];
   let wallMs = lastWallMs;
-  for (let start = 0; start < events.length; ) {
+  for (let start = 0; start < events.length;) {
     const at = events[start]?.kv?.modRevision ?? 0;
     let end = start + 1;
     while (end < events.length && events[end]?.kv?.modRevision === at) end += 1;

@@ -16,7 +16,7 @@ const headerBytes = 7;
 /** Layout of LevelDB's log format: blocks of 32 KiB; records of checksum (4), length (2), type (1) and data that never cross a block. */
 export function checkJournal(bytes: Uint8Array, name: string): JournalVerdict {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const blockLeft = blockBytes - (at % blockBytes);
     if (blockLeft < headerBytes) {
       at += blockLeft;
@@ -46,7 +46,7 @@ const firstFragment = 2;
 export function* journalRecords(bytes: Uint8Array): Generator<Uint8Array, void, undefined> {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   let fragments: Uint8Array[] = [];
-  for (let at = 0; at + headerBytes <= bytes.length; ) {
+  for (let at = 0; at + headerBytes <= bytes.length;) {
     const blockEnd = at - (at % blockBytes) + blockBytes;
     const end = at + headerBytes + view.getUint16(at + 4, true);
     const fits = at + headerBytes <= blockEnd && end <= Math.min(blockEnd, bytes.length);

@@ -46,7 +46,7 @@ export class GrowingFile {
     const handle = await openExisting(this.#disk, this.#path);
     const buffer = Buffer.allocUnsafeSlow(pieceBytes);
     try {
-      for (let at = 0; ; ) {
+      for (let at = 0; ;) {
         while (at >= this.#bytes && this.#state === 'growing') await this.#changed.promise;
         if (this.#state === 'abandoned') throw new SnapshotError('the snapshot was discarded');
         if (at >= this.#bytes) return;

@@ -31,7 +31,7 @@ export async function purgeSegments(port: PurgePort, from: number, below: number
  */
 async function moveValues({ present, exclusively, database }: PurgePort, from: number, below: number): Promise<void> {
   const { from: first, to } = prefixRange('');
-  for (let next: string | undefined = first; next !== undefined; ) {
+  for (let next: string | undefined = first; next !== undefined;) {
     const start: string = next;
     await exclusively(async () => {
       const kvs = present().slice({ from: start, to }, keysScannedAtOnce);

@@ -85,7 +85,7 @@ export const history: readonly ContractCase[] = [
       await scope.store.txn({ compare: [], success: [scope.putting('a', '2'), scope.putting('b', '1')], cause });
       const last = await scope.delete('a');
       const received: string[] = [];
-      for (let from = first; from <= last; ) {
+      for (let from = first; from <= last;) {
         const { transactions, through } = await scope.store.history({ from, limit: 1 });
         expect(transactions.length).toBeLessThanOrEqual(1);
         for (const { cause: by, events, revision: at } of transactions) {

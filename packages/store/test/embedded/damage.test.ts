@@ -2,7 +2,7 @@ import { cp, mkdir, open, readdir, rm, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { randomCases } from '@berth/testing';
 import { realWorld } from '@berth/world';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { realDisk } from '../../src/host/disk.ts';
 import { prefixRange, type Revision, revision, type StoreError } from '../../src/index.ts';
@@ -60,7 +60,7 @@ describe('a member that was stopped or killed', { timeout: limitMs }, () => {
 
   test.each(['stopped', 'killed'])('%s, never returns wrong data after a bit flip in any file', async (kind) => {
     await fc.assert(
-      fc.asyncProperty(fc.nat(), fc.nat(), fc.nat(7), async (file, offset, bit) => {
+      fc.property(fc.nat(), fc.nat(), fc.nat(7), async (file, offset, bit) => {
         const directory = await copyOf(kind);
         const path = await pick(directory, file);
         const { size } = await stat(path);
@@ -95,7 +95,7 @@ describe('a member that was stopped or killed', { timeout: limitMs }, () => {
 
   test('stopped, never returns wrong data after any file was truncated', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.nat(), fc.nat(), async (file, offset) => {
+      fc.property(fc.nat(), fc.nat(), async (file, offset) => {
         const directory = await copyOf('stopped');
         const path = await pick(directory, file);
         const { size } = await stat(path);

@@ -32,7 +32,7 @@ test('a snapshot is sent in checksummed chunks, which are the same when requeste
   };
 
   const chunks: Buffer[] = [];
-  for (let last = false; !last; ) {
+  for (let last = false; !last;) {
     const chunk = await load(chunks.length * maxBytes, snapshotId);
     expect(await load(chunks.length * maxBytes, snapshotId)).toEqual(chunk);
     chunks.push(chunk.bytes);

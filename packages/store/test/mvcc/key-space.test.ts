@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Operation, prefixRange, revision as revisionOf, type TxnRequest } from '../../src/index.ts';
 import { clockResetCause } from '../../src/mvcc/history-breaks.ts';
@@ -28,8 +28,8 @@ const request: fc.Arbitrary<TxnRequest> = fc.record({
   failure: fc.array(operation, { maxLength: 2 }),
 });
 
-test('every past state can be derived from the current state and the later transactions', () => {
-  fc.assert(
+test('every past state can be derived from the current state and the later transactions', async () => {
+  await fc.assert(
     fc.property(fc.array(request, { maxLength: 40 }), (requests) => {
       const space = new KeySpace();
       const transactions: Transaction[] = [];
@@ -48,8 +48,8 @@ test('every past state can be derived from the current state and the later trans
   );
 });
 
-test('the state hash depends on the content, not on the order of changes', () => {
-  fc.assert(
+test('the state hash depends on the content, not on the order of changes', async () => {
+  await fc.assert(
     fc.property(fc.array(request, { maxLength: 30 }), (requests) => {
       const space = new KeySpace();
       for (const each of requests.filter(legal)) space.apply(each, 0);

@@ -1,12 +1,12 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { OrderedMap } from '../../src/mvcc/ordered-map.ts';
 
 const key = fc.string({ unit: fc.constantFrom('a', 'b', 'c', '/'), minLength: 1, maxLength: 4 });
 const step = fc.record({ kind: fc.constantFrom('set', 'set', 'delete'), key, value: fc.nat() });
 
-test('an ordered map behaves like a sorted Map', () => {
-  fc.assert(
+test('an ordered map behaves like a sorted Map', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 300 }), key, key, fc.nat(20), (steps, from, to, limit) => {
       const map = new OrderedMap<number>();
       const model = new Map<string, number>();

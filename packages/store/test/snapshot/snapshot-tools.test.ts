@@ -2,7 +2,7 @@ import { open, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { until } from '@berth/testing';
 import { realWorld } from '@berth/world';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
   inspectMember,
@@ -63,7 +63,7 @@ test('a snapshot that was altered anywhere is rejected', async () => {
   const bytes = await readFile(file);
   const altered = join(directory, 'altered');
   await fc.assert(
-    fc.asyncProperty(fc.nat(bytes.length - 1), fc.integer({ min: 1, max: 255 }), async (offset, flip) => {
+    fc.property(fc.nat(bytes.length - 1), fc.integer({ min: 1, max: 255 }), async (offset, flip) => {
       const copy = Buffer.from(bytes);
       copy[offset] = (copy[offset] as number) ^ flip;
       await writeFile(altered, copy);

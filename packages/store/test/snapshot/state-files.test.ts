@@ -1,7 +1,7 @@
 import { readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { eventually, until } from '@berth/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Level } from 'level';
 import { expect, test } from 'vitest';
 import { SnapshotError, verifySnapshot } from '../../src/index.ts';
@@ -82,7 +82,7 @@ test('a manifest lists the existing tables', async () => {
 test('a state that was sent as files and altered anywhere is rejected, and leaves nothing behind', async () => {
   const bytes = await sent(await filledState());
   await fc.assert(
-    fc.asyncProperty(fc.nat(bytes.length - 1), fc.integer({ min: 1, max: 255 }), async (offset, flip) => {
+    fc.property(fc.nat(bytes.length - 1), fc.integer({ min: 1, max: 255 }), async (offset, flip) => {
       const copy = Buffer.from(bytes);
       copy[offset] = (copy[offset] as number) ^ flip;
       const into = fresh();
@@ -103,12 +103,9 @@ test('a state arrives intact however it is split into pieces', async () => {
   };
   const whole = await present([bytes.length]);
   await fc.assert(
-    fc.asyncProperty(
-      fc.array(fc.integer({ min: 1, max: 5000 }), { minLength: 1, maxLength: 9 }),
-      async (pieceBytes) => {
-        expect(await present(pieceBytes)).toBe(whole);
-      },
-    ),
+    fc.property(fc.array(fc.integer({ min: 1, max: 5000 }), { minLength: 1, maxLength: 9 }), async (pieceBytes) => {
+      expect(await present(pieceBytes)).toBe(whole);
+    }),
     { numRuns: 20 },
   );
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { CodecError } from '../../src/codec/byte-reader.ts';
 import { revision } from '../../src/index.ts';
@@ -42,16 +42,16 @@ const command: fc.Arbitrary<Command> = fc.oneof(
   fc.record({ kind: fc.constant('check-hash' as const), index: integer, hash: fc.string() }),
 );
 
-test('a command survives encoding and decoding', () => {
-  fc.assert(
+test('a command survives encoding and decoding', async () => {
+  await fc.assert(
     fc.property(command, (each) => {
       expect(decodeCommand(encodeCommand(each))).toEqual(each);
     }),
   );
 });
 
-test('malformed commands are rejected, not misread', () => {
-  fc.assert(
+test('malformed commands are rejected, not misread', async () => {
+  await fc.assert(
     fc.property(command, fc.nat(), (each, cut) => {
       const bytes = encodeCommand(each);
       expect(() => decodeCommand(bytes.subarray(0, cut % bytes.length))).toThrow(CodecError);

@@ -44,7 +44,7 @@ export function churn(
   let dropped = 0;
   let departures = 0;
   let violations: readonly string[] = [];
-  for (let next = 0; next < 2 * lifetimes.length; ) {
+  for (let next = 0; next < 2 * lifetimes.length;) {
     const lifetime = lifetimes[next % lifetimes.length] as TaskLifetime;
     const taskClass = classes[lifetime.taskClass] as TaskClass;
     if (units + unitsOf(taskClass) <= load * capacity) {

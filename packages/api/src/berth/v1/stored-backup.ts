@@ -74,8 +74,7 @@ export interface BackupContents {
 
 /** One line of the response of `storedbackups/verify`. The last one is `finished`. */
 export type VerificationEvent =
-  | { readonly kind: 'progress' | 'passed' | 'failed'; readonly text: string }
-  | { readonly kind: 'finished' };
+  { readonly kind: 'progress' | 'passed' | 'failed'; readonly text: string } | { readonly kind: 'finished' };
 
 /** Tells a backup of a namespace from one of the cluster with the same name. */
 export function qualifiedBackupName({ name, scope }: Pick<StoredBackup, 'name' | 'scope'>): string {

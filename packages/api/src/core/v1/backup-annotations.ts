@@ -128,8 +128,7 @@ export interface CopyCaveats {
  * namespace of a copy that refills this one, and has a snapshot for each claim and directory.
  */
 export type LocalSource =
-  | { readonly kind: 'snapshot'; readonly name: string; readonly isCopy?: boolean }
-  | { readonly kind: 'upload' };
+  { readonly kind: 'snapshot'; readonly name: string; readonly isCopy?: boolean } | { readonly kind: 'upload' };
 
 function isLocalSource(value: unknown): value is LocalSource {
   return isFields(value) && (value['kind'] === 'upload' || (value['kind'] === 'snapshot' && isText(value['name'])));

@@ -20,8 +20,7 @@ export type RolledKind = 'deployments' | 'statefulsets' | 'daemonsets';
 
 /** A patch that rolls a workload back to a revision. */
 export type RollbackPatch =
-  | { readonly form: 'json'; readonly body: readonly object[] }
-  | { readonly form: 'strategic'; readonly body: unknown };
+  { readonly form: 'json'; readonly body: readonly object[] } | { readonly form: 'strategic'; readonly body: unknown };
 
 /** One revision of a workload, and the replicas that run it. */
 export interface Revision {

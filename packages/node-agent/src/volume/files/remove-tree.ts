@@ -65,7 +65,7 @@ async function removeDirectory(
 ): Promise<void> {
   if ((await directory.mountId()) !== removal.mountId)
     throw new Error(`the directory ${JSON.stringify(String(name))} is not removed: a file system is mounted on it`);
-  for (let passes = 0; passes < passesMax; ) {
+  for (let passes = 0; passes < passesMax;) {
     const { moved } = removal;
     for await (const names of directory.nameBatches()) {
       const removed = await allSettled(names.map((each) => directory.unlink(each)));

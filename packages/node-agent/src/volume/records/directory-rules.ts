@@ -31,9 +31,7 @@ export interface DataRecord {
 }
 
 export type DirectoryRecord =
-  | { readonly state: 'incomplete' }
-  | { readonly state: 'complete'; readonly taskId: string }
-  | DataRecord;
+  { readonly state: 'incomplete' } | { readonly state: 'complete'; readonly taskId: string } | DataRecord;
 
 /**
  * - `deleted`: a user has deleted a snapshot or a volume whose data is not kept, or erases an orphan.

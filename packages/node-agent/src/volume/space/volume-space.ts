@@ -194,7 +194,7 @@ export class VolumeSpace {
 
   async #repeat(check: () => Promise<void>, restMs: (tookMs: number) => number, signal: AbortSignal): Promise<void> {
     const { clock, timers } = this.#options.world;
-    for (let tookMs = 0; !signal.aborted; ) {
+    for (let tookMs = 0; !signal.aborted;) {
       try {
         await timers.sleep(restMs(tookMs), signal);
         const startedMs = clock.monotonicMs();

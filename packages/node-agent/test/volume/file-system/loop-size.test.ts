@@ -1,5 +1,5 @@
 import { reserveBytes } from '@berth/api/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { diskFreeShareMin } from '../../../src/node/node-watch.ts';
 import {
@@ -39,9 +39,9 @@ test('it grows by at least a GiB, and more for large data, a fast writer or an a
   expect(growth(disk(20, 8), { neededBytes: 30 * GiB })).toBe(30);
 });
 
-test('no growth takes the room of images, logs and a server', () => {
+test('no growth takes the room of images, logs and a server', async () => {
   const share = fc.double({ min: 0, max: 1, noNaN: true });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 5, max: 4_000 }), share, share, share, (total, free, innerFree, demand) => {
       const outer = disk(total, total * free);
       const inner = disk(total / 4, (total / 4) * innerFree);

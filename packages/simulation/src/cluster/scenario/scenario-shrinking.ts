@@ -26,7 +26,7 @@ export async function shrinkScenario(
     best = candidate;
     return true;
   };
-  for (let before: Scenario | undefined; before !== best; ) {
+  for (let before: Scenario | undefined; before !== best;) {
     before = best;
     const isFault = (step: Step): boolean => 'fault' in step;
     await attempt({ ...best, steps: best.steps.filter((step) => !isFault(step)) });
