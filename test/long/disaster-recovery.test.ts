@@ -1,4 +1,4 @@
-import { cpSync, mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { temporaryDirectory } from '@berth/testing';
 import { expect, onTestFailed, test } from 'vitest';
@@ -6,6 +6,7 @@ import { blocksOf } from '../repository/markdown.ts';
 import { BareMachines } from '../system/support/bare-machines.ts';
 import { root, run } from '../system/support/command.ts';
 import { keepLogText } from '../system/support/kept-logs.ts';
+import { copyLibraries } from '../system/support/test-image.ts';
 import { until } from '../system/support/waiting.ts';
 
 /** Includes the blocks in numbered lists. */
@@ -57,12 +58,12 @@ ${template.replaceAll(/^/gm, '    ')}
 
 /** An archive with BusyBox, and this machine's sqlite3 with its libraries. */
 async function buildImage(directory: string): Promise<void> {
-  const files = join(directory, 'image');
-  mkdirSync(join(files, 'bin'), { recursive: true });
-  const libraries = (await run('ldd', ['/usr/bin/sqlite3'])).match(/\/\S+/g) ?? [];
-  for (const path of ['/bin/busybox', '/usr/bin/sqlite3', ...libraries]) cpSync(realpathSync(path), join(files, path));
-  for (const applet of ['sh', 'sleep']) symlinkSync('busybox', join(files, 'bin', applet));
-  await run('tar', ['--create', '--file', join(directory, 'image.tar'), '--directory', files, '.']);
+  const assembly = `mkdir image; cd image
+cp -L --parents /bin/busybox /usr/bin/sqlite3 .
+${copyLibraries('/usr/bin/sqlite3')}
+for applet in sh sleep; do ln -s busybox bin/$applet; done
+tar --create --file ../image.tar .`;
+  await run('sh', ['-ec', assembly], { cwd: directory });
 }
 
 /** A server and a node. `shared` stands for a network file system, a registry and a password manager. */

@@ -2,6 +2,7 @@ import { realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { temporaryDirectory } from '@berth/testing';
 import { attempt, root, run } from '../../system/support/command.ts';
+import { copyLibraries } from '../../system/support/test-image.ts';
 
 /** Busybox and Node.js, from which the cases make their stand-ins for real applications. */
 export const toolImage = 'berth.test/compose-tool:1';
@@ -14,7 +15,7 @@ mkdir -p bin etc owned run seeded tmp var www
 cp /bin/busybox bin
 for name in $(bin/busybox --list); do [ -e bin/$name ] || ln -s busybox bin/$name; done
 cp "$1" bin/node
-cp -L --parents /etc/ld.so.cache $(ldd "$1" | grep -o '[[:space:]]/[^ ]*') .
+${copyLibraries('"$1"')}
 printf 'root:x:0:0::/:/bin/sh\napp:x:1000:1000::/owned:/bin/sh\n' >etc/passwd
 printf 'root:x:0:\napp:x:1000:\nmedia:x:2000:app\n' >etc/group
 ln -s /run var/run

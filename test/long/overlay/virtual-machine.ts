@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { type TemporaryDirectory, temporaryDirectory } from '../../../packages/testing/src/index.ts';
 import { run } from '../../system/support/command.ts';
+import { copyLibraries } from '../../system/support/test-image.ts';
 
 const programs = ['ip', 'bridge', 'wg', 'nft', 'socat'];
 const modules =
@@ -40,7 +41,7 @@ done
 cp /bin/busybox root/bin/; ln -s busybox root/bin/sh; cp /etc/protocols root/etc/
 for program in ${programs.join(' ')}; do
   cp "$(command -v $program)" root/usr/bin/
-  cp -L --parents /etc/ld.so.cache $(ldd "$(command -v $program)" | grep -o '/[^ ]*') root
+  ${copyLibraries('"$(command -v $program)"', 'root')}
 done
 printf %s "$INIT" >root/init; chmod +x root/init
 (cd root && find . | busybox cpio -o -H newc) >initramfs 2>/dev/null

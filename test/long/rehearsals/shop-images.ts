@@ -2,6 +2,7 @@ import { globSync } from 'node:fs';
 import { temporaryDirectory } from '@berth/testing';
 import { attempt, run } from '../../system/support/command.ts';
 import { postgresFiles } from '../../system/support/postgres-image.ts';
+import { copyLibraries } from '../../system/support/test-image.ts';
 
 /** It has the distribution's PostgreSQL, MariaDB, SQLite and busybox, because a registry may not be available. */
 export const programsImage = 'berth.test/databases:1';
@@ -10,7 +11,8 @@ const others = ['mariadbd', 'mariadb', 'mariadb-install-db', 'my_print_defaults'
 
 const assembly = `
 files="$* $(for name in ${others.join(' ')}; do PATH=$PATH:/usr/sbin:/usr/libexec command -v $name; done)"
-cp -L --parents /etc/ld.so.cache $files $(ldd $files 2>/dev/null | grep -o '[[:space:]]/[^ ]*' | sort -u) .
+cp -L --parents $files .
+${copyLibraries('$files')}
 for shared in /usr/share/postgresql* /usr/share/pgsql /usr/share/mysql /usr/share/mariadb; do [ ! -d $shared ] || cp -r --parents $shared .; done
 mkdir -p bin etc tmp run/mysqld usr/share/zoneinfo var/lib/postgresql
 cp /bin/busybox bin

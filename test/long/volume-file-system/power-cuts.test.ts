@@ -8,6 +8,7 @@ import { build } from 'rolldown';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run } from '../../system/support/command.ts';
 import { postgresFiles } from '../../system/support/postgres-image.ts';
+import { copyLibraries } from '../../system/support/test-image.ts';
 import { until } from '../../system/support/waiting.ts';
 import { debianRoot } from '../debian/debian-root.ts';
 import { emulate, serialShell, type VirtualMachine } from '../overlay/virtual-machine.ts';
@@ -36,7 +37,8 @@ ${serialShell}`;
 const buildDisks = `mkdir -p upper/opt/pg/tmp upper/opt/pg/data upper/opt/pg/dev upper/opt/pg/bin upper/opt/pg/etc work merged
 cp "$NODE" upper/opt/node; cp agent.mjs upper/opt/; install init upper/init
 (cd upper/opt/pg
-cp -L --parents /etc/ld.so.cache "$@" $(ldd "$@" | grep -o '[[:space:]]/[^ ]*' | sort -u) .
+cp -L --parents "$@" .
+${copyLibraries('"$@"')}
 for shared in /usr/share/postgresql* /usr/share/pgsql; do [ ! -d $shared ] || cp -r --parents $shared .; done
 mkdir -p usr/share/zoneinfo; cp /bin/busybox bin/sh; echo postgres:x:999:999::/tmp:/bin/sh >etc/passwd; chmod -R a+rX .)
 mount -t overlay -o "lowerdir=$ROOT,upperdir=upper,workdir=work" overlay merged

@@ -2,6 +2,7 @@ import { existsSync, globSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { temporaryDirectory } from '@berth/testing';
 import { attempt, run } from './command.ts';
+import { copyLibraries } from './test-image.ts';
 
 export const postgresImage = 'berth.test/postgres:1';
 
@@ -29,7 +30,8 @@ wait $server
 `;
 
 const assembly = `
-cp -L --parents /etc/ld.so.cache "$@" $(ldd "$@" | grep -o '[[:space:]]/[^ ]*' | sort -u) .
+cp -L --parents "$@" .
+${copyLibraries('"$@"')}
 for shared in /usr/share/postgresql* /usr/share/pgsql; do [ ! -d $shared ] || cp -r --parents $shared .; done
 mkdir -p bin etc tmp usr/share/zoneinfo
 cp /bin/busybox bin

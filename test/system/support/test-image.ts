@@ -47,6 +47,14 @@ export function exitingOnSigterm(script: string): readonly string[] {
   return ['sh', '-c', `trap 'exit 0' TERM; ${script}`];
 }
 
+/**
+ * A shell command that copies the libraries of the programs into a root directory. Without the loader's cache, a program
+ * would not find those outside the default directories.
+ */
+export function copyLibraries(programs: string, directory = '.'): string {
+  return `cp -L --parents /etc/ld.so.cache $(ldd ${programs} 2>/dev/null | grep -o '[[:space:]]/[^ ]*' | sort -u) ${directory}`;
+}
+
 /** Creates the images in this machine's engine, unless they exist. */
 export async function ensureTestImages(): Promise<void> {
   const present = await attempt('docker', ['image', 'inspect', image, newerImage]);
