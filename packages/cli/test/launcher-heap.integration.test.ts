@@ -83,3 +83,18 @@ test.each([
     stderr: expect.stringContaining(message),
   });
 });
+
+test('a new build on a machine without libatomic says what to install, until it is installed', () => {
+  const home = mkdtempSync(join(root, 'build-'));
+  const node = join(home, 'node_modules/.bin/node');
+  mkdirSync(join(node, '..'), { recursive: true });
+  copyFileSync(join(root, 'berth'), join(home, 'berth'));
+  const loaderError = 'error while loading shared libraries: libatomic.so.1: cannot open shared object file';
+  writeFileSync(node, `#!/bin/sh\necho "$0: ${loaderError}" >&2; exit 127\n`, { mode: 0o755 });
+  const env = { PATH: process.env['PATH'], BERTH_SELECTED_BUILD: home };
+  const check = () => spawnSync('sh', [join(home, 'berth'), 'server', '--help'], { env, encoding: 'utf8' });
+  const refusal = { status: 1, stderr: expect.stringContaining('run `apt install libatomic1`') };
+  expect([check(), check()]).toMatchObject([refusal, refusal]);
+  copyFileSync(join(root, 'node_modules/.bin/node'), node);
+  expect(check()).toMatchObject({ status: 0, stderr: '' });
+});
