@@ -197,7 +197,7 @@ const rows = {
     earlier: 'harmless',
   },
   storageConversions: {
-    title: 'conversions of the volume file system',
+    title: 'running conversions of the volume file system',
     since: '0.6.0',
     needs: 'both',
     earlier: 'removes a protection',

@@ -102,7 +102,7 @@ function addFileCommands(stack: Command, { terminal }: ObjectCommands, withStack
       .option('--force-recreate', 'replace the pods of unchanged services too, and run their Jobs again', false)
       .option(
         '--accept-loss <table>',
-        'let the rehearsal pass although this table loses all rows; may be repeated',
+        'let the rehearsal pass although this table loses all or nearly all rows; may be repeated',
         collected,
       )
       .option('--keep', 'keep the copy for a day unless the rehearsal passes', false)

@@ -32,7 +32,7 @@ export function upgradeCommands(berth: Command, { terminal, withClient, world }:
     .option('--slots <n>', slotsHelp, wholeNumber)
     .option('--health-timeout <time>', 'how long a new build may take to become healthy (default 2m)', seconds)
     .option('--sha256 <digest>', 'refuse a package that has another digest')
-    .option('--force', 'start although the cluster has critical problems')
+    .option('--force', 'start although the cluster has critical problems, or a downgrade stops serving an object')
     .option('--detach', detachHelp)
     .action(async (file: string, flags: ApplyFlags) =>
       withClient(async (client) => (await actions()).apply({ client, terminal, world }, file, flags)),
