@@ -15,7 +15,10 @@ export function stackProtectCommand(protect: Command, withStack: WithStack): voi
       'keep a standby copy of every volume of a stack on another node; exit code 1 if data is left without one',
     )
     .option('-n, --namespace <name>', 'namespace of the stack; default: the stack name')
-    .option('--interval <time>', 'the greatest age of a copy, or auto (the default): 1m with reflinks, 15m without, and more for large volumes')
+    .option(
+      '--interval <time>',
+      'the greatest age of a copy, or auto (the default): 1m with reflinks, 15m without, and more for large volumes',
+    )
     .option('--pause <time>', 'how long a refresh may pause the containers (default 5s)')
     .option('--off', 'end the protection, and delete its standby copies')
     .option('--timeout <time>', 'how long to wait for the copies (default 1h)', seconds, timeoutSeconds)
