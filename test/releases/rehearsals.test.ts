@@ -142,6 +142,19 @@ describe('without a health check, a rehearsal waits for', () => {
     expect(await run(shop(2), { rehearse: 'only' })).toMatchObject(loss);
   });
 
+  test('a table that takes minutes to count, and whose estimate does not show the loss', async () => {
+    const { ageMs, cluster, run } = await openTimed();
+    cluster.copyObservers.countTables = async ({ limitSeconds }) => {
+      const rows = ageMs('app:2') >= 0 ? 600_000 : 12_000_000;
+      await cluster.world.timers.sleep(Math.min(limitSeconds, 120) * 1_000);
+      return orders(limitSeconds < 120 ? -12_000_000 : rows);
+    };
+    expect(await run(shop(2), { rehearse: 'only' })).toMatchObject({
+      code: 1,
+      output: expect.stringContaining('orders: 12,000,000 rows before, 600,000 after'),
+    });
+  });
+
   test('a program that migrates before it opens its port', async () => {
     const { ageMs, cluster, run } = await openTimed();
     cluster.responseOf = ({ port }) =>

@@ -1,6 +1,13 @@
 import { type CountedDatabase, parseTableCounts, tableLine } from '@berth/api/internal';
 import { expect, test } from 'vitest';
-import { drainingTables, latestCounts, listed, type TableComparison, tableLines } from '../src/copies/table-losses.ts';
+import {
+  drainingTables,
+  latestCounts,
+  listed,
+  type TableComparison,
+  tableLines,
+  totalRows,
+} from '../src/copies/table-losses.ts';
 
 type Tables = CountedDatabase['tables'];
 
@@ -29,7 +36,7 @@ test.each<readonly [string, Tables, Tables, readonly string[]]>([
   ['a tenth of the rows', { a: 100 }, { a: 10 }, ['warning: a: 100 rows before, 10 after']],
   ['a tenth of the estimate', { a: -50_000 }, { a: 5000 }, [intact('1 with about 50,000 rows'), sampled]],
   ['less than that', { a: -50_000 }, { a: 4999 }, [lost('a', 'about 50,000 rows before, 4,999 after'), sampled]],
-  ['a small estimate afterwards', { a: 900_000 }, { a: -20_000 }, [intact('1 with 900,000 rows'), sampled]],
+  ['a small estimate afterwards', { a: 900_000 }, { a: -20_000 }, [sampled]],
   [
     'a large table that is counted under only one of its names',
     { a: 900_000 },
@@ -43,13 +50,8 @@ test.each<readonly [string, Tables, Tables, readonly string[]]>([
     { b: 19_999 },
     [lost('a', 'about 20,000 rows before, and the table is gone'), sampled],
   ],
-  ['a counted and an uncounted table', { a: -1, b: 7 }, { a: -1, b: 7 }, [intact('2 with 7 rows'), sampled]],
-  [
-    'a counted and an estimated table',
-    { a: -20_000, b: 7 },
-    { a: -20_000, b: 7 },
-    [intact('2 with about 20,007 rows'), sampled],
-  ],
+  ['a counted and an uncounted table', { a: -1, b: 7 }, { a: -1, b: 7 }, [intact('1 with 7 rows'), sampled]],
+  ['a counted and an estimated table', { a: -20_000, b: 7 }, { a: -20_000, b: 7 }, [intact('1 with 7 rows'), sampled]],
   ['less than a tenth', { a: 100 }, { a: 9 }, [lost('a', '100 rows before, 9 after')]],
   ['less than a tenth of few rows', { a: 99 }, { a: 1 }, ['warning: a: 99 rows before, 1 after']],
   ['a renamed table', { a: 3 }, { b: 3 }, [intact('1 with 3 rows'), 'note: a is gone, and the new b has 3 rows too']],
@@ -88,11 +90,13 @@ test.each<readonly [string, Tables, Tables, readonly string[]]>([
     { a: 0 },
     [lost('a', 'some rows before, 0 after'), 'unchecked: too large to count in time, so only checked for rows: a'],
   ],
+  ['a table that is counted once', { a: 9 }, { a: -1 }, [sampled]],
+  ['a table that is counted only after the release', { a: -1 }, { a: 9 }, [sampled]],
   [
-    'a table that is counted once',
-    { a: 9 },
-    { a: -1 },
-    [intact('1 with 9 rows'), 'unchecked: too large to count in time, so only checked for rows: a'],
+    'a table with an estimate after the release, beside a counted one',
+    { a: 90_000, b: 2 },
+    { a: -90_000, b: 2 },
+    [intact('1 with 2 rows'), sampled],
   ],
   [
     'a renamed large table',
@@ -107,7 +111,7 @@ test.each<readonly [string, Tables, Tables, readonly string[]]>([
     'tables that were not read',
     { a: null, b: 1, c: 1 },
     { a: 0, b: null, c: 1 },
-    [intact('1 with 2 rows'), 'unchecked: not read in time: a, b'],
+    [intact('1 with 1 row'), 'unchecked: not read in time: a, b'],
   ],
   ['no table that was read', { a: null }, { a: null }, ['unchecked: not read in time: a']],
   [
@@ -117,6 +121,11 @@ test.each<readonly [string, Tables, Tables, readonly string[]]>([
     [`failed: o'a b: 1 row before, and the table is gone. If that is intended, pass --accept-loss 'o'\\''a b'`],
   ],
 ])('%s', (_title, before, after, expected) => expect(report([db(before)], [db(after)])).toEqual(expected));
+
+test('a total leaves out uncounted tables, and is an estimate if one part is', () => {
+  expect(totalRows([7, -1, null])).toEqual({ rows: 7, isEstimate: false });
+  expect(totalRows([7, -20_000])).toEqual({ rows: 20_007, isEstimate: true });
+});
 
 test('the second count replaces only what it has reached', () => {
   const silent = db({}, { name: '', problem: 'no answer' });

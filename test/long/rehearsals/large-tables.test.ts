@@ -4,6 +4,7 @@
 
 import { parseTableCounts } from '@berth/api/internal';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { countSeconds } from '../../../packages/compose/src/copies/copy-session.ts';
 import { tableLines } from '../../../packages/compose/src/copies/table-losses.ts';
 import { countScript } from '../../../packages/control-plane/src/copies/count-script.ts';
 import { attempt, run } from '../../system/support/command.ts';
@@ -33,7 +34,7 @@ test.each(Object.entries(servers))('a large table of %s that keeps few rows is a
   const id = (await run('docker', ['run', ...options, programsImage, 'sh', '-c', server.start])).trim();
   onTestFinished(async () => void (await attempt('docker', ['rm', '--force', '--volumes', id])));
   const sql = (text: string) => run('docker', ['exec', id, ...server.client, text]);
-  const count = () => run('docker', ['exec', id, 'sh', '-c', countScript, 'sh', '60']);
+  const count = () => run('docker', ['exec', id, 'sh', '-c', countScript, 'sh', `${countSeconds}`]);
   const parse = (output: string) => parseTableCounts('db', output, 'the time was over');
   await expect.poll(() => sql('select 1'), { interval: 500 }).toContain('1');
   await sql(`create table plans as select 1 as id; ${server.fill}`);

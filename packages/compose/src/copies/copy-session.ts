@@ -29,8 +29,11 @@ export type CopySteps<Session> = Readonly<Partial<Record<ActiveCopyPhase, (sessi
 
 /** As in a deploy, a service must stay ready this long. The pages and tables are read meanwhile. */
 export const steadyMs = 5_000;
-/** Each count of the tables ends after this time, and the report names those that it has not reached. */
-export const countSeconds = 5;
+/**
+ * A count on which a verdict rests ends after this time, and the report names the tables that it has not reached. It must
+ * suffice for gigabytes, because only a complete count shows a loss: deleted rows remain in the database's estimate.
+ */
+export const countSeconds = 300;
 const pagesAtOnce = 4;
 const pageRetryMs = 500;
 const databaseDirectory = /\/(?:postgres(?:ql)?|pgdata|mysql|mariadb)(?:\/|$)/;

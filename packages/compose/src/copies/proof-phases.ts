@@ -53,8 +53,8 @@ export const inspectionSteps: CopySteps<PastSession> = {
   Starting: startRest,
 };
 
-/** No deploy waits for a proof, and an uncounted table could hide a loss. */
-const proofCountSeconds = 60;
+/** These counts are only shown, or supplement a complete one. */
+const briefCountSeconds = 5;
 /** The user came for the data, so a service that does not start is only a warning. */
 const inspectionLimits = { steadyMs: 0, restartsMax: 2, timeoutSeconds: 60 };
 
@@ -128,7 +128,7 @@ async function judgeData(session: PastSession): Promise<StepResult> {
       ...(await verdictOf(session, settled.failures)),
       lines: serviceLines(planned.title, settled.started, settled),
     };
-  const tables = JSON.stringify(await countAfterStart(run, proofCountSeconds));
+  const tables = JSON.stringify(await countAfterStart(run, countSeconds));
   return { phase: 'Starting', backup: { time: run.status.backup?.time ?? '', tables } };
 }
 
@@ -144,7 +144,7 @@ async function judgeServices(session: PastSession): Promise<StepResult> {
   const { failures, found, lines } = await start(session, planned, async () => ({
     answers: await requestPages(run, { routes, wanted: routes }, (each) => (isFailing(each) ? patienceMs(each, 0) : 0)),
     // A server that was not recognized has only started now.
-    tables: await countAfterStart(run, countSeconds),
+    tables: await countAfterStart(run, briefCountSeconds),
   }));
   const tables = firstCounts(tablesIn(backup), found?.tables ?? []);
   const earlier = lastProof(copies, time)?.status?.backup;
@@ -188,7 +188,7 @@ async function listData(session: PastSession): Promise<StepResult> {
   const settled = await startDatabases(session);
   if (settled.failures.length > 0)
     return { ...failed(settled.failures), lines: serviceLines(session.planned.title, settled.started, settled) };
-  return { phase: 'Starting', lines: inventoryLines(await countAfterStart(session.run, countSeconds)) };
+  return { phase: 'Starting', lines: inventoryLines(await countAfterStart(session.run, briefCountSeconds)) };
 }
 
 async function startRest(session: PastSession): Promise<StepResult> {

@@ -114,8 +114,12 @@ export function tableLines(comparison: TableComparison): readonly ReportLine[] {
     rows === null || later.get(key)?.rows === null ? 'skipped' : 'sampled',
   );
   const names = (tables: readonly Table[]): string => listed(tables.map(({ name }) => name));
-  const total = totalRows(compared.map(({ rows }) => rows));
-  const count = compared.length - skipped.length;
+  // Only a complete count after the release shows that a table has kept its rows.
+  const checked = compared.filter(
+    ({ key, rows }) => (rows ?? uncountedRows) !== uncountedRows && !isUncounted(later.get(key)),
+  );
+  const total = totalRows(checked.map(({ rows }) => rows));
+  const count = checked.length;
   const isIntact = count > 0 && changes.every(({ result }) => result === 'note');
   return [
     ...(isIntact

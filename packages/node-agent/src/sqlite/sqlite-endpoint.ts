@@ -6,7 +6,7 @@ import { capturablePath } from '../volume/capture/volume-captures.ts';
 import type { PodDirectories } from '../volume/pod-directories.ts';
 
 const program = fileURLToPath(new URL('./sqlite-program.ts', import.meta.url));
-const secondsMax = 60;
+const secondsMax = 300;
 /** The time for the start of the program, in addition to its limit. */
 const startMs = 2_000;
 const outputBytesMax = 2 * 2 ** 20;
