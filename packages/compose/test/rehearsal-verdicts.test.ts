@@ -162,3 +162,13 @@ test('a release is not judged if a database that had tables cannot be counted af
     undefined,
   ]);
 });
+
+test('a table that had rows must be counted again, unless it was too large before', () => {
+  const shop = (tables: Readonly<Record<string, number | null>>) => [{ place: 'db', name: 'shop', tables }];
+  const before = shop({ unread: 1, estimated: 90_000, counted: 5, gone: 5, empty: 0, huge: -90_000, late: null });
+  const after = shop({ unread: null, estimated: -90_000, counted: 5, empty: null, huge: -90_000, late: null });
+  expect(uncountedVerdict(before, after)).toEqual({
+    phase: 'Inconclusive',
+    message: 'the rows of unread, estimated were counted in time before the release, but not after it',
+  });
+});

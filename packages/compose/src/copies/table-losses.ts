@@ -31,6 +31,7 @@ const titleOf = ({ name, place }: CountedDatabase): string => (name === '' ? pla
 const countText = (rows: number): string => `${rows.toLocaleString('en')} ${rows === 1 ? 'row' : 'rows'}`;
 const rowsText = (rows: number): string =>
   rows === uncountedRows ? 'some rows' : `${rows < 0 ? 'about ' : ''}${countText(Math.abs(rows))}`;
+const isUncounted = (table: Table | undefined): boolean => table !== undefined && (table.rows ?? uncountedRows) < 0;
 const line = (result: ReportLine['result'], text: string): ReportLine => ({ subject: 'data', result, text });
 
 function tablesOf(databases: readonly CountedDatabase[]): ReadonlyMap<string, Table> {
@@ -68,6 +69,17 @@ export function drainingTables(
   return [...tablesOf(first).values()]
     .filter(({ key, rows }) => hasFewer(rows, later.get(key)?.rows))
     .map(({ key }) => key);
+}
+
+/** The names of the tables that had rows and were counted, but could not be counted again. Deleted rows slow a count down. */
+export function noLongerCounted(
+  before: readonly CountedDatabase[],
+  after: readonly CountedDatabase[],
+): readonly string[] {
+  const later = tablesOf(after);
+  return [...tablesOf(before).values()]
+    .filter(({ key, rows }) => (rows ?? 0) > 0 && isUncounted(later.get(key)))
+    .map(({ name }) => name);
 }
 
 /** The state at the second count, which is shorter. The first count supplies what the second has not reached. */
@@ -108,7 +120,6 @@ export function tableLines(comparison: TableComparison): readonly ReportLine[] {
   const compared = [...earlier.values()].filter((each) => later.has(each.key) || isKnown(each));
   const filled = new Set([...later.values()].filter(({ key }) => !earlier.get(key)?.rows));
   const changes = compared.flatMap((table) => changeOf(table, later.get(table.key), filled, comparison) ?? []);
-  const isUncounted = (table: Table | undefined): boolean => table !== undefined && (table.rows ?? uncountedRows) < 0;
   const late = compared.filter((each) => isUncounted(each) || isUncounted(later.get(each.key)));
   const { skipped = [], sampled = [] } = Object.groupBy(late, ({ key, rows }) =>
     rows === null || later.get(key)?.rows === null ? 'skipped' : 'sampled',

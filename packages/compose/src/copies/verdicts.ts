@@ -3,7 +3,7 @@
 import { isWithin } from '@berth/api/backup';
 import type { CopyVerdict, CountedDatabase, RefusedConnection, ReportLine } from '@berth/api/internal';
 import { databasePorts } from '../convert/copy-settings.ts';
-import { listed } from './table-losses.ts';
+import { listed, noLongerCounted } from './table-losses.ts';
 
 export interface Verdict {
   readonly phase: CopyVerdict;
@@ -58,7 +58,10 @@ export function uncountedVerdict(
   const wasCounted = (place: string): boolean =>
     before.some((each) => each.place === place && Object.keys(each.tables).length > 0);
   const lost = after.find(({ name, place, problem }) => problem !== undefined && name === '' && wasCounted(place));
-  return lost && inconclusive(`the tables of ${lost.place} cannot be counted after the release: ${lost.problem}`);
+  if (lost) return inconclusive(`the tables of ${lost.place} cannot be counted after the release: ${lost.problem}`);
+  const late = noLongerCounted(before, after);
+  if (late.length === 0) return undefined;
+  return inconclusive(`the rows of ${listed(late)} were counted in time before the release, but not after it`);
 }
 
 /** The application may need something outside, so the new release cannot be judged. */
