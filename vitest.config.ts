@@ -46,7 +46,7 @@ const longTests = [
 ];
 
 /** The sum of the recorded durations that `npm test` may have. With the static checks, about 90 s on 2 cores. */
-const budgetSeconds = 75;
+const budgetSeconds = 68;
 
 const filesOf = (patterns: readonly string[]): string[] =>
   globSync(patterns, { cwd: import.meta.dirname, exclude: ['**/node_modules'] });
