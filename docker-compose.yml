@@ -26,7 +26,7 @@ x-agent: &agent
   network_mode: host
   pid: host
   ipc: host
-  cap_add: [NET_ADMIN, SYS_ADMIN, SYS_PTRACE]
+  cap_add: [NET_ADMIN, SYS_ADMIN, SYS_NICE, SYS_PTRACE]
   security_opt: ["seccomp=unconfined", "apparmor=unconfined", "label=disable"]
   stop_grace_period: 15s
   volumes:

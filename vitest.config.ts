@@ -40,7 +40,7 @@ const longTests = [
   'packages/node-agent/test/ingress/request-cost.integration.test.ts',
   'packages/node-agent/test/overlay/overlay.integration.test.ts',
   'packages/node-agent/test/overlay/pool-addresses.integration.test.ts',
-  'packages/rehearsal/test/argo-cd.integration.test.ts',
+  'packages/fork/test/argo-cd.integration.test.ts',
   'packages/store/test/etcd/etcd-faults.test.ts',
   'test/dashboard/downloads.test.ts',
 ];
@@ -94,7 +94,13 @@ const project = (name: string, groupOrder: number) => ({
   sequence: { groupOrder },
 });
 
-const setupFiles = ['test/fast-imports.ts', 'test/file-times.ts', 'test/property-seed.ts', 'test/server-logs.ts'];
+const setupFiles = [
+  'test/fast-imports.ts',
+  'test/file-times.ts',
+  'test/no-pipeline.ts',
+  'test/property-seed.ts',
+  'test/server-logs.ts',
+];
 const unitSetupFiles = [...setupFiles, 'test/unit-guard.ts'];
 
 /** The settings of the tests that start no real cluster. */
@@ -127,7 +133,7 @@ const serverSettings = {
 const clusterSettings = {
   env,
   globalSetup: ['test/system/support/run-setup.ts'],
-  setupFiles: ['test/file-times.ts', 'test/server-logs.ts'],
+  setupFiles: ['test/file-times.ts', 'test/no-pipeline.ts', 'test/server-logs.ts'],
   fileParallelism: false,
   pool: 'forks',
 };

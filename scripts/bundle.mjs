@@ -58,7 +58,7 @@ export function withNamedExports(code) {
     `await import(${JSON.stringify(`${exportsMark}${name}/${exports.match(/\w+/g).join('-')}`)})`;
   return code
     .replaceAll(
-      /\{([\w\s,]+)\} = await import\('@berth\/([a-z-]+)'\)/g,
+      /\{([\w\s,]+)\} = await import\(\s*'@berth\/([a-z-]+)',?\s*\)/g,
       (_, names, name) => `{${names}} = ${narrowed(name, names)}`,
     )
     .replaceAll(

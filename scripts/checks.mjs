@@ -4,7 +4,8 @@ import { root } from './setup.mjs';
 import { step } from './terminal.mjs';
 
 const checks = {
-  types: ['tsc', '--noEmit'],
+  // Tests need no types. `tsconfig.json` includes them for editors, and the style check covers them.
+  types: ['tsc', '--noEmit', '--project', 'tsconfig.source.json'],
   'types of the dashboard': ['tsc', '--noEmit', '--project', 'packages/dashboard/src/page'],
   style: ['biome', 'check'],
   'dead code': ['knip'],

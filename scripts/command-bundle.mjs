@@ -39,7 +39,7 @@ const checkoutModules = {
   name: 'checkout-modules',
   resolveId: {
     filter: {
-      id: /^(?:\0command$|(?:@grpc\/grpc-js|dockerode|ws)$|@berth\/(?:control-plane|node-agent|rehearsal|store)(?:\/|$))/,
+      id: /^(?:\0command$|(?:@grpc\/grpc-js|dockerode|ws)$|@berth\/(?:control-plane|fork|node-agent|store)(?:\/|$))/,
     },
     handler(id) {
       if (id === entryId) return id;

@@ -5,7 +5,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { gzipSync } from 'node:zlib';
-import { withImage } from '@berth/api';
+import { withImage } from '@berth/api/images';
 import { freePorts, poll } from '@berth/testing';
 import { ApiClient } from '../packages/cli/src/client/api-client.ts';
 import { loadKubeconfig } from '../packages/cli/src/client/kubeconfig.ts';

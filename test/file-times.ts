@@ -1,5 +1,5 @@
 // A setup file. It measures each test file for the summary of the run and for the recorded durations.
-import { resourceUsage, serverStarts } from '@berth/testing/internal';
+import { resourceUsage, serverStarts } from '@berth/testing';
 import { afterAll, beforeAll } from 'vitest';
 
 /** In seconds. The four parts can exceed `wall`, because threads and child processes compute at the same time. */

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
-import { buildVersionAnnotation, type EndpointSlice, resources, type Service } from '../../packages/api/src/index.ts';
+import { type EndpointSlice, resources, type Service } from '../../packages/api/src/index.ts';
 import { NetworkProvider } from '../../packages/control-plane/src/gateway/network-provider.ts';
 import { serviceEntry } from '../../packages/control-plane/src/gateway/network-table.ts';
+import { modelContext } from '../../packages/fork/src/fork/machines.ts';
+import { openSimulatedCluster } from '../../packages/fork/src/serve/simulated-cluster.ts';
 import { ClusterZone } from '../../packages/node-agent/src/dns/cluster-zone.ts';
 import type { HostCommands } from '../../packages/node-agent/src/host/host-commands.ts';
 import { dropFlows } from '../../packages/node-agent/src/network/connection-tracking.ts';
 import { staleFlows } from '../../packages/node-agent/src/network/service-flows.ts';
 import { serviceRuleset } from '../../packages/node-agent/src/network/service-ruleset.ts';
-import { modelContext } from '../../packages/rehearsal/src/fork/machines.ts';
-import { openSimulatedCluster } from '../../packages/rehearsal/src/serve/simulated-cluster.ts';
 import type { agentV1 } from '../../packages/wire/src/index.ts';
 import { convert } from '../support/compose/converted.ts';
 
@@ -23,7 +23,14 @@ function entryOf({ ips = pods, count = 100, shares = true, clusterIP = '10.96.0.
   const targets = ports.map((each) => (each.port === 10_005 ? { ...each, port: 5060 } : each));
   const slice = { metadata, addressType: 'IPv4', ports: targets, endpoints: ips.map((ip) => ({ addresses: [ip] })) };
   const service = { metadata, spec: { clusterIP, ports } } as unknown as Service;
-  return serviceEntry(service, [slice as unknown as EndpointSlice], [], { mayShareEndpoints: () => shares });
+  const entryWith = (some: typeof ports) =>
+    serviceEntry(
+      { ...service, spec: { ...service.spec, ports: some } } as Service,
+      [slice as unknown as EndpointSlice],
+      [],
+    );
+  // A single port shares nothing.
+  return { ...entryWith(ports), ...(!shares && { ports: ports.flatMap((port) => entryWith([port]).ports) }) };
 }
 
 test('the ports of a range share one chain, and a port with another target keeps its own', () => {
@@ -70,7 +77,7 @@ test('each port of a headless range has its SRV records', () => {
   ]);
 });
 
-test('all nodes serve 10,001 ports, and an agent of 0.3.0 gets the endpoints of each', async () => {
+test('all nodes serve 10,001 ports', async () => {
   await using fork = await openSimulatedCluster(
     { dataCenters: 1, nodesPerDataCenter: 4, servers: 1, demo: false },
     Date.UTC(2026, 0, 1),
@@ -90,13 +97,6 @@ test('all nodes serve 10,001 ports, and an agent of 0.3.0 gets the endpoints of 
   await world.run(registry.create(resources.services, 'default', { metadata, spec }, modelContext));
   await world.runFor(20_000);
   expect(lastPort()).toMatchObject({ onNodes: 'all', endpoints: [], endpointsOf: 10_000, targetPort: 20_000 });
-
-  const value = { metadata: { annotations: { [buildVersionAnnotation]: '0.3.0' } } };
-  await world.run(
-    registry.patch(resources.nodes, { name: 'node-1' }, 'object', { type: 'merge', value }, modelContext),
-  );
-  await world.runFor(100);
-  expect(lastPort()).toMatchObject({ onNodes: 'all', endpoints: [{ port: 20_000 }] });
 });
 
 const stackWith = (ports: string) => convert(`services: {media: {image: media, ports: ["5060:5060/udp", "${ports}"]}}`);

@@ -1,6 +1,8 @@
 import { annotationRules } from '../../packages/api/src/annotation/annotation-table.ts';
 import { customKinds } from '../../packages/api/src/apiextensions/custom-kind.ts';
-import { gatewayDefinitions, type Kind, kinds, snapshotDefinitions } from '../../packages/api/src/index.ts';
+import { gatewayDefinitions } from '../../packages/api/src/entry/ingress.ts';
+import { snapshotDefinitions } from '../../packages/api/src/entry/volume-copy.ts';
+import { type Kind, kinds } from '../../packages/api/src/index.ts';
 import { elementLimit } from '../../packages/api/src/schema/element-limits.ts';
 import type { ValueType } from '../../packages/api/src/schema/value-type.ts';
 

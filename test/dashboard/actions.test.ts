@@ -74,6 +74,17 @@ test('a drain waits for a disruption budget and can be stopped, and deleting a c
   await press(page, 'Drain');
   await shows(page, /shop\/solo: .*disruption budget/);
   await expectLayout(page, 'draining');
+  await page.keyboard.press('Escape');
+  await goTo(page, '#/fleet/node/node-2?namespace=default');
+  await page
+    .getByRole('region', { name: 'Drain' })
+    .getByRole('list')
+    .getByText(/shop\/solo: .*disruption budget/)
+    .waitFor();
+  // The chosen namespace does not hide the load of the others.
+  await page.getByRole('link', { name: 'solo shop' }).waitFor();
+  await expectLayout(page, 'fleet-draining');
+  await press(page, 'Drain');
   await press(page, 'Stop draining');
   await press(page, 'Done');
   await get(`${pods}/solo`);

@@ -52,6 +52,24 @@ test('the role edit follows both revisions of a canary, promotes it and aborts i
   await confirm('Abort');
   await step('50% for 60m rolled back');
   await page.getByRole('row', { name: '1 (stable) 2/2 100%' }).waitFor();
+  await page.getByText('Deployment in shop, aborted').waitFor();
+  await expectAccessible(page, 'canary-aborted');
+
+  // Restart must not release the aborted image.
+  await page.getByRole('link', { name: 'Replicas and logs' }).click();
+  await page.getByRole('button', { name: 'Restart' }).click();
+  const dialog = page.getByRole('dialog');
+  await dialog.getByText(/^Restarts revision \d \(.*stable\)\. Its template replaces that of revision 2 /).waitFor();
+  await expectAccessible(page, 'restart-aborted');
+  await dialog.getByRole('button', { name: 'Restart' }).click();
+  await dialog.waitFor({ state: 'detached' });
+  await advance('1m');
+  const pods = JSON.stringify(await send({ path: '/api/v1/namespaces/shop/pods' }));
+  expect([pods.includes('shop/api:42'), pods.includes('restartedAt')]).toEqual([false, true]);
+  await page.getByRole('button', { name: 'Roll back' }).click();
+  expect(await dialog.getByRole('radio', { name: /^Revision 2 .*aborted/ }).isDisabled()).toBe(true);
+  expect(await dialog.getByRole('radio', { name: /stable .*api:41$/ }).isChecked()).toBe(true);
+  await expectAccessible(page, 'rollback-aborted');
   // The page first tries the lists of the whole cluster.
   expect(pageErrors.filter((text) => !text.includes('403'))).toEqual([]);
 });

@@ -3,6 +3,7 @@
 import type { Deployment } from '@berth/api';
 import type { Page } from 'playwright-core';
 import { expect, test } from 'vitest';
+import { includeDatabaseInBackups } from './support/demo-backup.ts';
 import { expectLayout } from './support/layout.ts';
 import { expectAccessible, simulatedDashboard } from './support/simulated-dashboard.ts';
 import { replaceInYaml, reviewAndApply, setYaml } from './support/yaml-editor.ts';
@@ -98,6 +99,7 @@ test("an application's page shows its URL, its autoscaler's decisions and its vo
   await page.getByRole('figure', { name: 'CPU', exact: true }).waitFor();
   await expectAccessible(page, 'application');
 
+  await includeDatabaseInBackups(dashboard());
   const narrow = await open('#/applications/statefulsets/shop/db', { as: 'view', width: 360, colorScheme: 'dark' });
   const volumes = narrow.page.getByRole('region', { name: 'Volumes' });
   await volumes.getByRole('link', { name: 'data-db-0' }).waitFor();

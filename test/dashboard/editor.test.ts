@@ -104,16 +104,37 @@ test('the values of a Secret are hidden until asked for, and saving keeps them',
   const path = '/api/v1/namespaces/shop/secrets';
   await create(path, { metadata: { name: 'login' }, stringData: { user: 'ann', password: 'opensesame' } });
   const { page } = await dashboard().open('#/editor/secrets/shop/login', { width: 360, colorScheme: 'dark' });
-  await replaceInYaml(page, 'user: (hidden)', `user: ${btoa('bob')}`);
+  await replaceInYaml(page, 'user: (hidden)', 'user: Summer2027ab');
   await expectAccessible(page, 'secret-narrow');
   await press(page, 'Review');
   await shows(page, 'user: (hidden, changed)');
   expect(await page.getByText(new RegExp(`opensesame|${btoa('opensesame')}`)).count()).toBe(0);
   await press(page, 'Apply');
   await press(page, 'Back to the editor');
-  expect((await get<Secret>(`${path}/login`)).data).toEqual({ user: btoa('bob'), password: btoa('opensesame') });
+  expect((await get<Secret>(`${path}/login`)).data).toEqual({
+    user: btoa('Summer2027ab'),
+    password: btoa('opensesame'),
+  });
   await press(page, 'Show values');
   await shows(page, 'password: opensesame');
+
+  // A draft comes back with its values hidden, also if it cannot be read.
+  const leaveAndReturn = async (): Promise<void> => {
+    await shows(page, 'Not applied yet');
+    await goTo(page, '#/timeline');
+    await shows(page, 'Change history');
+    await page.goBack();
+  };
+  await replaceInYaml(page, 'Summer2027ab', 'Winter2028cd');
+  await leaveAndReturn();
+  expect(await readYaml(page)).toMatch(
+    /password: \(hidden\)\n +user: Winter2028cd|user: Winter2028cd\n +password: \(hidden\)/,
+  );
+  await press(page, 'Show values');
+  await replaceInYaml(page, 'Winter2028cd', '[');
+  await leaveAndReturn();
+  await shows(page, 'Your unsaved text may show Secret values');
+  expect(await page.content()).not.toContain('opensesame');
 });
 
 const widgets = `apiVersion: example.com/v1
@@ -180,7 +201,7 @@ test('a Compose file is deployed as a stack, and a second deploy removes a servi
   await press(page, 'Review');
   await shows(page, 'Deployment shop/cache will be deleted');
   await press(page, 'Apply');
-  await page.getByRole('link', { name: 'Open application site' }).waitFor();
+  await page.getByRole('link', { name: 'Open stack wiki' }).waitFor();
   // The cluster completes the release after the dialog has ended.
   await expect.poll(() => get(`${deployments}/cache`).catch(String), { timeout: 60_000 }).toContain('404');
   expect(unexpected(pageErrors)).toEqual([]);
@@ -202,7 +223,7 @@ test('a Compose file that gives a service other data is applied only after a con
   await expectAccessible(page, 'stack-findings');
   await page.getByRole('checkbox', { name: 'This is intended' }).check();
   await press(page, 'Apply');
-  await page.getByRole('link', { name: 'Open application store' }).waitFor();
+  await page.getByRole('link', { name: 'Open stack blog' }).waitFor();
 });
 
 test('a click on Apply is not lost when the plan arrives in the middle of it', async () => {
@@ -222,5 +243,5 @@ test('a click on Apply is not lost when the plan arrives in the middle of it', a
   await page.getByRole('progressbar', { name: 'Progress of the plan' }).waitFor({ state: 'detached' });
   expect(await apply.boundingBox()).toEqual(pressedAt);
   await page.mouse.up();
-  await page.getByRole('link', { name: 'Open application notes' }).waitFor();
+  await page.getByRole('link', { name: 'Open stack notes' }).waitFor();
 });

@@ -86,8 +86,8 @@ test('the view says when it is empty, failing or denied', async () => {
   const { page } = await dashboard().open('#/metrics?namespace=default');
   await page.getByText('No usage was reported in the last hour.').waitFor();
   await page.route('**/berth/v1/usage/**', (route) => route.abort());
-  await page.getByRole('alert').getByText('the server is not responding').first().waitFor();
+  await page.getByRole('status').getByText('the server is not responding').first().waitFor();
   await expectAccessible(page, 'empty-and-failing');
   const denied = await dashboard().open('#/metrics?namespace=default', { as: 'view' });
-  await denied.page.getByRole('heading', { name: 'You cannot see metrics here' }).waitFor();
+  await denied.page.getByRole('heading', { name: 'You may not see metrics' }).waitFor();
 });

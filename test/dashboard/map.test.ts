@@ -1,11 +1,12 @@
 // Requires: chromium
 
-import type { NetworkStatus } from '@berth/api';
+import type { NetworkStatus } from '@berth/api/overlay';
 import { realWorld } from '@berth/world';
 import type { Page } from 'playwright-core';
 import { expect, test } from 'vitest';
 import { createCertificateAuthority } from '../../packages/control-plane/src/pki/certificate-authority.ts';
 import { generateKeyPair } from '../../packages/control-plane/src/pki/x509.ts';
+import { includeDatabaseInBackups } from './support/demo-backup.ts';
 import { expectLayout } from './support/layout.ts';
 import { expectAccessible, simulatedDashboard } from './support/simulated-dashboard.ts';
 
@@ -90,6 +91,15 @@ test("a namespace's user sees its routes and certificates, and which policy deci
     await page.keyboard.press('Enter');
     await rowOf(page, 'Verdicts', verdict).waitFor();
   }
+  for (const [from, to, verdict] of [
+    ['deployment/api', 'db-0', 'allowed by only-api'],
+    ['deployment/web', 'db.shop', 'isolated by only-api'],
+  ] as const) {
+    await page.getByLabel('From', { exact: true }).fill(from);
+    await page.getByLabel('To', { exact: true }).fill(to);
+    await page.keyboard.press('Enter');
+    await rowOf(page, 'Verdicts', verdict).waitFor();
+  }
   expect(await page.getByRole('heading', { name: 'Cluster settings' }).count()).toBe(0);
   await expectAccessible(page, 'network-edit');
   await page.getByRole('link', { name: 'beta', exact: true }).click();
@@ -99,10 +109,11 @@ test("a namespace's user sees its routes and certificates, and which policy deci
     .first()
     .waitFor();
   await expectLayout(page, 'route');
-  expect(pageErrors.filter((error) => !error.includes('403'))).toEqual([]);
+  expect(pageErrors.filter((error) => !/40[34]/.test(error))).toEqual([]);
 });
 
 test('without a target, the backups view says how to set one and marks the claim', async () => {
+  await includeDatabaseInBackups(dashboard());
   const { page } = await dashboard().open('#/backups', { width: 360, colorScheme: 'dark' });
   await page.getByText('berth backup target set').waitFor();
   await rowOf(page, 'Claims', /shop\/data-db-0.*No backup/).waitFor();
@@ -124,7 +135,7 @@ test('the map simulates the loss of the selected zone, and a check of every zone
   await page.getByText('Simulating the loss of dc-2 (2 of 3)').waitFor();
   await rowOf(page, 'Loss of each zone', /^dc-1.*4 nodes.*1 server/).waitFor();
   await page.getByRole('button', { name: 'Cancel' }).click();
-  await page.getByText('1 of 3 zones checked').waitFor();
+  await page.getByText(/^1 of 3 zones checked\..* The result for 2 zones is unknown\.$/).waitFor();
   const sites = page.getByRole('list', { name: 'Sites' });
   await sites.getByRole('link', { name: /^dc-1.*Leader/ }).focus();
   await page.keyboard.press('ArrowRight');
@@ -135,6 +146,7 @@ test('the map simulates the loss of the selected zone, and a check of every zone
   const report = page.getByRole('dialog', { name: `If zone ${zone} is lost` });
   await report.getByRole('row', { name: /statefulset\/shop\/db.*never/ }).waitFor();
   await report.getByText('The servers keep their quorum').waitFor();
+  expect(await report.evaluate((dialog: { scrollTop: number }) => dialog.scrollTop)).toBe(0);
   await expectAccessible(page, 'map-loss');
 });
 
@@ -153,4 +165,19 @@ test('the map shows a cut link as relayed, and a lost site as down', async () =>
   await rowOf(page, 'Sites', /dc-3.*Down.*0 of 4.*server-3 \(not ready\)/).waitFor();
   await page.getByRole('heading', { name: '2 of 3 sites healthy, 2 paths down or impaired' }).waitFor();
   expect(pageErrors).toEqual([]);
+});
+
+test('with one of three servers down, the loss of another stops the quorum, and the fleet shows both', async () => {
+  await simulate({ power: { name: 'dc-3', state: 'off' } });
+  await dashboard().advance('30s');
+  const { page } = await dashboard().open('#/map/zone/dc-1');
+  await page.getByRole('button', { name: 'Simulate the loss of dc-1' }).click();
+  await page.getByText('The servers lose their quorum').waitFor();
+  await page.evaluate('location.hash = "#/fleet"');
+  await page.getByLabel('Size by').selectOption('Memory in use');
+  await page.getByRole('link', { name: /^node-1 \d+% in use/ }).waitFor();
+  await page.getByRole('link', { name: /^node-12 Load unknown ?, Unknown/ }).waitFor();
+  await simulate({ power: { name: 'dc-2', state: 'off' } });
+  await page.getByRole('alert').getByText('The servers have no quorum').waitFor();
+  await expectAccessible(page, 'fleet-no-quorum');
 });

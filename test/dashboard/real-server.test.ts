@@ -85,11 +85,16 @@ test('a rollout shows old and new replicas and what it waits for, and can be rol
   await page.getByRole('link', { name: /^web default in progress/ }).click();
   await page.getByRole('region', { name: 'Old replicas of web' }).getByText('example/web:1').waitFor();
   await page.getByRole('region', { name: 'New replicas of web' }).getByText('example/missing:2').waitFor();
-  await page.getByText(/new replicas? not ready: ImagePullBackOff/).waitFor();
+  // Replicas with different messages each get a line.
+  await page
+    .getByRole('region', { name: 'Waiting for' })
+    .getByText(/new replicas? not ready: ImagePullBackOff/)
+    .first()
+    .waitFor();
   await expectLayout(page, 'rollout');
   await page.getByRole('button', { name: 'Roll back', exact: true }).click();
   await page
-    .getByRole('group', { name: 'Roll back to revision 1?' })
+    .getByRole('group', { name: 'Roll back to revision 1 (example/web:1, stable)?' })
     .getByRole('button', { name: 'Roll back' })
     .click();
   await page.getByText('Deployment in default, done').waitFor();
@@ -183,7 +188,9 @@ test('a service account signs in with its token and sees its own namespace', asy
   await page.getByRole('link', { name: 'YAML and history' }).waitFor();
   expect(await page.getByRole('button', { name: /^(Scale|Restart|Delete|Shell)$/ }).count()).toBe(0);
   await page.goto(`${fleet.url}/dashboard/#/fleet?namespace=default`);
-  await page.getByRole('heading', { name: 'You cannot see nodes here' }).waitFor();
+  await page.getByRole('heading', { name: 'You may not see the nodes' }).waitFor();
+  await page.getByRole('link', { name: 'Berth home' }).click();
+  await page.getByRole('link', { name: /^mailer / }).waitFor();
 });
 
 test('a user with a role in one namespace starts in that namespace and sees its explanations and timeline', async () => {

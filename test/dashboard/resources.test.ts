@@ -122,7 +122,7 @@ test('the values of a Secret are not fetched for its table, and are hidden until
     await page.getByRole('region', { name: tab }).getByText('password: (hidden').first().waitFor();
     expect(await page.content()).not.toMatch(values);
     await page.getByLabel('Show Secret values').check();
-    await page.getByText(`password: ${btoa('marlin')}`).waitFor();
+    await page.getByText(`password: ${tab === 'YAML' ? btoa('marlin') : 'marlin'}`).waitFor();
     await expectLayout(page, `secret-${tab}`);
   }
 });
@@ -187,6 +187,6 @@ test('a view user sees an earlier state, but no Secrets and no way to restore', 
   await button(page, 'Show diff').waitFor();
   expect(await button(page, 'Restore this version').count()).toBe(0);
   await page.goto(`${dashboard().url}/dashboard/#/resources/secrets?namespace=shop`);
-  await page.getByRole('heading', { name: 'You cannot see Secrets here' }).waitFor();
+  await page.getByRole('heading', { name: 'You may not see Secrets' }).waitFor();
   await expectAccessible(page, 'denied');
 });

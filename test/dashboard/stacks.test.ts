@@ -39,12 +39,13 @@ test('a stack is one application, which a team can roll back and a viewer can se
     await dashboard().advance('2m');
   }
   await page.evaluate('location.hash = "#/applications"');
-  const entry = page.getByRole('link', { name: /^wiki Stack 3 of 3 ready/ });
+  const entry = page.getByRole('link', { name: /^wiki Stack in shop 3 of 3 ready/ });
   await entry.waitFor();
   expect(await page.getByRole('link', { name: /^site / }).count()).toBe(0);
   await expectAccessible(page, 'stack-list');
   await entry.click();
-  await page.getByRole('link', { name: /wiki\.example\.com/ }).waitFor();
+  await page.getByRole('link', { name: 'http://wiki.example.com/' }).waitFor();
+  await page.getByText('(HTTPS is not set up in this cluster)').waitFor();
   await page.getByRole('row', { name: /^2 served/ }).waitFor();
   await page.getByText('No request was recorded in this time.').waitFor();
   const changes = page
@@ -82,15 +83,17 @@ test('a stack is one application, which a team can roll back and a viewer can se
   expect(await page.evaluate(scrolling)).toEqual([]);
 
   const viewer = await dashboard().open('#/applications/stacks/shop/wiki', { as: 'view' });
-  await viewer.page.getByText('which you may not read').waitFor();
+  await viewer.page.getByText('which you may not read').first().waitFor();
   await viewer.page.getByRole('row', { name: /^cleanup 0 1 \* \* \*/ }).waitFor();
   await viewer.page.getByRole('region', { name: 'Volumes' }).getByText('Last backup').waitFor();
-  const losses = viewer.page.getByRole('table', { name: 'If a server is lost' });
+  const losses = viewer.page.getByRole('region', { name: 'If a server is lost' });
   await losses
-    .getByRole('row', { name: /needs a backup site: the volume .*berth stack protect wiki -n shop/ })
+    .getByRole('listitem')
+    .filter({ hasText: /the stack needs a backup.*site: the volume / })
     .waitFor();
+  await losses.getByText('berth stack protect wiki -n shop').waitFor();
   await viewer.page.getByText('this cluster is simulated, and makes no standby copies').waitFor();
-  await viewer.page.getByRole('link', { name: /^search Deployment/ }).click();
+  await viewer.page.getByRole('link', { name: /^search Service/ }).click();
   await viewer.page.getByRole('link', { name: 'Stack wiki' }).waitFor();
   // Chromium also logs every 4xx response.
   expect(viewer.pageErrors.filter((text) => !text.startsWith('Failed to load resource'))).toEqual([]);
@@ -149,4 +152,29 @@ test("a stack's page shows a week of requests, and a click on a peak lists those
     .waitFor();
   await page.evaluate('scrollTo(0, 0)');
   await expectAccessible(page, 'stack-requests-dark');
+});
+
+test('a row lists the present requests of its own method, and a click on the newest peak works', async () => {
+  using node = recordedWeek();
+  const failed = { timeMs: node.nowMs, host: 'wiki.example.com', path: '/checkout', status: 500 };
+  node.send(...Array(3).fill(failed), ...Array(4).fill({ ...failed, method: 'POST' }));
+  const { page } = await dashboard().open('#/applications', { as: 'view' });
+  await serveRequestsOf(node, page);
+  await page.getByRole('link', { name: /^wiki Stack/ }).click();
+  const rows = page.getByRole('table', { name: 'Chosen requests' }).getByRole('row', { name: /checkout/ });
+  const show = page.getByRole('button', { name: 'Show requests for GET wiki.example.com/checkout' });
+  await show.click();
+  await expect.poll(() => rows.count()).toBe(3);
+  node.send(failed, failed);
+  await show.click();
+  await expect.poll(() => rows.count()).toBe(5);
+
+  const plot = page.getByRole('slider', { name: /^Errors/ }).locator('.u-over');
+  const { width = 0 } = (await plot.boundingBox()) ?? {};
+  await plot.hover({ position: { x: width - 3, y: 40 } });
+  const { x = 0, y = 0 } = (await plot.boundingBox()) ?? {};
+  await page.mouse.down();
+  await page.mouse.move(x + width - 1, y + 41);
+  await page.mouse.up();
+  await expect.poll(() => rows.count()).toBe(9);
 });

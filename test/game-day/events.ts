@@ -1,9 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { canaryStateOf, type ReplicaSet } from '@berth/api';
+import type { ReplicaSet } from '@berth/api';
+import { canaryStateOf } from '@berth/api/rollout';
 import type { Load } from '../load/load.ts';
 import type { RequestRecord } from '../load/requests.ts';
 import type { Shop } from '../long/shop/deployment.ts';
 import { hasSucceeded } from '../long/shop/order-client.ts';
+import { problemsBesideBackups } from '../system/support/status-problems.ts';
 import { otherVersion, untilUpgradeEnds } from '../system/support/upgrade.ts';
 import { seconds, until } from '../system/support/waiting.ts';
 import type { GameDayCluster } from './cluster.ts';
@@ -198,7 +200,7 @@ export async function restore({ cluster, sites, shop, load, observer }: Scene): 
     poll: () => observer.statuses.at(-1),
     condition: (status) => status?.isHealthy === true && status.atMs > sinceMs,
   });
-  await waitFor('all servers and nodes are ready', async () => (await cluster.attemptBerth(['status'])).code === 0);
+  await waitFor('all servers and nodes are ready', async () => (await problemsBesideBackups(cluster)).length === 0);
   await waitFor(`each site has a web pod, and there are ${minReplicas}`, async () => {
     const nodes = observer.webPods.map(({ spec }) => spec.nodeName);
     if (nodes.length !== minReplicas) return false;

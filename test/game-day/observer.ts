@@ -1,6 +1,7 @@
 import { Resolver } from 'node:dns/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isPodReady, type Pod } from '@berth/api';
+import type { Pod } from '@berth/api';
+import { isPodReady } from '@berth/api/health';
 import type { Load } from '../load/load.ts';
 import { type Shop, shopHost } from '../long/shop/deployment.ts';
 import type { ApiClient } from '../system/support/api-client.ts';
@@ -71,9 +72,8 @@ export class Observer implements AsyncDisposable {
 
   async #status(): Promise<void> {
     const { shop, load } = this.#subjects;
-    const { code, stdout, stderr } = await shop.attemptBerth('status', '-n', 'shop');
-    const problems = `${stdout.match(/^! .*/gm)?.join('\n') ?? ''}${stderr}`;
-    this.statuses.push({ atMs: load.nowMs(), isHealthy: code === 0, ...(problems !== '' && { problems }) });
+    const problems = (await shop.problems()).join('\n');
+    this.statuses.push({ atMs: load.nowMs(), isHealthy: problems === '', ...(problems !== '' && { problems }) });
   }
 }
 

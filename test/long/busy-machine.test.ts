@@ -1,10 +1,10 @@
-import { spawn } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { getPriority } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Event, Node, Pod } from '@berth/api';
 import { expect, test } from 'vitest';
 import { untilLost } from '../system/scenarios/node-loss.ts';
+import { busyLoops } from '../system/support/busy-loops.ts';
 import { suiteWithCluster } from '../system/support/cluster-suite.ts';
 import { singlePod, webDeployment } from '../system/support/manifests.ts';
 import { record } from '../system/support/measured-times.ts';
@@ -19,20 +19,6 @@ const loadMs = 5 * 60_000;
 const cluster = suiteWithCluster((each) => each.dev('up', '--port', '0'));
 const kubectl = cluster.kubectl.in(namespace);
 const ready = (app: string, count: number): Promise<Pod[]> => untilReady(kubectl, namespace, { app, count, withinMs });
-
-/** Each loop has a session of its own, because the kernel gives all loops of one session the weight of a single one. */
-function busyLoops(count: number): Disposable {
-  const stack = new DisposableStack();
-  for (let started = 0; started < count; started += 1) {
-    // It also ends if the test is killed.
-    const loop = spawn('sh', ['-c', `while [ -d /proc/${process.pid} ]; do :; done`], {
-      detached: true,
-      stdio: 'ignore',
-    });
-    stack.defer(() => void loop.kill('SIGKILL'));
-  }
-  return stack;
-}
 
 async function readyConditions(): Promise<readonly unknown[]> {
   const { items } = await kubectl.json<{ items: Node[] }>('get', 'nodes');

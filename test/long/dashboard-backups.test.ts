@@ -109,7 +109,7 @@ test("a namespace's user restores into a new claim, and replaces the data only a
   await team.reload();
   await team.getByRole('button', { name: 'Restore shop/data', exact: true }).click();
   await team.getByRole('button', { name: 'Create the claim' }).click();
-  await claimRow(team, /data-restored.*Restoring/).waitFor();
+  await claimRow(team, /data-restored.*Waits for a service/).waitFor();
   await nodes.bind(admin, 'old-node', 'shop', 'data-restored');
   await expect
     .poll(
@@ -146,6 +146,7 @@ test("a namespace's user restores into a new claim, and replaces the data only a
       { timeout: 90_000 },
     )
     .toBe('first');
+  await claimRow(team, /Restored .* ago: from cluster-/).waitFor();
   await team.close();
 });
 

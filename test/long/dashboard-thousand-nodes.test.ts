@@ -48,7 +48,7 @@ test('the page stays responsive while the time slider is dragged', async () => {
   for (let step = 1; step <= 30; step += 1) await page.mouse.move(x + width - 6 - step * 8, y + height / 2);
   await page.mouse.up();
   // At that time the cluster had no nodes yet, or no history at all.
-  await page.getByRole('heading', { name: /No node has joined yet|You cannot see nodes here/ }).waitFor();
+  await page.getByRole('heading', { name: /No node has joined yet|You may not see the nodes/ }).waitFor();
   record(
     { what: 'longest pause of the page while the time slider is dragged' },
     await page.evaluate<number>('longestPauseMs'),

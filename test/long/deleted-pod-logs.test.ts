@@ -41,5 +41,5 @@ test('the dashboard shows that output, and names its node once that is unreachab
 
   await cluster.killProcess('node-1');
   await page.reload();
-  await page.getByText(/unreachable or too old: node-1/).waitFor();
+  await page.getByText(/unreachable: node-1/).waitFor();
 });

@@ -5,8 +5,8 @@ import { expect, test } from 'vitest';
 import { ApiClient } from '../../packages/cli/src/client/api-client.ts';
 import { loadKubeconfig } from '../../packages/cli/src/client/kubeconfig.ts';
 import { startSimulatedCluster } from '../../packages/cli/test/simulated-cluster.ts';
-import { forkStateOf, readSource } from '../../packages/rehearsal/src/forks.ts';
-import { writesAtRest } from '../support/rehearsal/forked-state.ts';
+import { forkStateOf, readSource } from '../../packages/fork/src/forks.ts';
+import { writesAtRest } from '../support/fork/forked-state.ts';
 
 // Needs `helm` on PATH. Debian has no package of it.
 test('Helm installs, upgrades and rolls back a release on a fork', async () => {

@@ -1,6 +1,7 @@
 // Requires: busybox, depmod, dpkg-deb, ip, nft, qemu-system-x86_64, socat, wg
 
-import { type OverlayNode, parseCidr } from '@berth/api';
+import { parseCidr } from '@berth/api';
+import type { OverlayNode } from '@berth/api/overlay';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { rulesetReplacement } from '../../packages/node-agent/src/network/ruleset.ts';
 import { serviceRuleset } from '../../packages/node-agent/src/network/service-ruleset.ts';
@@ -49,7 +50,7 @@ const direct: PathChoice = { path: 'wireguard', mtu: 1420 };
 async function apply(node: typeof n1, choice: PathChoice): Promise<void> {
   const entries = nodes.map(({ name, address, podCidr, keys }): OverlayNode => {
     const facts = { keys: reportedKeys(keys), isBehindNat: false, sharesNetwork: false, subnets: [] };
-    return { name, zone: name, family: 'IPv4', address, podCidr, supportsOverlay: true, facts };
+    return { name, zone: name, family: 'IPv4', address, podCidr, facts };
   });
   const input = { nodeName: node.name, nodes: entries, relays: [relay.name], clusterCidr: parseCidr(clusterCidr) };
   const topology = overlayTopology(input) as Topology;

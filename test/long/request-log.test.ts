@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
 import type { EndpointSlice } from '@berth/api';
-import type { NodeRequestRecord, RequestSummary } from '@berth/api/internal';
+import type { NodeRequestRecord, RequestSummary } from '@berth/api/requests';
 import { afterAll, expect, test } from 'vitest';
 import { suiteWithCluster } from '../system/support/cluster-suite.ts';
 import { exitingOnSigterm, image } from '../system/support/test-image.ts';

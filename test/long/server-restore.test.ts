@@ -91,7 +91,8 @@ test('a running installation moves to another server without losing a write', as
   expect(output).toMatch(
     new RegExp(`berth stack start notes.*\\n {2}notes\\.example\\.com {2}A {2}${second}\\n$`, 's'),
   );
-  await laptop.shell('berth stack start notes; berth backup target enable');
+  expect(output).toContain('This is a trial, in which no service runs');
+  await laptop.shell('berth backup target enable; berth stack start notes');
   expect((await exec('cat /data/notes')).slice(0, written.length)).toBe(written);
   expect(await laptop.shell('berth get nodes -o name')).toBe('node/machine-2\n');
   expect(await laptop.shell('berth --context berth-machine-1 get nodes -o name')).toBe('node/machine-1\n');

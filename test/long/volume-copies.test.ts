@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
-import { type PersistentVolume, type VolumeCopies, volumeCopiesOf } from '@berth/api';
+import type { PersistentVolume } from '@berth/api';
+import { type VolumeCopies, volumeCopiesOf } from '@berth/api/volume-copy';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { devDirectory } from '../../packages/cli/src/dev/cluster-state.ts';
 import { adminCredentials, keepAliveClient, serverUrls } from '../system/support/api-client.ts';

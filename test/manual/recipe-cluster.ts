@@ -7,9 +7,7 @@ import { dirname } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import type { ApiObject, Pod, Service } from '@berth/api';
-import { sectionEntry } from '@berth/proxy';
-import { messageOf, realWorld } from '@berth/world';
-import { connectTls } from '@berth/world/internal';
+import { connectTls, messageOf, realWorld } from '@berth/world';
 import { decodeAccess } from '../../packages/cli/src/client/access-value.ts';
 import { createToken } from '../../packages/cli/src/client/token.ts';
 import { stackCommand } from '../../packages/cli/src/commands/stack-command.ts';
@@ -113,8 +111,8 @@ export class RecipeCluster implements AsyncDisposable {
     });
     for (const [kind, path] of Object.entries(routedKinds))
       for (const object of (await this.fixture.client.json<{ items: ApiObject[] }>({ path })).items) {
-        const { annotations, name = '', namespace = '' } = object.metadata;
-        routes.add(kind, namespace ? `${namespace}/${name}` : name, { ...object, metadata: { annotations } });
+        const { annotations, labels, name = '', namespace = '' } = object.metadata;
+        routes.add(kind, namespace ? `${namespace}/${name}` : name, { ...object, metadata: { annotations, labels } });
         if (kind !== 'Service' || !name.endsWith('-ingress')) continue;
         const service = (object as Service).spec.selector?.['berth.dev/service'];
         const port = await lab.listen(createServer(echoing(`${namespace}/${service}`)));
@@ -124,7 +122,7 @@ export class RecipeCluster implements AsyncDisposable {
         };
       }
     for (const [key, entry] of Object.entries(routeTable(routes))) {
-      entries[key] = sectionEntry(entry);
+      entries[key] = entry;
       if (entry.kind !== 'frontend') continue;
       const port = entry.protocol === 'http' ? lab.httpPort : lab.tlsPort;
       entries[`bind ${key}`] = { kind: 'binding', frontend: key, port };
@@ -178,14 +176,14 @@ export class RecipeCluster implements AsyncDisposable {
       names.set(uid, name);
     };
     const capacity = { cpu: '8', memory: '8Gi', pods: '100' };
-    agent.hello({ opensStreams: true }, { status: { capacity, allocatable: capacity } });
+    agent.hello({}, { status: { capacity, allocatable: capacity } });
     agent.keepAlive();
     await agent.next('welcome');
     this.#stack.use(
       realWorld.timers.every(10, () => {
         for (const { $case, value } of agent.received.splice(0)) {
           if ($case === 'pod') run(objectOf<Pod>(value.pod));
-          if ($case === 'openTunnel') tunnels.open(value, agent.client);
+          if ($case === 'openTunnel') tunnels.open(value);
         }
       }),
     );

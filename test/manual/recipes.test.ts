@@ -3,7 +3,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { discover, pathOf } from '@berth/client';
+import { discover, pathOf } from '@berth/client/basics';
 import { freePort } from '@berth/testing';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { parse, stringify } from 'yaml';
@@ -55,7 +55,7 @@ async function run(...lines: readonly (string | undefined)[]): Promise<string> {
 }
 
 const echoOf = async (url: string, options = {}) => JSON.parse((await cluster.visit(url, options)).body) as Echo;
-const statusOf = async (url: string, auth?: string) => (await cluster.visit(url, { auth })).status;
+const statusOf = async (url: string) => (await cluster.visit(url)).status;
 
 beforeAll(async () => {
   cluster = await RecipeCluster.open();
@@ -99,15 +99,34 @@ test('A password for a site', async () => {
     output: expect.stringContaining('SITE_PASSWORD is not set'),
   });
   expect((await cluster.shell(set, deployer, `${password}\n`)).code).toBe(0);
+  const { output: plain } = await cluster.stack(`${deploy} --dry-run`, deployer);
+  expect(plain).toContain('shop.example.com would respond with 403, because a password needs HTTPS');
+  // The test has no authority, so a proxy in front ends TLS.
+  await cluster.shell('berth network trusted-proxies 127.0.0.2/32');
+  onTestFinished(async () => void (await cluster.shell('berth network trusted-proxies none')));
   let output = await run(deploy);
+  expect(output).not.toContain('403');
+  const headers = { 'x-forwarded-proto': 'https' };
+  const direct = await cluster.visit(site, { auth: `team:${password}`, headers });
+  expect([direct.status, direct.headers['www-authenticate'], direct.body]).toEqual([
+    403,
+    undefined,
+    expect.stringContaining('only over HTTPS'),
+  ]);
   const logins = [undefined, 'team:', `other:${password}`, `team:${password}`, `team:${nextPassword}`];
-  const statuses = () => Promise.all(logins.map((auth) => statusOf(`${site}/cart`, auth)));
+  const statuses = () =>
+    Promise.all(
+      logins.map(
+        async (auth) => (await cluster.visit(`${site}/cart`, { auth, headers, localAddress: '127.0.0.2' })).status,
+      ),
+    );
   expect(await statuses()).toEqual([401, 401, 401, 200, 401]);
   expect((await cluster.visit(`${site}/.well-known/acme-challenge/token`)).body).toBe('token.key');
   output += await run('berth stack diff shop', `${set}=${nextPassword}`);
   output += (await cluster.stack('berth stack diff shop', deployer)).output + (await run(deploy));
   expect(await statuses()).toEqual([401, 401, 401, 401, 200]);
-  output += await run('berth stack rollback shop', 'berth stack history shop -o json');
+  expect((await cluster.stack('berth stack rollback shop', deployer)).output).toContain('--accept earlier-secret:');
+  output += await run('berth stack rollback shop --accept earlier-secret', 'berth stack history shop -o json');
   expect(await statuses()).toEqual([401, 401, 401, 200, 401]);
   expect(output).not.toMatch(/hunter|\$6\$|aHVudGVy|dGVhbTok/);
 });
@@ -120,7 +139,8 @@ test('A purchased certificate', async () => {
   };
   const subject = async () => (await cluster.visit('https://shop.example.com/')).subject;
   await Promise.all([compose(yaml), saved('first'), cluster.fixture.file('shop.key', keyPem)]);
-  let output = await run(...lines);
+  // The previous recipe has given the site a password.
+  let output = await run(...lines.map((line) => line.replace(/^berth stack deploy .*/, '$& --accept lost-protection')));
   expect(await cluster.visit('https://shop.example.com/')).toMatchObject({ status: 200, subject: 'first' });
   expect((await cluster.visit(site)).headers.location).toBe('https://shop.example.com/');
   const [, entry = '', store = ''] = /write `(site_key: .*?)`.* with `(.*?)`/.exec(page) ?? [];
@@ -128,7 +148,7 @@ test('A purchased certificate', async () => {
   expect((await cluster.shell(store, deployer)).code).toBe(0);
   output += await run(...lines);
   expect(await subject()).toBe('renewed');
-  output += await run('berth stack rollback shop');
+  output += await run('berth stack rollback shop --accept earlier-secret');
   expect(await subject()).toBe('first');
   expect(output).not.toMatch(/PRIVATE KEY|LS0tLS1CRUdJTi/);
 });

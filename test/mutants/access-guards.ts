@@ -8,13 +8,18 @@ export const accessGuards: readonly GuardGroup[] = [
     tests: ['node-agent/test/image/listed-images.test.ts'],
   },
   {
+    name: 'accounts of a restored cluster',
+    code: { 'control-plane/src/recovery/earlier-accounts.ts': {} },
+    tests: ['control-plane/test/guards/earlier-accounts.test.ts'],
+  },
+  {
     name: 'SSH keys of a new server',
     code: { 'cli/src/remote/account-keys.ts': { only: ['keysToCopy'] } },
     tests: ['cli/test/account-keys.test.ts'],
   },
   {
     name: 'authors of releases',
-    code: { 'control-plane/src/releases/release-admission.ts': {}, 'control-plane/src/authn/delegations.ts': {} },
+    code: { 'control-plane/src/stacks/release-admission.ts': {}, 'control-plane/src/authn/delegations.ts': {} },
     tests: ['control-plane/test/guards/release-authors.test.ts'],
   },
   {
@@ -23,13 +28,8 @@ export const accessGuards: readonly GuardGroup[] = [
     tests: ['control-plane/test/guards/exec-settings.test.ts'],
   },
   {
-    name: 'pods on earlier agents',
-    code: { 'control-plane/src/earlier-releases/unsupported-pods.ts': { only: ['podForAgent'] } },
-    tests: ['control-plane/test/scheduling/pod-features.test.ts'],
-  },
-  {
     name: 'admission into sealed namespaces',
-    code: { 'registry/src/admission/namespace-seal.ts': {}, 'api/src/core/v1/seal-obstacles.ts': {} },
+    code: { 'registry/src/admission/namespace-seal.ts': {}, 'api/src/restore/seal-obstacles.ts': {} },
     tests: ['registry/test/sealed-namespaces.test.ts'],
   },
   {
@@ -48,7 +48,7 @@ export const accessGuards: readonly GuardGroup[] = [
   {
     name: 'restored objects',
     code: { 'api/src/restore/namespace-copy.ts': {}, 'api/src/restore/restored-owners.ts': {} },
-    tests: ['api/test/restore-rules.test.ts'],
+    tests: ['client/test/restore-rules.test.ts'],
   },
   {
     name: 'users of OIDC tokens',
@@ -140,18 +140,28 @@ export const accessGuards: readonly GuardGroup[] = [
   {
     name: 'access to host directories',
     code: {
+      'control-plane/src/authz/host-mounts.ts': {},
       'control-plane/src/backup/host-directory-access.ts': {},
       'control-plane/src/backup/host-directory-copies.ts': {},
+      'control-plane/src/backup/backup-omissions.ts': {},
     },
-    tests: ['control-plane/test/guards/host-directories.test.ts'],
+    tests: ['host-directories', 'backup-omissions', 'task-credentials'].map(
+      (name) => `control-plane/test/guards/${name}.test.ts`,
+    ),
   },
   {
     name: 'paths of host directories',
     code: {
       'node-agent/src/volume/files/host-directory.ts': {},
+      'node-agent/src/volume/files/directory-exchange.ts': {},
       'node-agent/src/backup/host-directories.ts': { except: ['download'] },
+      'node-agent/src/backup/host-sources.ts': {},
     },
-    tests: ['node-agent/test/volume/host-directories.test.ts'],
+    tests: [
+      'node-agent/test/volume/directory-exchange.test.ts',
+      'node-agent/test/volume/host-directories.test.ts',
+      'node-agent/test/volume/host-sources.test.ts',
+    ],
   },
   {
     name: 'task credentials',
@@ -184,14 +194,10 @@ export const accessGuards: readonly GuardGroup[] = [
     name: 'downgrades',
     code: {
       'api/src/features/feature-table.ts': {},
+      'api/src/features/minimum-version.ts': {},
       'controllers/src/feature-uses.ts': {},
       'upgrade/src/upgrade-plan.ts': { only: ['featureFindings', 'isBlocked'] },
     },
-    tests: [
-      'controllers/test/feature-uses.test.ts',
-      'api/test/feature-table.test.ts',
-      'api/test/pod-features.test.ts',
-      'upgrade/test/planner.test.ts',
-    ],
+    tests: ['controllers/test/feature-uses.test.ts', 'api/test/feature-table.test.ts', 'upgrade/test/planner.test.ts'],
   },
 ];

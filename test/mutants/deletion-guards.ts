@@ -42,13 +42,14 @@ export const deletionGuards: readonly GuardGroup[] = [
     code: {
       'controllers/src/storage-conversion/conversion-controller.ts': { except: ['watches'] },
       'controllers/src/storage-conversion/awaited-services.ts': {},
+      'api/src/stack/service-recovery.ts': {},
     },
-    tests: ['controllers/test/storage-conversion/conversion-controller.test.ts'],
+    tests: ['controllers/test/storage-conversion/conversion-controller.test.ts', 'api/test/service-recovery.test.ts'],
   },
   {
     name: 'releases of stacks',
-    code: { 'compose/src/records/release-retention.ts': {} },
-    tests: ['compose/test/releases.test.ts', 'compose/test/release-snapshots.test.ts'],
+    code: { 'stack/src/records/release-retention.ts': {} },
+    tests: ['stack/test/releases.test.ts', 'stack/test/release-snapshots.test.ts'],
   },
   {
     name: 'retained logs',
@@ -80,7 +81,6 @@ export const deletionGuards: readonly GuardGroup[] = [
     name: 'retention',
     code: {
       'controllers/src/backup/backup-retention.ts': {},
-      'controllers/src/backup/backup-rotation.ts': {},
       'control-plane/src/backup/backup-expiry.ts': {},
       'control-plane/src/backup/backup-removal.ts': {},
     },
@@ -91,8 +91,8 @@ export const deletionGuards: readonly GuardGroup[] = [
     ],
   },
   {
-    name: 'backups of other epochs',
-    code: { 'control-plane/src/backup/backup-epochs.ts': {} },
+    name: 'owners of backup targets',
+    code: { 'control-plane/src/backup/target-owners.ts': {} },
     tests: ['control-plane/test/backup-expiry.test.ts'],
   },
   {
@@ -138,8 +138,8 @@ export const deletionGuards: readonly GuardGroup[] = [
   },
   {
     name: 'data of restored objects',
-    code: { 'api/src/restore/kept-data.ts': {} },
-    tests: ['api/test/restore-rules.test.ts'],
+    code: { 'client/src/restore/kept-data.ts': {} },
+    tests: ['client/test/restore-rules.test.ts'],
   },
   {
     name: 'snapshots',
@@ -155,11 +155,21 @@ export const deletionGuards: readonly GuardGroup[] = [
   {
     name: 'snapshots of deploys',
     code: {
-      'compose/src/records/release-snapshots.ts': {},
-      'compose/src/phases/data-risks.ts': {},
-      'api/src/storage/v1/volume-file-system.ts': { only: ['snapshotCost'] },
+      'stack/src/records/release-snapshots.ts': {},
+      'stack/src/releases/data-risks.ts': {},
+      'api/src/storage/v1/volume-file-system.ts': { only: ['spaceState'] },
+      'api/src/snapshot/release-sets.ts': {},
     },
-    tests: ['compose/test/release-snapshots.test.ts'],
+    tests: ['stack/test/release-snapshots.test.ts'],
+  },
+  {
+    name: 'expiry of the snapshots of deploys',
+    code: {
+      'control-plane/src/stacks/snapshot-expiry.ts': {
+        only: ['isInUse', 'hasCopy', 'setToThin', 'all', 'expired', 'thinned'],
+      },
+    },
+    tests: ['control-plane/test/guards/snapshot-expiry.test.ts'],
   },
   {
     name: 'standby refreshes',
@@ -228,7 +238,7 @@ export const deletionGuards: readonly GuardGroup[] = [
   {
     name: 'free space',
     code: {
-      'api/src/core/v1/node-reserves.ts': { only: ['reserveBytes'] },
+      'api/src/volume/node-reserves.ts': { only: ['reserveBytes'] },
       'node-agent/src/volume/space/space-limits.ts': {},
       'node-agent/src/volume/space/turn-queue.ts': {},
     },
@@ -249,15 +259,15 @@ export const deletionGuards: readonly GuardGroup[] = [
       'client/src/apply-set.ts': { except: ['place'] },
       'client/src/prune-decision.ts': {},
       'client/src/pruner.ts': { except: ['remedies', 'surplusText'] },
-      'compose/src/planning/stack-pruning.ts': { except: ['pruneStack'] },
-      'compose/src/planning/stack-transition.ts': { only: ['displacedObjects', 'exclusiveNeeds', 'writtenData'] },
+      'stack/src/planning/stack-pruning.ts': { except: ['pruneStack'] },
+      'stack/src/planning/stack-transition.ts': { only: ['displacedObjects', 'exclusiveNeeds', 'writtenData'] },
     },
-    tests: ['client/test/apply-set.test.ts', 'client/test/pruner.test.ts', 'compose/test/stack-pruning.test.ts'],
+    tests: ['client/test/apply-set.test.ts', 'client/test/pruner.test.ts', 'stack/test/stack-pruning.test.ts'],
   },
   {
     name: 'completion of a deploy',
-    code: { 'compose/src/phases/stack-completion.ts': { except: ['warn'] } },
-    tests: ['compose/test/stack-completion.test.ts'],
+    code: { 'stack/src/releases/stack-completion.ts': { except: ['warn'] } },
+    tests: ['stack/test/stack-completion.test.ts'],
   },
   {
     name: 'retained configuration',

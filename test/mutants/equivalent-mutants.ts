@@ -1,6 +1,6 @@
 /** The mutants that change no behaviour: by file, the name that `npm run test:mutants` prints, and the reason. */
 export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  'compose/src/phases/safe-reverts.ts': {
+  'stack/src/releases/safe-reverts.ts': {
     "revertObstacles: service.workload.kind !== 'CronJob' -> true": 'Narrows the type.',
   },
   'registry/src/admission/namespace-seal.ts': {
@@ -13,7 +13,7 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'stackCopyController: ownerOf(snapshot) -> true': 'A further run plans nothing.',
     'namespaceCreation: source === undefined -> false': 'Narrows the type: a namespace outlasts its objects.',
   },
-  'compose/src/phases/host-verdicts.ts': {
+  'stack/src/releases/host-verdicts.ts': {
     'hostRoutes: !backend -> false': 'Narrows the type: without a backend, there is no port.',
   },
   'compose/src/convert/update-order.ts': {
@@ -21,7 +21,10 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'withUpdateOrder: handsOver -> false': 'A volume that is handed over is an obstacle too, unless replicas share it.',
   },
   'node-agent/src/backup/host-directories.ts': {
-    'parent: parent === undefined -> false':
+    "replace: !(await holder.removeEmptyDirectory(name).catch(ignoring('ENOTDIR'))) -> true":
+      '`setAside` does nothing if the name is free.',
+
+    'open: directory === undefined -> false':
       'Only a concurrent removal reaches it, and the step then fails either way.',
   },
   'node-agent/src/volume/file-system/file-system-journal.ts': {
@@ -43,11 +46,11 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     "epochChanges: each.kind === 'delete' -> true": 'Narrows the type: a put has no range.',
     'epochChanges: kv.key >= from -> >': 'The first key of a range is also found in `byKey`.',
   },
-  'api/src/core/v1/standby-state.ts': {
+  'api/src/volume/standby-state.ts': {
     "withoutFailover: standby.activity !== 'failingOver' -> false":
       'Narrows the type: `withInventory` restores the activity.',
   },
-  'api/src/core/v1/volume-access.ts': {
+  'api/src/volume/volume-access.ts': {
     "conflictOf: access.state === 'outdated' -> true": 'Narrows the type: no other state has the field.',
     "adoptionOf: access.state === 'outdated' -> true": 'Narrows the type: no other state has the field.',
   },
@@ -55,7 +58,7 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'covers: verbs.every -> some': 'A single permission has one verb.',
     'covers: resourceNames.every -> some': 'A single permission has at most one name, and none is handled before.',
   },
-  'compose/src/phases/stack-completion.ts': {
+  'stack/src/releases/stack-completion.ts': {
     'isUpdated: before -> true': 'Narrows the type: only workloads that existed before are compared.',
     'restoreDisplaced: before !== undefined -> true': 'Narrows the type: the plan has the state of each workload.',
   },
@@ -66,31 +69,31 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'configRetention: mountable -> true': 'An undefined annotation is not encoded.',
     'protectedRevisions: isDeployment -> false (2)': 'Saves a read: ReplicaSets count their pods.',
   },
-  'compose/src/planning/stack-pruning.ts': {
+  'stack/src/planning/stack-pruning.ts': {
     'planRemoval: objects.some(isVersion) -> true': 'Saves a request: releases keep only versions.',
   },
-  'compose/src/review/data-findings.ts': {
+  'stack/src/review/data-findings.ts': {
     'otherData: !had -> false': 'Narrows the type: without a mount there is no store.',
   },
-  'compose/src/review/exposure.ts': {
+  'stack/src/review/exposure.ts': {
     'routesIn: depth < 10 -> <=': 'The limit only ends a cycle.',
     "routesIn: kind === 'Ingress' -> true": 'No other kind has rules.',
     "portsIn: object.kind === 'Service' -> true": 'No other kind has a type that publishes ports.',
     'portsIn: {} -> false': 'Neither has ports.',
   },
-  'compose/src/review/commit-findings.ts': {
+  'stack/src/review/commit-findings.ts': {
     'commitFindings: release === undefined -> false': 'Narrows the type: without a release there is no commit.',
     'commitFindings: each.number < (release.rollbackOf ?? release.number) -> <=':
       'That release has the deployed commit, which is no finding.',
     'commitFindings: head.time < time -> <=': 'Equal times take the other branch.',
   },
-  'compose/src/phases/release-order.ts': {
+  'stack/src/releases/release-order.ts': {
     'releaseOrder: spec.sequence > sequence -> >=': 'The name of a release has its sequence number, so that is unique.',
   },
   'wire/src/balancer-addresses.ts': {
     'withBalancerIps: known.has(key) -> false': 'Without the cache, an equal list is built.',
   },
-  'compose/src/planning/stack-transition.ts': {
+  'stack/src/planning/stack-transition.ts': {
     'displacedObjects: before -> true': 'Narrows the type: a missing workload has no needs.',
   },
   'api/src/rollout/retained-config.ts': {
@@ -111,7 +114,7 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
   'control-plane/src/admission/pod-certificates.ts': {
     'checkTimes: time === undefined -> false': 'Narrows the type: undefined does not parse as a time.',
   },
-  'compose/src/copies/table-losses.ts': {
+  'stack/src/copies/table-losses.ts': {
     'rowsText: rows < 0 -> <=': 'No line describes a table that had no rows.',
     'hasFewer: earlier < uncountedRows -> <=': 'A table that is empty at the second count is not compared.',
     'mayBeEqual: Math.min(one, other) < 0 -> <=': 'An empty table is not a large one.',
@@ -205,13 +208,6 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
   'controllers/src/namespace/namespace-controller.ts': {
     "deletions: kind.resource === 'pods' -> true": 'Other kinds are deleted only when no pod is left to wait for.',
   },
-  'api/src/features/feature-table.ts': {
-    'podRows: features[feature].podField !== undefined -> true': 'Saves time: a row without a field matches no pod.',
-  },
-  'controllers/src/feature-uses.ts': {
-    'servicesAtEarlierPorts: (service.metadata.annotations?.[targetPortsAnnotation] ?? service.meta -> true':
-      'Saves time: without the annotations, both ports are equal.',
-  },
   'controllers/src/pod-garbage-collector.ts': {
     'beyondThreshold: excess <= 0 -> <': 'An excess of zero selects no pod.',
     'beyondThreshold: excess <= 0 -> false': 'A negative excess selects no pod either.',
@@ -246,7 +242,7 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'stoppedJobs: spec.parallelism !== 0 -> true': 'Saves an update that changes nothing.',
   },
   'controllers/src/volume-copy/failover.ts': {
-    'failoverWrites: standby -> true': 'Narrows the type: a volume that fails over has a standby copy.',
+    'unlockWrites: standby -> true': 'Narrows the type: a volume that fails over has a standby copy.',
     'endWrites: copies.standby === undefined -> false':
       'Narrows the type: a volume that fails over has a standby copy.',
   },
@@ -265,9 +261,6 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
       'A deletion sets the phase, and validation keeps it.',
     "namespaceLifecycle: status?.phase === 'Terminating' -> false":
       'Validation allows this phase only after a deletion.',
-  },
-  'control-plane/src/backup/backup-epochs.ts': {
-    'ownHistory: (each.epoch?.revision ?? 0) < revision -> <=': 'No backup of this epoch precedes its first one.',
   },
   'api/src/images/image-records.ts': {
     'constructor: isSharedImage(image) -> true': 'Saves work: only shared images need the origins.',
@@ -314,6 +307,8 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
       'Saves reading the files of other routes, whose records the filter rejects.',
   },
   'node-agent/src/pod-plan/container-progress.ts': {
+    "isReady: progress.kind === 'skipped' -> false": 'The status of a skipped container is complete before this call.',
+
     "isReady: progress.kind !== 'running' -> false": 'Narrows the type: no other state has started.',
   },
   'node-agent/src/pod-plan/restart-decision.ts': {
@@ -340,5 +335,46 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
   },
   'store/src/state/state-machine.ts': {
     'noteHash: oldest !== undefined -> true': 'Narrows the type: a full map has a first key.',
+  },
+  'compose/src/convert/database-services.ts': {
+    'withDatabaseAffinity: spec === undefined -> false': 'Narrows the type: without a spec, there is no mount.',
+  },
+  'stack/src/releases/data-risks.ts': {
+    "isAtZero: 'replicas' in spec -> true": 'Narrows the type.',
+
+    "isAtZero: 'completions' in spec -> true": 'Narrows the type.',
+
+    'canChangeData: holder === metadata.name -> false': 'The policy of a service admits that service itself.',
+  },
+  'control-plane/src/backup/target-owners.ts': {
+    'requireOwnership: listing.owners.length === 0 -> true':
+      '`takeOver` does nothing if this cluster is the last owner.',
+  },
+  'node-agent/src/volume/files/host-directory.ts': {
+    'isEmptyAt: entry === undefined -> false': 'Narrows the type.',
+  },
+  'node-agent/src/volume/files/directory-exchange.ts': {
+    'moveIn: from !== undefined -> true': 'Narrows the type.',
+
+    'moveIn: from -> true': 'Saves opening a directory that is not used.',
+  },
+  'node-agent/src/backup/host-sources.ts': {
+    'resolve: links.length === 0 -> false': 'Saves the search for writable directories.',
+
+    'forCapture: link !== undefined -> true': 'Narrows the type: only a link inside a directory leads out of it.',
+  },
+  'api/src/databases/server-commands.ts': {
+    'commandsIn: at < text.length -> <=': 'The last line break has ended the last word.',
+
+    'startedByWords: at < words.length -> <=': 'An empty word starts nothing.',
+  },
+  'api/src/health/missing-backups.ts': {
+    'missingBackups: time !== undefined -> true': 'Narrows the type: a missing time counts as 1970.',
+  },
+  'control-plane/src/stacks/snapshot-expiry.ts': {
+    "setToThin: state === 'enough' -> false": 'The caller passes only nodes that are short of space.',
+  },
+  'compose/src/convert/shared-databases.ts': {
+    'checkSharedDatabases: service === undefined -> false': 'Narrows the type: each container belongs to a service.',
   },
 };

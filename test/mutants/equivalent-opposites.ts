@@ -4,13 +4,13 @@ const anyCause = 'Changes only which of several causes the message names.';
 
 /** Like `equivalentMutants`, for the mutants that exchange opposites. */
 export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  'compose/src/phases/safe-reverts.ts': {
+  'stack/src/releases/safe-reverts.ts': {
     'revertObstacles: usedServices(plan, service).find -> findLast':
       'Any of them is a reason; only the message differs.',
     'dataObstacle: request.plan.services.find -> findLast': 'Any of them is a reason; only the message differs.',
   },
   'controllers/src/stack-copy.ts': { 'ownerOf: metadata.ownerReferences?.find -> findLast': 'Only one can match.' },
-  'compose/src/phases/host-verdicts.ts': {
+  'stack/src/releases/host-verdicts.ts': {
     'hostRoutes: services.find -> findLast': 'Only one can match.',
     'hostRoutes: backend?.spec.ports?.find -> findLast': 'Only one can match.',
     'replicaOf: containers.find -> findLast': 'Only one can match.',
@@ -29,27 +29,27 @@ export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string
     'nameKnownImage: (await listedImages(engine, sender)).find -> findLast':
       'All images with one content ID have the same content.',
   },
-  'compose/src/review/data-findings.ts': {
+  'stack/src/review/data-findings.ts': {
     'isPending: claimsIn(planned).find -> findLast': uniqueKey,
     'successions: all.find -> findLast': uniqueKey,
     'successions: similar.find -> findLast': 'Nothing tells which of several similar services was renamed.',
     'successions: similar.find -> findLast (2)': 'Nothing tells which of several similar services was renamed.',
     'comparedPaths: volumesOf(own).find -> findLast': 'Nothing tells which of several volumes has moved.',
     'comparedPaths: env?.find -> findLast': uniqueKey,
+    'comparedPaths: factsOf(own).find -> findLast': 'Differs only if two images of PostgreSQL share a network.',
     'comparedPaths: volumesOf(own)[0] -> last': 'The images of PostgreSQL have one volume.',
   },
-  'compose/src/review/exposure.ts': { 'routesIn: objects.find -> findLast': uniqueKey },
-  'compose/src/review/exposure-findings.ts': {
-    'exposureFindings: strayKeys[0] -> last': anyCause,
-    'exposureFindings: before.find -> findLast': 'A host goes only if each of its services has lost it.',
+  'stack/src/review/exposure.ts': { 'routesIn: objects.find -> findLast': uniqueKey },
+  'stack/src/review/input-findings.ts': {
+    'firstSettings: containers.find -> findLast': uniqueKey,
+    'developmentFiles: present.files.find -> findLast': 'Compose finds at most one override file by its name.',
   },
-  'compose/src/review/input-findings.ts': { 'firstSettings: containers.find -> findLast': uniqueKey },
-  'compose/src/review/value-findings.ts': {
+  'stack/src/review/value-findings.ts': {
     'textsAt: objects.find -> findLast': uniqueKey,
     'textsAt: containersIn(objects).find -> findLast': uniqueKey,
     'replacedValues: all[0] -> last': anyCause,
   },
-  'compose/src/phases/release-order.ts': {
+  'stack/src/releases/release-order.ts': {
     'releaseOrder: begun.find -> findLast': 'At most one release of a stack is active.',
     'releaseOrder: begun.find -> findLast (2)': uniqueKey,
   },
@@ -57,11 +57,8 @@ export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string
     'get: names.find -> findLast': uniqueKey,
     'get: names.find -> findLast (2)': uniqueKey,
   },
-  'api/src/core/v1/standby-state.ts': {
+  'api/src/volume/standby-state.ts': {
     'withStandbyInventory: Math.floor -> ceil': 'Changes only the text of an ID.',
-  },
-  'api/src/features/feature-table.ts': {
-    'supports: /^\\d+\\.\\d+\\.\\d+/.exec(version)?.[0] -> last': oneElement,
   },
   'api/src/images/image-placement.ts': {
     'imagePlacement: failures.find -> findLast': anyCause,
@@ -103,11 +100,7 @@ export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string
   'control-plane/src/authz/signer-rights.ts': {
     "requireSignerPermission: signerName.split('/', 1)[0] -> last": oneElement,
   },
-  'control-plane/src/backup/backup-epochs.ts': {
-    'requireLiveEpoch: nodesOf(context, { connected: false }).find -> findLast': anyCause,
-  },
   'control-plane/src/backup/backup-expiry.ts': {
-    'expireBackups: own.find -> findLast': uniqueKey,
     'lastGoodUids: entries.findIndex -> findLastIndex': uniqueKey,
     'lastGoodUids: entries.findIndex -> findLastIndex (2)': uniqueKey,
   },
@@ -122,13 +115,15 @@ export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string
     'unbindClaims: manifest.volumes.find -> findLast': uniqueKey,
     'unbindClaims: state .list(resources.storageClasses) .find -> findLast': uniqueKey,
   },
-  'control-plane/src/backup/host-directory-access.ts': {
-    'requireHostAccess: cache .of(resources.pods) .list(namespace) .find -> findLast':
+  'control-plane/src/authz/host-mounts.ts': {
+    'requireHostMounts: cache .of(resources.pods) .list(namespace) .find -> findLast':
       'Any pod of the claim may be the model, and admission checks the same paths.',
-    'requireHostAccess: templatePods(namespace, [claim], cache)[0] -> last':
+    'requireHostMounts: templatePods(namespace, [claim], cache)[0] -> last':
       'Any pod of the claim may be the model, and admission checks the same paths.',
   },
   'control-plane/src/backup/host-directory-copies.ts': {
+    'withReadOnlySources: spec.volumes?.find -> findLast': uniqueKey,
+
     'withOwnHostDirectories: roots.find -> findLast': 'Outermost paths do not overlap.',
     'unfinishedGroup: kept .map(({ metadata }) => restoreSourceOf(metadata.annotations?.[res -> findLast':
       'Each repetition continues the same group.',
@@ -147,9 +142,6 @@ export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string
   },
   'control-plane/src/copies/copy-room.ts': {
     'missingMemory: containers.find -> findLast': 'Only one container can use more than half of the sum.',
-  },
-  'control-plane/src/earlier-releases/unsupported-pods.ts': {
-    'podForAgent: neededFeatures(pod.spec, namespace).find -> findLast': anyCause,
   },
   'control-plane/src/gateway/local-volume-reports.ts': {
     'mustRemove: finalizers[0] -> last': oneElement,
@@ -217,13 +209,13 @@ export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string
   'controllers/src/rollout/revision-writes.ts': {
     'proofWrites: [serving.stable].find -> findLast': oneElement,
   },
-  'compose/src/copies/proof-verdicts.ts': {
+  'stack/src/copies/proof-verdicts.ts': {
     'dataVerdict: databases.find -> findLast': anyCause,
   },
-  'compose/src/copies/verdicts.ts': {
+  'stack/src/copies/verdicts.ts': {
     'uncountedVerdict: after.find -> findLast': anyCause,
   },
-  'compose/src/updates/update-rules.ts': {
+  'stack/src/updates/update-rules.ts': {
     'withServing: images.find -> findLast': oneElement,
     'withCheck: updates.find -> findLast': oneElement,
   },
@@ -238,7 +230,6 @@ export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string
     'storedDecision: volumes.map(({ volume }) => volumeAccess(volume)).find -> findLast': anyCause,
     'connectedDecision: volumes.find -> findLast': anyCause,
     'failoverStart: volumes.find -> findLast': 'Later locks copy the node and the need for a release from the first.',
-    'failoverWrites: locked[0] -> last': 'Only copies on the node of the first lock are locked.',
   },
   'controllers/src/volume-copy/move-steps.ts': {
     'unreachableNode: members.map((member) => sourceObstacle(member, view)).find -> findLast': anyCause,
@@ -256,14 +247,13 @@ export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string
     'consistencyOf: attempts.find -> findLast': anyCause,
   },
   'node-agent/src/backup/host-directories.ts': {
-    'requireReadable: (await this.#ports.mountsBelow(path)).find -> findLast': anyCause,
     'commit: this.#ports.runningPods().find -> findLast': anyCause,
   },
   'node-agent/src/request-log/site-store.ts': { 'excess: sites.find -> findLast': uniqueKey },
   'node-agent/src/volume/local-volumes.ts': {
     'removeDirectory: disk.volumes?.find -> findLast': anyCause,
   },
-  'api/src/core/v1/node-reserves.ts': {
+  'api/src/volume/node-reserves.ts': {
     'reserveBytes: Math.ceil -> floor': 'Moves the limit by a byte.',
   },
   'node-agent/src/volume/space/space-limits.ts': {
@@ -271,5 +261,42 @@ export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string
   },
   'proxy/src/counted-patterns.ts': {
     'patternStart: /^[\\w/-]*(?![*?{]|\\(\\?[a-zA-Z-]*\\))/.exec(requiredStart(tokensOf(patte -> last': oneElement,
+  },
+  'api/src/restore/backup-coverage.ts': {
+    'mountCoverage: claims.find -> findLast': uniqueKey,
+
+    'mountCoverage: volumes.find -> findLast': uniqueKey,
+  },
+  'api/src/databases/shared-mounts.ts': {
+    'sharedMounts: volumes.find -> findLast': uniqueKey,
+  },
+  'compose/src/convert/shared-databases.ts': {
+    'checkSharedDatabases: services.find -> findLast': uniqueKey,
+  },
+  'stack/src/records/release-snapshots.ts': {
+    'snapshotSets: releases.indexOf -> lastIndexOf': uniqueKey,
+  },
+  'stack/src/releases/data-risks.ts': {
+    'admits: networks?.from?.[0]?.podSelector?.matchExpressions?.[0] -> last': oneElement,
+
+    'admits: members.find -> findLast': uniqueKey,
+
+    'admits: shared.find -> findLast': uniqueKey,
+  },
+  'node-agent/src/backup/host-sources.ts': {
+    'inspect: targets.find -> findLast': anyCause,
+
+    'forCapture: links.find -> findLast': anyCause,
+  },
+  'api/src/databases/server-commands.ts': {
+    'startedByWords: databaseKinds.find -> findLast': uniqueKey,
+  },
+  'stack/src/releases/stack-data.ts': {
+    'dataMounts: planned.find -> findLast': uniqueKey,
+
+    'plannedClaims: shared.find -> findLast': uniqueKey,
+  },
+  'control-plane/src/stacks/snapshot-expiry.ts': {
+    'isInUse: snapshots[0] -> last': 'The snapshots of a set have one namespace.',
   },
 };

@@ -1,4 +1,5 @@
 import { accessGuards } from './access-guards.ts';
+import { dataGuards } from './data-guards.ts';
 import { deletionGuards } from './deletion-guards.ts';
 import type { Selection } from './instrumentation.ts';
 
@@ -49,28 +50,42 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: [
         'node-agent/test/pod-plan/restart-delay.test.ts',
         'node-agent/test/pod-plan/restart-decision.test.ts',
+        'node-agent/test/pod/completed-scripts.test.ts',
         'node-agent/test/pod-plan/pod-plan.test.ts',
       ],
     },
+    {
+      name: 'restarts for health checks',
+      code: {
+        'node-agent/src/probe/restart-guard.ts': {},
+        'node-agent/src/probe/node-starvation.ts': { only: ['starvedOf'] },
+      },
+      tests: ['node-agent/test/probe/node-starvation.test.ts', 'node-agent/test/pod/unhealthy-containers.test.ts'],
+    },
+    {
+      name: 'pauses of containers',
+      code: { 'node-agent/src/suspension/timed-freeze.ts': {} },
+      tests: ['node-agent/test/suspension/timed-freeze.test.ts'],
+    },
   ],
   'delete data': deletionGuards,
+  'protect data': dataGuards,
   'change a writer': [
     {
       name: 'epochs',
       code: {
         'wire/src/epoch.ts': { except: ['parseEpoch'] },
-        'node-agent/src/earlier-releases/unstated-epoch.ts': {},
       },
       tests: ['node-agent/test/session/node-epoch.test.ts'],
     },
     {
       name: 'locks of volumes',
-      code: { 'api/src/core/v1/volume-access.ts': {} },
+      code: { 'api/src/volume/volume-access.ts': {} },
       tests: ['api/test/volume-access.test.ts'],
     },
     {
       name: 'state of a standby copy',
-      code: { 'api/src/core/v1/standby-state.ts': {} },
+      code: { 'api/src/volume/standby-state.ts': {} },
       tests: [
         'api/test/standby-state.test.ts',
         'controllers/test/volume-copy/recovered-standby.test.ts',
@@ -136,7 +151,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       name: 'claims of a protected stack',
       code: {
         'controllers/src/volume-copy/protected-claims.ts': { only: ['claimProtection'] },
-        'api/src/core/v1/stack-protection.ts': { only: ['ownAnnotations'] },
+        'api/src/stack/stack-protection.ts': { only: ['ownAnnotations'] },
       },
       tests: ['controllers/test/volume-copy/protected-claims.test.ts'],
     },
@@ -150,8 +165,13 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       code: {
         'controllers/src/stack-move/stack-move-controller.ts': { only: ['isAsAnnounced'] },
         'controllers/src/stack-move/stack-services.ts': { only: ['lostPodWrites'] },
+        'controllers/src/stack-move/volume-outcomes.ts': { only: ['departuresSince', 'isOwn'] },
       },
-      tests: ['controllers/test/stack-move.test.ts'],
+      tests: [
+        'controllers/test/volume-copy/volume-outcomes.test.ts',
+        'controllers/test/stack-move.test.ts',
+        'controllers/test/volume-copy/overtaken-operations.test.ts',
+      ],
     },
     {
       name: 'revisions that a failover judges',
@@ -203,37 +223,37 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
     },
     {
       name: 'order of the releases of a stack',
-      code: { 'compose/src/phases/release-order.ts': {} },
-      tests: ['compose/test/release-order.test.ts'],
+      code: { 'stack/src/releases/release-order.ts': {} },
+      tests: ['stack/test/release-order.test.ts'],
     },
     {
       name: 'return of a failed service',
-      code: { 'compose/src/phases/safe-reverts.ts': {} },
-      tests: ['compose/test/safe-reverts.test.ts'],
+      code: { 'stack/src/releases/safe-reverts.ts': {} },
+      tests: ['stack/test/safe-reverts.test.ts'],
     },
     {
       name: 'verdicts on the hosts of a stack',
-      code: { 'compose/src/phases/host-verdicts.ts': {} },
-      tests: ['compose/test/host-verdicts.test.ts'],
+      code: { 'stack/src/releases/host-verdicts.ts': {} },
+      tests: ['stack/test/host-verdicts.test.ts'],
     },
     {
       name: 'verdict of a rehearsal',
       code: {
-        'compose/src/copies/verdicts.ts': {},
-        'compose/src/copies/table-losses.ts': {},
-        'compose/src/copies/page-checks.ts': {},
+        'stack/src/copies/verdicts.ts': {},
+        'stack/src/copies/table-losses.ts': {},
+        'stack/src/copies/page-checks.ts': {},
       },
-      tests: ['compose/test/rehearsal-verdicts.test.ts', 'compose/test/table-losses.test.ts'],
+      tests: ['stack/test/rehearsal-verdicts.test.ts', 'stack/test/table-losses.test.ts'],
     },
     {
       name: 'verdict of a proof',
-      code: { 'compose/src/copies/proof-verdicts.ts': {} },
-      tests: ['compose/test/proof-verdicts.test.ts'],
+      code: { 'stack/src/copies/proof-verdicts.ts': {} },
+      tests: ['stack/test/proof-verdicts.test.ts'],
     },
     {
       name: 'deploy of an image update',
-      code: { 'compose/src/updates/update-rules.ts': {} },
-      tests: ['compose/test/update-rules.test.ts'],
+      code: { 'stack/src/updates/update-rules.ts': {} },
+      tests: ['stack/test/update-rules.test.ts'],
     },
     {
       name: 'destinations of a preview',
@@ -251,30 +271,33 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'compose/src/convert/update-order.ts': { except: ['outageOf'] },
         'compose/src/convert/workload-mounts.ts': { only: ['writtenMounts'] },
       },
-      tests: ['compose/test/update-order.test.ts', 'compose/test/stack-pruning.test.ts'],
+      tests: ['stack/test/update-order.test.ts', 'stack/test/stack-pruning.test.ts'],
     },
     {
       name: 'review of the data of a stack',
-      code: { 'compose/src/review/data-findings.ts': {} },
-      tests: ['compose/test/review-data.test.ts', 'compose/test/review-origin.test.ts'],
+      code: { 'stack/src/review/data-findings.ts': {} },
+      tests: ['stack/test/review-data.test.ts', 'stack/test/review-origin.test.ts'],
     },
     {
       name: 'review of the exposure and the inputs of a stack',
       code: {
-        'compose/src/review/exposure.ts': {},
-        'compose/src/review/exposure-findings.ts': { only: ['exposureFindings', 'databasePorts'] },
-        'compose/src/review/input-findings.ts': { except: ['inputFindings'] },
+        'stack/src/review/exposure.ts': {},
+        'stack/src/review/exposure-findings.ts': {},
+        'stack/src/review/input-findings.ts': { except: ['inputFindings'] },
       },
-      tests: ['compose/test/review-exposure.test.ts', 'compose/test/review-origin.test.ts'],
+      tests: ['stack/test/review-exposure.test.ts', 'stack/test/review-origin.test.ts'],
     },
     {
       name: 'review of the values and the commit of a stack',
       code: {
-        'compose/src/review/findings.ts': { only: ['decide', 'accepts'] },
-        'compose/src/review/value-findings.ts': { except: ['rollbackEffects'] },
-        'compose/src/review/commit-findings.ts': {},
+        'stack/src/review/findings.ts': { only: ['decide', 'accepts'] },
+        'stack/src/review/value-findings.ts': {},
+        'stack/src/review/lost-variables.ts': {},
+        'stack/src/review/acceptances.ts': { only: ['rememberedAcceptances'] },
+        'stack/src/review/rollback-findings.ts': { except: ['rollbackEffects'] },
+        'stack/src/review/commit-findings.ts': {},
       },
-      tests: ['compose/test/review-origin.test.ts'],
+      tests: ['stack/test/review-origin.test.ts', 'stack/test/review-values.test.ts'],
     },
     {
       name: 'stored variables of a release',

@@ -34,7 +34,7 @@ test('a mutant that is not caught makes the command fail', async () => {
 });
 
 test('a path selects the guards of its files', async () => {
-  const { stdout } = await run(join(import.meta.dirname, '../../packages/compose/src/records/release-retention.ts'));
+  const { stdout } = await run(join(import.meta.dirname, '../../packages/stack/src/records/release-retention.ts'));
   expect(stdout).toMatch(/ --- \|\n\| releases of stacks \| [1-9].* \| 0 \|\n\n(\d+) of \1 caught\n$/);
 });
 

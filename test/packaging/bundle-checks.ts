@@ -23,7 +23,7 @@ export function bundleChecks(home: string): void {
     const paths = [
       ...['upgrade/lib/build.json', 'cli/lib/main.js', 'cli/package.json', 'dashboard/lib/page/index.html'],
       ...['dashboard/lib/manual/reference/stacks.html', '../docs/operations/upgrade.md'],
-      ...[`node_modules/node-linux-${process.arch}/bin/node`, 'rehearsal/lib/plan/plan-worker.js'],
+      `node_modules/node-linux-${process.arch}/bin/node`,
       ...['policy/connect', 'tunnel/dialer', 'suspension/watchdog', 'volume/files/worker'].map(
         (name) => `node-agent/lib/${name}-program.js`,
       ),
@@ -43,6 +43,8 @@ export function bundleChecks(home: string): void {
     );
     expect(named).toContain('store/lib/consensus-worker.js');
     named.push('cli/lib/dev/demo/page.html', 'cli/lib/dev/demo/hello-server.cjs');
+    for (const script of globSync('api/src/databases/**/*.{sh,sql}', { cwd: join(root, 'packages') }))
+      named.push(script.replace('/src/', '/lib/'));
     expect(named.filter((path) => !existsSync(join(packages, path)))).toEqual([]);
   });
 
@@ -98,6 +100,7 @@ export function bundleChecks(home: string): void {
     expect(await answer('volume/files/worker-program.js', [])).toEqual({ type: 'ready' });
     const watchdogArguments = [join(directory.path, 'socket'), directory.path];
     expect(await answer('suspension/watchdog-program.js', watchdogArguments)).toBe('confirmed');
+    expect(await answer('suspension/freezer-program.js', [])).toEqual({ kind: 'ready' });
     expect(await answer('tunnel/dialer-program.js', [], { id: 7, port })).toMatchObject({ id: 7 });
     const dns = {
       address: '127.0.0.1',

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { resources } from '@berth/api';
+import { variablesOf } from '@berth/stack';
 import { onTestFinished, vi } from 'vitest';
 import { deployCheckout } from '../../packages/cli/src/stack/checkout-deploy.ts';
 import type { StackContext } from '../../packages/cli/src/stack/stack-context.ts';
@@ -70,7 +71,8 @@ export class Checkouts {
 
   variablesOf(service: string): Readonly<Record<string, string | undefined>> {
     const [container] = this.user.cluster.get(resources.deployments, service)?.spec.template.spec?.containers ?? [];
-    return Object.fromEntries((container?.env ?? []).map(({ name, value }) => [name, value?.replaceAll('$$', '$')]));
+    const variables = container ? variablesOf(container, this.user.cluster.list(resources.secrets)) : [];
+    return Object.fromEntries([...variables].map(([name, { value }]) => [name, value]));
   }
 
   get hosts(): readonly (string | undefined)[] {

@@ -2,9 +2,8 @@
 import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type ApiObject, type Kind, type Namespace, type Node, resources, type Stored } from '@berth/api';
+import { type ApiObject, copySourceOf, type Kind, type Namespace, type Node, resources, type Stored } from '@berth/api';
 import { proxyStatusAnnotation } from '@berth/api/ingress';
-import { copySourceOf } from '@berth/api/internal';
 import { cloneRecordOf, snapshotResources, withCloneRecord } from '@berth/api/volume-copy';
 import { expect, onTestFinished } from 'vitest';
 import { type DeployOptions, deploy } from '../../packages/cli/src/stack/deploy.ts';

@@ -1,4 +1,4 @@
-import { stackReleases } from '@berth/compose';
+import { stackReleases } from '@berth/stack';
 import { expect, test, vi } from 'vitest';
 import { diffCheckout } from '../../packages/cli/src/stack/checkout-deploy.ts';
 import { blogFiles, Checkouts, production } from './checkouts.ts';
@@ -23,16 +23,13 @@ test('a deploy that forgets its files is refused without a terminal, and prints 
     variables: ['PASSWORD'],
   });
   await expect(team.deploy()).rejects.toThrow(/nothing was changed.*--yes/);
-  expect(
-    team.user.output,
-  ).toContain(`Warning: the inputs of this deploy differ from those of release 1: Compose files: compose.yaml, compose.override.yaml (before: compose.yaml, compose.prod.yaml); environment files: .env (before: prod.env). Release 1 was deployed with: berth stack deploy shop -c compose.yaml -c compose.prod.yaml --env-file prod.env
-
-!! This can break a site or lose data:
-Warning: the host name blog.test would no longer be served. No Compose file was chosen: choose the files with -c
-Warning: these ports would open, also through a firewall on the machine: port 3306 of db. No Compose file was chosen`);
-  await expect(team.deploy({ envFile: ['prod.env'] })).rejects.toThrow(/--accept (?:lost-host|opened-port)/);
+  expect(team.user.output).toContain(`!! This can break a site, expose it or lose data:
+Warning: the inputs of this deploy differ from those of release 1: Compose files: compose.yaml, compose.override.yaml (before: compose.yaml, compose.prod.yaml); environment files: .env (before: prod.env). Release 1 was deployed with: berth stack deploy shop -c compose.yaml -c compose.prod.yaml --env-file prod.env
+Warning: the host name blog.test would no longer be served
+Warning: port 3306 of db makes a database public`);
+  await expect(team.deploy({ envFile: ['prod.env'] })).rejects.toThrow(/--accept (?:other-inputs|development-files)/);
   team.enter('laptop', { '.env': 'COMPOSE_FILE=compose.yaml\n' });
-  await expect(team.deploy()).rejects.toThrow(/--accept (?:lost-host|opened-port)/);
+  await expect(team.deploy()).rejects.toThrow(/--accept (?:other-inputs|development-files)/);
   expect(await team.deploy({ dryRun: true })).toBe(0);
   await diffCheckout(team.user.context, { registryAuth: false });
   expect(team.user.output.match(/was deployed with/g)).toHaveLength(2);
@@ -41,71 +38,64 @@ Warning: these ports would open, also through a firewall on the machine: port 33
   expect(team.hosts).toEqual([]);
 });
 
-test('a new stack whose override file opens a port asks on a terminal, and warns a script', async () => {
+test('a new stack whose override file opens a port needs a confirmation', async () => {
   const team = await Checkouts.open();
   team.enter('laptop', blogFiles);
   expect([await team.deploy({}, 'no'), await stackReleases(team.user.context)]).toEqual([1, []]);
-  expect(await team.deploy()).toBe(0);
-  expect(team.user.output).toMatch(/port 3306 of db. There is no stack shop yet.*compose.override.yaml/);
+  await expect(team.deploy()).rejects.toThrow('--accept development-files:compose.override.yaml');
+  expect(team.user.output).toMatch(/uses compose.override.yaml, .* port 3306 of db/);
 });
 
-test('a terminal asks about any other inputs, and a script that chooses its files continues', async () => {
+test('a further profile or variable needs no confirmation, from any clone', async () => {
   const team = await inProduction();
-  expect(await team.deploy({ composeFile: production.composeFile }, 'no')).toBe(1);
-  expect(await team.deploy({ ...production, profile: ['debug'] }, 'no')).toBe(1);
-  expect(team.user.output).toContain('profiles: debug (before: none)');
-  expectProduction(team);
-  expect(await team.deploy({ composeFile: production.composeFile }, 'yes')).toBe(0);
-  vi.stubEnv('COMPOSE_FILE', 'compose.yaml');
-  expect(await team.deploy()).toBe(0);
-  expect(team.user.output).toContain('- host blog.test');
-});
-
-test('the same files may remove a host name and open a port, from any clone', async () => {
-  const team = await Checkouts.open();
-  const web = { image: 'web:1', restart: 'always' };
-  team.enter('one', {
-    'compose.yaml': { services: { web: { ...web, 'x-berth-host': { host: 'a.test', port: 80 } } } },
-  });
-  await team.deploy();
-  team.enter('two', { 'compose.yaml': { services: { web: { ...web, ports: ['80:80'], environment: ['LEVEL'] } } } });
-  team.enter('two/docs');
-  team.git('init', '..');
+  team.enter('desktop', { ...blogFiles, 'more.yaml': { services: { web: { environment: ['LEVEL'] } } } });
   vi.stubEnv('LEVEL', '1');
-  expect(await team.deploy({}, 'no')).toBe(0);
+  const flags = { ...production, composeFile: [...production.composeFile, 'more.yaml'], profile: ['debug'] };
+  expect(await team.deploy(flags, 'no')).toBe(0);
+  expect(team.user.output).toContain('profiles: debug (before: none)');
   expect(team.user.output).toContain('Since release 1, the stack has new variables: LEVEL');
   vi.stubEnv('LEVEL', undefined);
-  expect(await team.deploy({}, 'no')).toBe(1);
-  expect(team.user.output).toContain('variables that are no longer set: LEVEL');
+  await expect(team.deploy(flags)).rejects.toThrow('--accept lost-variable:LEVEL');
+});
+
+test('the jobs of a pipeline may replace their own values, from any directory', async () => {
+  const team = await inProduction();
+  vi.stubEnv('CI', 'true');
+  team.enter('job1', { ...blogFiles, 'prod.env': 'PASSWORD=one' });
+  await expect(team.deploy(production)).rejects.toThrow('--accept values-of-other-checkout:PASSWORD:1');
+  await team.deploy({ ...production, yes: true });
+  team.enter('job2', { ...blogFiles, 'prod.env': 'PASSWORD=two' });
+  expect([await team.deploy(production), team.variablesOf('db')]).toEqual([0, { PASSWORD: 'two' }]);
 });
 
 test('a deploy of one service, a failed deploy and a rollback leave production as the reference', async () => {
   const team = await inProduction();
   expect(await team.deploy({ services: ['db'], yes: true })).toBe(0);
-  await expect(team.deploy()).rejects.toThrow(/--accept (?:lost-host|opened-port)/);
+  await expect(team.deploy()).rejects.toThrow(/--accept (?:other-inputs|development-files)/);
   expect(await team.deploy({ yes: true })).toBe(0);
   expect(await team.user.rollBack({ number: 1, yes: true })).toBe(0);
-  await expect(team.deploy()).rejects.toThrow(/--accept (?:lost-host|opened-port)/);
+  await expect(team.deploy()).rejects.toThrow(/--accept (?:other-inputs|development-files)/);
   team.enter('laptop', { 'compose.override.yaml': { services: { db: { image: 'db:crash', ports: ['3306:3306'] } } } });
   await team.deploy({ yes: true, timeoutSeconds: 900 });
   expect(await team.user.history()).toMatch(/failed$/);
-  await expect(team.deploy()).rejects.toThrow(/--accept (?:lost-host|opened-port)/);
+  await expect(team.deploy()).rejects.toThrow(/--accept (?:other-inputs|development-files)/);
 });
 
 test('a release without recorded inputs is protected too, and an unchanged deploy records them', async () => {
   const team = await Checkouts.open();
-  const server = { restart: 'always', environment: { PASSWORD: 'hunter2' } };
+  const server = { restart: 'always', environment: { PASSWORD: '$PASSWORD' } };
+  vi.stubEnv('PASSWORD', 'hunter2');
   const web = { ...server, image: 'web:1', 'x-berth-host': { host: 'blog.test', port: 80 } };
   await team.user.deploy({ services: { web, db: { ...server, image: 'db:1' } } });
+  vi.unstubAllEnvs();
   team.enter('laptop', blogFiles);
-  await expect(team.deploy()).rejects.toThrow(/--accept (?:lost-host|opened-port)/);
-  expect(team.user.output).toContain('no record of its files');
+  await expect(team.deploy()).rejects.toThrow(/--accept (?:other-inputs|development-files)/);
   expect([await team.deploy(production, 'no'), team.user.started]).toEqual([0, []]);
-  await expect(team.deploy()).rejects.toThrow(/--accept (?:lost-host|opened-port)/);
+  await expect(team.deploy()).rejects.toThrow(/--accept (?:other-inputs|development-files)/);
   expect(team.user.output).toContain('Release 1 was deployed with: berth stack deploy shop -c compose.yaml');
 });
 
-test('a clone that has diverged from the deployed commit asks on a terminal, and warns without one', async () => {
+test('a clone that has diverged from the deployed commit needs a confirmation', async () => {
   const team = await Checkouts.open();
   const commit = (image: string): void => {
     team.enter('ann', { 'compose.yaml': { services: { web: { image, restart: 'always' } } } });

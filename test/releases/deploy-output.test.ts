@@ -1,6 +1,6 @@
 import type { HealthResponse } from '@berth/api/health';
+import { lastLinesOf } from '@berth/stack';
 import { expect, test } from 'vitest';
-import { lastLinesOf } from '../../packages/cli/src/stack/stack-logs.ts';
 import { removeStack } from '../../packages/cli/src/stack/stack-removal.ts';
 import { rollBackStack } from '../../packages/cli/src/stack/stack-rollback.ts';
 import { showStack } from '../../packages/cli/src/stack/stack-tables.ts';
@@ -102,10 +102,10 @@ test('a warning of a broken site comes before the first change, under a heading,
     domainname: 'test',
     labels: ['traefik.http.routers.app.rule=Host(`a.test`)'],
   };
-  const output = await deployed(team, { services: { proxy, app } }, { wait: false });
+  const output = await deployed(team, { services: { proxy, app } }, { wait: false, yes: true });
   expect(output).toMatch(/^Warning: .*domainname/m);
   expect(output).toMatch(
-    /\n\n!! This can break a site or lose data:\nWarning: .*will be down.*remove that service.*\nThe rollout has begun/,
+    /\n\n!! This can break a site, expose it or lose data:\nWarning: .*will be down.*remove that service.*\nThe rollout has begun/,
   );
   expect(output).not.toContain('engine-containers');
 });

@@ -1,9 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
-import { found, type ManifestObject, pathOf } from '@berth/client';
-import { targetOfObject } from '@berth/compose';
+import { found, type ManifestObject } from '@berth/client';
+import { pathOf } from '@berth/client/basics';
 import type { Finding } from '@berth/scenario';
+import { targetOfObject } from '@berth/stack';
 import type { VirtualWorld } from '@berth/world';
 import { apply } from '../../packages/cli/src/commands/apply.ts';
 import { type PlanFlags, planRequestOf } from '../../packages/cli/src/plan/plan-request.ts';
@@ -11,7 +12,7 @@ import { type DeployOptions, deploy } from '../../packages/cli/src/stack/deploy.
 import type { StackContext } from '../../packages/cli/src/stack/stack-context.ts';
 import { readStack } from '../../packages/cli/src/stack/stack-project.ts';
 import type { Terminal } from '../../packages/cli/src/terminal/terminal.ts';
-import { openFork, planForks } from '../../packages/rehearsal/src/forks.ts';
+import { openFork, planForks } from '../../packages/fork/src/forks.ts';
 import { RegistryClient } from '../support/commands/registry-client.ts';
 import { commandWorld } from '../support/commands/virtual-cluster.ts';
 import { type Moment, namespace, type ReleaseCluster } from './release-cluster.ts';
@@ -74,7 +75,7 @@ export class DeployingTool {
     const read = await readStack(namespace, flags, terminal, { hasLocalNodes: false });
     if (read === undefined) throw new Error('the Compose file has errors');
     const options = { dryRun: false, push: false, registryAuth: false, services, wait, timeoutSeconds };
-    await deploy(this.stackContext, read, options);
+    await deploy(this.stackContext, read, { ...options, accept: ['lost-host', 'lost-protection'] });
   }
 
   /** Writes the files of a commit, and returns the flags that name them. */

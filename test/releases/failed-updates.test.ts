@@ -33,7 +33,8 @@ async function open() {
     if (read === undefined) throw new Error(log.join('\n'));
     const sleep = async (ms: number): Promise<void> => void (await usual.timers.sleep(ms).then(meanwhile));
     const world = { ...usual, timers: { ...usual.timers, sleep } };
-    const options = { dryRun: false, push: false, registryAuth: false, wait: true, timeoutSeconds: 90 };
+    const accept = ['lost-host', 'lost-protection'];
+    const options = { accept, dryRun: false, push: false, registryAuth: false, wait: true, timeoutSeconds: 90 };
     return await deploy({ client: cluster.client, terminal, world, stack: namespace, namespace }, read, options);
   };
   /** Each route as `PATH SERVICE MIDDLEWARES`. */

@@ -2,8 +2,9 @@
 // without the kill.
 import { isDeepStrictEqual } from 'node:util';
 import { resources } from '@berth/api';
-import { isReleaseFinished, releaseActivities } from '@berth/api/internal';
-import { stackReleases, templateOf, type Workload } from '@berth/compose';
+import { isReleaseFinished, releaseActivities } from '@berth/api/stack';
+import { templateOf, type Workload } from '@berth/compose';
+import { stackReleases } from '@berth/stack';
 import { SeededRandom } from '@berth/world';
 import { cancelRelease } from '../../packages/cli/src/stack/release-watch.ts';
 import { ReleaseCluster } from './release-cluster.ts';

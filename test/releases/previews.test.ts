@@ -1,12 +1,16 @@
 // Previews with the real commands, controllers and leader in virtual time.
-import { resources } from '@berth/api';
-import type { copyActivities } from '@berth/api/internal';
+
+import { type Kind, resources } from '@berth/api';
+import type { copyActivities } from '@berth/api/stack';
+import { withInlineValues } from '@berth/stack';
 import { expect, test } from 'vitest';
 import { storedPreviewSettings } from '../../packages/cli/src/stack/preview-settings.ts';
 import { removePreview } from '../../packages/cli/src/stack/stack-preview.ts';
+import { RouteCluster } from '../../packages/controllers/test/routes/route-cluster.ts';
 import { openShop, shop } from './copied-shop.ts';
 
 const anonymize = { image: 'anonymizer:1', profiles: ['copy'], depends_on: ['db'], 'x-berth-copy': { run: 'prepare' } };
+const real = { realData: true };
 const allowing = (destination: string) => ({
   worker: { image: 'app:1', restart: 'always', 'x-berth-copy': { allow: [destination] } },
 });
@@ -45,7 +49,7 @@ test('every host gets a name below the wildcard, with the password and without t
     image: 'app:1',
     'x-berth-host': { host: 'api.other.test', port: 80, redirect_from: ['www.other.test'] },
   };
-  const { output } = await preview('pr-1', shop(2, { api: { image: 'app:1', labels }, docs }));
+  const { output } = await preview('pr-1', shop(2, { api: { image: 'app:1', labels }, docs }), real);
   const namespace = copies()[0]?.metadata.name;
   const ingresses = list(resources.ingresses, namespace);
   expect(ingresses.flatMap(({ spec }) => spec?.rules?.map(({ host }) => host)).toSorted(), output).toEqual([
@@ -87,9 +91,20 @@ test('a preview that would touch production, or show what production hides, is r
   expect(list(resources.stackCopies)).toEqual([]);
 });
 
+test('real data is served only on request, and does not stay when a preparing service is added', async () => {
+  const { copies, list, preview } = await openShop();
+  expect(await preview('pr-1', shop(2))).toEqual({ code: 6, output: expect.stringContaining('or pass --real-data') });
+  expect(copies()).toEqual([]);
+  expect((await preview('pr-1', shop(2), real)).code).toBe(0);
+  const claim = () => list(resources.persistentVolumeClaims, copies()[0]?.metadata.name)[0]?.metadata.uid;
+  const unprepared = claim();
+  expect((await preview('pr-1', shop(2, { anonymize }))).code).toBe(0);
+  expect(claim()).not.toBe(unprepared);
+});
+
 test('a refused domain is not remembered, and a removal names a stack that does not exist', async () => {
   const { context, preview } = await openShop();
-  expect((await preview('pr-1', shop(2))).code).toBe(0);
+  expect((await preview('pr-1', shop(2), real)).code).toBe(0);
   expect((await preview('pr-2', shop(2), { domain: 'preview.tset' })).code).toBe(6);
   expect((await storedPreviewSettings(context))?.domain).toBe('localhost');
   expect(await removePreview(context, 'pr-3')).toBe(0);
@@ -98,11 +113,11 @@ test('a refused domain is not remembered, and a removal names a stack that does 
 
 test('a stack has five previews, which do not prevent a rehearsal, and expire after their last push', async () => {
   const { cluster, copies, preview, run, untilClean } = await openShop();
-  for (const name of 'abcde') expect((await preview(name, shop(2), { expires: 600 })).code).toBe(0);
+  for (const name of 'abcde') expect((await preview(name, shop(2), { ...real, expires: 600 })).code).toBe(0);
   expect((await preview('f', shop(2))).output).toContain('shop already has 5 previews (a, b, c, d, e)');
   expect((await run(shop(2), { rehearse: 'only' })).code).toBe(0);
   await cluster.world.runFor(300_000);
-  expect((await preview('a', shop(3), { expires: 600 })).code).toBe(0);
+  expect((await preview('a', shop(3), { ...real, expires: 600 })).code).toBe(0);
   await cluster.world.runFor(400_000);
   expect(copies()).toHaveLength(1);
   await cluster.world.runFor(200_000);
@@ -135,4 +150,32 @@ test.each(phases)('in the phase %s, a new leader continues, and a removal leaves
     output: expect.stringContaining('was removed'),
   });
   await untilClean();
+});
+
+test('each host has a variable, a service defaults to its own, and the proxy answers the preflights of these hosts', async () => {
+  const { copies, list, preview } = await openShop();
+  const environment = { OWN: '$BERTH_PREVIEW_URL', API: '$BERTH_PREVIEW_URL_API', SITE: '$BERTH_PREVIEW_HOST_SHOP' };
+  const api = { image: 'app:1', restart: 'always', environment };
+  const services = { my_api: { ...api, 'x-berth-host': 'api.shop.test' }, worker: api };
+  const { code, output } = await preview('pr-1', shop(2, services), real);
+  expect([code, output]).toEqual([0, expect.not.stringContaining('is not set')]);
+  const namespace = copies()[0]?.metadata.name;
+  const variablesOf = (name: string) => {
+    const containers = list(resources.pods, namespace).flatMap(({ spec }) => spec.containers);
+    const container = containers.find((each) => each.name === name) ?? { name };
+    const { env = [] } = withInlineValues(container, list(resources.secrets, namespace));
+    return Object.fromEntries(env.map((each) => [each.name, each.value]));
+  };
+  const [own, main] = ['http://pr-1-api.localhost', 'http://pr-1.localhost'];
+  const common = { API: own, SITE: 'pr-1.localhost', BERTH_PREVIEW_URL_API: own, BERTH_PREVIEW_URL_SHOP: main };
+  expect(variablesOf('my-api')).toMatchObject({ ...common, OWN: own, BERTH_PREVIEW_URL: own });
+  expect(variablesOf('worker')).toMatchObject({ ...common, OWN: main, BERTH_PREVIEW_URL: main });
+
+  const routes = new RouteCluster();
+  for (const kind of [resources.ingresses, resources.secrets, resources.services] as readonly Kind[])
+    for (const each of list(kind, namespace)) routes.add(kind.kind, `${namespace}/${each.metadata.name}`, { ...each });
+  expect(routes.routeFor(own)?.filters?.filter(({ type }) => type !== 'responseHeaders')).toMatchObject([
+    { type: 'cors', allowOrigins: [main, own], allowCredentials: true },
+    { type: 'basicAuth', needsTls: true },
+  ]);
 });

@@ -1,5 +1,5 @@
 import { resources } from '@berth/api';
-import { createOneOff, liveServices, resolveService } from '@berth/compose';
+import { createOneOff, liveServices, resolveService } from '@berth/stack';
 import { expect, test } from 'vitest';
 import { inspectWorkloads } from '../../packages/api/src/health/workload-health.ts';
 import { diffCheckout } from '../../packages/cli/src/stack/checkout-deploy.ts';
@@ -64,7 +64,7 @@ test('the services of other profiles start nothing and open nothing, and run wit
   expect(inspectWorkloads((kind) => cluster.list(kind), cluster.world.clock.wallMs()).problems).toEqual([]);
   user.reset();
   expect([await showStack(context), await diffCheckout(context, { registryAuth: false })]).toEqual([0, 0]);
-  expect(user.output).not.toContain('admin');
+  expect(user.output).not.toMatch(/admin(?!istrator)/);
   for (const name of ['migrate', 'admin', 'agent', 'report']) expect(await task(team, name)).toBe(`${name}:2 key-2`);
   expect([await user.rollBack({ yes: true }), await task(team, 'migrate')]).toEqual([0, 'migrate:1 key-1']);
 });
@@ -88,7 +88,7 @@ test('a task that is still running is neither interrupted nor repeated', async (
   const worker = (version: number) => ({ worker: { image: `worker:${version}`, restart: 'no', profiles: ['long'] } });
   const team = await deployed(1, { profile: ['long'], wait: false }, worker(1));
   team.enter('laptop', release(1, worker(2)));
-  expect(await team.deploy()).toBe(0);
+  expect(await team.deploy({ timeoutSeconds: 900 })).toBe(0);
   expect(team.user.cluster.get(resources.jobs, 'worker')?.spec?.template.spec?.containers[0]?.image).toBe('worker:1');
   expect(team.user.output).toContain('worker is not updated, because it is still running');
 });

@@ -1,6 +1,6 @@
-import { resources } from '@berth/api';
-import { copySourceOf, hasVerdict } from '@berth/api/internal';
-import { stackReleases } from '@berth/compose';
+import { copySourceOf, resources } from '@berth/api';
+import { hasVerdict } from '@berth/api/stack';
+import { stackReleases } from '@berth/stack';
 import { describe, expect, test } from 'vitest';
 import { rollBackStack } from '../../packages/cli/src/stack/stack-rollback.ts';
 import type { VirtualCluster } from '../support/commands/virtual-cluster.ts';
@@ -58,7 +58,7 @@ test('a deploy follows only a pass, and a rollback asks about code that has fail
   expect((await run(shop(2), { rehearse: true, acceptLoss: ['orders'] })).code, printed()).toBe(0);
   expect((await stackReleases(context)).map(({ rehearsal }) => rehearsal?.rollback)).toEqual([undefined, 'fails']);
   expect((await run(shop(2), { rehearse: true })).output).toContain('nothing to rehearse');
-  expect(await rollBackStack(context, { ...waiting, yes: false })).toBe(0);
+  await expect(rollBackStack(context, waiting)).rejects.toThrow('--accept migrated-data:2');
   expect(printed()).toContain('in the rehearsal of release 2, the earlier code failed on the migrated data');
 });
 

@@ -2,23 +2,23 @@ import {
   type ApiObject,
   isDoneOnSuccess,
   type Kind,
-  noRequests,
   type Pod,
   type PodStatus,
   resources,
   type Stored,
 } from '@berth/api';
-import type { PodRequest, PodResponse } from '@berth/compose/internal';
+import { noRequests } from '@berth/api/rollout';
 import { UsageDirectory } from '@berth/control-plane';
 import { allControllers, defaultTimings } from '@berth/controllers';
+import type { PodRequest, PodResponse } from '@berth/stack';
 import { prefixRange, revision } from '@berth/store';
 import type { DemandReports } from '../../packages/control-plane/src/usage/demand-directory.ts';
-import { type ForkState, forkStateOf } from '../../packages/rehearsal/src/forks.ts';
-import type { NodeModel } from '../../packages/rehearsal/src/model/node-model.ts';
-import { podConfig } from '../../packages/rehearsal/src/model/pod-config.ts';
-import type { PodTimes } from '../../packages/rehearsal/src/model/pod-times.ts';
+import { type ForkState, forkStateOf } from '../../packages/fork/src/forks.ts';
+import type { NodeModel } from '../../packages/fork/src/model/node-model.ts';
+import { podConfig } from '../../packages/fork/src/model/pod-config.ts';
+import type { PodTimes } from '../../packages/fork/src/model/pod-times.ts';
 import { type Machines, openNewCluster, podTimes, VirtualCluster } from '../support/commands/virtual-cluster.ts';
-import { applyAll, stateOf } from '../support/rehearsal/forked-state.ts';
+import { applyAll, stateOf } from '../support/fork/forked-state.ts';
 import { faultOf, object } from './shop-files.ts';
 
 export const namespace = 'shop';

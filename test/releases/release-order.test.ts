@@ -3,7 +3,7 @@ import { clusterHealth } from '@berth/api/health';
 import { expect, test } from 'vitest';
 import { cancelRelease, watchStack } from '../../packages/cli/src/stack/release-watch.ts';
 import { showStack } from '../../packages/cli/src/stack/stack-tables.ts';
-import { stopServices } from '../../packages/compose/src/services/stopped-services.ts';
+import { stopServices } from '../../packages/stack/src/services/stopped-services.ts';
 import { StackUser } from './stack-user.ts';
 
 const patient = { timeoutSeconds: 900 };
@@ -45,13 +45,17 @@ test('a new host name that the program rejects fails the release, and the earlie
   const user = await StackUser.open();
   const hosts = () =>
     user.cluster.list(resources.ingresses).flatMap(({ spec }) => spec?.rules?.map(({ host }) => host));
+  const renaming = { accept: ['lost-host:shop.test'] };
   await user.deploy(shop('web:1'));
   for (let attempt = 0; attempt < 2; attempt++) {
-    expect(await user.deploy(shop('web:1', { 'x-berth-host': 'unknown.test' }))).toBe(1);
+    expect(await user.deploy(shop('web:1', { 'x-berth-host': 'unknown.test' }), renaming)).toBe(1);
     expect(user.output).toContain('unknown.test/ answers with the status 400');
     expect(hosts()).toContain('shop.test');
   }
-  expect([await user.deploy(shop('web:1', { 'x-berth-host': 'store.test' })), hosts()]).toEqual([0, ['store.test']]);
+  expect([await user.deploy(shop('web:1', { 'x-berth-host': 'store.test' }), renaming), hosts()]).toEqual([
+    0,
+    ['store.test'],
+  ]);
 });
 
 test('a crashing service with a host name returns to its last version', async () => {
@@ -95,7 +99,7 @@ test.each<[string, (version: string) => object, string]>([
 test('errors fail no release if the host gave them before, or if the file accepts them', async () => {
   const user = await StackUser.open();
   const accepting = { deploy: { update_config: { failure_action: 'continue' } } };
-  for (const file of [shop('web:1-500'), shop('web:2-500'), shop('web:3'), shop('web:4-500', accepting)])
+  for (const file of [shop('web:1-500', accepting), shop('web:2-500'), shop('web:3'), shop('web:4-500', accepting)])
     expect(await user.deploy(file)).toBe(0);
 });
 
@@ -166,16 +170,11 @@ test('a deploy that another one overtakes while it plans is planned again', asyn
   expect([ann.running, await ann.history()]).toEqual([['web:3'], '1 served, 2 served, 3 served']);
 });
 
-test('against servers of 0.4.0, the command carries the same release out itself', async () => {
+test('a deploy to servers that are older than the minimum version changes nothing', async () => {
   const user = await StackUser.open();
   const { client } = user.context;
   const send = client.json.bind(client);
   client.json = (request) => (request.path === '/apis/berth.dev' ? Promise.resolve({} as never) : send(request));
-  await user.deploy({ services: { ...shop('web:1').services, mail: { image: 'mail:1' } } });
-  expect([await user.deploy(shop('web:2'), { wait: false }), user.running]).toEqual([0, ['web:2']]);
-  expect([await user.deploy(shop('web:3-crash'), { timeoutSeconds: 20 }), await user.rollBack({ number: 1 })]).toEqual([
-    4, 0,
-  ]);
-  expect(await user.history()).toBe('1 served, 2 served, 3 superseded, 4 served');
-  expect(user.cluster.list(resources.stackReleases)).toEqual([]);
+  await expect(user.deploy(shop('web:1'))).rejects.toThrow('a server is of an earlier release: upgrade it');
+  expect(user.cluster.list(resources.deployments)).toEqual([]);
 });

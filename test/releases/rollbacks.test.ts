@@ -1,6 +1,8 @@
-import { imageUses, resources } from '@berth/api';
-import { ApiFailure, actOnRollout, readRollout } from '@berth/client';
-import { removeReleases } from '@berth/compose';
+import { resources } from '@berth/api';
+import { ApiFailure } from '@berth/api/basics';
+import { imageUses } from '@berth/api/images';
+import { actOnRollout, readRollout } from '@berth/client';
+import { removeReleases } from '@berth/stack';
 import { expect, test, vi } from 'vitest';
 import { showHistory } from '../../packages/cli/src/stack/stack-history.ts';
 import { removeStack } from '../../packages/cli/src/stack/stack-removal.ts';
@@ -18,7 +20,7 @@ function shop(version: number, { migration = `${version}`, order = 'start-first'
     environment: { PASSWORD: `private-${version}`, MODE: 'same', EMPTY: '' },
     secrets: ['token'],
     deploy: { update_config: { order } },
-    'x-berth-host': `v${version}.example.com`,
+    'x-berth-host': Array.from({ length: version }, (_, index) => `v${index + 1}.example.com`),
   };
   return {
     services: { web, migrate: { image: `migrate:${migration}`, restart: 'no' }, ...more },
@@ -40,10 +42,11 @@ test('a rollback skips the failed release, and returns services, routes and secr
   await user.rollBack({ dryRun: true });
   expect(user.cluster.moment.revision).toBe(revision);
 
-  expect(await user.rollBack()).toBe(0);
+  await expect(user.rollBack()).rejects.toThrow('--accept earlier-secret:token --accept lost-host:v2.example.com');
+  expect(await user.rollBack({ accept: ['earlier-secret:token', 'lost-host'] })).toBe(0);
   expect([user.started, user.running]).toEqual([['web:1'], ['web:1']]);
   expect(user.output).toMatch(/^\+.* image: "?web:1/m);
-  expect(user.output).toContain('These secrets return to an earlier value: token\n');
+  expect(user.output).toContain('token returns to a value that has been replaced');
   expect(user.output).toContain('These variables return to an earlier value: PASSWORD (web)\n');
   expect(user.output).toContain('migrate: skipped');
   expect(user.output).not.toMatch(/private|controller-uid/);
@@ -52,7 +55,7 @@ test('a rollback skips the failed release, and returns services, routes and secr
   await showHistory(user.context, {});
   expect(user.output).toMatch(/^4 \(rollback to 1\) +served +2026\S+ +admin +aaaaaaaa-dirty +web:1, migrate:1$/m);
 
-  await user.rollBack();
+  await user.rollBack({ accept: ['earlier-secret:token'] });
   expect(user.running).toEqual(['cache:3', 'web:3']);
   await user.deploy(shop(3));
   expect(user.started).toEqual(['migrate:3']);
@@ -148,7 +151,7 @@ test('the first deploy over a stack without records keeps a way back', async () 
   await user.deploy(shop(1));
   await removeReleases(user.context);
   await user.deploy(shop(2));
-  expect(await user.rollBack()).toBe(0);
+  expect(await user.rollBack({ yes: true })).toBe(0);
   expect([user.started, user.running]).toEqual([['web:1'], ['web:1']]);
 });
 
@@ -214,9 +217,9 @@ test('a deploy of one service runs its migration, creates its dependencies and c
   expect(user.started.toSorted()).toEqual(['cache:2', 'migrate:2', 'web:2']);
   const mixed = ['cache:2', 'db:1', 'mail:1', 'old:1', 'web:2'];
   expect(user.running).toEqual(mixed);
-  expect(user.cluster.list(resources.ingresses)).toMatchObject([{ spec: { rules: [{ host: 'v2.example.com' }] } }]);
+  expect(user.cluster.list(resources.ingresses)).toMatchObject([{ spec: { rules: [{}, { host: 'v2.example.com' }] } }]);
   await user.deploy(shop(3));
-  expect(await user.rollBack()).toBe(0);
+  expect(await user.rollBack({ yes: true })).toBe(0);
   expect(user.running).toEqual(mixed);
 });
 

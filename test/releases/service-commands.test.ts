@@ -1,6 +1,6 @@
 import { clientSeenAnnotation, isOneOff, resources } from '@berth/api';
-import { createOneOff, liveServices, resolveService, templateOf } from '@berth/compose';
-import { laterWorkloads, stopWorkloads } from '@berth/compose/internal';
+import { templateOf } from '@berth/compose';
+import { createOneOff, laterWorkloads, liveServices, resolveService, stopWorkloads } from '@berth/stack';
 import { expect, test } from 'vitest';
 import { inspectWorkloads } from '../../packages/api/src/health/workload-health.ts';
 import { execInService } from '../../packages/cli/src/stack/stack-exec.ts';

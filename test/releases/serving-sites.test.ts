@@ -121,3 +121,51 @@ test.each(['web', 'app'])('a host may give errors for the start period of %s', a
   cluster.responseOf = () => (user.started.length > 0 && cluster.world.nowMs < readyMs ? 502 : 200);
   expect([await user.deploy(file(2), patient), cluster.world.nowMs >= readyMs]).toEqual([0, true]);
 });
+
+test('a first deploy fails if its host gives only errors, and so does its repetition', async () => {
+  const user = await StackUser.open();
+  const deploys = (image: string) => user.deploy({ services: { web: site(image) } }, patient);
+  expect([await deploys('web:1-500'), await deploys('web:1-500')]).toEqual([1, 1]);
+  expect(user.output).toContain('shop.test/ answers with the status 500');
+  expect(await deploys('web:2')).toBe(0);
+});
+
+test('a release waits for a one-off service on which nothing depends, but not again for a worker', async () => {
+  const user = await StackUser.open();
+  const file = (image: string, restart = 'no') => ({ services: { web: site('web:1'), task: { image, restart } } });
+  const task = () => user.cluster.get(resources.jobs, 'task')?.status?.succeeded;
+  for (const image of ['task:1', 'task:2']) user.cluster.runTimesMs.set(image, 60_000);
+  expect([await user.deploy(file('task:1')), task()]).toEqual([0, 1]);
+  expect([await user.deploy(file('task:2', 'on-failure')), task()]).toEqual([0, 1]);
+  for (const image of ['task:3', 'task:4']) user.cluster.hangingImages.add(image);
+  expect(await user.deploy(file('task:3'))).toBe(4);
+  expect(user.output).toContain('The release waits for the end of task. If a service is meant to keep running');
+  expect(await user.deploy(file('task:4'))).toBe(0);
+});
+
+test('a new service is watched if only it lacks `restart: always`, and a worker only once', async () => {
+  const user = await StackUser.open();
+  const file = (name: string, image: string) => ({
+    services: { web: site('web:1'), [name]: { image, restart: 'on-failure' } },
+  });
+  user.cluster.runTimesMs.set('task:1', 20_000);
+  const code = await user.deploy(file('task', 'task:1'));
+  expect([code, user.cluster.get(resources.jobs, 'task')?.status?.succeeded]).toEqual([0, 1]);
+  for (const image of ['worker:1', 'worker:2']) user.cluster.hangingImages.add(image);
+  expect([await user.deploy(file('worker', 'worker:1')), user.output]).toEqual([
+    0,
+    expect.stringContaining('watching'),
+  ]);
+  expect(await user.deploy(file('worker', 'worker:2'))).toBe(0);
+  expect(user.output).not.toContain('watching');
+});
+
+test('a release waits for a script whose command has changed, but not for one that has become a server', async () => {
+  const user = await StackUser.open();
+  const file = (task: object) => ({ services: { task: { restart: 'on-failure', ...task } } });
+  user.cluster.runTimesMs.set('task:2', 60_000);
+  await user.deploy(file({ image: 'task:1' }));
+  const code = await user.deploy(file({ image: 'task:2', command: 'migrate' }));
+  expect([code, user.cluster.get(resources.jobs, 'task')?.status?.succeeded]).toEqual([0, 1]);
+  expect(await user.deploy(file({ image: 'task:2', command: 'migrate', restart: 'always' }))).toBe(0);
+});

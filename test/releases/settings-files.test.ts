@@ -1,7 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: these are Compose's references.
 import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { resources } from '@berth/api';
-import { storedSettings } from '@berth/compose/internal';
+import { storedSettings } from '@berth/stack';
 import { expect, test, vi } from 'vitest';
 import {
   importVariables,
@@ -68,7 +68,7 @@ test("a service's file keeps its own values, and serves the Compose files only o
   await expect(team.deploy()).rejects.toThrow('--accept empty-variable:NAME');
   await team.deploy({ accept: ['empty-variable:NAME'] });
   expect(team.user.output).toMatch(new RegExp(`refer to NAME, which only app.env has.*${advice}`));
-  expect(team.variablesOf('db')).toEqual({ PASSWORD: 'new', PORT: '8080' });
+  expect(team.variablesOf('db')).toEqual({ NAME: '', PASSWORD: 'new', PORT: '8080' });
   await useFiles(context, useAsEnvFile('app.env'));
   await unsetVariables(context, ['PASSWORD'], 'db.env');
   await team.deploy();
@@ -129,9 +129,8 @@ test('a value that feeds a secret, or that the Compose files name, joins no othe
   const decoded = (maps: readonly (object | undefined)[]) => [
     ...new Set(maps.flatMap((data) => Object.values(data ?? {}).map(atob))),
   ];
-  expect(decoded(cluster.list(resources.configMaps).map(({ binaryData }) => binaryData))).toEqual([
-    'A=1\nTAG=7\nTZ=UTC\n',
-  ]);
+  const mounted = cluster.list(resources.secrets).filter(({ metadata }) => metadata.name.endsWith('.private'));
+  expect(decoded(mounted.map(({ data }) => data))).toEqual(['A=1\nTAG=7\nTZ=UTC\n']);
   expect(decoded(cluster.list(resources.secrets).map(({ data }) => data))).toEqual(
     expect.arrayContaining(['hunter1', 'hunter2', 'xhunter3']),
   );

@@ -1,8 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: these are Compose's references.
 // Importing the environment files of a project and deleting them never changes the converted stack.
 import { rmSync } from 'node:fs';
-import { objectsIn } from '@berth/compose';
-import { storedSettings } from '@berth/compose/internal';
+import { objectsIn, storedSettings } from '@berth/stack';
 import { randomCases } from '@berth/testing';
 import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';

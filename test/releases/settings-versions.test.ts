@@ -22,16 +22,14 @@ async function deployedTeam(text = 'KEY=live\nOTHER=1'): Promise<Checkouts> {
   return team;
 }
 
-/** What the command of 0.5.0 reads. It writes these fields back, and drops the others. */
-async function asEarlierCommand({ user }: Checkouts, change?: (variables: Map<string, string>) => void) {
+/** Stores the variables of `.env` in the form of 0.5.0. */
+async function storeEarlierForm({ user }: Checkouts, variables: Readonly<Record<string, string>>): Promise<void> {
   const secret = await user.context.client.json<Secret>({ path: secretPath });
-  if (atob(secret.data?.['format'] ?? '') !== '1') return undefined;
-  const { written: _dropped, ...form } = JSON.parse(atob(secret.data?.['settings'] ?? ''));
-  const variables = new Map<string, string>(form.variables);
-  change?.(variables);
-  const data = { format: btoa('1'), settings: btoa(JSON.stringify({ ...form, variables: [...variables] })) };
-  if (change) await user.context.client.json({ method: 'PUT', path: secretPath, body: { ...secret, data } });
-  return Object.fromEntries(variables);
+  const stored = JSON.parse(atob(secret.data?.['settings'] ?? ''));
+  const { files, profiles } = stored.written ?? stored;
+  const form = { files, profiles, variables: Object.entries(variables), imports: [['.env', ['PASSWORD', 'URL']]] };
+  const data = { format: btoa('1'), settings: btoa(JSON.stringify(form)) };
+  await user.context.client.json({ method: 'PUT', path: secretPath, body: { ...secret, data } });
 }
 
 async function settingsColumn({ user }: Checkouts): Promise<string> {
@@ -103,9 +101,8 @@ test.each([
 test('a write by 0.5.0 is a version like any other, and a value that it has frozen is named', async () => {
   const team = await deployedTeam('PASSWORD=old\nURL=pg://app:${PASSWORD}@db');
   const { context } = team.user;
-  expect(await asEarlierCommand(team)).toEqual(team.variablesOf('web'));
   for (const value of ['1', '2']) {
-    await asEarlierCommand(team, (variables) => variables.set('LEVEL', value));
+    await storeEarlierForm(team, { PASSWORD: 'old', URL: 'pg://app:old@db', LEVEL: value });
     await team.deploy();
     expect(team.variablesOf('web')).toEqual({ PASSWORD: 'old', URL: 'pg://app:old@db', LEVEL: value });
   }
@@ -113,9 +110,6 @@ test('a write by 0.5.0 is a version like any other, and a value that it has froz
   await setVariables(context, ['PASSWORD=new']);
   expect(team.user.output).toContain('URL still contains the previous value of PASSWORD');
   await revertSettings(context, 2, { yes: true });
-  expect(await asEarlierCommand(team)).toMatchObject({ PASSWORD: 'old', LEVEL: '1' });
-  team.enter('ann', { '.env': 'TAG=${CI_SHA:-dev}' });
-  await importVariables(context, '.env');
-  expect(await asEarlierCommand(team)).toBeUndefined();
-  expect(team.user.output).toContain('The command of Berth 0.5.0 cannot use these settings');
+  await team.deploy();
+  expect(team.variablesOf('web')).toMatchObject({ PASSWORD: 'old', LEVEL: '1' });
 });

@@ -1,4 +1,4 @@
-import { ingressMetrics } from '@berth/api';
+import { ingressMetrics } from '@berth/api/autoscaling';
 import type { ManifestObject } from '@berth/client';
 import { faults, type mistakes, type Setup } from './sequences.ts';
 

@@ -33,7 +33,9 @@ test('with stored settings, deploy, diff and plan give the same result in every 
   for (const answer of [undefined, 'no']) expect([await team.deploy({}, answer), user.started]).toEqual([0, []]);
   expect(user.output).toContain('the stored value of PASSWORD is used, not that of your shell');
   expect([await diffCheckout(user.context, { registryAuth: false }), await user.history()]).toEqual([0, '1 served']);
-  expect(JSON.stringify(await planRequestOf(user.context, { stack: 'shop' }))).toMatch(/blog\.test.*hunter2/);
+  expect(JSON.stringify(await planRequestOf(user.context, { stack: 'shop' }))).toMatch(
+    new RegExp(`${btoa('hunter2')}.*blog\\.test`),
+  );
   team.enter('elsewhere', { 'compose.yaml': { services: {} } });
   expect(await team.deploy()).toBe(1);
   expect(user.output).toContain("compose.prod.yaml: the stack's settings name this file");
@@ -43,7 +45,7 @@ test('named files still count, and the shell gives the variables that are not st
   const team = await withSettings();
   team.enter('ann', { 'tag.yaml': { services: { web: { image: 'web:$TAG' } } } });
   vi.stubEnv('TAG', '2');
-  expect(await team.deploy({ composeFile: ['compose.yaml', 'tag.yaml'], envFile: ['.env'] })).toBe(0);
+  expect(await team.deploy({ composeFile: ['compose.yaml', 'tag.yaml'], envFile: ['.env'], yes: true })).toBe(0);
   expect([team.user.running, team.variablesOf('db')]).toEqual([['db:1', 'web:2'], { PASSWORD: 'development' }]);
 });
 
@@ -61,21 +63,22 @@ test('stored variables replace the files that services read or mount, and keep e
   const odd = 'a\'b"c\\n$d #f\r\n\\';
   await setVariables(context, ['ODD'], piped(`${odd}\n`));
   team.enter('bob', { ...shared, '.env': 'KEY=development\nDEBUG=1' });
-  expect(await team.deploy(), team.user.output).toBe(0);
+  await expect(team.deploy()).rejects.toThrow('--accept unstored-file:worker/.env');
+  expect(team.user.output.match(/env import shop \S+"/g)).toEqual(['env import shop worker/.env"']);
+  expect(await team.deploy({ accept: ['unstored-file:worker/.env'] }), team.user.output).toBe(0);
   expect(team.variablesOf('web')).toEqual({ KEY: 'k', URL: 'https://k@a', ODD: odd });
   expect(team.variablesOf('db')).toMatchObject({ ROOT: "'r$ #'", ODD: odd });
   expect(team.variablesOf('worker')).toEqual({ OWN: '1' });
   const mounted = cluster
-    .list(resources.configMaps)
-    .flatMap(({ binaryData = {} }) => Object.values(binaryData).map(atob));
+    .list(resources.secrets)
+    .filter(({ metadata }) => metadata.name.endsWith('.private'))
+    .flatMap(({ data = {} }) => Object.values(data).map(atob));
   expect(mounted.join()).toMatch(/^\xef\xbb\xbfKEY=k\r\nURL=https:\/\/\$KEY@a\r\nODD=/);
   team.enter('pipeline', shared);
+  team.git('init');
+  team.git('add', '.');
   expect([await team.deploy(), team.user.started]).toEqual([0, []]);
   expect(team.user.output).not.toContain('neither in Git');
-  team.enter('pipeline', { '.gitignore': '*.env' });
-  team.git('init');
-  await team.deploy();
-  expect(team.user.output.match(/env import shop \S+"/g)).toEqual(['env import shop worker/.env"']);
   team.enter('empty', { 'compose.yaml': { services } });
   expect(await team.deploy()).toBe(1);
   expect(team.user.output).toContain('worker/.env does not exist; store it with `berth stack env import`');
@@ -117,7 +120,7 @@ test('the first settings of a deployed stack keep its files, and cannot drop its
   expect([await team.deploy({}, 'no'), team.user.started, team.hosts]).toEqual([0, [], ['blog.test']]);
   await unsetVariables(context, ['PASSWORD']);
   expect(await team.deploy({}, 'no')).toBe(1);
-  expect(team.user.output).toContain('variables that are no longer set: PASSWORD');
+  expect(team.user.output).toContain('PASSWORD of db would lose its value');
   await expect(deleteSettings(context, { yes: false })).rejects.toThrow('--yes');
   await deleteSettings(context, { yes: true });
   await expect(team.deploy()).rejects.toThrow(/--accept (?:lost-host|opened-port)/);
@@ -143,8 +146,10 @@ test('first settings that lack a part of a stack of 0.4.0 are not deployed unnot
   const { context } = team.user;
   const [web, volumes] = [serverWith({ environment: { PASSWORD: '$PASSWORD' } }), { data: {} }];
   const more = { web: { volumes: ['data:/data'] }, worker: serverWith({}) };
-  const deployed = serverWith({ environment: { PASSWORD: 'hunter2' }, ...more.web });
+  const deployed = serverWith({ environment: { PASSWORD: '$PASSWORD' }, ...more.web });
+  vi.stubEnv('PASSWORD', 'hunter2');
   await team.user.deploy({ services: { ...more, web: deployed }, volumes });
+  vi.unstubAllEnvs();
   const files = { 'compose.yaml': { services: { web }, volumes }, 'compose.override.yaml': { services: more } };
   team.enter('server', { ...files, 'prod.env': 'PASSWORD=hunter2' });
   await useFiles(context, { files: ['compose.yaml'], profiles: undefined });
@@ -192,8 +197,8 @@ test('a deploy names the variables that were edited in an imported file, but not
   await team.deploy();
   expect(team.user.output).not.toContain('since its import');
   team.enter('ann', { 'prod.env': 'PASSWORD=set\nKEY=rotated' });
-  await team.deploy();
-  expect(team.user.output).toContain('prod.env has changed since its import, but the stored values of KEY are used');
+  await expect(team.deploy()).rejects.toThrow('--accept incomplete-settings:prod.env');
+  expect(team.user.output).toContain('prod.env has changed since its import, but the stored values of KEY would');
 });
 
 test('the first deploy of a stack with stored settings may open its ports', async () => {

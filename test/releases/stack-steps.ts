@@ -7,7 +7,7 @@ import {
   stackReleases,
   startServices,
   stopServices,
-} from '@berth/compose';
+} from '@berth/stack';
 import { rollBackStack } from '../../packages/cli/src/stack/stack-rollback.ts';
 import { type DeployingTool, pathOfObject, timeoutSeconds } from './deploying-tool.ts';
 import { type Invariants, Violation } from './invariants.ts';
@@ -55,7 +55,11 @@ export class StackSteps {
     });
     let code: number;
     try {
-      code = await rollBackStack(this.#tool.stackContext, { ...waiting, dryRun: false, yes: false });
+      code = await rollBackStack(this.#tool.stackContext, {
+        ...waiting,
+        dryRun: false,
+        accept: ['lost-host', 'lost-protection', 'earlier-secret'],
+      });
     } catch (error) {
       const others = before.filter(({ number }) => this.#commits.get(number)?.release !== present.release);
       if (others.some(({ result }) => result === 'served') || !String(error).includes('no earlier release'))

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { resources } from '@berth/api';
-import { stackReleases } from '@berth/compose';
+import { stackReleases } from '@berth/stack';
 import { onTestFinished } from 'vitest';
 import { type DeployOptions, deploy } from '../../packages/cli/src/stack/deploy.ts';
 import type { StackContext } from '../../packages/cli/src/stack/stack-context.ts';

@@ -8,7 +8,7 @@ const sources = sourceFiles()
   .filter((file) => /^packages\/[^/]+\/src\/.*\.ts$/.test(file) && !file.includes('/generated/'))
   .map((file) => ({ file, code: readCode(file) }));
 /** The command line and the dashboard only display annotations, or write them as any client does. */
-const acting = sources.filter(({ file }) => !/^packages\/(?:cli|compose|dashboard|simulation)\//.test(file));
+const acting = sources.filter(({ file }) => !/^packages\/(?:cli|compose|dashboard|simulation|stack)\//.test(file));
 
 /** Places that look an annotation up by a key that is computed, with the reason why the table still covers them. */
 const computedKeys: Readonly<Record<string, string>> = {
@@ -18,6 +18,7 @@ const computedKeys: Readonly<Record<string, string>> = {
   'packages/api/src/autoscaling/v1/autoscaler-conversion.ts': 'loops over the autoscaling.alpha.kubernetes.io keys',
   'packages/controllers/src/routes/traefik/traefik-options.ts': 'reads the applied keys of traefikRows',
   'packages/controllers/src/volume/pending-claim.ts': 'compares the annotations that it is about to write',
+  'packages/controllers/src/volume-copy/request-results.ts': 'ends the requests for moves and failovers',
   'packages/registry/src/admission/namespace-seal.ts': 'compares the two annotations that only servers write',
   'packages/scheduler/src/pod/scheduling-view.ts': 'copies the keys in schedulingAnnotations',
 };

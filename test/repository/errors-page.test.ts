@@ -1,4 +1,4 @@
-import { statusReasons } from '@berth/api';
+import { statusReasons } from '@berth/api/basics';
 import { expect, test } from 'vitest';
 import { codeOf, type PageTable, tablesOf } from './markdown.ts';
 import { readSource } from './source-tree.ts';

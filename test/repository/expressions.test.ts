@@ -24,13 +24,14 @@ const builtExpressions: Readonly<Record<string, number>> = {
   'dashboard/src/page/model/log-lines.ts': 1,
   'node-agent/src/cgroup/cgroup-stats.ts': 1,
   'node-agent/src/cgroup/usage-source.ts': 2,
+  'node-agent/src/host/process-facts.ts': 1,
   'node-agent/src/image/registry-credentials.ts': 1,
   'node-agent/src/ingress/haproxy-process.ts': 1,
   'node-agent/src/network/kernel-monitor.ts': 2,
   'node-agent/src/network/untranslated-flows.ts': 1,
   'proxy/src/config-text.ts': 1,
-  'rehearsal/src/comparison/listening-ports.ts': 1,
-  'rehearsal/src/migration/input-kinds.ts': 1,
+  'fork/src/comparison/listening-ports.ts': 1,
+  'fork/src/migration/input-kinds.ts': 1,
   'restic/src/restic-error.ts': 2,
 };
 

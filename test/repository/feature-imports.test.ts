@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { readSource, sourceFiles } from './source-tree.ts';
 
 /** Every pod or workload can have these features, so the core may use them. All other entry points are optional. */
-const required = ['health', 'maintenance', 'rollout', 'stack'];
+const required = ['databases', 'health', 'maintenance', 'rollout', 'stack'];
 
 /** By package, the directories that store objects, serve the API, and schedule and run pods. */
 const core: Readonly<Record<string, string>> = {
@@ -20,25 +20,11 @@ const core: Readonly<Record<string, string>> = {
 const files = sourceFiles().filter((file) => /^packages\/[^/]+\/src\/.*\.tsx?$/.test(file));
 const entries = files.filter((file) => file.startsWith('packages/api/src/entry/'));
 
-/** Each item of the matching lists, such as `['a', 'b']` for `type a as b`. */
-function namesIn(file: string, pattern: RegExp): readonly (readonly string[])[] {
-  return [...readSource(file).matchAll(pattern)]
-    .flatMap(([, list = '']) => list.split(','))
-    .map((item) => item.replace('type ', '').trim())
-    .filter((item) => item !== '')
-    .map((item) => item.split(' as '));
-}
-
-test("source files import a feature's names from its entry point, not from the index", () => {
-  const features = new Map(
-    entries.flatMap((file) => namesIn(file, /\{([^}]*)\}/g).map((names) => [names.at(-1), basename(file, '.ts')])),
+test('each name of `@berth/api` has one entry point', () => {
+  const names = [...entries, 'packages/api/src/index.ts', 'packages/api/src/basics.ts'].flatMap((file) =>
+    [...readSource(file).matchAll(/\{([^}]*)\}/g)].flatMap(([, list = '']) => list.match(/\w+(?=\s*(?:,|$))/g) ?? []),
   );
-  const misplaced = files.flatMap((file) =>
-    namesIn(file, /\{([^{}]*)\} from '@berth\/api';/g).flatMap(([name]) =>
-      features.has(name) ? `${file}: import ${name} from @berth/api/${features.get(name)}` : [],
-    ),
-  );
-  expect(misplaced).toEqual([]);
+  expect([...Map.groupBy(names, (name) => name)].flatMap(([name, all]) => (all.length > 1 ? name : []))).toEqual([]);
 });
 
 test.each(Object.entries(core))('the core of %s imports no optional feature', (name, directories) => {

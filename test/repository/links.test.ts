@@ -16,8 +16,6 @@ test.each(pages)('every relative link in %s resolves', (page) => {
 
 test('the index of the manual lists every page', () => {
   const listed = new Set(linksOf(readSource('docs/README.md')).map(({ target }) => normalize(join('docs', target))));
-  // This page only keeps a path that released messages name.
-  listed.add('docs/upgrade.md');
   const missing = pages.filter((page) => page.startsWith('docs/') && page !== 'docs/README.md' && !listed.has(page));
   expect(missing).toEqual([]);
 });

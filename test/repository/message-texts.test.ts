@@ -21,7 +21,7 @@ const exceptions: Readonly<Record<string, readonly string[]>> = {
     'node-agent/src/pool/',
     'node-agent/src/session/connection-log.ts',
     'node-agent/src/volume/capture/early-clone.ts',
-    'rehearsal/src/plan/plan-process.ts',
+    'fork/src/plan/plan-process.ts',
     'restic/src/',
     'store/src/leveldb/disk-failure.ts',
   ],
@@ -29,22 +29,23 @@ const exceptions: Readonly<Record<string, readonly string[]>> = {
     'api/src/cel/schema/schema-rules.ts',
     'cli/src/apply/manifest-run.ts',
     'cli/src/plan/plan-request.ts',
-    'compose/src/cluster/pod-problem.ts',
-    'compose/src/cluster/service-state.ts',
-    'compose/src/cluster/stack-objects.ts',
+    'stack/src/cluster/pod-problem.ts',
+    'stack/src/cluster/service-state.ts',
+    'stack/src/cluster/stack-objects.ts',
     'controllers/src/deployment/optional-surge.ts',
     'dashboard/src/page/actions/delete-dialog.tsx',
     'dashboard/src/page/model/pod-problem.ts',
     'dashboard/src/page/model/text-problem.ts',
-    'rehearsal/src/fork/object-writes.ts',
-    'rehearsal/src/plan/unjudged-checks.ts',
+    'fork/src/fork/object-writes.ts',
+    'fork/src/plan/unjudged-checks.ts',
   ],
   'The code reads no message, or decides only its wording.': [
     'api/src/meta/v1/condition.ts',
     'control-plane/src/admission/certificate-requests.ts',
     'control-plane/src/backup/backup-storage.ts',
     'dashboard/src/page/editor/workspace.tsx',
-    'rehearsal/src/model/modelled-pod.ts',
+    'dashboard/src/page/model/stack-condition.ts',
+    'fork/src/model/modelled-pod.ts',
     'simulation/src/',
     'world/src/work-status.ts',
   ],
@@ -53,22 +54,22 @@ const exceptions: Readonly<Record<string, readonly string[]>> = {
     'api/src/health/wildcard-health.ts',
     'cli/src/stack/host-report.ts',
     'compose/src/convert/traefik-backends.ts',
-    'compose/src/planning/address-facts.ts',
-    'compose/src/planning/single-file.ts',
+    'stack/src/planning/address-facts.ts',
+    'stack/src/planning/single-file.ts',
     'compose/src/migration/stack-survey.ts',
     'control-plane/src/copies/copy-room.ts',
     'controllers/src/routes/status/ingress-status.ts',
     'controllers/src/routes/status/route-findings.ts',
     'controllers/src/snapshot/snapshot-controller.ts',
     'dashboard/src/page/backups/target-part.tsx',
-    'rehearsal/src/comparison/route-changes.ts',
+    'fork/src/comparison/route-changes.ts',
   ],
 };
 
-test('no further decision reads an English message: add a field, and parse older texts in earlier-releases', () => {
+test('no further decision reads an English message: add a field, and parse older texts in migrations', () => {
   const allowed = Object.values(exceptions).flat();
   const offenders = sourceFiles()
-    .filter((file) => /^packages\/[^/]+\/src\/.*\.tsx?$/.test(file) && !file.includes('/earlier-releases/'))
+    .filter((file) => /^packages\/[^/]+\/src\/.*\.tsx?$/.test(file) && !file.includes('/migrations/'))
     .filter((file) => !allowed.some((path) => file.startsWith(`packages/${path}`)))
     .filter((file) => readsMessage.test(readCode(file)));
   expect(offenders).toEqual([]);

@@ -1,4 +1,4 @@
-import { readYaml } from '@berth/api';
+import { readYaml } from '@berth/api/basics';
 import { expect, test } from 'vitest';
 import { codeOf, tablesOf } from './markdown.ts';
 import { readSource } from './source-tree.ts';

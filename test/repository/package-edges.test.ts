@@ -15,13 +15,14 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   controllers: ['api', 'proxy'],
   client: ['api'],
   compose: ['api', 'client'],
+  stack: ['api', 'client', 'compose'],
   flags: ['api'],
   restic: ['api', 'world'],
   upgrade: ['api', 'world'],
   scenario: ['api'],
   store: ['raft', 'wire', 'world'],
   registry: ['api', 'store', 'world'],
-  dashboard: ['api', 'client', 'compose', 'scenario'],
+  dashboard: ['api', 'client', 'compose', 'scenario', 'stack'],
   'control-plane': [
     'api',
     'client',
@@ -35,13 +36,14 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'restic',
     'scenario',
     'scheduler',
+    'stack',
     'store',
     'upgrade',
     'wire',
     'world',
   ],
   'node-agent': ['api', 'flags', 'proxy', 'restic', 'upgrade', 'wire', 'world'],
-  rehearsal: ['api', 'control-plane', 'controllers', 'registry', 'scenario', 'store', 'world'],
+  fork: ['api', 'control-plane', 'controllers', 'registry', 'scenario', 'store', 'upgrade', 'world'],
   simulation: [
     'api',
     'client',
@@ -50,14 +52,15 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'controllers',
     'dashboard',
     'flags',
+    'fork',
     'node-agent',
     'proxy',
     'raft',
     'registry',
-    'rehearsal',
     'restic',
     'scenario',
     'scheduler',
+    'stack',
     'store',
     'upgrade',
     'wire',
@@ -68,10 +71,11 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'client',
     'compose',
     'control-plane',
+    'fork',
     'node-agent',
-    'rehearsal',
     'restic',
     'scenario',
+    'stack',
     'store',
     'upgrade',
     'wire',
@@ -120,9 +124,17 @@ const calculating: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** They calculate: everything else comes to them as an argument. */
-const pure = ['api', 'raft', 'scheduler', 'proxy', 'controllers', 'client', 'compose', 'scenario'];
+const pure = ['api', 'raft', 'scheduler', 'proxy', 'controllers', 'compose'];
+/** They wait for requests and for time, but only through the interfaces that they are given. */
+const throughPorts = ['client', 'stack', 'scenario'];
 
-test.each(pure)('%s is pure: no input, output, clock or randomness', (name) => {
+test.each(pure)('%s is pure: it waits for nothing', (name) => {
+  const sources = files.filter((each) => each.startsWith(`packages/${name}/src/`) && each.endsWith('.ts'));
+  const withoutTexts = (file: string) => readCode(file).replaceAll(/'[^'\n]*'|"[^"\n]*"/g, '');
+  expect(sources.filter((file) => /\b(?:await|async)\s/.test(withoutTexts(file)))).toEqual([]);
+});
+
+test.each([...pure, ...throughPorts])('%s has no input, output, clock or randomness of its own', (name) => {
   const forbidden =
     /\b(?:Date\.now|new Date\(\)|Math\.random|performance\.|process\.|setTimeout|setInterval|setImmediate|queueMicrotask|globalThis\.)/;
   for (const file of files.filter((each) => each.startsWith(`packages/${name}/src/`) && each.endsWith('.ts'))) {
@@ -133,7 +145,7 @@ test.each(pure)('%s is pure: no input, output, clock or randomness', (name) => {
       ).toBe(true);
     }
     const code = readCode(file);
-    expect(code.match(forbidden)?.[0], `${file} is not pure`).toBeUndefined();
+    expect(code.match(forbidden)?.[0], `${file} bypasses its ports`).toBeUndefined();
   }
 });
 

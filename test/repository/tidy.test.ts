@@ -6,7 +6,7 @@ const files = sourceFiles().filter((file) => !isGenerated(file));
 const typescript = files.filter((file) => file.endsWith('.ts') || file.endsWith('.tsx'));
 const sources = typescript.filter((file) => /^packages\/[^/]+\/src\//.test(file));
 const texts = files.filter((file) =>
-  /\.(?:ts|tsx|mjs|cjs|json|md|proto|sh|yml|yaml|html|txt)$|\/[A-Za-z]+$/.test(file),
+  /\.(?:ts|tsx|mjs|cjs|json|md|proto|sh|sql|yml|yaml|html|txt)$|\/[A-Za-z]+$/.test(file),
 );
 /** This file names what it forbids. */
 const notThis = (file: string): boolean => file !== 'test/repository/tidy.test.ts';
@@ -34,13 +34,9 @@ test('no file is called utils, helpers, common, misc, types or manager', () => {
 });
 
 test('nothing is exported wholesale or by default', () => {
-  // The index of `api` includes its entry points, each of which lists its names.
-  expect(
-    offendingCode(
-      sources,
-      (code) => /^export \*(?! as | from '\.\/entry\/)/m.test(code) || /^export default/m.test(code),
-    ),
-  ).toEqual([]);
+  expect(offendingCode(sources, (code) => /^export \*(?! as )/m.test(code) || /^export default/m.test(code))).toEqual(
+    [],
+  );
 });
 
 test('sources print through the logger or the terminal, never through console', () => {

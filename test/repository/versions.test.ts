@@ -1,3 +1,5 @@
+import { minimumVersion, versionNumbers } from '@berth/api';
+import { releaseVersion } from '@berth/api/basics';
 import { expect, test } from 'vitest';
 import { readSource, sourceFiles } from './source-tree.ts';
 
@@ -9,6 +11,10 @@ interface Manifest {
 
 const { version } = JSON.parse(readSource('package.json')) as Manifest;
 const files = sourceFiles();
+test('the programs state the version of the root package, and work with the previous minor release', () => {
+  const [major = 0, minor = 0] = versionNumbers(releaseVersion);
+  expect([releaseVersion, minimumVersion]).toEqual([version, `${major}.${minor - 1}.0`]);
+});
 
 test('every package and the lock file have the version of the root package', () => {
   const lock = JSON.parse(readSource('package-lock.json')) as Manifest & { packages: Record<string, Manifest> };

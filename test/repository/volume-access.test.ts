@@ -4,14 +4,14 @@ import { readCode, sourceFiles } from './source-tree.ts';
 /** The simulation checks the product, so it reads the stored values itself. */
 const sources = sourceFiles()
   .filter((file) => /^packages\/(?!simulation\/)[^/]+\/src\/.*\.tsx?$/.test(file))
-  .filter((file) => !file.includes('/earlier-releases/'))
+  .filter((file) => !file.includes('/migrations/'))
   .map((file) => ({ file: file.slice('packages/'.length), code: readCode(file) }));
 
 const filesWith = (pattern: RegExp) => sources.flatMap(({ code, file }) => (pattern.test(code) ? file : []));
 
 /** It has `awaitsRestore`, which users of release 0.3.0 may still call with a volume. */
-const declaration = 'api/src/core/v1/backup-annotations.ts';
-const access = 'api/src/core/v1/volume-access.ts';
+const declaration = 'api/src/volume/backup-annotations.ts';
+const access = 'api/src/volume/volume-access.ts';
 
 test('only volumeAccess reads the lock of a restore', () => {
   expect(filesWith(/\[restoringAnnotation\](?!:)|restoringAnnotation in /)).toEqual([declaration, access]);
@@ -22,8 +22,8 @@ test('only volumeAccess reads the lock of a restore', () => {
 test('only volumeAccess, and the code that changes them, reads conflicts and adoptions', () => {
   const names = '\\b(?:adoption|conflict)\\b';
   expect(filesWith(new RegExp(`volumeHistoryOf\\(.*\\)\\.${names}|${names}[^}]*} = volumeHistoryOf`))).toEqual([
-    access,
     'api/src/storage/v1/directory-reports.ts',
+    access,
     'controllers/src/volume-copy/adoption-controller.ts',
     'controllers/src/volume-copy/claimed-volume.ts',
   ]);
@@ -38,11 +38,7 @@ test('only volumeAccess, and the controller of moves, asks whether a move has lo
 
 test('one file reads and writes the stored form of a standby copy', () => {
   expect(filesWith(/\b(?:volumeCopiesOf|withVolumeCopies)\(|\.isFailingOver\b/)).toEqual([
-    'api/src/core/v1/standby-state.ts',
-    'api/src/core/v1/volume-copies.ts',
+    'api/src/volume/standby-state.ts',
+    'api/src/volume/volume-copies.ts',
   ]);
-});
-
-test('the functions that only remain for users of release 0.3.0 are not called', () => {
-  expect(filesWith(/\b(?:volumeLock|historyLock|afterRestore|refreshTarget|withRefreshAttempt)\(/)).toEqual([]);
 });

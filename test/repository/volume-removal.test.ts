@@ -36,6 +36,12 @@ test('rsync deletes files only in a new capture, in a copy whose record allows i
   expect(filesWith(/await receiveVolume\(/)).toEqual(filesWith(/await beginOverwrite\(/));
 });
 
+test('only one module has the options with which a tree is copied', () => {
+  expect(filesWith(/--reflink|--archive|--xattrs|\bcp -a|nosymfollow|FICLONE/)).toEqual([
+    'volume/file-system/tree-commands.ts',
+  ]);
+});
+
 test('only the journal erases a file system of the volumes', () => {
   expect(filesWith(/(?:places|journal)\.erase\(/)).toEqual(['volume/file-system/file-system-journal.ts']);
 });

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
-import { buildVersionAnnotation, given, type PolicyRule, ruleAllows } from '@berth/api';
-import type { RequestHistory, RequestList } from '@berth/api/internal';
+import { given, type PolicyRule, ruleAllows } from '@berth/api';
+import type { RequestHistory, RequestList } from '@berth/api/requests';
 import { FakeWorld } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { expect, onTestFinished, test } from 'vitest';
@@ -25,7 +25,7 @@ async function openCluster(rule: PolicyRule = { verbs: [] }) {
   onTestFinished(() => stack.disposeAsync());
   const time = new FakeWorld();
   const ports = new Map<string, number>();
-  const state = { n2: 'answers' as 'answers' | 'hangs' | object, hasOldServer: false };
+  const state = { n2: 'answers' as 'answers' | 'hangs' | object };
   const server = await openServer({
     world: { ...realWorld, timers: time.timers },
     authorize: async ({ user }, access) => ({ allowed: user !== 'guest' || ruleAllows(rule, access) }),
@@ -61,7 +61,7 @@ async function openCluster(rule: PolicyRule = { verbs: [] }) {
     namespace: 'default',
     withRetries: () => client,
     async json({ body, contentType = 'application/json', method = 'GET', path, query = {} }: ApiRequest) {
-      const url = `${state.hasOldServer ? path.replace('/requests/', '/unknown/') : path}?${new URLSearchParams(given(query) as never)}`;
+      const url = `${path}?${new URLSearchParams(given(query) as never)}`;
       const { code, json } = await server.call(
         method,
         url,
@@ -235,20 +235,6 @@ test('the command says what is missing, and a node cannot write to the terminal'
   });
   state.n2 = { records: [{ ...record, path: '/\u001b[31m\u202e\n' }] };
   expect((await print()).lines[2]).toMatch(/ GET shop\.test\/%1B\[31m%3F%0A$/);
-  const annotations = { [buildVersionAnnotation]: '0.5.0' };
-  await server.call(
-    'PATCH',
-    '/api/v1/nodes/n2',
-    { metadata: { annotations } },
-    { 'content-type': 'application/merge-patch+json' },
-  );
-  expect(await warnings()).toEqual([
-    1,
-    missing('its agent has the version 0.5.0, which records none; upgrade it'),
-    lost,
-  ]);
-  state.hasOldServer = true;
-  await expect(print()).rejects.toThrow('upgrade the cluster to 0.6.0');
 });
 
 test('the settings are in the default Entrance, and a log that is off says so', async () => {

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { Readable, Writable } from 'node:stream';
-import { type AssignedPod, given, type PolicyRule, ruleAllows } from '@berth/api';
+import { type AssignedPod, given, type JsonClient, type PolicyRule, ruleAllows } from '@berth/api';
 import { FakeWorld } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { expect, onTestFinished, test } from 'vitest';
@@ -10,7 +10,8 @@ import { type ApiClient, ApiFailure, type ApiRequest } from '../../packages/cli/
 import { type LogsOptions, logs } from '../../packages/cli/src/commands/logs.ts';
 import { stackLogs } from '../../packages/cli/src/stack/stack-logs.ts';
 import { NodeAssignment } from '../../packages/control-plane/src/gateway/node-assignment.ts';
-import { refusingOutbound } from '../../packages/control-plane/src/http/outbound-port.ts';
+import { type Outbound, refusingOutbound } from '../../packages/control-plane/src/http/outbound-port.ts';
+import { lastLineOf } from '../../packages/control-plane/src/stacks/job-output.ts';
 import { openServer } from '../../packages/control-plane/test/http/server-fixture.ts';
 import { serveEndedRuns } from '../../packages/node-agent/src/retained-logs/run-endpoints.ts';
 import { RetainingNode } from '../support/node-agent/retaining-node.ts';
@@ -30,24 +31,25 @@ async function openCluster(rule: PolicyRule = { verbs: [] }) {
   const time = new FakeWorld();
   const world = { ...realWorld, timers: time.timers };
   const node = stack.use(new RetainingNode(world));
-  const state = { agent: 'current', hasOldServer: false, asked: [] as object[] };
+  const state = { agent: 'current', asked: [] as object[] };
   const agent = createServer((request, response) => {
-    if (state.agent === 'old') response.writeHead(404).end();
+    if (state.agent === 'failing') response.writeHead(500).end();
     else if (state.agent === 'silent') void time.advance(5_000);
     else void serveEndedRuns(node.logs, request, response);
   });
   await once(stack.use(agent).listen(0, '127.0.0.1'), 'listening');
   const { port } = agent.address() as AddressInfo;
+  const outbound: Outbound = {
+    ...refusingOutbound,
+    connectToTarget: async ({ route }, signal) => {
+      state.asked.push(route);
+      return connect({ host: '127.0.0.1', port, signal });
+    },
+  };
   const server = await openServer({
     world,
     authorize: async ({ user }, access) => ({ allowed: user !== 'guest' || ruleAllows(rule, access) }),
-    outbound: {
-      ...refusingOutbound,
-      connectToTarget: async ({ route }, signal) => {
-        state.asked.push(route);
-        return connect({ host: '127.0.0.1', port, signal });
-      },
-    },
+    outbound,
     openTunnel: async () => Readable.from([Buffer.from('running\n')]),
   });
   await addNode(stack.use(server).registry);
@@ -72,7 +74,7 @@ async function openCluster(rule: PolicyRule = { verbs: [] }) {
   await node.remove(node.run(live, ['earlier\n']));
   await server.call('DELETE', `${pods}/gone?gracePeriodSeconds=0`);
   const get = async ({ accept = 'application/json', path, query = {} }: ApiRequest) => {
-    const url = `${state.hasOldServer ? path.replace('/logs/', '/unknown/') : path}?${new URLSearchParams(given(query) as never)}`;
+    const url = `${path}?${new URLSearchParams(given(query) as never)}`;
     const reply = await server.call('GET', url, undefined, { accept });
     if (reply.code >= 400) throw new ApiFailure(reply.code, reply.json.reason, reply.json.message);
     return reply;
@@ -93,6 +95,11 @@ async function openCluster(rule: PolicyRule = { verbs: [] }) {
     node,
     state,
     live,
+    lastLine: (containers: readonly object[], author: JsonClient = client) =>
+      lastLineOf({ cache: server.cache, outbound, world }, author, {
+        ...job,
+        spec: { template: { spec: { containers } } },
+      }),
     print: (target: string, options: LogsOptions) => logs(client, terminal, target, options).then(take),
     printService: (name: string) =>
       stackLogs({ client, terminal, world, stack: 'shop', namespace: 'default' }, [name], {}).then(take),
@@ -116,9 +123,8 @@ test('berth logs prints each run of a workload once, also after the workload is 
 });
 
 test.each([
-  [{ agent: 'old' }, /node n1 .* too old.*\nrunning\n$/],
+  [{ agent: 'failing' }, /node n1 .* responded with 500\nrunning\n$/],
   [{ agent: 'silent' }, /node n1 .* within 5 s\nrunning\n$/],
-  [{ hasOldServer: true }, /servers of 0.3.0.*\nrunning\n$/],
 ])('with %j, berth logs says what is missing and prints the rest', async (change, expected) => {
   const { print, state } = await openCluster();
   Object.assign(state, change);
@@ -168,4 +174,15 @@ test('the logs of an earlier namespace of the same name are neither listed nor r
     unreachable: [],
   });
   expect((await server.call('GET', `${pods}/old/log?run=n1/${id}`)).code).toBe(404);
+});
+
+test('the last line of a Job is masked, and read only for an author who may read logs', async () => {
+  const { lastLine, live, node, server } = await openCluster();
+  const secret = { metadata: { name: 'db' }, stringData: { URL: 'postgres://app:s3cr3t-word@db/app' } };
+  await server.call('POST', '/api/v1/namespaces/default/secrets', secret);
+  await node.remove(node.run(live, ['first\n', 'login with s3cr3t-word failed, token=abcd1234\n', '\n']));
+  const containers = [{ name: 'c', envFrom: [{ secretRef: { name: 'db' } }] }];
+  await expect.poll(() => lastLine(containers)).toBe('login with *** failed, token=***');
+  const refused = { json: () => Promise.reject(new ApiFailure(403, 'Forbidden', 'no')) };
+  expect(await lastLine(containers, refused)).toBeUndefined();
 });

@@ -5,7 +5,7 @@ import { Agent, request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { defaultClusterRoleBindings } from '@berth/api';
-import { loadForks, serverPlanner } from '@berth/rehearsal';
+import { loadForks, serverPlanner } from '@berth/fork';
 import { untilResult } from '@berth/testing';
 import { createCertificateRequest, generateKeyPair } from '../../packages/control-plane/src/pki/x509.ts';
 import {

@@ -18,7 +18,9 @@ async function connect({ impairment = '', welcomeAfterMs = 0 }) {
     if (call.cancelled || nodes.sessions > 0) return endWithStatus(call, status.UNAVAILABLE, 'busy');
     const acknowledge = () =>
       call.write({ message: { $case: 'heartbeatAck', value: { sequence: 0, intervalFactor: 17 } } });
-    call.write({ message: { $case: 'welcome', value: agentV1.Welcome.decode(Buffer.alloc(0)) } });
+    call.write({
+      message: { $case: 'welcome', value: { ...agentV1.Welcome.decode(Buffer.alloc(0)), sendsParts: true } },
+    });
     acknowledge();
     call.on('data', acknowledge).write({ message: { $case: 'impairment', value: { reason: impairment } } });
   };

@@ -1,7 +1,6 @@
 import type { Pod } from '@berth/api';
 import { agentParts } from '@berth/node-agent';
-import { agentV1 } from '@berth/wire';
-import { credentials } from '@grpc/grpc-js';
+import type { agentV1 } from '@berth/wire';
 import { describe, expect, test } from 'vitest';
 import { silentLog as log } from '../../packages/node-agent/src/logging/log.ts';
 import type { SimProcess } from '../../packages/simulation/src/cluster/machine/host.ts';
@@ -18,9 +17,9 @@ const nothing = async (): Promise<undefined> => undefined;
 /** Connects to `server-2`, and returns whether the agent believes that it has contact. */
 type Agent = (servers: ModelServers, process: SimProcess) => Promise<() => boolean>;
 
-function helloOf({ host }: SimProcess, agentVersion: string): agentV1.Hello {
+function helloOf({ host }: SimProcess): agentV1.Hello {
   const node = Buffer.from(JSON.stringify(describeNode(host)));
-  return { nodeName: host.name, processId: 'p', protocolVersion: 1, agentVersion, hasSession: false, node };
+  return { nodeName: host.name, processId: 'p', protocolVersion: 1, agentVersion: '', hasSession: false, node };
 }
 
 const currentAgent: Agent = async (servers, process) => {
@@ -35,29 +34,9 @@ const currentAgent: Agent = async (servers, process) => {
   client.needsShortTimeout = true;
   client.start({
     ...{ onWelcome: nothing, onMessage: nothing, onUnreachable: nothing, onCaBundle: nothing, onRemoved: nothing },
-    hello: () => ({ ...helloOf(process, '0.3.0'), state: { hashes: {} } }),
+    hello: () => ({ ...helloOf(process), state: { hashes: {} } }),
   });
   return () => client.healthyAddress !== undefined;
-};
-
-/** The rules of one session of a 0.2.0 agent with a fence: it ignores the factor, and any message is a sign of life. */
-const releasedAgent: Agent = async ({ all, network }, process) => {
-  const { clock, timers } = process.world;
-  const call = simulatedRpc(network, process)
-    .connect(agentV1.AgentGatewayClient, all[1].member.gatewayAddress, credentials.createInsecure, {})
-    .session();
-  let [heardMs, sequence, isOpen, isImpaired] = [clock.monotonicMs(), 0, true, false];
-  call.on('error', () => (isOpen = false));
-  call.on('data', ({ message }: agentV1.ServerMessage) => {
-    heardMs = clock.monotonicMs();
-    if (message?.$case === 'impairment') isImpaired = message.value.reason !== '';
-  });
-  call.write({ message: { $case: 'hello', value: helloOf(process, '0.2.0') } });
-  timers.every(300, () => {
-    if (clock.monotonicMs() - heardMs > 1_200) call.cancel();
-    else call.write({ message: { $case: 'heartbeat', value: { sequence: ++sequence } } });
-  });
-  return () => isOpen && !isImpaired;
 };
 
 /** Runs a real fence, and follows the deadline that it gives to its watchdog. */
@@ -92,7 +71,7 @@ async function resize({ store }: ModelServers, from: number, to: number): Promis
   }
 }
 
-const agents = { current: currentAgent, released: releasedAgent };
+const agents = { current: currentAgent };
 const names = Object.keys(agents);
 const cut = (from: string[], to: string[]) => (servers: ModelServers) => servers.network.cut({ from, to });
 const faults: Record<string, (servers: ModelServers) => unknown> = {

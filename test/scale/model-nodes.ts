@@ -1,4 +1,6 @@
-import { buildVersionAnnotation, type Node, overlaySection, policySection, zoneLabel } from '@berth/api';
+import { buildVersionAnnotation, type Node, zoneLabel } from '@berth/api';
+import { policySection } from '@berth/api/network-policy';
+import { overlaySection } from '@berth/api/overlay';
 import type { NodeIdentity } from '../../packages/node-agent/src/identity/node-identity.ts';
 import { silentLog } from '../../packages/node-agent/src/logging/log.ts';
 import type { Host, SimProcess } from '../../packages/simulation/src/cluster/machine/host.ts';
@@ -14,7 +16,7 @@ export function describeNode({ ip, zone }: Host): Node {
   return {
     apiVersion: 'v1',
     kind: 'Node',
-    metadata: { labels: { [zoneLabel]: zone }, annotations: { [buildVersionAnnotation]: '0.3.0' } },
+    metadata: { labels: { [zoneLabel]: zone }, annotations: { [buildVersionAnnotation]: '0.6.0' } },
     spec: {},
     status: { capacity, allocatable: capacity, addresses: [{ type: 'InternalIP', address: ip }] },
   };

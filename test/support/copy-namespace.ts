@@ -1,5 +1,4 @@
-import type { Namespace } from '@berth/api';
-import { type CopySource, copyOfAnnotation, sealAnnotation } from '@berth/api/internal';
+import { type CopySource, copyOfAnnotation, type Namespace, sealAnnotation } from '@berth/api';
 
 /** The Namespace `copy-1`, which a StackCopy in `default` owns. */
 export function copyNamespaceObject(): Namespace {

@@ -69,6 +69,8 @@ test('a shell opens in the page, whose content security policy allows only its o
   expect(await accessibilityViolations(page)).toEqual([]);
   await shell.getByRole('textbox', { name: 'Terminal input' }).pressSequentially('exit\n');
   await shell.getByText('The shell has exited.').waitFor();
+  await page.getByRole('button', { name: 'Shell' }).click();
+  await shell.getByText('The shell has exited.').waitFor({ state: 'detached' });
   expect(pageErrors()).toEqual([]);
 });
 

@@ -1,4 +1,4 @@
-// Requires: root, docker, busybox, kubectl, ip, nft, iptables, conntrack, socat
+// Requires: root, docker, busybox, kubectl, ip, nft, iptables, conntrack, socat, wg, wireguard-go
 
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';

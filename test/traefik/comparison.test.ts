@@ -4,7 +4,6 @@ import type { Ingress, Service } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { routeTable } from '../../packages/controllers/src/index.ts';
 import { RouteCluster } from '../../packages/controllers/test/routes/route-cluster.ts';
-import { sectionEntry } from '../../packages/proxy/src/index.ts';
 import { convert } from '../support/compose/converted.ts';
 import { type Entries, endpoints, ProxyLab } from '../support/node-agent/proxy-lab.ts';
 import { cases, containerPorts, labelsOf } from './cases.ts';
@@ -33,10 +32,15 @@ beforeAll(async () => {
     .flatMap((object) => (object as Ingress).spec?.tls ?? [])
     .map(({ secretName }) => secretName);
   for (const name of new Set(secrets)) cluster.add('Secret', `shop/${name}`, { data });
-  for (const object of stack.shared) cluster.add(object.kind, `shop/${object.metadata.name}`, { ...object });
+  // With the label of their stack, the routes would refuse the passwords that Traefik was sent over plain HTTP.
+  for (const object of stack.shared)
+    cluster.add(object.kind, `shop/${object.metadata.name}`, {
+      ...object,
+      metadata: { ...object.metadata, labels: {} },
+    });
   const entries: Entries = {};
   for (const [key, entry] of Object.entries(routeTable(cluster))) {
-    entries[key] = sectionEntry(entry);
+    entries[key] = entry;
     if (entry.kind === 'frontend')
       entries[`bind ${key}`] = {
         kind: 'binding',

@@ -225,3 +225,90 @@ test.each([
 ])('tls.domains with %s causes %i warnings', (name, count) => {
   expect(deployed({ web: service(router('web', host, `tls.domains[0].main=${name}`)) }).warnings).toHaveLength(count);
 });
+
+const hosted = (labels: readonly string[]) => ({ ...service(labels), 'x-berth-host': 'a.test' });
+const errorsOf = (services: object) => convert(JSON.stringify({ services })).errors;
+
+test.each([
+  [[...router('admin', admin, 'middlewares=office'), office]],
+  [router('admin', admin, 'middlewares=login@file')],
+  [router('admin', admin, 'middleware=office')],
+  [router('admin', admin, 'entrypoints=vpn')],
+  [router('admin', admin, 'tls.options=clients@file')],
+  [router('admin', `${admin} && ClientIP(\`10.0.0.0/8\`)`)],
+  [router('admin', `${admin} && Header(\`X-Key\`, \`a\`)`)],
+  [['traefik.htp.routers.admin.middlewares=office']],
+  [[`traefik.frontend.auth.basic=${user}`]],
+])('x-berth-host beside the protection %j is an error', (labels) => {
+  for (const others of [{}, { proxy: { image: 'traefik:3' } }])
+    expect(errorsOf({ web: hosted(labels), ...others })).toEqual([
+      expect.stringContaining('x-berth-host would serve web without it'),
+    ]);
+});
+
+test('x-berth-host replaces routers that protect nothing', () => {
+  const labels = [
+    ...router('web', host, 'entrypoints=websecure', 'middlewares=m'),
+    'traefik.http.middlewares.m.compress=true',
+  ];
+  expect(deployed({ web: hosted(labels) }).answers('/')).toEqual(['shop/web-ingress']);
+});
+
+test("another service's router protects a longer path than x-berth-host, and is an error for the same path", () => {
+  const services = (rule: string) => ({
+    web: hosted(['traefik.http.services.site.loadbalancer.server.port=80']),
+    tool: service(router('admin', rule, 'middlewares=office', 'service=site'), office),
+  });
+  expect(deployed(services(admin)).cluster.routeFor('http://a.test/admin')?.filters).toMatchObject([
+    { type: 'sources' },
+  ]);
+  expect(errorsOf(services(host))).toEqual([expect.stringContaining('the router admin restricts access')]);
+});
+
+test.each([
+  'ipallowlist.sourcerange=',
+  'basicauth.users=',
+  'forwardauth.address=',
+  'ipallowlst.sourcerange=192.0.2.0/24',
+])('the middleware %s closes its route', (option) => {
+  const labels = [...router('admin', admin, 'middlewares=m'), `traefik.http.middlewares.m.${option}`];
+  expect(deployed({ web: service(router('web', host), labels) }).answers('/admin')).toEqual([503]);
+});
+
+const guarded = (rule: string, ...options: readonly string[]) => ({
+  web: service(router('web', rule, 'middlewares=all', ...options), [
+    'traefik.http.middlewares.all.chain.middlewares=login',
+    `traefik.http.middlewares.login.basicauth.users=${user}`,
+  ]),
+});
+
+test('over HTTP, a route with a password redirects if its host gets a certificate, and else needs TLS', () => {
+  const withAcme = () => {
+    const cluster = new RouteCluster();
+    cluster.add('ConfigMap', 'kube-system/berth-acme', {
+      data: { directory: 'https://ca.test/directory', acceptTerms: 'true' },
+    });
+    return cluster;
+  };
+  expect(deployed(guarded(host), {}, withAcme()).answers('/')).toEqual([308]);
+  expect(deployed({ web: service(router('web', host)) }, {}, withAcme()).answers('/')).toEqual(['shop/web-ingress']);
+  const local = deployed(guarded('Host(`a.localhost`)'), {}, withAcme());
+  expect(local.cluster.request('http://a.localhost/')).toBe('shop/web-ingress');
+  for (const { route } of [deployed(guarded(host)), deployed(guarded(host, 'entrypoints=web'), {}, withAcme())])
+    expect(route()?.filters).toMatchObject([{ type: 'basicAuth', needsTls: true }]);
+});
+
+test.each([
+  ['never', [], /would respond with 403.*; have an administrator run "berth network acme/],
+  ['onRequest', ['entrypoints=web'], /would respond with 403.*; remove `https: false`[^"]*If a CDN/],
+  ['onRequest', [], undefined],
+  ['always', ['entrypoints=web'], undefined],
+] as const)('where HTTPS is offered %s, a password with %j gets the danger %s', (offer, options, message) => {
+  const { stack } = deployed(guarded(host, ...options), { cluster: { httpsOffers: new Map([['a.test', offer]]) } });
+  const danger = message && {
+    code: 'file-danger',
+    subject: 'plain-password:a.test',
+    message: expect.stringMatching(message),
+  };
+  expect(stack.fileFacts?.dangers).toEqual(danger ? [danger] : []);
+});

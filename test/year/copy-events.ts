@@ -15,7 +15,7 @@ export async function startPreview(scene: Scene, name = `pr-${scene.nextNumber()
   await team.colleague.pull();
   await team.colleague.shell(`echo '{"version": ${version}}' >app/release.json`);
   const result = await operator
-    .run(`berth stack preview orders ${name} --domain ${previewDomain}`, team.colleague)
+    .run(`berth stack preview orders ${name} --domain ${previewDomain} --real-data`, team.colleague)
     .finally(() => team.colleague.shell('git checkout --quiet app/release.json'));
   const password = (await operator.run('berth stack previews orders --password', team.colleague)).output.trim();
   const preview = site.preview(`${name}.${previewDomain}`, password);

@@ -3,7 +3,7 @@ import type { PersistentVolumeClaim } from '@berth/api';
 import type { Order } from '../long/shop/order-client.ts';
 import { attempt } from '../system/support/command.ts';
 import { remedyIn } from './messages.ts';
-import { compareSite, deploy, deployCommand, recoveryMsMax, type Scene, siteAnswers } from './scene.ts';
+import { compareSite, deploy, recoveryMsMax, type Scene, siteAnswers } from './scene.ts';
 
 /** The number of snapshots in the target that have PostgreSQL's files, according to restic itself. */
 async function databaseCopies({ backups, project }: Scene): Promise<number> {
@@ -25,7 +25,7 @@ export async function backUp(scene: Scene): Promise<string> {
   return name;
 }
 
-/** docs/reference/backup-proofs.md. The proof must find the orders that the site had before the backup. */
+/** docs/reference/earlier-data.md. The proof must find the orders that the site had before the backup. */
 export async function backUpAndProve(scene: Scene): Promise<void> {
   const { hasCopies, operator, site } = scene;
   const { length } = (await site.read<readonly Order[]>('/orders')) ?? [];
@@ -79,20 +79,8 @@ export async function restoreStack(scene: Scene, output: string): Promise<void> 
   await deploy(scene, { answersWithinMs: recoveryMsMax });
 }
 
-/** The next backup measures the volume. */
-export async function outgrowVolume(scene: Scene): Promise<string> {
+/** Nothing enforces the size of the volume, so its backup must be restorable. */
+export async function outgrowVolume(scene: Scene): Promise<void> {
   scene.uploads.push(await scene.site.upload(scene.project.settings.uploadsMiB));
-  await backUp(scene);
-  return status(scene);
-}
-
-export async function expandVolume(scene: Scene, output: string): Promise<void> {
-  const { operator, project } = scene;
-  const remedy = remedyIn(output, /x-berth-size/);
-  project.edit({ uploadsMiB: 2 * project.settings.uploadsMiB });
-  await scene.team.administrator.pull();
-  const result = await operator.run(deployCommand());
-  const size = (await uploadsClaim(scene)).status?.capacity?.['storage'];
-  operator.compare(result, { size: `${project.settings.uploadsMiB}Mi` }, { size });
-  await runBackup(scene, remedy);
+  await runBackup(scene, `berth backup create backup-${scene.nextNumber()} --verify`);
 }

@@ -9,6 +9,7 @@ import { startPebble } from '../support/control-plane/pebble.ts';
 import { startReceiver } from '../support/control-plane/test-receiver.ts';
 import { BareMachines } from '../system/support/bare-machines.ts';
 import { run } from '../system/support/command.ts';
+import { backUp } from './data-events.ts';
 import { runEvent } from './event-run.ts';
 import { events } from './event-table.ts';
 import { loadImages } from './images.ts';
@@ -70,6 +71,8 @@ export async function runYear({ calendar, directory, program, signal }: YearOpti
     // Restores announce whole seconds, so some orders must be clearly older than the first backup.
     if (!(await within(recoveryMsMax, signal, () => load.acknowledged[15])))
       throw new Error('the site takes no orders after the first deploy');
+    // The deploy has asked for a backup, and the cluster is not healthy without one.
+    await backUp(scene);
     for (const [index, kind] of calendar.entries()) {
       log(`${index + 1} of ${calendar.length}: ${kind}`);
       operator.note(`\n# ${index + 1}: ${kind}`);

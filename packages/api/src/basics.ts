@@ -3,6 +3,7 @@ export { providerIdError, removeAfterError } from './annotation/node-removal.ts'
 export { wakingAutoscaler } from './autoscaling/scale-to-zero.ts';
 export { offlineStartMinutesMin } from './core/v1/topology-labels.ts';
 export { statusReasons } from './errors/status-reason.ts';
+export { releaseVersion, versionHeader, versionRefusal } from './features/minimum-version.ts';
 export { ApiFailure, noneIfForbidden } from './json-client.ts';
 export { parseExactJson } from './schema/int64.ts';
 export { parseDurationMs } from './text/duration.ts';

@@ -50,16 +50,6 @@ export interface JsonClient {
   json<T>(request: JsonRequest): Promise<T>;
 }
 
-/** Undefined if the object does not exist. */
-export async function found<T>(client: JsonClient, path: string): Promise<T | undefined> {
-  try {
-    return await client.json<T>({ path });
-  } catch (error) {
-    if (error instanceof ApiFailure && error.code === 404) return undefined;
-    throw error;
-  }
-}
-
 /** Handles the failure of a list that the user need not be allowed to read. Rethrows any other failure. */
 export function noneIfForbidden(error: unknown): readonly never[] {
   if (error instanceof ApiFailure && error.code === 403) return [];

@@ -1,5 +1,4 @@
 import type { Kind } from './kind/kind.ts';
-import { isStored } from './kind/kind-conversion.ts';
 import { compareVersions } from './kind/version-order.ts';
 import * as resources from './resources.ts';
 
@@ -21,7 +20,6 @@ function compareText(left: string, right: string): number {
 /** If several kinds have the same name, the first one wins. */
 const byResource: ReadonlyMap<string, Kind> = new Map(kinds.toReversed().map((kind) => [kind.resource, kind]));
 const byTypeName: ReadonlyMap<string, Kind> = new Map(kinds.map((kind) => [`${kind.apiVersion} ${kind.kind}`, kind]));
-const byPath: ReadonlyMap<string, Kind> = new Map(kinds.map((kind) => [`${kind.apiVersion} ${kind.plural}`, kind]));
 const byAnyName: ReadonlyMap<string, Kind> = new Map(
   kinds.toReversed().flatMap((kind) => anyNames(kind).map((name) => [name, kind] as const)),
 );
@@ -36,19 +34,9 @@ export function kindOfObject(apiVersion: string, kind: string): Kind | undefined
   return byTypeName.get(`${apiVersion} ${kind}`);
 }
 
-/** Looks up a kind by the parts of a URL: `apps/v1` and `deployments`. */
-export function kindOfPath(apiVersion: string, plural: string): Kind | undefined {
-  return byPath.get(`${apiVersion} ${plural}`);
-}
-
 /** Looks up a kind by any name that a user can type: `deploy`, `deployment`, `deployments.apps`, `Deployment`. */
 export function kindOfName(name: string): Kind | undefined {
   return byAnyName.get(name.toLowerCase());
-}
-
-/** Kinds of one category, e.g. `all`: each in its preferred version. */
-export function kindsOfCategory(category: string): readonly Kind[] {
-  return kinds.filter((kind) => kind.categories.includes(category) && isStored(kind));
 }
 
 function anyNames({ resource, plural, singular, shortNames }: Kind): readonly string[] {

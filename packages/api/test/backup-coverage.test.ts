@@ -6,8 +6,8 @@ import {
   mountCoverage,
   omittedHostPaths,
   usesHostDirectory,
-  type VolumeSource,
-} from '../src/index.ts';
+} from '../src/entry/backup.ts';
+import type { VolumeSource } from '../src/index.ts';
 
 const claim = { persistentVolumeClaim: { claimName: 'data' } };
 const specWith = (source: VolumeSource, readOnly = false) => ({
@@ -30,7 +30,6 @@ test.each<[VolumeSource, string, readonly (string | undefined)[]]>([
   [{ hostPath: { path: '/srv//data/a/' } }, 'local', [undefined]],
   [{ hostPath: { path: '/srv/database' } }, 'local', ['HostPath']],
   [{ hostPath: { path: '/srv/data' } }, 'excluded', ['Excluded']],
-  [{ hostPath: { path: '/srv/data' } }, 'on earlier servers', ['EarlierServers']],
 ])('%j with a claim that is %s', (source, state, reasons) => {
   const annotations = {
     [hostDirectoriesAnnotation]: '["/srv/data"]',
@@ -40,7 +39,6 @@ test.each<[VolumeSource, string, readonly (string | undefined)[]]>([
     claims: [{ apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'data', annotations } }],
     isLocal: () => state !== 'remote',
     isOfStack: false,
-    hasEarlierServers: state === 'on earlier servers',
   };
   expect(mountCoverage(specWith(source), facts).map(({ reason }) => reason)).toEqual(reasons);
   expect(mountCoverage(specWith(source, true), facts)).toEqual([]);

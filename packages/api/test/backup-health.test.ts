@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
+import { targetLocation } from '../src/entry/backup.ts';
 import { backupProblems } from '../src/health/backup-health.ts';
 import type { ListObjects } from '../src/health/health-problem.ts';
 import { refusedCopies } from '../src/health/space-health.ts';
-import { targetLocation } from '../src/index.ts';
 
 function problemsAt(time: string, spec: object, lastSuccessfulTime?: string): readonly string[] {
   const metadata = { name: 'nightly', namespace: 'shop', creationTimestamp: '2026-03-01T12:00:00Z' };
@@ -61,23 +61,4 @@ test('a copy that does not fit is reported at once, with the message of its clai
   const claims = messages.map((message) => ({ metadata: { name: 'data' }, status: { conditions: [{ message }] } }));
   const list = (({ kind }: { kind: string }) => (kind === 'Event' ? [] : claims)) as unknown as ListObjects;
   expect(refusedCopies(list, 0)).toMatchObject([{ code: 'VolumeCopyRefused', message: messages[1] }]);
-});
-
-test.each([
-  ['1Mi', '1Mi', ['BackupExceedsClaim']],
-  ['2Mi', '1Mi', []],
-  ['1Mi', '2Mi', []],
-])('a backup of 2 MiB, with a request of %s and a capacity of %s, has the problems %j', (storage, capacity, codes) => {
-  const annotations = {
-    'berth.dev/last-backup-time': '2026-03-01T12:00:00Z',
-    'berth.dev/last-backup-bytes': '2097152',
-  };
-  const claim = {
-    metadata: { annotations },
-    spec: { resources: { requests: { storage } } },
-    status: { capacity: { storage: capacity } },
-  };
-  const list = (({ kind }: { kind: string }) =>
-    kind === 'PersistentVolumeClaim' ? [claim] : []) as unknown as ListObjects;
-  expect(backupProblems(list, 0).map(({ code }) => code)).toEqual(codes);
 });

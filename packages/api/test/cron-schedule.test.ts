@@ -102,3 +102,13 @@ test.each([
 ])('%s means %s, as in Kubernetes', (odd, plain) => {
   expect(parseCronSchedule(odd)).toEqual(parseCronSchedule(plain));
 });
+
+test.each([
+  ['PST', '2027-07-01T19:00:00Z'],
+  ['SystemV/EST5', '2027-07-01T17:00:00Z'],
+  ['europe/berlin', '2027-07-01T10:00:00Z'],
+])('the zone %s, which validation accepts, has a noon', (timeZone, noon) => {
+  const schedule = parseCronSchedule('0 12 * * *');
+  const afterMs = Date.parse('2027-07-01T00:00:00Z');
+  expect(typeof schedule === 'string' ? schedule : nextCronTime(schedule, timeZone, afterMs)).toBe(Date.parse(noon));
+});

@@ -1,23 +1,15 @@
-import {
-  applyObjectDefaults,
-  configMap,
-  decodeObject,
-  deployment,
-  endpointSlice,
-  endpoints,
-  event,
-  type Kind,
-  lease,
-  namespace,
-  node,
-  pod,
-  prepareForCreate,
-  replicaSet,
-  secret,
-  service,
-  serviceAccount,
-} from '@berth/api';
+import { applyObjectDefaults, configMap, decodeObject, type Kind, namespace, pod, prepareForCreate } from '@berth/api';
 import { expect, test } from 'vitest';
+import { deployment } from '../src/apps/v1/deployment.ts';
+import { replicaSet } from '../src/apps/v1/replica-set.ts';
+import { lease } from '../src/coordination/v1/lease.ts';
+import { endpoints } from '../src/core/v1/endpoints.ts';
+import { event } from '../src/core/v1/event.ts';
+import { node } from '../src/core/v1/node.ts';
+import { secret } from '../src/core/v1/secret.ts';
+import { service } from '../src/core/v1/service.ts';
+import { serviceAccount } from '../src/core/v1/service-account.ts';
+import { endpointSlice } from '../src/discovery/v1/endpoint-slice.ts';
 
 /** What a new object looks like once the server has filled it in. */
 function created(kind: Kind, body: object): unknown {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { dockerContainersError } from '../src/core/v1/docker-containers.ts';
+import { dockerContainersError } from '../src/stack/docker-containers.ts';
 
 const errorOf = (container: unknown) => dockerContainersError(JSON.stringify({ web: container }));
 

@@ -1,16 +1,8 @@
-import {
-  FieldErrorList,
-  fieldErrorText,
-  kinds,
-  type Message,
-  objectWarnings,
-  pod,
-  service,
-  validateFields,
-} from '@berth/api';
+import { FieldErrorList, fieldErrorText, kinds, type Message, objectWarnings, pod, validateFields } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { createdObject, createErrors } from '../../../test/support/api/created-object.ts';
 import { container } from '../../../test/support/api/sample-specs.ts';
+import { service } from '../src/core/v1/service.ts';
 
 type Fields = Message<object>['fieldList'];
 type FieldType = Fields[number]['type'];

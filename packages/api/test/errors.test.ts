@@ -1,5 +1,6 @@
+import type { ApiError, StatusReason } from '@berth/api';
 import * as api from '@berth/api';
-import { type ApiError, type StatusReason, statusReasons } from '@berth/api';
+import { statusReasons } from '@berth/api/basics';
 import { expect, test } from 'vitest';
 
 const pods = { group: '', resource: 'pods' };
@@ -49,7 +50,6 @@ test.each<[ApiError, number, StatusReason, string]>([
     'MethodNotAllowed',
     'update is not supported on resources of kind "pods"',
   ],
-  [api.verbNotAllowed(), 405, 'MethodNotAllowed', 'the server does not allow this method on the requested resource'],
   [
     api.notAcceptable(['application/json']),
     406,

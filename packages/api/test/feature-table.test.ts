@@ -1,36 +1,31 @@
 import { expect, test } from 'vitest';
-import { agentLabelsAnnotation, agentLacks, buildVersionAnnotation, type Node, supports } from '../src/index.ts';
+import { versionRefusal } from '../src/basics.ts';
+import { features, isVersionAtLeast, minimumVersion, supports } from '../src/index.ts';
 
 test.each([
-  [undefined, false, false],
-  ['v1.33.0+berth', false, false],
-  ['0.1.0+e44af5d', true, false],
-  ['0.2.0+bcc77c2', true, true],
-  ['0.10.0', true, true],
-  ['1.0.0', true, true],
-])('the version %s supports the overlay: %s, and canaries: %s', (version, overlay, canaries) => {
-  expect([supports(version, 'overlay'), supports(version, 'canaries')]).toEqual([overlay, canaries]);
+  [undefined, false],
+  ['unknown', false],
+  ['0.6.9+c62af8f', false],
+  ['0.7.0+bcc77c2', true],
+  ['0.10.0', true],
+  [['0.7.0'] as never, false],
+])('the version %j supports a feature of 0.7.0: %s', (version, expected) => {
+  expect(supports(version, 'hostFiles')).toBe(expected);
 });
 
-test('a reported version that is not a string supports nothing', () => {
-  expect(supports(['0.2.0'] as never, 'overlay')).toBe(false);
+test('the table has no feature that every machine has', () => {
+  expect(Object.values(features).filter(({ since }) => isVersionAtLeast(minimumVersion, since))).toEqual([]);
 });
 
 test.each([
-  ['no agent yet', false, {}],
-  ['an agent without a version', true, { [agentLabelsAnnotation]: '' }],
-  ['an earlier agent', true, { [buildVersionAnnotation]: '0.1.0' }],
-  ['an agent of 0.2.0', false, { [buildVersionAnnotation]: '0.2.0' }],
-])('a node with %s lacks canaries: %s', (_what, lacks, annotations) => {
-  expect(agentLacks({ metadata: { annotations } } as Node, 'canaries')).toBe(lacks);
-});
-
-test('an earlier agent lacks no feature that only servers provide', () => {
-  const node: Node = {
-    apiVersion: 'v1',
-    kind: 'Node',
-    metadata: { annotations: { [buildVersionAnnotation]: '0.2.0' } },
-    spec: {},
-  };
-  expect([agentLacks(node, 'podGroups'), agentLacks(node, 'envFiles')]).toEqual([false, true]);
+  ['0.6.0+c62af8f', undefined],
+  ['0.8.0', undefined],
+  ['0.5.9', 'Berth 0.7.0 works only with 0.6.0 or later, but server s2 has the version 0.5.9: upgrade it'],
+  [undefined, 'Berth 0.7.0 works only with 0.6.0 or later, but server s2 is of an earlier release: upgrade it'],
+  [
+    ['0.7.0'] as never,
+    'Berth 0.7.0 works only with 0.6.0 or later, but server s2 is of an earlier release: upgrade it',
+  ],
+])('a peer of the version %s is refused with: %s', (version, refusal) => {
+  expect(versionRefusal('server s2', version)).toBe(refusal);
 });

@@ -1,6 +1,5 @@
 import {
   type Event,
-  event,
   type FieldRequirements,
   fieldReader,
   matchesFields,
@@ -11,6 +10,7 @@ import {
   unselectableFields,
 } from '@berth/api';
 import { expect, test } from 'vitest';
+import { event } from '../src/core/v1/event.ts';
 
 const webPod: Pod = {
   kind: 'Pod',

@@ -19,7 +19,7 @@ import {
   isOnlyCopy,
   type LoadedImage,
   withImage,
-} from '../src/index.ts';
+} from '../src/entry/images.ts';
 
 const backup = { target: 't', backupUid: 'b', namespace: 'default', snapshot: 's' };
 
@@ -28,7 +28,7 @@ test.each([
   ['a1 a2 a3', { held: 'a3' }, 'Degraded', 'a1 a3', 'a1'],
   ['a1 a2 b1', { held: 'a1 a2' }, 'Copying', 'a1 a2 b1', 'b1'],
   ['a1 a2 b1 b2', { held: 'a1 a2 b2' }, 'Stored', 'a1 b2', ''],
-  ['a1 b1:lost b2:cordoned b3:earlier b4:arm', { held: 'a1 b1' }, 'Stored', 'a1 b1', ''],
+  ['a1 b1:lost b2:cordoned b4:arm', { held: 'a1 b1' }, 'Stored', 'a1 b1', ''],
   ['a1 b1 b2 b3:cordoned', { held: 'a1', pods: 'b2 b3' }, 'Degraded', 'a1 b2', 'b2 b3'],
   ['a1 b1 b2', { held: 'a1', failed: 'b1' }, 'Degraded', 'a1 b2', 'b2'],
   ['a1 b1 b2', { held: 'a1', failed: 'b1', pods: 'b1' }, 'Degraded', 'a1 b2', 'b1 b2'],
@@ -114,7 +114,7 @@ describe('the reports of nodes', () => {
     ...recordOn(held),
     metadata: { creationTimestamp: '1970-01-01T00:00:05Z' },
   });
-  const nodes = words('a1 a2 a3:earlier').map(nodeOf);
+  const nodes = words('a1 a2 a3').map(nodeOf);
 
   test.each([
     ['give the last load of 0.2.0 a record', undefined, { a1: copy(1, 1), a2: copy(2, 2) }, '2 on a2'],
@@ -128,7 +128,7 @@ describe('the reports of nodes', () => {
       { a1: copy(1, 3_000), a2: copy(2, 2_000) },
       '1 on a1',
     ],
-    ['follow a load during a downgrade', known('a1 a3'), { a1: copy(2, 9_000) }, '2 on a1'],
+    ['follow a load that has replaced every copy', known('a1'), { a1: copy(2, 9_000) }, '2 on a1'],
     ['never bring an older image back', known(''), { a2: copy(2, 1_000) }, '1 on '],
     ['do not trust the time of a returning node', known('removed'), { a2: copy(2, 9_000) }, '1 on '],
     ['do not replace the copy of another node', known('a1 a2'), { a1: copy(1, 1), a2: copy(2, 5_000) }, '1 on a1'],

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { copy, idOf, key, nodeOf, recordOn, spec, words } from '../../../test/support/controllers/image-fixtures.ts';
-import { ImageReports, imageRecordKey, type LoadedImage, withCopy, withImage, withStack } from '../src/index.ts';
+import { ImageReports, imageRecordKey, type LoadedImage, withCopy, withImage, withStack } from '../src/entry/images.ts';
 
 const reportsOf = (reports: Readonly<Record<string, unknown>>, nodes = words('a1 a2 a3:lost').map(nodeOf)) =>
   new ImageReports(

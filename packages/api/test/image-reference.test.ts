@@ -1,19 +1,24 @@
 import { describe, expect, test } from 'vitest';
 import { digest, formsIn, imageForms, otherDigest } from '../../../test/support/image-forms.ts';
 import { isSharedImage } from '../src/core/v1/namespace-images.ts';
+import { deployedDigests } from '../src/entry/stack.ts';
 import { imageOrigins, missingSharedImage } from '../src/images/image-availability.ts';
 import {
+  formatImage,
   imageNamespace,
+  imageOrigin,
+  imageTag,
   isImageReference,
   isNamespaceImage,
+  isSameImage,
   type Node,
   namespaceImage,
   type Pod,
+  parseImage,
   runningDigests,
   shortImageName,
   withPinnedImages,
 } from '../src/index.ts';
-import { deployedDigests, formatImage, imageOrigin, imageTag, isSameImage, parseImage } from '../src/internal.ts';
 
 const others = ['localhost', 'localhost:5000', '127.0.0.1:5000', '[::1]', '[fd00::]:443', 'Registry'];
 

@@ -1,5 +1,6 @@
-import { percentOf, scaledValue } from '@berth/api';
+import { scaledValue } from '@berth/api';
 import { expect, test } from 'vitest';
+import { percentOf } from '../src/quantity/int-or-string.ts';
 
 test.each([
   { value: 3, total: 10, up: 3, down: 3 },

@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { deepEqual, formatYaml, int64Of, parseExactJson, readYaml } from '../src/index.ts';
+import { formatYaml, parseExactJson, readYaml } from '../src/basics.ts';
+import { deepEqual, int64Of } from '../src/index.ts';
 
 const integers = fc
   .oneof(fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), fc.bigInt(2n ** 53n - 2n, 2n ** 53n + 2n))

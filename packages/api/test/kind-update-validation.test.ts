@@ -1,19 +1,12 @@
-import {
-  type ApiObject,
-  configMap,
-  deployment,
-  endpointSlice,
-  fieldErrorText,
-  type Kind,
-  namespace,
-  node,
-  secret,
-  service,
-  validateStatusUpdate,
-} from '@berth/api';
+import { type ApiObject, configMap, fieldErrorText, type Kind, namespace, validateStatusUpdate } from '@berth/api';
 import { expect, test } from 'vitest';
 import { createdObject, updated } from '../../../test/support/api/created-object.ts';
 import { metadata, ports, template, workload } from '../../../test/support/api/sample-specs.ts';
+import { deployment } from '../src/apps/v1/deployment.ts';
+import { node } from '../src/core/v1/node.ts';
+import { secret } from '../src/core/v1/secret.ts';
+import { service } from '../src/core/v1/service.ts';
+import { endpointSlice } from '../src/discovery/v1/endpoint-slice.ts';
 
 function stored<T extends ApiObject>(kind: Kind<T>, body: object): T {
   const object = createdObject(kind, body);

@@ -1,22 +1,17 @@
-import {
-  configMap,
-  deployment,
-  endpointSlice,
-  endpoints,
-  event,
-  type Kind,
-  lease,
-  namespace,
-  node,
-  replicaSet,
-  resources,
-  secret,
-  service,
-  serviceAccount,
-} from '@berth/api';
+import { configMap, type Kind, namespace, resources } from '@berth/api';
 import { expect, test } from 'vitest';
 import { createErrors } from '../../../test/support/api/created-object.ts';
 import { labels, metadata, ports, template, workload } from '../../../test/support/api/sample-specs.ts';
+import { deployment } from '../src/apps/v1/deployment.ts';
+import { replicaSet } from '../src/apps/v1/replica-set.ts';
+import { lease } from '../src/coordination/v1/lease.ts';
+import { endpoints } from '../src/core/v1/endpoints.ts';
+import { event } from '../src/core/v1/event.ts';
+import { node } from '../src/core/v1/node.ts';
+import { secret } from '../src/core/v1/secret.ts';
+import { service } from '../src/core/v1/service.ts';
+import { serviceAccount } from '../src/core/v1/service-account.ts';
+import { endpointSlice } from '../src/discovery/v1/endpoint-slice.ts';
 
 test.each<[string, Kind, object]>([
   ['deployment', deployment, { metadata, spec: workload }],

@@ -1,4 +1,4 @@
-import { isStored, kindOfName, kindOfObject, kindOfPath, kindOfResource, kinds, kindsOfCategory } from '@berth/api';
+import { isStored, kindOfName, kindOfObject, kindOfResource, kinds } from '@berth/api';
 import { expect, test } from 'vitest';
 
 test('the stable kinds are served', () => {
@@ -49,10 +49,9 @@ test('no two kinds share a name', () => {
   expect(new Set(names).size).toBe(names.length);
 });
 
-test('kinds are found by resource, by path, and by apiVersion and kind', () => {
+test('kinds are found by resource, and by apiVersion and kind', () => {
   for (const kind of kinds) {
     if (isStored(kind)) expect(kindOfResource(kind.resource)).toBe(kind);
-    expect(kindOfPath(kind.apiVersion, kind.plural)).toBe(kind);
     expect(kindOfObject(kind.apiVersion, kind.kind)).toBe(kind);
   }
   expect(kindOfResource('deployments')).toBeUndefined();
@@ -60,7 +59,8 @@ test('kinds are found by resource, by path, and by apiVersion and kind', () => {
 });
 
 test('`kubectl get all` shows workloads and services', () => {
-  expect(kindsOfCategory('all').map(({ plural }) => plural)).toEqual([
+  const shown = kinds.filter((kind) => kind.categories.includes('all') && isStored(kind));
+  expect(shown.map(({ plural }) => plural)).toEqual([
     'pods',
     'replicationcontrollers',
     'services',

@@ -1,4 +1,4 @@
-import { generatedName, nameSuffix, nameSuffixLength, podTemplateHash } from '@berth/api';
+import { generatedName, nameSuffix, podTemplateHash } from '@berth/api';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { checkCidr, isIpAddress } from '../src/text/ip-address.ts';
@@ -12,6 +12,7 @@ import {
   checkPortName,
   checkQualifiedName,
 } from '../src/text/name-format.ts';
+import { nameSuffixLength } from '../src/text/name-suffix.ts';
 import { checkSignalName } from '../src/text/signal-name.ts';
 
 const checks = {

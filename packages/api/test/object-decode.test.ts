@@ -1,17 +1,9 @@
-import {
-  ApiError,
-  configMap,
-  decodeObject,
-  deployment,
-  duplicateFields,
-  type Kind,
-  pod,
-  secret,
-  service,
-  strictDecodingError,
-} from '@berth/api';
+import { ApiError, configMap, decodeObject, duplicateFields, type Kind, pod, strictDecodingError } from '@berth/api';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { deployment } from '../src/apps/v1/deployment.ts';
+import { secret } from '../src/core/v1/secret.ts';
+import { service } from '../src/core/v1/service.ts';
 
 const podWith = (spec: object, metadata: object = {}) => ({ kind: 'Pod', apiVersion: 'v1', metadata, spec });
 const containerWith = (fields: object) => podWith({ containers: [{ name: 'web', ...fields }] });

@@ -1,5 +1,6 @@
-import { kinds, type OpenApiDocument, openApiDocument } from '@berth/api';
+import { kinds, openApiDocument } from '@berth/api';
 import { expect, test } from 'vitest';
+import type { OpenApiDocument } from '../src/openapi/openapi-document.ts';
 
 const documents = [...Map.groupBy(kinds, ({ apiVersion }) => apiVersion)].map(([apiVersion, members]) => ({
   apiVersion,

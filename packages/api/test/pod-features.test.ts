@@ -1,5 +1,4 @@
-import { decodeObject, podFeatures, podSummary, resources } from '@berth/api';
-import { neededFeatures, sealAnnotation } from '@berth/api/internal';
+import { decodeObject, podSummary, resources } from '@berth/api';
 import { expect, test } from 'vitest';
 import { createErrors } from '../../../test/support/api/created-object.ts';
 import { container, errorsOf, metadata } from '../../../test/support/api/sample-specs.ts';
@@ -26,22 +25,20 @@ const mount = (recursiveReadOnly: string) =>
     ],
   });
 
-test.each<[string, object]>([
-  ['', init({ restartPolicy: 'Always' })],
-  ['', mount('Disabled')],
-  ['', main({ env: [{ name: 'B' }] })],
-  ['hostnameOverride', { hostnameOverride: 'web.example.com' }],
-  ['', { securityContext: { supplementalGroupsPolicy: 'Merge' } }],
-  ['restartRules', main({ restartPolicy: 'Always' })],
-  ['restartRules', init({ restartPolicy: 'Never' })],
-  ['restartRules', init({ restartPolicy: 'Always', restartPolicyRules: [rule] })],
-  ['envFiles', file({})],
-  ['recursiveReadOnly', mount('IfPossible')],
-  ['strictGroups', { securityContext: { supplementalGroupsPolicy: 'Strict' } }],
-  ['podGroups', { schedulingGroup: { podGroupName: 'g' } }],
-])('a valid pod needs the feature "%s" with %j', (feature, spec) => {
+test.each<object>([
+  init({ restartPolicy: 'Always' }),
+  mount('Disabled'),
+  { hostnameOverride: 'web.example.com' },
+  { securityContext: { supplementalGroupsPolicy: 'Merge' } },
+  main({ restartPolicy: 'Always' }),
+  init({ restartPolicy: 'Never' }),
+  init({ restartPolicy: 'Always', restartPolicyRules: [rule] }),
+  file({}),
+  mount('IfPossible'),
+  { securityContext: { supplementalGroupsPolicy: 'Strict' } },
+  { schedulingGroup: { podGroupName: 'g' } },
+])('a pod is valid with %j', (spec) => {
   expect(errorsOf(spec)).toEqual([]);
-  expect(podFeatures(decodeObject(resources.pods, { spec }).object.spec).join()).toBe(feature);
 });
 
 test.each<[string, object]>([
@@ -70,11 +67,6 @@ test.each([{}, { basic: {}, gang: { minCount: 1 } }, { gang: {} }])(
   },
 );
 
-test('an ephemeral container needs features too', () => {
-  const spec = { containers: [container], ephemeralContainers: mount('Enabled').containers };
-  expect(podFeatures(decodeObject(resources.pods, { spec }).object.spec)).toEqual(['recursiveReadOnly']);
-});
-
 test('serviceAccountTokenInSecrets needs tokenRequests', () => {
   const driver = { metadata: { name: 'a.example' }, spec: { serviceAccountTokenInSecrets: true } };
   expect(createErrors(resources.csiDrivers, driver).join()).toContain('tokenRequests');
@@ -87,13 +79,4 @@ test("a completed container does not hide another's failure", () => {
   expect(
     podSummary(decodeObject(resources.pods, { metadata, spec: main({}), status: { containerStatuses } }).object).status,
   ).toBe('Error');
-});
-
-test('a pod of a sealed namespace needs an agent that seals it, besides its own features', () => {
-  const spec = { containers: [], schedulingGroup: { podGroupName: 'g' } };
-  const sealed = { metadata: { annotations: { [sealAnnotation]: 'true' } } };
-  expect([sealed, undefined].map((namespace) => neededFeatures(spec, namespace))).toEqual([
-    ['podGroups', 'sealedNamespaces'],
-    ['podGroups'],
-  ]);
 });

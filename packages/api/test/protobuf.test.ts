@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
-import { decodeObject, decodeProtobufBody, type Kind, kindOfName, lease, pod } from '@berth/api';
+import { decodeObject, decodeProtobufBody, type Kind, kindOfName, pod } from '@berth/api';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { lease } from '../src/coordination/v1/lease.ts';
 
 /** Request bodies captured from kubectl 1.33, in base64. */
 const captured = JSON.parse(

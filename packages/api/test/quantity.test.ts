@@ -5,12 +5,12 @@ import {
   cpuMillis,
   formatQuantity,
   parseQuantity,
-  QuantityError,
   resourceAmount,
   wholeAmount,
 } from '@berth/api';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { QuantityError } from '../src/quantity/quantity.ts';
 
 test.each([
   ['0', '0'],

@@ -17,16 +17,16 @@ import {
   parseFieldQuery,
   parseLabelQuery,
   parseQuantity,
-  percentOf,
   podAmounts,
   printLabelRequirements,
-  readYaml,
   threeWayPatch,
 } from '@berth/api';
+import { readYaml } from '@berth/api/basics';
 import { describe, expect, test } from 'vitest';
 import { filled, kindOf, recorded } from '../../../test/support/api/recorded-answers.ts';
 import { printed } from '../src/core/v1/pod-amounts.ts';
 import { isValidSelector } from '../src/meta/v1/label-selector.ts';
+import { percentOf } from '../src/quantity/int-or-string.ts';
 import {
   checkDataKey,
   checkDns1035Label,

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { backupFailureIn, isCancellationText, taskReportsOf } from '../src/index.ts';
+import { taskReportsOf } from '../src/entry/backup.ts';
+import { backupFailureIn, isCancellationText } from '../src/index.ts';
 
 test('the report of a failed task keeps only a reason that this release knows', () => {
   const failed = (reason: unknown) => ({ state: 'failed', error: 'any text', reason });

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { earlierTargetsAnnotation, type Service, targetPort } from '../src/index.ts';
+import { earlierTargetsAnnotation, targetPort } from '../src/entry/rollout.ts';
+import type { Service } from '../src/index.ts';
 
 const port = { port: 80, targetPort: 8080 };
 const earlier = [{ name: '', targetPort: 3000, selector: 'app=web' }];

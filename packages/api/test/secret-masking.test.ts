@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { configSecrets, masked, podSecrets, secretContents } from '../src/internal.ts';
+import { configSecrets, masked, podSecrets, secretContents } from '../src/index.ts';
 
 const variables = {
   DATABASE_URL: 'postgres://app:S3cret#P@ss@db/app',

@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { selecting, selectingServices, selectorKeys, serviceSelectorKeys } from '../src/index.ts';
+import { selectingServices, serviceSelectorKeys } from '../src/index.ts';
+import { selecting, selectorKeys } from '../src/selector/selector-keys.ts';
 
 const labels = fc.dictionary(fc.constantFrom<string>('a', 'a.b', 'b', 'c', 'd'), fc.constantFrom('', '1', '2'));
 

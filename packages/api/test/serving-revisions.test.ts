@@ -1,13 +1,12 @@
 import { expect, test } from 'vitest';
 import {
-  type Pod,
-  type ReplicaSet,
   recordsProof,
   servingPods,
   servingRevisions,
   type WorkloadRevision,
   withheldPods,
-} from '../src/index.ts';
+} from '../src/entry/rollout.ts';
+import type { Pod, ReplicaSet } from '../src/index.ts';
 
 const proven = { 'berth.dev/proven': 'true' };
 const superseded = { 'berth.dev/proven': 'superseded' };

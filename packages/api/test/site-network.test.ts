@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { areNodesSites, type PeerStatus, type SiteMember, sitePaths } from '../src/index.ts';
+import type { PeerStatus } from '../src/entry/overlay.ts';
+import { areNodesSites, type SiteMember, sitePaths } from '../src/index.ts';
 
 const members = (...lost: readonly string[]): readonly SiteMember[] =>
   ['a1', 'a2', 'b1', 'b2'].map((name) => ({ name, site: name.charAt(0), isReady: !lost.includes(name) }));

@@ -1,9 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
-  afterRestore,
   copyStateOf,
-  refreshTarget,
   type Standby,
   volumeCopiesAnnotation,
   volumeCopiesOf,
@@ -13,9 +11,8 @@ import {
   withFailover,
   withInventory,
   withoutFailover,
-  withRefreshAttempt,
   withStandbyInventory,
-} from '../src/index.ts';
+} from '../src/entry/volume-copy.ts';
 import released from './released-standbys.json' with { type: 'json' };
 
 const volumeWith = (copies: object) => ({
@@ -138,15 +135,4 @@ test('a recovery asks for an inventory, and discards a replacement together with
     obsolete: [...obsolete, { ...replacement, knownMs: 0 }],
     standby: { ...place, inventory: { id: expect.any(String) } },
   });
-});
-
-test('the functions of 0.3.0 still work on the stored form', () => {
-  const refreshing = withRefreshAttempt({ ...place, replacement }, attempt);
-  expect(refreshTarget(refreshing)).toStrictEqual({ ...replacement, attempt });
-  expect(refreshTarget(place)).toStrictEqual({ nodeName: 'b', directory: 'spare' });
-  expect([afterRestore(place), withRefreshAttempt(refreshing, undefined)]).toStrictEqual([
-    place,
-    { ...place, replacement },
-  ]);
-  expect(afterRestore(refreshing).replacement?.attempt?.predatesRestore).toBe(true);
 });

@@ -1,6 +1,9 @@
-import { applyStrategicMergePatch, deployment, node, PatchError, pod, service } from '@berth/api';
+import { applyStrategicMergePatch, PatchError, pod } from '@berth/api';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { deployment } from '../src/apps/v1/deployment.ts';
+import { node } from '../src/core/v1/node.ts';
+import { service } from '../src/core/v1/service.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 

@@ -1,26 +1,17 @@
-import {
-  columnDefinitions,
-  configMap,
-  deployment,
-  endpointSlice,
-  endpoints,
-  event,
-  type Kind,
-  kinds,
-  lease,
-  namespace,
-  node,
-  pod,
-  replicaSet,
-  resources,
-  secret,
-  service,
-  serviceAccount,
-  tableRow,
-} from '@berth/api';
+import { columnDefinitions, configMap, type Kind, kinds, namespace, pod, resources, tableRow } from '@berth/api';
 import { expect, test } from 'vitest';
 import { createdObject } from '../../../test/support/api/created-object.ts';
 import { sampleBody } from '../../../test/support/api/sample-objects.ts';
+import { deployment } from '../src/apps/v1/deployment.ts';
+import { replicaSet } from '../src/apps/v1/replica-set.ts';
+import { lease } from '../src/coordination/v1/lease.ts';
+import { endpoints } from '../src/core/v1/endpoints.ts';
+import { event } from '../src/core/v1/event.ts';
+import { node } from '../src/core/v1/node.ts';
+import { secret } from '../src/core/v1/secret.ts';
+import { service } from '../src/core/v1/service.ts';
+import { serviceAccount } from '../src/core/v1/service-account.ts';
+import { endpointSlice } from '../src/discovery/v1/endpoint-slice.ts';
 
 const nowMs = 1_700_000_000_000;
 const ago = (seconds: number) => new Date(nowMs - seconds * 1000).toISOString().replace('.000', '');

@@ -1,6 +1,8 @@
-import { applyMergePatch, applyStrategicMergePatch, deployment, pod, service, threeWayPatch } from '@berth/api';
+import { applyMergePatch, applyStrategicMergePatch, pod, threeWayPatch } from '@berth/api';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { deployment } from '../src/apps/v1/deployment.ts';
+import { service } from '../src/core/v1/service.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 

@@ -1,4 +1,5 @@
-import { formatAge, formatDuration, formatMicroTime, formatTime, parseTime } from '@berth/api';
+import { formatAge, formatDuration, formatMicroTime, formatTime } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
@@ -23,6 +24,10 @@ test("times agree with JavaScript's Date over three thousand years", async () =>
   );
 });
 
+test.each([Number.NaN, Number.POSITIVE_INFINITY, 2 ** 63, -(2 ** 63), 8.64e15])('%d ms are no valid time', (wallMs) => {
+  expect([formatTime(wallMs), formatMicroTime(wallMs)].map(parseTime)).toEqual([undefined, undefined]);
+});
+
 test('micro times keep six digits', () => {
   expect(formatMicroTime(1_700_000_000_123)).toBe('2023-11-14T22:13:20.123000Z');
   expect(formatMicroTime(parseTime('2023-11-14T22:13:20.123456Z') ?? 0)).toBe('2023-11-14T22:13:20.123456Z');
@@ -42,6 +47,8 @@ test.each([
   '2023-02-29T00:00:00Z',
   '2023-01-01T24:00:00Z',
   '2023-01-01T00:00:00',
+  '2023-01-01T00:00:60.5Z',
+  '2023-01-01T00:00:00+24:00',
 ])('%j is not a valid time', (text) => {
   expect(parseTime(text)).toBeUndefined();
 });

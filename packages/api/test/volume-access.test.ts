@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { successorCopy } from '../src/core/v1/volume-access.ts';
-import { adoptionOf, conflictOf, historyLock, switchReason, volumeAccess, volumeLock } from '../src/index.ts';
+import { adoptionOf, conflictOf, switchReason, volumeAccess } from '../src/index.ts';
+import { successorCopy } from '../src/volume/volume-access.ts';
 
 function volume({ copies, history, restore }: { copies?: object; history?: object; restore?: string }) {
   const annotations = {
@@ -57,11 +57,4 @@ test('an outdated volume reports its conflict and the directory that was adopted
   expect([conflictOf(access), adoptionOf(access)]).toEqual([conflict, adoption]);
   expect(access.reason).toBe('is switching to the directory found on node d');
   expect(volumeAccess(volume({ history: { conflict } })).reason).toContain('may not have its latest data');
-});
-
-test('the functions of 0.3.0 still report their locks', () => {
-  const volumes = [{ copies: failover }, { history: { adoption } }, { restore: 'source' }].map(volume);
-  const switching = 'is switching to the directory found on node d';
-  expect(volumes.map(volumeLock)).toEqual(['is failing over to node c', switching, undefined]);
-  expect(volumes.map(historyLock)).toEqual([undefined, switching, undefined]);
 });

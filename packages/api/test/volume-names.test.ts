@@ -1,6 +1,13 @@
 import { expect, test } from 'vitest';
-import { clusterHealth, type ListObjects, type PersistentVolumeClaim, resources } from '../src/index.ts';
-import { namedVolumes, problemTexts, resolveVolume, volumeNamesOf, withVolumeNames } from '../src/internal.ts';
+import { clusterHealth, type ListObjects, problemTexts } from '../src/entry/health.ts';
+import {
+  namedVolumes,
+  type PersistentVolumeClaim,
+  resolveVolume,
+  resources,
+  volumeNamesOf,
+  withVolumeNames,
+} from '../src/index.ts';
 
 function claim(name: string, annotations: Record<string, string>, stack?: string): PersistentVolumeClaim {
   const labels = stack === undefined ? {} : { 'berth.dev/stack': stack };

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { ingressStatusAnnotation } from '../src/entry/ingress.ts';
 import { networkProblems } from '../src/health/network-health.ts';
-import { ingressStatusAnnotation } from '../src/index.ts';
 
 function object(kind: string, namespace: string, day: number, spec: object, own: object = {}) {
   const annotations = { [ingressStatusAnnotation]: 'Served', ...own };

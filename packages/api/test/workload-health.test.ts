@@ -1,13 +1,8 @@
 import { expect, test } from 'vitest';
+import { healthCheckCondition, repeatedCrashesCondition, startLimitReason } from '../src/entry/stack.ts';
 import type { ListObjects } from '../src/health/health-problem.ts';
 import { inspectWorkloads } from '../src/health/workload-health.ts';
-import {
-  dependencyGate,
-  formatTime,
-  healthCheckCondition,
-  repeatedCrashesCondition,
-  startLimitReason,
-} from '../src/index.ts';
+import { dependencyGate, formatTime, localVolumeDriver } from '../src/index.ts';
 
 const metadata = { name: 'web', namespace: 'shop', uid: 'web', creationTimestamp: '1970-01-01T00:00:00Z' };
 const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'web', uid: 'web', controller: true }];
@@ -99,4 +94,31 @@ test('a kill for lack of memory is a problem for 15 minutes, also after a later 
   const messagesAt = (seconds: number) =>
     problemsAt(seconds, { unreadyAt: seconds }, events).map(({ message }) => message);
   expect([messagesAt(999), messagesAt(1_000)]).toEqual([['in pod web-0, container web was killed'], []]);
+});
+
+test.each([
+  ['False', 'cannot start, because its data is on node n1, which is not ready'],
+  ['True', 'cannot be scheduled: Insufficient cpu'],
+])('a pod that fits nowhere, whose data is on a node with Ready=%s, %s', (status, text) => {
+  const pod = {
+    metadata: { ...metadata, name: 'web-0', uid: 'web-0', ownerReferences },
+    spec: { containers: [], volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'web' } }] },
+    status: { phase: 'Pending', conditions: [{ type: 'PodScheduled', status: 'False', message: 'Insufficient cpu' }] },
+  };
+  const csi = { driver: localVolumeDriver, volumeHandle: 'a', volumeAttributes: { node: 'n1' } };
+  const own = {
+    StatefulSet: [{ metadata, spec: {} }],
+    Pod: [pod],
+    PersistentVolumeClaim: [{ metadata, spec: { volumeName: 'a' } }],
+  };
+  const hidden = {
+    Node: [{ metadata: { name: 'n1' }, status: { conditions: [{ type: 'Ready', status }] } }],
+    PersistentVolume: [{ metadata: { name: 'a' }, spec: { csi } }],
+  };
+  const listOf = (objects: object) => (({ kind }) => objects[kind as never] ?? []) as ListObjects;
+  const { problems } = inspectWorkloads(listOf(own), 0, undefined, listOf(hidden));
+  expect(problems.map(({ message }) => message)).toEqual([
+    `0 of 1 replicas are ready: pod web-0 ${text}`,
+    `pod web-0 ${text}`,
+  ]);
 });

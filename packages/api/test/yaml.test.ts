@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { decodeYamlText, formatYaml, readYaml, YamlError } from '../src/index.ts';
+import { decodeYamlText, formatYaml, readYaml } from '../src/basics.ts';
+import { YamlError } from '../src/index.ts';
 
 const bounds = { depth: 500, entries: 100_000 };
 const read = (text: string): readonly unknown[] => readYaml(text, bounds).map(({ value }) => value);

@@ -9,6 +9,9 @@ if (!process.env['NODE_COMPILE_CACHE']) {
   }
 }
 
+// The included Node.js has Temporal, but other builds may lack it, such as those of Homebrew.
+if (!('Temporal' in globalThis)) await import('temporal-polyfill/global');
+
 const args = process.argv.slice(2);
 const bundle = import.meta.url.endsWith('.ts') ? await (await import('./command-cache.ts')).bundleFor(args) : undefined;
 if (bundle === undefined) {

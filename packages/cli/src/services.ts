@@ -1,6 +1,6 @@
 import { keepBundleOpen, messageOf, onDemand, raisePriority } from '@berth/world';
 
-const rehearsal = onDemand<typeof import('@berth/rehearsal')>(import.meta.url, '@berth/rehearsal');
+const fork = onDemand<typeof import('@berth/fork')>(import.meta.url, '@berth/fork');
 
 /**
  * Runs `berth server` or `berth agent`, which parse their own flags and need none of the other commands. Returns false
@@ -17,7 +17,7 @@ export async function runService([role, ...args]: readonly string[]): Promise<bo
     if (role === 'agent') await (await import('@berth/node-agent')).runAgent(args);
     else
       await (await import('@berth/control-plane')).runServer(args, {
-        planner: async (...request) => rehearsal().serverPlanner(...request),
+        planner: async (...request) => fork().serverPlanner(...request),
       });
     if (args.includes('--help') || args.includes('-h'))
       process.stdout.write(`${(await import('./help/examples.ts')).examplesText(role)}\n`);

@@ -1,4 +1,4 @@
-import { ingressMetrics } from '@berth/api';
+import { ingressMetrics } from '@berth/api/autoscaling';
 import { actOnRollout, readRollout } from '@berth/client';
 import { afterAll, expect, test } from 'vitest';
 import { configMap, openVirtualCiCluster, workload } from './ci-cluster.ts';

@@ -9,9 +9,9 @@ import {
   type Node,
   type PersistentVolume,
   type PersistentVolumeClaim,
-  patchForRestore,
   podClaims,
 } from '@berth/api';
+import { patchForRestore } from '@berth/client';
 import type { Server, ServerEnvironment } from '@berth/control-plane';
 import { eventually, until } from '@berth/testing';
 import { realWorld } from '@berth/world';
@@ -54,7 +54,7 @@ export class BackupNodes implements AsyncDisposable {
   ): Promise<Server> {
     const server = await servers.start(name, [], {
       runOnNode: (node, task, ...rest) =>
-        task.kind === 'probe' || task.kind === 'verify'
+        task.kind === 'probe' || task.kind === 'compare-disks' || task.kind === 'verify'
           ? runTask(node, task, ...rest)
           : Promise.reject(new Error(`the task ${task.kind} was not sent in the section`)),
     });
@@ -73,7 +73,7 @@ export class BackupNodes implements AsyncDisposable {
     const key = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'pkcs8', format: 'pem' });
     const identity = await joinAt(`https://${this.#server.apiAddress}`, { nodeName, token, privateKey: String(key) });
     const agent = new TaskAgent(identity, this.#server, {
-      requireReadable: async () => undefined,
+      snapshotSources: async () => [],
       run: async (task, { progress, signal }) => await this.#run?.(nodeName, task, signal, progress),
     });
     this.#agents.set(nodeName, agent);
@@ -166,7 +166,7 @@ export class BackupNodes implements AsyncDisposable {
         restic: { world: realWorld, temporaryDirectory: join(dataDir, 'temporary') },
         runningPods: () => this.running,
         removeTree: (path) => rm(path, { recursive: true }),
-        mountsBelow: async () => [],
+        mounts: async () => [],
         sync: done,
         applyQuota: done,
       });

@@ -3,15 +3,9 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile, rename, rm, stat, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import {
-  awaitsRestore,
-  type Deployment,
-  hostDirectoriesAnnotation,
-  lastHostBackupOf,
-  type PersistentVolumeClaim,
-  type Pod,
-  patchForRestore,
-} from '@berth/api';
+import type { Deployment, PersistentVolumeClaim, Pod } from '@berth/api';
+import { awaitsRestore, hostDirectoriesAnnotation, lastHostBackupOf } from '@berth/api/backup';
+import { patchForRestore } from '@berth/client';
 import { eventually, until } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -125,19 +119,24 @@ test('a backup stores a shared directory once, between the hooks of all its pods
   nodes.running.push({ pod, containers: new Map([['c', 'id']]) });
   const exitCode = await create(admin, terminal, realWorld, 'all', { target: 'default', wait: true, verify: true });
   nodes.running.pop();
-  const omitted = [`Not backed up: ${pathIn('media')} (deployment/web in shop)`];
+  const omitted = `${pathIn('media')} (deployment/web in shop) is not backed up: no claim lists it`;
   const said = output();
-  expect(said).toContain(`the keys and the directory ${data} (3`);
-  expect([exitCode, said.match(/^Not backed up.*/gm)]).toEqual([0, omitted]);
+  expect(said).toContain(`the keys and ${data} (3`);
+  expect([exitCode, said]).toEqual([1, expect.stringContaining(omitted)]);
   const { metadata } = await admin.json<PersistentVolumeClaim>({ path: claimPath(web) });
   expect(Number(metadata.annotations?.['berth.dev/last-backup-bytes'])).toBeLessThan(2 ** 20);
   await rm(join(data, 'dump'));
-  expect(await verify(admin, terminal, 'all', shop)).toBe(0);
+  expect(await verify(admin, terminal, 'all', shop)).toBe(1);
   expect(output().match(/✓ (?:claim|directory) .*/g)).toEqual([expect.stringContaining(`directory ${data} of shop`)]);
   await listVolumes({ client: admin, terminal, world: realWorld }, { namespace: 'shop' });
   const listed = output();
   expect(listed).toMatch(/web-node-5 .* no data \(pins a service\)[\s\S]*my data +old-node +\w+ ago/);
-  expect(listed.match(/^Not backed up.*/gm)).toEqual(omitted);
+  expect(listed).toContain(omitted);
+  const [, key = '', value] = /the annotation (\S+): '(.*)'/.exec(said) ?? [];
+  await patchForRestore(admin, '/apis/apps/v1/namespaces/shop/deployments/web', {
+    metadata: { annotations: { [key]: value } },
+  });
+  expect(await backUp('whole'), output()).toBe(0);
   await writeFile(join(data, 'orders'), 'later');
 });
 
@@ -153,15 +152,19 @@ test('a namespace whose pods may not mount the directory can neither back it up 
 
 test('an agent that ignores host directories never has them reported as stored or restored', async () => {
   isAgentOld = true;
-  await expectRefusals('old', 'host directories need release 0.4.0').finally(() => {
+  await expectRefusals('old', 'its result does not include all host directories').finally(() => {
     isAgentOld = false;
   });
 });
 
-test('no link in the path is followed', async () => {
+test('no link is followed that a pod can have made', async () => {
+  const spec = podSpec(servers.directory);
+  const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { namespace: 'other', name: 'files' }, spec };
+  nodes.running.push({ pod, containers: new Map() });
   await rename(pathIn('project'), pathIn('elsewhere'));
   await symlink('elsewhere', pathIn('project'));
   await expectRefusals('linked', `${pathIn('project')} is a symbolic link`);
+  nodes.running.pop();
   await rm(pathIn('project'));
   await rename(pathIn('elsewhere'), pathIn('project'));
   expect(await readdir(pathIn('project'))).toEqual(['my data']);
@@ -175,7 +178,7 @@ test('a restore needs pods without its claims stopped, and then keeps the previo
     status: { phase: 'Running', containerStatuses: [container] },
   });
   expect([await restore({ replace: true }), await orders()]).toEqual([1, 'later']);
-  expect(output()).toContain(`pod shop/other also mounts the directory ${data}`);
+  expect(output()).toContain(`pod shop/other also mounts ${data}`);
   await admin.json({ method: 'DELETE', path: `${pods}/other`, query: { gracePeriodSeconds: 0 } });
   const exitCode = await restore({ replace: true });
   const said = output();
@@ -196,7 +199,7 @@ test('a restore needs pods without its claims stopped, and then keeps the previo
 
 test('--into and --as restore beside the source, and the pods of a copy mount their own directory', async () => {
   await writeFile(join(data, 'orders'), 'later');
-  expect(await restore({ into: 'trial', wait: false })).toBe(0);
+  expect(await restore({ into: 'trial', isolate: false, wait: false })).toBe(0);
   expect(output().match(/(?<=Warning: the host path )\S+/g)).toEqual([pathIn('media')]);
   await fill('old-node', 'trial', web);
   expect(await restore({ claim: web, as: 'old', wait: false }), output()).toBe(0);
@@ -208,6 +211,10 @@ test('--into and --as restore beside the source, and the pods of a copy mount th
   ]);
   const copy = await admin.json<Deployment>({ path: '/apis/apps/v1/namespaces/trial/deployments/web' });
   expect(copy.spec.template.spec?.volumes?.[0]?.hostPath?.path).toBe(`${data}.copy-trial`);
+  expect(copy.spec.template.spec?.containers[0]?.volumeMounts?.map(({ readOnly }) => readOnly)).toEqual([
+    undefined,
+    true,
+  ]);
 });
 
 test('without --replace, a missing claim does not bring back a directory that an existing one shares', async () => {
@@ -225,7 +232,10 @@ test('without --replace, a missing claim does not bring back a directory that an
 
 test('a restored cluster creates the lost directory and its parent on another node, with the first of its claims', async () => {
   await rm(pathIn('project'), { recursive: true });
-  expect([await backUp('missing'), output()]).toEqual([1, expect.stringContaining(`${data} is missing: restore it`)]);
+  expect([await backUp('missing'), output()]).toEqual([
+    1,
+    expect.stringContaining(`${data} (deployment/web in shop) is not backed up: it is missing`),
+  ]);
   await servers.stop('s1');
   await nodes.stopAgent('old-node');
   await restoreCluster(terminal, realWorld, 'all', {

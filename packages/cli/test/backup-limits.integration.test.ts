@@ -2,13 +2,14 @@
 
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type Backup, type BackupContents, patchForRestore, type Restore, type StoredBackup } from '@berth/api';
+import type { Backup, BackupContents, StoredBackup } from '@berth/api/backup';
+import { patchForRestore } from '@berth/client';
 import { eventually, until } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { storedPath, verify } from '../src/backup/backups.ts';
 import { restoreNamespace } from '../src/backup/namespace-restore.ts';
-import { setTarget } from '../src/backup/targets.ts';
+import { limitTarget, setTarget } from '../src/backup/targets.ts';
 import type { ApiClient } from '../src/client/api-client.ts';
 import { BackupNodes, run } from './backup-fixture.ts';
 import { useCheapTarget } from './cheap-restic-keys.ts';
@@ -59,25 +60,13 @@ afterAll(async () => {
   await servers[Symbol.asyncDispose]();
 });
 
-test('files that have outgrown their claim are backed up, and are restored once the claim is expanded', async () => {
-  await nodes.claimWithData(admin, 'default', 'data', 'x'.repeat(3 * 2 ** 20), '1Mi');
-  const refusal = /does not fit: .* raise spec.resources.requests.storage/;
-  expect(await backUp('one', { verify: true })).toMatchObject({
-    phase: 'Completed',
-    warning: expect.stringMatching(refusal),
-  });
-  await restoreNamespace(admin, terminal, realWorld, 'one', {
-    ...flags,
-    claim: 'data',
-    replace: true,
-    yes: true,
-    wait: false,
-  });
-  const restore = async () => (await admin.json<{ items: Restore[] }>({ path: `${group}/restores` })).items[0]?.status;
-  await until(async () => refusal.test((await restore())?.message ?? ''), 100);
-  await patchForRestore(admin, `${claims}/data`, { spec: { resources: { requests: { storage: '4Mi' } } } });
-  const again = { ...flags, claim: 'data', replace: true, yes: true, wait: true };
-  expect(await restoreNamespace(admin, terminal, realWorld, 'one', again)).toBe(0);
+test('files that have outgrown their claim are backed up, verified and restored', async () => {
+  const rows = 'x'.repeat(3 * 2 ** 20);
+  await nodes.claimWithData(admin, 'default', 'data', rows, '1Mi');
+  expect(await backUp('one', { verify: true })).toMatchObject({ phase: 'Completed', verifiedAt: expect.any(String) });
+  const replace = { ...flags, claim: 'data', replace: true, yes: true, wait: true };
+  expect(await restoreNamespace(admin, terminal, realWorld, 'one', replace)).toBe(0);
+  expect(await readFile(join(await nodes.directoryOf(admin, 'default', 'data'), 'rows'), 'utf8')).toBe(rows);
 });
 
 test('a backup of a restored claim that has had no pod is partial, and names the backup with its data', async () => {
@@ -122,16 +111,19 @@ test('in the format of 0.2.0, that backup is not valid, and its restore does not
   expect(idle?.metadata.annotations).not.toHaveProperty(['berth.dev/restore-from']);
 });
 
-test('a schedule rotates at the limit of the target, at which other backups are refused', async () => {
-  await patchForRestore(admin, '/apis/berth.dev/v1/backuptargets/default', { spec: { namespaceBackupsMax: 2 } });
-  const spec = { schedule: '@daily', suspend: true, keep: { last: 3 } };
-  await post(`${group}/backupschedules`, { metadata: { name: 'often' }, spec });
+test('a schedule deletes nothing that it keeps at the limit of the target, at which other backups are refused', async () => {
+  await limitTarget(admin, terminal, 'default', 2);
+  const spec = { schedule: '@yearly', keep: { last: 2, daily: 2 } };
+  const schedule = (changes: object) =>
+    post(`${group}/backupschedules`, { metadata: { name: 'often' }, spec: { ...spec, ...changes } });
+  await expect(schedule({})).rejects.toThrow(/keeps up to 3 backups.*berth backup target limit 6/);
+  await schedule({ keep: { last: 2, daily: 1 } });
   await backUp('first', { schedule: 'often' });
   expect(await backUp('second', { schedule: 'often' })).toMatchObject({
     phase: 'Completed',
-    message: expect.stringContaining("removed 1 of the schedule's backups early"),
+    warning: expect.stringContaining('has 3 backups in the target, and its limit is 2'),
   });
   expect((await backUp('manual', { schedule: 'unknown' }))?.message).toContain('its limit is 2');
   const { items } = await admin.json<{ items: StoredBackup[] }>({ path: storedPath('default') });
-  expect(items.map(({ name }) => name).toSorted()).toEqual(['second', 'two']);
+  expect(items.map(({ name }) => name).toSorted()).toEqual(['first', 'second', 'two']);
 });

@@ -1,4 +1,4 @@
-import type { Backup, StoredBackup } from '@berth/api';
+import type { Backup, StoredBackup } from '@berth/api/backup';
 import { expect, test } from 'vitest';
 import { list, printBackups } from '../src/backup/backups.ts';
 import { recordingTerminal } from './cluster-fixture.ts';

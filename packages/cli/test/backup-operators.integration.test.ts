@@ -2,8 +2,8 @@
 
 import { appendFile, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type ComparedObject, type Namespace, networkSettingsKey, type StoredBackup } from '@berth/api';
-import { isSealed } from '@berth/api/internal';
+import { isSealed, type Namespace } from '@berth/api';
+import type { ComparedObject, StoredBackup } from '@berth/api/backup';
 import { eventually } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -74,16 +74,18 @@ test('a team gets the status and the managers of its backup back', async () => {
 
 test('a copy has status and owners, but what refers to the source only on request', async () => {
   const copy = new OperatorNamespace(admin, 'copy');
-  expect(await restored(admin, { into: 'copy' })).toMatch(
+  expect(await restored(admin, { into: 'copy', isolate: false })).toMatch(
     /Left out: database.example.com\/sync .*spec.targetNamespace.*exit 0/s,
   );
   expect(await statusIn(copy)).toEqual({ primary: 'db-2' });
   expect((await copy.read(copy.secret)).metadata.ownerReferences).toEqual(await copy.owners());
   await expect(copy.read(`${copy.databases}/sync`)).rejects.toThrow('not found');
-  expect(await restored(admin, { into: 'copy', includeSourceReferences: true })).toContain('sync created again');
+  expect(await restored(admin, { into: 'copy', isolate: false, includeSourceReferences: true })).toContain(
+    'sync created again',
+  );
 });
 
-test('an isolated copy is sealed before its first workload, and has no active schedule, and nothing that reaches out', async () => {
+test('a copy is sealed before its first workload, and has no active schedule, and nothing that reaches out', async () => {
   const at = (group: string, namespace: string, plural: string) => `${group}/v1/namespaces/${namespace}/${plural}`;
   const post = (path: string, body: object) => admin.json({ method: 'POST', path, body });
   const items = async (group: string, plural: string, namespace = 'trial') =>
@@ -117,50 +119,23 @@ test('an isolated copy is sealed before its first workload, and has no active sc
   const copy = (flags: Partial<NamespaceRestoreFlags>) =>
     restored(admin, { namespace: 'mail', into: 'trial', ...flags }, 'mail');
 
-  await expect(copy({ yes: false })).rejects.toThrow('nothing was changed');
-  expect(terminal.take().out.join('\n')).toMatch(/web will run 1 pod.*bills will run on the schedule.*--isolate/s);
+  await expect(copy({ yes: false, isolate: false })).rejects.toThrow('nothing was changed');
+  expect(terminal.take().out.join('\n')).toMatch(/web will run 1 pod.*bills will run on the schedule.*--no-isolate/s);
   await expect(copy({ isolate: true, into: 'mail' })).rejects.toThrow('--isolate is for a copy');
   await expect(copy({ isolate: true, into: 'default' })).rejects.toThrow('a system namespace cannot be sealed');
 
-  // With an earlier agent, one policy takes the place of the seal.
-  await post('/api/v1/nodes', { metadata: { name: 'old', annotations: { 'berth.dev/version': '0.5.0' } } });
-  await post(at(networking, 'default', 'networkpolicies'), { metadata, spec: { podSelector: {}, egress: [{}] } });
-  await expect(copy({ isolate: true, into: 'default' })).rejects.toThrow('NetworkPolicy web could allow');
-  const settingsPath = `${at('/api', 'kube-system', 'configmaps')}/${networkSettingsKey.split('/')[1]}`;
-  const setMode = (policies: string) =>
-    admin.json({
-      method: 'PATCH',
-      path: settingsPath,
-      contentType: 'application/merge-patch+json',
-      body: { data: { policies } },
-    });
-  await setMode('audit');
-  await expect(copy({ isolate: true })).rejects.toThrow('policies=enforce');
-  await setMode('enforce');
-  expect(await copy({ isolate: true, into: 'earlier' })).toMatch(/can still look up DNS names.*exit 0/s);
-  const own = [{ podSelector: {} }];
-  expect((await items(networking, 'networkpolicies', 'earlier')).map(({ spec }) => spec)).toEqual([
-    { podSelector: {}, policyTypes: ['Ingress', 'Egress'], ingress: [{ from: own }], egress: [{ to: own }] },
-  ]);
   const namespaceOf = (name: string) => admin.json<Namespace>({ path: `/api/v1/namespaces/${name}` });
-  expect(isSealed(await namespaceOf('earlier'))).toBe(false);
-  await admin.json({ method: 'DELETE', path: '/api/v1/nodes/old' });
-  expect(await copy({ into: 'earlier', replace: true })).toContain('exit 0');
-  expect(isSealed(await namespaceOf('earlier'))).toBe(true);
-
   const seal = (client: ApiClient, name: string) => client.json({ method: 'POST', path: `/berth/v1/seals/${name}` });
   await post(at('/api', 'mail', 'pods'), { metadata, spec: { containers } });
   await expect(seal(admin, 'mail')).rejects.toThrow('it has pods');
   await expect(seal(team, 'mail')).rejects.toThrow('cannot create resource "networkpolicies"');
 
-  expect(await copy({ isolate: true })).toMatch(
-    /Left out: deployment.apps\/host: .*hostNetwork.*bills will be suspended.*exit 0/s,
-  );
+  expect(await copy({})).toMatch(/Left out: deployment.apps\/host: .*hostNetwork.*bills will be suspended.*exit 0/s);
   const [sealed, [service]] = [await namespaceOf('trial'), await items('/api', 'services')];
   expect(isSealed(sealed)).toBe(true);
   expect(Number(sealed.metadata.resourceVersion)).toBeLessThan(Number(service?.metadata['resourceVersion']));
-  // A repeated restore keeps the isolation without the flag.
-  expect(await copy({ replace: true })).toContain('exit 0');
+  // A repeated restore cannot end the isolation.
+  expect(await copy({ replace: true, isolate: false })).toContain('exit 0');
   expect(await items(networking, 'networkpolicies')).toEqual([]);
   expect(await items(batch, 'cronjobs')).toMatchObject([{ spec: { suspend: true } }]);
   expect(await items('/api', 'services')).toMatchObject([{ spec: { type: 'ClusterIP' } }]);
@@ -186,7 +161,7 @@ test('a team cannot move a status into another namespace, or read that of anothe
   const request = { method: 'POST', path: other.databases, query, body } as const;
   await expect(both.json(request)).rejects.toThrow('"databases/status" in other');
   await expect(stranger.json(request)).rejects.toThrow('storedbackups/restore');
-  expect(await restored(both, { into: 'other' })).toMatch(
+  expect(await restored(both, { into: 'other', isolate: false })).toMatch(
     /Warning: database.example.com\/db does not get its status.*exit 0/s,
   );
   expect([await statusIn(other), (await other.read(other.secret)).metadata.ownerReferences]).toEqual([

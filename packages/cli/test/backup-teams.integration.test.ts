@@ -3,19 +3,16 @@
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import {
-  type Backup,
-  type BackupContents,
-  type HealthResponse,
   isNodeReady,
   localVolumeLocation,
   type Node,
   type PersistentVolume,
   type PersistentVolumeClaim,
-  patchForRestore,
   type ReplicaSet,
-  type Restore,
-  restoresPath,
 } from '@berth/api';
+import type { Backup, BackupContents, Restore } from '@berth/api/backup';
+import type { HealthResponse } from '@berth/api/health';
+import { patchForRestore, restoresPath } from '@berth/client';
 import { eventually, until } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -25,7 +22,7 @@ import { restoreNamespace } from '../src/backup/namespace-restore.ts';
 import { setTarget } from '../src/backup/targets.ts';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
-import { BackupNodes } from './backup-fixture.ts';
+import { BackupNodes, run } from './backup-fixture.ts';
 import { useCheapTarget } from './cheap-restic-keys.ts';
 import { recordingTerminal } from './cluster-fixture.ts';
 import { EmbeddedServers } from './embedded-servers.ts';
@@ -104,7 +101,12 @@ test('the backup then replaces its interim snapshot, and verifies itself', async
     volumes: [{ state: 'Verified', bytes: 4 }],
   });
   expect(await admin.json({ path: storedPath(undefined) })).toMatchObject({ items: [{ isComplete: true }] });
-  expect(await readdir(pathIn('target/cluster/snapshots'))).toHaveLength(1);
+  const access = ['--no-cache', '-r', pathIn('target/cluster'), '-p', pathIn('password')];
+  const snapshots: readonly { tags: string[] }[] = JSON.parse(
+    (await run('restic', [...access, 'snapshots', '--json'])).stdout,
+  );
+  const subjects = snapshots.map(({ tags }) => tags.find((tag) => /^(?:backup|owner)=/.test(tag)));
+  expect(subjects.toSorted()).toEqual(['backup=slow', 'owner=1']);
   await until(async () => (await readdir(pathIn('s1/backup-temporary'))).length === 0);
 });
 
@@ -157,7 +159,10 @@ test('a backup that is not consistent fails, and its restore works with a warnin
   await list(admin, terminal, flags);
   expect(output()).toMatch(/^live .* PartiallyFailed .*not consistent/m);
   const { problems } = await admin.json<HealthResponse>({ path: '/berth/v1/health', query: { namespace: 'busy' } });
-  expect(problems.map(({ code }) => code).filter((code) => code.startsWith('Backup'))).toEqual(['BackupInconsistent']);
+  expect(problems.map(({ code }) => code).filter((code) => code.startsWith('Backup'))).toEqual([
+    'BackupInconsistent',
+    'BackupMissing',
+  ]);
   await restoreNamespace(admin, terminal, realWorld, 'live', {
     ...flags,
     claim: 'data',
@@ -258,7 +263,9 @@ test('the stable revision in a copy names the images of the copy, or keeps its w
   }
   const flags = { ...blogFlags, namespace: 'site' };
   await create(admin, terminal, realWorld, 'released', flags);
-  expect(await restoreNamespace(admin, terminal, realWorld, 'released', { ...flags, into: 'stage' })).toBe(0);
+  expect(
+    await restoreNamespace(admin, terminal, realWorld, 'released', { ...flags, into: 'stage', isolate: false }),
+  ).toBe(0);
   expect(output()).toMatch(/Left out: deployment.apps\/worker .* its stable revision refers/);
   const images = (await sets('stage')).map(({ spec }) => spec.template?.spec?.containers[0]?.image);
   expect(images.sort()).toEqual(['berth.local/stage/web:1', 'berth.local/stage/web:2']);

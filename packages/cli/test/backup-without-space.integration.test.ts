@@ -8,13 +8,15 @@ import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import type { Pod } from '@berth/api';
 import { type CopiedVolume, Repository } from '@berth/restic';
-import { temporaryDirectory, until } from '@berth/testing';
+import { eventually, temporaryDirectory, until } from '@berth/testing';
 import { realWorld, VirtualWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type TestPod, testCaptures, testSpace } from '../../../test/support/node-agent/capture-fixture.ts';
+import { hostDirectory } from '../../../test/support/node-agent/host-directory.ts';
 import { mountLoopDisk } from '../../../test/support/node-agent/loop-disk.ts';
 import { VolumeTasks } from '../../node-agent/src/backup/volume-tasks.ts';
 import { HostCommands } from '../../node-agent/src/host/host-commands.ts';
+import { hostView } from '../../node-agent/src/volume/capture/host-view.ts';
 import { PodDirectories } from '../../node-agent/src/volume/pod-directories.ts';
 import { run } from './backup-fixture.ts';
 import { useCheapKeys } from './cheap-restic-keys.ts';
@@ -45,7 +47,7 @@ function tasksFor(pods: readonly TestPod[]): VolumeTasks {
   const done = async (): Promise<void> => undefined;
   return new VolumeTasks({
     commands: new HostCommands(undefined),
-    mountsBelow: async () => [],
+    mounts: async () => [],
     space: testSpace(dataDir),
     captures: testCaptures(dataDir, () => pods, { world }),
     directories: new PodDirectories({ root: '', dataDir, runtimeDir: dataDir }),
@@ -81,22 +83,41 @@ test.each([
   expect(existsSync(inVolume('resumed'))).toBe(true);
 });
 
-test('a host directory that is too large for a capture is read in place, and marked as not consistent', async () => {
+test('a host directory that is too large for a capture is read in place, and is consistent unless it changes', async () => {
   const path = join(dataDir, 'library');
-  await run('sh', ['-ec', 'mkdir -p "$0" "$1"; cd "$1"; fallocate -l 20M large; echo photos >index', inVolume(), path]);
+  const files = 'fallocate -l 20M large; echo photos >index; mkdir cache; echo a >cache/a';
+  await run('sh', ['-ec', `rm -rf "$0"; mkdir -p "$0" "$1"; cd "$1"; ${files}`, inVolume(), path]);
+  const hostRules = { written: [], excluded: [`${path}/cache`], targets: [] };
+  const task = { ...backupTask(), hostRules, volumes: [{ claim: 'data', directory: 'data', hostPaths: [path] }] };
+  const backUpWriting = async (name: string) => {
+    const progress = (text: string) => text === 'copying' && appendFileSync(join(path, name), 'more');
+    return ((await tasksFor([]).run(task, { signal, progress })) as [CopiedVolume])[0];
+  };
+  const copy = await backUpWriting('index');
+  const snapshot = copy.hostDirectories?.[0]?.snapshot ?? '';
+  expect(await repository.read(snapshot, '/files/index')).toBe('photos\n');
+  expect(await repository.list(snapshot, '/files/cache', 9)).toHaveLength(1);
+  expect(copy).toMatchObject({ isConsistent: false, inconsistency: expect.stringContaining(`files in ${path}`) });
+  // The times of recent changes prove nothing.
+  await eventually(async () => expect((await backUpWriting('cache/a')).isConsistent).toBe(true));
+});
+
+test('without a capture, restic reads a single file itself', async () => {
+  const path = join(dataDir, "large 'file'");
+  await run('sh', ['-ec', 'fallocate -l 20M "$0"', path]);
   const task = { ...backupTask(), volumes: [{ claim: 'data', directory: 'data', hostPaths: [path] }] };
   const [copy] = (await tasksFor([]).run(task, { signal, progress: () => undefined })) as [CopiedVolume];
-  const index = await repository.read(copy.hostDirectories?.[0]?.snapshot ?? '', '/files/index');
-  expect([copy.isConsistent, index]).toEqual([false, 'photos\n']);
+  expect(copy).toMatchObject({ isConsistent: false, hostDirectories: [{ bytes: 20 * 2 ** 20, isFile: true }] });
 });
 
 test('a link that appears after the check of a host directory stops the capture and restic', async () => {
   const link = join(dataDir, 'link');
   await run('sh', ['-ec', 'mkdir "$0-target"; ln -s "$0-target" "$0"', link]);
-  const host = { paths: [link], isUser: () => false };
+  const host = { sources: [hostDirectory(link)], isUser: () => false };
   await using capture = await testCaptures(dataDir, () => []).take({ directories: [], host, pauseSeconds: 0, signal });
   expect(capture).toMatchObject({ method: 'Live', consistency: { reason: expect.stringContaining('symbolic link') } });
-  await expect(repository.backup(link, { tags: [], untrustedAs: 'files' })).rejects.toThrow('symbolic link');
+  const view = { name: 'files', script: hostView(hostDirectory(link)) };
+  await expect(repository.backup(link, { tags: [], view })).rejects.toThrow('symbolic link');
   await expect(repository.restoreUntrusted('latest', link, () => undefined)).rejects.toThrow('symbolic link');
 });
 

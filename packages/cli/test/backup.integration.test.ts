@@ -3,17 +3,10 @@
 import { existsSync } from 'node:fs';
 import { chmod, mkdir, readFile, rename, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import {
-  type Backup,
-  findObject,
-  type HealthResponse,
-  lastBackupOf,
-  type PersistentVolumeClaim,
-  type Pod,
-  patchForRestore,
-  type Secret,
-  type StoredBackup,
-} from '@berth/api';
+import type { PersistentVolumeClaim, Pod, Secret } from '@berth/api';
+import { type Backup, lastBackupOf, type StoredBackup } from '@berth/api/backup';
+import type { HealthResponse } from '@berth/api/health';
+import { findObject, patchForRestore } from '@berth/client';
 import { OpenedTarget } from '@berth/control-plane';
 import { eventually, until } from '@berth/testing';
 import { realWorld } from '@berth/world';
@@ -21,7 +14,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { create, schedule, storedPath, verify } from '../src/backup/backups.ts';
 import { restoreCluster } from '../src/backup/cluster-restore.ts';
 import { type NamespaceRestoreFlags, restoreNamespace } from '../src/backup/namespace-restore.ts';
-import { setTarget } from '../src/backup/targets.ts';
+import { enableTarget, setTarget } from '../src/backup/targets.ts';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { BackupNodes, filesIn, run } from './backup-fixture.ts';
@@ -54,7 +47,10 @@ const output = (): string => Object.values(terminal.take()).flat().join('\n');
 
 async function backupProblems(): Promise<readonly string[]> {
   const { problems } = await admin.json<HealthResponse>({ path: '/berth/v1/health' });
-  return problems.filter(({ code }) => code.startsWith('Backup')).map(({ code, message }) => `${code}: ${message}`);
+  // The target is on the disk of the volumes.
+  return problems
+    .filter(({ code }) => code.startsWith('Backup') && code !== 'BackupMissing')
+    .map(({ code, message }) => `${code}: ${message}`);
 }
 
 async function startServer(name: string): Promise<void> {
@@ -368,4 +364,13 @@ test('the whole cluster is restored under another name, and its claims are fille
   await expectOneNode('idle', 'new-node');
   expect(await create(admin, terminal, realWorld, 'rehearsal', cluster)).toBe(1);
   expect(output()).toContain('the backup target default is read-only');
+  await patchForRestore(admin, '/apis/berth.dev/v1/backuptargets/default', { spec: { readOnly: null } });
+  expect([await create(admin, terminal, realWorld, 'early', cluster), output()]).toEqual([
+    1,
+    expect.stringContaining('belongs to another cluster'),
+  ]);
+  await enableTarget(admin, terminal, 'default');
+  // The claim `copy` has not been filled yet, so this backup is incomplete.
+  await create(admin, terminal, realWorld, 'own', { ...cluster, namespace: 'bank' });
+  expect(output()).toContain('stored the objects and 1 volume');
 });

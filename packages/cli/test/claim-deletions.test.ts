@@ -1,7 +1,7 @@
+import { keptDataLookupMs, keptDeletionsInTime } from '@berth/client';
 import { FakeWorld } from '@berth/testing';
 import { expect, test } from 'vitest';
 import type { ApiRequest } from '../src/client/api-client.ts';
-import { keptDataLookupMs, keptDeletionsInTime } from '../src/restore/claim-deletions.ts';
 
 test('one deadline ends all lookups of deleted data, and their request', async () => {
   const world = new FakeWorld();

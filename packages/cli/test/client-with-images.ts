@@ -1,4 +1,5 @@
-import { ApiFailure, type ImageInspection, type InspectedImage } from '@berth/api';
+import type { ImageInspection, InspectedImage } from '@berth/api';
+import { ApiFailure } from '@berth/api/basics';
 import { ApiClient, type ApiRequest } from '../src/client/api-client.ts';
 import type { ClusterAccess } from '../src/client/kubeconfig.ts';
 
@@ -15,8 +16,12 @@ export class ClientWithImages extends ApiClient {
   nodes: Readonly<Record<string, NodeWithImages>> = { n1: { state: 'ready' } };
   /** Of every node. By default, they are other machines. */
   address = '192.0.2.1';
+  /** Of every agent. Without it, a deploy assumes an earlier release. */
+  version: string | undefined;
   /** The images that no registry has. */
   readonly unpublished: Set<string> = new Set();
+  /** The images that their registry serves only with a login. */
+  closed: RegExp | undefined;
 
   /** The paths of the LoadedImages that exist. */
   readonly records: Set<string> = new Set();
@@ -42,7 +47,7 @@ export class ClientWithImages extends ApiClient {
 
   override async text(wanted: ApiRequest): Promise<string> {
     if (wanted.path.endsWith('/nodeimages')) {
-      const common = { address: this.address, schedulable: true, architecture: 'amd64' };
+      const common = { address: this.address, schedulable: true, architecture: 'amd64', version: this.version };
       const nodes = Object.entries(this.nodes);
       return JSON.stringify({
         items: nodes.map(([name, { state }]) => ({ name, ready: state !== 'not ready', ...common })),
@@ -63,7 +68,9 @@ export class ClientWithImages extends ApiClient {
     if (pull !== 'never') {
       if (state === 'offline') throw new ApiFailure(400, 'BadRequest', 'no route to host');
       if (this.unpublished.has(name)) throw new ApiFailure(400, 'BadRequest', 'manifest unknown');
-      present?.add(name);
+      if (this.closed?.test(name) && inspection.pullSecrets.length === 0)
+        throw new ApiFailure(400, 'BadRequest', 'denied');
+      if (pull !== 'resolve') present?.add(name);
     }
     return JSON.stringify(this.images.get(name) ?? { id: name, digests: [], volumes: [] });
   }

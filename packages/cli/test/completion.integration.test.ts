@@ -47,7 +47,7 @@ test.each([
   ['_', ''],
   ['dev s', 'status start'],
   ['help sc', 'scale'],
-  ['backup target ', 'set enable help'],
+  ['backup target ', 'set enable limit help'],
   ['completion ', 'bash zsh fish'],
   ['completion bash ', ''],
   ['get pods --all', '--all-namespaces'],

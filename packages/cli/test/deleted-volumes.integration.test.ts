@@ -1,12 +1,14 @@
 import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { parseArgs } from 'node:util';
-import type { HealthProblem, NodeMaintenance, PersistentVolume, PersistentVolumeClaim } from '@berth/api';
+import type { PersistentVolume, PersistentVolumeClaim } from '@berth/api';
+import type { HealthProblem } from '@berth/api/health';
+import type { NodeMaintenance } from '@berth/api/maintenance';
+import { keptDeletion, presentRevision } from '@berth/client';
 import { realWorld as world } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
-import { keptDeletion, presentRevision } from '../src/restore/claim-deletions.ts';
 import { restore } from '../src/restore/restore.ts';
 import { removeStack } from '../src/stack/stack-removal.ts';
 import { eraseDirectory } from '../src/volume/volume-erasure.ts';

@@ -10,7 +10,7 @@ const [own, other] = ['00421c4b-f5a1-4539-a9f6-f4f198c2625a', '96eab256-7dd3-4c4
 /** The claim shop/data has a volume, and node n1 has an orphan that a claim of that name has used. */
 function clusterWith(directory: string, volumeName: string) {
   const claim = { metadata: { namespace: 'shop', name: 'data', uid: own }, spec: { volumeName } };
-  const node = { metadata: { name: 'n1', annotations: { [buildVersionAnnotation]: '0.3.0' } } };
+  const node = { metadata: { name: 'n1', annotations: { [buildVersionAnnotation]: '0.6.0' } } };
   const volumeAt = (volumeHandle: string) => ({
     metadata: { name: volumeName },
     spec: { csi: { driver: localVolumeDriver, volumeHandle, volumeAttributes: { node: 'n1' } } },

@@ -5,11 +5,12 @@ import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { resources } from '@berth/api';
 import { parseManifests } from '@berth/client';
-import { objectsIn, type ProjectFiles } from '@berth/compose';
-import { loadForks } from '@berth/rehearsal';
+import type { ProjectFiles } from '@berth/compose';
+import { loadForks } from '@berth/fork';
+import { objectsIn } from '@berth/stack';
 import { expect, test } from 'vitest';
 import { convert, convertFiles } from '../../../test/support/compose/converted.ts';
-import { applyAll, stateOf, writesAtRest } from '../../../test/support/rehearsal/forked-state.ts';
+import { applyAll, stateOf, writesAtRest } from '../../../test/support/fork/forked-state.ts';
 import { loadManifests } from '../src/client/manifest-files.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));

@@ -60,6 +60,6 @@ export function statusOf(pod: Pod, state: PodState, idOf: (image: string) => str
       status: type === 'PodScheduled' ? 'True' : status,
       lastTransitionTime: '2026-01-01T00:00:00Z',
     })),
-    containerStatuses: containers,
+    containerStatuses: containers.map((each) => ({ ...each, containerID: `fake://${each.name}` })),
   };
 }

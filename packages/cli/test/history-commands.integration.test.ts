@@ -206,7 +206,7 @@ test('a Secret shows which keys differ, not what is in them', async () => {
   );
   expect(out).toContain('-  password: "*** (before)"');
   const line = (await historyOutput(['secret/key'])).out[1];
-  expect(line).toContain('data.password (4 characters) → (8 characters)');
+  expect(line).toContain('data.password (3 bytes) → (5 bytes)');
   expect([...out, line].join()).not.toMatch(/b2xk|bmV3ZXI/);
 });
 

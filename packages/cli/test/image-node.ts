@@ -1,10 +1,9 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { createServer } from 'node:http';
-import { imageSection } from '@berth/api';
+import { imageSection } from '@berth/api/images';
 import { realWorld as world } from '@berth/world';
 import { ScriptedAgent } from '../../../test/support/control-plane/scripted-agent.ts';
 import { ImageStore } from '../../../test/support/node-agent/image-store.ts';
-import { EarlierServerState } from '../../node-agent/src/earlier-releases/earlier-servers.ts';
 import { joinAt } from '../../node-agent/src/identity/join-cluster.ts';
 import { ImageAllowance } from '../../node-agent/src/image/image-allowance.ts';
 import { serveImages } from '../../node-agent/src/image/image-endpoints.ts';
@@ -33,7 +32,6 @@ export async function joinImageNode(
   const stack = new DisposableStack();
   let agent = stack.use(new ScriptedAgent(gateway, nodeName, identity));
   const engine = new ImageStore();
-  const state = new EarlierServerState((name, content) => sections.set(name, content));
   const sections = new NodeSections({
     reports: {
       sectionApplied: (value) => agent.send({ $case: 'sectionApplied', value }),
@@ -70,8 +68,8 @@ export async function joinImageNode(
   const tunnels = new TunnelHandler({ pages, identity: () => identity, find: ignore, world, log } as never);
   const greet = (): void => {
     agent.hello(
-      { opensStreams: true, features: { sections: [imageSection.name] } },
-      { metadata: { annotations: { 'berth.dev/version': '0.3.0' } } },
+      { features: { sections: [imageSection.name] } },
+      { metadata: { annotations: { 'berth.dev/version': '0.6.0' } } },
     );
     agent.keepAlive();
   };
@@ -87,8 +85,8 @@ export async function joinImageNode(
   stack.use(
     world.timers.every(10, () => {
       for (const { $case, value } of agent.received.splice(0)) {
-        if ($case === 'section') state.takeSection(value);
-        if ($case === 'openTunnel') tunnels.open(value, undefined as never);
+        if ($case === 'section') sections.set(value.name, value.content);
+        if ($case === 'openTunnel') tunnels.open(value);
       }
     }),
   );

@@ -51,8 +51,8 @@ export async function openKeepingNode({
   const tunnels = new TunnelHandler({ pages, identity: () => identity, find: () => undefined, world, log } as never);
   const capacity = { cpu: '4', memory: '8Gi', pods: '110' };
   agent.hello(
-    { opensStreams: true },
-    { metadata: { annotations: { 'berth.dev/version': '0.4.0' } }, status: { capacity, allocatable: capacity } },
+    {},
+    { metadata: { annotations: { 'berth.dev/version': '0.6.0' } }, status: { capacity, allocatable: capacity } },
   );
   agent.keepAlive();
   const stop = ({ metadata: { deletionTimestamp, name = '', namespace = '', uid = '' } }: Pod): void => {
@@ -64,7 +64,7 @@ export async function openKeepingNode({
       for (const { $case, value } of agent.received.splice(0)) {
         if ($case === 'volumes') disk.learn(value);
         if ($case === 'removeFolder') void volumes.remove(value);
-        if ($case === 'openTunnel') tunnels.open(value, agent.client);
+        if ($case === 'openTunnel') tunnels.open(value);
         if ($case === 'pod') stop(JSON.parse(String(value.pod)));
       }
     }),

@@ -3,13 +3,15 @@
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { type Backup, type Deployment, type HealthResponse, isBackupFinished } from '@berth/api';
+import type { Deployment } from '@berth/api';
+import { type Backup, isBackupFinished } from '@berth/api/backup';
+import type { HealthResponse } from '@berth/api/health';
 import { listLoadedImages } from '@berth/client';
 import { eventually, until } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { deployment } from '../../../test/support/fork/forked-state.ts';
 import { archiveOf, savedImage } from '../../../test/support/node-agent/image-store.ts';
-import { deployment } from '../../../test/support/rehearsal/forked-state.ts';
 import { storedPath } from '../src/backup/backups.ts';
 import { restoreNamespace } from '../src/backup/namespace-restore.ts';
 import { setTarget } from '../src/backup/targets.ts';

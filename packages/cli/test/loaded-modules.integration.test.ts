@@ -16,7 +16,7 @@ const onDemand = [
   ...['@peculiar', 'reflect-metadata', 'jose', 'yaml', 'ws', 'ajv', 'ssh2', 'protobufjs'].map(
     (name) => `/node_modules/${name}/`,
   ),
-  ...['/generated/csi/', '/generated/etcd/', '/etcd-store.ts', '/packages/rehearsal/', '/cli/src/commands/'],
+  ...['/generated/csi/', '/generated/etcd/', '/etcd-store.ts', '/packages/fork/', '/cli/src/commands/'],
   ...['/scheduler-worker.ts', '/body-worker.ts'],
 ];
 

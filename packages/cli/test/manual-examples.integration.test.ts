@@ -1,5 +1,5 @@
 import type { ApiObject } from '@berth/api';
-import { discover, pathOf } from '@berth/client';
+import { discover, pathOf } from '@berth/client/basics';
 import { messageOf } from '@berth/world';
 import { afterAll, expect, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { formatYaml } from '@berth/api';
+import { formatYaml } from '@berth/api/basics';
 import { afterAll, expect, test } from 'vitest';
 import { check, ingress, object } from './migration-fixture.ts';
 

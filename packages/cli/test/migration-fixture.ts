@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import type { ApiObject } from '@berth/api';
-import type { MigrationReport } from '@berth/rehearsal';
+import type { MigrationReport } from '@berth/fork';
 import { realWorld } from '@berth/world';
 import { type CheckFlags, checkRoutes } from '../src/migrate/migration-check.ts';
 import { recordingTerminal } from './cluster-fixture.ts';

@@ -1,5 +1,8 @@
-import { type Node, type NodeMaintenance, snapshotGroup } from '@berth/api';
-import { ApiFailure, deleteMaintenance, type JsonClient, maintenancesPath, startDrain } from '@berth/client';
+import type { JsonClient, Node } from '@berth/api';
+import { ApiFailure } from '@berth/api/basics';
+import type { NodeMaintenance } from '@berth/api/maintenance';
+import { snapshotGroup } from '@berth/api/volume-copy';
+import { deleteMaintenance, maintenancesPath, startDrain } from '@berth/client';
 import { eventually } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, expect, test } from 'vitest';
@@ -151,16 +154,16 @@ test('a cordon during a maintenance outlasts it', async () => {
   expect(await isCordoned()).toBe(true);
 });
 
-test('against a server without the kind, the error names a command that works', async () => {
+test('without the permission for maintenances, the error names a command that works', async () => {
   await nodeWithPod('e');
-  const earlier: JsonClient = {
+  const denied: JsonClient = {
     json: (request) =>
       request.path.startsWith(maintenancesPath)
-        ? Promise.reject(new ApiFailure(404, 'NotFound', ''))
+        ? Promise.reject(new ApiFailure(403, 'Forbidden', ''))
         : client.json(request),
   };
-  await expect(startDrain(earlier, 'e', { moveVolumes: false, unmanagedPods: 'Block' })).rejects.toThrow(
-    'Upgrade all servers, or run "berth node drain e"',
+  await expect(startDrain(denied, 'e', { moveVolumes: false, unmanagedPods: 'Block' })).rejects.toThrow(
+    'Ask an administrator for the permission, or run "berth node drain e"',
   );
 });
 

@@ -1,6 +1,11 @@
-import { buildVersionAnnotation, resources, type Stored } from '@berth/api';
+import {
+  buildVersionAnnotation,
+  type ConversionTask,
+  resources,
+  type StorageConversion,
+  type Stored,
+} from '@berth/api';
 import type { TaskReport } from '@berth/api/backup';
-import type { ConversionTask, StorageConversion } from '@berth/api/internal';
 import { afterAll, beforeEach, expect, test } from 'vitest';
 import { VirtualCluster } from '../../../test/support/commands/virtual-cluster.ts';
 import { conversionTaskSource } from '../../control-plane/src/storage-conversion/conversion-tasks.ts';

@@ -1,4 +1,5 @@
-import { type ApiObject, findObject, type Stored } from '@berth/api';
+import type { ApiObject, Stored } from '@berth/api';
+import { findObject } from '@berth/client';
 import { eventually, until } from '@berth/testing';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';

@@ -2,7 +2,7 @@
 
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { UsageHistoryResponse } from '@berth/api';
+import type { UsageHistoryResponse } from '@berth/api/health';
 import type { PlanResult } from '@berth/scenario';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ApiClient } from '../src/client/api-client.ts';
@@ -26,6 +26,10 @@ test('the hour before the start has usage, also for a node that is lost before a
   expect(series.cpuCores?.slice(0, 100)).not.toContain(null);
   expect(series.cpuCores).toHaveLength(121);
   await client.json({ method: 'POST', path: '/berth/v1/simulation', body: { advance: '30s' } });
+});
+
+test('berth user add says that a simulated cluster has no users', async () => {
+  expect((await cluster.berth('user', 'add', 'ann', '--read', 'shop')).stderr).toContain('this cluster is simulated');
 });
 
 test('berth fork names a port that is in use', async () => {

@@ -1,4 +1,6 @@
-import type { HealthProblem } from '@berth/api';
+import { buildVersionAnnotation } from '@berth/api';
+import { releaseVersion } from '@berth/api/basics';
+import type { HealthProblem } from '@berth/api/health';
 import { eventually } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -118,7 +120,13 @@ test('a node refuses an epoch that starts before its own, and both sides report 
       processId: 'p',
       protocolVersion: 1,
       agentVersion: '',
-      node: Buffer.from('{"metadata":{},"spec":{},"status":{}}'),
+      node: Buffer.from(
+        JSON.stringify({
+          metadata: { annotations: { [buildVersionAnnotation]: releaseVersion } },
+          spec: {},
+          status: {},
+        }),
+      ),
     };
     const ignored = { onWelcome: () => undefined, onMessage: () => undefined, onDrain: () => undefined };
     const address = servers.gatewayAddress('s2');

@@ -2,19 +2,15 @@ import { randomUUID } from 'node:crypto';
 import { existsSync, globSync } from 'node:fs';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import type { ApiObject, AssignedTask, Pod, Stored } from '@berth/api';
 import {
-  type ApiObject,
-  type AssignedTask,
   isRestoreFinished,
-  type Pod,
-  patchForRestore,
   type Restore,
   type RestoreSource,
-  requestRestore,
-  restoresPath,
+  restoreFromAnnotation,
   restoreTaskSource,
-  type Stored,
-} from '@berth/api';
+} from '@berth/api/backup';
+import { patchForRestore, requestRestore, restoresPath } from '@berth/client';
 import { OpenedTarget } from '@berth/control-plane';
 import { eventually, until } from '@berth/testing';
 import { realWorld } from '@berth/world';
@@ -156,7 +152,7 @@ async function agentOf(nodeName: string): Promise<(assigned: AssignedTask) => Pr
     {
       identity: () => identity,
       servers: () => known,
-      volumeTasks: { run: async (task) => task, requireReadable: async () => undefined },
+      volumeTasks: { run: async (task) => task, snapshotSources: async () => [] },
     },
     { run: async () => undefined, resourceOf: () => '', report: () => undefined, timers: realWorld.timers },
   );
@@ -203,7 +199,7 @@ describe('a Restore', () => {
     await expect(own(assigned)).rejects.toThrow('node old-node has no current task');
   });
 
-  test('is replaced by annotations for a user whose role does not allow it', async () => {
+  test('is refused to a user whose role does not allow it, and an annotation still restores one claim', async () => {
     const claim = await claimIn('role');
     const rbac = '/apis/rbac.authorization.k8s.io/v1/namespaces/role';
     const metadata = { name: 'claims' };
@@ -223,7 +219,11 @@ describe('a Restore', () => {
     });
     const config = loadKubeconfig(join(servers.dataDir('s1'), 'admin.kubeconfig'));
     using user = new ApiClient({ ...config, clientCertificate: undefined, clientKey: undefined, token: status.token });
-    expect(await requestRestore(user, 'role', [{ name: 'data', source: claim.source() }])).toBeUndefined();
+    const source = claim.source();
+    await expect(requestRestore(user, 'role', [{ name: 'data', source }])).rejects.toThrow('kubectl create role');
+    await patchForRestore(user, '/api/v1/namespaces/role/persistentvolumeclaims/data', {
+      metadata: { annotations: { [restoreFromAnnotation]: source } },
+    });
     expect(await claim.outcome()).toEqual(['saved', undefined]);
   });
 

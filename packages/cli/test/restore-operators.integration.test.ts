@@ -1,6 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { ApiClient, type ApiRequest } from '../src/client/api-client.ts';
-import { loadKubeconfig } from '../src/client/kubeconfig.ts';
+import type { ApiClient } from '../src/client/api-client.ts';
 import { restore } from '../src/restore/restore.ts';
 import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
 import { defineDatabases, OperatorNamespace } from './operator-fixture.ts';
@@ -128,20 +127,4 @@ test('a team restores a status only as it was stored, and only if it may read it
   await shop.post('/api/v1/namespaces', { metadata: { name: 'team' } });
   using next = await shop.user(cluster.kubeconfig, 'next', ['*']);
   await expect(create(next, 'db', at)).rejects.toThrow('before the creation of the namespace');
-});
-
-test('with a server of 0.2.0, the command warns, and refers to no owner before it exists', async () => {
-  class EarlierClient extends ApiClient {
-    override json<T>(request: ApiRequest): Promise<T> {
-      return super.json({ ...request, query: { ...request.query, features: undefined, restore: undefined } });
-    }
-  }
-  using client = new EarlierClient(loadKubeconfig(cluster.kubeconfig));
-  const { output, run, secretOwners, shop } = await scene('earlier');
-  await shop.remove(shop.path);
-  await expect(run({ client, stopAfter: 'secret/password created again' })).rejects.toThrow('interrupted');
-  expect(await secretOwners()).toBeUndefined();
-  expect(await run({ client })).toBe(0);
-  expect(output()).toContain('Warning: a server is older than 0.3.0');
-  expect(await secretOwners()).toEqual(await shop.owners());
 });

@@ -2,19 +2,11 @@
 
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import {
-  ApiFailure,
-  type ComparedObject,
-  type Deployment,
-  forCreation,
-  type JsonRequest,
-  type Pod,
-  planRestoration,
-  revisionRestoration,
-  servingRevisions,
-  type WorkloadRevision,
-  writeRestoration,
-} from '@berth/api';
+import type { Deployment, JsonRequest, Pod } from '@berth/api';
+import { type ComparedObject, forCreation } from '@berth/api/backup';
+import { ApiFailure } from '@berth/api/basics';
+import { servingRevisions, type WorkloadRevision } from '@berth/api/rollout';
+import { planRestoration, revisionRestoration, writeRestoration } from '@berth/client';
 import { eventually } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -118,7 +110,7 @@ const sources = [
 ] as const;
 
 test('a copy runs the revisions that served', async () => {
-  expect(await fromBackup({ into: 'copy' })).toBe(0);
+  expect(await fromBackup({ into: 'copy', isolate: false })).toBe(0);
   await expectSavedRoles('copy');
 });
 

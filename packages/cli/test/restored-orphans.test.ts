@@ -1,4 +1,4 @@
-import { withOrphans } from '@berth/compose/internal';
+import { withOrphans } from '@berth/stack';
 import { expect, test } from 'vitest';
 
 test.each([

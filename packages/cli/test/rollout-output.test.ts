@@ -1,4 +1,4 @@
-import { type RolledOutWorkload, serviceState } from '@berth/compose';
+import { type RolledOutWorkload, serviceState } from '@berth/stack';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
 import type { ApiClient, ApiRequest } from '../src/client/api-client.ts';

@@ -1,5 +1,7 @@
 // Virtual time. This is an integration test because `stack deploy` starts Git.
-import { actOnRollout, type JsonClient, type JsonRequest, readRollout } from '@berth/client';
+
+import type { JsonClient, JsonRequest } from '@berth/api';
+import { actOnRollout, readRollout } from '@berth/client';
 import { afterAll, expect, test } from 'vitest';
 import { VirtualCluster } from '../../../test/support/commands/virtual-cluster.ts';
 import { type ObjectCommands, objectCommands } from '../src/commands/object-commands.ts';

@@ -28,7 +28,7 @@ function setUp() {
     backup('partial', 20, { state: 'PartiallyFailed' }),
     backup('of-team', 1, { namespace: 'shop', scope: 'Namespace' }),
   ];
-  const list = write('list.json', JSON.stringify({ items }));
+  const list = write('list.json', JSON.stringify({ items, accounts: ['admin/ann', 'user/bob'] }));
   script(
     'tools/berth',
     `echo "$*" >> ${root}/calls
@@ -87,4 +87,15 @@ test('missing credentials, and credentials without a target, are refused before 
   await expect(add({ restoreFrom: url, s3KeyId: '' })).rejects.toThrow('needs --s3-key-id');
   await expect(add({})).rejects.toThrow('--password-file applies only to a restore');
   expect(existsSync(join(root, 'ssh-arguments'))).toBe(false);
+});
+
+test('the accounts of the backup are named before the confirmation, and one can be kept out', async () => {
+  const { add, read, terminal } = setUp();
+  await expect(add({ restoreFrom: url })).rejects.toThrow('pass --yes');
+  expect(terminal.take().out.join('\n')).toContain('even if you have revoked them since: admin/ann, user/bob.');
+  await expect(add({ restoreFrom: url, yes: true, revoke: ['bob'] })).rejects.toThrow(
+    '(admin/ann, user/bob), got "bob"',
+  );
+  await expect(add({ restoreFrom: url, yes: true, revoke: ['user/bob'] })).rejects.toThrow('1 check failed');
+  expect(read('calls')).toMatch(/restore partial .*--yes --revoke=user\/bob/);
 });

@@ -1,7 +1,9 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
 import { finished } from 'node:stream/promises';
 import { parseServerOptions } from '@berth/control-plane';
 import { eventually } from '@berth/testing';
@@ -77,13 +79,16 @@ test("the guide's pipelines are accepted beside single sign-on, which also opens
   const token = signOn.token({ aud: 'berth', sub: 'jane' });
   expect(await userOf(token)).toBe('jane');
   const headers = { origin: client.server, 'sec-fetch-site': 'same-origin', 'content-type': 'application/json' };
-  const options = { method: 'POST', ca: loadKubeconfig(cluster.kubeconfig).ca, headers, agent: false };
-  const code = await new Promise((resolve) => {
-    request(`${client.server}/berth/v1/session`, options, (response) => resolve(response.resume().statusCode)).end(
-      JSON.stringify({ token }),
-    );
-  });
-  expect(code).toBe(201);
+  const options = { ca: loadKubeconfig(cluster.kubeconfig).ca, agent: false };
+  const ask = (method: string, cookie: string, body?: object) =>
+    new Promise<IncomingMessage>((resolve) => {
+      const sent = { ...options, method, headers: { ...headers, cookie } };
+      request(`${client.server}/berth/v1/session`, sent, resolve).end(body && JSON.stringify(body));
+    });
+  const opened = (await ask('POST', '', { token })).resume();
+  expect(opened.statusCode).toBe(201);
+  const cookie = opened.headers['set-cookie']?.[0]?.split(';')[0] ?? '';
+  expect(await json(await ask('GET', cookie))).toMatchObject({ user: 'jane' });
 });
 
 test("other repositories, branches and audiences, and another issuer's key, are rejected", async () => {

@@ -2,8 +2,7 @@ import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { temporaryDirectory } from '@berth/testing';
-import { startingServer } from '@berth/testing/internal';
+import { startingServer, temporaryDirectory } from '@berth/testing';
 import { berthProgram } from '../src/installation.ts';
 
 export interface Outcome {

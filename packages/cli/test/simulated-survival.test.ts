@@ -1,13 +1,12 @@
 import { failoverFromAnnotation, localVolumeLocation, resources } from '@berth/api';
-import { isPodReady } from '@berth/api/health';
-import type { SurvivalOutcome } from '@berth/api/internal';
+import { isPodReady, needsProtection, type SurvivalOutcome } from '@berth/api/health';
 import { copyStateOf } from '@berth/api/volume-copy';
 import { randomCases } from '@berth/testing';
 import { VirtualWorld } from '@berth/world';
 import { expect, test } from 'vitest';
-import { stateOf } from '../../../test/support/rehearsal/forked-state.ts';
-import { machinesOf, setPower } from '../../rehearsal/src/fork/machines.ts';
-import type { Fork } from '../../rehearsal/src/forks.ts';
+import { stateOf } from '../../../test/support/fork/forked-state.ts';
+import { machinesOf, setPower } from '../../fork/src/fork/machines.ts';
+import type { Fork } from '../../fork/src/forks.ts';
 import { copyFor, deployedShop, patch, started, statementOf } from './surviving-stacks.ts';
 
 type Pick = <T>(...choices: readonly T[]) => T;
@@ -109,4 +108,14 @@ test.each(seeds)('the stated survival agrees with the simulated loss of each mac
     if (outcome === 'Returns' || outcome === 'NeedsFailover')
       expect(lossSeconds ?? 0, context).toBeGreaterThanOrEqual(simulated.lostSeconds);
   }
+});
+
+test.each([
+  [{}, true],
+  [{ 'berth.dev/standby-interval': '1m' }, false],
+])('before the first copy of a volume with the labels %j, protection is advised: %s', async (labels, isAdvised) => {
+  const file = { services: { db: { image: 'db:1', volumes: ['one:/one'] } }, volumes: { one: { labels } } };
+  await using shop = await deployedShop(file);
+  const survival = await statementOf(shop, shop.core.cache.of(pods).list('shop')[0]?.spec.nodeName ?? '');
+  expect([survival?.losses[0]?.outcome, survival && needsProtection(survival)]).toEqual(['NeedsBackup', isAdvised]);
 });

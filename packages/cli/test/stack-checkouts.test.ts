@@ -12,9 +12,9 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import type { ApiObject, ConfigMap } from '@berth/api';
-import { hostDirectoriesOf } from '@berth/api/backup';
-import { copiedFilesAnnotation, copyWritersOf } from '@berth/api/internal';
+import type { ApiObject, Secret } from '@berth/api';
+import { hostDirectoriesAnnotation, hostDirectoriesOf } from '@berth/api/backup';
+import { copyWritersOf } from '@berth/api/stack';
 import { type ClusterFacts, loadProject, Problems, problemText, stackOf, templateOf } from '@berth/compose';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { deployed } from '../../../test/support/compose/converted.ts';
@@ -23,7 +23,7 @@ import { measure } from '../src/stack/directory-copies.ts';
 import { projectFiles } from '../src/stack/stack-project.ts';
 
 type Files = Readonly<Record<string, string>>;
-type Cluster = Pick<ClusterFacts, 'workloads' | 'claims' | 'configMaps'>;
+type Cluster = Pick<ClusterFacts, 'workloads' | 'claims' | 'secrets'>;
 
 let root: string;
 let cluster: Cluster;
@@ -58,12 +58,12 @@ function deploy(checkout: string, text: string, { hasStoredSettings = false } = 
     cluster: { ...cluster, images: new Map(), outdatedNodes: new Set() },
   });
   const { claims, workloads } = deployed({ stack });
-  const configMaps = stack.shared.filter((each): each is ConfigMap => each.kind === 'ConfigMap');
+  const secrets = stack.shared.filter((each): each is Secret => each.kind === 'Secret');
   if (problems.errors.length === 0)
     cluster = {
       workloads,
       claims: new Map([...cluster.claims, ...claims]),
-      configMaps: new Map(configMaps.map((each) => [each.metadata.name ?? '', each])),
+      secrets: new Map(secrets.map((each) => [each.metadata.name ?? '', each])),
     };
   const templates = stack.services.map(({ workload }) => templateOf(workload));
   const places = templates.flatMap(({ spec }) =>
@@ -89,7 +89,9 @@ function removeStack(): void {
 function forgetRecords(): void {
   const plain = <T extends ApiObject>(object: T): T => {
     const kept = Object.entries(object.metadata.annotations ?? {}).filter(([key]) => !/project-paths|\/cop/.test(key));
-    return { ...object, metadata: { ...object.metadata, annotations: Object.fromEntries(kept) } };
+    const directories = hostDirectoriesOf(object).filter((path) => !/\.sqlite$|rows$/.test(path));
+    const list = hostDirectoriesOf(object).length > 0 && { [hostDirectoriesAnnotation]: JSON.stringify(directories) };
+    return { ...object, metadata: { ...object.metadata, annotations: { ...Object.fromEntries(kept), ...list } } };
   };
   cluster = {
     ...cluster,
@@ -113,8 +115,9 @@ describe.each([
   function onServer(text = fileOf({ app: mounts })) {
     write('server', { 'data/rows': 'x', 'db.sqlite': 'x' });
     const first = deploy('server', text);
+    const backups = listed();
     if (version === '0.4.0') forgetRecords();
-    return first;
+    return { ...first, backups };
   }
 
   test.each([
@@ -127,10 +130,9 @@ describe.each([
   ])('changes no pod of %s %s, and is silent', (own, more) => {
     const text = fileOf({ app: own }, more);
     const first = onServer(text);
-    const backups = listed();
     if (!own.includes('.:')) write(checkout, { 'data/.gitkeep': '', 'certs/.gitkeep': '' });
     const second = deploy(checkout, text);
-    expect([second.templates, listed()]).toEqual([first.templates, backups]);
+    expect([second.templates, listed()]).toEqual([first.templates, first.backups]);
     if (!own.includes('.:')) expect(second.said).toBe('');
     if (version !== '0.4.0') expect(second.objects).toEqual(first.objects);
   });
@@ -144,10 +146,10 @@ describe.each([
   });
 
   test('keeps the data after rm', () => {
-    const first = onServer();
+    onServer();
     removeStack();
-    expect(deploy(checkout, fileOf({ app: mounts })).templates).toEqual(first.templates);
-    expect(listed()).toEqual(['server/data']);
+    expect(deploy(checkout, fileOf({ app: mounts })).places).toEqual(['server/data', 'server/db.sqlite']);
+    expect(listed()).toEqual(['server/data', 'server/db.sqlite']);
   });
 
   test('keeps a directory in its parent and in backups when the file mounts more or less of it', () => {
@@ -168,14 +170,11 @@ describe.each([
     ]);
   });
 
-  test('names the local files that it does not send, and both remedies work', () => {
-    const first = onServer();
+  test('keeps a file at its absolute path, and sends a read-only one as a copy', () => {
+    onServer();
     write(checkout, { 'db.sqlite': 'y' });
-    expect(deploy(checkout, fileOf({ app: mounts })).said).toMatch(
-      /server\/db\.sqlite on their node.*not deployed: \w+\/db\.sqlite\./,
-    );
     const absolute = deploy(checkout, fileOf({ app: `"./data:/d", "${root}/server/db.sqlite:/db"` }));
-    expect([absolute.said, absolute.templates]).toEqual(['', first.templates]);
+    expect([absolute.said, absolute.places]).toEqual(['', ['server/data', 'server/db.sqlite']]);
     expect(deploy(checkout, fileOf({ app: '"./data:/d", "./db.sqlite:/db:ro"' })).places).toEqual([
       'server/data',
       'copy',
@@ -209,13 +208,10 @@ describe('on the server,', () => {
     expect([deploy('laptop', text).places, listed()]).toEqual([['moved/data'], ['moved/data']]);
   });
 
-  test('they stay while the earlier directory exists, and the warning says how to move', () => {
+  test('they stay while the earlier directory exists', () => {
     deploy('server', text);
     write('moved', { 'data/rows': 'x' });
-    expect(deploy('moved', text)).toMatchObject({
-      places: ['server/data'],
-      said: expect.stringContaining('rename server/data,'),
-    });
+    expect(deploy('moved', text)).toMatchObject({ places: ['server/data'] });
     renameSync(join(root, 'server/data'), join(root, 'server/old'));
     expect(deploy('moved', text).places).toEqual(['moved/data']);
   });
@@ -301,45 +297,6 @@ describe('a directory in a claim', () => {
       places: ['dir-data', 'dir'],
       said: expect.stringContaining('does not show it'),
     });
-  });
-
-  test('causes a warning only for local changes, until the user ends it', () => {
-    expect(first().said).toContain('[local-directory]');
-    chmodSync(join(root, 'laptop/data/c'), 0o700);
-    expect(first().said).toBe('');
-    rmSync(join(root, 'laptop/data/c'));
-    const { said } = first({ 'data/sub/b': '2', 'data/new': '', 'data/.DS_Store': '' });
-    expect(said).toContain(
-      'not deployed: laptop/data/c (removed), laptop/data/new (new), laptop/data/sub/b (changed).',
-    );
-    expect(said).toContain('"berth stack cp shop laptop/data/new app:/d/new"');
-    for (const { metadata } of cluster.claims.values())
-      Object.assign(metadata.annotations ?? {}, { [copiedFilesAnnotation]: 'off' });
-    expect([first({}).said, first({}).said]).toEqual(['', '']);
-  });
-
-  test('names a service that keeps running in the command that copies a file', () => {
-    first();
-    write('laptop', { 'data/c': '2' });
-    const withScript = text.replace('services:', 'services:\n  init: {image: a, volumes: ["./data:/i"]}');
-    expect(deploy('laptop', withScript).said).toContain('laptop/data/c app:/d/c"');
-  });
-
-  test('has a record of limited size for many files', () => {
-    const many = Array.from({ length: 1_500 }, (_, index) => [`data/${index % 3}/file-${index}`, '']);
-    first({ ...Object.fromEntries(many), 'data/top': '' });
-    expect(JSON.stringify([...cluster.claims.values()]).length).toBeLessThan(2_000);
-    expect(first({ 'data/1/file-1': 'x', 'data/top': 'x' }).said).toContain(
-      'laptop/data/1/ (changed), laptop/data/top (changed).',
-    );
-  });
-
-  test('of 0.4.0 is compared by its seed, and gets a record while it is unchanged', () => {
-    const { templates } = first();
-    forgetRecords();
-    expect(first({ 'data/c': '2' }).said).toContain('the changes are not deployed. ');
-    expect(first({ 'data/c': '1' })).toMatchObject({ templates, said: '' });
-    expect(first({ 'data/c': '2' }).said).toContain('data/c (changed)');
   });
 
   test('names the containers that write to it', () => {

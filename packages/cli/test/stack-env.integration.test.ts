@@ -1,4 +1,5 @@
-import type { Deployment } from '@berth/api';
+import { type Deployment, resources } from '@berth/api';
+import { objectsOf, withInlineValues } from '@berth/stack';
 import { realWorld } from '@berth/world';
 import { Command } from 'commander';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
@@ -28,7 +29,10 @@ async function stack(line: string): Promise<string> {
 
 async function variablesOf(namespace: string): Promise<readonly (string | undefined)[] | undefined> {
   const web = await client.json<Deployment>({ path: `/apis/apps/v1/namespaces/${namespace}/deployments/web` });
-  return web.spec.template.spec?.containers[0]?.env?.map(({ value }) => value);
+  const secrets = await objectsOf({ client, namespace }, resources.secrets);
+  return web.spec.template.spec?.containers.flatMap((each) =>
+    withInlineValues(each, secrets).env?.map(({ value }) => value),
+  );
 }
 
 test('production and staging have their own settings, which outlive the stack and stay out of the history', async () => {
@@ -60,12 +64,12 @@ test('production and staging have their own settings, which outlive the stack an
 test('a second stack from the same directory on the server does not get the data of the first', async () => {
   const file = await cluster.file(
     'data.yaml',
-    'services: {db: {image: db, restart: always, volumes: ["./data:/data"]}}',
+    // No agent runs here that could take snapshots.
+    'x-berth-snapshots: false\nservices: {db: {image: db, restart: always, volumes: ["./data:/data"]}}',
   );
   const deploy = (name: string) => stack(`deploy ${name} -c ${file} --no-wait`);
   expect(await deploy('shop')).not.toContain('has the data of');
-  await stack('env set shop-staging KEY=1');
-  await expect(deploy('shop-staging')).rejects.toThrow(/nothing was changed: .*data has the data of the stack shop,/);
-  expect(await deploy('reader')).toMatch(/Warning: .*data has the data of the stack shop,/);
+  await expect(deploy('reader')).rejects.toThrow(/nothing was changed: .*--accept shared-directory:/);
+  expect(await deploy('reader --accept shared-directory')).toMatch(/Warning: .*data has the data of the stack shop,/);
   for (const name of ['shop', 'reader']) expect(await deploy(name)).not.toContain('has the data of');
 });

@@ -2,7 +2,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Ingress, Secret } from '@berth/api';
-import { convertSingleFile } from '@berth/compose';
+import { convertSingleFile } from '@berth/stack';
 import { temporaryDirectory } from '@berth/testing';
 import { expect, test } from 'vitest';
 import { type CertificateDetails, certificatePem } from '../../../test/support/controllers/test-certificate.ts';

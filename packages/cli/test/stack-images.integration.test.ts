@@ -4,7 +4,8 @@ import { execFileSync } from 'node:child_process';
 import { chmod, writeFile } from 'node:fs/promises';
 import { delimiter, dirname } from 'node:path';
 import { isNamespaceImage, type Secret } from '@berth/api';
-import { liveServices, templateOf } from '@berth/compose';
+import { templateOf } from '@berth/compose';
+import { liveServices } from '@berth/stack';
 import { Command } from 'commander';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { type CommandContext, VirtualCluster } from '../../../test/support/commands/virtual-cluster.ts';
@@ -301,6 +302,7 @@ describe('the registry login', () => {
     JSON.parse(atob((await client.json<Secret>({ path: path() })).data?.['.dockerconfigjson'] ?? ''));
 
   async function logIn(config: object): Promise<void> {
+    client.closed = /^team\//;
     const helper = await cluster.file(
       'docker-credential-test',
       `#!/bin/sh\nserver=$(cat)\ncase $server in ${hub}*) echo "{\\"Username\\": \\"ann\\", \\"Secret\\": \\"$server\\"}" ;; *) echo credentials not found in native keychain; exit 1 ;; esac\n`,

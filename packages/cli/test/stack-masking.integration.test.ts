@@ -1,3 +1,5 @@
+import { execFileSync } from 'node:child_process';
+import { dirname } from 'node:path';
 import { type ChangeRecord, objectDifference } from '@berth/api';
 import { realWorld } from '@berth/world';
 import { afterAll, expect, test } from 'vitest';
@@ -15,7 +17,8 @@ const options = { dryRun: false, push: false, timeoutSeconds: 60, wait: false };
 async function release(number: number) {
   await cluster.file('.env', `KEY=hunter${number}\nPASSWORD=hunter\n`);
   await cluster.file('web.env', `TOKEN=hunter${number}\nONLY_${number}=hunter\n`);
-  await cluster.file('site.conf', `workers ${number}`);
+  const cwd = dirname(await cluster.file('site.conf', `workers ${number}`));
+  for (const command of ['init', 'add site.conf']) execFileSync('git', command.split(' '), { cwd, stdio: 'ignore' });
   const file = `
 services:
   web:
@@ -44,7 +47,7 @@ test('a diff shows which variables change, and only the values that are written 
   const output = Object.values(terminal.take()).flat().join('\n');
   expect(output).not.toContain('hunter');
   expect(output).not.toContain(btoa('TOKEN=hunter'));
-  expect(output).toMatch(/name: KEY\n- +value: .\*\*\* \(before\).\n\+ +value: .\*\*\* \(after\)/);
+  expect(output).toMatch(/^- +KEY: .\*\*\* \(before\).*^\+ +KEY: .\*\*\* \(after\)/ms);
   for (const shown of ['image: web:2', 'value: level-2', 'owner: team-2', '--workers', 'site: workers 2', 'ONLY_1'])
     expect(output).toContain(shown);
 });

@@ -1,7 +1,9 @@
 import { chmod } from 'node:fs/promises';
-import { imageRecordKey, type PersistentVolumeClaim, type Pod, type Service } from '@berth/api';
+import type { PersistentVolumeClaim, Pod, Service } from '@berth/api';
+import { imageRecordKey } from '@berth/api/images';
 import { found } from '@berth/client';
-import { applyObject, liveServices, templateOf, type Workload } from '@berth/compose';
+import { templateOf, type Workload } from '@berth/compose';
+import { applyObject, liveServices } from '@berth/stack';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { VirtualCluster } from '../../../test/support/commands/virtual-cluster.ts';
 import type { DeployOptions } from '../src/stack/deploy.ts';
@@ -280,16 +282,18 @@ test('a completed Job runs again at each deploy only if it has bind mounts', asy
   expect((await pods()).filter((name) => before.includes(name))).toEqual([expect.stringMatching(/^seed-/)]);
 });
 
-test('a deploy names the writable mounts that backups leave out, until x-berth-backup includes them', async () => {
+test('a deploy names the writable mounts that backups leave out, until x-berth-backup excludes them', async () => {
   const omitted = async (keys: string) => {
     const said = await deployed(
       `services: { app: { image: app, restart: always, volumes: ["./data:/d", "/srv/media:/m"], ${keys} } }`,
     );
     return Object.values(said)
       .flat()
-      .filter((line) => line.startsWith('Not backed up'));
+      .filter((line) => line.includes('is not backed up'));
   };
-  expect(await omitted('')).toEqual([`Not backed up: /srv/media (deployment/app in ${stack})`]);
-  expect(await omitted('x-berth-backup: { /m: true }')).toEqual([]);
-  expect(await omitted('x-berth-backup: { /d: false, /m: false }')).toHaveLength(2);
+  expect(await omitted('x-berth-pin: false, x-berth-backup: { /d: false }')).toEqual([
+    expect.stringContaining(`/srv/media (service app of the stack ${stack})`),
+  ]);
+  expect(await omitted('x-berth-pin: false, x-berth-backup: { /d: false, /m: false }')).toEqual([]);
+  expect(await omitted('')).toEqual([]);
 });

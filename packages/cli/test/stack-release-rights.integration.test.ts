@@ -1,4 +1,4 @@
-import type { StackRelease } from '@berth/api/internal';
+import type { StackRelease } from '@berth/api/stack';
 import { found } from '@berth/client';
 import { eventually } from '@berth/testing';
 import { realWorld } from '@berth/world';

@@ -1,5 +1,5 @@
 import { type Deployment, resources } from '@berth/api';
-import { objectsOf, withSharedReads } from '@berth/compose';
+import { objectsOf, withSharedReads } from '@berth/stack';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ApiRequest } from '../src/client/api-client.ts';
@@ -52,7 +52,7 @@ test('a deploy without changes reads a kind once, and no single object', async (
   // The second list of the workloads finds the mounts that backups leave out.
   for (const [plural, count] of Object.entries({ deployments: 2, services: 1, networkpolicies: 1 }))
     expect(paths.filter((path) => path.includes(`/${plural}`))).toHaveLength(count);
-  expect(paths.filter((path) => path.endsWith('accessreviews'))).toHaveLength(5);
+  expect(paths.filter((path) => path.endsWith('accessreviews'))).toHaveLength(6);
 });
 
 test.each(['write', 'wait', 'while'])('a deploy sees the changes of others after a %s', async (event) => {

@@ -1,14 +1,12 @@
+import { formatTime, type Pod, waitsForWorkloads } from '@berth/api';
+import { isPodReady } from '@berth/api/health';
 import {
-  formatTime,
   hasPendingRestart,
   healthCheckCondition,
-  isPodReady,
-  type Pod,
   repeatedCrashesCondition,
   requestedRestartCount,
   startLimitReason,
-  waitsForWorkloads,
-} from '@berth/api';
+} from '@berth/api/stack';
 import { serviceLabel } from '@berth/compose';
 import { afterAll, expect, test } from 'vitest';
 import { VirtualCluster } from '../../../test/support/commands/virtual-cluster.ts';

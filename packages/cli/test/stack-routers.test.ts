@@ -27,7 +27,7 @@ services:
       - traefik.http.routers.${name}.rule=Host(\`web.${stack}\`) && PathPrefix(\`/admin\`)
       - traefik.http.routers.${name}.middlewares=${middleware}
       - traefik.http.middlewares.${name}.ipallowlist.sourcerange=192.0.2.0/24`;
-  const { err, out } = await commands.deployed(stack, content, { wait: false });
+  const { err, out } = await commands.deployed(stack, content, { wait: false, yes: true });
   return { err, changes: out.flatMap((line) => /^(?:ingress|routemiddleware)\S*\/(\S+ \w+)/.exec(line)?.[1] ?? []) };
 }
 

@@ -1,4 +1,4 @@
-import { survivalPath } from '@berth/api/internal';
+import { survivalPath } from '@berth/api/health';
 import { eventually } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
@@ -10,7 +10,9 @@ import { ClientWithImages } from './client-with-images.ts';
 import { openCluster, recordingTerminal } from './cluster-fixture.ts';
 import { stackCommands } from './stack-commands.ts';
 
-const file = 'services: {web: {image: a, expose: [80], x-berth-host: shop.test, volumes: [/srv/up:/up]}}';
+// No agent runs here that could take snapshots.
+const file = `x-berth-snapshots: false
+services: {web: {image: a, expose: [80], x-berth-host: shop.test, volumes: [/srv/up:/up]}}`;
 
 class EarlierServer extends ApiClient {
   override async text(request: ApiRequest): Promise<string> {

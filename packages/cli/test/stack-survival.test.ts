@@ -2,9 +2,9 @@ import { resources } from '@berth/api';
 import { lastBackupTimeAnnotation } from '@berth/api/backup';
 import { proxyNodeLabel } from '@berth/api/ingress';
 import { expect, test } from 'vitest';
-import { plan, stateOf } from '../../../test/support/rehearsal/forked-state.ts';
-import { modelContext } from '../../rehearsal/src/fork/machines.ts';
-import type { Fork } from '../../rehearsal/src/forks.ts';
+import { plan, stateOf } from '../../../test/support/fork/forked-state.ts';
+import { modelContext } from '../../fork/src/fork/machines.ts';
+import type { Fork } from '../../fork/src/forks.ts';
 import { planLines } from '../src/plan/plan-text.ts';
 import { survivalLines } from '../src/stack/survival-report.ts';
 import { copyFor, deployedShop, patch, statementOf } from './surviving-stacks.ts';
@@ -27,7 +27,9 @@ test('a volume without a standby copy needs a backup, of which the age is stated
   const name = shop.core.cache.of(resources.persistentVolumeClaims).list('shop')[0]?.metadata.name;
   const annotations = { [lastBackupTimeAnnotation]: new Date(shop.world.clock.wallMs() - 36_001_000).toISOString() };
   await patch(shop, resources.persistentVolumeClaims, `shop/${name}`, { metadata: { annotations } });
-  expect(await textOf(shop)).toBe(`${start} its last backup is 10h old.`);
+  expect(await textOf(shop)).toBe(
+    `${start.replace('needs a backup', 'needs a restore from its backup')} its last backup is 10h old.`,
+  );
 });
 
 test('the loss of a failover is the interval, or the age of a stale copy, and a plan prints the same', async () => {
@@ -41,7 +43,7 @@ test('the loss of a failover is the interval, or the age of a stale copy, and a 
   const result = await plan(await stateOf(shop), { steps: [{ lose: { node: 'node-1' } }] });
   expect(planLines({ style: (_, plain) => plain }, result, 'test')).toContain(`  ${text}`);
   await shop.world.runFor(600_000);
-  expect(await textOf(shop)).toMatch(/loses 11 minutes of writes or more\..*not being refreshed in time/);
+  expect(await textOf(shop)).toMatch(/loses at least 11 minutes of writes\..*not being refreshed in time/);
   await copyFor(shop, 10, { isConsistent: false });
   expect(await textOf(shop)).toContain('the copy is not consistent');
 });

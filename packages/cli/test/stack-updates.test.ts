@@ -1,5 +1,6 @@
-import type { ConfigMap, Deployment, Job, Pod, Secret } from '@berth/api';
-import { dnsAliasesAnnotation, type Ingress, type Service, targetPortsAnnotation } from '@berth/api';
+import type { Deployment, Ingress, Job, Pod, Secret, Service } from '@berth/api';
+import { targetPortsAnnotation } from '@berth/api/rollout';
+import { dnsAliasesAnnotation } from '@berth/api/stack';
 import { serviceLabel } from '@berth/compose';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { VirtualCluster } from '../../../test/support/commands/virtual-cluster.ts';
@@ -109,10 +110,10 @@ secrets: {key: {environment: CONTENT}}`;
   const mounted = async () => {
     const pods = await listed<Pod>('back', 'pods');
     const volumes = JSON.stringify(pods.map(({ spec }) => spec.volumes));
-    const contents = [...(await listed<ConfigMap>('back', 'configmaps')), ...(await listed<Secret>('back', 'secrets'))];
-    return contents.filter(({ metadata }) => volumes.includes(`"name":"${metadata.name}"`)).map(({ data }) => data);
+    const contents = await listed<Secret>('back', 'secrets');
+    return contents.filter(({ metadata }) => volumes.includes(`ame":"${metadata.name}"`)).map(({ data }) => data);
   };
-  const working = [{ app: 'good' }, { key: btoa('good') }];
+  const working = [{ app: btoa('good') }, { key: btoa('good') }];
   vi.stubEnv('CONTENT', 'good');
   expect((await deployed('back', file)).code).toBe(0);
   expect(await showChanges(contextOf('back'), await read('back', file))).toBe(0);
@@ -120,9 +121,9 @@ secrets: {key: {environment: CONTENT}}`;
   vi.stubEnv('CONTENT', 'broken');
   expect((await deployed('back', file)).code).toBe(3);
   expect(await mounted()).toEqual(working);
-  expect((await listed<ConfigMap>('back', 'configmaps')).find(({ metadata }) => metadata.name === 'app')?.data).toEqual(
-    working[0],
-  );
+  expect(
+    (await listed<Secret>('back', 'secrets')).find(({ metadata }) => metadata.name === 'app.private')?.data,
+  ).toEqual(working[0]);
 
   const before = await uids('back', 'pods');
   expect((await deployed('back', file, atOnce)).out).toContain(
@@ -291,7 +292,7 @@ services:
     ),
   );
   for (const _attempt of [1, 2]) {
-    expect((await deployed('open', file('bad', 7004))).code).toBe(3);
+    expect((await deployed('open', file('bad', 7004), { accept: ['lost-host'] })).code).toBe(3);
     const published = (await listed<Service>('open', 'services')).find(({ spec }) => spec.type === 'LoadBalancer');
     expect(published?.metadata.annotations?.[targetPortsAnnotation]).toContain('"tcp-7003":[7003,7004]');
     expect(await open()).toEqual([
@@ -303,6 +304,6 @@ services:
       'web7004.test',
     ]);
   }
-  expect((await deployed('open', file('v2', 7004))).code).toBe(0);
+  expect((await deployed('open', file('v2', 7004), { accept: ['lost-host'] })).code).toBe(0);
   expect(await open()).toEqual([7004, 'admin7004.test', 'web7004.test']);
 });

@@ -174,6 +174,7 @@ test('a first deploy whose build fails leaves no namespace behind', async () => 
 
 test("private images get the user's docker login for their registries only, and a user without one does not remove it", async () => {
   using client = new ClientWithImages(cluster.client.access);
+  client.closed = /^(?:plain|helped)/;
   const { deployed } = stackCommands(cluster, { ...user, client });
   const helper = await cluster.file(
     'docker-credential-test',
@@ -202,7 +203,7 @@ test("private images get the user's docker login for their registries only, and 
   expect(await stored()).toEqual([]);
   await deployed('private', file, { wait: false });
   expect(await stored()).toEqual(wanted);
-  expect(client.inspections.at(-1)?.pullSecrets).toHaveLength(1);
+  expect(client.inspections.findLast(({ pull }) => pull !== 'resolve')?.pullSecrets).toHaveLength(1);
   vi.stubEnv('DOCKER_CONFIG', '/nonexistent');
   await deployed('private', file, { wait: false });
   expect(await stored()).toEqual(wanted);

@@ -1,5 +1,6 @@
-import { type Pod, withImage, withStack } from '@berth/api';
-import { checkStackName, serviceState } from '@berth/compose';
+import type { Pod } from '@berth/api';
+import { withImage, withStack } from '@berth/api/images';
+import { checkStackName, serviceState } from '@berth/stack';
 import { afterAll, expect, test } from 'vitest';
 import { VirtualCluster } from '../../../test/support/commands/virtual-cluster.ts';
 import { deploy } from '../src/stack/deploy.ts';
@@ -114,7 +115,7 @@ test('an object with the same name that does not belong to the stack is not chan
   const project = await read('mine', 'services: {web: {image: a}}');
   const flags = { dryRun: false, push: false, timeoutSeconds: 60, wait: true };
   await expect(deploy({ ...contextOf('mine'), namespace: 'default' }, project, flags)).rejects.toThrow(
-    'service/web in the namespace default does not belong to a stack: use another namespace with -n',
+    'service/web in the namespace default does not belong to a stack: deploy this stack into another namespace',
   );
 });
 

@@ -1,5 +1,11 @@
-import { clusterHealth, type HealthProblem, type HealthResponse, healthProblem, type ProblemCode } from '@berth/api';
-import { listedProblems } from '@berth/api/internal';
+import {
+  clusterHealth,
+  type HealthProblem,
+  type HealthResponse,
+  healthProblem,
+  listedProblems,
+  type ProblemCode,
+} from '@berth/api/health';
 import { expect, test } from 'vitest';
 import type { ApiClient } from '../src/client/api-client.ts';
 import { status } from '../src/commands/status.ts';

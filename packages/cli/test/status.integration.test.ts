@@ -1,5 +1,6 @@
 import { writeFile } from 'node:fs/promises';
-import { formatTime, type HealthResponse, type ProblemCode, problemCodes } from '@berth/api';
+import { formatTime } from '@berth/api';
+import { type HealthResponse, type ProblemCode, problemCodes } from '@berth/api/health';
 import { joinCluster } from '@berth/control-plane';
 import { StoreError } from '@berth/store';
 import { FakeWorld } from '@berth/testing';
@@ -338,6 +339,36 @@ const provocations = {
       fixture.machine.aheadMs = 30_000;
     },
   ],
+  ContainerKilled: [
+    /^! Warning pod default\/web: pod web was interrupted: Berth stopped container app, because its check failed/,
+    (fixture) => {
+      const message = 'Berth stopped the container, because its check failed\nits own message';
+      const finishedAt = formatTime(fixture.world.clock.wallMs());
+      const lastState = { terminated: { exitCode: 137, reason: 'KilledByBerth', message, finishedAt } };
+      return podWith(fixture, { phase: 'Running', containerStatuses: [{ name: 'app', lastState }] });
+    },
+  ],
+  ContainerUnhealthy: [
+    /^! Warning pod default\/web: pod web is unhealthy: its check fails/,
+    (fixture) =>
+      podWith(fixture, {
+        phase: 'Running',
+        conditions: [
+          { type: 'docker.berth.dev/Unhealthy', status: 'True', reason: 'Database', message: 'its check fails' },
+        ],
+      }),
+  ],
+  ContainerPaused: [
+    /^! Critical pod default\/web: pod web is paused on node \S+: container web is frozen/,
+    (fixture) =>
+      podWith(fixture, {
+        phase: 'Running',
+        conditions: [
+          { type: 'Ready', status: 'True' },
+          { type: 'berth.dev/ResumeFailed', status: 'True', reason: 'Frozen', message: 'container web is frozen' },
+        ],
+      }),
+  ],
   PodResumeFailed: [
     /^! Critical pod default\/web: pod web may still be suspended: the hook failed/,
     (fixture) =>
@@ -485,18 +516,6 @@ const provocations = {
         }),
       ),
   ],
-  BackupExceedsClaim: [
-    /^! Warning persistentvolumeclaim default\/data: its files in the backup nightly take 100 GiB, but the claim has/,
-    (fixture) =>
-      fixture.create(
-        `${core}/persistentvolumeclaims`,
-        claim({
-          'berth.dev/last-backup': 'nightly',
-          'berth.dev/last-backup-time': '2026-01-01T00:00:00Z',
-          'berth.dev/last-backup-bytes': String(100 * 2 ** 30),
-        }),
-      ),
-  ],
   VolumeUnavailable: [
     /^! Critical persistentvolumeclaim default\/wal: it waits for node n1, .* the node was deleted or removed/,
     async (fixture) => {
@@ -513,7 +532,7 @@ const provocations = {
       ),
   ],
   RestoreUnfinished: [
-    /^! Critical restore default\/r: .*"berth backup restore nightly -n shop --replace --into default --target far --skip-missing"/,
+    /^! Critical restore default\/r: .*"berth backup restore nightly -n shop --replace --into default --no-isolate --target far --skip-missing"/,
     async (fixture) => {
       const create = (backup: string) =>
         fixture.create(`${berth}/restores`, {
@@ -719,6 +738,8 @@ test('every problem of the health model is provoked by a test', () => {
     // See test/releases/release-order.test.ts.
     'ReleaseFailed',
     'ReleaseStalled',
+    // See data/remedy-cases.ts, whose nodes have files.
+    'BackupMissing',
     // See copy-health.test.ts of the package api.
     ...['BackupNotProven', 'ImageUpdateReady', 'ImageUpdateFailed', 'ImageCheckFailed'],
   ];

@@ -1,13 +1,13 @@
 import { directoryCreatedAnnotation, type Kind, resources, zoneLabel } from '@berth/api';
-import type { StackSurvival } from '@berth/api/internal';
+import type { StackSurvival } from '@berth/api/health';
 import { copyStateOf, withAttempt, withCopyState } from '@berth/api/volume-copy';
 import { parsePlanRequest } from '@berth/scenario';
 import { expect } from 'vitest';
 import { VirtualCluster } from '../../../test/support/commands/virtual-cluster.ts';
-import { stateOf } from '../../../test/support/rehearsal/forked-state.ts';
-import { modelContext } from '../../rehearsal/src/fork/machines.ts';
-import { type Fork, type ForkState, openFork } from '../../rehearsal/src/forks.ts';
-import { plannedSurvival } from '../../rehearsal/src/plan/planned-survival.ts';
+import { stateOf } from '../../../test/support/fork/forked-state.ts';
+import { modelContext } from '../../fork/src/fork/machines.ts';
+import { type Fork, type ForkState, openFork } from '../../fork/src/forks.ts';
+import { plannedSurvival } from '../../fork/src/plan/planned-survival.ts';
 import { stackCommands } from './stack-commands.ts';
 
 type Running = Pick<Fork, 'core' | 'world'>;

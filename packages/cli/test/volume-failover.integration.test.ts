@@ -1,6 +1,7 @@
 import {
   localVolumeLocation,
   type Node,
+  nodeTasksSection,
   type PersistentVolume,
   type PersistentVolumeClaim,
   type Pod,
@@ -35,6 +36,16 @@ const placeOf = async (name: string) =>
   localVolumeLocation(await client.json<PersistentVolume>({ path: `/api/v1/persistentvolumes/${name}` }));
 const nodeOfPod = async (name: string) => (await client.json<Pod>({ path: `${core}/pods/${name}` })).spec.nodeName;
 
+/** A failover waits until the standby's node has checked its copy. */
+function confirmCopies(agent: ScriptedAgent): void {
+  for (const { $case, value } of agent.received.splice(0)) {
+    if ($case !== 'section') continue;
+    const checks = [...value.content.entries].filter(([, task]) => (task as { kind: string }).kind === 'check');
+    const json = JSON.stringify(Object.fromEntries(checks.map(([id]) => [id, { state: 'done', result: {} }])));
+    agent.send({ $case: 'sectionReport', value: { name: value.name, json } });
+  }
+}
+
 /** Joins with a new token, as an agent that is started with `--token`. Each node is a zone of its own. */
 async function join(name: string): Promise<void> {
   const { token } = await post<{ readonly token: string }>('/berth/v1/tokens', { role: 'agent' });
@@ -43,8 +54,12 @@ async function join(name: string): Promise<void> {
   const capacity = { cpu: '4', memory: '8Gi', pods: '110' };
   const labels = { 'kubernetes.io/hostname': name, 'topology.kubernetes.io/zone': name };
   const conditions = [{ type: 'Ready', status: 'True' }];
-  agent.hello({}, { metadata: { labels }, status: { capacity, allocatable: capacity, conditions } });
+  agent.hello(
+    { features: { sections: [nodeTasksSection.name] } },
+    { metadata: { labels }, status: { capacity, allocatable: capacity, conditions } },
+  );
   agent.keepAlive();
+  agents.use(world.timers.every(50, () => confirmCopies(agent)));
   await eventually(() => client.json<Node>({ path: `/api/v1/nodes/${name}` }));
 }
 

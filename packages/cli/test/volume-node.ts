@@ -1,7 +1,6 @@
 import { realWorld as world } from '@berth/world';
 import type { ScriptedAgent } from '../../../test/support/control-plane/scripted-agent.ts';
 import { type TestPod, testCaptures, testSpace } from '../../../test/support/node-agent/capture-fixture.ts';
-import { EarlierServerState } from '../../node-agent/src/earlier-releases/earlier-servers.ts';
 import { HostCommands } from '../../node-agent/src/host/host-commands.ts';
 import { silentLog as log } from '../../node-agent/src/logging/log.ts';
 import { openVolumeCopies, type VolumeCopiesOptions } from '../../node-agent/src/node-volume-copies.ts';
@@ -37,7 +36,6 @@ export async function openVolumeNode(agent: ScriptedAgent, dataDir: string): Pro
       report: (value) => agent.send({ $case: 'folder', value }),
     }),
   );
-  const state = new EarlierServerState((name, content) => sections.set(name, content));
   const sections = new NodeSections({
     reports: {
       sectionApplied: (value) => agent.send({ $case: 'sectionApplied', value }),
@@ -61,13 +59,13 @@ export async function openVolumeNode(agent: ScriptedAgent, dataDir: string): Pro
   const capacity = { cpu: '4', memory: '8Gi', pods: '110' };
   agent.hello(
     { features: { sections: [...sections.names()] } },
-    { metadata: { annotations: { 'berth.dev/version': '0.3.0' } }, status: { capacity, allocatable: capacity } },
+    { metadata: { annotations: { 'berth.dev/version': '0.6.0' } }, status: { capacity, allocatable: capacity } },
   );
   agent.keepAlive();
   stack.use(
     world.timers.every(10, () => {
       for (const { $case, value } of agent.received.splice(0)) {
-        if ($case === 'section') state.takeSection(value);
+        if ($case === 'section') sections.set(value.name, value.content);
         if ($case === 'removeFolder') void volumes.remove(value);
       }
     }),

@@ -1,13 +1,8 @@
 // Requires: root, rsync
 import { appendFileSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import {
-  type PersistentVolume,
-  type PersistentVolumeClaim,
-  type Pod,
-  snapshotDefinitions,
-  snapshotGroup,
-} from '@berth/api';
+import type { PersistentVolume, PersistentVolumeClaim, Pod } from '@berth/api';
+import { snapshotDefinitions, snapshotGroup } from '@berth/api/volume-copy';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
   ApiClient,
@@ -138,20 +133,19 @@ test('an inconsistent capture is reported and not kept', async () => {
   expect(directories()).toHaveLength(4);
 });
 
-test('a snapshot of more than its claim is refused, and is a problem', async () => {
+test('a snapshot can have more than the size of its claim', async () => {
   await admin.send('/api/v1/persistentvolumes/free', { method: 'DELETE' });
   await shown('/api/v1/persistentvolumes/free').toMatchObject({ code: 404 });
   await claimWithPod('small', undefined, undefined, '1Mi');
   writeFileSync(join(await mount('small'), 'rows'), Buffer.alloc(3 * 2 ** 20, 1));
   await snapshot('large', 'small');
-  const message = expect.stringMatching(/the snapshot does not fit: .* but the claim has 1/);
-  await shown(`${snapshots}/large`).toMatchObject({ status: { readyToUse: false, error: { message } } });
-  const problem = expect.objectContaining({ code: 'VolumeCopyRefused', message });
-  await shown('/berth/v1/health').toMatchObject({ problems: expect.arrayContaining([problem]) });
-  expect(directories()).toHaveLength(5);
+  await shown(`${snapshots}/large`).toMatchObject({ status: { readyToUse: true } });
+  expect(directories()).toHaveLength(6);
 });
 
 test('a snapshot whose directory is lost is no longer ready', async () => {
+  await admin.send(`${snapshots}/large`, { method: 'DELETE' });
+  await expect.poll(directories).toHaveLength(5);
   await shown(`${snapshots}/s`).toMatchObject({ status: { readyToUse: true } });
   const lost = directories().find((name) => name.startsWith('.snapshot-')) ?? expect.unreachable();
   rmSync(join(data, '..', lost), { recursive: true });

@@ -1,4 +1,4 @@
-import { clusterHealth, type HealthResponse, type ServerHealth } from '@berth/api';
+import { clusterHealth, type HealthResponse, type ServerHealth } from '@berth/api/health';
 import { expect, test } from 'vitest';
 import type { ApiClient } from '../src/client/api-client.ts';
 import { status } from '../src/commands/status.ts';

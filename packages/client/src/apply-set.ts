@@ -1,5 +1,6 @@
-import { type ApiObject, found, type JsonClient, lastApplied, type ObjectMeta } from '@berth/api';
+import { type ApiObject, type JsonClient, lastApplied, type ObjectMeta } from '@berth/api';
 import type { ManifestObject } from './manifests.ts';
+import { found } from './object-lookup.ts';
 import { holdsData, type RolloutOutcome, type Surplus } from './prune-decision.ts';
 import { planPruning, prune, targetName, unlessGone } from './pruner.ts';
 import { pathOf, type ResourceInfo, type Target } from './resources.ts';

@@ -1,12 +1,5 @@
-import {
-  ApiFailure,
-  deepEqual,
-  type JsonClient,
-  kindOfObject,
-  lastApplied,
-  threeWayPatch,
-  withLastApplied,
-} from '@berth/api';
+import { deepEqual, type JsonClient, kindOfObject, lastApplied, threeWayPatch, withLastApplied } from '@berth/api';
+import { ApiFailure } from '@berth/api/basics';
 import type { ManifestObject } from './manifests.ts';
 import { pathOf, qualifiedName, type Target } from './resources.ts';
 

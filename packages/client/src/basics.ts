@@ -1,3 +1,2 @@
 // What `berth --help` and `berth get` need. The index also loads every kind of `@berth/api`.
-export { ApiFailure, noneIfForbidden } from '@berth/api/basics';
 export { discover, pathOf, qualifiedName, selectionsOf } from './resources.ts';

@@ -1,4 +1,5 @@
-import { ApiFailure, drillCordonAnnotation, type JsonClient, type Pod, type Stored } from '@berth/api';
+import type { JsonClient, Pod, Stored } from '@berth/api';
+import { ApiFailure } from '@berth/api/basics';
 import { cordonHoldersAnnotation } from '@berth/api/maintenance';
 
 /** A cordon without listed holders belongs to the user, so it outlasts the node's maintenances. */
@@ -8,7 +9,7 @@ export async function cordon(client: JsonClient, name: string): Promise<void> {
     path: `/api/v1/nodes/${encodeURIComponent(name)}`,
     contentType: 'application/merge-patch+json',
     body: {
-      metadata: { annotations: { [cordonHoldersAnnotation]: null, [drillCordonAnnotation]: null } },
+      metadata: { annotations: { [cordonHoldersAnnotation]: null } },
       spec: { unschedulable: true },
     },
   });

@@ -1,4 +1,5 @@
-import { readYaml, type YamlDocument, YamlError } from '@berth/api';
+import { type YamlDocument, YamlError } from '@berth/api';
+import { readYaml } from '@berth/api/basics';
 
 export interface ManifestObject {
   readonly apiVersion: string;

@@ -1,13 +1,5 @@
-import {
-  ApiFailure,
-  formatTime,
-  found,
-  hostnameLabel,
-  isPinnedTo,
-  type JsonClient,
-  type Node,
-  type PersistentVolume,
-} from '@berth/api';
+import { formatTime, hostnameLabel, isPinnedTo, type JsonClient, type Node, type PersistentVolume } from '@berth/api';
+import { ApiFailure } from '@berth/api/basics';
 import { awaitedCopy, isOnlyCopy, type LoadedImage } from '@berth/api/images';
 import {
   copyStateOf,
@@ -16,6 +8,7 @@ import {
   snapshotText,
   type VolumeSnapshotContent,
 } from '@berth/api/volume-copy';
+import { found } from './object-lookup.ts';
 
 /** The persistent volumes that only this node can reach, each as a line that names its claim and size. */
 export async function volumesOnlyOn(client: JsonClient, nodeName: string): Promise<readonly string[]> {
@@ -45,16 +38,15 @@ export async function volumesOnlyOn(client: JsonClient, nodeName: string): Promi
 export async function snapshotsOnlyOn(client: JsonClient, nodeName: string): Promise<readonly string[] | undefined> {
   try {
     const path = `/apis/${snapshotGroup}/v1/volumesnapshotcontents`;
-    // The servers of an earlier release have no snapshots.
-    const list = await found<{ readonly items: readonly VolumeSnapshotContent[] }>(client, path);
-    return snapshotsOn(list?.items ?? [], nodeName).map(snapshotText);
+    const list = await client.json<{ readonly items: readonly VolumeSnapshotContent[] }>({ path });
+    return snapshotsOn(list.items, nodeName).map(snapshotText);
   } catch (error) {
     if (error instanceof ApiFailure && error.code === 403) return undefined;
     throw error;
   }
 }
 
-/** The records of a namespace, or of all. Undefined if the user may not list them. Servers before 0.3.0 have none. */
+/** The records of a namespace, or of all. Undefined if the user may not list them. */
 export async function listLoadedImages(
   client: JsonClient,
   namespace?: string,
@@ -62,7 +54,7 @@ export async function listLoadedImages(
   const scope = namespace === undefined ? '' : `/namespaces/${encodeURIComponent(namespace)}`;
   try {
     const path = `/apis/berth.dev/v1${scope}/loadedimages`;
-    return (await found<{ readonly items: readonly LoadedImage[] }>(client, path))?.items ?? [];
+    return (await client.json<{ readonly items: readonly LoadedImage[] }>({ path })).items;
   } catch (error) {
     if (error instanceof ApiFailure && error.code === 403) return undefined;
     throw error;

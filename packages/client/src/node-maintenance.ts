@@ -1,4 +1,5 @@
-import { ApiFailure, found, type JsonClient, type Node, type Stored } from '@berth/api';
+import type { JsonClient, Node, Stored } from '@berth/api';
+import { ApiFailure } from '@berth/api/basics';
 import {
   cordonHoldersOf,
   currentMaintenanceStatus,
@@ -7,22 +8,20 @@ import {
   type NodeMaintenance,
   type NodeMaintenanceStatus,
 } from '@berth/api/maintenance';
+import { found } from './object-lookup.ts';
 
 export const maintenancesPath = '/apis/berth.dev/v1/nodemaintenances';
 
 const mergePatch = { method: 'PATCH', contentType: 'application/merge-patch+json' } as const;
 
-/** The server has no NodeMaintenance, or the user may not write one. */
+/** The user may not write a NodeMaintenance. */
 export class MaintenanceUnavailable extends ApiFailure {
   readonly obstacle: string;
 
   constructor({ code, message, reason }: ApiFailure, nodeName: string) {
-    const [obstacle, remedy] =
-      code === 404
-        ? ['the server is of an earlier release, which has no NodeMaintenance', 'Upgrade all servers']
-        : [message, 'Ask an administrator for the permission'];
-    super(code, reason, `nothing was changed: ${obstacle}. ${remedy}, or run "berth node drain ${nodeName}"`);
-    this.obstacle = obstacle;
+    const remedy = 'Ask an administrator for the permission';
+    super(code, reason, `nothing was changed: ${message}. ${remedy}, or run "berth node drain ${nodeName}"`);
+    this.obstacle = message;
   }
 }
 
@@ -39,7 +38,7 @@ export async function startDrain(
 ): Promise<void> {
   const path = drainPath(nodeName);
   const withRemedy = (error: unknown): never => {
-    if (!(error instanceof ApiFailure) || (error.code !== 403 && error.code !== 404)) throw error;
+    if (!(error instanceof ApiFailure) || error.code !== 403) throw error;
     throw new MaintenanceUnavailable(error, nodeName);
   };
   const earlier = await found<Stored<NodeMaintenance>>(client, path).catch(withRemedy);

@@ -1,4 +1,6 @@
-import { ApiFailure, type ApiObject, found, type JsonClient, noneIfForbidden } from '@berth/api';
+import type { ApiObject, JsonClient } from '@berth/api';
+import { ApiFailure, noneIfForbidden } from '@berth/api/basics';
+import { found } from './object-lookup.ts';
 import { podOf, qualifiedKind } from './object-references.ts';
 import {
   configKind,

@@ -1,4 +1,5 @@
-import { ApiFailure, conflictAttemptsMax, type Deployment, type JsonClient, type ReplicaSet } from '@berth/api';
+import { conflictAttemptsMax, type Deployment, type JsonClient, type ReplicaSet } from '@berth/api';
+import { ApiFailure } from '@berth/api/basics';
 import {
   abortVerdict,
   type RevisionMarks,

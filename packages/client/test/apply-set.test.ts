@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
+import type { JsonClient, JsonRequest } from '@berth/api';
+import { ApiFailure } from '@berth/api/basics';
 import { expect, test } from 'vitest';
 import { asMember, openApplySet, pruneApplySet, recordApplySet } from '../src/apply-set.ts';
-import { ApiFailure, type JsonClient, type JsonRequest } from '../src/index.ts';
 import { pathOf, type ResourceInfo, type Target } from '../src/resources.ts';
 
 const digest = (text: string): string => createHash('sha256').update(text).digest('base64url');

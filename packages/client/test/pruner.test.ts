@@ -1,14 +1,8 @@
-import { type ApiObject, kindOfName } from '@berth/api';
+import { type ApiObject, type JsonClient, type JsonRequest, kindOfName } from '@berth/api';
+import { ApiFailure } from '@berth/api/basics';
 import { expect, test } from 'vitest';
-import {
-  ApiFailure,
-  type JsonClient,
-  type JsonRequest,
-  pathOf,
-  planPruning,
-  prune,
-  type RolloutOutcome,
-} from '../src/index.ts';
+import { pathOf } from '../src/basics.ts';
+import { planPruning, prune, type RolloutOutcome } from '../src/index.ts';
 
 function resourceOf(kind: string) {
   const group =

@@ -1,114 +1,99 @@
-export { repositoryOf } from '@berth/api/internal';
-export { anonymousVolumeAnnotation } from '@berth/api/stack';
+export { type BuildPlan, isBuildOf, isRemoteContext } from './convert/build-plan.ts';
 export {
-  type Content,
-  contentKey,
-  contentsOf,
-  isContent,
-  isVersion,
-  plainKey,
-  type VersionedContents,
-  withContentVersions,
-} from './cluster/content-versions.ts';
-export type { DeployContext, DeployingProgram, Login, ReadStack } from './cluster/deploy-context.ts';
-export { podProblem } from './cluster/pod-problem.ts';
-export { type ScheduleState, scheduleState } from './cluster/schedule-state.ts';
-export {
-  isStoppedService,
-  type RolledOutWorkload,
-  rollbackOf,
-  type ServiceState,
-  serviceState,
-} from './cluster/service-state.ts';
-export { forgetReads, withSharedReads } from './cluster/shared-reads.ts';
-export { isPolicy, isRouting, managedKinds, mayWritePolicies, stackMembers } from './cluster/stack-kinds.ts';
-export { checkStackName } from './cluster/stack-name.ts';
-export {
-  applyObject,
-  beginRemoval,
-  created,
-  manifestOf,
-  missingObjects,
-  nameOf,
-  objectsOf,
-  removeObject,
-  replaceableKinds,
-  resourceOf,
-  type StackObject,
-  targetOfObject,
-} from './cluster/stack-objects.ts';
-export { hasNamespace, selectorOf } from './cluster/stack-scope.ts';
-export { type LiveService, liveServiceOf, liveServices } from './cluster/stack-view.ts';
-export type { BuildPlan } from './convert/build-plan.ts';
-export { type ClusterFacts, type ImageFacts, imageFactsAnnotation } from './convert/cluster-facts.ts';
+  appliedTemplate,
+  type ClusterFacts,
+  deployedVolumes,
+  type ImageFacts,
+  isBound,
+  onlyImageFacts,
+  recordedImageFacts,
+  withImageFacts,
+} from './convert/cluster-facts.ts';
+export { copyRunOf, destinationFault, preparingObstacles } from './convert/copy-settings.ts';
+export { type StoredDatabase, secondInstanceText, storedDatabase } from './convert/database-services.ts';
+export { declaredMounts } from './convert/declared-mounts.ts';
 export { type DifferenceId, differences } from './convert/difference-table.ts';
+export { withDeployedOwners } from './convert/docker-containers.ts';
 export type { ExpectedObject } from './convert/expected-objects.ts';
+export { type FileFacts, type FileValue, fileValues } from './convert/file-facts.ts';
+export { idleLabel, isIdle } from './convert/idle-workloads.ts';
 export { literalValues } from './convert/literal-values.ts';
-export { copyRoot } from './convert/local-files.ts';
-export { objectName, serviceLabel, stackLabel } from './convert/object-parts.ts';
+export { copyRoot, namesText } from './convert/local-files.ts';
+export { policyName } from './convert/network-policies.ts';
+export { nodePaths } from './convert/node-groups.ts';
+export {
+  type Conversion,
+  type HostCryptography,
+  labelsOf,
+  literalText,
+  maskedLabel,
+  objectName,
+  present,
+  serviceLabel,
+  serviceObjectName,
+  stackLabel,
+} from './convert/object-parts.ts';
+export { passwordHosts } from './convert/plain-passwords.ts';
+export { type PublicTexts, withPrivateValues } from './convert/private-values.ts';
+export { type OtherProfiles, otherProfilesOf } from './convert/profile-groups.ts';
+export { withoutRevisionPorts, withRevisionPorts } from './convert/revision-ports.ts';
+export { backendsOf, routedPortsOf, withoutPortProbes, withRoutedPorts } from './convert/routed-workloads.ts';
 export { type ServiceImage, type Stack, type StackService, stackOf } from './convert/stack.ts';
-export type { DirectoryCopy, Handover } from './convert/stack-storage.ts';
-export { type Condition, type Dependency, dependencyOf, inStartOrder } from './convert/start-order.ts';
-export type { RouterResult } from './convert/traefik-stack.ts';
+export type { DirectoryCopy } from './convert/stack-storage.ts';
+export { type Dependency, dependencyOf, inStartOrder, orderAnnotations } from './convert/start-order.ts';
+export { dockerNameOf } from './convert/volume-claims.ts';
+export { type Mount, mountsIn, writtenMounts } from './convert/workload-mounts.ts';
 export { templateOf } from './convert/workload-template.ts';
-export { type Workload, withPodAnnotations, withTemplate } from './convert/workloads.ts';
+export { type Workload, withContainers, withPodAnnotations, withTemplate } from './convert/workloads.ts';
+export { valueMark, wholeFile } from './document/compose-value.ts';
+export { EnvFileError } from './document/env-file.ts';
 export { type Problem, Problems, problemText } from './document/problems.ts';
+export { variableFault } from './document/process-limits.ts';
 export { type KeySupport, keyRows } from './keys/key-support.ts';
 export { configKeys, networkKeys, projectKeys, secretKeys, volumeKeys } from './keys/project-keys.ts';
 export { serviceKeys } from './keys/service-keys.ts';
-export { type DynamicFile, traefikDynamicFile } from './migration/dynamic-file.ts';
+export { traefikDynamicFile } from './migration/dynamic-file.ts';
 export { type StackSurvey, surveyStack, type TraefikContainer } from './migration/stack-survey.ts';
-export { finishDeploy } from './phases/client-completion.ts';
-export { restartsWith } from './phases/dependent-restarts.ts';
-export { canRestartInPlace, type RestartFailure, replacePods, restartInPlace } from './phases/service-restart.ts';
-export { hasAppliedTemplate } from './phases/stack-completion.ts';
-export {
-  beginDeploy,
-  patchWorkload,
-  restartPods,
-  writeStack,
-} from './phases/stack-writes.ts';
-export { type ImageInspections, type InspectionRequest, inspectImages } from './planning/image-inspection.ts';
-export {
-  type CheckedPlan,
-  checkPlan,
-  createNamespace,
-  notPrepared,
-  prepareInNamespace,
-  rejectForeignObjects,
-} from './planning/plan-checks.ts';
-export { removals, surplusObjects, unusedContents } from './planning/pruning-exports.ts';
-export { accountPullSecrets, type RegistryAuth, registryAuth, registryOfServer } from './planning/registry-auth.ts';
-export { prepareRollback } from './planning/rollback-plan.ts';
-export { selectServices } from './planning/service-selection.ts';
-export { convertSingleFile, type SingleFile } from './planning/single-file.ts';
-export {
-  objectsIn,
-  objectsOfNewStack,
-  type PlanOptions,
-  planStack,
-  type StackPlan,
-} from './planning/stack-plan.ts';
-export { releaseExternal, stackSurplus } from './planning/stack-pruning.ts';
-export { objectsWithRetries, plannedRestarts } from './planning/unchanged-services.ts';
-export { loadProject, type Project, type ProjectRequest } from './project/load-project.ts';
+export { fromParsedSettings, type ParsedSettings } from './migrations/parsed-settings.ts';
+export { envText, readEnvFile } from './project/env-reading.ts';
+export { loadProject, type Project } from './project/load-project.ts';
+export type { MountedFiles } from './project/mounted-files.ts';
 export type { FileKind, ProjectFiles } from './project/project-files.ts';
-export { releaseCells, stackReleases } from './records/release-history.ts';
+export { canonicalPath, checkoutRoot, projectRoots } from './project/project-root.ts';
+export { serviceEnvFiles } from './project/project-uses.ts';
 export {
-  type Release,
-  type ReleaseDetails,
-  releaseSelector,
-  removeReleases,
-  summaryOf,
-} from './records/release-records.ts';
-export { type SnapshotSet, snapshotSets } from './records/release-snapshots.ts';
-export { rollbackNotes } from './review/plan-review.ts';
-export { createOneOff } from './services/one-off-pod.ts';
+  filesWith,
+  SettingsRefusal,
+  withImport,
+  withoutVariables,
+  withPipedLines,
+  withProjectEnvFiles,
+  withRole,
+  withValues,
+} from './project/settings-edits.ts';
 export {
-  missingService,
-  missingStack,
-  type ResolvedService,
-  resolveService,
-  serviceNames,
-} from './services/service-lookup.ts';
-export { startServices, stopServices } from './services/stopped-services.ts';
+  isSameFile,
+  type ProjectUses,
+  type SettingsPlace,
+  settingsUses,
+  storedPathOf,
+} from './project/settings-files.ts';
+export {
+  allValues,
+  filesWithout,
+  settingsValues,
+  shellReferences,
+  type ValueChanges,
+  valueChanges,
+} from './project/settings-values.ts';
+export {
+  definedNames,
+  type FileReading,
+  isServiceFile,
+  noSettings,
+  type SettingsUses,
+  type StackSettings,
+  type StoredFile,
+} from './project/stack-settings.ts';
+export { baseName, pathBelow, relativePath, resolvePath } from './syntax/file-path.ts';
+export { shellWord, shellWords } from './syntax/shell-words.ts';

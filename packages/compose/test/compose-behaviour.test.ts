@@ -1,4 +1,5 @@
-import { type Deployment, dnsAliasesOf, engineSettingsOf, type Service, startDependencies } from '@berth/api';
+import { type Deployment, engineSettingsOf, type Service, startDependencies } from '@berth/api';
+import { dnsAliasesOf } from '@berth/api/stack';
 import { describe, expect, test } from 'vitest';
 import { type ConversionOptions, convert, deployed } from '../../../test/support/compose/converted.ts';
 

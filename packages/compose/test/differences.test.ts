@@ -33,7 +33,6 @@ const examples: Readonly<Record<DifferenceId, readonly [string, string, Conversi
   'local-directory': ['volumes: ["./rows:/rows"]', '.volumes[0]', remote],
   'copied-files': ['volumes: ["./key:/key:ro"]', '.volumes[0]', remote],
   'pod-addresses': ['networks: {default: {ipv4_address: 172.20.0.2}}', '.networks.default.ipv4_address'],
-  'internal-ports': ['networks: [inside], ports: ["80:80"]', '.ports'],
   'shared-pod': ['network_mode: "service:db"', '.network_mode'],
   'engine-containers': ['volumes: ["/var/run/docker.sock:/engine"]', '.volumes[0]'],
   'values-as-written': ['environment: {A: "022", B: 16.8, C: -1, D: 0, E: 1.10}', '.environment.E'],

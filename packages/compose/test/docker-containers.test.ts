@@ -1,4 +1,5 @@
-import { dockerContainersOf, type FileAttributes, withLastApplied } from '@berth/api';
+import { withLastApplied } from '@berth/api';
+import { dockerContainersOf, type FileAttributes } from '@berth/api/stack';
 import { expect, test } from 'vitest';
 import { type ConversionOptions, convert, deployed } from '../../../test/support/compose/converted.ts';
 import { withDeployedOwners } from '../src/convert/docker-containers.ts';

@@ -1,3 +1,4 @@
+import { variablesOf } from '@berth/stack';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { convert } from '../../../test/support/compose/converted.ts';
@@ -99,7 +100,9 @@ test("a reference finds the project's variables, then the service's environment,
     { envFiles: ['a.env', 'b.env'] },
   );
   const [container] = stack.services.flatMap(({ workload }) => templateOf(workload).spec?.containers ?? []);
-  const values = Object.fromEntries((container?.env ?? []).map(({ name, value }) => [name, value]));
+  const values = Object.fromEntries(
+    [...variablesOf(container ?? { name: '' }, stack.shared)].map(([name, { value }]) => [name, value]),
+  );
   expect(values).toMatchObject({ A: 'own', B: 'own', C: 'project', J: 'two', K: 'one', L: 'one', Y: '1', V: '2' });
   expect(warnings.join()).not.toContain('not set');
 });

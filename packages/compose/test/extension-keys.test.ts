@@ -6,10 +6,10 @@ const converted = (service: string, volume = '', top = '') =>
 
 test.each([
   ['x-berth-shedule: "@daily"', '', '', 'did you mean x-berth-schedule?'],
-  ['x-berth-cron: "@daily"', '', '', 'expected one of x-berth-autoscale'],
+  ['x-berth-cron: "@daily"', '', '', 'expected one of x-berth-accept'],
   ['x-berth-size: 5g', '', '', 'directly under volumes.NAME'],
   ['deploy: {x-berth-pin: false}', '', '', 'directly under services.NAME'],
-  ['', 'x-berth-backup: false', '', 'directly under services.NAME'],
+  ['', 'x-berth-pin: false', '', 'directly under services.NAME'],
   ['', '', 'x-berth-host: a.test', 'directly under services.NAME'],
 ])('the extension %s%s%s causes a warning', (service, volume, top, warning) => {
   const { errors, warnings } = converted(service, volume, top);
@@ -31,4 +31,23 @@ test('a small size needs a unit, unless it is 0', () => {
   expect(converted('', 'x-berth-size: 20').errors.join()).toContain('such as 20m or 20g, got 20 bytes');
   expect(upload('100').join()).toContain('max_upload: expected a size with a unit');
   expect(['0', '100b'].flatMap(upload)).toEqual([]);
+});
+
+test.each([
+  ['', '', true],
+  [', x-berth-restart-unhealthy: false', '', false],
+  ['', 'x-berth-restart-unhealthy: false', false],
+  [', x-berth-restart-unhealthy: true', 'x-berth-restart-unhealthy: false', true],
+])('with "%s" in a service and "%s" at the top, a failing check restarts it: %s', (own, top, restarts) => {
+  const { errors, stack, warnings } = converted(`healthcheck: {test: "true"}${own}`, '', top);
+  const text = JSON.stringify(stack.services[0]?.workload);
+  expect([errors, text.includes('readinessProbe'), text.includes('livenessProbe')]).toEqual([[], true, restarts]);
+  expect(warnings.join()).not.toContain('ignored');
+});
+
+test('x-berth-restart-unhealthy must be a boolean, in one of its two places', () => {
+  expect(converted('', '', 'x-berth-restart-unhealthy: never').errors).toEqual([expect.stringContaining('never')]);
+  expect(converted('', 'x-berth-restart-unhealthy: false').warnings.join()).toContain(
+    'directly under services.NAME, or at the top of the file',
+  );
 });

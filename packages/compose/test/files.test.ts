@@ -1,6 +1,8 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { behavesAsDocker, dockerAnnotationPrefix, restartAnnotationKey } from '@berth/api';
+import { type Container, restartAnnotationKey } from '@berth/api';
+import { behavesAsDocker, dockerAnnotationPrefix } from '@berth/api/stack';
+import { withInlineValues } from '@berth/stack';
 import { expect, test } from 'vitest';
 import { convert, convertFiles } from '../../../test/support/compose/converted.ts';
 import { type ProjectFiles, templateOf, type Workload } from '../src/index.ts';
@@ -44,15 +46,22 @@ const released = readFileSync(`${dir}workloads-0.3.0.jsonl`, 'utf8')
   .split('\n')
   .map((line): [string, readonly Workload[]] => JSON.parse(line));
 
-test.each(released)('the pods of %s differ from those of 0.3.0 only in the annotations for Docker', (name, before) => {
-  const { services } = convertFiles(files, { files: [name], variables }).stack;
+/** Its config comes from a variable, and is a Secret now. */
+const unchanged = released.filter(([name]) => name !== 'swarm-configs.yaml');
+
+test.each(unchanged)('the pods of %s differ from those of 0.3.0 only in the annotations for Docker', (name, before) => {
+  const { services, shared } = convertFiles(files, { files: [name], variables }).stack;
+  const inline = (container: Container) => {
+    const { env, ...rest } = withInlineValues(container, shared);
+    return { ...rest, env: env?.toSorted((one, other) => one.name.localeCompare(other.name)) };
+  };
   const parts = (workload: Workload) => {
     const template = templateOf(workload);
     const { annotations = {}, labels } = template.metadata ?? {};
     return [
       labels,
       Object.entries(annotations).filter(([key]) => !key.startsWith(dockerAnnotationPrefix)),
-      template.spec,
+      { ...template.spec, containers: template.spec?.containers.map(inline) },
     ];
   };
   expect(services.filter(({ workload }) => !behavesAsDocker(templateOf(workload).metadata))).toEqual([]);

@@ -127,6 +127,6 @@ test('relative paths are resolved against the file that contains them', () => {
   expect(errors).toEqual([]);
   const { spec } = find<Deployment>('Deployment', 'web').spec.template;
   expect(spec?.volumes?.[0]?.hostPath?.path).toBe('/srv/shop/base/data');
-  expect(spec?.containers[0]?.env).toEqual([{ name: 'FROM', value: 'base' }]);
+  expect(find<ConfigMap>('Secret', 'web.variables').data).toEqual({ FROM: btoa('base') });
   expect(find<ConfigMap>('ConfigMap', 'c').data).toEqual({ c: 'own' });
 });

@@ -1,5 +1,6 @@
 import type { Service, Volume } from '@berth/api';
-import { type Stack, type StackService, templateOf } from '../src/index.ts';
+import type { StackService } from '../src/convert/stack.ts';
+import { type Stack, templateOf } from '../src/index.ts';
 
 /** Summarizes a stack in a few lines per service. */
 export function outline(stack: Stack): string {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Problems } from '../src/document/problems.ts';
-import { fromParsedSettings, toParsedSettings } from '../src/earlier-releases/parsed-settings.ts';
+import { fromParsedSettings } from '../src/migrations/parsed-settings.ts';
 import { loadProject } from '../src/project/load-project.ts';
 import { withImport, withValues } from '../src/project/settings-edits.ts';
 import { filesWithout, settingsValues } from '../src/project/settings-values.ts';
@@ -68,32 +68,3 @@ function settingsWith(
     uses: { ...noUses, readings, named: [named, secret], secret: [secret] },
   };
 }
-
-test.each([
-  ['a reference', { 'prod.env': 'A=1\nB=$A' }, {}, { A: '1', B: '1' }, { 'prod.env': ['A', 'B'] }],
-  ['a raw file', { 'raw.env': 'A=$B #' }, { lines: 'C=1' }, { A: '$B #', C: '1' }, { 'raw.env': ['A'] }],
-  [
-    'a named variable',
-    { 'a.env': 'A=1' },
-    { lines: 'T=1', named: 'T' },
-    { T: '1', A: '1' },
-    { 'a.env': ['A'], '(no file)': ['T'] },
-  ],
-])('0.5.0 gets the meaning of %s', (_title, texts, more, variables, imports) => {
-  const parsed = toParsedSettings(settingsWith(texts, more));
-  expect([parsed?.variables, parsed?.imports].map((each) => Object.fromEntries(each ?? []))).toEqual([
-    variables,
-    imports,
-  ]);
-});
-
-test.each([
-  ['a reference to the shell', { 'prod.env': 'A=${CI:+yes}' }, {}],
-  ['a name without a value', { 'a.env': 'A' }, {}],
-  ['two values of a name', { 'a.env': 'A=1', 'b.env': 'A=2' }, {}],
-  ["a service's variable that the Compose files name", { 'a.env': 'PORT=1' }, { named: 'PORT' }],
-  ["a service's COMPOSE_PROFILES", { 'a.env': 'COMPOSE_PROFILES=debug' }, {}],
-  ['a secret that stays out of .env', {}, { lines: 'S=1', secret: 'S', dotEnv: true }],
-])('0.5.0 must not use %s', (_title, texts, more) => {
-  expect(toParsedSettings(settingsWith(texts, more))).toBeUndefined();
-});

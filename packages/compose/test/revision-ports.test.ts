@@ -7,9 +7,9 @@ import {
   type Pod,
   type Service,
   type Stored,
-  targetPort,
   withLastApplied,
 } from '@berth/api';
+import { targetPort } from '@berth/api/rollout';
 import { expect, test } from 'vitest';
 import { convert } from '../../../test/support/compose/converted.ts';
 import { objectErrors } from '../src/convert/object-check.ts';
@@ -125,7 +125,7 @@ test.each<[string, object, object, string, string]>([
 
 test.each([
   ['replicated', ''],
-  ['global', '127.0.0.1:'],
+  ['global', '192.0.2.1:'],
   ['replicated-job', ''],
 ])('a %s service opens an earlier port only on the pods that published it', (mode, address) => {
   const file = (port: number) => ({

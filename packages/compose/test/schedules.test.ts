@@ -1,7 +1,7 @@
 import type { CronJob, Job } from '@berth/api';
+import { scheduleState } from '@berth/stack';
 import { expect, test } from 'vitest';
 import { convert } from '../../../test/support/compose/converted.ts';
-import { scheduleState } from '../src/index.ts';
 
 const file = (schedule: string, more = '') =>
   `services:\n  report:\n    image: a\n    x-berth-schedule: ${schedule}\n    ${more}`;

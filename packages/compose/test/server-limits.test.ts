@@ -1,6 +1,5 @@
 import type { ConfigMap, Service } from '@berth/api';
-import { extraHostsOf } from '@berth/api/internal';
-import { dockerContainersOf } from '@berth/api/stack';
+import { dockerContainersOf, extraHostsOf } from '@berth/api/stack';
 import { expect, test } from 'vitest';
 import { convert } from '../../../test/support/compose/converted.ts';
 import { templateOf } from '../src/index.ts';

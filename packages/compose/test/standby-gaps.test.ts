@@ -1,4 +1,4 @@
-import { protectionObject } from '@berth/api/internal';
+import { protectionObject } from '@berth/api/stack';
 import { expect, test } from 'vitest';
 import { type Converted, convert, deployed } from '../../../test/support/compose/converted.ts';
 

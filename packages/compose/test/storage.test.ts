@@ -7,7 +7,8 @@ import {
 } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { type Converted, convert, deployed } from '../../../test/support/compose/converted.ts';
-import { type Workload, withTemplate } from '../src/index.ts';
+import { withTemplate } from '../src/convert/workloads.ts';
+import type { Workload } from '../src/index.ts';
 
 const templateOf = ({ find }: Converted, name: string) => find<Deployment>('Deployment', name).spec.template;
 
@@ -107,7 +108,10 @@ describe('data that a pod of the first release holds outside of any claim', () =
     const second = convert(file, { cluster: { images: postgres, ...deployed(first) } });
     expect(second.stack.handovers).toEqual([]);
     expect(templateOf(second, 'db')).toEqual(templateOf(first, 'db'));
-    expect(second.find<Deployment>('Deployment', 'db').spec.strategy?.type).toBe('RollingUpdate');
+    // Only a database keeps stopping first.
+    const other = convert(file.replace('postgres', 'files'), { cluster: deployed(first) });
+    const strategies = [second, other].map((each) => each.find<Deployment>('Deployment', 'db').spec.strategy?.type);
+    expect(strategies).toEqual(['Recreate', 'RollingUpdate']);
   });
 
   test('is not handed over if the agent cannot do it', () => {

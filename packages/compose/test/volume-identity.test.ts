@@ -1,5 +1,4 @@
-import type { PersistentVolumeClaim } from '@berth/api';
-import { volumeLabelOf } from '@berth/api/internal';
+import { type PersistentVolumeClaim, volumeLabelOf } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { type Converted, convert, deployed } from '../../../test/support/compose/converted.ts';
 import { templateOf, type Workload } from '../src/index.ts';

@@ -1,5 +1,3 @@
-export { type ListenAddress, UsageError } from '@berth/flags';
-export { ownBuild } from '@berth/upgrade';
 export { adminKubeconfigPath } from './authn/admin-kubeconfig.ts';
 export { releaseServerNames } from './authn/identity-records.ts';
 export { grantsOf } from './authz/role-grants.ts';
@@ -13,32 +11,30 @@ export { taskWithCredentials } from './backup/task-credentials.ts';
 export { ServerClients } from './cluster/server-clients.ts';
 export { SessionDirectory } from './cluster/session-directory.ts';
 export { storedSettings } from './cluster/stored-settings.ts';
-export { type Core, type CorePorts, openCore } from './composition/core.ts';
-export { type CoreApiPorts, openCoreApi } from './composition/core-api.ts';
-export { type CoreLoopPorts, startCoreLoops } from './composition/core-loops.ts';
+export { type Core, openCore } from './composition/core.ts';
+export { startCoreLoops } from './composition/core-loops.ts';
 export { type ForkApi, openForkApi } from './composition/fork-api.ts';
 export { type GatewayCoreOptions, openGatewayCore } from './composition/gateway-core.ts';
 export type { ServerEnvironment } from './composition/server-context.ts';
 export { setAsideDifferingHome } from './composition/server-data-directory.ts';
 export { markerFileOf } from './composition/server-marker.ts';
-export { type OpenServerStore, type ServerStore, storeFolder } from './composition/server-store.ts';
-export { placeholderSigner, type Signer } from './composition/signer-port.ts';
+export { storeFolder } from './composition/server-store.ts';
+export { placeholderSigner } from './composition/signer-port.ts';
 export { maintenanceApi } from './coordination/maintenance-api.ts';
 export type { DrillPorts } from './drill/cluster-driver.ts';
 export { DrillLoop } from './drill/drill-loop.ts';
 export { defaultGatewayLimits, silenceTickMs } from './gateway/gateway-limits.ts';
 export { LocalVolumeReports, mustRemove } from './gateway/local-volume-reports.ts';
 export { mergedNodeStatus } from './gateway/node-description.ts';
-export { NodeRegistration } from './gateway/node-registration.ts';
 export { PodStatusWriter, type Reporter } from './gateway/pod-status-writer.ts';
 export { writeReport } from './gateway/report-write.ts';
 export { assignCaller } from './gateway/rpc-caller.ts';
-export type { Outbound } from './http/outbound-port.ts';
-export { type JoinClusterOptions, JoinError, type Joined, joinCluster } from './join/join-client.ts';
+export { JoinError, joinCluster } from './join/join-client.ts';
 export { whileLeader } from './loops/while-leader.ts';
 export type { ModelledNetwork } from './overlay/network-status-route.ts';
 export { printKubeconfig } from './pki/kubeconfig.ts';
 export { createCaCertificate, createCertificateRequest, generateKeyPair } from './pki/x509.ts';
+export { revocations, validAccounts } from './recovery/earlier-accounts.ts';
 export { recoverState, restoreState } from './recovery/new-epoch.ts';
 export {
   blankSecret,
@@ -50,23 +46,14 @@ export {
 } from './rest/export/export-format.ts';
 export type { Planner } from './rest/export/export-routes.ts';
 export { serverVersion } from './rest/server-version.ts';
-export { type SchedulerConfig, standardSchedulers } from './scheduling/placement-engine.ts';
+export { standardSchedulers } from './scheduling/placement-engine.ts';
 export { PlacementQuestions } from './scheduling/placement-questions.ts';
 export { parseSchedulers } from './scheduling/scheduler-configuration.ts';
 export { giveUpSecretKeys, missingSecretKeys } from './secrets/restored-secrets.ts';
 export { type Server, startServer } from './server.ts';
-export {
-  type OptionSources,
-  parseServerOptions,
-  type ServerOptions,
-  type ServerTimings,
-  type StoreChoice,
-  serverFlags,
-  serverUsage,
-} from './server-options.ts';
+export { parseServerOptions, type ServerOptions, serverFlags } from './server-options.ts';
 export { runServer } from './server-process.ts';
-export type { KnownUsage } from './usage/usage-directory.ts';
-export { UsageDirectory } from './usage/usage-directory.ts';
+export { type KnownUsage, UsageDirectory } from './usage/usage-directory.ts';
 export type { RouteBackend } from './usage-history/traffic-sampler.ts';
 export { UsageHistory } from './usage-history/usage-history.ts';
 export { reattachClaim } from './volume-copy/claim-reattachment.ts';

@@ -12,7 +12,6 @@ import { openBackups } from './composition/server-backups.ts';
 import { openServerContext, type ServerContext, type ServerEnvironment } from './composition/server-context.ts';
 import { checkAgainstStore } from './composition/server-data-directory.ts';
 import { writeMarker } from './composition/server-marker.ts';
-import { startNodeTasks } from './composition/server-node-tasks.ts';
 import { openNodes } from './composition/server-nodes.ts';
 import type { ServerReadiness } from './composition/server-readiness.ts';
 import { openState, type ServerState } from './composition/server-state.ts';
@@ -22,6 +21,7 @@ import { openMetricsListener } from './metrics/metrics-listener.ts';
 import { serverVersion } from './rest/server-version.ts';
 import { type ServerOptions, sharedFlags } from './server-options.ts';
 import { newClusterState } from './upgrade/upgrade-record.ts';
+import { recordVolumeTasks } from './volume-copy/volume-task-section.ts';
 
 export interface Server extends AsyncDisposable {
   readonly name: string;
@@ -56,7 +56,7 @@ export async function startServer(options: ServerOptions, environment: ServerEnv
     nodes,
     environment.runOnNode ?? nodeTasks(nodes.openStream, context.world.timers),
   );
-  starting.use(startNodeTasks(state, nodes, backups));
+  starting.use(recordVolumeTasks({ ...state, world: context.world, log: context.log }, nodes.feeds.reports));
   const upgrades = await openUpgrades(context, state, nodes);
   const api = await openApi(context, state, nodes, { backups, upgrades }, starting);
   await api.listen(options.listen.host, options.listen.port);

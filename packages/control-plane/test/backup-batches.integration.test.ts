@@ -1,7 +1,8 @@
 import { mkdirSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type Backup, resources, type Stored, type TaskReport } from '@berth/api';
+import { resources, type Stored } from '@berth/api';
+import type { Backup, TaskReport } from '@berth/api/backup';
 import { backupControllers, backupTaskSource, targetTasks, withTargetResult } from '@berth/controllers';
 import type { Snapshot } from '@berth/restic';
 import { temporaryDirectory } from '@berth/testing';
@@ -58,6 +59,7 @@ function memoryTarget(uid: string) {
   return {
     ...{ name: 'default', catalog, open: done, prepareVolumes: done },
     entries: async () => entriesOf(snapshots, 'default'),
+    list: async () => ({ entries: entriesOf(snapshots, 'default'), owners: [{ epoch: 0, generation: 1, afterMs: 0 }] }),
     volumes: (url: string) => ({ access: { url }, snapshots: async () => [{ id: copy.snapshot, tags: { uid } }] }),
   };
 }

@@ -26,9 +26,13 @@ async function deleted(epochs: readonly number[], revision: number, namespace?: 
     dependencies: {
       catchUp: async () => undefined,
       cache: { of: () => ({ list: () => [], get: (key: string) => (key === 'default' ? { spec: {} } : undefined) }) },
-      nodes: { epoch: { read: async () => ({ revision }) } },
+      epoch: { read: async () => ({ revision }) },
     },
-    open: () => ({ catalog, entries: async () => entriesOf(snapshots, 'default') }),
+    open: () => ({
+      catalog,
+      entries: async () => entriesOf(snapshots, 'default'),
+      list: async () => ({ entries: [], owners: [{ epoch: revision }] }),
+    }),
     exclusively: (_url: string, work: () => unknown) => work(),
     writer: () => ({}),
   };

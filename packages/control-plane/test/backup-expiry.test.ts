@@ -1,11 +1,12 @@
-import { backupExcludeAnnotation, type Kind, resources } from '@berth/api';
+import { type Kind, resources } from '@berth/api';
+import { backupExcludeAnnotation } from '@berth/api/backup';
 import type { Snapshot } from '@berth/restic';
 import { temporaryDirectory } from '@berth/testing';
 import { expect, test, vi } from 'vitest';
-import { entriesOf } from '../src/backup/backup-catalog.ts';
-import { entryEpoch } from '../src/backup/backup-epochs.ts';
+import { entriesOf, ownersOf } from '../src/backup/backup-catalog.ts';
 import { expireBackups, openWithRoom } from '../src/backup/backup-expiry.ts';
 import { type BackupWork, storeBackup } from '../src/backup/backup-storage.ts';
+import { takeOver } from '../src/backup/target-owners.ts';
 
 interface Saved {
   /** Changes the copy of the claim shop/data. With null, the backup has none. */
@@ -16,15 +17,12 @@ interface Saved {
   readonly onRead?: () => void;
 }
 
-const node = { metadata: { name: 'n1', uid: 'own' } };
-
 /** The work for the last of these backups, whose schedule has `--keep-last 1`. */
 function prepared(
   saved: readonly Saved[],
   claim: object | null = {},
   spec: object = {},
   namespaceBackupsMax = 50,
-  occasion: 'stored' | 'overdue' = 'stored',
   removeData: () => void = () => undefined,
 ) {
   const series = { namespace: 'shop', scope: 'Namespace', schedule: 'nightly', complete: 'true', volumes: '1' };
@@ -32,6 +30,7 @@ function prepared(
     const id = String(index);
     return { id, timeMs: index, tags: { ...series, backup: id, uid: id, started: id, ...tags } };
   });
+  const owners: Snapshot[] = [{ id: 'o', timeMs: 0, tags: { owner: '1', after: '0', cluster: 'c' } }];
   const backups = saved.map(({ status, tags, target }, index) => ({
     metadata: { namespace: 'shop', name: String(index), uid: String(index) },
     spec: { ...series, ...tags, target },
@@ -41,24 +40,27 @@ function prepared(
     metadata: { name: 'nightly' },
     spec: { ...series, target: 'default', keep: { last: 1 }, ...spec },
   };
-  const schedules = [schedule];
   const annotations: Record<string, string> = {};
-  const objects: Record<string, readonly { readonly metadata: { readonly name: string } }[]> = {
+  const objects: Record<string, readonly { readonly metadata: Record<string, unknown> }[]> = {
     [resources.backups.resource]: backups,
-    [resources.backupSchedules.resource]: schedules,
-    nodes: [node],
-    persistentvolumeclaims: claim === null ? [] : [{ metadata: { name: 'data', ...claim } }],
+    [resources.backupSchedules.resource]: [schedule],
+    namespaces: [{ metadata: { name: 'other', uid: 'known' } }, { metadata: { name: 'new', uid: 'new' } }],
+    persistentvolumeclaims: claim === null ? [] : [{ metadata: { namespace: 'shop', name: 'data', ...claim } }],
   };
   const of = ({ resource }: Kind) => ({
     list: () => objects[resource] ?? [],
     get: (key: string) =>
       resource === resources.backupTargets.resource
         ? { metadata: { annotations }, spec: { namespaceBackupsMax, repositoryId: 'id' } }
-        : objects[resource]?.find(({ metadata }) => `shop/${metadata.name}` === key),
+        : objects[resource]?.find(({ metadata }) => `shop/${metadata['name']}` === key),
   });
   const catalog = {
     access: {},
     check: async () => undefined,
+    async backupStream(_input: unknown, _file: string, tags: string) {
+      const pairs = tags.split(',').map((tag) => tag.split('='));
+      owners.push({ id: `o${owners.length}`, timeMs: 0, tags: Object.fromEntries(pairs) });
+    },
     async read(id: string) {
       const { copy, onRead } = saved[Number(id)] ?? {};
       onRead?.();
@@ -73,18 +75,22 @@ function prepared(
   const volumes = () => ({ access: {}, snapshots: async () => [], remove: removeData });
   const work = {
     backup: backups.at(-1),
-    context: { dependencies: { cache: { of } }, exclusively: (_url: string, work: () => unknown) => work() },
+    context: {
+      dependencies: { cache: { of }, clusterId: 'c' },
+      exclusively: (_url: string, work: () => unknown) => work(),
+    },
     target: {
       name: 'default',
       catalog,
       volumes,
       open: async () => 'id',
-      entries: async () => entriesOf(stored, 'default'),
+      entries: async () => entriesOf([...stored, ...owners], 'default'),
+      list: async () => ({ entries: entriesOf([...stored, ...owners], 'default'), owners: ownersOf(owners) }),
     },
     writer: { delete: async () => undefined },
   } as unknown as BackupWork;
   const left = () => stored.map(({ id }) => Number(id));
-  return { annotations, catalog, expire: () => expireBackups(work, occasion), left, schedule, schedules, work };
+  return { annotations, catalog, expire: () => expireBackups(work), left, owners, work };
 }
 
 /** The indexes of the backups that stay. */
@@ -103,6 +109,28 @@ test.each<[string, Saved]>([
   expect(await kept([{}, {}, bad, bad])).toEqual([1, 3]);
   expect(await kept([{}, {}, bad, {}])).toEqual([3]);
   expect(await kept([{}, {}, bad, bad], null)).toEqual([3]);
+});
+
+const omitting = { tags: { complete: 'false', 'only-omissions': 'true' } };
+const withPath = (copy: object = {}) => ({
+  hostDirectories: [{ path: '/srv/data', snapshot: 's', bytes: 1 }],
+  ...copy,
+});
+const listing = (path: string) => ({ annotations: { 'berth.dev/backup-host-directories': JSON.stringify([path]) } });
+
+test('backups with a standing omission rotate, and keep no complete one forever', async () => {
+  expect(await kept([{}, omitting, omitting, omitting])).toEqual([3]);
+  const copy = withPath({ omittedPaths: [{ path: '/other' }] });
+  expect(await kept([{ copy: withPath() }, { ...omitting, copy }], listing('/srv/data'))).toEqual([1]);
+});
+
+test.each<[string, object]>([
+  ['lack a host path', {}],
+  ['lack a part of a host path', withPath({ omittedPaths: [{ path: '/other' }, { path: '/srv/data/disk' }] })],
+])('backups that %s do not displace its last good copy while a claim lists it', async (_title, copy) => {
+  const saved = [{ copy: withPath() }, { copy: withPath() }, { ...omitting, copy }, { ...omitting, copy }];
+  for (const path of ['/srv/data', '/srv']) expect(await kept(saved, listing(path))).toEqual([1, 3]);
+  expect(await kept(saved, listing('/srv/other'))).toEqual([3]);
 });
 
 test('a backup that failed its verification displaces neither a complete backup nor the copy in a partial one', async () => {
@@ -148,60 +176,38 @@ test('an interim snapshot is removed with its backup', async () => {
 });
 
 const many = { keep: { last: 99 } };
-const partial = { tags: { complete: 'false' } };
 const manual = { tags: { schedule: '' } };
+const unstored = { tags: { backup: undefined } };
 
-test.each<[string, readonly Saved[], readonly number[]]>([
-  ['the oldest goes', [{}, {}, {}], [1, 2]],
-  ['a partial backup displaces only partial ones', [{}, {}, partial, partial], [0, 1, 3]],
-  ['the last good copy stays', [{}, { copy: { bytes: 0 } }, { copy: { bytes: 0 } }], [0, 2]],
-  ['manual backups count and stay', [manual, manual, {}, {}], [0, 1, 3]],
-  [
-    'those of an earlier namespace do not count',
-    [{ tags: { schedule: '', 'namespace-uid': 'earlier' } }, {}, {}],
-    [0, 1, 2],
-  ],
-  ['a backup that was not stored displaces none', [{}, {}, {}, { tags: { backup: undefined } }], [0, 1, 2, 3]],
-])('at a limit of 2, %s', async (_title, saved, indexes) => {
-  expect(await kept(saved, {}, many, 2)).toEqual(indexes);
+test('above the limit, a schedule keeps what it selects, and warns', async () => {
+  const { expire, left } = prepared([manual, {}, {}, {}], {}, { keep: { last: 2 } }, 2);
+  expect([await expire(), left()]).toEqual([expect.stringContaining('has 3 backups'), [0, 2, 3]]);
+  expect(await prepared([{}, {}, {}], {}, { keep: { last: 2 } }, 2).expire()).toBeUndefined();
 });
 
-test('far above a lowered limit, a schedule removes only as many as it must to run again', async () => {
-  expect(await kept(Array(20).fill({}), {}, many, 2, 'overdue')).toHaveLength(11);
-  expect(await kept(Array(20).fill({}), {}, many, 0, 'overdue')).toHaveLength(20);
-  expect(await kept([...Array(17).fill(manual), {}, {}, {}], {}, many, 2, 'overdue')).toHaveLength(20);
+test.each([
+  [2, 12],
+  [15, 30],
+  [0, 1],
+])('at a limit of %i, a schedule stops with %i backups, and deletes none of them', async (limit, count) => {
+  const { left, work } = prepared([...Array(count).fill({}), unstored], {}, many, limit);
+  await expect(openWithRoom(work)).rejects.toThrow('berth backup target limit');
+  expect(left()).toHaveLength(count + 1);
+  if (limit > 0) await openWithRoom(prepared([...Array(count - 1).fill({}), unstored], {}, many, limit).work);
 });
 
-test('a schedule makes room before its backup, but not in a damaged catalog', async () => {
-  const { catalog, left, work } = prepared([...Array(20).fill({}), { tags: { backup: undefined } }], {}, many, 2);
+test('a schedule that now keeps fewer makes room before its backup, but not in a damaged catalog', async () => {
+  const { catalog, left, work } = prepared([...Array(20).fill({}), unstored], {}, {}, 2);
   vi.spyOn(catalog, 'check').mockRejectedValueOnce(new Error('damaged'));
   await expect(openWithRoom(work)).rejects.toThrow('damaged');
   expect(left()).toHaveLength(21);
   await openWithRoom(work);
-  expect(left()).toHaveLength(12);
-});
-
-test('only the backups that go because of the limit are reported', async () => {
-  const { expire, left } = prepared([{}, {}, {}, {}], {}, { keep: { last: 3 } }, 2);
-  expect([await expire(), left()]).toEqual([expect.stringContaining('removed 1 of'), [2, 3]]);
-  expect(await prepared([{}, {}]).expire()).toBeUndefined();
+  expect(left()).toEqual([19, 20]);
 });
 
 test('the limit does not apply to backups of the cluster', async () => {
   const tags = { scope: 'Cluster' };
-  expect(await kept([{ tags }, { tags }, { tags }], {}, { ...many, ...tags }, 2)).toEqual([0, 1, 2]);
-});
-
-test.each([
-  [{}, [5, 6]],
-  [{ suspend: true }, [6]],
-  [{ target: 'other' }, [6]],
-])('beside a schedule with %j that fills the limit, the backups %j stay', async (changes, indexes) => {
-  const weekly = Array(4).fill({ tags: { schedule: 'weekly' } });
-  const { expire, left, schedule, schedules } = prepared([...weekly, {}, {}, {}], {}, many, 4);
-  schedules.push({ metadata: { name: 'weekly' }, spec: { ...schedule.spec, ...changes } });
-  await expire();
-  expect(left()).toEqual([0, 1, 2, 3, ...indexes]);
+  expect(await prepared([manual, manual, { tags }], {}, { ...many, ...tags }, 1).expire()).toBeUndefined();
 });
 
 test('the newest copy of a claim stays even if it is empty', async () => {
@@ -251,7 +257,7 @@ test.each([
 ])('no data is removed from a repository while a backup writes to it: target %s', async (target, removals) => {
   const status = { phase: 'Running', step: 'Copying', volumes: [{ namespace: 'shop', state: 'Copying' }] };
   const remove = vi.fn();
-  await kept([{}, { status, target }, {}], {}, {}, 50, 'stored', remove);
+  await kept([{}, { status, target }, {}], {}, {}, 50, remove);
   expect(remove).toHaveBeenCalledTimes(removals);
 });
 
@@ -290,87 +296,105 @@ test.each([
   const backup = vi.fn();
   Object.assign(catalog, { backup });
   Object.assign(work.context.dependencies, { world: { clock: { wallMs: () => 0 } } });
-  const { stored } = await storeBackup(work, { directory: directory.path, volumes: [], images: [] } as never);
+  const { stored } = await storeBackup(work, {
+    directory: directory.path,
+    volumes: [],
+    mounts: [],
+    images: [],
+  } as never);
   expect(stored).toContain(isReplaced ? '0 volumes' : '1 volume');
   expect(left()).toEqual(isReplaced ? [] : [0]);
   expect(backup.mock.calls.map(([, { tags }]) => tags.includes('final=true'))).toEqual(isReplaced ? [true] : []);
 });
 
-test('the backups that a recovery protects displace no later ones at the limit', async () => {
-  const saved = ['0', '1', '2000', '2001', '2002'].map((started) => ({ tags: { started } }));
-  const { annotations, expire, left, work } = prepared(saved, {}, { keep: { last: 9 } }, 2);
-  annotations['berth.dev/recovered-at'] = '1970-01-01T00:00:01Z';
-  Object.assign(work.context.dependencies, { world: { clock: { wallMs: () => 3_000 } } });
-  await expire();
-  expect(left()).toEqual([0, 1, 3, 4]);
-});
-
-/** A server whose epoch starts at `revision`, and an earlier backup with these tags. */
-function inEpoch(
-  tags: object,
-  connected: boolean,
-  revision = 5,
-  later: readonly Saved[] = [{ tags: { final: 'false' } }],
-) {
-  const scene = prepared([{ tags }, ...later]);
-  const nodes = { epoch: { read: async () => ({ revision }) }, directory: { get: () => ({ connected }) } };
-  Object.assign(scene.work.context.dependencies, { nodes, world: { clock: { wallMs: () => 9 } } });
+/** These backups, seen from servers in several epochs. The cluster `c` in epoch 0 owns the target. */
+function withEpochs(saved: readonly Saved[]) {
+  const scene = prepared(saved);
+  const { context, target } = scene.work;
   const backup = vi.fn();
   Object.assign(scene.catalog, { backup });
+  const become = (revision: number, clusterId = 'c') =>
+    Object.assign(context.dependencies, {
+      ...{ clusterId, epoch: { read: async () => ({ revision }) } },
+      world: { clock: { wallMs: () => 9 } },
+    });
   const store = async () => {
     await using directory = await temporaryDirectory('epochs');
-    await storeBackup(scene.work, { directory: directory.path, volumes: [], images: [] } as never);
+    await storeBackup(scene.work, { directory: directory.path, volumes: [], mounts: [], images: [] } as never);
     return backup.mock.lastCall?.[1].tags;
   };
-  return { ...scene, store };
+  const enable = async () => await takeOver(context, target, await target.list());
+  const abandoned = async () => (await target.entries()).flatMap(({ isAbandoned, name }) => (isAbandoned ? name : []));
+  return { ...scene, abandoned, become, enable, store };
 }
 
-const twoOfEpoch = [{ tags: { epoch: '5' } }, { tags: { epoch: '5', final: 'false' } }];
-
-test('a server that returns after a restore removes no backup of the restored cluster', async () => {
-  const { expire, left } = inEpoch({}, true, 0, [{ tags: { epoch: '5' } }, {}]);
-  await expire();
-  expect(left()).toEqual([1, 2]);
-});
-
-test('the backups of a server that has returned displace none of the restored cluster', async () => {
-  const restored = { tags: { epoch: '5' } };
-  const { expire, left, schedule } = inEpoch({}, true, 5, [restored, { tags: { started: '1' } }, {}, restored]);
-  schedule.spec.keep.last = 2;
-  await expire();
-  expect(left()).toEqual([1, 2, 3, 4]);
-});
-
-test('a server whose node has left for a later epoch neither writes nor removes backups', async () => {
-  const { expire, left, store, work } = inEpoch({ epoch: '6.other.own' }, false, 5, twoOfEpoch);
-  for (const step of [() => openWithRoom(work), store, expire]) await expect(step()).rejects.toThrow('has node n1');
-  expect(left()).toEqual([0, 1, 2]);
-});
+const running = { tags: { final: 'false' } };
 
 test.each([
-  ['a rehearsal with other nodes', '6.other', false, 'epoch=5', [0, 2]],
-  ['a rehearsal with a copy of a connected node', '6.own', true, 'epoch=5.own', [0, 2]],
-  ['the same epoch', '5.own', false, 'epoch=5', [2]],
-])('a backup of %s stops nothing', async (_what, epoch, connected, tag, expected) => {
-  const { expire, left, store } = inEpoch({ epoch }, connected, 5, twoOfEpoch);
+  [5, 'c'],
+  [0, 'other'],
+])('epoch %i of cluster %s changes the target only after it has locked the owner out', async (epoch, cluster) => {
+  const { become, enable, expire, left, owners, store, work } = withEpochs([{}, running]);
+  const expectLockout = async () => {
+    for (const step of [() => openWithRoom(work), store, expire])
+      await expect(step()).rejects.toThrow('berth backup target enable');
+  };
+  become(epoch, cluster);
+  await expectLockout();
+  await enable();
+  await enable();
+  become(0);
+  await expectLockout();
+  expect([left(), owners.length]).toEqual([[0, 1], 2]);
+  become(epoch, cluster);
+  expect(await store()).toEqual(expect.arrayContaining([`cluster=${cluster}`, ...(epoch ? ['epoch=5'] : [])]));
+});
+
+test('what a replaced server writes afterwards is abandoned, and displaces no backup', async () => {
+  const restored = { tags: { epoch: '5.node' } };
+  const { abandoned, become, expire, left, owners } = withEpochs([{}, {}, restored, {}, restored]);
+  owners.unshift({ id: 'a', timeMs: 0, tags: { owner: '2', after: '1', cluster: 'c', epoch: '5' } });
+  become(5);
+  expect(await abandoned()).toEqual(['3']);
   await expire();
-  expect(left()).toEqual(expected);
-  expect(await store()).toContain(tag);
+  expect(left()).toEqual([3, 4]);
+});
+
+test('an owner that takes its target back continues from its own last backup', async () => {
+  const { abandoned, become, enable, owners } = withEpochs([
+    {},
+    {},
+    { tags: { epoch: '5' } },
+    { tags: { epoch: '9' } },
+  ]);
+  owners.push({ id: 'p', timeMs: 0, tags: { owner: '2', after: '1', cluster: 'c', epoch: '5' } });
+  for (const [epoch, expected] of [
+    [7, ['3']],
+    [0, ['2', '3']],
+  ] as const) {
+    become(epoch);
+    await enable();
+    expect(await abandoned()).toEqual(expected);
+  }
+  expect(owners.slice(2).map(({ tags }) => tags['after'])).toEqual(['2', '1']);
+});
+
+test.each<[string, readonly object[], boolean]>([
+  ['no backup', [], true],
+  ['backups of this cluster', [{ epoch: '3' }, { epoch: '5', 'namespace-uid': 'known' }], true],
+  ['backups of an earlier epoch only', [{ 'namespace-uid': 'known' }], false],
+  ['backups of a later epoch', [{ epoch: '5', 'namespace-uid': 'known' }, { epoch: '6' }], false],
+  ['backups of another cluster', [{ epoch: '5' }], false],
+])('a target without an owner that has %s is adopted: %s', async (_title, all, isAdopted) => {
+  const { become, owners, work } = withEpochs([...all.map((tags) => ({ tags })), unstored]);
+  owners.pop();
+  become(5);
+  await openWithRoom(work).catch(() => undefined);
+  expect(owners).toHaveLength(Number(isAdopted));
 });
 
 test('the same schedule in another epoch does not take the name of a backup', async () => {
-  const open = (tags: object) => openWithRoom(inEpoch({ backup: '1', ...tags }, true).work);
-  await expect(open({})).resolves.toBeUndefined();
-  for (const tags of [{ epoch: '5' }, { schedule: '' }]) await expect(open(tags)).rejects.toThrow('already has');
-});
-
-test('a backup records no epoch before the first recovery', async () => {
-  expect((await inEpoch({}, true, 0).store()).join()).not.toContain('epoch=');
-});
-
-test('a backup records the eight oldest nodes, which an earlier epoch is most likely to know', async () => {
-  const { context } = inEpoch({}, true).work;
-  const nodes = [...'987654321'].map((uid) => ({ metadata: { uid, creationTimestamp: `2026-01-0${uid}T00:00:00Z` } }));
-  Object.assign(context.dependencies, { cache: { of: () => ({ list: () => nodes }) } });
-  expect((await entryEpoch(context)).epoch?.nodeUids).toEqual([...'12345678']);
+  const open = (tags: object) => openWithRoom(prepared([{ tags: { backup: '1', ...tags } }, running]).work);
+  await expect(open({ epoch: '5' })).resolves.toBeUndefined();
+  for (const tags of [{}, { epoch: '5', schedule: '' }]) await expect(open(tags)).rejects.toThrow('already has');
 });

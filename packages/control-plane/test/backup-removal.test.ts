@@ -1,4 +1,5 @@
-import { resources } from '@berth/api';
+import { formatTime, resources, safeBackupsAnnotation } from '@berth/api';
+import { clusterBackupNamespace } from '@berth/api/backup';
 import type { Snapshot } from '@berth/restic';
 import { expect, test } from 'vitest';
 import { entriesOf } from '../src/backup/backup-catalog.ts';
@@ -54,22 +55,30 @@ function scene(more: readonly object[] = []) {
     abandoned: 'Completed',
   };
   const backups = Object.entries(phases).map(([uid, phase]) => ({ metadata: { uid }, spec: {}, status: { phase } }));
+  const claims: object[] = [];
+  const objects = new Map<object, readonly object[]>([
+    [resources.backups, [...backups, ...more]],
+    [resources.persistentVolumeClaims, claims],
+  ]);
   const context = {
     dependencies: {
-      cache: cacheWith(resources.backups, [...backups, ...more]),
+      cache: { of: (kind: object) => ({ list: () => objects.get(kind) ?? [] }) },
       world: { clock: { wallMs: () => nowMs } },
     },
     exclusively: (_url: string, work: () => unknown) => work(),
   } as unknown as BackupContext;
   const deleted: string[] = [];
-  const writer: Pick<ObjectWriter, 'delete'> = {
+  const annotated: object[] = [];
+  const writer: Pick<ObjectWriter, 'annotate' | 'delete'> = {
+    annotate: async (_kind, _object, values) => void annotated.push(values),
     delete: async (_kind, { metadata }) => void deleted.push(metadata.uid),
   };
   const entries = async () => entriesOf(catalog.stored, 'default');
-  const target = { catalog, entries, volumes: () => volumes } as unknown as OpenedTarget;
+  const list = async () => ({ entries: await entries(), owners: [{ epoch: 0 }] });
+  const target = { catalog, entries, list, volumes: () => volumes } as unknown as OpenedTarget;
   const remove = async (count = 1) =>
     removeBackups(context, writer as ObjectWriter, target, (await entries()).slice(0, count));
-  return { catalog, deleted, remove, volumes, copies: () => volumes.stored.map(({ id }) => id) };
+  return { annotated, catalog, claims, deleted, remove, volumes, copies: () => volumes.stored.map(({ id }) => id) };
 }
 
 test.each([
@@ -156,4 +165,21 @@ test('a backup is in use while a workload waits for an image from it', () => {
     copies: { backup: { backupUid: state } },
   }));
   expect([...backupsInUse(cacheWith(resources.loadedImages, images))]).toEqual(['Degraded']);
+});
+
+test.each<[string, object, object | undefined]>([
+  ['its namespace', { namespace: 'shop' }, { '/srv': formatTime(5_000) }],
+  ['the cluster', { namespace: clusterBackupNamespace, scope: 'Cluster' }, { '/srv': formatTime(5_000) }],
+  ['another namespace', { namespace: 'bank' }, undefined],
+  ['another time', { namespace: 'shop', started: '2000' }, undefined],
+])('a claim counts a removed backup no longer, if it was its own: a backup of %s', async (_title, tags, left) => {
+  const { annotated, catalog, claims, remove } = scene();
+  const times = JSON.stringify({ '.': formatTime(1_000), '/srv': formatTime(5_000) });
+  claims.push({ metadata: { namespace: 'shop', annotations: { [safeBackupsAnnotation]: times } } });
+  catalog.stored = catalog.stored.map((each) => ({
+    ...each,
+    tags: { ...each.tags, ...(each.id === 'removed' ? { started: '1000', ...tags } : { namespace: 'shop' }) },
+  }));
+  await remove(2);
+  expect(annotated).toEqual(left ? [{ [safeBackupsAnnotation]: JSON.stringify(left) }] : []);
 });

@@ -1,13 +1,6 @@
-import {
-  canaryWeight,
-  type Deployment,
-  proxySection,
-  type RevisionReading,
-  resources,
-  rolloutStatusOf,
-  zoneLabel,
-} from '@berth/api';
-import { lostFeatures } from '@berth/controllers';
+import { type Deployment, resources, zoneLabel } from '@berth/api';
+import { proxySection, type RevisionReading } from '@berth/api/ingress';
+import { canaryWeight, rolloutStatusOf } from '@berth/api/rollout';
 import { expect, test } from 'vitest';
 import { RunningWorkloads } from '../../../test/support/controllers/running-workloads.ts';
 import { NodeReports } from '../src/sections/node-reports.ts';
@@ -107,21 +100,4 @@ test('at 100%, the earlier requests of the stable revision are the baseline', ()
   const { send, status } = startCanary('0%:30s, 100%:10m');
   send(90, { perSecond: 20, errorRate: 0.2 });
   expect(status().message).toMatch(/^RequestErrors/);
-});
-
-test('a downgrade names the Deployment whose canary waits for approval', () => {
-  const { cluster, send } = startCanary('5%:manual');
-  send(15, idle);
-  expect(lostFeatures(cluster, '0.1.0+e44af5d')).toEqual([['canaries', ['Deployment default/web']]]);
-});
-
-test('no share is given before all servers are known to apply it', () => {
-  const { cluster, send, status } = startCanary('5%:manual');
-  const weightWith = (servers: unknown) => {
-    Object.assign(cluster, { earlierServers: () => servers });
-    send(15, idle);
-    return canaryWeight(status().replicaSet);
-  };
-  expect(['unknown', ['s2'], [], 'unknown', ['s2']].map(weightWith)).toEqual([0, 0, 5, 5, 0]);
-  expect(status().message).toContain('for an upgrade of server s2');
 });

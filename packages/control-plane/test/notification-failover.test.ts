@@ -1,4 +1,4 @@
-import { healthProblem } from '@berth/api';
+import { healthProblem } from '@berth/api/health';
 import { expect, test } from 'vitest';
 import { payloadOf, printable } from '../src/notifications/notification-formats.ts';
 

@@ -5,7 +5,7 @@ import {
   type HealthProblem,
   healthProblem,
   type ListObjects,
-} from '@berth/api';
+} from '@berth/api/health';
 import { expect, test } from 'vitest';
 import { payloadOf } from '../src/notifications/notification-formats.ts';
 import {

@@ -4,6 +4,7 @@ import { backupController } from './backup/backup-controller.ts';
 import { backupScheduleController } from './backup/backup-schedule-controller.ts';
 import { scheduledProofController } from './backup/scheduled-proofs.ts';
 import { certificateRequestExpiryController, podCertificateExpiryController } from './certificate-request-expiry.ts';
+import { completionController } from './completed-containers.ts';
 import { configRolloutController } from './config-rollout.ts';
 import type { Controller } from './controller.ts';
 import { cronJobController } from './cron-job/cron-job-controller.ts';
@@ -135,6 +136,7 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     stackCopyController,
     scheduledProofController,
     stackMoveController,
+    completionController,
     endpointSliceController,
     endpointsObjectController,
     endpointMirroringController,

@@ -1,4 +1,5 @@
-import { type CertificateSigningRequest, parseTime, resources, type Stored } from '@berth/api';
+import { type CertificateSigningRequest, resources, type Stored } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import type { Controller, Plan } from './controller.ts';
 import { objectKey } from './object-key.ts';
 

@@ -1,7 +1,6 @@
 import type {
   ApiObject,
   CrossVersionObjectReference,
-  Feature,
   Kind,
   LabelRequirements,
   MetricIdentifier,
@@ -38,13 +37,16 @@ export interface KindView<T extends ApiObject> {
   labelled(namespace: string, labels: Readonly<Record<string, string>>): readonly Stored<T>[];
   /**
    * Pods, local volumes and maintenances by their node; pods by a volume claim that they use (its key), or by their
-   * `dependentKeys`; Services by their `selectorKeys`. `time` is in milliseconds since 1970: Events by the second of their
+   * `dependentKeys`; Services by their `selectorKeys`. `time` is in milliseconds since 1970: Events outside timelines by the second of their
    * last occurrence, and finished pods by the minute of their creation, both without the objects that only a finalizer keeps.
    * `address` has nodes by their pod CIDR, and EndpointSlices by the addresses that they record.
    */
-  by(index: 'address' | 'claim' | 'dependent' | 'node' | 'selector' | 'time', value: string): readonly Stored<T>[];
+  by(
+    index: 'address' | 'claim' | 'dependent' | 'node' | 'selector' | 'time' | 'timeline',
+    value: string,
+  ): readonly Stored<T>[];
   /** The values that the index has, in no order, with the number of objects for each. */
-  groups(index: 'time'): ReadonlyMap<string, { readonly size: number }>;
+  groups(index: 'time' | 'timeline'): ReadonlyMap<string, { readonly size: number }>;
 }
 
 /**
@@ -84,8 +86,8 @@ export interface View {
    * by one leader. Changes trigger no watch. Default: none.
    */
   revisionTraffic?(replicaSet: ObjectKey): readonly RevisionTraffic[];
-  /** The servers that lack the feature. Changes trigger no watch. Default: none. */
-  earlierServers?(feature: Feature): readonly string[] | 'unknown';
+  /** As in a fork. Modelled nodes have no directories, so nothing waits for their checks or copies of one. */
+  readonly hasModelledNodes?: boolean;
   /** Of the node's volumes. Undefined until its agent has reported it to this leader. Changes trigger no watch. */
   hasReflinks?(nodeName: string): boolean | undefined;
   readonly metrics: MetricReadings;

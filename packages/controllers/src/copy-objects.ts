@@ -1,6 +1,6 @@
 // What belongs to a copy of a stack. Nothing waits for such an object, and nothing is given up for it.
-import { type ApiObject, resources } from '@berth/api';
-import { isCopyNamespace, isOwnedByCopy } from '@berth/api/internal';
+import { type ApiObject, isCopyNamespace, resources } from '@berth/api';
+import { isOwnedByCopy } from '@berth/api/stack';
 import type { View } from './controller.ts';
 
 export function belongsToCopy(object: Pick<ApiObject, 'metadata'>, view: Pick<View, 'of'>): boolean {

@@ -1,10 +1,12 @@
 import { resources } from '@berth/api';
-import type { Controller, Plan } from './controller.ts';
+import type { AnyObject, Controller, Plan } from './controller.ts';
 import { objectKey } from './object-key.ts';
 import type { ControllerSettings } from './settings.ts';
 import { oldestObjects, remainingDelayMs } from './stored-time.ts';
+import { expiredTimelineEvents } from './timeline-expiry.ts';
 
 const allEvents = '*events';
+const timelines = '*timelines';
 
 /**
  * The number of deletions in one plan, and the pause between full plans. Expiry must not starve the writes of users.
@@ -15,13 +17,14 @@ const batchPauseMs = 200;
 /** The longest interval between two checks. */
 const idleMs = 60_000;
 
-/** Deletes events an hour after they last happened. */
+/** Deletes events an hour after they last happened, and those of timelines after a week. */
 export function eventExpiryController(settings: Pick<ControllerSettings, 'eventLifetimeMs'>): Controller {
   return {
     name: 'event-expiry',
     watches: [],
-    initialKeys: [allEvents],
-    reconcile(view, _key, now): Plan {
+    initialKeys: [allEvents, timelines],
+    reconcile(view, key, now): Plan {
+      if (key === timelines) return deletions(expiredTimelineEvents(view, now), idleMs);
       const events = view.of(resources.events);
       const expiredTimes: string[] = [];
       let next = idleMs;
@@ -30,17 +33,20 @@ export function eventExpiryController(settings: Pick<ControllerSettings, 'eventL
         if (remainingMs === 0) expiredTimes.push(time);
         else next = Math.min(next, remainingMs);
       }
-      const expired = oldestObjects(events, expiredTimes, batch + 1);
-      return {
-        writes: expired.slice(0, batch).map((event) => ({
-          kind: 'delete',
-          resource: 'events',
-          key: objectKey(event),
-          uid: event.metadata.uid,
-          resourceVersion: event.metadata.resourceVersion,
-        })),
-        requeueAfterMs: expired.length > batch ? batchPauseMs : Math.max(next, 1_000),
-      };
+      return deletions(oldestObjects(events, expiredTimes, batch + 1), Math.max(next, 1_000));
     },
+  };
+}
+
+function deletions(expired: readonly AnyObject[], nextMs: number): Plan {
+  return {
+    writes: expired.slice(0, batch).map((event) => ({
+      kind: 'delete',
+      resource: 'events',
+      key: objectKey(event),
+      uid: event.metadata.uid,
+      resourceVersion: event.metadata.resourceVersion,
+    })),
+    requeueAfterMs: expired.length > batch ? batchPauseMs : nextMs,
   };
 }

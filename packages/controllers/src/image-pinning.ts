@@ -5,9 +5,9 @@ import {
   recordedDigests,
   resources,
   runningDigests,
+  withDigest,
   withPinnedImages,
 } from '@berth/api';
-import { withDigest } from '@berth/api/internal';
 import type { AnyObject, Controller, Plan, ReconcileKey, View } from './controller.ts';
 import { objectKey } from './object-key.ts';
 import { isDeleting } from './ownership.ts';

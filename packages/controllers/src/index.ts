@@ -1,4 +1,3 @@
-export { targetPort } from '@berth/api/rollout';
 export { allControllers, backupControllers } from './all-controllers.ts';
 export { reconcileWithoutMetrics } from './autoscaler/autoscaler-controller.ts';
 export { firstBatch, nextBatch, verificationBatch } from './backup/backup-batches.ts';
@@ -12,17 +11,43 @@ export {
 } from './backup/backup-claims.ts';
 export { backupTaskSource } from './backup/backup-node-tasks.ts';
 export { expiredBackups, lastGoodBackups, type RetainedCopy } from './backup/backup-retention.ts';
-export { rotationMargin, rotationOrder, seriesLengthMax } from './backup/backup-rotation.ts';
 export { targetQueueOf } from './backup/backup-slots.ts';
 export { namespacesInProgress, withVerification } from './backup/backup-status.ts';
 export { type TargetResult, type TargetTask, targetTasks, withTargetResult } from './backup/backup-target-tasks.ts';
 export { claimsSharingCopies, type SavedGroup, savedGroups } from './backup/saved-groups.ts';
 export { withCurrentConfiguration } from './config-rollout.ts';
-export type * from './controller.ts';
-export { everyKind } from './controller.ts';
+export {
+  type AnyObject,
+  type ApiServerAddress,
+  type ContainerUsage,
+  type Controller,
+  type DemandReadings,
+  type EventDraft,
+  type ExtensionContent,
+  type ExtensionRemainder,
+  everyKind,
+  type KindView,
+  type MetricReadings,
+  type MetricSubject,
+  type NewObject,
+  type NoBlockingDependents,
+  type NodeAbsence,
+  type NodeSession,
+  type Now,
+  type OwnerIsGone,
+  type OwnerKind,
+  type Plan,
+  type PodTraffic,
+  type PodUsage,
+  type Resource,
+  type RevisionTraffic,
+  type View,
+  type Write,
+  type WriteRejection,
+} from './controller.ts';
 export { CountedMap } from './counted-map.ts';
 export { replicaSetOf } from './deployment-revision.ts';
-export { isFromTemplate, lostFeatures, podSpecPaths, podUses, usedBy } from './feature-uses.ts';
+export { lostFeatures, usedBy } from './feature-uses.ts';
 export { blocksOwnerDeletion, isOwnerGone } from './garbage-collector/assumptions.ts';
 export { holdInputs, holdReason, servicesHeldBy } from './held-services.ts';
 export {
@@ -81,10 +106,11 @@ export { type ControllerSettings, defaultTimings, type NodeLossSettings } from '
 export { claimSource } from './snapshot/clone-source.ts';
 export { cloneTaskSources } from './snapshot/clone-tasks.ts';
 export { snapshotFiles } from './snapshot/snapshot-parts.ts';
+export { stacksIn } from './survival/stack-parts.ts';
+export { affectingNodes, stackSurvival } from './survival/stack-survival.ts';
 export { templatePods } from './template-pods.ts';
 export { claimSharing } from './volume/claim-sharing.ts';
 export { dataSourceOf, localProvisioningError, newLocalVolume } from './volume/local-provisioning.ts';
 export { isProvisionedExternally } from './volume/pending-claim.ts';
 export { boundStatus, volumeStatus, withClaim, withVolume } from './volume/volume-binding.ts';
 export { classOf, findVolume, freeVolumes } from './volume/volume-matching.ts';
-export { servicesWokenBy, wakeablesBehind, wakeInputs } from './wakeables.ts';

@@ -1,12 +1,13 @@
 import {
+  copySourceOf,
   formatTime,
   isSharedImage,
   type Node,
-  parseTime,
   resources,
   sameValue,
   sharedImageNamespace,
 } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import {
   imageOrigins,
   imagePlacement,
@@ -15,7 +16,6 @@ import {
   loadedImagesOf,
   usesOfRecords,
 } from '@berth/api/images';
-import { copySourceOf } from '@berth/api/internal';
 import type { AnyObject, Controller, ReconcileKey, View, Write } from './controller.ts';
 import { objectKey } from './object-key.ts';
 import { remainingDelayMs } from './stored-time.ts';

@@ -1,10 +1,5 @@
-import {
-  networkSettingsKey,
-  newClusterNetworkSettings,
-  parseTime,
-  resources,
-  upgradedClusterNetworkSettings,
-} from '@berth/api';
+import { networkSettingsKey, newClusterNetworkSettings, resources, upgradedClusterNetworkSettings } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import type { Controller, Plan } from './controller.ts';
 import { objectKey } from './object-key.ts';
 

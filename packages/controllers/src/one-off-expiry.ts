@@ -1,4 +1,5 @@
-import { clientSeenAnnotation, isOneOff, type Pod, parseTime, resources, type Stored } from '@berth/api';
+import { clientSeenAnnotation, isOneOff, type Pod, resources, type Stored } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import type { Now, Plan } from './controller.ts';
 import { objectKey } from './object-key.ts';
 import { isDeleting } from './ownership.ts';

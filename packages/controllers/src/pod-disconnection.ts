@@ -1,4 +1,5 @@
-import { type Pod, type PodCondition, parseTime, type Stored } from '@berth/api';
+import type { Pod, PodCondition, Stored } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { findCondition } from './conditions.ts';
 import type { Now, View } from './controller.ts';
 import { nodeGraceMs } from './node-grace.ts';

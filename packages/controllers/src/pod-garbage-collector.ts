@@ -1,4 +1,5 @@
-import { formatTime, isOneOff, type Pod, parseTime, resources, type Stored } from '@berth/api';
+import { formatTime, isOneOff, type Pod, resources, type Stored } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { withCondition } from './conditions.ts';
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write } from './controller.ts';
 import { evictionDelayMs } from './node-lifecycle/eviction-rate.ts';

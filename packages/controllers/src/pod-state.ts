@@ -1,4 +1,5 @@
-import { isFinalPhase, type Pod, type PodCondition, parseTime, type Stored } from '@berth/api';
+import { isFinalPhase, type Pod, type PodCondition, type Stored } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { findCondition } from './conditions.ts';
 import type { Now } from './controller.ts';
 import { isDeleting } from './ownership.ts';

@@ -1,4 +1,5 @@
-import { type Node, parseTime, resources, type Stored } from '@berth/api';
+import { type Node, resources, type Stored } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { findCondition } from './conditions.ts';
 import type { Now, View } from './controller.ts';
 import { reconnectDelayMs, smallClusterNodesMax } from './large-clusters.ts';

@@ -1,5 +1,5 @@
-import type { ContainerStatus, ObjectMeta, Pod, Stored } from '@berth/api';
-import { parseTime } from '@berth/api';
+import { type ContainerStatus, type ObjectMeta, type Pod, type Stored, stopCauseText } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { memoryKillReason } from '@berth/api/health';
 import { monitorSeconds } from '@berth/api/rollout';
 import {
@@ -201,7 +201,8 @@ function statusesOf(status: Pod['status']): readonly ContainerStatus[] {
 
 function restartSummary({ lastState, name, restartCount }: ContainerStatus): string {
   const ended = lastState?.terminated;
-  const how = ended === undefined ? '' : `, last exit code ${ended.exitCode}`;
+  const cause = stopCauseText(name, ended);
+  const how = cause ? `: ${cause}` : ended === undefined ? '' : `, last exit code ${ended.exitCode}`;
   return `container ${name} has restarted ${restartCount} times${how}`;
 }
 

@@ -1,17 +1,22 @@
-import { type Namespace, parseTime, resources, type Stored } from '@berth/api';
 import {
   type CopySource,
+  copyOfAnnotation,
+  copySourceOf,
+  type Namespace,
+  resources,
+  type Stored,
+  sealAnnotation,
+} from '@berth/api';
+import { parseTime } from '@berth/api/basics';
+import {
   copyDataExpiryMs,
   copyExpiryMs,
   copyNamespace,
-  copyOfAnnotation,
-  copySourceOf,
   hasVerdict,
   isLastingCopy,
   lastProof,
   type StackCopy,
-  sealAnnotation,
-} from '@berth/api/internal';
+} from '@berth/api/stack';
 import { snapshotResources } from '@berth/api/volume-copy';
 import type { AnyObject, Controller, View, Write } from './controller.ts';
 import { objectKey } from './object-key.ts';

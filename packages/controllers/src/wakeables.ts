@@ -6,13 +6,8 @@ import {
   type Stored,
   selectingServices,
 } from '@berth/api';
-import {
-  selectsWorkload,
-  type Wakeable,
-  type WakeableWorkload,
-  wakesOnRequest,
-  wakingAutoscaler,
-} from '@berth/api/autoscaling';
+import { selectsWorkload, type Wakeable, type WakeableWorkload, wakesOnRequest } from '@berth/api/autoscaling';
+import { wakingAutoscaler } from '@berth/api/basics';
 import type { AnyObject, ObjectKey, Resource, View } from './controller.ts';
 import { keyOf, objectKey } from './object-key.ts';
 

@@ -1,4 +1,5 @@
 import { formatTime } from '@berth/api';
+import { type TimelineReason, timelineEvent, timelineEventsMax, timelineRetentionMs } from '@berth/api/timeline';
 import { expect, test } from 'vitest';
 import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
 import { namesOf, settings } from '../../../test/support/controllers/fixtures.ts';
@@ -52,4 +53,32 @@ test('events that a finalizer keeps do not block the expiry of younger ones', ()
   cluster.apply(controller.reconcile(cluster, key, cluster.now));
   runTwice(cluster, controller, key);
   expect(namesOf(cluster.all('events'))).not.toContain('younger');
+});
+
+function timelineEntry(cluster: FakeCluster, name: string, reason: TimelineReason, ageMs: number): void {
+  const lastMs = cluster.now.wallMs - ageMs;
+  const fact = { namespace: 'default', stack: 'shop', reason, text: '', firstMs: lastMs, lastMs, count: 1 };
+  cluster.create('events', { ...timelineEvent(name, fact) });
+}
+
+const expireAll = (cluster: FakeCluster): void => {
+  for (const each of controller.initialKeys ?? []) runTwice(cluster, controller, each);
+};
+
+test('the events of a timeline are kept for a week', () => {
+  const cluster = new FakeCluster();
+  timelineEntry(cluster, 'old', 'ReplicaCrashed', timelineRetentionMs);
+  timelineEntry(cluster, 'young', 'ReplicaCrashed', timelineRetentionMs - 1_000);
+  expireAll(cluster);
+  expect(namesOf(cluster.all('events'))).toEqual(['young']);
+});
+
+test('at the limit of a namespace, frequent crashes displace only their own oldest', () => {
+  const cluster = new FakeCluster();
+  timelineEntry(cluster, 'lost', 'ServerLost', 86_400_000);
+  for (let at = 0; at < timelineEventsMax; at += 1) timelineEntry(cluster, `crash-${at}`, 'ReplicaCrashed', at * 1_000);
+  expireAll(cluster);
+  const names = namesOf(cluster.all('events'));
+  expect([names.length, names.includes('lost')]).toEqual([timelineEventsMax, true]);
+  expect(names).not.toContain(`crash-${timelineEventsMax - 1}`);
 });

@@ -1,14 +1,13 @@
+import { type Node, resources } from '@berth/api';
 import {
   ImageReports,
   imagePlacementInputs,
   imageRecordKey,
   isOnlyCopy,
   type LoadedImage,
-  type Node,
-  resources,
   withCopy,
   withImage,
-} from '@berth/api';
+} from '@berth/api/images';
 import { dice, randomCases } from '@berth/testing';
 import { describe, expect, test } from 'vitest';
 import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
@@ -169,14 +168,6 @@ test('the last load survives losses, returns, cordons and replacements of nodes 
   }
 });
 
-test.each(['a1:lost', 'a1:earlier', 'a1:arm', 'a1:cordoned', 'b1'])(
-  'a change from a1 to %s concerns the placement',
-  (text) => {
-    expect(imagePlacementInputs(nodeOf(text))).not.toEqual(imagePlacementInputs(nodeOf('a1')));
-  },
-);
-
-test('the loss of a node with an earlier agent concerns the placement', () => {
-  const earlier = nodeOf('a1:earlier');
-  expect(imagePlacementInputs({ ...earlier, status: {} })).not.toEqual(imagePlacementInputs(earlier));
+test.each(['a1:lost', 'a1:arm', 'a1:cordoned', 'b1'])('a change from a1 to %s concerns the placement', (text) => {
+  expect(imagePlacementInputs(nodeOf(text))).not.toEqual(imagePlacementInputs(nodeOf('a1')));
 });

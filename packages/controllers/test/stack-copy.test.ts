@@ -1,5 +1,5 @@
-import { formatTime, resources } from '@berth/api';
-import { copyNamespace, copySourceOf } from '@berth/api/internal';
+import { copySourceOf, formatTime, resources } from '@berth/api';
+import { copyNamespace } from '@berth/api/stack';
 import { snapshotResources } from '@berth/api/volume-copy';
 import { expect, test } from 'vitest';
 import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';

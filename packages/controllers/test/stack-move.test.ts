@@ -1,6 +1,12 @@
-import { directoryCreatedAnnotation, failoverFromAnnotation, moveToAnnotation, resources } from '@berth/api';
-import type { StackMove } from '@berth/api/internal';
-import { repeatedCrashesCondition, stackLabel } from '@berth/api/stack';
+import {
+  directoryCreatedAnnotation,
+  failoverFromAnnotation,
+  formatTime,
+  moveToAnnotation,
+  resources,
+  withVolumeHistory,
+} from '@berth/api';
+import { repeatedCrashesCondition, type StackMove, stackLabel } from '@berth/api/stack';
 import { withCopyState } from '@berth/api/volume-copy';
 import { expect, test } from 'vitest';
 import { deployment } from '../../../test/support/controllers/fixtures.ts';
@@ -82,6 +88,7 @@ test('a failover asks for nothing before its plan is confirmed, and the plan exp
     name: 'data',
     from: 'a',
     to: 'b',
+    generation: 0,
     copyTime: '1970-01-01T00:01:00Z',
   });
   cluster.advance(3_600_000);
@@ -114,6 +121,17 @@ test('a volume without a copy gets no request, and a rejected request is not rep
   expect([step(), step(), ...requests(failoverFromAnnotation)]).toEqual(['Failed', 'Failed', undefined, undefined]);
 });
 
+test('after a second failure, the plan names the node that has the data from before the first', () => {
+  const { cluster, move, step, update } = stack({}, { hasCacheCopy: false });
+  const former = [{ nodeName: 'b', directory: 'old', generation: 1_000, isFailedOver: true }];
+  for (const volume of cluster.of(resources.persistentVolumes).list())
+    update('persistentvolumes', withVolumeHistory(volume, { generation: 1_000, former }));
+  step();
+  expect(move().status?.volumes?.[0]?.obstacle).toMatch(
+    /node b may still have.*"berth volume adopt old --node b --claim cache/,
+  );
+});
+
 test('one request moves separate volumes as a group, and a cancel stops them all', () => {
   const { cluster, requests, set, step } = stack({ mode: 'Move', node: 'b', confirmed: true });
   const moveVolumes = () => {
@@ -138,6 +156,18 @@ test('the operation fails if a service does not become ready', () => {
   expect([step(), step(), step(), step()]).toEqual(['Planned', 'Switching', 'Starting', 'Starting']);
   cluster.advance(600_000);
   expect([step(), move().status?.message]).toEqual(['Failed', expect.stringContaining('not ready: web')]);
+});
+
+test('a replica in a series of crashes must stay ready before the operation succeeds', () => {
+  const { cluster, step } = stack({ mode: 'Move', node: 'a', confirmed: true });
+  cluster.create('deployments.apps', { ...deployment(1), metadata: { name: 'web', namespace: 'default', labels } });
+  expect([step(), step(), step()]).toEqual(['Planned', 'Switching', 'Starting']);
+  const lastTransitionTime = formatTime(cluster.now.wallMs);
+  const conditions = ['Ready', repeatedCrashesCondition].map((type) => ({ type, status: 'True', lastTransitionTime }));
+  cluster.addPod('web', { metadata: { labels, ...ownedBy('StatefulSet', 'web') }, status: { conditions } });
+  expect(step()).toBe('Starting');
+  cluster.advance(10_000);
+  expect(step()).toBe('Succeeded');
 });
 
 test.each<[string, Parts & { readonly node?: 'ready' | 'connected'; readonly mode?: string }, number]>([

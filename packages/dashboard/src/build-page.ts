@@ -29,7 +29,7 @@ await replaceBuild(dashboard, async (fresh) => {
       rolldownOptions: {
         // Vite's preload helper has `import.meta` in a branch that the page never runs.
         checks: { emptyImportMeta: false },
-        treeshake: { moduleSideEffects: (id) => !/\/packages\/(?:api|client|compose|scenario)\//.test(id) },
+        treeshake: { moduleSideEffects: (id) => !/\/packages\/(?:api|client|compose|scenario|stack)\//.test(id) },
       },
     },
   });

@@ -29,7 +29,7 @@ export const dashboard: StaticBuild = {
   program: join(directory, 'src/build-page.ts'),
   sources: () => [
     ...ownFiles('src/page/**/*.*,src/loader-plugin.ts'),
-    ...globSync('packages/{api,client,compose,scenario}/src/**/*.ts', { cwd: checkoutDirectory }).sort(),
+    ...globSync('packages/{api,client,compose,scenario,stack}/src/**/*.ts', { cwd: checkoutDirectory }).sort(),
   ],
 };
 

@@ -1,4 +1,5 @@
-import type { Deployment, HealthProblem, Stored } from '@berth/api';
+import type { Deployment, Stored } from '@berth/api';
+import type { HealthProblem } from '@berth/api/health';
 import { expect, test } from 'vitest';
 import { findingsOf } from '../src/page/model/application-health.ts';
 import { type Application, applicationsOf, type Workloads } from '../src/page/model/applications.ts';

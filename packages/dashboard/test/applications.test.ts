@@ -1,13 +1,8 @@
-import {
-  type Deployment,
-  type HorizontalPodAutoscaler,
-  ingressMetrics,
-  type ReplicaSet,
-  type Service,
-  type Stored,
-} from '@berth/api';
+import type { Deployment, HorizontalPodAutoscaler, ReplicaSet, Service, Stored } from '@berth/api';
+import { ingressMetrics } from '@berth/api/autoscaling';
 import { expect, test } from 'vitest';
 import { applicationsOf, readyText, servicesOf, type Workloads } from '../src/page/model/applications.ts';
+import { summaryOf } from '../src/page/model/stacks.ts';
 import { metadata, pod, template } from './objects.ts';
 
 const none: Workloads = {
@@ -79,4 +74,10 @@ test('a workload without replicas sleeps if its autoscaler wakes it', () => {
     return applicationsOf({ ...none, deployments }, [autoscaler]).map((each) => `${each.health} ${readyText(each)}`);
   };
   expect([textWith(0), textWith(1)]).toEqual([['good Sleeping'], ['ended 0 of 0 ready']]);
+});
+
+test('applications are all healthy only if none waits for a replica', () => {
+  expect(summaryOf([{ health: 'good' }, { health: 'ended' }])).toBe('2 applications, all healthy');
+  expect(summaryOf([{ health: 'waiting' }])).toBe('1 application, 1 not ready');
+  expect(summaryOf([{ health: 'waiting' }, { health: 'unknown' }])).toBe('2 applications, 1 unhealthy, 1 not ready');
 });

@@ -1,6 +1,8 @@
 import { type Node, type Pod, type Stored, summarizerFor } from '@berth/api';
 import { expect, test } from 'vitest';
-import { fleetOf, shareInUse } from '../src/page/model/fleet.ts';
+import { fleetOf, fleetSummary, requestedShare } from '../src/page/model/fleet.ts';
+import { known, unknown } from '../src/page/model/known.ts';
+import { usageOf, usedShare } from '../src/page/model/usage.ts';
 
 let count = 0;
 const metadata = (name: string, labels: Readonly<Record<string, string>> = {}) => ({
@@ -44,7 +46,7 @@ function pod(name: string, nodeName: string | undefined, cpu: string, phase = 'R
 test('nodes are grouped by their rack and zone labels, in natural order', () => {
   const place = (zone: string, rack: string) => ({ 'topology.kubernetes.io/zone': zone, 'berth.dev/rack': rack });
   const nodes = [node('n10', place('b', '1')), node('n9', place('b', '1')), node('n1', place('a', '2')), node('alone')];
-  const { sites } = fleetOf(nodes, []);
+  const { sites } = fleetOf(nodes, known([]));
   expect(
     sites.map(({ racks, zone }) => [zone, racks.map(({ name, nodes: all }) => [name, all.map((each) => each.name)])]),
   ).toEqual([
@@ -61,11 +63,30 @@ test("a node's utilization is the sum of its pods' requests, excluding terminate
     pod('c', 'n1', '2', 'Succeeded'),
     pod('d', undefined, '2', 'Pending'),
   ];
-  const { nodes, podHealth } = fleetOf([node('n1')], pods);
-  const [n1] = nodes;
+  const fleet = fleetOf([node('n1')], known(pods));
+  const [n1] = fleet.nodes;
   if (n1 === undefined) throw new Error('the node is missing');
-  expect([shareInUse(n1, 'cpu'), shareInUse(n1, 'memory')]).toEqual([0.375, 0.25]);
-  expect(podHealth).toEqual({ good: 2, ended: 1, waiting: 1, bad: 0, unknown: 0 });
+  expect([requestedShare(n1, 'cpu'), requestedShare(n1, 'memory')]).toEqual([known(0.375), known(0.25)]);
+  expect(fleetSummary(fleet)).toBe('1 node ready, 2 pods running, 1 pending');
+});
+
+test('without the pods, the fleet counts none and no node is empty', () => {
+  const failed = unknown('failed', 'no response');
+  const fleet = fleetOf([node('n1')], failed);
+  expect([fleetSummary(fleet), ...fleet.nodes.map((each) => requestedShare(each, 'cpu'))]).toEqual([
+    '1 node ready',
+    failed,
+  ]);
+});
+
+test('the usage of a node that is unreachable or reports nothing is unknown', () => {
+  const { nodes } = fleetOf([node('n1'), node('n2', {}, 'Unknown'), node('n3')], known([]));
+  const usage = usageOf({ items: ['n1', 'n2'].map((name) => ({ metadata: { name }, usage: { cpu: '1' } })) });
+  expect(nodes.map((each) => usedShare(known(usage), each, 'cpu'))).toMatchObject([
+    known(0.25),
+    { state: 'unknown' },
+    { state: 'unknown' },
+  ]);
 });
 
 test('summaries produce the same fleet as whole objects', () => {
@@ -79,11 +100,11 @@ test('summaries produce the same fleet as whole objects', () => {
   const pods = [pod('a', 'n1', '1'), pod('b', 'n1', '500m', 'Succeeded'), pod('c', undefined, '2', 'Pending'), waiting];
   const summaries = <T extends object>(kind: string, objects: readonly T[]): readonly T[] =>
     objects.map((object) => (summarizerFor(kind)?.(object) ?? object) as T);
-  expect(fleetOf(summaries('Node', nodes), summaries('Pod', pods))).toEqual(fleetOf(nodes, pods));
+  expect(fleetOf(summaries('Node', nodes), known(summaries('Pod', pods)))).toEqual(fleetOf(nodes, known(pods)));
 });
 
 test('a node without heartbeats is unknown, not failing', () => {
-  const { nodes } = fleetOf([node('n1', {}, 'Unknown'), node('n2', {}, 'False')], []);
+  const { nodes } = fleetOf([node('n1', {}, 'Unknown'), node('n2', {}, 'False')], known([]));
   expect(nodes.map(({ health, label }) => [health, label])).toEqual([
     ['unknown', 'Unknown'],
     ['bad', 'NotReady'],

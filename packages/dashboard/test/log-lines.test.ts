@@ -2,6 +2,7 @@ import type { ContainerStatus, Pod, Stored } from '@berth/api';
 import { expect, test } from 'vitest';
 import {
   defaultContainer,
+  firstLinesOf,
   inTimeOrder,
   logSources,
   parseLogLine,
@@ -47,4 +48,8 @@ test('only containers that have run have a log, and only restarted ones have a p
 test('the log of a failing init container is shown first', () => {
   expect(defaultContainer([podWith('a', { state: { waiting: {} } }, crashed)])).toBe('migrate');
   expect(defaultContainer([podWith('a', {}, { state: { terminated: { exitCode: 0 } } })])).toBe('main');
+});
+
+test('the search covers the last 10,000 lines of a few logs, and many logs share a limit', () => {
+  expect([1, 5, 100].map(firstLinesOf)).toEqual([10_000, 10_000, 500]);
 });

@@ -1,9 +1,10 @@
-import { type Node, nodeProblems, type ServerHealth, type Stored } from '@berth/api';
+import type { Node, Stored } from '@berth/api';
+import { nodeProblems, type ServerHealth } from '@berth/api/health';
 import { expect, test } from 'vitest';
 import { type Box, mapLayout } from '../src/page/model/map-layout.ts';
 import { reachEnd } from '../src/page/model/reach.ts';
 import { certificateCondition } from '../src/page/model/routes.ts';
-import { chosenSite, siteRoute, sitesOf } from '../src/page/model/sites.ts';
+import { chosenSite, siteRoute, sitesOf, uncheckedSitesOf } from '../src/page/model/sites.ts';
 
 function node(name: string, zone: string, ready = 'True'): Stored<Node> {
   const labels = zone === '' ? {} : { 'topology.kubernetes.io/zone': zone };
@@ -72,15 +73,22 @@ test('sites and regions stay inside the map and never overlap', () => {
   expect(faults).toEqual([]);
 });
 
+test('without the health check, no site is healthy', () => {
+  expect(uncheckedSitesOf([node('a', 'dc-1'), node('b', 'dc-2', 'False')]).map(({ label }) => label)).toEqual([
+    'Unknown',
+    'Down',
+  ]);
+});
+
 test.each([
-  ['source', 'web-1', 'pod/shop/web-1'],
-  ['source', 'ingress', 'proxy'],
-  ['destination', 'db', 'service/shop/db'],
-  ['destination', 'bank/db', 'service/bank/db'],
-  ['destination', 'pod/db-0', 'pod/shop/db-0'],
-  ['destination', ' 192.0.2.1 ', '192.0.2.1'],
-] as const)('the %s "%s" is %s', (role, text, expected) => {
-  expect(reachEnd(role, text, 'shop')).toBe(expected);
+  ['web-1', 'web-1', 'shop'],
+  ['bank/db', 'db', 'bank'],
+  ['jobs/db', 'db', 'jobs'],
+  ['deployment/web', 'deployment/web', 'shop'],
+  ['pod/bank/db-0', 'pod/db-0', 'bank'],
+  [' 192.0.2.1 ', '192.0.2.1', 'shop'],
+])('the end "%s" of a connection is %s in %s', (text, name, namespace) => {
+  expect(reachEnd(text, 'shop', ['shop', 'jobs'])).toEqual({ name, namespace });
 });
 
 test('a certificate needs attention 14 days before it expires', () => {

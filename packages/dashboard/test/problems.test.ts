@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
+import { known } from '../src/page/model/known.ts';
 import { verdictTable } from '../src/page/model/placement.ts';
 import { podProblemText } from '../src/page/model/pod-problem.ts';
-import { pastProblems, problemTarget } from '../src/page/model/problems.ts';
+import { pastProblems, presentProblems, problemTarget } from '../src/page/model/problems.ts';
 import { pod, unplaced } from './objects.ts';
 
 test('at a past time, pods of one controller with the same problem are one entry that leads to the first pod', () => {
@@ -44,4 +45,16 @@ test('nodes with the same rule results share one row, with the fewest rejections
   ]);
   expect(rules).toEqual(['NodeResourcesFit', 'TaintToleration']);
   expect(groups.map(({ nodes }) => nodes)).toEqual([['n2'], ['n1', 'n3']]);
+});
+
+test('a pod of another scheduler names it', () => {
+  const waiting = unplaced('other', '');
+  expect(
+    podProblemText({ ...waiting, spec: { ...waiting.spec, schedulerName: 'volcano' }, status: { phase: 'Pending' } }),
+  ).toMatch(/^The scheduler volcano has not handled this pod/);
+});
+
+test('a check that could not read the pods has not found the namespace free of problems', () => {
+  expect(presentProblems(known({ problems: [], hidden: ['pods'] }), 'bank')).toMatchObject({ cause: 'forbidden' });
+  expect(presentProblems(known({ problems: [], hidden: ['nodes'] }), 'shop')).toEqual(known([]));
 });

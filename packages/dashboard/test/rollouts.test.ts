@@ -1,6 +1,7 @@
 import type { Deployment, Pod, ReplicaSet, Stored } from '@berth/api';
+import { abortVerdict, autoRollbackAnnotation, withMarks } from '@berth/api/rollout';
 import { expect, test } from 'vitest';
-import { type Rollout, rolloutsOf } from '../src/page/model/rollouts.ts';
+import { type Rollout, rollbackTarget, rolloutsOf, rolloutsSummary, substituteOf } from '../src/page/model/rollouts.ts';
 import { metadata, pod, template, unplaced } from './objects.ts';
 
 const revision = 'deployment.kubernetes.io/revision';
@@ -75,14 +76,46 @@ test("the controller's own message comes first", () => {
   expect(rollout(web, [set(web, 1, 'web:2')], []).waitsFor[0]).toBe(`It waits ${message}.`);
 });
 
-test('the rollback patch has the template as the Deployment had it', () => {
+test('a revision has the template as the Deployment had it', () => {
   const web = deployment({ replicas: 3, updatedReplicas: 3, availableReplicas: 3 });
   const { earlier, state } = rollout(web, [set(web, 1, 'web:1'), set(web, 2, 'web:2')], []);
   expect(state).toBe('done');
-  expect(earlier[0]?.rollbackPatch).toEqual({
-    form: 'json',
-    body: [{ op: 'replace', path: '/spec/template', value: template('web:1') }],
-  });
+  expect(earlier[0]?.template).toEqual(template('web:1'));
+});
+
+function monitored(image: string): Stored<Deployment> {
+  const web = deployment({}, { template: template(image) });
+  return { ...web, metadata: { ...web.metadata, annotations: { [autoRollbackAnnotation]: '60s' } } };
+}
+
+test('Roll back proposes the stable revision, not one that was replaced before it completed', () => {
+  const web = monitored('web:3');
+  const found = rollout(
+    web,
+    [withMarks(set(web, 1, 'web:1'), { proof: 'last' }), set(web, 2, 'web:2'), set(web, 3, 'web:3')],
+    [],
+  );
+  expect(found.earlier.map(({ standing }) => standing)).toEqual(['incomplete', 'stable']);
+  expect(rollbackTarget(found)?.images).toEqual(['web:1']);
+});
+
+test('an aborted revision is neither in progress, nor restarted, nor proposed again', () => {
+  const setsOf = (web: Stored<Deployment>) => [
+    withMarks(set(web, 1, 'web:1'), { proof: 'last' }),
+    withMarks(set(web, 2, 'web:2'), { verdict: abortVerdict('2') }),
+  ];
+  const [aborted, returned] = [monitored('web:2'), monitored('web:1')].map((web) => rollout(web, setsOf(web), [])) as [
+    Rollout,
+    Rollout,
+  ];
+  expect([rolloutsSummary([aborted]), substituteOf(aborted)?.images]).toEqual([
+    'No rollout in progress, 1 aborted',
+    ['web:1'],
+  ]);
+  expect([rollbackTarget(returned), returned.earlier]).toMatchObject([
+    undefined,
+    [{ standing: 'aborted', isBarred: true }],
+  ]);
 });
 
 test.each([

@@ -6,6 +6,6 @@ test('the selection survives a round trip through the URL, whatever its name', (
   expect(parseRoute(printRoute(route))).toEqual(route);
 });
 
-test.each(['', '#', '#/', '#/nowhere', '#/%E0%A4%A'])('%j leads to the fleet', (hash) => {
-  expect(parseRoute(hash).view).toBe('fleet');
+test.each(['', '#', '#/', '#/nowhere', '#/%E0%A4%A'])('%j leads to the start page', (hash) => {
+  expect(parseRoute(hash).view).toBe('home');
 });

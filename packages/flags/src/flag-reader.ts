@@ -1,4 +1,5 @@
-import { parseDurationMs, wholeAmount } from '@berth/api';
+import { wholeAmount } from '@berth/api';
+import { parseDurationMs } from '@berth/api/basics';
 import { Command, CommanderError, Option } from 'commander';
 
 export interface ListenAddress {

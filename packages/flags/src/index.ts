@@ -1,1 +1,1 @@
-export { type Flag, Flags, type FlagTable, type ListenAddress, UsageError, usageText } from './flag-reader.ts';
+export { Flags, type FlagTable, type ListenAddress, UsageError, usageText } from './flag-reader.ts';

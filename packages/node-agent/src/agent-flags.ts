@@ -4,16 +4,14 @@ import { join, resolve } from 'node:path';
 import {
   checkQualifiedName,
   nodeIpv6Address,
-  offlineStartMinutesMin,
   parseIpv4,
   parseQuantity,
-  providerIdError,
   regionLabel,
-  removeAfterError,
   type Taint,
   wholeAmount,
   zoneLabel,
 } from '@berth/api';
+import { offlineStartMinutesMin, providerIdError, removeAfterError } from '@berth/api/basics';
 import { Flags, type FlagTable, UsageError, usageText } from '@berth/flags';
 import { messageOf } from '@berth/world';
 import { type AgentOptions, logLevels } from './agent-options.ts';
@@ -120,7 +118,7 @@ export const agentFlags: FlagTable = {
   },
   'log-retention': {
     value: 'DURATION',
-    help: 'how long the logs of removed containers are kept; off for none (default: 24h)',
+    help: 'how long the logs of removed containers are kept; off for none (default: 7d)',
   },
   'log-retention-size': { value: 'AMOUNT', help: 'disk space for the logs of removed containers (default: 1Gi)' },
   'request-log-size': { value: 'AMOUNT', help: 'disk space for the requests of the ingress proxy (default: 1Gi)' },

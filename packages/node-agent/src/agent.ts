@@ -27,6 +27,7 @@ import { describeNode } from './node-facts.ts';
 import { nodeImages } from './node-images.ts';
 import { openRequestLog } from './node-logs.ts';
 import { openOfflineStart, registerOfflineMetrics } from './node-offline-start.ts';
+import { openProjectFiles } from './node-project-files.ts';
 import { openMemoryGuard, shutDownNode } from './node-protection.ts';
 import { readNodeRecord, writeNodeRecord } from './node-record.ts';
 import { openPooledEngine } from './node-sandboxes.ts';
@@ -94,7 +95,6 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const epoch = new NodeEpoch({
     saved: await files.loadEpoch(clusterId),
     save: (later) => files.saveEpoch(clusterId, later),
-    members: () => servers.list.current,
     clock: world.clock,
   });
   const facts = await prepareNode(options, plainHost, scope, identityRef.current);
@@ -216,6 +216,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   stack.use(openNodeUpgrades(options, { sections, servers, watch, identity, notReady, prepareRestart, world, log }));
   stack.use(openMemoryGuard(options, linked, metrics));
   stack.use(openCopyGuard(linked, metrics));
+  stack.use(openProjectFiles(linked));
   const beforeCopy = (directory: string) => offline?.saved.beforeCopy(directory);
   const machine = stack.use(openHostLink({ ...linked, checkpoint, addresses: servers, beforeCopy, endpoints, sender }));
   stack.use(

@@ -1,5 +1,4 @@
-import { imageNamespace, parseCidr } from '@berth/api';
-import { hasDigest, repositoryOf } from '@berth/api/internal';
+import { hasDigest, imageNamespace, parseCidr, repositoryOf } from '@berth/api';
 import { messageOf, realWorld } from '@berth/world';
 import { HostPodCgroups } from './cgroup/pod-cgroups.ts';
 import { LogDirectory } from './container-logs/log-directory.ts';

@@ -1,4 +1,5 @@
 import type { Server } from 'node:http';
+import { stoppedReason } from '@berth/api';
 import type { World } from '@berth/world';
 import type { NodeIdentity } from './identity/node-identity.ts';
 import type { Log } from './logging/log.ts';
@@ -43,7 +44,7 @@ export function openHostLink({
     engine: host.engine,
     dialer,
     addresses,
-    untilResumed: (containerId) => work.pauses.enter(containerId),
+    pauses: work.pauses,
     pages: endpoints,
     async sendVolume(client, request) {
       await beforeCopy(request.directory);
@@ -77,10 +78,14 @@ export function openHostLink({
   return {
     checkpoint,
     health: () => watch.health,
-    openTunnel: (request, client) => tunnels.open(request, client),
+    openTunnel: (request) => tunnels.open(request),
     async killContainer(containerId) {
-      if (!containers.existing().some(({ id }) => id === containerId))
-        throw new Error(`this node has no container ${containerId}`);
+      const container = containers.existing().find(({ id }) => id === containerId);
+      if (container === undefined) throw new Error(`this node has no container ${containerId}`);
+      podManager.expectKill(container.identity.uid, containerId, {
+        reason: stoppedReason,
+        because: 'a drill kills it',
+      });
       await host.engine.signal(containerId, 'SIGKILL');
     },
     onSession: () => grace.sessionOpened(),

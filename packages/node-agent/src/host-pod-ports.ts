@@ -1,3 +1,4 @@
+import { readFile, writeFile } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { onSharedTick, type World } from '@berth/world';
@@ -138,6 +139,10 @@ export function hostPodPorts(context: NodeContext, components: PodComponents): P
       facts: () => ({ nodeName, hostIps, allocatable }),
     }),
     events,
+    stopCauses: {
+      write: (uid, container, text) => writeFile(directories.own(directories.stopCauseFile(uid, container)), text),
+      read: (uid, container) => readFile(directories.own(directories.stopCauseFile(uid, container)), 'utf8'),
+    },
     holdLog: components.holdLog,
     countRestart: () => metrics.containerRestarts.inc(),
     starts: new StartLimiter(startsPerCore * availableParallelism()),

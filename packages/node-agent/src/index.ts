@@ -1,13 +1,11 @@
-export { UsageError as FlagError } from '@berth/flags';
-export { type Agent, startAgent } from './agent.ts';
-export { agentFlags, agentUsage, parseAgentOptions } from './agent-flags.ts';
-export type { AgentOptions, LogLevel } from './agent-options.ts';
-export { type CleanupOptions, cleanup, removeOwnImages } from './cleanup.ts';
+export { agentFlags, parseAgentOptions } from './agent-flags.ts';
+export type { AgentOptions } from './agent-options.ts';
+export { cleanup, removeOwnImages } from './cleanup.ts';
 export { cdiRefusal } from './device/device-inventory.ts';
 export { type BuiltImage, ensureBuiltImage, type ImageFile } from './engine/built-image.ts';
 export { DockerEngine, inspectEngine } from './engine/docker-engine.ts';
 export { hindrancesFor } from './engine/docker-info.ts';
-export { FakeEngine, type FakeEngineOptions } from './engine/fake-engine.ts';
+export { FakeEngine } from './engine/fake-engine.ts';
 export type { FakeProgram } from './engine/fake-process.ts';
 export { lockDataDirectory } from './identity/directory-lock.ts';
 export { ipv6Problem } from './ipv6/host-ipv6.ts';
@@ -15,3 +13,4 @@ export { missingControllersRemedy, missingControllersText } from './node/missing
 export { readNodeRecord } from './node-record.ts';
 export { runAgent } from './run-agent.ts';
 export * as agentParts from './simulation-parts.ts';
+export { releaseVolumes, type SetupResult, setUpVolumes } from './volume/file-system/machine-setup.ts';

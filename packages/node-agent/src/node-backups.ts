@@ -1,13 +1,14 @@
 import { join } from 'node:path';
 import { messageOf, type World } from '@berth/world';
 import type { AgentOptions } from './agent-options.ts';
+import { isOnOtherDisk } from './backup/disk-identity.ts';
 import type { RunningPod } from './backup/volume-tasks.ts';
 import { VolumeTasks } from './backup/volume-tasks.ts';
 import type { Log } from './logging/log.ts';
 import type { NodeWork } from './node-work.ts';
 import { isMember, isRunningMember } from './pod-model/observed-container.ts';
 import { DirectoryQuota } from './volume/directory-quota.ts';
-import { MountTool } from './volume/mount-tool.ts';
+import { parseMountTable } from './volume/mount-table.ts';
 
 /** Backs up and restores the volumes of this node. */
 export function openVolumeTasks(options: AgentOptions, work: NodeWork, world: World, log: Log): VolumeTasks {
@@ -18,6 +19,10 @@ export function openVolumeTasks(options: AgentOptions, work: NodeWork, world: Wo
     command: ['nsenter', '--target', String(machinePid), '--mount', '--'],
     filePrefix: commands.filePrefix,
   };
+  const disks = {
+    mounts: async () => parseMountTable(await commands.readMountTable()),
+    realPath: async (path: string) => (await commands.runOnHost('readlink', ['-f', path])).trimEnd(),
+  };
   return new VolumeTasks({
     captures: work.captures,
     space: work.storage.space,
@@ -25,7 +30,8 @@ export function openVolumeTasks(options: AgentOptions, work: NodeWork, world: Wo
     directories,
     disk: work.storage.disk,
     runningPods: () => runningPods(work),
-    mountsBelow: (path) => new MountTool(commands).below(path),
+    mounts: disks.mounts,
+    isOnOtherDisk: (target, path) => isOnOtherDisk(disks, target, path),
     removeTree: (path) => work.storage.access.run('remove', path),
     sync: (path) => commands.runOnHost('sync', ['-f', path]),
     applyQuota: (path) =>

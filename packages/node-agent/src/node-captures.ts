@@ -1,29 +1,56 @@
 import { join } from 'node:path';
+import { frozenReason } from '@berth/api/backup';
+import { pauseEventReason } from '@berth/api/timeline';
+import { ContainerCgroups } from './cgroup/container-cgroups.ts';
 import type { NodeContext } from './host-pod-ports.ts';
 import type { NodeStorage } from './node-storage.ts';
 import type { ContainerTable } from './pod-model/container-table.ts';
 import { isMember, isRunningMember } from './pod-model/observed-container.ts';
+import type { PodPorts } from './pod-model/pod-ports.ts';
+import { FrozenContainers } from './suspension/frozen-containers.ts';
+import { HostFreezer, type NodeFreezer } from './suspension/host-freezer.ts';
+import { pausedDirectoryIn } from './suspension/leftover-pauses.ts';
 import { PodSuspension, type PodSuspensionOptions } from './suspension/pod-suspension.ts';
 import { startWatchdog } from './suspension/watchdog.ts';
 import { VolumeCaptures } from './volume/capture/volume-captures.ts';
 import { podsMounting } from './volume/copy/copy-records.ts';
 
-interface CaptureComponents extends Pick<PodSuspensionOptions, 'onChange' | 'podOf'> {
+interface CaptureComponents extends Required<Pick<PodSuspensionOptions, 'onChange' | 'podOf' | 'resolveCommand'>> {
   readonly containers: ContainerTable;
   readonly storage: NodeStorage;
+  readonly events: PodPorts['events'];
+}
+
+/** Standby copies cause shorter pauses all the time, which no visitor notices. */
+const reportedPauseMs = 1_000;
+
+export interface NodeCaptures extends Disposable {
+  readonly suspension: PodSuspension;
+  readonly captures: VolumeCaptures;
+  readonly cgroups: ContainerCgroups;
+  readonly freezer: Pick<NodeFreezer, 'stateOf'>;
+  readonly resumeFailureOf: NonNullable<PodPorts['resumeFailureOf']>;
 }
 
 /** Connects captures and the suspension of pods to this node's engine, mounts and directories. */
 export function createNodeCaptures(
   { host, log, options, world }: NodeContext,
-  { containers, onChange, podOf, storage }: CaptureComponents,
-): { readonly suspension: PodSuspension; readonly captures: VolumeCaptures } {
+  { containers, events, onChange, podOf, resolveCommand, storage }: CaptureComponents,
+): NodeCaptures {
   const { commands, directories, engine } = host;
   const hookDirectory = join(options.dataDir, 'backup-hooks');
   const membersOf = (uid: string) => containers.ofPod(uid).filter(isMember);
+  const pidOf = (id: string): number | undefined => {
+    const state = containers.get(id)?.state;
+    return state?.kind === 'running' ? state.pid : undefined;
+  };
+  const cgroups = new ContainerCgroups({ commands, pidOf });
+  const freezer = new HostFreezer(cgroups);
   const suspension = new PodSuspension({
     engine,
+    freezer,
     podOf,
+    resolveCommand,
     containersOf: (uid) =>
       new Map(
         membersOf(uid)
@@ -35,9 +62,15 @@ export function createNodeCaptures(
       return container?.state.kind === 'running' ? container.identity.uid : undefined;
     },
     hookDirectory,
-    pausedDirectory: join(directories.own(options.runtimeDir), 'paused'),
+    pausedDirectory: pausedDirectoryIn(directories.own(options.runtimeDir)),
     startWatchdog: () => startWatchdog(options.engineSocket, hookDirectory),
     onChange,
+    onPause(uid, pausedMs) {
+      const pod = podOf(uid);
+      if (pod === undefined || pausedMs < reportedPauseMs) return;
+      const message = `Berth paused it for ${Math.round(pausedMs / 1_000)} s to copy its data`;
+      events.emit(pod, { type: 'Normal', container: '', role: 'container', reason: pauseEventReason, message });
+    },
     world,
     log,
   });
@@ -64,5 +97,29 @@ export function createNodeCaptures(
     world,
     log,
   });
-  return { suspension, captures };
+  const frozen = new FrozenContainers({
+    ...{ cgroups, freezer, onChange, world },
+    running: () =>
+      containers
+        .existing()
+        .filter(isMember)
+        .filter(isRunningMember)
+        .map(({ id, identity }) => ({ id, uid: identity.uid, name: identity.container })),
+    isWithinLimit: (id) => suspension.pauses.isWithinLimit(id),
+    filePrefix: commands.filePrefix,
+  });
+  return {
+    suspension,
+    captures,
+    cgroups,
+    freezer,
+    resumeFailureOf(uid) {
+      const message = frozen.messageOf(uid);
+      return message === undefined ? suspension.failureOf(uid) : { reason: frozenReason, message };
+    },
+    [Symbol.dispose]() {
+      frozen[Symbol.dispose]();
+      suspension[Symbol.dispose]();
+    },
+  };
 }

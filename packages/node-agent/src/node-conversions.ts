@@ -1,4 +1,4 @@
-import { fileSystemSection } from '@berth/api/internal';
+import { fileSystemSection } from '@berth/api';
 import { onSharedTick, type World } from '@berth/world';
 import type { Log } from './logging/log.ts';
 import type { NodeWork } from './node-work.ts';

@@ -1,10 +1,4 @@
-import {
-  buildVersionAnnotation,
-  featureMarkers,
-  hostnameLabel,
-  offlineStartLabel,
-  removeAfterAnnotation,
-} from '@berth/api';
+import { buildVersionAnnotation, hostnameLabel, offlineStartLabel, removeAfterAnnotation } from '@berth/api';
 import { ownBuild } from '@berth/upgrade';
 import type { AgentOptions } from './agent-options.ts';
 import { deviceCapacity } from './device/device-inventory.ts';
@@ -31,7 +25,6 @@ export async function describeNode(options: AgentOptions, host: Host, nodeIp: st
       ...(options.offlineStartMs === undefined ? {} : { [offlineStartLabel]: 'true' }),
     },
     annotations: {
-      ...featureMarkers(ownBuild().version),
       [buildVersionAnnotation]: ownBuild().version,
       ...(options.removeAfter === undefined ? {} : { [removeAfterAnnotation]: options.removeAfter }),
     },

@@ -1,4 +1,4 @@
-import { describeFileSystem } from '@berth/api/internal';
+import { describeFileSystem } from '@berth/api';
 import type { NodeContext } from './host-pod-ports.ts';
 import { ipv6Problem } from './ipv6/host-ipv6.ts';
 import { DiskWatch } from './node/disk-watch.ts';

@@ -5,6 +5,7 @@ import { ImageAllowance } from './image/image-allowance.ts';
 import type { ImageEndpointsOptions } from './image/image-endpoints.ts';
 import type { Log } from './logging/log.ts';
 import type { NodeWork } from './node-work.ts';
+import { answerFileQuestion } from './volume/file-delivery.ts';
 import { VolumeSpace } from './volume/space/volume-space.ts';
 
 /** What the node needs to serve loads and copies of images. */
@@ -39,6 +40,7 @@ export function nodeImages(work: NodeWork, world: World, log: Log): ImageEndpoin
       },
     },
     onLoaded: (namespace) => work.podManager.imageLoaded(namespace),
+    fileVersions: (question) => answerFileQuestion({ access: work.storage.access, directories }, question),
     provide: work.images.provide.bind(work.images),
   };
 }

@@ -1,6 +1,13 @@
-import type { Node, Pod, PodStatus } from '@berth/api';
-import { type Cidr, parseCidr, poolAddressSection } from '@berth/api';
-import { sealOpeningSection, sealSection } from '@berth/api/internal';
+import {
+  type Cidr,
+  type Node,
+  type Pod,
+  type PodStatus,
+  parseCidr,
+  poolAddressSection,
+  sealOpeningSection,
+  sealSection,
+} from '@berth/api';
 import { type AgentNetworkStatus, overlaySection } from '@berth/api/overlay';
 import { RetryLoop, type World } from '@berth/world';
 import { ClusterZone } from './dns/cluster-zone.ts';

@@ -1,6 +1,6 @@
-import { isResticTask, nodeTaskPath, type ResticTask, resticSupportId, type VolumeTask } from '@berth/api';
+import { isResticTask, nodeTaskPath, type ResticTask, type VolumeTask } from '@berth/api';
 import type { TaskFailure } from '@berth/api/backup';
-import type { SnapshotTask } from '@berth/api/volume-copy';
+import type { CloneTask, SnapshotTask } from '@berth/api/volume-copy';
 import type { ResticError, VolumeTask as TaskWithCredentials } from '@berth/restic';
 import { messageOf, type Timers } from '@berth/world';
 import type { VolumeTasks } from './backup/volume-tasks.ts';
@@ -8,13 +8,14 @@ import type { TaskContext, TaskRunnerOptions } from './concurrency/task-runner.t
 import { type AdmitServer, clusterRequest, JoinError } from './identity/cluster-request.ts';
 import type { KnownServer, NodeIdentity } from './identity/node-identity.ts';
 import { checkServerCertificate } from './identity/server-certificate.ts';
+import type { InspectedClone } from './volume/capture/volume-clones.ts';
 
 const retryMs = 2_000;
 /** The task fails when every server has been asked this often without a response. */
 const fetchAttemptsMax = 30;
 
 export interface ResticTaskOptions {
-  readonly volumeTasks: Pick<VolumeTasks, 'requireReadable' | 'run'>;
+  readonly volumeTasks: Pick<VolumeTasks, 'snapshotSources' | 'run'>;
   readonly admit?: AdmitServer;
   readonly identity: () => NodeIdentity;
   readonly servers: () => readonly KnownServer[];
@@ -28,19 +29,28 @@ export function withResticTasks(
   return {
     ...copies,
     async run(task, context) {
-      const confirm = () => fetchTask(options, context, copies.timers);
-      if (isResticTask(task)) return await options.volumeTasks.run(await confirm(), context);
-      const parts = task.kind === 'clone' && task.source !== undefined ? (task.parts ?? []) : [];
-      const paths = parts.flatMap((part) => ('path' in part ? part.path : []));
+      if (isResticTask(task))
+        return await options.volumeTasks.run(
+          await fetchTask<TaskWithCredentials>(options, context, copies.timers),
+          context,
+        );
+      if (task.kind !== 'clone' || task.source === undefined) return await copies.run(task, context);
+      const paths = (task.parts ?? []).flatMap((part) => ('path' in part ? part.path : []));
+      if (paths.length === 0) return await copies.run(task, context);
       // The server refuses host paths that the snapshot's namespace may not mount.
-      if (paths.length > 0) await confirm();
-      for (const path of paths) await options.volumeTasks.requireReadable(path);
-      return await copies.run(task, context);
+      const { hostRules } = await fetchTask<CloneTask>(options, context, copies.timers);
+      // A release saves its paths before their services have created them.
+      const mayBeMissing = task.owner?.isCopy !== true;
+      const clone: InspectedClone = {
+        ...task,
+        hostSources: await options.volumeTasks.snapshotSources(paths, hostRules, { mayBeMissing }),
+      };
+      return await copies.run(clone, context);
     },
     // `VolumeTasks` orders its own tasks.
     resourceOf: (task) => (isResticTask(task) ? JSON.stringify(task) : copies.resourceOf(task)),
     reasonOf,
-    report: (reports) => copies.report({ ...reports, [resticSupportId]: { state: 'done' } }),
+    report: (reports) => copies.report(reports),
   };
 }
 
@@ -52,11 +62,11 @@ function reasonOf(error: unknown): TaskFailure | undefined {
 }
 
 /** A server confirms that the task is still assigned, so an outdated checkpoint never changes a volume. */
-async function fetchTask(
+async function fetchTask<Task>(
   { admit, identity, servers }: ResticTaskOptions,
   { id, signal }: TaskContext,
   timers: Timers,
-): Promise<TaskWithCredentials> {
+): Promise<Task> {
   let failure: unknown = new Error('no server is known');
   for (let attempt = 0; attempt < fetchAttemptsMax; attempt++) {
     for (const { apiAddress } of servers()) {
@@ -70,9 +80,8 @@ async function fetchTask(
           trust: { ca, cert, key, checkServerIdentity: (_host, peer) => checkServerCertificate(peer) },
           signal,
         });
-        return task as TaskWithCredentials;
+        return task as Task;
       } catch (error) {
-        // An older server responds with 403 or 404, because it does not know the path.
         if (error instanceof JoinError && error.status === 409) throw error;
         failure = error;
       }

@@ -198,7 +198,7 @@ async function connectToSource(
     try {
       const peer = await upgradeConnection(identity(), apiAddress, path, silenceMaxMs);
       if (peer !== undefined) return peer;
-      first ??= new Error(`${apiAddress} runs an earlier release, which cannot copy volumes`);
+      first ??= new Error(`${apiAddress} responded with status 404`);
     } catch (error) {
       first ??= error;
     }

@@ -12,6 +12,7 @@ import { hostPodPorts, keepOomGroups } from './host-pod-ports.ts';
 import { ImageCleaner } from './image/image-cleaner.ts';
 import { EngineImageProvider } from './image/image-provider.ts';
 import { ImageUse } from './image/image-use.ts';
+import { PassedTags } from './image/passed-tags.ts';
 import { PrivateImages } from './image/private-images.ts';
 import { RecordedImages } from './image/recorded-images.ts';
 import type { AgentGauges } from './metrics/agent-metrics.ts';
@@ -24,6 +25,7 @@ import { openNodeWatch } from './node-health.ts';
 import { type IngressContext, openNodeIngress } from './node-ingress.ts';
 import { openLogRetention } from './node-logs.ts';
 import { NodeNetwork, type NodeNetworkOptions } from './node-network.ts';
+import { hostProbePorts } from './node-probes.ts';
 import { openNodePublicDns } from './node-public-dns.ts';
 import { createNodeStorage, type NodeStorage } from './node-storage.ts';
 import type { Host } from './open-host.ts';
@@ -34,9 +36,7 @@ import { isMember, type ObservedContainer } from './pod-model/observed-container
 import { specifiedContainers } from './pod-model/pod-situation.ts';
 import { openPodRuntime } from './pod-runtime.ts';
 import { ConfigStore } from './pod-spec/config-store.ts';
-import { outputMask } from './pod-spec/output-masking.ts';
-import { HostHealthChecker, maskingChecker } from './probe/health-check.ts';
-import { pauseAwareChecker } from './probe/pause-aware-checker.ts';
+import { commandResolver } from './pod-spec/private-commands.ts';
 import type { RetainedLogs } from './retained-logs/retained-logs.ts';
 import { EndpointDrain } from './session/endpoint-drain.ts';
 import { EventReports } from './session/event-reports.ts';
@@ -101,6 +101,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
 
   const imageUse = await ImageUse.open(join(options.dataDir, 'images.json'), world, log);
   const privateImages = await PrivateImages.open(join(options.dataDir, 'private-images.json'), host.engine, log);
+  const passedTags = await PassedTags.open(join(options.dataDir, 'passed-tags'), log);
   const logs = await openContainerLogs({ ...options, host, onGap: () => context.metrics.logGaps.inc(), world, log });
   stack.use(logs);
   const onLost = (containerIds: readonly string[]) => void killOrphans(containerIds, log);
@@ -170,29 +171,29 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     events: new EventReports(reports),
     world,
     privateImages,
+    passedTags,
     previous: offline,
     verifiesCredentials: options.verifiesImageCredentials === true,
     onUse: (imageId) => imageUse.record(imageId),
   });
-  const { captures, suspension } = createNodeCaptures(context, {
+  const nodeCaptures = createNodeCaptures(context, {
     containers,
     storage,
+    events: new EventReports(reports),
     podOf,
+    resolveCommand: commandResolver(config),
     onChange: (uid): void => podManager.containersChanged(uid),
   });
-  const mask = outputMask(config);
-  const checker = maskingChecker(pauseAwareChecker(new HostHealthChecker(host.engine, world), suspension.gate), mask);
+  const { captures, resumeFailureOf, suspension } = nodeCaptures;
+  const probePorts = hostProbePorts(context, nodeCaptures, config);
+  const { checker } = probePorts;
   const components = { containers, config, network, files, storage, images, holdLog, checker, served: drain };
   const runtime = openPodRuntime({
     ...context,
-    checker,
-    mask,
+    ...probePorts,
     retainedLogs,
     onStatus: (pod, status) => network.podChanged(pod, status),
-    podPorts: (own) => ({
-      ...hostPodPorts(context, { ...components, ...own }),
-      resumeFailureOf: (uid) => suspension.failureOf(uid),
-    }),
+    podPorts: (own) => ({ ...hostPodPorts(context, { ...components, ...own }), resumeFailureOf }),
   });
   const { podManager, prober } = runtime;
   const watch = openNodeWatch({ ...context, retainedLogs }, storage, network.firstApplied, (health) =>
@@ -244,7 +245,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   stack.use(keepOomGroups(context, containers));
   // Disposed of in reverse order and in one tick, so that none of them calls another that has already stopped.
   const synchronous = stack.use(new DisposableStack());
-  for (const component of [storage, certificates, tokens, runtime, watch, diskGuard, meter, suspension]) {
+  for (const component of [storage, certificates, tokens, runtime, watch, diskGuard, meter, nodeCaptures]) {
     synchronous.use(component);
   }
   stack.use(captures);
@@ -264,8 +265,6 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   logs?.update(containers.existing());
   for (const uid of containers.uids()) offline?.saved.containersChanged(uid, containers.ofPod(uid));
   if (!containers.isHealthy) watch.engineResponds(false);
-  // Servers before 0.3.0 take this as the sign that the node enforces policies.
-  sections.report(policySection, {});
   // Not awaited: a post hook can take minutes.
   void suspension.recover();
   await storage.start();

@@ -14,6 +14,7 @@ import type { Log } from './logging/log.ts';
 import { NftTool } from './network/nft-tool.ts';
 import { EngineFacts, type EngineReading } from './node/engine-facts.ts';
 import { hostPidsMax, imageDirectoryOf } from './node/host-facts.ts';
+import { thawLeftoverPauses } from './suspension/leftover-pauses.ts';
 import { NodeFileSystem } from './volume/file-system/node-file-system.ts';
 import { MountTool } from './volume/mount-tool.ts';
 import { PodDirectories } from './volume/pod-directories.ts';
@@ -51,6 +52,7 @@ export async function openHost(options: AgentOptions, world: World, log: Log, si
   for (const path of [directories.onDisk, directories.persistent])
     await mkdir(directories.own(path), { recursive: true, mode: 0o700 });
   await ensureRuntimeDirectory(directories, mounts, runtimeDir);
+  await thawLeftoverPauses(commands, directories.own(runtimeDir));
   const { filePrefix } = commands;
   const connection = { socketPath: engineSocket, filePrefix, world };
   const engineFacts = await waitForEngine(new DockerEngine(connection), filePrefix, { world, log, signal });

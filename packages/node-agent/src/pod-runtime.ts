@@ -5,8 +5,11 @@ import type { NodeFacts } from './node/node-status.ts';
 import { PodManager } from './pod/pod-manager.ts';
 import type { EventSink, PodPorts } from './pod-model/pod-ports.ts';
 import { maskedStatus, type OutputMask } from './pod-spec/output-masking.ts';
+import { databaseTraces } from './probe/database-traces.ts';
+import { DatabaseWatch } from './probe/database-watch.ts';
 import type { HealthChecker } from './probe/health-check.ts';
 import { NodeProber } from './probe/node-prober.ts';
+import type { RestartEvidence } from './probe/restart-guard.ts';
 import type { RetainedLogs } from './retained-logs/retained-logs.ts';
 import { EventReports } from './session/event-reports.ts';
 import type { ReportQueue } from './session/report-queue.ts';
@@ -16,6 +19,8 @@ export interface PodRuntimePorts {
   readonly facts: Pick<NodeFacts, 'addresses' | 'allocatable'>;
   readonly reports: ReportQueue;
   readonly checker: HealthChecker;
+  /** Absent where containers have no real processes. */
+  readonly evidence?: RestartEvidence;
   /** Applied to termination messages. */
   readonly mask?: OutputMask;
   readonly metrics: AgentInstruments;
@@ -37,7 +42,7 @@ export interface PodRuntime extends Disposable {
  * so it reaches the machine only through its ports.
  */
 export function openPodRuntime(options: PodRuntimePorts): PodRuntime {
-  const { checker, facts, mask, metrics, reports, world } = options;
+  const { checker, evidence, facts, mask, metrics, reports, world } = options;
   const hostIps = () => facts.addresses;
   const events = new EventReports(reports);
   const statuses = new StatusReports({
@@ -51,6 +56,7 @@ export function openPodRuntime(options: PodRuntimePorts): PodRuntime {
   const prober = new NodeProber({
     world,
     checker,
+    evidence,
     events,
     hostIps,
     onReport: (uid, containerId, report) => podManager.probed(uid, containerId, report),
@@ -59,9 +65,18 @@ export function openPodRuntime(options: PodRuntimePorts): PodRuntime {
       metrics.probesOfPods.record(result);
     },
   });
+  const databases =
+    evidence &&
+    new DatabaseWatch({
+      find: evidence.findDatabases,
+      onFound: (uid, containerId, found) => podManager.foundDatabases(uid, containerId, found),
+      rivalsOf: (containerId) => podManager.rivalsOf(containerId),
+      world,
+    });
   const ports = options.podPorts({ events, podOf: (uid) => podManager.find(uid)?.pod });
+  const view = evidence && { serversOf: evidence.findDatabases, tracesOf: databaseTraces };
   const podManager: PodManager = new PodManager({
-    ports,
+    ports: { ...ports, databases: view },
     hostIps,
     allocatable: facts.allocatable,
     onStatus: (pod, status) => {
@@ -76,7 +91,10 @@ export function openPodRuntime(options: PodRuntimePorts): PodRuntime {
       metrics.probesOfPods.forget(uid);
       statuses.gone(uid, pod);
     },
-    onPass: (situation) => prober.follow(situation),
+    onPass(situation) {
+      prober.follow(situation);
+      databases?.follow(situation);
+    },
   });
   ports.containers.subscribe({
     onChange: (uid) => podManager.containersChanged(uid),
@@ -89,6 +107,7 @@ export function openPodRuntime(options: PodRuntimePorts): PodRuntime {
     prober,
     [Symbol.dispose]() {
       prober[Symbol.dispose]();
+      databases?.[Symbol.dispose]();
       podManager[Symbol.dispose]();
     },
   };

@@ -1,4 +1,4 @@
-import { barrierTimeoutMs, kubernetesVersion } from '@berth/api';
+import { barrierTimeoutMs, kubernetesVersion, previousHelloFields } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import { messageOf, type World } from '@berth/world';
 import type { Log } from './logging/log.ts';
@@ -24,7 +24,7 @@ export interface LinkedMachine {
   readonly onSession?: () => void;
   /** Kills a container of a pod on this node. A machine without it takes no part in drills. */
   readonly killContainer?: (containerId: string) => Promise<void>;
-  openTunnel(request: agentV1.OpenTunnel, client: agentV1.AgentGatewayClient): void;
+  openTunnel(request: agentV1.OpenTunnel): void;
 }
 
 export interface ServerLinkOptions {
@@ -68,7 +68,7 @@ export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
     work.drain.timeoutMs = barrierTimeoutMs(from.intervalFactor);
     switch (message.$case) {
       case 'openTunnel':
-        machine.openTunnel(message.value, from.client);
+        machine.openTunnel(message.value);
         return;
       case 'reportPod':
         reports.repeatPod(message.value.uid);
@@ -82,12 +82,10 @@ export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
         return;
       case 'sectionChange':
       case 'stateComplete':
-      case 'section':
       case 'pod':
       case 'config':
       case 'configGone':
       case 'node':
-      case 'network':
       case 'volumes':
       case 'removeFolder':
         assignment.take(message);
@@ -133,10 +131,9 @@ export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
       processId,
       protocolVersion,
       agentVersion: kubernetesVersion.gitVersion,
-      opensStreams: true,
-      streamsLogs: true,
+      ...previousHelloFields,
       state: assignment.received.offer(),
-      features: { sections: [...work.sections.names()], appliesItemChanges: true },
+      features: { sections: [...work.sections.names()] },
       node: Buffer.from(JSON.stringify(describedNode(facts, machine.health()))),
     }),
     onWelcome(welcome) {

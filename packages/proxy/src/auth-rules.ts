@@ -42,8 +42,17 @@ export function basicAuthRules(filter: BasicAuthFilter, context: FilterContext):
   const users = context.list(filter.users.map(({ name, hash }) => `${hexOf(name)} ${hash}`));
   const challenge = literal(`Basic realm="${realm.replaceAll(/["\\]/g, '\\$&')}"`);
   const text = 'content-type text/plain string';
+  const isPlain = [
+    '!{ var(txn.scheme) -m str https }',
+    '!{ var(txn.host) -m str localhost }',
+    '!{ var(txn.host) -m end .localhost }',
+  ];
+  const refusal = '"403 Forbidden: this site has a password, which it accepts only over HTTPS\\n"';
   return [
     ...rules,
+    ...(filter.needsTls === true
+      ? [`http-request return status 403 ${text} ${refusal}${when(...applies, ...isPlain)}`]
+      : []),
     `http-request set-var(txn.${id}_hash) http_auth_user,hex,map_str(${users}) if { http_auth_type -m str Basic }`,
     'http-request set-var(txn.verdict) str(denied)',
     `http-request unset-var(txn.verdict) if ${isSet(`${id}_hash`)}`,

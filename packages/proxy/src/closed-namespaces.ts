@@ -1,7 +1,7 @@
 import type { ProxyHost, ProxyRule } from '@berth/api';
 import type { ProxySectionEntry } from '@berth/api/ingress';
-import { currentEntry } from './earlier-releases/earlier-servers.ts';
 import type { ProxyEntries } from './entry-faults.ts';
+import { currentEntry } from './migrations/wrapped-entries.ts';
 import { widened } from './proxy-plan.ts';
 
 /** The namespace of a route or certificate. All releases begin the key of a certificate with that of its Secret. */

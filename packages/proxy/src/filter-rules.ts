@@ -1,5 +1,5 @@
 import { type ProxyRoute, type RouteFilter, type SourcesFilter, unreachable } from '@berth/api';
-import type { RequestReason } from '@berth/api/internal';
+import type { RequestReason } from '@berth/api/requests';
 import { basicAuthRules, forwardAuthRules } from './auth-rules.ts';
 import { BoundedExpression, requestStepsMax } from './bounded-expression.ts';
 import { word } from './config-text.ts';

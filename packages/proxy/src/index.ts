@@ -1,4 +1,3 @@
-export { parseAuthUrl } from './auth-url.ts';
 export type { ChosenEndpoints } from './backend-servers.ts';
 export { namespaceOfEntry, rulesOfEntry, withClosedNamespaces } from './closed-namespaces.ts';
 export {
@@ -11,8 +10,6 @@ export {
 } from './config-cost.ts';
 export { pemOf } from './config-text.ts';
 export { ConnectionFailures, externalFailure, tlsFailure } from './connection-failures.ts';
-export { needsNewAgent, sectionEntry } from './earlier-releases/earlier-agents.ts';
-export { filtersOf } from './earlier-releases/earlier-servers.ts';
 export { changedBackends } from './endpoint-changes.ts';
 export { type ProxyEntries, routeFaults, ruleFault } from './entry-faults.ts';
 export { reportedFaults } from './fault-report.ts';
@@ -21,9 +18,11 @@ export { ratesCommand, ratesFileName } from './limit-rules.ts';
 export { hashFault, isCostly, parseUsers } from './password-hashes.ts';
 export { configFileName, configText, type ProxyPlan, proxyPlan, rejectedEntries, structureOf } from './proxy-plan.ts';
 export { type ProxySettings, parseBuild } from './proxy-settings.ts';
+export { type LineNumber, type LoggedRequest, parseRequestLine } from './request-lines.ts';
+export { requestLogDescriptor } from './request-log.ts';
 export { unknownVariables } from './request-variables.ts';
-export { routeServices, serviceKey } from './route-filters.ts';
-export { deletionCommands, drainedServers, hasPreviews, lastServers, serverCommands } from './server-commands.ts';
+export { routeServices } from './route-filters.ts';
+export { deletionCommands, drainedServers, hasPreviews, serverCommands } from './server-commands.ts';
 export { parseStats, type StatRow, statCommand } from './server-stats.ts';
 export { TrafficCounter, type TrafficDelta } from './traffic-counter.ts';
 export { expressionStepsMax } from './value-checks.ts';

@@ -6,12 +6,12 @@ import { type BackendInput, Backends, type PlannedBackend } from './backends.ts'
 import { pemOf, word } from './config-text.ts';
 import { type ConfigFile, type ConfigLine, ConfigWriter } from './config-writer.ts';
 import { Destinations, machineFault } from './destinations.ts';
-import { currentEntry } from './earlier-releases/earlier-servers.ts';
 import { type ProxyEntries, routeFaults, ruleFault } from './entry-faults.ts';
 import { type CertifiedHost, isHttps, writeFrontend } from './frontends.ts';
 import { HeldRequests } from './held-requests.ts';
 import type { HoldSubject } from './hold-script.ts';
 import { rateScript } from './limit-rules.ts';
+import { currentEntry } from './migrations/wrapped-entries.ts';
 import { NamespaceShares } from './namespace-shares.ts';
 import { isConditional } from './path-lookups.ts';
 import { countsBodies, type ProxySettings } from './proxy-settings.ts';

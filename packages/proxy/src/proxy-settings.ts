@@ -1,3 +1,5 @@
+import { isVersionAtLeast } from '@berth/api';
+
 /** What the configuration needs to know about the machine and its HAProxy. */
 export interface ProxySettings {
   /** For example `2.6`. */
@@ -34,25 +36,25 @@ export interface ProxySettings {
   readonly systemCaFile?: string | undefined;
 }
 
-function isAtLeast({ version }: Pick<ProxySettings, 'version'>, major: number, minor: number): boolean {
-  return version.major > major || (version.major === major && version.minor >= minor);
+function isAtLeast({ version }: Pick<ProxySettings, 'version'>, least: string): boolean {
+  return isVersionAtLeast(`${version.major}.${version.minor}`, least);
 }
 
 /** Whether it can count a body while it passes it on. Version 2.4 has no filters in Lua. */
 export function countsBodies(settings: ProxySettings): boolean {
-  return settings.hasLua && isAtLeast(settings, 2, 5);
+  return settings.hasLua && isAtLeast(settings, '2.5');
 }
 
 /** Whether servers that are added at runtime can have health checks, without which no retry reaches a backup. */
 export function checksAddedServers(settings: ProxySettings): boolean {
-  return isAtLeast(settings, 2, 5);
+  return isAtLeast(settings, '2.5');
 }
 
 /** Reads the output of `haproxy -vv`. Throws if that version is too old. */
 export function parseBuild(output: string): Pick<ProxySettings, 'version' | 'hasLua'> {
   const [, major = '0', minor = '0'] = /HA-?Proxy version (\d+)\.(\d+)/.exec(output) ?? [];
   const version = { major: Number(major), minor: Number(minor) };
-  if (!isAtLeast({ version }, 2, 4))
+  if (!isAtLeast({ version }, '2.4'))
     throw new Error(`haproxy has version ${major}.${minor}, but the ingress proxy needs 2.4 or newer`);
   return { version, hasLua: /\+LUA\b/.test(output) };
 }

@@ -1,5 +1,5 @@
 // Reads the lines whose format `request-log.ts` configures.
-import { type RequestReason, recordText, requestReasons } from '@berth/api/internal';
+import { type RequestReason, recordText, requestReasons } from '@berth/api/requests';
 import { isSuccessor } from './held-requests.ts';
 import { formatVersion } from './request-log.ts';
 

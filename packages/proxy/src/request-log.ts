@@ -1,6 +1,6 @@
 // The configuration with which HAProxy writes one line for each request. `request-lines.ts` reads the lines.
 import type { ProxyRoute, ProxyRule, RouteSource } from '@berth/api';
-import type { RequestReason } from '@berth/api/internal';
+import type { RequestReason } from '@berth/api/requests';
 import type { ConfigWriter } from './config-writer.ts';
 import { chosenBackend, when } from './filter-context.ts';
 import type { ProxySettings } from './proxy-settings.ts';

@@ -63,12 +63,6 @@ export function drainedServers(plan: ProxyPlan, rows: readonly StatRow[]): Reado
   return new Set(unwanted(plan, enabled).map(({ backend, server }) => `${backend}/${server}`));
 }
 
-/** Those of `drainedServers` after whose removal a backend holds its requests. */
-export function lastServers(plan: ProxyPlan, rows: readonly StatRow[]): ReadonlySet<string> {
-  const emptied = rows.filter(({ backend }) => plan.backends.get(backend)?.servers.size === 0);
-  return drainedServers(plan, emptied);
-}
-
 /** Deletes the disabled servers that have no requests left. HAProxy refuses while one has idle connections. */
 export function deletionCommands(plan: ProxyPlan, rows: readonly StatRow[]): string[] {
   return unwanted(plan, rows)

@@ -1,4 +1,4 @@
-import type { ProxyEndpoint } from '@berth/api';
+import type { ProxyEndpoint } from '@berth/api/ingress';
 import { expect, test } from 'vitest';
 import { plannedServers, weightOf } from '../src/backend-servers.ts';
 import { type ProxyPlan, type StatRow, serverCommands } from '../src/index.ts';

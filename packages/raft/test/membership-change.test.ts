@@ -3,15 +3,15 @@ import { expect, test } from 'vitest';
 import {
   type Configuration,
   decodeConfiguration,
-  encodeConfiguration,
   foundingConfiguration,
-  isJoint,
   type Member,
   type MembershipChange,
   memberId,
 } from '../src/index.ts';
+import { encodeConfiguration } from '../src/membership/configuration-codec.ts';
 import { changeConfiguration, leaveJoint } from '../src/membership/membership-change.ts';
 import { isQuorum } from '../src/membership/quorum.ts';
+import { isJoint } from '../src/types/configuration.ts';
 
 function member(id: number, preferred = false): Member {
   return { id: memberId(id), directory: `dir-${id}`, address: `host-${id}`, preferred };

@@ -1,10 +1,10 @@
-export type { AdmissionRequest, AdmissionStep, WriteOperation } from './admission/admission-step.ts';
+export type { AdmissionRequest, AdmissionStep } from './admission/admission-step.ts';
 export type { AdmissionSession, AdmissionSubject, DynamicAdmission } from './admission/dynamic-admission.ts';
 export { heldAllocations } from './allocation/held-allocations.ts';
 export { listenerCallCount } from './cache/change-listeners.ts';
-export { type ObjectCache, type ObjectCacheOptions, type ObjectChange, openObjectCache } from './cache/object-cache.ts';
-export { type IndexName, type KindCache, ObjectIndex } from './cache/object-index.ts';
-export type { CauseChain, HistoryChange, HistoryChanges, Moment, ObjectHistory, Origin } from './contract/history.ts';
+export { type ObjectCache, type ObjectChange, openObjectCache } from './cache/object-cache.ts';
+export { type KindCache, ObjectIndex } from './cache/object-index.ts';
+export type { CauseChain, HistoryChange, Moment, ObjectHistory } from './contract/history.ts';
 export { KindDirectory } from './contract/kind-directory.ts';
 export type { ListOptions, ObjectPage, Selection, WatchOptions } from './contract/list.ts';
 export type {
@@ -12,18 +12,22 @@ export type {
   ChangedPart,
   DeleteRequest,
   ObjectPatch,
-  Outcome,
   PatchType,
-  PodBinding,
   Registry,
   RepeatedKeys,
   Requester,
   SiblingGroup,
   WriteContext,
 } from './contract/registry.ts';
-export type { ObjectName, StoredBytes, StoredObject } from './contract/stored-object.ts';
-export { decodeStored, parsedObjectCount, Written } from './contract/stored-object.ts';
-export { type Cause, controllerCause, parseCause, type Trigger } from './history/cause.ts';
+export {
+  decodeStored,
+  type ObjectName,
+  parsedObjectCount,
+  type StoredBytes,
+  type StoredObject,
+  Written,
+} from './contract/stored-object.ts';
+export { controllerCause, parseCause, type Trigger } from './history/cause.ts';
 export { keyOf } from './history/cause-chain.ts';
 export { foundBytesMax } from './history/change-history.ts';
 export { createRegistry, type RegistryOptions } from './open-registry.ts';
@@ -41,9 +45,8 @@ export {
 export { type SelectionRequest, selectionOf } from './read/object-selection.ts';
 export { HistoryGoneError, type Selects, type Transition, transitionOf } from './stored/object-transition.ts';
 export { isStorableName, objectKey, parseStorageKey, storageKey, storageRange } from './stored/resource-key.ts';
-export { type StoreOperation, toApiError } from './stored/store-errors.ts';
-export { framed, type ListHead, listBytes, withResourceVersion } from './stored/stored-bytes.ts';
-export type { AdditionalOperations } from './transaction/additional-operations.ts';
+export { toApiError } from './stored/store-errors.ts';
+export { framed, listBytes, withResourceVersion } from './stored/stored-bytes.ts';
 export type { ObjectDraft } from './transaction/object-draft.ts';
 export { type BodyKind, readValue, type Strictness } from './versions/body-kind.ts';
 export { convertAll } from './versions/convert-objects.ts';

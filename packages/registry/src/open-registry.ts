@@ -4,6 +4,7 @@ import { KeyedMutex, type World } from '@berth/world';
 import { Admission } from './admission/admission.ts';
 import type { AdmissionStep } from './admission/admission-step.ts';
 import { annotationAdmission, appArmorAnnotations, type MayOverride } from './admission/annotations.ts';
+import { backupScheduleLimit } from './admission/backup-schedule-limit.ts';
 import { claimExpansion, defaultStorageClass } from './admission/claim-classes.ts';
 import { configRetention } from './admission/config-retention.ts';
 import { customResourceLifecycle } from './admission/custom-resource-lifecycle.ts';
@@ -170,6 +171,7 @@ function builtInSteps(options: RegistryOptions): readonly AdmissionStep[] {
     namespaceLifecycle,
     sealMarks,
     sealedContents,
+    backupScheduleLimit,
     claimsOfCopies,
     customResourceLifecycle,
     podPriority,

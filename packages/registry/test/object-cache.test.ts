@@ -1,3 +1,4 @@
+import { scriptPods } from '@berth/api';
 import { memoryStore, revision, type Store } from '@berth/store';
 import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
@@ -36,6 +37,17 @@ describe('the object cache', () => {
         .list()
         .map((pod) => pod.metadata.name),
     ).toEqual(['a', 'b']);
+  });
+
+  test('a listener for scripts gets the changes of pods from the first pod with a script on', async () => {
+    const seen: string[] = [];
+    using _listener = cache.onChange(({ key }) => void seen.push(key), { resources: ['pods'], whileAny: [scriptPods] });
+    const script = podObject('script');
+    const metadata = { ...script.metadata, annotations: { 'restart.berth.dev/seed': 'OnFailure' } };
+    await cache.waitFor(await putObject(store, '/registry/pods/default/before', podObject('before')));
+    await putObject(store, '/registry/pods/default/script', { ...script, metadata });
+    await cache.waitFor(await putObject(store, '/registry/pods/default/after', podObject('after')));
+    expect(seen).toEqual(['default/script', 'default/after']);
   });
 
   test('lists in the order of keys, whatever the order of writes', async () => {

@@ -1,5 +1,4 @@
-import { type Kind, type PodSpec, resources } from '@berth/api';
-import { copyOfAnnotation, sealAnnotation, sealObstacle } from '@berth/api/internal';
+import { copyOfAnnotation, type Kind, type PodSpec, resources, sealAnnotation, sealObstacle } from '@berth/api';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import {
   admin,

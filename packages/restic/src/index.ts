@@ -1,4 +1,4 @@
-export { byteSize, Repository, type Snapshot } from './repository.ts';
+export { Repository, type Snapshot } from './repository.ts';
 export { ResticError } from './restic-error.ts';
 export { credentialKeys, type RepositoryAccess, type ResticHost } from './restic-process.ts';
 export { SpaceReserve } from './space-reserve.ts';

@@ -1,5 +1,4 @@
-import { formatTime } from '@berth/api';
-import type { BackupFile } from '@berth/api/internal';
+import { type BackupFile, formatTime } from '@berth/api';
 
 const types: Readonly<Record<string, BackupFile['type']>> = { dir: 'directory', file: 'file', symlink: 'link' };
 

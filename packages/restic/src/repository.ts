@@ -2,9 +2,7 @@ import { hash } from 'node:crypto';
 import { lstat, mkdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { PassThrough, type Readable } from 'node:stream';
-import { formatBytes } from '@berth/api';
-import { isWithin } from '@berth/api/backup';
-import type { BackupFile } from '@berth/api/internal';
+import { type BackupFile, formatBytes, isVersionAtLeast, isWithin } from '@berth/api';
 import { transferredBytes } from './activity-watch.ts';
 import { listedFile } from './listed-file.ts';
 import { ResticError, resticError, upgradeAdvice } from './restic-error.ts';
@@ -29,8 +27,8 @@ interface BackupOptions {
   readonly tags: readonly string[];
   /** Others can change the directory while it is read. */
   readonly isUntrusted?: true;
-  /** Others can also replace the directory or a parent with a link. The snapshot contains it under this name. */
-  readonly untrustedAs?: string;
+  /** The snapshot has what `script` mounts at `$view`, under this name. The script must keep restic from following links. */
+  readonly view?: { readonly name: string; readonly script: string };
   /** Runs at normal priority, and fails instead of waiting for the lock of another process. */
   readonly isUrgent?: boolean;
   readonly onProgress?: (text: string) => void;
@@ -93,9 +91,16 @@ export class Repository {
     await this.#write({ args: ['list', 'keys'], onLocked: () => onProgress(waitingForLock) });
   }
 
+  /** Removes all locks, also those of running processes. Returns whether there were any. */
+  async removeLocks(): Promise<boolean> {
+    const isLocked = (await this.#run({ args: ['list', 'locks', '--quiet', ...reading] })).output.trim() !== '';
+    if (isLocked) await this.#run({ args: ['unlock', '--remove-all'] });
+    return isLocked;
+  }
+
   /** Says what to do if this machine's restic is older than Berth supports. */
   async versionWarning(): Promise<string | undefined> {
-    return (await this.#isAtLeast(14))
+    return (await this.#isAtLeast('0.14'))
       ? undefined
       : `restic cannot open the repositories of newer versions: ${upgradeAdvice}`;
   }
@@ -126,15 +131,16 @@ export class Repository {
 
   /** The snapshot contains the directory under its own name, with its owner and mode. */
   async backup(source: string, options: BackupOptions): Promise<StoredCopy> {
-    const { isUrgent = false, onProgress, tags, untrustedAs } = options;
-    const isUntrusted = options.isUntrusted ?? untrustedAs !== undefined;
-    const path = untrustedAs === undefined ? source : await this.#mountPoint(source, untrustedAs);
-    const script = `${untrustedAs === undefined ? 'shift' : withoutLinks}${isUntrusted ? confinement('ro') : ''}\ncd "$2" && shift 2 && exec "$@"`;
+    const { isUrgent = false, onProgress, tags, view } = options;
+    const isUntrusted = options.isUntrusted ?? view !== undefined;
+    const path = view === undefined ? source : await this.#mountPoint(source, view.name);
+    const mounts = view === undefined ? (isUntrusted ? confinement('ro') : '') : `set -e\nview=$1\n${view.script}`;
+    const script = `${mounts}\ncd "$2" && shift 2 && exec "$@"`;
     const startedMs = this.#host.world.clock.wallMs();
     let copy: StoredCopy | undefined;
     const finished = await this.#write(
       {
-        wrapper: [...(isUntrusted ? privateMounts() : []), 'sh', '-c', script, 'sh', source, path, dirname(path)],
+        wrapper: [...(isUntrusted ? privateMounts() : []), 'sh', '-c', script, 'sh', path, dirname(path)],
         keepsCache: true,
         // The second attempt follows the removal of stale locks, without a delay.
         ...(isUrgent ? { attemptsMax: 2 } : { isBackground: true }),
@@ -201,7 +207,7 @@ export class Repository {
 
   /** Otherwise a restore writes zeros for the holes of sparse files. */
   restoresHoles(): Promise<boolean> {
-    return this.#isAtLeast(15);
+    return this.#isAtLeast('0.15');
   }
 
   /** Restores into `path`, then reads the files again and compares them with the snapshot. */
@@ -231,7 +237,7 @@ export class Repository {
   ): Promise<void> {
     const sparse = (await this.restoresHoles()) ? ['--sparse'] : [];
     // XFS also shows an ACL under this name. restic would remove that attribute as unexpected, and so the ACL.
-    const acls = (await this.#isAtLeast(18)) ? ['--exclude-xattr', 'trusted.SGI_ACL_*'] : [];
+    const acls = (await this.#isAtLeast('0.18')) ? ['--exclude-xattr', 'trusted.SGI_ACL_*'] : [];
     using polling = new DisposableStack();
     // restic 0.14 reports no progress of a restore.
     const poll = async (pid: number): Promise<void> => {
@@ -276,10 +282,15 @@ export class Repository {
     }
   }
 
-  /** Whether restic has the version 0.`minor` or a later one. */
-  async #isAtLeast(minor: number): Promise<boolean> {
+  /** Removes a snapshot, but not its data. restic may report success although the target has refused. */
+  async forget(snapshot: string): Promise<void> {
+    await this.#write({ args: ['forget', '--', snapshot] });
+  }
+
+  /** A restic that states no version counts as new. */
+  async #isAtLeast(least: string): Promise<boolean> {
     const { output } = await this.#run({ args: ['version'], timeoutMs: openTimeoutMs });
-    return Number(/^restic 0\.(\d+)/.exec(output)?.[1] ?? minor) >= minor;
+    return isVersionAtLeast(/^restic (\d\S*)/.exec(output)?.[1] ?? least, least);
   }
 
   /** Waits for the locks of other processes, and removes those that a killed one has left. */
@@ -362,11 +373,4 @@ async function hasOnlyVanishedFiles({ errors, exitCode }: Finished, source: stri
     if (!isReplaced) return false;
   }
   return true;
-}
-
-/** An export of 0.2.0. Unlike `formatBytes`, it gives every amount from 1 KiB one decimal. */
-export function byteSize(bytes: number): string {
-  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
-  const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(bytes, 1)) / 10));
-  return `${(bytes / 1024 ** power).toFixed(power === 0 ? 0 : 1)} ${units[power]}`;
 }

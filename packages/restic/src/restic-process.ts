@@ -14,7 +14,10 @@ import { isFinalError, timeoutError } from './restic-error.ts';
 export const credentialKeys = {
   directory: { required: [], optional: [] },
   sftp: { required: ['sshPrivateKey', 'sshKnownHosts'], optional: [] },
-  s3: { required: ['accessKeyId', 'secretAccessKey'], optional: ['region', 'caCertificate'] },
+  s3: {
+    required: ['accessKeyId', 'secretAccessKey'],
+    optional: ['region', 'caCertificate', 'nodeAccessKeyId', 'nodeSecretAccessKey'],
+  },
 } as const;
 
 export interface RepositoryAccess {

@@ -1,5 +1,5 @@
 import type { ResticTask } from '@berth/api';
-import type { HostDirectoryCopy } from '@berth/api/backup';
+import type { HostDirectoryCopy, OmittedPath } from '@berth/api/backup';
 import type { StoredCopy } from './repository.ts';
 import type { RepositoryAccess } from './restic-process.ts';
 
@@ -14,12 +14,19 @@ export const heartbeatMs = 1_000;
 
 /** A task with its credentials. The result of `probe` is the ID of the repository as the node sees it. */
 export type VolumeTask =
-  ResticTask<RepositoryAccess> | { readonly kind: 'probe'; readonly repository: RepositoryAccess };
+  | ResticTask<RepositoryAccess>
+  | { readonly kind: 'probe'; readonly repository: RepositoryAccess }
+  /** The result is whether the directory is on another disk than the volumes. */
+  | { readonly kind: 'compare-disks'; readonly directory: string };
 
 export interface CopiedVolume extends StoredCopy {
   readonly claim: string;
   readonly directory: string;
   readonly hostDirectories?: readonly HostDirectoryCopy[];
+  /** A host path of the task that is in neither list holds no data. Agents before 0.7.0 copy all paths or none. */
+  readonly omittedPaths?: readonly OmittedPath[];
+  /** For a target that is a directory: `ownVolume` and the host paths, if the target is on another disk than they are. */
+  readonly onOtherDisk?: readonly string[];
   /** Whether the copy shows the volume at one instant. Absent if the agent is too old to say. */
   readonly isConsistent?: boolean;
   /** Why the copy is not consistent. Present only if `isConsistent` is false. */

@@ -1,4 +1,4 @@
-import { parseDurationMs } from '@berth/api';
+import { parseDurationMs } from '@berth/api/basics';
 
 /** An invalid scenario. The message names the field. */
 export class ScenarioError extends Error {}

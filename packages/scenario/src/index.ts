@@ -13,7 +13,7 @@ export { Field, ScenarioError, ScenarioFieldError } from './field-reader.ts';
 export { beginMaintenances, type MaintainedNodes, type MaintenanceApi } from './maintenances.ts';
 export { expectNames, nearestNames } from './names.ts';
 export { controllerOf, Observer, podControllers } from './observer.ts';
-export { parseDrill, readScenario } from './parse-scenario.ts';
+export { parseDrill } from './parse-scenario.ts';
 export {
   type FreeCapacity,
   type PlanRequest,
@@ -26,7 +26,7 @@ export {
   type UpgradeResult,
   verdictOf,
 } from './plan.ts';
-export { passedText, withAccepted, withIdentifiers } from './plan-verdict.ts';
+export { lossVerdictOf, passedText, withAccepted, withIdentifiers } from './plan-verdict.ts';
 export {
   effectText,
   podFaultEffect,
@@ -41,30 +41,21 @@ export {
   durationText,
   type Finding,
   type Grade,
-  type Measurements,
-  type OutageResult,
-  type PodCounts,
   type Report,
   type WorkloadResult,
 } from './report.ts';
-export { actionKindsOf, type RunOptions, runScenario } from './run-scenario.ts';
+export { actionKindsOf, runScenario } from './run-scenario.ts';
 export {
   type Action,
   type ApplyMode,
   type Assumption,
-  applyModes,
-  type ChaosFault,
-  type ChaosStep,
   type Check,
   type ComparisonKind,
-  chaosFaults,
   defaultChecks,
   isComparison,
-  type Limits,
   type Manifest,
   type ObjectPath,
   type Scenario,
-  type Severity,
   type Step,
   type Target,
 } from './scenario.ts';

@@ -52,7 +52,7 @@ export async function beginMaintenances(
     await waitInRealTime(time, slotWaitMs, () => pending() === undefined || failed() !== undefined);
     const late = failed() ?? pending();
     if (late === undefined) return { maintenances, end };
-    const why = statusOf(late)?.message ?? 'the leader does not respond, or runs an earlier release';
+    const why = statusOf(late)?.message ?? 'the leader does not respond';
     throw new ScenarioAborted(`the maintenance of node ${late} did not begin: ${why}`);
   } catch (error) {
     await end().catch(() => undefined);

@@ -37,6 +37,13 @@ export function withAccepted(result: PlanResult, ids: readonly string[]): PlanRe
   return { ...result, runs, verdict: verdictOf({ ...result, runs }) };
 }
 
+/** Whether the cluster survives the loss that these runs simulate. The command and the dashboard both ask this. */
+export function lossVerdictOf(runs: readonly PlanRun[]): 'fails' | 'notSettled' | 'notJudged' | 'survives' {
+  const verdict = verdictOf({ runs });
+  if (verdict !== 'passed') return verdict === 'failed' ? 'fails' : verdict;
+  return runs.some(({ unjudgedChecks = [] }) => unjudgedChecks.length > 0) ? 'notJudged' : 'survives';
+}
+
 const checkedThings: Readonly<Record<Check['kind'], string>> = {
   quorumHolds: 'quorum',
   scheduled: 'workloads',

@@ -1,4 +1,4 @@
-import type { StackSurvival } from '@berth/api/internal';
+import type { StackSurvival } from '@berth/api/health';
 import { Field } from './field-reader.ts';
 import { readScenario, scenarioFields } from './parse-scenario.ts';
 import type { Finding, Report } from './report.ts';

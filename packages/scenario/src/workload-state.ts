@@ -4,10 +4,10 @@ import {
   isFinalPhase,
   type Pod,
   podClaims,
+  rolloutStateOf,
   type StatefulSet,
   type Stored,
 } from '@berth/api';
-import { rolloutStateOf } from '@berth/api/internal';
 import { canarySteps, waitsInCanaryStep } from '@berth/api/rollout';
 import { Outage } from './outage.ts';
 import type { WorkloadResult } from './report.ts';

@@ -1,5 +1,4 @@
 import { hostnameLabel, zoneLabel } from '@berth/api';
-import { agentFeatures } from './rule/filter/agent-features.ts';
 import { deviceFit } from './rule/filter/device-fit.ts';
 import { gangDomain } from './rule/filter/gang-domain.ts';
 import { interPodAffinity } from './rule/filter/inter-pod-affinity.ts';
@@ -48,7 +47,6 @@ export const standardFilters: readonly Filter[] = [
   podTopologySpread,
   interPodAffinity,
   gangDomain,
-  agentFeatures,
 ];
 
 const preferenceScores: readonly { readonly rule: Score; readonly weight: number }[] = [

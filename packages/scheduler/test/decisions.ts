@@ -1,4 +1,5 @@
-import type { DecisionSink, Refusal, Session } from '../src/index.ts';
+import type { DecisionSink, Session } from '../src/index.ts';
+import type { Refusal } from '../src/ranking/diagnosis.ts';
 
 /** The decisions of a session, in a form that is convenient for assertions. */
 export interface Decisions {

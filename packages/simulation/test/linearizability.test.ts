@@ -1,13 +1,7 @@
+import { SeededRandom } from '@berth/world';
 import { expect, test } from 'vitest';
-import {
-  type Call,
-  checkByRevisions,
-  checkKey,
-  History,
-  type Operation,
-  type Outcome,
-  SeededRandom,
-} from '../src/index.ts';
+import type { Call, Outcome } from '../src/history/history.ts';
+import { checkByRevisions, checkKey, History, type Operation } from '../src/index.ts';
 
 const budget = 200_000;
 

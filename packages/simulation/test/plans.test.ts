@@ -3,8 +3,10 @@ import { basename, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { directedPlans } from '../src/consensus/directed-plans.ts';
 import type { Fault } from '../src/consensus/fault.ts';
+import type { Plan } from '../src/consensus/plan.ts';
+import { generatePlan } from '../src/consensus/plan-generation.ts';
+import { runPlan } from '../src/consensus/run.ts';
 import { shrinkPlan } from '../src/consensus/shrinking.ts';
-import { generatePlan, type Plan, runPlan } from '../src/index.ts';
 
 const regressions = globSync(join(import.meta.dirname, 'regressions', '*.json')).sort();
 

@@ -1,5 +1,6 @@
+import { EventQueue, SeededRandom } from '@berth/world';
 import { expect, test } from 'vitest';
-import { EventQueue, SeededRandom, TraceHash } from '../src/index.ts';
+import { TraceHash } from '../src/world/trace-hash.ts';
 
 test('equal seeds and streams give equal random numbers, and others do not', () => {
   const roll = (seed: number, stream: string) => {

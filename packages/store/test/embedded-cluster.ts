@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { until } from '@berth/testing';
+import { freePort, until } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import {
   type CoreTimings,
@@ -12,7 +12,6 @@ import {
 } from '../src/index.ts';
 import { TestCa } from './certificates.ts';
 import './compile-cache.ts';
-import { freePort } from '@berth/testing';
 import { testDirectory } from './test-directory.ts';
 
 /**

@@ -87,11 +87,6 @@ export function sourceCommit(): string | undefined {
   }
 }
 
-/** An export of 0.2.0: whether servers of the build apply Entrances. New code uses `supports`. */
-export function appliesEntrances(build: Build | undefined): boolean {
-  return build !== undefined && build.clusterVersionMax >= 3;
-}
-
 /** The path of a page of the manual in this checkout or installation, for messages. */
 export function manualPage(name: string): string {
   return join(root, 'docs', name);

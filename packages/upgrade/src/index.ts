@@ -1,8 +1,8 @@
-export { appliesEntrances, type Build, buildOf, manualPage, ownBuild, sourceCommit } from './build.ts';
+export { type Build, buildOf, manualPage, ownBuild, sourceCommit } from './build.ts';
 export { BuildDirectory } from './build-directory.ts';
-export { hasOwnCordon } from './earlier-releases/reboot-cordon.ts';
 export { hostReboot, type RebootOptions } from './host-reboot.ts';
 export { MachineTasks } from './machine-tasks.ts';
+export { hasOwnCordon } from './migrations/reboot-cordon.ts';
 export { cancelled, leavesCordon, type MaintenanceFacts, nextState } from './next-state.ts';
 export { ownProcess, upgradeObstacle } from './own-process.ts';
 export { describePackage, downloadPackage, isDigest, packagesPath, savePackage } from './package-file.ts';

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { messageOf, type World } from '@berth/world';
 import type { Build } from './build.ts';
 import type { BuildDirectory } from './build-directory.ts';
-import { rebootingMessage } from './earlier-releases/task-progress.ts';
 import type { HostReboot } from './host-reboot.ts';
 import { type OwnProcess, upgradeObstacle } from './own-process.ts';
 import { isDigest, runProgram } from './package-file.ts';
@@ -157,7 +156,7 @@ export class MachineTasks implements Disposable {
     if (reboot === undefined) throw new Error('the agent has no reboot command');
     const [startedId, startedBoot] = (await directory.read('reboot')).split(' ');
     if (startedId === id && startedBoot !== reboot.bootId()) return true;
-    progress(rebootingMessage);
+    progress('rebooting');
     await directory.write('reboot', `${id} ${reboot.bootId()}`);
     await reboot.begin();
     return false;

@@ -1,4 +1,4 @@
-import { cordonAtStart } from './earlier-releases/reboot-cordon.ts';
+import { cordonAtStart } from './migrations/reboot-cordon.ts';
 import { holdsSlot, type Machine, type Reboot, type Upgrade, type UpgradeState } from './upgrade-state.ts';
 
 /** What the NodeMaintenance objects say about the reboots. */

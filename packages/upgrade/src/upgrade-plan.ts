@@ -1,4 +1,4 @@
-import { type Feature, features, formatDuration } from '@berth/api';
+import { compareVersionNumbers, type Feature, features, formatDuration, versionNumbers } from '@berth/api';
 import { type Build, manualPage } from './build.ts';
 import { isUnfinished, type Machine, type UpgradeStatus } from './upgrade-state.ts';
 
@@ -100,20 +100,16 @@ function skewFindings({ clusterVersion, machines, target }: PlanInput): readonly
     error(
       `${target.version} needs cluster version ${target.clusterVersionMin}, and the cluster has ${clusterVersion}: run "berth upgrade finalize" first`,
     );
-  const [major = 0, minor = 0, patch = 0] = numbersOf(target.version);
+  const [major = 0, minor = 0] = versionNumbers(target.version);
   for (const version of versions) {
-    const [ownMajor = 0, ownMinor = 0, ownPatch = 0] = numbersOf(version);
+    const [ownMajor = 0, ownMinor = 0] = versionNumbers(version);
     const isNextMajor = major === ownMajor + 1 && minor === 0;
     if (!isNextMajor && (major !== ownMajor || Math.abs(minor - ownMinor) > 1))
       error(`${version} and ${target.version} are more than one minor version apart: apply each minor version in turn`);
-    else if ((major - ownMajor || minor - ownMinor || patch - ownPatch) < 0)
+    else if (compareVersionNumbers(target.version, version) < 0)
       findings.push({ level: 'warning', message: `${target.version} is older than ${version}` });
   }
   return findings;
-}
-
-function numbersOf(version: string): readonly number[] {
-  return version.split('.', 3).map((part) => Number.parseInt(part, 10));
 }
 
 function safetyFindings({ backupAgeMs, hasSnapshots, machines, problems, upgrade }: PlanInput): readonly Finding[] {

@@ -1,7 +1,6 @@
 import type { Section } from '@berth/api';
 import { type Build, buildOf } from './build.ts';
-import type { RebootCordon } from './earlier-releases/reboot-cordon.ts';
-import { taskKindIn } from './earlier-releases/task-progress.ts';
+import type { RebootCordon } from './migrations/reboot-cordon.ts';
 
 export interface UpgradeTask {
   readonly kind: 'upgrade';
@@ -60,7 +59,7 @@ export function machineReportOf(value: unknown): MachineReport | undefined {
 /** Whether the process that has sent this report may restart at any time, while its machine keeps running. */
 export function isUpgrading(report: unknown): boolean {
   const { task } = machineReportOf(report) ?? {};
-  return task?.state === 'running' && (task.kind ?? taskKindIn(task.message)) === 'upgrade';
+  return task?.state === 'running' && task.kind !== 'reboot';
 }
 
 /** A server or a node, as a server observes it. */

@@ -1,4 +1,5 @@
-import { describe, expect, test } from 'vitest';
+import { features } from '@berth/api';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import {
   type Build,
   cancelled,
@@ -83,8 +84,7 @@ describe('the plan', () => {
     ['error', { target: { ...target, clusterVersionMin: 2 } }, 'run "berth upgrade finalize" first'],
     ['error', { machines: cluster({ b: earlier }) }, 'server/b runs a release that cannot be upgraded by command'],
     ['error', { machines: cluster({ b: { isReady: false } }) }, 'server/b is not ready'],
-    ['error', { lostFeatures: [['canaries', ['ReplicaSet a/web']]] }, 'from ReplicaSet a/web'],
-    ['risk', { lostFeatures: [['scaleToZero', Array(52).fill('x')]] }, 'x and 2 more'],
+    ['risk', { lostFeatures: [['importReleases', Array(52).fill('x')]] }, 'x and 2 more'],
     ['error', started(), 'has not finished'],
     ['risk', { problems: [{ isCritical: true, text: 'the disk is full' }] }, 'the disk is full'],
     ['warning', { machines: cluster({ 2: earlier }) }, 'node/2 is skipped: it runs a release'],
@@ -98,17 +98,25 @@ describe('the plan', () => {
     expect([isBlocked(planned, false), isBlocked(planned, true)]).toEqual([level !== 'warning', level === 'error']);
   });
 
+  test('no flag allows a downgrade that removes a protection', () => {
+    // No feature of this release is of that kind.
+    const { importReleases } = features;
+    onTestFinished(() => void Object.assign(features, { importReleases }));
+    Object.assign(features, { importReleases: { ...importReleases, earlier: 'removes a protection' } });
+    expect(isBlocked(plan({ lostFeatures: [['importReleases', ['x']]] }), true)).toBe(true);
+  });
+
   test('names up to 50 objects that use a lost feature', () => {
-    const { findings } = plan({ lostFeatures: [['canaries', Array(50).fill('x')]] });
+    const { findings } = plan({ lostFeatures: [['importReleases', Array(50).fill('x')]] });
     expect(findings).toContainEqual({
-      level: 'error',
+      level: 'risk',
       message: expect.stringMatching(/from (x, ){49}x \(see "Downgrade" in the manual\)$/),
     });
   });
 
   test('upgrades the previous release to this build, and back', () => {
     const current = ownBuild();
-    const previous = { ...current, version: '0.5.0+a124d61', clusterVersionMin: 1, clusterVersionMax: 3 };
+    const previous = { ...current, version: '0.6.0+c62af8f', clusterVersionMin: 1, clusterVersionMax: 3 };
     function canMove(build: Build, to: Build, clusterVersion: number): boolean {
       const machines = cluster().map((machine) => ({ ...machine, version: build.version, report: { build } }));
       const planned = plan({ machines, target: to, clusterVersion });

@@ -31,10 +31,8 @@ export { ChannelWebSocket } from './streams/channel-web-socket.ts';
 export { SpdyConnection } from './streams/spdy-connection.ts';
 export type { SpdyStream } from './streams/spdy-stream.ts';
 export {
-  endpointChanges,
   endpointOrder,
   entryKey,
-  listChanges,
   routeOrder,
   withEndpointChanges,
   withListChanges,

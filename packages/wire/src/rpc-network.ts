@@ -43,7 +43,10 @@ export function withTcpKeepAlive(credentials: ChannelCredentials): ChannelCreden
   return new KeepAliveCredentials(credentials);
 }
 
-/** Credentials are the only place where grpc-js exposes the socket. */
+/**
+ * Credentials are the only place where grpc-js exposes the socket, through members that it marks as internal. This class
+ * can go when grpc-js has an option for TCP keepalive with which `rpc-network.integration.test.ts` passes.
+ */
 class KeepAliveCredentials extends ChannelCredentials {
   readonly #inner: ChannelCredentials;
 
@@ -74,7 +77,10 @@ class KeepAliveCredentials extends ChannelCredentials {
   }
 }
 
-/** grpc-js sends an IP address as the TLS server name, which Node.js refuses. Without a name, it verifies the address. */
+/**
+ * grpc-js sends an IP address as the TLS server name, which Node.js refuses. Without a name, it verifies the address.
+ * This changes a private member of grpc-js. It can go when `certificate-bundles.test.ts` passes without it.
+ */
 function omitAddressAsServerName(connector: experimental.SecureConnector): void {
   const { connectionOptions } = connector as { readonly connectionOptions?: { servername?: string } };
   if (isIP(connectionOptions?.servername ?? '') !== 0) delete connectionOptions?.servername;

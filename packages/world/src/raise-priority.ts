@@ -20,8 +20,7 @@ const normalShare: CpuShare = { cpuWeight: 100, slice: 'system.slice' };
  * Raises the priority of all threads of a process, so that a busy machine does not delay heartbeats. It requires root
  * and otherwise does nothing. Child processes inherit the priority, unless they start with `normalPriority`.
  */
-export function raisePriority(pid: number = process.pid): void {
-  const { nice } = raisedPriority;
+export function raisePriority(pid: number = process.pid, nice: number = raisedPriority.nice): void {
   // On Linux, a nice value belongs to one thread.
   for (const thread of attempt(() => readdirSync(`/proc/${pid}/task`).map(Number)) ?? [pid])
     attempt(() => getPriority(thread) > nice && setPriority(thread, nice));

@@ -8,6 +8,8 @@ interface WithHandle {
  * `tls.connect`, for a socket that is passed to the HTTP client of Node.js. That client takes unread bytes for a
  * response to an earlier request, and fails with "socket hang up". It looks below TLS, so it also sees the handshake
  * and session tickets. Here its check applies only once something has been sent.
+ *
+ * This replaces a private member of Node.js. It can go when `certificate-bundles.test.ts` passes with `tls.connect`.
  */
 export function connectTls(options: ConnectionOptions): TLSSocket {
   const socket = connect(options);

@@ -3,13 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import {
-  type OverlayNode,
-  overlaySection,
-  parseCidr,
-  policySection,
-  type SectionEntries,
-} from '../../../packages/api/src/index.ts';
+import { policySection } from '../../../packages/api/src/entry/network-policy.ts';
+import { type OverlayNode, overlaySection } from '../../../packages/api/src/entry/overlay.ts';
+import { parseCidr, type SectionEntries } from '../../../packages/api/src/index.ts';
 import { framed, SectionEncoder } from '../../../packages/control-plane/src/sections/section-encoder.ts';
 import { ClusterZone } from '../../../packages/node-agent/src/dns/cluster-zone.ts';
 import { isClusterNameServer } from '../../../packages/node-agent/src/dns/upstream-servers.ts';

@@ -4,7 +4,9 @@
  */
 
 import { parseArgs } from 'node:util';
-import { formatIpv4, overlaySection, parseIpv4, policySection } from '../../../packages/api/src/index.ts';
+import { policySection } from '../../../packages/api/src/entry/network-policy.ts';
+import { overlaySection } from '../../../packages/api/src/entry/overlay.ts';
+import { formatIpv4, parseIpv4 } from '../../../packages/api/src/index.ts';
 import { type agentV1, networkEntries, networkSection } from '../../../packages/wire/src/index.ts';
 import { endpoint, port, service } from '../../support/node-agent/network-table.ts';
 import { BenchedAgent, type Message, sectionMessage } from './benched-agent.ts';
@@ -42,7 +44,7 @@ function overlayNodeOf(node: number): [string, object] {
   const key = (role: string): string => Buffer.from(`${role} ${name}`.padEnd(32)).toString('base64');
   const keys = { mesh: key('mesh'), client: key('client'), relay: key('relay') };
   const facts = { keys, isBehindNat: false, sharesNetwork: false, subnets: ['172.16.0.0/16'] };
-  return [`node/${name}`, { name, zone, family: 'IPv4', address: nodeIp, podCidr, supportsOverlay: true, facts }];
+  return [`node/${name}`, { name, zone, family: 'IPv4', address: nodeIp, podCidr, facts }];
 }
 
 function peersOf(at: number, nodes: number, pod = 0): [string, object] {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { Agent, request } from 'node:https';
-import { decodeYamlText, readYaml } from '@berth/api';
+import { decodeYamlText, readYaml } from '@berth/api/basics';
 
 interface Sent {
   readonly body?: object;

@@ -1,8 +1,7 @@
 import { join } from 'node:path';
 import { temporaryDirectory } from '@berth/testing';
-import { startWatchdog } from '../../../packages/node-agent/src/suspension/watchdog.ts';
 import { EngineNode, engine, machine } from '../../../packages/node-agent/test/support/engine-node.ts';
-import { testCaptures } from '../../support/node-agent/capture-fixture.ts';
+import { machineFreezer, testCaptures } from '../../support/node-agent/capture-fixture.ts';
 import { mountLoopDisk } from '../../support/node-agent/loop-disk.ts';
 
 // Measures how long a capture pauses a container that writes to a volume with 1 GiB in 16 files, and 1,000 small files.
@@ -37,10 +36,7 @@ async function measure(type: string, dataDir: string, busyFiles: number): Promis
   await using captures = testCaptures(
     dataDir,
     () => [{ pod, containers: new Map([['web', node.containerId(name)]]) }],
-    {
-      engine,
-      startWatchdog: () => startWatchdog(node.options().engineSocket, dataDir),
-    },
+    { engine, freezer: machineFreezer() },
   );
   const { signal } = interruption;
   const pausesMs: number[] = [];

@@ -13,7 +13,7 @@ import type { CaptureRequest } from '../../../packages/node-agent/src/volume/cap
 import { VolumeClones } from '../../../packages/node-agent/src/volume/capture/volume-clones.ts';
 import { RefreshCaptures } from '../../../packages/node-agent/src/volume/copy/refresh-captures.ts';
 import { PodDirectories } from '../../../packages/node-agent/src/volume/pod-directories.ts';
-import { testCaptures, testSpace } from '../../support/node-agent/capture-fixture.ts';
+import { machineFreezer, testCaptures, testSpace } from '../../support/node-agent/capture-fixture.ts';
 import { exec, type Service, sh, startDatabase, startUploads } from './services.ts';
 
 // Runs the agent's captures and backups on large, busy volumes, without a cluster. Needs root, Docker, an image of
@@ -59,11 +59,14 @@ const keepBusy = () => realWorld.timers.sleep(Number(values['busy-seconds']) * 1
 function capturesOf(service: Service) {
   const seen = { acknowledged: 0, pausedMs: 0 };
   const pod = { pod: { metadata: { name: 'service' } } as Pod, containers: new Map([['main', service.containerId]]) };
-  const setPaused: DockerEngine['setPaused'] = (id, state) => {
-    if (state === 'paused') seen.acknowledged = service.acknowledged();
-    return engine.setPaused(id, state);
+  const freezer = machineFreezer();
+  const stateOf = freezer.stateOf.bind(freezer);
+  // Each pause begins with this question.
+  freezer.stateOf = (id) => {
+    seen.acknowledged = service.acknowledged();
+    return stateOf(id);
   };
-  const captures = testCaptures(dataDir, () => [pod], { engine: { setPaused, exec: engine.exec.bind(engine) } }, node);
+  const captures = testCaptures(dataDir, () => [pod], { engine, freezer }, node);
   async function take(request: CaptureRequest) {
     const capture = await captures.take(request);
     seen.pausedMs = capture.pausedMs;
@@ -145,7 +148,7 @@ async function backups(name: string, service: Service, isBerthFirst: boolean): P
   const sync = (path: string) => sh('sync -f "$0"', path);
   const tasks = new VolumeTasks({
     ...{ ...node, restic, sync, captures: capturesOf(service) },
-    ...{ applyQuota: done, mountsBelow: async () => [], runningPods: () => [] },
+    ...{ applyQuota: done, mounts: async () => [], runningPods: () => [] },
   });
   const plain = (command: string, ...args: readonly string[]) =>
     sh(

@@ -1,6 +1,6 @@
 // npm run bench:requests: the time that a node takes to record one and ten million requests, and to summarize them.
 import { loadavg } from 'node:os';
-import { requestsOf } from '@berth/api/internal';
+import { requestsOf } from '@berth/api/requests';
 import { RequestLogThread } from '../../../packages/node-agent/src/request-log/request-log-thread.ts';
 import { question, RecordingNode, type SentRequest } from '../../support/node-agent/recording-node.ts';
 

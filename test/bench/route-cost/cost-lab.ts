@@ -3,11 +3,9 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { Agent } from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type ProxySectionEntry, proxySection } from '@berth/api';
+import { type ProxySectionEntry, proxySection } from '@berth/api/ingress';
 import { freePorts } from '@berth/testing';
-import { realWorld } from '@berth/world';
-import { connectTls } from '@berth/world/internal';
-import { EarlierServerState } from '../../../packages/node-agent/src/earlier-releases/earlier-servers.ts';
+import { connectTls, realWorld } from '@berth/world';
 import { silentLog } from '../../../packages/node-agent/src/logging/log.ts';
 import { NodeSections } from '../../../packages/node-agent/src/session/node-sections.ts';
 import { ApiClient, adminIdentity } from '../../support/control-plane/running-server.ts';
@@ -47,7 +45,6 @@ interface Parts {
 export class CostLab {
   readonly #parts: Parts;
   readonly #agentPeakMs = turnProbe();
-  readonly #received = new EarlierServerState((name, content) => this.#sections.set(name, content));
   readonly #sections = new NodeSections({
     world: realWorld,
     log: silentLog,
@@ -174,7 +171,7 @@ export class CostLab {
       this.#agent ??= this.#session();
       const { received } = this.#agent;
       const message = received.splice(0, received.findIndex(({ $case }) => $case === 'section') + 1).at(-1);
-      if (message?.$case === 'section') this.#received.takeSection(message.value);
+      if (message?.$case === 'section') this.#sections.set(message.value.name, message.value.content);
       await sleep(5);
     }
   }

@@ -1,17 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';
-import {
-  buildVersionAnnotation,
-  drillSection,
-  nodeTasksSection,
-  overlaySection,
-  policySection,
-  poolAddressSection,
-  proxySection,
-  publicDnsSection,
-  zoneLabel,
-} from '@berth/api';
+import { buildVersionAnnotation, nodeTasksSection, poolAddressSection, zoneLabel } from '@berth/api';
+import { drillSection } from '@berth/api/drill';
+import { proxySection, publicDnsSection } from '@berth/api/ingress';
+import { policySection } from '@berth/api/network-policy';
+import { overlaySection } from '@berth/api/overlay';
 import { JoinError, joinCluster } from '@berth/control-plane';
 import { agentV1, grpcNetwork, type RpcNetwork } from '@berth/wire';
 import { raisePriority } from '@berth/world';
@@ -106,7 +100,7 @@ async function addNode(at: number): Promise<void> {
     identity: { ...(await join(nodeName)), nodeName },
     capacity: { cpu: '8', memory: '32Gi', pods: '110' },
     network: {
-      metadata: { labels: { [zoneLabel]: `dc-${zone}` }, annotations: { [buildVersionAnnotation]: '0.4.0' } },
+      metadata: { labels: { [zoneLabel]: `dc-${zone}` }, annotations: { [buildVersionAnnotation]: '0.6.0' } },
       address: `10.${zone}.${Math.floor(inZone / 250)}.${2 + (inZone % 250)}`,
       sections,
       reports: {

@@ -1,4 +1,5 @@
-import { type Node, proxyNodeLabel } from '@berth/api';
+import type { Node } from '@berth/api';
+import { proxyNodeLabel } from '@berth/api/ingress';
 import { mergePatch } from '../kubernetes/load-client.ts';
 import { inParallel, pause, until } from '../kubernetes/waiting.ts';
 import type { Report } from '../kubernetes/workloads.ts';

@@ -1,7 +1,7 @@
 import { resources } from '@berth/api';
 import { UsageHistory } from '@berth/control-plane';
-import { loadForks, serverPlanner } from '@berth/rehearsal';
-import { modelContext } from '../../../packages/rehearsal/src/fork/machines.ts';
+import { loadForks, serverPlanner } from '@berth/fork';
+import { modelContext } from '../../../packages/fork/src/fork/machines.ts';
 
 // Measures the usage history of 1,200 nodes and 10,000 pods. Run it with `node --expose-gc`.
 const [workloads, replicas, steps] = [1_000, 10, 121];

@@ -1,4 +1,4 @@
-import type { RequestView } from '@berth/api/internal';
+import type { RequestView } from '@berth/api/requests';
 import type { Page } from 'playwright-core';
 import { historyMerge, recordMerge } from '../../../packages/control-plane/src/rest/requests/answer-merging.ts';
 import { questionOf } from '../../../packages/control-plane/src/rest/requests/request-parameters.ts';

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Fork, loadForks, type SimulatedTopology, serverPlanner } from '@berth/rehearsal';
+import { type Fork, loadForks, type SimulatedTopology, serverPlanner } from '@berth/fork';
 import type { Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect } from 'vitest';
 import { loadKubeconfig } from '../../../packages/cli/src/client/kubeconfig.ts';

@@ -49,13 +49,13 @@ async function startCluster(): Promise<void> {
 }
 
 test('with default settings, a backup has ./data of a database that is being written', async () => {
-  expect(await berth('stack', 'deploy', 'orders')).not.toContain('Not backed up');
+  expect(await berth('stack', 'deploy', 'orders')).not.toContain('not backed up');
   await sql('create table orders (id serial primary key)');
   const insert = 'do $$ begin loop insert into orders default values; commit; perform pg_sleep(0.01); end loop; end $$';
   await inDatabase('sh', '-c', 'psql -c "$0" >/dev/null 2>&1 &', insert);
   saved = await untilRows(100);
   expect(await berth('backup', 'create', 'first', '-n', 'orders', '--verify')).toContain(
-    `stored the objects and the directories ${pathIn('data')}, ${pathIn('public/system')}`,
+    `stored the objects and ${pathIn('data')}, ${pathIn('public/system')}`,
   );
   expect(await rows()).toBeGreaterThan(saved);
   await cluster.kubectl.run('-n', 'orders', 'wait', 'backup/first', '--for=condition=Consistent', '--timeout=0');
@@ -77,7 +77,7 @@ test('PostgreSQL starts with its rows on a new cluster after the directory is lo
   for (const name of ['data', 'public']) await rm(pathIn(name), { recursive: true });
   await startCluster();
   const said = await berth('backup', 'restore', 'first', '-n', 'orders', '--yes');
-  expect(said).toContain(`the directory ${pathIn('data')} is restored`);
+  expect(said).toContain(`${pathIn('data')} is restored`);
   expect(said).not.toContain('the data of claim');
   saved = await untilRows(saved);
   expect(await sql('select max(id) from orders')).toBe(saved);

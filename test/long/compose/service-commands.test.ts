@@ -46,7 +46,7 @@ services:
     volumes: ["data:/data"]
     x-berth-schedule: {cron: "* * * * *", timezone: Europe/Berlin}
 networks: {back: {}}
-volumes: {data: {}}
+volumes: {data: {x-berth-backup: false}}
 secrets: {token: {file: token}}
 `;
 

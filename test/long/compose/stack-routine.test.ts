@@ -14,6 +14,7 @@ import { readSource } from '../../repository/source-tree.ts';
 import type { Cluster } from '../../system/support/cluster.ts';
 import { suiteWithCluster } from '../../system/support/cluster-suite.ts';
 import { attempt, root, run } from '../../system/support/command.ts';
+import { problemsBesideBackups } from '../../system/support/status-problems.ts';
 import { removeImages } from './comparison.ts';
 
 const guide = readSource('docs/applications/stack-routine.md');
@@ -66,7 +67,11 @@ test.each(steps)('the commands at line $line print what the guide shows', async 
 });
 
 test('afterwards a deploy works, and the host takes orders up to its upload limit', async () => {
-  expect(await shell('berth stack deploy orders && berth status -n orders')).toMatchObject({ code: 0 });
+  expect(await shell('berth stack deploy orders')).toEqual({
+    code: 0,
+    output: expect.stringContaining('no recent backup'),
+  });
+  expect(await problemsBesideBackups(cluster, '-n', 'orders')).toEqual([]);
   const path = 'jsonpath={.status.loadBalancer.ingress[0].ip}';
   const address = await cluster.kubectl.run('-n', 'orders', 'get', 'ingress/web-ingress', '-o', path);
   const flags = ['-sL', '--noproxy', '*', '--connect-to', `::${address}:`, '-w', '%{http_code} %{url_effective}'];

@@ -8,11 +8,12 @@ import { join } from 'node:path';
 import { eventually, freePorts } from '@berth/testing';
 import { afterAll, expect, test } from 'vitest';
 import { attempt, run } from '../../system/support/command.ts';
+import { problemsBesideBackups } from '../../system/support/status-problems.ts';
 import { until } from '../../system/support/waiting.ts';
 import { programsImage } from '../rehearsals/shop-images.ts';
 import { shopSuite } from './shop.ts';
 
-const { berth, deploy, directory, sql, succeed } = await shopSuite(1);
+const { berth, cluster, deploy, directory, sql, succeed } = await shopSuite(1);
 const [port] = await freePorts(1);
 const repository = `127.0.0.1:${port}/postgres`;
 const image = `${repository}:17`;
@@ -73,7 +74,7 @@ test('a good image is deployed by the command in its notification, and stays aft
   await succeed(...command);
   await deploy(change());
   expect([await running(), await sql('select count(*) from orders')]).toEqual(['3', '5000']);
-  expect(await berth('status')).toMatch(/exit 0$/);
+  expect(await problemsBesideBackups(cluster)).toEqual([]);
 });
 
 test('a passed update is deployed within its window, and not again after a rollback', async () => {

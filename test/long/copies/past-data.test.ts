@@ -5,6 +5,7 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { problemsBesideBackups } from '../../system/support/status-problems.ts';
 import { until } from '../../system/support/waiting.ts';
 import { programsImage } from '../rehearsals/shop-images.ts';
 import { shopSuite } from './shop.ts';
@@ -57,7 +58,8 @@ test('a backup is proven on another node, and leaves production and the nodes as
     /restore .* in [\d.]+ s.*2 tables and 6,000 rows: orders 5,000, customers 1,000.*shop.test\/ 200.*is proven.*exit 0$/s,
   );
   expect(output).toContain(`on ${(await nodeOf('shop', 'db')) === 'node-1' ? 'node-2' : 'node-1'} in`);
-  expect(await berth('status')).toMatch(/shop: \w+ ago, from first.*exit 0$/s);
+  expect(await berth('status')).toMatch(/shop: \w+ ago, from first/);
+  expect(await problemsBesideBackups(cluster)).toEqual([]);
   await until({
     what: 'the volumes are erased',
     withinMs: 120_000,
@@ -151,5 +153,12 @@ test('staging on the other node gets the prepared data and its own migration, an
   expect(await succeed('stack', 'history', 'staging')).toContain('refill from shop');
   expect(await berth('stack', 'refill', 'shop', '--from', 'staging', '--yes')).toMatch(
     /shop is unchanged.*exchanged.*exit 6$/s,
+  );
+  expect(await berth('stack', 'rollback', 'staging', '--yes')).toMatch(
+    /only the data.*rollback staging --data.*exit 1$/s,
+  );
+  await succeed('stack', 'rollback', 'staging', '--data', '--yes');
+  expect(await succeed('stack', 'exec', 'staging', 'db', 'psql', '-Atc', 'select min(email) from customers')).not.toBe(
+    'hidden1',
   );
 });

@@ -191,3 +191,31 @@ test('a pod-level memory limit outlasts a reload of systemd, and kills the conta
   await machine.shell(startIn('whole', allocate(96)));
   await expectOomKill('whole');
 });
+
+test('a snapshot freezes a writing container in its scope of systemd, and thaws it', async () => {
+  const apply = (object: object) => onLan(['kubectl', 'apply', '-f', '-'], JSON.stringify(object));
+  const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+  await apply({ apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'data' }, spec });
+  const command = ['sh', '-c', 'while sleep 0.2; do echo row >>/data/rows; done'];
+  const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
+  const container = { command, volumeMounts: [{ name: 'data', mountPath: '/data' }] };
+  await apply(singlePod('writer', container, { volumes, automountServiceAccountToken: false }));
+  const pod = await untilPod('writer', 'is ready', (each) => statusOf(each)?.ready === true);
+  const id = statusOf(pod)?.containerID?.replace('docker://', '');
+  scopes.set('writer', (await machine.shell(`find /sys/fs/cgroup -name docker-${id}.scope`)).trim());
+  const watch = `inotifywait -qq -e modify ${scopeOf('writer')}/cgroup.events && touch /tmp/paused`;
+  await machine.shell(shellCommand('systemd-run', '--quiet', 'sh', '-c', watch));
+  await apply({
+    ...{ apiVersion: 'snapshot.storage.k8s.io/v1', kind: 'VolumeSnapshot', metadata: { name: 'first' } },
+    spec: { source: { persistentVolumeClaimName: 'data' } },
+  });
+  const poll = () => onLan(['kubectl', 'get', 'volumesnapshot', 'first', '-o', 'jsonpath={.status}']);
+  const hasEnded = (status: string): boolean => /"readyToUse":true|"error"/.test(status);
+  const status = await until({ what: 'the snapshot has ended', withinMs: 600_000, poll, condition: hasEnded });
+  expect(JSON.parse(status)).toMatchObject({ readyToUse: true });
+  expect(await machine.shell('ls /tmp')).toContain('paused');
+  expect(await read('writer', 'cgroup.events')).toContain('frozen 0');
+  const rows = () => machine.shell(`wc -l <${rootOf('writer')}/data/rows`).then(Number);
+  const before = await rows();
+  await until({ what: 'it writes again', withinMs: 60_000, poll: rows, condition: (count) => count > before });
+});

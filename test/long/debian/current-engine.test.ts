@@ -42,6 +42,13 @@ test('an engine in another network namespace exports its image instead of pushin
   expect(versions.updates).toHaveLength(1);
 });
 
+test('pauses end, and commands that time out are ended', async () => {
+  const files = ['suspension', 'probes'].map((name) => `packages/node-agent/test/engine/${name}.test.ts`);
+  expect(await onHost('vitest', 'run', '--project=engine', '--hookTimeout=600000', ...files)).toMatch(
+    /Tests +\d+ passed/,
+  );
+});
+
 test.each([
   ['the tutorial', ['test/repository/documentation.system.ts', '-t', 'tutorial']],
   ['every form of an image reference', ['test/system/local-cluster.test.ts', '-t', 'every form of an image']],

@@ -2,7 +2,8 @@
 
 import { chmodSync, copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { HealthResponse, Pod } from '@berth/api';
+import type { Pod } from '@berth/api';
+import type { HealthResponse } from '@berth/api/health';
 import { temporaryDirectory } from '@berth/testing';
 import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest';
 import { buildFile } from '../../../packages/upgrade/src/build.ts';

@@ -6,7 +6,7 @@ import { root, run } from '../../system/support/command.ts';
 import { cachePath } from './debian-root.ts';
 
 /** The release from which this version upgrades. */
-export const lastRelease = { version: '0.5.0', commit: 'a124d61' } as const;
+export const lastRelease = { version: '0.6.0', commit: 'c62af8f' } as const;
 
 const timeoutMs = 900_000;
 /** Compressing and unpacking the Node binary would take much of the time. */

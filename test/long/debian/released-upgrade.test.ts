@@ -3,7 +3,7 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type VolumeCopies, volumeCopiesOf } from '@berth/api';
+import { type VolumeCopies, volumeCopiesOf } from '@berth/api/volume-copy';
 import { afterAll, expect, test } from 'vitest';
 import { devDirectory } from '../../../packages/cli/src/dev/cluster-state.ts';
 import { describePackage } from '../../../packages/upgrade/src/package-file.ts';
@@ -127,10 +127,10 @@ const releasePhases = async (): Promise<readonly string[]> =>
   (await kubectl.run('get', 'stackreleases', '-n', 'jobs', '-o', 'jsonpath={.items[*].status.phase}')).split(' ');
 
 /**
- * One version begins a release and applies the package of the other, which must finish that release. The next deploy of
- * the other stack must restart nothing.
+ * One version begins a release and applies the package of the other, which must finish that release, and then deploys
+ * the other stack. Returns the containers from before that deploy.
  */
-async function changePackage(name: keyof typeof packages): Promise<void> {
+async function changePackage(name: keyof typeof packages): Promise<readonly string[]> {
   const [before, after] = name === 'current' ? [berth, current] : [current, berth];
   await before('stack', 'env', 'set', 'jobs', `STEP=${name}`);
   await before(...deployWaiting, '--no-wait');
@@ -141,7 +141,9 @@ async function changePackage(name: keyof typeof packages): Promise<void> {
   await after('stack', 'exec', 'jobs', 'gate', 'touch', `/tmp/open/${name}`);
   await expect.poll(() => releasePhases().then(distinct), { interval: 1_000 }).toEqual(['Succeeded']);
   expect(await stepOfWorker()).toContain(name);
+  const containers = await runningContainers();
   await after(...deployStack);
+  return containers;
 }
 
 test('the released cluster gets a stack, a waiting canary, a standby copy and a protected route', async () => {
@@ -170,7 +172,7 @@ test.each(['current', 'released'] as const)(
   async (name) => {
     const [containers, before] = await Promise.all([runningContainers(), standby()]);
     const responses = await underTraffic(async () => {
-      await changePackage(name);
+      expect.soft(await changePackage(name)).toEqual(containers);
       await database.untilWriting();
       await expect.poll(rowsOnStandby, { interval: 1_000 }).toBeGreaterThan(database.acknowledged().length);
     });
@@ -178,7 +180,9 @@ test.each(['current', 'released'] as const)(
     const { version } = (await describePackage(packages[name])).build;
     expect((await upgradeStatus(cluster)).machines.map((machine) => machine.version)).toEqual(Array(6).fill(version));
     expect.soft(responses).toEqual({ user: [stable, canary], stranger: [refused], customer: ['200'] });
-    expect.soft(await runningContainers()).toEqual(containers);
+    // The deploy restarts only `front`, whose stored value 0.6.0 has in the pod, and later releases in a Secret.
+    const running = await runningContainers();
+    expect.soft(containers.filter((each) => !running.includes(each))).toHaveLength(1);
     expect.soft(await standby()).toMatchObject({ nodeName: before?.nodeName, fence: { isConfirmed: true } });
     expect.soft(await rolloutStatus()).toMatchObject({ code: 5 });
     expect(distinct(await statuses('user'))).toEqual([stable, canary]);

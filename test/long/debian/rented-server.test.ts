@@ -2,7 +2,7 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { HealthResponse } from '@berth/api';
+import type { HealthResponse } from '@berth/api/health';
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFailed, test } from 'vitest';
 import { type RunningCommand, run } from '../../system/support/command.ts';
 import { elapsed, until } from '../../system/support/waiting.ts';
@@ -137,9 +137,8 @@ test('a backup pauses the container, which then continues', async () => {
   await user.run(berth, 'backup', 'target', 'set', '/var/backups/berth', '--password-file', 'password');
   process.stdout.write(await user.run(berth, 'backup', 'create', 'first'));
   expect.soft(await user.run(berth, 'backup', 'list')).toContain('Completed');
-  expect
-    .soft(await machine.console('docker events --since 1h --until 0s --format "{{.Action}}"'))
-    .toMatch(/^pause$.*^unpause$/ms);
+  // Only a pause leaves this directory behind. A file in it would be a pause that has not ended.
+  expect.soft(await machine.console('find /run/berth -path "*/paused*" -printf %y')).toMatch(/^d\s*$/);
   await expectSite('backup');
 });
 
@@ -195,6 +194,7 @@ test('in the end, no unit has failed and the cluster has no problem', async () =
   expect.soft(await machine.console('systemctl --failed --no-legend')).toBe('');
   const problems = async () =>
     (JSON.parse((await user.attempt(berth, 'status', '-o', 'json')).stdout) as HealthResponse).problems
+      .filter(({ code }) => code !== 'BackupMissing')
       .map(({ message }) => message)
       .filter((message) => isEmulated || !message.startsWith('CgroupControllersMissing'));
   await wait('the cluster is healthy', problems, ({ length }) => length === 0);

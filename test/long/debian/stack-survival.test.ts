@@ -4,7 +4,8 @@
 
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type HealthResponse, type PersistentVolumeClaim, standbyTimeMs } from '@berth/api';
+import { type PersistentVolumeClaim, standbyTimeMs } from '@berth/api';
+import type { HealthResponse } from '@berth/api/health';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { makePackageImage } from '../../images/package-image.ts';

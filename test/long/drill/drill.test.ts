@@ -3,8 +3,9 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
-import { type Deployment, type Drill, isNodeReady, type Node } from '@berth/api';
-import { loadForks } from '@berth/rehearsal';
+import { type Deployment, isNodeReady, type Node } from '@berth/api';
+import type { Drill } from '@berth/api/drill';
+import { loadForks } from '@berth/fork';
 import { parsePlanRequest, runScenario } from '@berth/scenario';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -183,8 +184,7 @@ test('30 scenarios are run and compared with their predictions', async () => {
   const totals = { ran: 0, matched: 0, onTime: 0, sameVerdict: 0 };
   for (const { spec, title } of scenarios) {
     const request = parsePlanRequest(spec);
-    using cleanup = new DisposableStack();
-    const state = forkStateOf(await readSource(await clusterSource(client.withRetries(realWorld), {}, cleanup)));
+    const state = forkStateOf(await readSource(await clusterSource(client.withRetries(realWorld), {})));
     const predicted = (await planForks(state, request, host)).runs[0] ?? expect.unreachable();
     const driver = new LocalDriver({ dev, client, terminal, signal: new AbortController().signal });
     const measured = await runScenario(driver, request, { findings: () => driver.drains.findings });

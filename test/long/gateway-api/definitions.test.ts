@@ -1,6 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { type CustomResourceDefinition, gatewayDefinitions } from '@berth/api';
+import type { CustomResourceDefinition } from '@berth/api';
+import { gatewayDefinitions } from '@berth/api/ingress';
 import { expect, test } from 'vitest';
 import { apiModule, moduleDirectory, readYamlFile } from './go-modules.ts';
 

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { readYaml } from '@berth/api';
+import { readYaml } from '@berth/api/basics';
 import { run } from '../../system/support/command.ts';
 
 const gatewayApiVersion = 'v1.6.3';

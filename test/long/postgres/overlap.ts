@@ -1,11 +1,12 @@
 import { existsSync, globSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { type BackupStatus, inconsistencyOf } from '@berth/api';
+import { type BackupStatus, inconsistencyOf } from '@berth/api/backup';
 import { expect } from 'vitest';
 import { devDirectory } from '../../../packages/cli/src/dev/cluster-state.ts';
 import type { Cluster } from '../../system/support/cluster.ts';
 import { type DatabaseVolume, loseDirectories, type Postgres, untilAccepted } from '../../system/support/postgres.ts';
+import { problemsBesideBackups } from '../../system/support/status-problems.ts';
 import { until } from '../../system/support/waiting.ts';
 import { type Operation, overlapPlan } from './overlap-plan.ts';
 
@@ -45,7 +46,7 @@ export async function runOverlap(cluster: Cluster, postgres: Postgres, seed: num
   }
   await postgres.untilStandby(Date.now());
   expect(await cluster.kubectl.run('get', 'nodes')).not.toContain('SchedulingDisabled');
-  await untilAccepted('berth status', () => cluster.berth('status'));
+  await untilAccepted('berth status', async () => expect(await problemsBesideBackups(cluster)).toEqual([]));
 }
 
 function moveTargets({ directory }: Cluster): ReadonlySet<string> {

@@ -2,11 +2,11 @@
 
 // The script that counts rows, on real servers whose large tables cannot be counted completely in time.
 
-import { parseTableCounts } from '@berth/api/internal';
+import { parseTableCounts } from '@berth/api';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { countSeconds } from '../../../packages/compose/src/copies/copy-session.ts';
-import { tableLines } from '../../../packages/compose/src/copies/table-losses.ts';
 import { countScript } from '../../../packages/control-plane/src/copies/count-script.ts';
+import { countSeconds } from '../../../packages/stack/src/copies/copy-session.ts';
+import { tableLines } from '../../../packages/stack/src/copies/table-losses.ts';
 import { attempt, run } from '../../system/support/command.ts';
 import { buildProgramsImage, programsImage, removeProgramsImage } from './shop-images.ts';
 

@@ -148,7 +148,7 @@ test('a failed copy is kept for logs and exec, and leaves nothing when it is rem
   const count = ['db', 'psql', '-Atc', 'select count(*) from order_items'];
   expect(await cluster.berth('stack', 'exec', '--copy', name, 'shop', ...count)).toBe('0\n');
   expect((await stack('logs', undefined, '--copy', name, 'db')).output).toContain('ready to accept connections');
-  expect(await cluster.berth('status')).not.toContain('copy-');
+  expect((await cluster.attemptBerth(['status'])).stdout).not.toContain('copy-');
   expect((await stack('rm', undefined, '--copy', name)).code).toBe(0);
   await untilNoCopy();
   expect(await production()).toEqual(before);

@@ -6,6 +6,7 @@ import type { Pod } from '@berth/api';
 import type { Cluster } from '../../system/support/cluster.ts';
 import { attempt, type CommandResult, root, run } from '../../system/support/command.ts';
 import type { Kubectl } from '../../system/support/kubectl.ts';
+import { problemsBesideBackups } from '../../system/support/status-problems.ts';
 import { until } from '../../system/support/waiting.ts';
 import { shopDirectory, shopImages } from './images.ts';
 
@@ -92,6 +93,10 @@ export class Shop implements Disposable {
     );
     const reinit = ['patronictl', 'reinit', 'db', 'db-0', 'db-1', 'db-2', '--force', '--wait'];
     await this.kubectl.run('exec', 'db-0', '--', ...reinit);
+  }
+
+  problems(): Promise<readonly string[]> {
+    return problemsBesideBackups({ attemptBerth: (args) => this.attemptBerth(...args) }, '-n', 'shop');
   }
 
   attemptBerth(...args: readonly string[]): Promise<CommandResult> {

@@ -147,7 +147,7 @@ test("no acknowledged order is lost when the primary's zone loses power", async 
     .toEqual({ lost: [], duplicated: [] });
   // The bad release is a problem until it is undone.
   await shop.kubectl.run('rollout', 'undo', 'deployment/web');
-  await expect.poll(() => shop.attemptBerth('status', '-n', 'shop'), { interval: 2000 }).toMatchObject({ code: 0 });
+  await expect.poll(() => shop.problems(), { interval: 2000 }).toEqual([]);
 });
 
 test('a primary that is cut off acknowledges no order, and follows the new one after the partition', async () => {
@@ -167,7 +167,7 @@ test('a primary that is cut off acknowledges no order, and follows the new one a
     healMs = performance.now();
     await setLinks('--heal');
     await expect
-      .poll(() => cluster.berth('status').catch(String), { interval: 500 })
+      .poll(async () => (await cluster.attemptBerth(['status'])).stdout, { interval: 500 })
       .toMatch(/(?:server-\d +ready .*){3}/s);
     report(`${seconds(healMs - cutMs)} of partition: all servers ready after ${seconds(performance.now() - healMs)}`);
     await shop.untilReplicated();
@@ -208,5 +208,5 @@ test('a restored backup has every order that was acknowledged before it, on all 
   await repliesDuring(() => untilOrdersAt(addresses()));
   const ordersOf = async (member: string) => new Map(await shop.storedOrders(member));
   for (const { name } of members) await expect.poll(() => ordersOf(name)).toEqual(await ordersOf(leader));
-  await expect.poll(() => shop.attemptBerth('status', '-n', 'shop'), { interval: 2000 }).toMatchObject({ code: 0 });
+  await expect.poll(() => shop.problems(), { interval: 2000 }).toEqual([]);
 });

@@ -2,12 +2,13 @@
 
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { StorageConversion } from '@berth/api/internal';
+import type { StorageConversion } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { devDirectory } from '../../../packages/cli/src/dev/cluster-state.ts';
 import { fileSystemPaths } from '../../../packages/node-agent/src/volume/file-system/file-system-record.ts';
 import { VolumeMachine } from '../../support/node-agent/volume-machine.ts';
 import { suiteWithCluster } from '../../system/support/cluster-suite.ts';
+import { problemsBesideBackups } from '../../system/support/status-problems.ts';
 import { until } from '../../system/support/waiting.ts';
 import { WritingDatabase } from '../volumes/writing-database.ts';
 
@@ -72,7 +73,8 @@ test('a conversion ends although its command and, in each phase, the agent or th
   expect((await storage('--loop-file')).code).toBe(0);
   expect([existsSync(paths.oldDirectory), await database.inVolume('cksum large')]).toEqual([false, sum]);
   await expectAllRows();
-  expect(await cluster.berth('status')).toMatch(
+  expect(await problemsBesideBackups(cluster)).toEqual([]);
+  expect((await cluster.attemptBerth(['status'])).stdout).toMatch(
     /node-1: xfs in a loop file, with reflinks; .* free in it, and .* on its disk/,
   );
   expect(await cluster.berth('describe', 'node/node-1')).toContain('The volumes are on xfs in a loop file');

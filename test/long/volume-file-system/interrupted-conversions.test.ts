@@ -4,7 +4,7 @@ import type { ChildProcess } from 'node:child_process';
 import { appendFileSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
-import type { ConversionTask } from '@berth/api/internal';
+import type { ConversionTask } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { HostCommands } from '../../../packages/node-agent/src/host/host-commands.ts';
 import { type MachineAgent, shell, VolumeMachine } from '../../support/node-agent/volume-machine.ts';

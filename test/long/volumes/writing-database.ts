@@ -68,7 +68,10 @@ export class WritingDatabase {
     await kubectl.apply({
       apiVersion: 'apps/v1',
       kind: 'StatefulSet',
-      metadata: { name: 'db' },
+      metadata: {
+        name: 'db',
+        annotations: { 'berth.dev/exclude-mounts-from-backup': JSON.stringify([this.#acknowledged]) },
+      },
       spec: {
         serviceName: 'db',
         selector: { matchLabels: labels },

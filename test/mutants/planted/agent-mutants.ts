@@ -54,8 +54,8 @@ export const agentMutants: readonly Mutant[] = [
   ]),
   mutant('D39', 'a readiness probe stops running after it reaches its failure threshold', [
     'node-agent/src/probe/container-prober.ts',
-    'this.#options.onReport({ readiness: false });\n      return true;',
-    'this.#options.onReport({ readiness: false });\n      return false;',
+    'this.#options.onReport({ readiness: false, ...report });\n      return true;',
+    'this.#options.onReport({ readiness: false, ...report });\n      return false;',
   ]),
   mutant('D40', 'a deleted pod stays in the checkpoint of the agent', [
     'node-agent/src/session/node-assignment.ts',

@@ -17,8 +17,8 @@ const operationBugs: readonly Mutant[] = [
   ]),
   mutant('O2', "the end of a maintenance removes the user's cordon", [
     'controllers/src/maintenance/node-cordon.ts',
-    'holder === userCordonHolder ||',
-    '(holder === userCordonHolder && active.length === 0) ||',
+    'before.filter((holder) => holder === userCordonHolder)',
+    'before.filter((holder) => holder === userCordonHolder && active.length === 0)',
   ]),
   mutant('O3', 'two zones are disrupted at once', [
     'controllers/src/maintenance/disruption-slots.ts',
@@ -44,11 +44,11 @@ const operationBugs: readonly Mutant[] = [
     'O6',
     'backups and standby copies share no lock, and a post hook that meets a pause is dropped',
     // A backup relies on its hooks alone, and the pause of a standby copy includes a transfer.
-    ['api/src/core/v1/backup-annotations.ts', 'backupPauseSecondsDefault = 5', 'backupPauseSecondsDefault = 0'],
+    ['api/src/volume/backup-annotations.ts', 'backupPauseSecondsDefault = 5', 'backupPauseSecondsDefault = 0'],
     [
-      'node-agent/src/suspension/pod-suspension.ts',
-      '.then(work);',
-      '.then(work).then(() => world.timers.sleep(2_000));',
+      'node-agent/src/suspension/timed-freeze.ts',
+      '[whileFrozen()]',
+      '[whileFrozen().then(() => world.timers.sleep(2_000))]',
     ],
     ['node-agent/src/suspension/pod-suspension.ts', 'this.#mutex.run(uid, () => lock(rest))', 'lock(rest)'],
     ['node-agent/src/suspension/pod-suspension.ts', 'if ((ownerOf(id) ?? uid) === uid)', 'if (!ownerOf(id))'],
@@ -156,8 +156,8 @@ const recoveryBugs: readonly Mutant[] = [
     ['controllers/src/volume/local-provisioning.ts', 'source === undefined ? name :', 'true ? name :'],
     [
       'controllers/src/restore/restore-placement.ts',
-      '&& needsSwitch(restore, member, view)',
-      "&& member.source.replaces !== '' && needsSwitch(restore, member, view)",
+      '&& needsSwitch(restore, member)',
+      "&& member.source.replaces !== '' && needsSwitch(restore, member)",
     ],
     ['simulation/src/cluster/volumes/model-restic.ts', 'if (existing && !isNew)', 'if (false)'],
   ),

@@ -79,7 +79,7 @@ export const controllerMutants: readonly Mutant[] = [
     patches: [
       {
         file: 'controllers/src/endpoints/service-pods.ts',
-        find: 'pods.some(isReady) ? isReady : wasReadyWhenDisconnected',
+        find: 'pods.some(isReady) ? isReady : (pod) => wasReadyWhenDisconnected(pod) || isUnhealthy(pod)',
         replace: 'isReady',
       },
       {

@@ -25,7 +25,7 @@ const exportedTypes: Readonly<Record<string, readonly string[]>> = {
     'RequestHistory',
     'UsualPageList',
   ],
-  'packages/rehearsal/src/serve/fork-server.ts': ['SimulationStatus'],
+  'packages/fork/src/serve/fork-server.ts': ['SimulationStatus'],
 };
 
 /** The content of `derivedSchemasFile`, with one line for each schema. */

@@ -1,4 +1,4 @@
-import { statusReasons } from '@berth/api';
+import { statusReasons } from '@berth/api/basics';
 import { storeErrors } from '@berth/store';
 import { code, preservedCells, type TableSource } from './page-rows.ts';
 

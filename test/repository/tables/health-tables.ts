@@ -1,4 +1,4 @@
-import { problemCodes } from '@berth/api';
+import { problemCodes } from '@berth/api/health';
 import { code, type TableSource } from './page-rows.ts';
 
 const headings: Readonly<Record<string, string>> = { Critical: 'Critical problems', Warning: 'Warnings' };

@@ -1,4 +1,4 @@
-import { requestReasons } from '@berth/api/internal';
+import { requestReasons } from '@berth/api/requests';
 import { nginxPrefix } from '../../../packages/controllers/src/routes/annotations/annotation-row.ts';
 import { controllerAnnotations } from '../../../packages/controllers/src/routes/annotations/controller-annotations.ts';
 import { securityPolicyFields } from '../../../packages/controllers/src/routes/inputs/security-policy-kinds.ts';

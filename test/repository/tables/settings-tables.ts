@@ -1,12 +1,5 @@
-import {
-  annotationTable,
-  offlineStartLabel,
-  proxyNodeLabel,
-  publicDnsLabel,
-  regionLabel,
-  resources,
-  zoneLabel,
-} from '@berth/api';
+import { annotationTable, offlineStartLabel, regionLabel, resources, zoneLabel } from '@berth/api';
+import { proxyNodeLabel, publicDnsLabel } from '@berth/api/ingress';
 import { parseServerOptions, sharedFlags } from '../../../packages/control-plane/src/server-options.ts';
 import { settingsConfigMaps } from '../../../packages/control-plane/src/settings/config-maps.ts';
 import { code, codes, preservedCells, type TableSource } from './page-rows.ts';

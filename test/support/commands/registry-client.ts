@@ -1,4 +1,5 @@
-import { ApiError, ApiFailure, features, type Kind, nodeImages } from '@berth/api';
+import { ApiError, features, type Kind, nodeImages, previousFeatures } from '@berth/api';
+import { ApiFailure } from '@berth/api/basics';
 import { clusterHealth } from '@berth/api/health';
 import type { Core } from '@berth/control-plane';
 import {
@@ -90,7 +91,7 @@ export class RegistryClient extends ApiClient {
       return documents[root];
     }
     if (root === 'berth/v1/health') return this.#health();
-    if (root === 'apis/berth.dev') return { features: Object.keys(features) };
+    if (root === 'apis/berth.dev') return { features: [...previousFeatures, ...Object.keys(features)] };
     const url = new URL(request.path, this.server);
     const path = parseResourcePath(url.pathname);
     if (path?.plural === 'selfsubjectaccessreviews') return { status: { allowed: true } };

@@ -2,7 +2,6 @@ import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { JsonRequest, Pod, Stored } from '@berth/api';
-import type { PodRequest, PodResponse } from '@berth/compose/internal';
 import {
   type Core,
   openCore,
@@ -11,23 +10,20 @@ import {
   startCoreLoops,
   UsageDirectory,
 } from '@berth/control-plane';
+import type { PodRequest, PodResponse } from '@berth/stack';
 import { memoryStore, revision } from '@berth/store';
 import { type Timers, VirtualWorld, type World } from '@berth/world';
 import type { CoreLoopPorts } from '../../../packages/control-plane/src/composition/core-loops.ts';
-import * as copyCode from '../../../packages/control-plane/src/copies/copy-attempt.ts';
-import { CopyLoop } from '../../../packages/control-plane/src/copies/copy-loop.ts';
 import type { CopyObservers } from '../../../packages/control-plane/src/copies/copy-observers.ts';
-import * as watchCode from '../../../packages/control-plane/src/copies/watch-attempt.ts';
-import { WatchLoop } from '../../../packages/control-plane/src/copies/watch-loop.ts';
 import { whileLeader } from '../../../packages/control-plane/src/loops/while-leader.ts';
-import type { AuthorAccess, AuthorScope } from '../../../packages/control-plane/src/releases/author-access.ts';
-import * as code from '../../../packages/control-plane/src/releases/release-attempt.ts';
-import { ReleaseLoop } from '../../../packages/control-plane/src/releases/release-loop.ts';
-import { type ForkState, openSimulatedCluster } from '../../../packages/rehearsal/src/forks.ts';
-import { NodeModel } from '../../../packages/rehearsal/src/model/node-model.ts';
-import { LearnedTimes, type PodTimes } from '../../../packages/rehearsal/src/model/pod-times.ts';
-import { ServerModel } from '../../../packages/rehearsal/src/model/server-model.ts';
-import { stateOf } from '../rehearsal/forked-state.ts';
+import type { AuthorAccess, AuthorScope } from '../../../packages/control-plane/src/stacks/author-access.ts';
+import * as code from '../../../packages/control-plane/src/stacks/namespace-work.ts';
+import { StackRunner } from '../../../packages/control-plane/src/stacks/stack-runner.ts';
+import { type ForkState, openSimulatedCluster } from '../../../packages/fork/src/forks.ts';
+import { NodeModel } from '../../../packages/fork/src/model/node-model.ts';
+import { LearnedTimes, type PodTimes } from '../../../packages/fork/src/model/pod-times.ts';
+import { ServerModel } from '../../../packages/fork/src/model/server-model.ts';
+import { stateOf } from '../fork/forked-state.ts';
 import { type RecordingTerminal, recordingTerminal } from './recording-terminal.ts';
 import { RegistryClient } from './registry-client.ts';
 
@@ -207,7 +203,7 @@ export class VirtualCluster implements AsyncDisposable {
   protected startLoops(ports: Partial<CoreLoopPorts>): void {
     const { core, parts, world } = this;
     const { sessions = new SessionDirectory(world.clock), usage = parts.use(new UsageDirectory(world)) } = ports;
-    parts.use(startCoreLoops(core, { apiServers: () => [], earlierServers: () => [], ...ports, sessions, usage }));
+    parts.use(startCoreLoops(core, { apiServers: () => [], hasModelledNodes: true, ...ports, sessions, usage }));
     this.#startReleases();
     parts.defer(async () => await this.#releases?.[Symbol.asyncDispose]());
   }
@@ -235,13 +231,10 @@ export class VirtualCluster implements AsyncDisposable {
 
   #startReleases(): void {
     const options = { ...this.core, code, accessFor: (scope: AuthorScope) => this.#accessFor(scope) };
-    this.#releases = whileLeader(this.core.store, (fence) => {
-      const loops = new AsyncDisposableStack();
-      loops.use(new ReleaseLoop(options, fence));
-      loops.use(new CopyLoop({ ...options, code: copyCode, nodes: this.copyObservers }, fence));
-      loops.use(new WatchLoop({ ...options, code: watchCode }, fence));
-      return loops;
-    });
+    this.#releases = whileLeader(
+      this.core.store,
+      (fence) => new StackRunner({ ...options, nodes: this.copyObservers }, fence),
+    );
   }
 
   #accessFor({ author, namespace, signal, warn }: AuthorScope): AuthorAccess {

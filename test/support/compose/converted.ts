@@ -1,4 +1,5 @@
-import { type ApiObject, type FileAttributes, type PersistentVolumeClaim, podTemplateHash } from '@berth/api';
+import { type ApiObject, type PersistentVolumeClaim, podTemplateHash } from '@berth/api';
+import type { FileAttributes } from '@berth/api/stack';
 import {
   type ClusterFacts,
   differences,

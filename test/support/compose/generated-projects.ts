@@ -21,7 +21,8 @@ export const growingParts: Readonly<Record<string, Part>> = {
     { volumes: named(count, 'v', {}) },
   ],
   'anonymous volumes': (count) => [{ volumes: list(count, (at) => `/data/${at}`) }],
-  'bind mounts': (count) => [{ volumes: list(count, (at) => `/mnt/${at}:/ü/${at}`) }],
+  // Backups include the writable ones, and have a limit of 100 for each service.
+  'bind mounts': (count) => [{ volumes: list(count, (at) => `/mnt/${at}:/ü/${at}${at < 100 ? '' : ':ro'}`) }],
   tmpfs: (count) => [{ tmpfs: list(count, (at) => `/tmp/${at}`) }],
   'tmpfs options': (count) => [{ tmpfs: `/run:${list(count, (at) => `size=${at + 1}m`)}` }],
   devices: (count) => [{ devices: list(count, (at) => `/dev/tty${at}`) }],

@@ -2,8 +2,12 @@ import { readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import type { ServerEnvironment } from '@berth/control-plane';
 import { type MemoryStore, memoryStore } from '@berth/store';
-import { temporaryDirectory as emptyDirectory, recentLog, type TemporaryDirectory } from '@berth/testing';
-import { startingServer } from '@berth/testing/internal';
+import {
+  temporaryDirectory as emptyDirectory,
+  recentLog,
+  startingServer,
+  type TemporaryDirectory,
+} from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { markerFileOf } from '../../../packages/control-plane/src/composition/server-marker.ts';
 import type { OpenServerStore } from '../../../packages/control-plane/src/composition/server-store.ts';

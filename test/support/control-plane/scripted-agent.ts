@@ -1,10 +1,22 @@
+import { buildVersionAnnotation, type Node, type SectionContent } from '@berth/api';
+import { releaseVersion } from '@berth/api/basics';
 import { poll, until } from '@berth/testing';
-import { agentV1, channelOptions } from '@berth/wire';
+import { agentV1, channel, channelOptions, networkSection, tableOfEntries, withBalancerIps } from '@berth/wire';
 import { realWorld } from '@berth/world';
 import { type ClientDuplexStream, credentials, type ServiceError } from '@grpc/grpc-js';
 import { serverIdentityError } from '../../../packages/control-plane/src/authn/grpc-credentials.ts';
+import type { NodeIdentity } from '../../../packages/node-agent/src/identity/node-identity.ts';
+import { PartReceiver } from '../../../packages/node-agent/src/session/part-receiver.ts';
+import { ReceivedState } from '../../../packages/node-agent/src/session/received-state.ts';
+import { upgradeConnection } from '../../../packages/node-agent/src/tunnel/server-stream.ts';
+import { type SectionUpdate, sectionUpdate } from './section-updates.ts';
 
-export type FromServer = NonNullable<agentV1.ServerMessage['message']>;
+type Payload = NonNullable<agentV1.ServerMessage['message']>;
+/** The messages in parts appear one by one, and each complete version of a section as `network` or `section`. */
+export type FromServer =
+  | Payload
+  | { readonly $case: 'network'; readonly value: agentV1.NetworkTable }
+  | { readonly $case: 'section'; readonly value: SectionUpdate };
 type Of<Case extends FromServer['$case']> = Extract<FromServer, { $case: Case }>['value'];
 type ToServer = NonNullable<agentV1.AgentMessage['message']>;
 
@@ -23,6 +35,11 @@ export class ScriptedAgent implements Disposable {
   readonly identity: AgentIdentity;
   readonly #waiters = new Set<() => void>();
   readonly #session: ClientDuplexStream<agentV1.AgentMessage, agentV1.ServerMessage>;
+  readonly #parts = new PartReceiver();
+  readonly #state = new ReceivedState();
+  readonly #sections = new Map<string, SectionContent>();
+  /** The heartbeat for whose acknowledgement `roundTrip` waits. */
+  #awaited: number | undefined;
   #read = 0;
   #sequence = 1_000;
   #error: ServiceError | undefined;
@@ -44,7 +61,7 @@ export class ScriptedAgent implements Disposable {
     );
     this.#session = this.client.session();
     this.#session.on('data', ({ message }: agentV1.ServerMessage) => {
-      if (message !== undefined) this.received.push(message);
+      if (message !== undefined) this.#take(message);
       this.#wake();
     });
     this.#session.on('error', (error: ServiceError) => {
@@ -57,7 +74,10 @@ export class ScriptedAgent implements Disposable {
     });
   }
 
+  /** The agent has the version of this release, unless the node's annotations give another. */
   hello(overrides: Partial<agentV1.Hello> = {}, node: object = {}): void {
+    const { metadata: given } = node as Partial<Node>;
+    const metadata = { ...given, annotations: { [buildVersionAnnotation]: releaseVersion, ...given?.annotations } };
     this.send({
       $case: 'hello',
       value: {
@@ -65,14 +85,19 @@ export class ScriptedAgent implements Disposable {
         processId: 'p1',
         protocolVersion: 1,
         agentVersion: '0.1.0',
-        node: Buffer.from(JSON.stringify({ metadata: {}, spec: {}, status: {}, ...node })),
+        state: { hashes: {} },
+        node: Buffer.from(JSON.stringify({ spec: {}, status: {}, ...node, metadata })),
         ...overrides,
       },
     });
   }
 
   send(message: ToServer): void {
-    this.#session.write({ message });
+    if (message.$case !== 'sectionApplied') this.#session.write({ message });
+    else {
+      this.#parts.confirm(message.value);
+      this.#sendProgress();
+    }
   }
 
   podStatus(pod: { readonly namespace: string; readonly name: string; readonly uid: string }, status: object): void {
@@ -81,12 +106,12 @@ export class ScriptedAgent implements Disposable {
 
   /** Resolves when the server has processed all earlier messages. */
   async roundTrip(): Promise<void> {
-    const sequence = ++this.#sequence;
-    this.send({ $case: 'heartbeat', value: { sequence } });
+    this.#ask();
     await until(
-      () => this.received.some(({ $case, value }) => $case === 'heartbeatAck' && value.sequence === sequence),
+      () => this.received.some(({ $case, value }) => $case === 'heartbeatAck' && value.sequence === this.#awaited),
       () => this.#change(),
     );
+    this.#awaited = undefined;
   }
 
   /** Sends heartbeats from now on, as a real agent does. */
@@ -96,15 +121,19 @@ export class ScriptedAgent implements Disposable {
     });
   }
 
-  /** Opens the tunnel it is asked for next, sends `text` and ends it. */
+  /** Opens the stream that it is asked for next, sends `text` and ends it. */
   async answerLogs(text: string): Promise<void> {
-    const { tunnelId } = await this.next('openTunnel');
-    const tunnel = this.client.tunnel();
-    tunnel.on('error', () => undefined);
-    tunnel.on('data', () => undefined);
-    tunnel.write({ tunnelId, frame: { $case: 'data', value: { channel: 1, bytes: Buffer.from(text) } } });
-    tunnel.write({ tunnelId: '', frame: { $case: 'end', value: { status: Buffer.alloc(0) } } });
-    tunnel.end();
+    const { serverAddress = '', tunnelId } = await this.next('openTunnel');
+    const client = await upgradeConnection(
+      this.identity as NodeIdentity,
+      serverAddress,
+      `/berth/v1/streams/${tunnelId}`,
+    );
+    const success = Buffer.from('{"status":"Success"}');
+    void client?.send(channel.status, success);
+    void client?.send(channel.output, Buffer.from(text));
+    void client?.send(channel.status, success);
+    client?.end();
   }
 
   /** Stops reading, so that the server notices a slow agent. */
@@ -160,6 +189,41 @@ export class ScriptedAgent implements Disposable {
     this.#beating?.[Symbol.dispose]();
     this.#session.cancel();
     this.client.close();
+  }
+
+  #take(message: Payload): void {
+    if (message.$case === 'sectionChange') this.#state.change(message.value);
+    else if (message.$case === 'stateComplete') {
+      this.#state.complete(message.value);
+      for (const [name, content] of this.#state.takeComplete()) this.#takeSection(name, content);
+    } else if (message.$case === 'part') {
+      for (const each of this.#parts.take(message.value.data)) this.#take(each);
+      this.#sendProgress();
+      // A part may replace the acknowledgement, and more state may follow it.
+      if (this.#awaited !== undefined) this.#ask();
+    } else {
+      this.received.push(message);
+      if (message.$case === 'synced') this.#sendProgress();
+    }
+  }
+
+  #takeSection(name: string, content: SectionContent): void {
+    if (name === networkSection.name) {
+      const table = tableOfEntries(content.version, content.entries);
+      const services = table.services.map((service) => withBalancerIps(service, table.routes));
+      this.received.push({ $case: 'network', value: { ...table, services } });
+    } else this.received.push({ $case: 'section', value: sectionUpdate(name, this.#sections.get(name), content) });
+    this.#sections.set(name, content);
+  }
+
+  #sendProgress(): void {
+    if (this.#session.writable)
+      this.send({ $case: 'heartbeat', value: { sequence: 0, progress: this.#parts.progress() } });
+  }
+
+  #ask(): void {
+    this.#awaited = ++this.#sequence;
+    this.send({ $case: 'heartbeat', value: { sequence: this.#awaited } });
   }
 
   #change(): Promise<void> {

@@ -1,4 +1,5 @@
-import { imageRecordKey, type LoadedImage, type Node, type PodSpec, withImage } from '@berth/api';
+import type { Node, PodSpec } from '@berth/api';
+import { imageRecordKey, type LoadedImage, withImage } from '@berth/api/images';
 
 export const image = 'berth.local/default/web:latest';
 export const idOf = (version: number): string => String(version).padStart(64, '0');
@@ -22,7 +23,7 @@ export function nodeOf(text: string): Node {
   return {
     apiVersion: 'v1',
     kind: 'Node',
-    metadata: { name, labels, annotations: { 'berth.dev/version': state === 'earlier' ? '0.2.0' : '0.3.0' } },
+    metadata: { name, labels, annotations: { 'berth.dev/version': '0.6.0' } },
     spec: { unschedulable: state === 'cordoned' },
     status: { conditions: [{ type: 'Ready', status: state === 'lost' ? 'Unknown' : 'True' }] },
   };

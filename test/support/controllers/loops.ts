@@ -1,3 +1,4 @@
+import { scriptPods } from '@berth/api';
 import { type Controller, everyKind, type Plan } from '../../../packages/controllers/src/controller.ts';
 import { Conflict, type FakeCluster, Refusal } from './fake-cluster.ts';
 
@@ -35,7 +36,7 @@ export class Loops {
         for (const watch of controller.watches)
           if (
             [resource, everyKind].includes(watch.resource) &&
-            (watch.whileAny?.some((used) => cluster.of(used).list().length > 0) ?? true)
+            (watch.whileAny?.some((used) => used === scriptPods || cluster.of(used).list().length > 0) ?? true)
           )
             for (const object of [before, after])
               if (object !== undefined)

@@ -2,12 +2,16 @@ import { execFile } from 'node:child_process';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Pod } from '@berth/api';
-import { realWorld } from '@berth/world';
+import { realWorld, type World } from '@berth/world';
+import type { Freezer } from '../../../packages/node-agent/src/cgroup/cgroup-freezer.ts';
+import { ContainerCgroups } from '../../../packages/node-agent/src/cgroup/container-cgroups.ts';
 import { HostCommands } from '../../../packages/node-agent/src/host/host-commands.ts';
+import { HostFreezer, type NodeFreezer } from '../../../packages/node-agent/src/suspension/host-freezer.ts';
 import {
   PodSuspension,
   type PodSuspensionOptions,
 } from '../../../packages/node-agent/src/suspension/pod-suspension.ts';
+import { freezeFor } from '../../../packages/node-agent/src/suspension/timed-freeze.ts';
 import {
   VolumeCaptures,
   type VolumeCapturesOptions,
@@ -25,16 +29,48 @@ export interface TestPod {
 const log = { warn: () => undefined };
 const uidOf = ({ pod: { metadata } }: TestPod): string => metadata.uid ?? metadata.name ?? '';
 
-/** Hooks run as local processes, and a pause has no effect. */
+/** Hooks run as local processes. */
 export const localEngine: PodSuspensionOptions['engine'] = {
-  setPaused: async () => true,
-  exec: (_id, { command: [program = '', ...args] }) =>
-    new Promise((resolve) =>
+  isPaused: async () => false,
+  unpause: async () => undefined,
+  exec: (_id, { command: [program = '', ...args], onStart }) =>
+    new Promise((resolve) => {
       execFile(program, args, (error, stdout, stderr) =>
         resolve({ kind: 'exited', exitCode: Number(error?.code ?? 0), output: stdout + stderr }),
-      ),
-    ),
+      );
+      onStart?.();
+    }),
 };
+
+/** Freezes nothing, and awaits `onChange` instead. A test can thaw a container early by removing it from `frozen`. */
+export function testFreezer(
+  onChange: (id: string, state: 'paused' | 'running') => unknown = () => undefined,
+  world: World = realWorld,
+): NodeFreezer & { readonly frozen: Set<string> } {
+  const frozen = new Set<string>();
+  const freezerOf = (id: string): Freezer => ({
+    canStick: false,
+    state: () => (frozen.has(id) ? 'frozen' : 'thawed'),
+    async set(state) {
+      await onChange(id, state === 'frozen' ? 'paused' : 'running');
+      frozen[state === 'frozen' ? 'add' : 'delete'](id);
+    },
+  });
+  return {
+    frozen,
+    start: async () => ({
+      freeze: (ids, limitMs, whileFrozen) => freezeFor(ids.map(freezerOf), { limitMs, whileFrozen }, world),
+      [Symbol.dispose]: () => undefined,
+    }),
+    stateOf: async (id) => freezerOf(id).state(),
+    thaw: async (id) => await freezerOf(id).set('thawed'),
+  };
+}
+
+/** The real freezer of this machine's containers. */
+export function machineFreezer(): HostFreezer {
+  return new HostFreezer(new ContainerCgroups({ commands: new HostCommands(undefined) }));
+}
 
 /** A suspension without Docker and without a watchdog. */
 export function testSuspension(
@@ -45,6 +81,7 @@ export function testSuspension(
   const find = (uid: string) => pods().find((each) => uidOf(each) === uid);
   return new PodSuspension({
     engine: localEngine,
+    freezer: testFreezer(),
     podOf: (uid) => find(uid)?.pod,
     containersOf: (uid) => find(uid)?.containers ?? new Map(),
     ownerOf: (id) =>

@@ -1,4 +1,4 @@
-import type { PublicDnsEntry, PublicHost, PublicProxy, PublicRoute, PublicZone } from '@berth/api';
+import type { PublicDnsEntry, PublicHost, PublicProxy, PublicRoute, PublicZone } from '@berth/api/ingress';
 import { realWorld } from '@berth/world';
 import { pino } from 'pino';
 import { unknownReach } from '../../../packages/node-agent/src/network/endpoint-choice.ts';

@@ -1,4 +1,5 @@
-import { barrierTimeoutMs, formatTime, type Node, type Pod, type PodStatus } from '@berth/api';
+import { barrierTimeoutMs, buildVersionAnnotation, formatTime, type Node, type Pod, type PodStatus } from '@berth/api';
+import { releaseVersion } from '@berth/api/basics';
 import { type agentV1, networkSection, type RpcNetwork } from '@berth/wire';
 import { realWorld, type World } from '@berth/world';
 import type { NodeIdentity } from '../../../packages/node-agent/src/identity/node-identity.ts';
@@ -23,8 +24,8 @@ export interface HollowNodeOptions {
   readonly epoch?: NodeEpoch;
   readonly rpc?: RpcNetwork;
   readonly world?: World;
-  /** Default: one that keeps only hashes. With `none`, the node speaks the protocol of 0.2.0. */
-  readonly state?: ReceivedState | 'none';
+  /** Default: one that keeps only hashes. */
+  readonly state?: ReceivedState;
   readonly onMessage?: (payload: ServerPayload) => void;
   /** The pods of Jobs succeed at once, and every new pod has the Events of a real start. */
   readonly hasLifecycle?: boolean;
@@ -44,6 +45,8 @@ export interface HollowNetwork {
 export interface HollowNode extends AsyncDisposable {
   /** Reports a constant usage for the node and its pods. */
   reportUsage(): void;
+  /** Replaces the node's report for a section. */
+  reportSection(name: string, report: object): void;
 }
 
 /**
@@ -52,14 +55,16 @@ export interface HollowNode extends AsyncDisposable {
  */
 export async function openHollowNode(options: HollowNodeOptions): Promise<HollowNode> {
   const { identity, onRemoved, capacity, network, rpc, world = realWorld } = options;
-  const state = options.state === 'none' ? undefined : (options.state ?? new ReceivedState(() => []));
+  const state = options.state ?? new ReceivedState(() => []);
   const files = { loadServers: async () => undefined, saveServers: async () => undefined };
   const servers = await KnownServers.open(files, identity.servers, silentLog);
   const reports = new ReportQueue(() => client.flush());
   const pods = new HollowPods(reports, world, options);
   const welcomed = Promise.withResolvers<void>();
   const addresses = network && [{ type: 'InternalIP', address: network.address }];
-  const node = { metadata: network?.metadata ?? {}, spec: {}, status: { capacity, allocatable: capacity, addresses } };
+  const annotations = { [buildVersionAnnotation]: releaseVersion, ...network?.metadata.annotations };
+  const metadata = { ...network?.metadata, annotations };
+  const node = { metadata, spec: {}, status: { capacity, allocatable: capacity, addresses } };
   const client: SessionClient = new SessionClient({
     identity: () => identity,
     servers,
@@ -69,27 +74,28 @@ export async function openHollowNode(options: HollowNodeOptions): Promise<Hollow
     reports,
     ...(rpc && { rpc }),
   });
-  for (const [name, report] of Object.entries(network?.reports ?? {}))
+  const reportSection = (name: string, report: object): void =>
     reports.sectionReport({ name, json: JSON.stringify(report) });
+  for (const [name, report] of Object.entries(network?.reports ?? {})) reportSection(name, report);
   client.start({
     hello: () => ({
       nodeName: identity.nodeName,
       processId: 'hollow',
       protocolVersion: 1,
       agentVersion: '0.1.0',
-      ...(network && { features: { sections: [...network.sections], appliesItemChanges: true } }),
-      state: state?.offer(),
+      ...(network && { features: { sections: [...network.sections] } }),
+      state: state.offer(),
       node: Buffer.from(JSON.stringify(node)),
     }),
     onWelcome() {
-      state?.begin();
+      state.begin();
       pods.begin();
       welcomed.resolve();
       options.onSession?.();
     },
     onMessage(payload, { intervalFactor }) {
-      if (payload.$case === 'sectionChange') state?.change(payload.value);
-      if (payload.$case === 'stateComplete') state?.complete(payload.value);
+      if (payload.$case === 'sectionChange') state.change(payload.value);
+      if (payload.$case === 'stateComplete') state.complete(payload.value);
       pods.heartbeatFactor = intervalFactor;
       pods.take(payload);
       options.onMessage?.(payload);
@@ -101,6 +107,7 @@ export async function openHollowNode(options: HollowNodeOptions): Promise<Hollow
   await welcomed.promise;
   return {
     reportUsage: () => reports.usage(pods.usage()),
+    reportSection,
     [Symbol.asyncDispose]: () => client[Symbol.asyncDispose](),
   };
 }
@@ -161,8 +168,6 @@ class HollowPods {
   #takeNetwork({ $case, value }: ServerPayload): void {
     if (!this.#hasNetwork) return;
     if ($case === 'stateComplete') for (const { name, version } of value.sections) this.#applied(name, version);
-    if ($case === 'section' && !value.hasMoreParts) this.#applied(value.name, value.version);
-    if ($case === 'network') this.#applied(networkSection.name, value.version);
     if ($case === 'barrier')
       for (const { barrier = Number.POSITIVE_INFINITY, finish } of this.#draining)
         if (barrier <= value.revision) finish();

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { NodeAnswer, NodeQuestion, RequestRecord } from '@berth/api/internal';
+import type { NodeAnswer, NodeQuestion, RequestRecord } from '@berth/api/requests';
 import { FakeWorld, temporaryDirectory } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { HostCommands } from '../../../packages/node-agent/src/host/host-commands.ts';

@@ -6,7 +6,6 @@ export function memoryEpoch(options: Partial<NodeEpochOptions> = {}): NodeEpoch 
   return new NodeEpoch({
     saved: undefined,
     save: async () => undefined,
-    members: () => [],
     clock: realWorld.clock,
     ...options,
   });

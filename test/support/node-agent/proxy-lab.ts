@@ -6,17 +6,9 @@ import type { AddressInfo, Server, Socket } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
-import type {
-  ProxyCertificate,
-  ProxyEndpoints,
-  ProxyReport,
-  ProxyRoute,
-  ProxyRule,
-  ProxySectionEntry,
-  RouteFilter,
-  RouteTarget,
-} from '@berth/api';
-import { requestLogDescriptor } from '@berth/proxy/internal';
+import type { ProxyCertificate, ProxyRoute, ProxyRule, RouteFilter, RouteTarget } from '@berth/api';
+import type { ProxyEndpoints, ProxyReport, ProxySectionEntry } from '@berth/api/ingress';
+import { requestLogDescriptor } from '@berth/proxy';
 import { freePorts, temporaryDirectory } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { HostCommands } from '../../../packages/node-agent/src/host/host-commands.ts';
@@ -64,6 +56,7 @@ export class ProxyLab implements AsyncDisposable {
   /** How far the agent's monotonic clock is ahead. */
   aheadMs = 0;
   report: ProxyReport | undefined;
+  onReport: ((report: ProxyReport) => void) | undefined;
   proxy: IngressProxy;
   readonly #stack = new AsyncDisposableStack();
   readonly #options: IngressProxyOptions;
@@ -103,6 +96,7 @@ export class ProxyLab implements AsyncDisposable {
       log: { ...silentLog, warn, error: warn },
       onReport: (report) => {
         this.report = report;
+        this.onReport?.(report);
       },
     };
     this.haproxy = new HaproxyProcess(this.#options);

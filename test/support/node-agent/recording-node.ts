@@ -1,7 +1,7 @@
 import { appendFileSync, closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { LoggedNamespace, NodeAnswer, NodeQuestion, RequestRecord } from '@berth/api/internal';
+import type { LoggedNamespace, NodeAnswer, NodeQuestion, RequestRecord } from '@berth/api/requests';
 import type { DiskSpace } from '../../../packages/node-agent/src/node/host-facts.ts';
 import { answerQuestion } from '../../../packages/node-agent/src/request-log/request-answers.ts';
 import type { OwnerTable } from '../../../packages/node-agent/src/request-log/request-owners.ts';

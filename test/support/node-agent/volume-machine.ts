@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { ConversionTask } from '@berth/api/internal';
+import type { ConversionTask } from '@berth/api';
 import { realWorld, type World, withFailureRegistry } from '@berth/world';
 import { HostCommands } from '../../../packages/node-agent/src/host/host-commands.ts';
 import type { Log } from '../../../packages/node-agent/src/logging/log.ts';

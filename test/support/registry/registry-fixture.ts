@@ -1,13 +1,14 @@
 import { ApiError } from '@berth/api';
 import { type Consistency, type MemoryStore, memoryStore } from '@berth/store';
 import { realWorld, type World } from '@berth/world';
-import type { StoredObject, WriteContext } from '../../../packages/registry/src/index.ts';
 import {
   type AdmissionStep,
   createRegistry,
   type ObjectCache,
   openObjectCache,
   type RegistryOptions,
+  type StoredObject,
+  type WriteContext,
 } from '../../../packages/registry/src/index.ts';
 import { PlainObjects } from './plain-objects.ts';
 

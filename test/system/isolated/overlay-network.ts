@@ -1,7 +1,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
-import type { NetworkStatus, Pod } from '@berth/api';
+import type { Pod } from '@berth/api';
+import type { NetworkStatus } from '@berth/api/overlay';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fabricNamespace } from '../../../packages/cli/src/dev/isolated/fabric.ts';
 import type { Cluster } from '../support/cluster.ts';

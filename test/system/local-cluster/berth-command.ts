@@ -4,6 +4,7 @@ import type { Cluster } from '../support/cluster.ts';
 import { webDeployment } from '../support/manifests.ts';
 import { suiteNamespace } from '../support/namespace.ts';
 import { untilReady } from '../support/pod-status.ts';
+import { problemsBesideBackups } from '../support/status-problems.ts';
 import { until } from '../support/waiting.ts';
 
 const namespace = 'without-kubectl';
@@ -61,12 +62,13 @@ export function berthCommand(cluster: Cluster): void {
 
   test('berth status reports a healthy cluster', async () => {
     // Pods of the demo may still be recovering from the loss of their nodes.
-    const { stdout } = await until({
+    await until({
       what: 'berth status finds no problem',
       withinMs: 30_000,
-      poll: () => cluster.attemptBerth(['status']),
-      condition: ({ code }) => code === 0,
+      poll: () => problemsBesideBackups(cluster),
+      condition: ({ length }) => length === 0,
     });
+    const { stdout } = await cluster.attemptBerth(['status']);
     const { items, leader } = await cluster.servers();
     for (const { name } of items)
       expect(stdout).toMatch(new RegExp(`^${name} +ready +${name === leader ? 'leader' : 'voter'} `, 'm'));

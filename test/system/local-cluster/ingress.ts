@@ -1,5 +1,6 @@
 import { Agent, get } from 'node:http';
-import type { Deployment, Node, RouteHistoryResponse, Service, UsageHistoryResponse } from '@berth/api';
+import type { Deployment, Node, Service } from '@berth/api';
+import type { RouteHistoryResponse, UsageHistoryResponse } from '@berth/api/health';
 import { expect, test } from 'vitest';
 import type { Cluster } from '../support/cluster.ts';
 import { suiteNamespace } from '../support/namespace.ts';

@@ -63,7 +63,9 @@ export function stackCheckouts(cluster: Cluster): void {
       );
     const before = await versions();
     for (const checkout of ['ann', 'bob', 'pipeline', 'server'])
-      expect(await shell(checkout, 'berth stack deploy notes 2>&1'), checkout).not.toMatch(/Warning|configured/);
+      expect(await shell(checkout, 'berth stack deploy notes 2>&1'), checkout).not.toMatch(
+        /Warning(?!: the data of .* has no recent backup on another disk)|configured/,
+      );
     expect(await versions()).toBe(before);
     expect(await readFile(join(directory, 'server/data/orders'), 'utf8')).toBe('teapot\n');
     expect(await shell('pipeline', 'berth stack run notes manage')).toBe('live production\nteapot\n');

@@ -73,10 +73,18 @@ export function stacks(cluster: Cluster): void {
 
   test('deploy returns when everything is ready, and the published port responds', async () => {
     const { code, stderr, stdout } = await deploy(composeFile(image));
-    expect({ code, stderr: stderr.replace(/ Pass --verbose.*/, '') }).toEqual({
+    expect({
+      code,
+      lines: stderr
+        .replace(/ Pass --verbose.*/, '')
+        .trimEnd()
+        .split('\n'),
+    }).toEqual({
       code: 0,
-      stderr:
-        'Note: Berth differs from Compose in health checks, restarts, one-off services, edited secrets and anonymous volumes.\n',
+      lines: [
+        'Note: Berth differs from Compose in health checks, restarts, one-off services, edited secrets and anonymous volumes.',
+        expect.stringMatching(/^Warning: the data of .* has no recent backup on another disk/),
+      ],
     });
     expect(stdout).toMatch(/✓ setup: done[\s\S]*✓ web: 2\/2 ready[\s\S]*web is available at /);
     expect(await answer()).toMatch(/^web-\S+ version 1\n$/);

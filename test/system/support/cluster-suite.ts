@@ -1,4 +1,4 @@
-import { startingServer } from '@berth/testing/internal';
+import { startingServer } from '@berth/testing';
 import { afterAll, beforeAll, inject } from 'vitest';
 import { afterFailure } from '../../after-failure.ts';
 import { Cluster } from './cluster.ts';

@@ -1,15 +1,9 @@
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import {
-  type Backup,
-  type BackupStatus,
-  isBackupFinished,
-  localVolumeLocation,
-  type PersistentVolume,
-  type VolumeCopies,
-  volumeCopiesOf,
-} from '@berth/api';
+import { localVolumeLocation, type PersistentVolume } from '@berth/api';
+import { type Backup, type BackupStatus, isBackupFinished } from '@berth/api/backup';
+import { type VolumeCopies, volumeCopiesOf } from '@berth/api/volume-copy';
 import { expect } from 'vitest';
 import { devDirectory } from '../../../packages/cli/src/dev/cluster-state.ts';
 import type { Cluster } from './cluster.ts';
@@ -210,7 +204,10 @@ function manifests(clientDirectory: string): readonly object[] {
     {
       apiVersion: 'apps/v1',
       kind: 'StatefulSet',
-      metadata: { name: 'db' },
+      metadata: {
+        name: 'db',
+        annotations: { 'berth.dev/exclude-mounts-from-backup': JSON.stringify([clientDirectory]) },
+      },
       spec: { serviceName: 'db', selector: { matchLabels: labels }, template },
     },
   ];

@@ -24,7 +24,7 @@ const annotationLengthMax = 10 * 1024;
 /**
  * Evaluates a validating policy. An evaluation error counts as a failed validation unless `failurePolicy` is Ignore.
  */
-export function policyVerdict(
+export function admissionVerdict(
   spec: ValidatingAdmissionPolicySpec,
   values: Readonly<Record<string, CelValue>>,
   params: Readonly<Record<string, unknown>> | null | undefined,

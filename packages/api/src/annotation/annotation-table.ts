@@ -1,12 +1,12 @@
 import { appArmorPrefix } from '../core/v1/app-armor-annotation.ts';
-import { durationSchema, nodeNameSchema } from '../core/v1/claim-requests.ts';
-import { dnsAliasesError } from '../core/v1/dns-aliases.ts';
-import { engineSettingsError } from '../core/v1/engine-settings.ts';
 import { dependenciesError } from '../core/v1/pod-dependencies.ts';
-import { nfsOptionsError, volumeHandoverError } from '../core/v1/volume-annotations.ts';
-import { volumePlacementError } from '../core/v1/volume-placement.ts';
 import { engineChecks, engineLimitsText } from '../pod-security/engine-checks.ts';
+import { dnsAliasesError } from '../stack/dns-aliases.ts';
+import { engineSettingsError } from '../stack/engine-settings.ts';
 import { isIpv4 } from '../text/ip-address.ts';
+import { durationSchema, nodeNameSchema } from '../volume/claim-requests.ts';
+import { nfsOptionsError, volumeHandoverError } from '../volume/volume-annotations.ts';
+import { volumePlacementError } from '../volume/volume-placement.ts';
 import { type AnnotationRule, anyText, integer, kept, matching, nodeLabel, oneOf, state } from './annotation-rule.ts';
 import { applySetRules } from './apply-annotation-rules.ts';
 import { autoRollbackError } from './auto-rollback.ts';
@@ -59,7 +59,7 @@ const podRules: readonly AnnotationRule[] = [
       'engine.berth.dev/',
       pod,
       { description: 'a JSON object', validate: engineSettingsError },
-      'Sets [engine options](pod-lifecycle.md#docker-container-options) of the container: `init`, `ulimits`, `fill`, `seeds`, `devices`, `user`, `group`, `groups`.',
+      'Sets [engine options](pod-lifecycle.md#docker-container-options) of the container: `init`, `ulimits`, `fill`, `seeds`, `files`, `devices`, `user`, `group`, `groups`.',
     ),
     isImmutable: true,
     podSecurity: { allowed: `no \`devices\`; \`ulimits\` up to ${engineLimitsText}`, checks: engineChecks },
@@ -95,7 +95,6 @@ const podRules: readonly AnnotationRule[] = [
   ),
   option('berth.dev/own-names', pod, names, "In the pod's `/etc/hosts`, these names have the pod's own address."),
   state('berth.dev/draining-since', ['Node'], 'When a drain began to [withdraw its addresses](public-dns.md#drains).'),
-  state('berth.dev/cordoned-by-drill', ['Node'], 'The drill of an earlier release that has cordoned the node.'),
   option(
     'berth.dev/depends-on',
     pod,
@@ -368,8 +367,6 @@ const clusterRules: readonly AnnotationRule[] = [
     ['Node'],
     "The node's public WireGuard keys and subnets, and whether it is behind NAT.",
   ),
-  state('berth.dev/overlay-version', ['Node'], "The node's agent supports the overlay."),
-  state('berth.dev/capture-version', ['Node'], "The node's agent supports volume captures."),
   state('berth.dev/missing-directories', ['Node'], 'The directories of local volumes that the node lacks.'),
   state('berth.dev/version', ['Node'], "The version and the commit of the node's agent."),
   state('berth.dev/labels-of-agent', ['Node'], "The labels that came from the agent's flags."),

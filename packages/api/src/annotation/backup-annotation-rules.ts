@@ -22,12 +22,14 @@ import {
   restoreOwnersAnnotation,
   restoreProgressAnnotation,
   restoringAnnotation,
-} from '../core/v1/backup-annotations.ts';
+} from '../volume/backup-annotations.ts';
+import { excludedMountsAnnotation, parseExcludedMounts } from '../volume/disposable-data.ts';
 import {
   hostDirectoriesAnnotation,
   lastHostBackupsAnnotation,
   parseHostDirectories,
-} from '../core/v1/host-directories.ts';
+} from '../volume/host-directories.ts';
+import { safeBackupsAnnotation } from '../volume/safe-backups.ts';
 import { type AnnotationRule, integer, kept, oneOf, state } from './annotation-rule.ts';
 
 const claim = ['PersistentVolumeClaim'];
@@ -55,7 +57,7 @@ export const backupRules: readonly AnnotationRule[] = [
   },
   {
     key: backupPauseAnnotation,
-    kinds: ['Pod'],
+    kinds: ['Pod', 'VolumeSnapshot'],
     schema: integer(0, backupPauseSecondsMax),
     effect:
       'Limits how long a backup [pauses the containers](volume-captures.md). The default is 5, and 0 never pauses.',
@@ -65,7 +67,19 @@ export const backupRules: readonly AnnotationRule[] = [
     key: backupExcludeAnnotation,
     kinds: claim,
     schema: oneOf('true', 'false'),
-    effect: 'Backups leave out the data of the claim.',
+    effect: 'The data of the claim is [disposable](host-directories.md#disposable-data), so backups leave it out.',
+    ...byWriter,
+  },
+  {
+    key: excludedMountsAnnotation,
+    kinds: ['Deployment', 'StatefulSet', 'DaemonSet', 'Job', 'CronJob', 'Pod', ...claim],
+    schema: {
+      description: 'a JSON list of host paths and other sources',
+      validate: (value) =>
+        parseExcludedMounts(value) === undefined ? 'must be a JSON list of strings, such as ["/var/log"]' : undefined,
+    },
+    effect:
+      'The data of these mounts is [disposable](host-directories.md#without-a-stack). On a claim, it applies to its pods.',
     ...byWriter,
   },
   {
@@ -78,13 +92,18 @@ export const backupRules: readonly AnnotationRule[] = [
           ? 'must be a JSON list of absolute, normalized paths outside /dev, /proc, /run and /sys, such as ["/srv/data"]'
           : undefined,
     },
-    effect: 'These [directories of its node](host-directories.md) are backed up and restored with the claim.',
+    effect: 'These [directories and files of its node](host-directories.md) are backed up and restored with the claim.',
     ...byWriter,
   },
   kept(lastBackupAnnotation, claim, 'The name of the newest backup with its data.'),
   kept(lastBackupTimeAnnotation, claim, 'When that backup began.'),
   kept(lastBackupBytesAnnotation, claim, 'The size of its files in that backup.'),
   kept(lastHostBackupsAnnotation, claim, 'The host directories in that backup, each with its time.'),
+  kept(
+    safeBackupsAnnotation,
+    claim,
+    'When the newest backups on another disk began, for its volume and each host path.',
+  ),
   kept(lastBackupInconsistencyAnnotation, claim, 'Why its copy in the newest backup is not consistent.'),
   kept(lastBackupPauseAnnotation, claim, 'The pause of the newest backup was near its limit.'),
   kept(lastBackupErrorAnnotation, claim, 'Why a later backup could not copy its data.'),

@@ -1,6 +1,6 @@
-import { isDnsAlias } from '../core/v1/dns-aliases.ts';
-import { dockerBehaviorAnnotation } from '../core/v1/docker-behavior.ts';
-import { dockerContainersAnnotation, dockerContainersError } from '../core/v1/docker-containers.ts';
+import { isDnsAlias } from '../stack/dns-aliases.ts';
+import { dockerBehaviorAnnotation, networkModeAnnotation } from '../stack/docker-behavior.ts';
+import { dockerContainersAnnotation, dockerContainersError } from '../stack/docker-containers.ts';
 import {
   optionalSurgeAnnotation,
   restartedForAnnotation,
@@ -8,8 +8,8 @@ import {
   restartWithAnnotation,
   routedPortsAnnotation,
   startPeriodAnnotation,
-} from '../core/v1/docker-restarts.ts';
-import { awaitsAttachAnnotation, clientSeenAnnotation } from '../core/v1/one-off-pods.ts';
+} from '../stack/docker-restarts.ts';
+import { awaitsAttachAnnotation, clientSeenAnnotation } from '../stack/one-off-pods.ts';
 import {
   addressRecordAnnotation,
   containerNameAnnotation,
@@ -22,7 +22,7 @@ import {
   stackList,
   stackListLengthMax,
   staticAddressesAnnotation,
-} from '../core/v1/stack-names.ts';
+} from '../stack/stack-names.ts';
 import { type AnnotationRule, type AnnotationSchema, matching, oneOf, state } from './annotation-rule.ts';
 import { stoppedAnnotation } from './stopped-workloads.ts';
 
@@ -47,6 +47,12 @@ export const dockerRules: readonly AnnotationRule[] = [
     onInvalid: 'refuse',
     setBy: 'writer',
   },
+  nameRule(
+    networkModeAnnotation,
+    'Pod',
+    oneOf('none'),
+    'The pod has only a loopback interface (`network_mode: none`).',
+  ),
   {
     key: dockerContainersAnnotation,
     kinds: ['Pod'],
@@ -140,6 +146,9 @@ export const dockerRules: readonly AnnotationRule[] = [
     ['Deployment', 'StatefulSet', 'DaemonSet', 'Job'],
     'The `VOLUME`s, ports and `HEALTHCHECK` that `berth stack deploy` found in the images.',
   ),
+  state('berth.dev/needed-by', ['Secret'], "The repositories whose pulls need a stack's registry login."),
+  state('completed.berth.dev/', ['Pod'], 'The container has completed, so a reboot or a new pod does not start it.'),
+  state('berth.dev/completed', ['Deployment', 'DaemonSet'], 'The completed containers of its pods.'),
   state(
     'berth.dev/project-paths',
     ['PersistentVolumeClaim', 'Deployment', 'DaemonSet', 'Job', 'CronJob'],
@@ -153,7 +162,7 @@ export const dockerRules: readonly AnnotationRule[] = [
   state(
     'berth.dev/copied-files',
     ['PersistentVolumeClaim'],
-    "The local files that were copied into a stack's claim. The value `off` ends the warning about later changes.",
+    'Marks the claim of a relative directory. Up to 0.6.0, it listed the local files that were copied into it.',
   ),
   state(
     'berth.dev/copy-writers',

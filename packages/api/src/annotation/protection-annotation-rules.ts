@@ -15,6 +15,7 @@ export const protectionRules: readonly AnnotationRule[] = [
   },
   state('berth.dev/protected-by', claim, 'The standby annotations that the protection of its stack has added.'),
   state('berth.dev/converted-from', claim, 'The host directory whose data it has got, or `pending` during the copy.'),
+  state('berth.dev/switched-by', claim, 'The last request for a move or a failover that has succeeded.'),
   kept('folder.berth.dev/history', volume, 'Its former directories, and a conflict with the records of the nodes.'),
   kept('folder.berth.dev/copies', volume, 'The state of its move and its standby copy.'),
 ];

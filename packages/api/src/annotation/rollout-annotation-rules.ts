@@ -45,9 +45,4 @@ export const rolloutStepRules: readonly AnnotationRule[] = [
   kept('berth.dev/unavailable-since', revisions, 'Since when the new revision has had no available replica.'),
   state('berth.dev/start-domain', ['Pod'], 'The upgrade domain in which the scheduler must place the pod.'),
   state('berth.dev/traffic-split', ['EndpointSlice'], 'The revisions of the endpoints during a canary, with shares.'),
-  state(
-    'berth.dev/weights-version',
-    ['Node'],
-    "The version of the node's agent, if it applies the shares of canaries.",
-  ),
 ];

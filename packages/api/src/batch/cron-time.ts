@@ -1,4 +1,4 @@
-import { civilFromDays, daysFromCivil } from '../text/time.ts';
+// Times here are either instants, in milliseconds since the epoch, or wall times, which are instants plus the zone's offset.
 import type { CronFields, CronSchedule } from './cron-schedule.ts';
 
 const minuteMs = 60_000;
@@ -6,14 +6,6 @@ const hourMs = 60 * minuteMs;
 const dayMs = 24 * hourMs;
 /** The search limit, for schedules that never match, such as February 30. */
 const searchMaxMs = 5 * 366 * dayMs;
-/** No zone changes its clocks twice within this time, or by as much. */
-const changesApartMs = 2 * dayMs;
-
-/**
- * Times here are either instants, in milliseconds since the epoch, or wall times, which are instants plus the zone's
- * offset.
- */
-type OffsetAt = (ms: number) => number;
 
 /**
  * The first time of a schedule after a moment, both in milliseconds since the epoch; undefined when there is none. An interval counts from `afterMs`.
@@ -23,24 +15,21 @@ type OffsetAt = (ms: number) => number;
  */
 export function nextCronTime(schedule: CronSchedule, timeZone: string, afterMs: number): number | undefined {
   if (schedule.kind === 'interval') return Math.floor(afterMs / 1_000) * 1_000 + schedule.everyMs;
-  const offsetAt = zoneOffsets(timeZone);
   let fromMs = Math.floor(afterMs / minuteMs) * minuteMs;
-  let offsetMs = offsetAt(fromMs);
+  let period = zoned(fromMs, temporalZone(timeZone));
   while (fromMs < afterMs + searchMaxMs) {
-    const wallMs = nextWallTime(schedule, fromMs + offsetMs);
+    const wallMs = nextWallTime(schedule, fromMs + offsetMsOf(period));
     if (wallMs === undefined) return undefined;
-    const ms = wallMs - offsetMs;
-    const horizonMs = Math.min(ms, fromMs + changesApartMs);
-    if (offsetAt(horizonMs) === offsetMs) {
-      if (horizonMs === ms && !(schedule.hasFixedHours && isRepeated(ms, offsetAt))) return ms;
-      fromMs = horizonMs === ms ? ms : Math.max(horizonMs, ms - changesApartMs);
-      offsetMs = offsetAt(fromMs);
-      continue;
+    const ms = wallMs - offsetMsOf(period);
+    const change = period.getTimeZoneTransition('next');
+    if (change === null || ms < change.epochMilliseconds) {
+      if (!(schedule.hasFixedHours && isRepeated(zoned(ms, period.timeZoneId)))) return ms;
+      fromMs = ms;
+    } else {
+      const changeMs = Math.ceil(change.epochMilliseconds / minuteMs) * minuteMs;
+      if (schedule.hasFixedHours && wallMs < changeMs + offsetMsOf(change)) return changeMs;
+      [period, fromMs] = [change, changeMs - minuteMs];
     }
-    const changeMs = firstChange(fromMs, horizonMs, offsetMs, offsetAt);
-    offsetMs = offsetAt(changeMs);
-    if (schedule.hasFixedHours && wallMs < changeMs + offsetMs) return changeMs;
-    fromMs = changeMs - minuteMs;
   }
   return undefined;
 }
@@ -50,30 +39,20 @@ function nextWallTime(schedule: CronFields, afterMs: number): number | undefined
   const startOfNext = (ms: number, unitMs: number): number => (Math.floor(ms / unitMs) + 1) * unitMs;
   let ms = afterMs + minuteMs;
   while (ms < afterMs + searchMaxMs) {
-    if (!isDay(schedule, Math.floor(ms / dayMs))) ms = startOfNext(ms, dayMs);
-    else if (!schedule.hours.has(Math.floor(ms / hourMs) % 24)) ms = startOfNext(ms, hourMs);
-    else if (!schedule.minutes.has((ms / minuteMs) % 60)) ms += minuteMs;
-    else return ms;
+    const nextDayMs = startOfNext(ms, dayMs);
+    if (!isDay(schedule, zoned(ms, 'UTC'))) ms = nextDayMs;
+    while (ms < nextDayMs) {
+      if (!schedule.hours.has(Math.floor(ms / hourMs) % 24)) ms = startOfNext(ms, hourMs);
+      else if (!schedule.minutes.has((ms / minuteMs) % 60)) ms += minuteMs;
+      else return ms;
+    }
   }
   return undefined;
 }
 
-/** The first minute in `(fromMs, toMs]` whose offset is not `offsetMs`; `toMs` is such a one. */
-function firstChange(fromMs: number, toMs: number, offsetMs: number, offsetAt: OffsetAt): number {
-  let [beforeMs, afterMs] = [fromMs, toMs];
-  while (afterMs - beforeMs > minuteMs) {
-    const middleMs = Math.floor((beforeMs + afterMs) / 2 / minuteMs) * minuteMs;
-    if (offsetAt(middleMs) === offsetMs) beforeMs = middleMs;
-    else afterMs = middleMs;
-  }
-  return afterMs;
-}
-
 /** Whether the clocks showed the same time once before, and were then set back. */
-function isRepeated(ms: number, offsetAt: OffsetAt): boolean {
-  const earlierOffsetMs = offsetAt(ms - dayMs);
-  const setBackMs = earlierOffsetMs - offsetAt(ms);
-  return setBackMs > 0 && offsetAt(ms - setBackMs) === earlierOffsetMs;
+function isRepeated(time: Temporal.ZonedDateTime): boolean {
+  return !time.toPlainDateTime().toZonedDateTime(time.timeZoneId, { disambiguation: 'earlier' }).equals(time);
 }
 
 /** The latest time of a schedule in `(afterMs, untilMs]`, and whether there were others before it. */
@@ -104,33 +83,30 @@ export function latestCronTime(
   return { ms: latest, isFirst: latest === first };
 }
 
-/** `epochDay` counts from 1970-01-01, a Thursday. */
-function isDay({ days, eitherDay, months, weekdays }: CronFields, epochDay: number): boolean {
-  const { day, month } = civilFromDays(epochDay);
-  const byDay = days.has(day);
-  const byWeekday = weekdays.has((epochDay + 4) % 7);
-  return months.has(month) && (eitherDay ? byDay || byWeekday : byDay && byWeekday);
+function isDay({ days, eitherDay, months, weekdays }: CronFields, date: Temporal.ZonedDateTime): boolean {
+  if (!months.has(date.month)) return false;
+  const [byDay, byWeekday] = [days.has(date.day), weekdays.has(date.dayOfWeek % 7)];
+  return eitherDay ? byDay || byWeekday : byDay && byWeekday;
 }
 
-const clocks = new Map<string, Intl.DateTimeFormat>();
+function zoned(ms: number, zone: string): Temporal.ZonedDateTime {
+  return Temporal.Instant.fromEpochMilliseconds(ms).toZonedDateTimeISO(zone);
+}
 
-function zoneOffsets(timeZone: string): OffsetAt {
-  const known = clocks.get(timeZone);
-  const clock =
-    known ??
-    new Intl.DateTimeFormat('en-GB', {
-      timeZone,
-      hourCycle: 'h23',
-      year: 'numeric',
-      month: 'numeric',
-      day: 'numeric',
-      hour: 'numeric',
-      minute: 'numeric',
-    });
-  clocks.set(timeZone, clock);
-  return (ms) => {
-    const parts = Object.fromEntries(clock.formatToParts(ms).map(({ type, value }) => [type, Number(value)]));
-    const { day = 1, hour = 0, minute = 0, month = 1, year = 1970 } = parts;
-    return daysFromCivil(year, month, day) * dayMs + hour * hourMs + minute * minuteMs - ms;
-  };
+/** In whole minutes, which some zones did not have before 1972. */
+function offsetMsOf({ offsetNanoseconds }: Temporal.ZonedDateTime): number {
+  return Math.floor(offsetNanoseconds / 1e6 / minuteMs) * minuteMs;
+}
+
+const temporalZones = new Map<string, string>();
+
+/**
+ * Validation accepts every name that `Intl` knows, and Temporal throws for its aliases, such as `PST`. The obsolete
+ * zones `SystemV/…` are aliases of no other zone, and get their standard time.
+ */
+function temporalZone(timeZone: string): string {
+  const resolved =
+    temporalZones.get(timeZone) ?? new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone;
+  temporalZones.set(timeZone, resolved);
+  return resolved.replace(/^SystemV\/\D+(\d+).*/, 'Etc/GMT+$1');
 }

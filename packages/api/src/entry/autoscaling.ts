@@ -1,5 +1,4 @@
 // `@berth/api/autoscaling`: autoscalers and scale to zero.
-
 export {
   holdRequestsAnnotation,
   holdSecondsMax,
@@ -11,7 +10,6 @@ export {
   type WakeableWorkload,
   wakeFailedReason,
   wakesOnRequest,
-  wakingAutoscaler,
 } from '../autoscaling/scale-to-zero.ts';
 export {
   readScalingDecisions,

@@ -1,5 +1,4 @@
 // `@berth/api/drill`: drills.
-
 export {
   activeDrillFaults,
   type Drill,

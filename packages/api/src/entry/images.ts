@@ -1,12 +1,6 @@
 // `@berth/api/images`: the copies of loaded images.
-
 export type { ImageBackup, LoadedImage, LoadedImageSpec } from '../berth/v1/loaded-image.ts';
-export {
-  type ImageOrigins,
-  imageObstacle,
-  imageOrigins,
-  statusImagesMax,
-} from '../images/image-availability.ts';
+export { type ImageOrigins, imageObstacle, imageOrigins, statusImagesMax } from '../images/image-availability.ts';
 export {
   architectureOf,
   awaitedCopy,
@@ -27,4 +21,4 @@ export {
   withStack,
 } from '../images/image-records.ts';
 export { imageUserKinds, imageUses, loadedImagesOf, usesOfRecords } from '../images/image-uses.ts';
-export { releaseSecretType } from '../images/release-images.ts';
+export { releaseImages, releaseSecretType } from '../images/release-images.ts';

@@ -1,5 +1,4 @@
 // `@berth/api/ingress`: ingress, the Gateway API, HTTPS and public DNS.
-
 export { defaultEntranceName, type Entrance, type EntranceSpec, sharesDefaultPorts } from '../berth/v1/entrance.ts';
 export type { RouteMiddleware } from '../berth/v1/route-middleware.ts';
 export { gatewayDefinitions } from '../gateway/gateway-definitions.ts';
@@ -39,7 +38,6 @@ export {
 } from '../ingress/middleware-spec.ts';
 export {
   judgesBackend,
-  type ProxyBinding,
   type ProxyDemand,
   type ProxyEndpoint,
   type ProxyEndpoints,
@@ -70,6 +68,8 @@ export {
   wholeTextPattern,
 } from '../ingress/request-match.ts';
 export {
+  type HttpsOffer,
+  isLocalHost,
   type RouteCertificate,
   type RouteCertificateList,
   routeCertificatesPath,
@@ -81,7 +81,7 @@ export {
   ingressStatusOf,
   isProblemCondition,
 } from '../ingress/route-status.ts';
-export { acmeSettingRules, checkAcmeSettings, checkSettings, type ValueRule } from '../ingress/setting-rules.ts';
+export { acmeSettingRules, checkSettings, type ValueRule } from '../ingress/setting-rules.ts';
 export {
   emptyMiddleware,
   middlewareObjectName,
@@ -98,7 +98,6 @@ export {
   isNameServer,
   isReservedName,
   type NameServer,
-  type PublicChallenge,
   type PublicDnsEntry,
   type PublicDnsReport,
   type PublicHost,

@@ -1,5 +1,4 @@
 // `@berth/api/maintenance`: cordons and drains.
-
 export {
   cordonHoldersAnnotation,
   cordonHoldersOf,

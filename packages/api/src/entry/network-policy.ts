@@ -1,13 +1,6 @@
 // `@berth/api/network-policy`: network policies.
-
 export { enforcedPolicies, policyExcesses } from '../network-policy/policy-budget.ts';
-export {
-  type ConnectionEnd,
-  type NearestRule,
-  type PolicyConnection,
-  type PolicyVerdict,
-  policyVerdict,
-} from '../network-policy/policy-evaluator.ts';
+export { type ConnectionEnd, type PolicyConnection, policyVerdict } from '../network-policy/policy-evaluator.ts';
 export { type PolicyPod, policyPodOf, proxyPeer, proxyPodOf } from '../network-policy/policy-pod.ts';
 export {
   type AttemptOutcome,
@@ -25,10 +18,7 @@ export {
   type NodePolicyState,
   type PolicyDirection,
   type PolicyMode,
-  type PolicyModeEntry,
-  type PolicyPeersEntry,
   type PolicyPodEntry,
-  type PolicyRulesEntry,
   type PolicySection,
   type PolicySectionEntry,
   type PortRange,
@@ -36,7 +26,6 @@ export {
   policySection,
   policySectionText,
   type ResolvedPeer,
-  type ResolvedRule,
 } from '../network-policy/policy-section.ts';
 export { type ProxyPeers, selectedProxies } from '../network-policy/proxy-port-rules.ts';
 export {

@@ -1,13 +1,5 @@
 // `@berth/api/overlay`: the overlay network.
-
-export type {
-  AgentNetworkStatus,
-  HeldAddress,
-  NetworkStatus,
-  NodeNetworkStatus,
-  PathKind,
-  PeerStatus,
-} from '../network/network-status.ts';
+export type { AgentNetworkStatus, NetworkStatus, NodeNetworkStatus, PeerStatus } from '../network/network-status.ts';
 export {
   checkedNetworkFacts,
   isInSubnets,

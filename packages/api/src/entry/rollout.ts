@@ -1,5 +1,4 @@
 // `@berth/api/rollout`: automatic rollback, canaries and the marks of revisions.
-
 export { autoRollbackAnnotation, monitorSeconds } from '../annotation/auto-rollback.ts';
 export {
   type CanaryStep,
@@ -11,16 +10,13 @@ export {
   parsePreviewHeader,
   previewHeaderError,
 } from '../annotation/canary.ts';
+export { atStepStart, type CanaryState, stepElapsedMs } from '../rollout/canary-state.ts';
 export {
-  atStepStart,
-  type CanaryState,
-  stepElapsedMs,
-} from '../rollout/canary-state.ts';
-export {
-  copyOfAnnotation,
   isRetainedFor,
   originalName,
+  requiredConfig,
   resolveConfig,
+  retainedCopyAnnotation,
   retainedFor,
   retainedName,
   retainingRevisions,
@@ -32,7 +28,6 @@ export {
   canaryStateAnnotation,
   canaryStateOf,
   canaryWeight,
-  domainStepAnnotation,
   domainStepOf,
   failureVerdict,
   isAborted,
@@ -41,7 +36,6 @@ export {
   isProven,
   isRevisionMark,
   marksOf,
-  proofBeside,
   provenAnnotation,
   type RevisionMarks,
   revisionMarksPatch,
@@ -94,15 +88,9 @@ export {
 } from '../rollout/step-traffic.ts';
 export { type EndpointSplit, endpointSplits, isStandby, splitAnnotations } from '../rollout/traffic-split.ts';
 export {
-  configSeenAnnotation,
-  configSourcesAnnotation,
-  deferredAnnotation,
   hasDeferred,
   restoreRevisionsAnnotation,
   sleepingAnnotation,
-  stableHashAnnotation,
-  stableSeenAnnotation,
-  type WorkloadMarks,
   withAnnotationPatch,
   withWorkloadMarks,
   workloadMarksOf,

@@ -1,5 +1,73 @@
 // `@berth/api/stack`: the behavior of a Compose stack's pods.
-
+export {
+  type ImageUpdate,
+  type ImageWatch,
+  type ImageWatchSpec,
+  type ImageWatchStatus,
+  windowStartMs,
+} from '../berth/v1/image-watch.ts';
+export {
+  awaitsPlan,
+  copiedPartName,
+  copyDataExpiryMs,
+  copyExpiryMs,
+  copyNamespace,
+  copyNamespacePrefix,
+  hasVerdict,
+  isLastingCopy,
+  isOwnedByCopy,
+  lastProof,
+  type PreviewSpec,
+  type StackCopy,
+  setAsideKind,
+  snapshotPartAnnotation,
+  tooManyPreviews,
+} from '../berth/v1/stack-copy.ts';
+export {
+  type ActiveCopyPhase,
+  type CopiedBackup,
+  type CopyVerdict,
+  copyActivities,
+  type PreviewStatus,
+  type ReportLine,
+  type StackCopyStatus,
+} from '../berth/v1/stack-copy-status.ts';
+export {
+  isMoveFinished,
+  type StackMove,
+  type StackMoveSpec,
+  type StackMoveStatus,
+  type StackMoveVolume,
+} from '../berth/v1/stack-move.ts';
+export {
+  currentRelease,
+  isReleaseFinished,
+  planSecretsMax,
+  releasePlanType,
+  type StackRelease,
+} from '../berth/v1/stack-release.ts';
+export {
+  type ActiveReleasePhase,
+  type LogSource,
+  type ReleaseEnd,
+  type ReleaseLine,
+  type ReleasePhase,
+  releaseActivities,
+  type ServiceReport,
+  type ServiceStep,
+  type StackReleaseStatus,
+} from '../berth/v1/stack-release-status.ts';
+export {
+  type CommandPlace,
+  hasParts,
+  isPartName,
+  isVariablesSecret,
+  partName,
+  privateFilesName,
+  variablesSecretName,
+  withCommands,
+  withParts,
+} from '../core/v1/private-values.ts';
 export {
   defaultHostname,
   dnsAliasesAnnotation,
@@ -8,13 +76,18 @@ export {
   ownNamesAnnotation,
   ownNamesOf,
   prefersReadyPods,
-} from '../core/v1/dns-aliases.ts';
-export { behavesAsDocker, dockerAnnotationPrefix, dockerBehaviorAnnotation } from '../core/v1/docker-behavior.ts';
+} from '../stack/dns-aliases.ts';
+export {
+  behavesAsDocker,
+  dockerAnnotationPrefix,
+  dockerBehaviorAnnotation,
+  hasNoNetwork,
+  networkModeAnnotation,
+} from '../stack/docker-behavior.ts';
 export {
   accountIdMax,
   anonymousVolumeAnnotation,
   type DockerContainer,
-  type DockerContainers,
   type DockerFile,
   dockerContainersAnnotation,
   dockerContainersOf,
@@ -24,38 +97,79 @@ export {
   isTmpfsOption,
   isVariableName,
   volumeNameAnnotation,
-} from '../core/v1/docker-containers.ts';
+} from '../stack/docker-containers.ts';
 export {
   hasPendingRestart,
   healthCheckCondition,
   kubernetesBackoffMs,
+  optionalSurgeAnnotation,
   pacedRestartCount,
   podCondition,
   repeatedCrashesCondition,
   requestedRestartCount,
   restartedForAnnotation,
+  restartPendingReason,
   restartRequestAnnotation,
   restartRequestedReason,
   restartsInPlace,
   restartWithAnnotation,
+  routedPort,
+  routedPortsAnnotation,
   startLimitMs,
   startLimitReason,
+  startPeriodAnnotation,
   startupWindowMs,
-} from '../core/v1/docker-restarts.ts';
+  unhealthyCondition,
+} from '../stack/docker-restarts.ts';
+export {
+  absentFile,
+  blockedFile,
+  changedNames,
+  type FileDelivery,
+  type FileQuestion,
+  type FileVersion,
+  type FileVersions,
+  fileDeliveryKey,
+  fileDeliveryOf,
+  hasSameContent,
+  isFileList,
+  namespaceSection,
+  versionDigits,
+  versionIn,
+} from '../stack/file-deliveries.ts';
+export { readySinceMs, worksAgain } from '../stack/service-recovery.ts';
+export {
+  type AttachedPath,
+  type CopyWriter,
+  convertedFromAnnotation,
+  copiedFilesAnnotation,
+  copiedFilesOf,
+  copyWritersAnnotation,
+  copyWritersOf,
+  pendingConversion,
+  projectPathsAnnotation,
+  projectPathsOf,
+} from '../stack/stack-data-records.ts';
+export { deployedDigests, imageIdAnnotation } from '../stack/stack-images.ts';
 export {
   type AddressRecord,
   addressRecordAnnotation,
   addressRecordOf,
   containerNameAnnotation,
   containerNameOf,
+  extraHostsAnnotation,
+  extraHostsOf,
   hasDockerResolver,
   hostGatewayAnnotation,
   hostGatewayNamesOf,
   isContainerName,
+  isExtraHost,
   isOwnService,
+  isStackPod,
   isStaticAddress,
   networkNamesAnnotation,
   networkNamesOf,
+  previewRouteLabel,
   replicaNumber,
   type StackServiceName,
   selectedStackService,
@@ -64,4 +178,19 @@ export {
   stackServiceOf,
   staticAddressesAnnotation,
   staticAddressesOf,
-} from '../core/v1/stack-names.ts';
+} from '../stack/stack-names.ts';
+export {
+  type ClaimProtection,
+  defaultIntervals,
+  expectedAgeSeconds,
+  isLeftUnprotected,
+  protectedAnnotations,
+  protectionFault,
+  protectionLabel,
+  protectionName,
+  protectionObject,
+  protectionOf,
+  protectionRecordOf,
+  type StackProtection,
+} from '../stack/stack-protection.ts';
+export { isTimelineEvent } from '../timeline/timeline-events.ts';

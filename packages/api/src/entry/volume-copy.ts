@@ -1,35 +1,4 @@
 // `@berth/api/volume-copy`: volume snapshots, moves and standby copies.
-
-export {
-  type CopyState,
-  copyStateOf,
-  isSameStandby,
-  olderThanRestore,
-  refreshLocation,
-  type Standby,
-  withAttempt,
-  withChecks,
-  withCopyState,
-  withFailover,
-  withInventory,
-  withoutFailover,
-  withStandbyInventory,
-} from '../core/v1/standby-state.ts';
-export {
-  type CopyAttempt,
-  copyLocations,
-  type FoundCopy,
-  hasSucceeded,
-  standbyLocations,
-  type VolumeCheck,
-  type VolumeCopies,
-  type VolumeMove,
-  type VolumeStandby,
-  volumeCopiesAnnotation,
-  volumeCopiesOf,
-  withVolumeCopies,
-} from '../core/v1/volume-copies.ts';
-export { afterRestore, refreshTarget, withRefreshAttempt } from '../earlier-releases/stored-standbys.ts';
 export { snapshotsOn, snapshotText } from '../snapshot/node-snapshots.ts';
 export { snapshotDefinitions } from '../snapshot/snapshot-definitions.ts';
 export {
@@ -56,3 +25,32 @@ export {
   type TaskOwner,
   withCloneRecord,
 } from '../storage/v1/clone-record.ts';
+export {
+  type CopyState,
+  copyStateOf,
+  isSameStandby,
+  olderThanRestore,
+  refreshLocation,
+  type Standby,
+  withAttempt,
+  withChecks,
+  withCopyState,
+  withFailover,
+  withInventory,
+  withoutFailover,
+  withStandbyInventory,
+} from '../volume/standby-state.ts';
+export {
+  type CopyAttempt,
+  copyLocations,
+  type FoundCopy,
+  hasSucceeded,
+  standbyLocations,
+  type VolumeCheck,
+  type VolumeCopies,
+  type VolumeMove,
+  type VolumeStandby,
+  volumeCopiesAnnotation,
+  volumeCopiesOf,
+  withVolumeCopies,
+} from '../volume/volume-copies.ts';

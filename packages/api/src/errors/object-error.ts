@@ -6,7 +6,7 @@ export interface GroupResource {
   readonly resource: string;
 }
 
-export function qualifiedResource({ group, resource }: GroupResource): string {
+function qualifiedResource({ group, resource }: GroupResource): string {
   return group === '' ? resource : `${resource}.${group}`;
 }
 

@@ -14,10 +14,6 @@ export function routeNotFound(why?: string): ApiError {
   return new ApiError('NotFound', why === undefined ? message : `${message}: ${why}`, {});
 }
 
-export function verbNotAllowed(): ApiError {
-  return new ApiError('MethodNotAllowed', 'the server does not allow this method on the requested resource', {});
-}
-
 export function unsupportedMediaType(accepted: readonly string[]): ApiError {
   return new ApiError(
     'UnsupportedMediaType',

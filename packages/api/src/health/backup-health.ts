@@ -2,22 +2,19 @@ import { type Backup, isBackupFinished, isOnlyInconsistent } from '../berth/v1/b
 import { type BackupSchedule, nextBackupTime, targetUnusableCondition } from '../berth/v1/backup-schedule.ts';
 import { hasUnwrittenObjects, isRestoreSwitched, type Restore } from '../berth/v1/restore.ts';
 import { restoreCommandOf } from '../berth/v1/restore-objects.ts';
-import {
-  backupExcludeAnnotation,
-  lastBackupBytesAnnotation,
-  lastBackupInconsistencyAnnotation,
-  lastBackupOf,
-  lastBackupPauseAnnotation,
-  restoreErrorAnnotation,
-} from '../core/v1/backup-annotations.ts';
 import type { PersistentVolumeClaim } from '../core/v1/persistent-volume-claim.ts';
 import type { ApiObject } from '../kind/api-object.ts';
-import { formatBytes } from '../quantity/byte-text.ts';
-import { resourceAmount } from '../quantity/resource-amount.ts';
 import * as resources from '../resources.ts';
 import { formatAge } from '../text/age.ts';
 import { checkDnsSubdomain } from '../text/name-format.ts';
 import { formatTime, parseTime } from '../text/time.ts';
+import {
+  backupExcludeAnnotation,
+  lastBackupInconsistencyAnnotation,
+  lastBackupOf,
+  lastBackupPauseAnnotation,
+  restoreErrorAnnotation,
+} from '../volume/backup-annotations.ts';
 import { type HealthProblem, healthProblem, type ListObjects, type ProblemSubject } from './health-problem.ts';
 
 /** A backup takes time of its own, which matters with short intervals. */
@@ -37,7 +34,6 @@ export function backupProblems(list: ListObjects, nowMs: number): readonly Healt
       return error === undefined ? [] : [healthProblem('VolumeRestoreFailed', subject, error)];
     }),
     ...list(resources.persistentVolumeClaims).flatMap(captureProblem),
-    ...list(resources.persistentVolumeClaims).flatMap(oversizedCopy),
   ];
 }
 
@@ -80,19 +76,6 @@ function captureProblem(claim: ApiObject): readonly HealthProblem[] {
     return [healthProblem('BackupInconsistent', subject, `${copy} is not consistent: ${reason}`, last.time)];
   if (warning === undefined) return [];
   return [healthProblem('BackupPauseNearLimit', subject, `${copy} is consistent, but ${warning}`, last.time)];
-}
-
-/** Most file systems do not enforce the size of a claim, but a restore does. */
-function oversizedCopy(claim: PersistentVolumeClaim): readonly HealthProblem[] {
-  const { [backupExcludeAnnotation]: excluded, [lastBackupBytesAnnotation]: saved } = claim.metadata.annotations ?? {};
-  const last = lastBackupOf(claim);
-  if (last === undefined || excluded === 'true') return [];
-  const sizes = [claim.spec?.resources?.requests, claim.status?.capacity];
-  const claimBytes = Math.max(...sizes.map((each) => resourceAmount('storage', each?.['storage'] ?? '0')));
-  const bytes = Number(saved);
-  if (!Number.isFinite(bytes) || bytes <= claimBytes) return [];
-  const message = `its files in the backup ${last.name} take ${formatBytes(bytes)}, but the claim has ${formatBytes(claimBytes)}, so a restore may be refused`;
-  return [healthProblem('BackupExceedsClaim', subjectOf('PersistentVolumeClaim', claim), message, last.time)];
 }
 
 /** Only the newest finished backup of the same content to the same target counts. */

@@ -1,6 +1,6 @@
-import { stackServiceOf } from '../core/v1/stack-names.ts';
 import type { ApiObject } from '../kind/api-object.ts';
 import * as resources from '../resources.ts';
+import { stackServiceOf } from '../stack/stack-names.ts';
 import { recordedState } from '../text/recorded-state.ts';
 import { parseTime } from '../text/time.ts';
 import { type HealthProblem, healthProblem, type ListObjects } from './health-problem.ts';

@@ -1,13 +1,13 @@
-import { standbyTimeMs } from '../core/v1/claim-requests.ts';
-import { failoverCommand } from '../core/v1/failover-command.ts';
 import { isNodeReady } from '../core/v1/node.ts';
 import type { PersistentVolumeClaim } from '../core/v1/persistent-volume-claim.ts';
 import type { Pod } from '../core/v1/pod.ts';
 import { podClaims } from '../core/v1/pod-claims.ts';
-import { stackLabel } from '../core/v1/stack-names.ts';
 import * as resources from '../resources.ts';
+import { failoverCommand } from '../stack/failover-command.ts';
+import { stackLabel } from '../stack/stack-names.ts';
 import { localVolumeLocation } from '../storage/v1/local-volume.ts';
 import { checkDnsSubdomain } from '../text/name-format.ts';
+import { standbyTimeMs } from '../volume/claim-requests.ts';
 import { type HealthProblem, healthProblem, type ListObjects } from './health-problem.ts';
 
 /** Claims that are deleted together with their pods are no problem. */
@@ -37,14 +37,35 @@ export interface ClaimIndex {
   /** By `NAMESPACE/NAME`. */
   readonly claims: ReadonlyMap<string, PersistentVolumeClaim>;
   readonly lostNodes: ReadonlySet<string>;
+  /** By the name of a volume whose node is not ready, that node. */
+  readonly lostVolumes: ReadonlyMap<string, string>;
 }
 
-export function indexClaims(list: ListObjects): ClaimIndex {
+export function indexClaims(list: ListObjects, listHidden: ListObjects): ClaimIndex {
   const claims = list(resources.persistentVolumeClaims);
+  const lostIn = (own: ListObjects) =>
+    new Set(own(resources.nodes).flatMap((node) => (isNodeReady(node) ? [] : node.metadata.name)));
+  const lost = lostIn(listHidden);
+  const volumes = (lost.size === 0 ? [] : listHidden(resources.persistentVolumes)).map(
+    (volume) => [volume.metadata.name, localVolumeLocation(volume)?.nodeName ?? ''] as const,
+  );
   return {
     claims: new Map(claims.map((claim) => [`${claim.metadata.namespace}/${claim.metadata.name}`, claim])),
-    lostNodes: new Set(list(resources.nodes).flatMap((node) => (isNodeReady(node) ? [] : node.metadata.name))),
+    lostNodes: lostIn(list),
+    lostVolumes: new Map(volumes.filter(([, node]) => lost.has(node))),
   };
+}
+
+/** Replaces the scheduler's reasons for each node with their cause, if the pod's data is on a lost node. */
+export function withLostData(problem: HealthProblem, pods: readonly Pod[], index: ClaimIndex): HealthProblem {
+  const pod = pods.find(({ metadata }) => metadata.name === problem.pod);
+  if (problem.code !== 'PodUnschedulable' || pod === undefined) return problem;
+  const [node] = podClaims(pod).flatMap(({ name }) => {
+    const claim = index.claims.get(`${pod.metadata.namespace}/${name}`);
+    return index.lostVolumes.get(claim?.spec?.volumeName ?? '') ?? [];
+  });
+  const message = `pod ${problem.pod} cannot start, because its data is on node ${node}, which is not ready`;
+  return node === undefined ? problem : { ...problem, message };
 }
 
 /** Adds the command that undoes a deletion to the action, if one of these pods waits for a missing claim. */

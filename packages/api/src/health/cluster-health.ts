@@ -1,12 +1,12 @@
 import { type HealthReport, healthReportExpiryMs } from '../berth/v1/health-report.ts';
-import { isCopyNamespace } from '../core/v1/namespace-seal.ts';
 import { isNodeReady, zoneOfNode } from '../core/v1/node.ts';
 import type { Pod } from '../core/v1/pod.ts';
-import { volumeNamesOf } from '../core/v1/volume-wording.ts';
 import type { RouteTraffic } from '../ingress/proxy-section.ts';
 import type { Kind } from '../kind/kind.ts';
 import type { RouteFailures } from '../requests/node-requests.ts';
 import * as resources from '../resources.ts';
+import { isCopyNamespace } from '../stack/namespace-seal.ts';
+import { volumeNamesOf } from '../stack/volume-wording.ts';
 import { volumeFaultOf } from '../storage/v1/volume-faults.ts';
 import type { VolumeFileSystem } from '../storage/v1/volume-file-system.ts';
 import { formatTime } from '../text/time.ts';
@@ -24,6 +24,7 @@ import {
   worstState,
 } from './health-problem.ts';
 import { imageProblems } from './image-health.ts';
+import { missingBackups } from './missing-backups.ts';
 import { networkHealthKinds, networkProblems, trafficProblems } from './network-health.ts';
 import { nodeProblems } from './node-health.ts';
 import { orderedProblems } from './problem-order.ts';
@@ -129,10 +130,12 @@ export function clusterHealth(
   nowMs: number,
   traffic: readonly RouteTraffic[] = [],
   failures: readonly RouteFailures[] = [],
+  /** Also the objects that the user may not list. They explain problems of the user's own objects. */
+  listHidden: ListObjects = listAll,
 ): ClusterHealth {
   const list = withoutCopies(listAll);
   const outage = controlPlane.problems.find(({ code }) => code === 'NoLeader' || code === 'WritesFailing');
-  const inspected = inspectWorkloads(list, nowMs, outage);
+  const inspected = inspectWorkloads(list, nowMs, outage, listHidden);
   const volumeNames = volumeNamesOf(list(resources.persistentVolumeClaims));
   const { problems: staleStandbys, standbys } = inspectStandbys(list, nowMs);
   const proofs = stackProofs(list);
@@ -149,6 +152,7 @@ export function clusterHealth(
     ...lostClaims(list),
     ...unavailableVolumes(list),
     ...backupProblems(list, nowMs),
+    ...missingBackups(list, listHidden, nowMs),
     ...proofProblems(list),
     ...imageProblems(list, nowMs),
     ...imageUpdateProblems(list),

@@ -2,12 +2,12 @@
 
 import type { ImageUpdate, ImageWatchSpec } from '../berth/v1/image-watch.ts';
 import { hasVerdict, lastProof, type StackCopy } from '../berth/v1/stack-copy.ts';
-import { lastBackupOf } from '../core/v1/backup-annotations.ts';
-import { stackLabel } from '../core/v1/stack-names.ts';
 import * as resources from '../resources.ts';
 import { given } from '../schema/field-builder.ts';
+import { stackLabel } from '../stack/stack-names.ts';
 import { checkDnsSubdomain } from '../text/name-format.ts';
 import { shellWord } from '../text/shell-word.ts';
+import { lastBackupOf } from '../volume/backup-annotations.ts';
 import { type HealthProblem, healthProblem, type ListObjects, type ProblemSubject } from './health-problem.ts';
 import type { ProblemCode } from './problem-code.ts';
 

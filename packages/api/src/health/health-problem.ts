@@ -178,9 +178,21 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
     'A container was killed for lack of memory in the last 15 minutes, and its pod still exists.',
     'Raise the limit that the message names, or reduce the use of memory.',
   ),
+  ContainerKilled: warning(
+    'Berth has stopped a container for a failed check or hook, a deadline or an eviction in the last 15 minutes, and its pod still exists.',
+    'Remove the cause in the message. "berth logs NAME --previous" shows the run before a restart.',
+  ),
+  ContainerUnhealthy: warning(
+    "A stack's replica has been healthy and fails its check, and Berth does not restart it.",
+    'Remove the cause in the message, or give the check more time.',
+  ),
   PodNotReady: warning(
     "A pod has not been ready for 2 minutes, or for 20 seconds if it has a warning event and has not started, or a stack's replica has never been healthy.",
     'Run "berth describe pod NAME" and read its events.',
+  ),
+  ContainerPaused: critical(
+    'A container is frozen beyond the limit of a pause, or without a pause by Berth.',
+    "Run the command in the message as root on the pod's node. Docker may answer that the container is not paused, which is harmless.",
   ),
   PodResumeFailed: critical(
     'A post-backup hook, or the end of a pause, keeps failing. The agent retries every 10 seconds.',
@@ -244,11 +256,11 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
     'Unless the command is still running, repeat it as the message shows.',
   ),
   VolumeCopyRefused: warning(
-    'A move, standby copy, clone or snapshot does not fit on the disk of its node, or into its claim.',
-    'Free space on the node or expand the claim, as the message says. Create a snapshot or a clone again.',
+    'A move, standby copy, clone or snapshot does not fit on the disk of its node.',
+    'Free space on the node, as the message says. Create a snapshot or a clone again.',
   ),
   BackupFailed: warning(
-    'The newest backup of the cluster or of a namespace failed, is incomplete, or failed its verification.',
+    'The newest backup of the cluster or of a namespace failed, is incomplete, failed its verification, or exceeds the limit of its target.',
     'Remove the cause and run "berth backup create -n {namespace}". To dismiss the problem, run "berth delete {object}".',
   ),
   BackupInconsistent: warning(
@@ -259,9 +271,9 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
     'The newest backup of a claim needed more than half of the allowed pause, so later backups may fail as the data grows.',
     'Follow the message. The problem ends with the next backup: run "berth backup create -n {namespace}".',
   ),
-  BackupExceedsClaim: warning(
-    'The files of a claim in its newest backup are larger than the claim, so a node may refuse to restore them.',
-    'Raise spec.resources.requests.storage of the claim, or deploy its stack with a larger x-berth-size. Then run "berth backup create -n {namespace}".',
+  BackupMissing: warning(
+    'A namespace has data without a backup on another disk from the last two days, or from the last time of its schedule.',
+    'Set a target on another disk, and run "berth backup create -n {namespace}". If the data is disposable, declare that with "x-berth-backup: false".',
   ),
   BackupNotProven: warning(
     'The last attempt to start a stack from its backup has failed, or had no result.',
@@ -358,6 +370,7 @@ export function healthProblem(
 /** `deployment shop/web`, `node node-1`, `cluster`. */
 export function subjectText({ kind, name, namespace }: ProblemSubject): string {
   if (kind === 'Cluster') return 'cluster';
+  if (kind === 'Namespace') return `namespace ${name}`;
   return `${kind.toLowerCase()} ${namespace === undefined ? '' : `${namespace}/`}${name}`;
 }
 

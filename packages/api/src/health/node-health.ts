@@ -17,6 +17,9 @@ function zoneProblems(zone: string, nodes: readonly Node[]): readonly HealthProb
   ];
 }
 
+const diskAction =
+  'Free or add disk space on the node, because its services fail when they cannot write. "berth volume list" shows the size of each volume.';
+
 function ownProblems(node: Node): readonly HealthProblem[] {
   const subject = { kind: 'Node', name: node.metadata.name ?? '' };
   const ready = readyCondition(node);
@@ -31,6 +34,7 @@ function ownProblems(node: Node): readonly HealthProblem[] {
         lastTransitionTime,
       ),
       ...(type !== 'NetworkUnavailable' && { source: type }),
+      ...(type === 'DiskPressure' && { action: diskAction }),
     }));
   if (ready === undefined) {
     const message = 'the node is not ready: its agent has never reported';

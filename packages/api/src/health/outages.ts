@@ -1,8 +1,8 @@
-import { podCondition } from '../core/v1/docker-restarts.ts';
 import type { Event } from '../core/v1/event.ts';
 import type { Pod } from '../core/v1/pod.ts';
 import { waitsForWorkloads } from '../core/v1/pod-dependencies.ts';
 import type { ApiObject } from '../kind/api-object.ts';
+import { podCondition } from '../stack/docker-restarts.ts';
 import { parseTime } from '../text/time.ts';
 import { isPodReady, podKey, unreadyCause } from './pod-health.ts';
 

@@ -1,16 +1,19 @@
-import { resumeFailedCondition } from '../core/v1/backup-annotations.ts';
 import type { ContainerStatus } from '../core/v1/container-status.ts';
+import type { Event } from '../core/v1/event.ts';
+import type { Pod } from '../core/v1/pod.ts';
+import type { PodCondition } from '../core/v1/pod-status.ts';
 import {
   healthCheckCondition,
   podCondition,
   repeatedCrashesCondition,
+  restartPendingReason,
   startLimitMs,
   startLimitReason,
-} from '../core/v1/docker-restarts.ts';
-import type { Event } from '../core/v1/event.ts';
-import type { Pod } from '../core/v1/pod.ts';
-import type { PodCondition } from '../core/v1/pod-status.ts';
+  unhealthyCondition,
+} from '../stack/docker-restarts.ts';
+import { killedReason, stopCauseText } from '../stack/stop-causes.ts';
 import { parseTime } from '../text/time.ts';
+import { frozenReason, resumeFailedCondition } from '../volume/backup-annotations.ts';
 import { type HealthProblem, healthProblem, type ProblemCode, type ProblemSubject } from './health-problem.ts';
 
 /** What is wrong with one pod. */
@@ -25,7 +28,7 @@ const notReadyAfterMs = 120_000;
 const warnedAfterMs = 20_000;
 const stuckTerminatingAfterMs = 300_000;
 /** A kill is over at once, but it has to stay a problem until a notification has been sent. */
-const memoryKillShownMs = 900_000;
+const killShownMs = 900_000;
 const startingReasons: ReadonlySet<string> = new Set(['ContainerCreating', 'PodInitializing']);
 
 /** The reason of a container's termination, and of the event that its agent records for it. */
@@ -40,14 +43,12 @@ export function isPodHealthy(pod: Pod): boolean {
   return isPodReady(pod) && resumeIssue(pod) === undefined;
 }
 
-function resumeIssue({ status }: Pod): PodIssue | undefined {
-  const failed = status?.conditions?.find(({ type }) => type === resumeFailedCondition);
-  if (failed?.status !== 'True') return undefined;
-  return {
-    code: 'PodResumeFailed',
-    message: `may still be suspended: ${failed.message}`,
-    since: failed.lastTransitionTime,
-  };
+function resumeIssue(pod: Pod): PodIssue | undefined {
+  const { lastTransitionTime: since, message, reason, status } = podCondition(pod, resumeFailedCondition) ?? {};
+  if (status !== 'True') return undefined;
+  return reason === frozenReason
+    ? { code: 'ContainerPaused', message: `is paused on node ${pod.spec.nodeName}: ${message}`, since }
+    : { code: 'PodResumeFailed', message: `may still be suspended: ${message}`, since };
 }
 
 /** The problems of the pods of one owner. Pods with the same problem are reported once. */
@@ -73,7 +74,10 @@ export function standalonePodProblems(pods: readonly Pod[], nowMs: number): read
     return { kind: owner?.kind ?? 'Pod', namespace, name: owner?.name ?? name };
   };
   const siblings = Map.groupBy(pods, (pod) => JSON.stringify(ownerOf(pod)));
-  return [...siblings.values()].flatMap((group) => siblingProblems(group, ownerOf, new Map(), nowMs));
+  return [...siblings.values()].flatMap((group) => [
+    ...siblingProblems(group, ownerOf, new Map(), nowMs),
+    ...killProblems(group, ownerOf, nowMs),
+  ]);
 }
 
 function podProblem(
@@ -108,6 +112,13 @@ function podIssue(pod: Pod, lastWarning: Event | undefined, nowMs: number): PodI
     return { code: 'PodNodeLost', message: `is on node ${spec.nodeName}, which is not reachable`, since };
   const suspended = resumeIssue(pod);
   if (suspended !== undefined) return suspended;
+  const unhealthy = podCondition(pod, unhealthyCondition);
+  if (unhealthy?.status === 'True' && unhealthy.reason !== restartPendingReason)
+    return {
+      code: 'ContainerUnhealthy',
+      message: `is unhealthy: ${unhealthy.message}`,
+      since: unhealthy.lastTransitionTime,
+    };
   const crashing = crashIssue(pod, podCondition(pod, repeatedCrashesCondition), nowMs);
   if (crashing !== undefined) return crashing;
   if (isPodReady(pod)) return undefined;
@@ -149,12 +160,46 @@ export function memoryKillProblems(
   return pods
     .flatMap((pod) => {
       const kill = kills.get(podKey(pod));
-      if (kill === undefined || nowMs - (parseTime(timeOf(kill)) ?? 0) >= memoryKillShownMs) return [];
+      if (kill === undefined || nowMs - (parseTime(timeOf(kill)) ?? 0) >= killShownMs) return [];
       const message = `in pod ${pod.metadata.name}, ${kill.message}`;
       return healthProblem('ContainerOutOfMemory', ownerOf(pod), message, timeOf(kill));
     })
     .toSorted(({ since: a = '' }, { since: b = '' }) => b.localeCompare(a))
     .slice(0, 1);
+}
+
+/** The latest recent time at which Berth has killed a container or evicted a pod, among the pods of one owner. */
+export function killProblems(
+  pods: readonly Pod[],
+  ownerOf: (pod: Pod) => ProblemSubject,
+  nowMs: number,
+): readonly HealthProblem[] {
+  return pods
+    .filter((pod) => pod.status?.phase !== 'Failed' || isControlled(pod))
+    .flatMap((pod) => killsOf(pod).map((issue) => ({ pod, issue })))
+    .filter(({ issue }) => nowMs - (parseTime(issue.since ?? '') ?? 0) < killShownMs)
+    .toSorted((a, b) => (b.issue.since ?? '').localeCompare(a.issue.since ?? ''))
+    .slice(0, 1)
+    .map(({ issue, pod }) => podProblem(ownerOf(pod), pod, issue, 0));
+}
+
+function killsOf(pod: Pod): readonly PodIssue[] {
+  const code = 'ContainerKilled';
+  if (pod.status?.reason === 'Evicted') {
+    const since = podCondition(pod, 'DisruptionTarget')?.lastTransitionTime;
+    return [{ code, message: `was evicted by Berth: ${pod.status.message}`, since }];
+  }
+  return containerStatuses(pod).flatMap(({ lastState, name, state }) =>
+    [state?.terminated, lastState?.terminated].flatMap((ended) =>
+      ended?.reason === killedReason
+        ? { code, message: `was interrupted: ${stopCauseText(name, ended)}`, since: ended.finishedAt }
+        : [],
+    ),
+  );
+}
+
+function isControlled({ metadata }: Pod): boolean {
+  return metadata.ownerReferences?.some(({ controller }) => controller === true) === true;
 }
 
 /** The key of a pod in the result of `lastPodWarnings`. */
@@ -173,15 +218,15 @@ function timeOf(event: Event): string {
 function crashIssue(pod: Pod, crashes: PodCondition | undefined, nowMs: number): PodIssue | undefined {
   if (crashes?.reason !== startLimitReason) return undefined;
   for (const { lastState, name, state } of containerStatuses(pod)) {
-    const {
-      exitCode = 0,
-      finishedAt = '',
-      reason = 'Error',
-      startedAt = '',
-    } = state?.terminated ?? lastState?.terminated ?? {};
+    const ended = state?.terminated ?? lastState?.terminated;
+    const { exitCode = 0, finishedAt = '', reason = 'Error', startedAt = '' } = ended ?? {};
+    const cause = stopCauseText(name, ended);
     const [startMs = 0, endMs = 0] = [startedAt || finishedAt, finishedAt].map((time) => parseTime(time));
-    if (exitCode === 0 || nowMs - endMs >= Math.max(startLimitMs, 2 * (endMs - startMs))) continue;
-    const message = `keeps crashing: container ${name} exited with code ${exitCode} (${reason})`;
+    if ((exitCode === 0 && cause === undefined) || nowMs - endMs >= Math.max(startLimitMs, 2 * (endMs - startMs)))
+      continue;
+    const message = cause
+      ? `keeps restarting: ${cause}`
+      : `keeps crashing: container ${name} exited with code ${exitCode} (${reason})`;
     return { code: 'ContainerFailing', message, since: crashes.lastTransitionTime };
   }
   return undefined;
@@ -189,11 +234,14 @@ function crashIssue(pod: Pod, crashes: PodCondition | undefined, nowMs: number):
 
 /** A controller replaces a failed pod or fails itself, so only a pod without one is a problem. */
 function failedPodIssue(pod: Pod, since: string | undefined): PodIssue | undefined {
-  if (pod.metadata.ownerReferences?.some(({ controller }) => controller === true)) return undefined;
+  if (isControlled(pod)) return undefined;
   const stated = [pod.status?.reason, pod.status?.message].filter((part) => part !== undefined && part !== '');
   const exited = containerStatuses(pod).find(({ state }) => (state?.terminated?.exitCode ?? 0) !== 0);
   if (stated.length === 0 && exited !== undefined)
-    stated.push(`container ${exited.name} exited with code ${exited.state?.terminated?.exitCode}`);
+    stated.push(
+      stopCauseText(exited.name, exited.state?.terminated) ??
+        `container ${exited.name} exited with code ${exited.state?.terminated?.exitCode}`,
+    );
   return { code: 'PodFailed', message: ['failed', ...stated].join(': '), since };
 }
 
@@ -206,7 +254,10 @@ function waitingIssue({ lastState, name, state }: ContainerStatus): string | und
   if (reason === undefined || startingReasons.has(reason)) return undefined;
   const last = lastState?.terminated;
   if (reason === 'CrashLoopBackOff' && last !== undefined)
-    return `${reason}: container ${name} exited with code ${last.exitCode} (${last.reason ?? 'Error'})`;
+    return (
+      stopCauseText(name, last) ??
+      `${reason}: container ${name} exited with code ${last.exitCode} (${last.reason ?? 'Error'})`
+    );
   return `${reason}: container ${name}${message === undefined ? '' : `: ${message}`}`;
 }
 

@@ -1,4 +1,5 @@
 import { currentRelease, type StackRelease } from '../berth/v1/stack-release.ts';
+import type { StackReleaseStatus } from '../berth/v1/stack-release-status.ts';
 import * as resources from '../resources.ts';
 import { type HealthProblem, healthProblem, type ListObjects } from './health-problem.ts';
 
@@ -18,11 +19,16 @@ export function releaseProblem(release: StackRelease | undefined): HealthProblem
   // A release that was cancelled after its first change has left the stack partly updated.
   const problem =
     phase === 'Failed' || phase === 'RolledBack' || (phase === 'Cancelled' && status.release !== undefined)
-      ? healthProblem('ReleaseFailed', subject, `${title} has failed: ${message}`, finishedAt)
+      ? healthProblem('ReleaseFailed', subject, withLastLine(`${title} has failed: ${message}`, status), finishedAt)
       : phase === 'RollingOut' && overdue && migration !== undefined
         ? healthProblem('ReleaseStalled', subject, `${title} still waits for ${migration}`, rolloutStartedAt)
         : undefined;
   return problem && { ...problem, action: problem.action.replaceAll('STACK', spec.stack) };
+}
+
+/** Adds the last line of a failed migration to a text about its release. */
+export function withLastLine(text: string, { lastLine }: Pick<StackReleaseStatus, 'lastLine'> = {}): string {
+  return lastLine === undefined ? text : `${text}; its last line: ${lastLine}`;
 }
 
 /** For example `release 5 by ann`. A release gets its number with its first change. */

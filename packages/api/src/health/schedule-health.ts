@@ -1,7 +1,7 @@
 import { parseCronSchedule } from '../batch/cron-schedule.ts';
 import { nextCronTime } from '../batch/cron-time.ts';
 import { type CronJob, scheduleSinceAnnotation } from '../batch/v1/cron-job.ts';
-import { stackServiceOf } from '../core/v1/stack-names.ts';
+import { stackServiceOf } from '../stack/stack-names.ts';
 import { formatAge } from '../text/age.ts';
 import { formatTime, parseTime } from '../text/time.ts';
 import { type HealthProblem, healthProblem } from './health-problem.ts';

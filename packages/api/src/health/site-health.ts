@@ -1,10 +1,10 @@
 // Whether a site fails between releases, judged from the request logs of the nodes.
 import { currentRelease, type StackRelease } from '../berth/v1/stack-release.ts';
-import { stackServiceOf } from '../core/v1/stack-names.ts';
 import type { ApiObject } from '../kind/api-object.ts';
 import type { Ingress } from '../networking/v1/ingress.ts';
 import { type FailureMinute, failureMinutesMax, type RouteFailures } from '../requests/node-requests.ts';
 import { percentEncoded } from '../requests/request-record.ts';
+import { stackServiceOf } from '../stack/stack-names.ts';
 import { formatTime, parseTime } from '../text/time.ts';
 
 const minuteMs = 60_000;

@@ -1,8 +1,9 @@
 // The user of a stack has no pod template to correct, so its problems name the stack's own commands.
-import { type StackServiceName, stackLabel, stackServiceOf } from '../core/v1/stack-names.ts';
+
 import type { ApiObject } from '../kind/api-object.ts';
 import type { Kind } from '../kind/kind.ts';
 import * as resources from '../resources.ts';
+import { type StackServiceName, stackLabel, stackServiceOf } from '../stack/stack-names.ts';
 import { type HealthProblem, healthProblem, type ListObjects, type ProblemCode } from './health-problem.ts';
 
 const kinds: readonly Kind[] = [resources.daemonSets, resources.deployments, resources.ingresses];
@@ -18,7 +19,11 @@ function standbyRemedyOf(code: ProblemCode, stack: string, namespace?: string): 
   return remedies[code];
 }
 
-function remedyOf(code: ProblemCode, { service, stack }: StackServiceName, namespace?: string): string | undefined {
+export function stackRemedyOf(
+  code: ProblemCode,
+  { service, stack }: StackServiceName,
+  namespace?: string,
+): string | undefined {
   const command = (words: string): string => `"berth stack ${words}${namespace === stack ? '' : ` -n ${namespace}`}"`;
   const look = `${command(`logs ${stack} ${service}`)} and ${command(`ps ${stack}`)}`;
   const cause = `Remove the cause in the message. ${look} show the service.`;
@@ -28,6 +33,8 @@ function remedyOf(code: ProblemCode, { service, stack }: StackServiceName, names
     WakeFailed: cause,
     RouteDegraded: cause,
     ContainerFailing: `Run ${look}.`,
+    ContainerKilled: `Remove the cause in the message, with the help of ${command(`logs ${stack} ${service}`)}. With "x-berth-restart-unhealthy: false", a failing health check restarts nothing.`,
+    ContainerUnhealthy: `Run ${command(`logs ${stack} ${service}`)}. If the service is only slow, raise healthcheck.timeout. If it hangs, run ${command(`restart ${stack} ${service}`)}.`,
     PodNotReady: `Run ${look}.`,
     PodNodeLost: `Bring the node back. If it does not return, ${command(`ps ${stack}`)} shows what the stack needs, such as a failover.`,
     RequestsFailing: `Run ${command(`requests ${stack} --status 5xx`)} and ${command(`logs ${stack} ${service}`)}, and check the services that it depends on.`,
@@ -59,7 +66,7 @@ export function withStackRemedies(problems: readonly HealthProblem[], list: List
     const key = `${subject.kind} ${subject.namespace}/${subject.name}`;
     const [service, stack] = [services.get(key), stacks.get(key)];
     const remedy = service
-      ? remedyOf(code, service, subject.namespace)
+      ? stackRemedyOf(code, service, subject.namespace)
       : stack && standbyRemedyOf(code, stack, subject.namespace);
     if (!remedy || source !== undefined) return problem;
     const general = healthProblem(code, subject, '').action.replaceAll('NAME', () => `${pod} -n ${subject.namespace}`);

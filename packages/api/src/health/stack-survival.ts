@@ -1,3 +1,5 @@
+import { lossText } from '../text/write-loss.ts';
+
 /** From the best to the worst. */
 export const survivalOutcomes = ['Serves', 'Returns', 'NeedsFailover', 'Unknown', 'StaysDown', 'NeedsBackup'] as const;
 
@@ -19,6 +21,8 @@ export interface LossOutcome {
   readonly isLossGrowing?: boolean;
   /** With `NeedsBackup`: when the last backup of `volume` began, in RFC 3339. Absent if it has none. */
   readonly backupTime?: string;
+  /** With `NeedsBackup`: `volume` is protected, and its first standby copy is not complete yet. */
+  readonly awaitsCopy?: boolean;
   /** The remaining servers have no quorum, so nothing is replaced and no failover can run. */
   readonly losesQuorum: boolean;
 }
@@ -50,10 +54,22 @@ const headlines: Readonly<Record<SurvivalOutcome, string>> = {
 };
 
 /** Such as `needs a failover, and loses at most 5 minutes of writes`. */
-export function outcomeText({ isLossGrowing, lossSeconds, outcome }: LossOutcome): string {
-  if (lossSeconds === undefined) return headlines[outcome];
-  // Rounded up, so that it never states less than can be lost.
-  const minutes = Math.max(1, Math.ceil(lossSeconds / 60));
-  const time = minutes > 180 ? `${Math.ceil(minutes / 60)} hours` : `${minutes} minute${minutes === 1 ? '' : 's'}`;
-  return `${headlines[outcome]}, and loses ${isLossGrowing ? `${time} of writes or more` : `at most ${time} of writes`}`;
+export function outcomeText({ backupTime, isLossGrowing, lossSeconds, outcome }: LossOutcome): string {
+  const headline = backupTime === undefined ? headlines[outcome] : 'needs a restore from its backup';
+  if (lossSeconds === undefined) return headline;
+  return `${headline}, and loses ${lossText({ spanMs: 1_000 * lossSeconds, isLimit: !isLossGrowing })}`;
+}
+
+/** Whether the user has to run `berth stack failover` after the loss. */
+export function needsFailover({ lossSeconds, outcome }: LossOutcome): boolean {
+  return outcome === 'NeedsFailover' || (outcome === 'Unknown' && lossSeconds !== undefined);
+}
+
+export function needsProtection({ losses }: StackSurvival): boolean {
+  return losses.some(({ awaitsCopy, outcome }) => outcome === 'NeedsBackup' && !awaitsCopy);
+}
+
+/** Whether `berth stack protect` would help. Without a quorum no failover can run, so such a cluster needs servers first. */
+export function mayBeProtected(survival: StackSurvival): boolean {
+  return needsProtection(survival) && !survival.losses.some(({ losesQuorum }) => losesQuorum);
 }

@@ -1,3 +1,9 @@
+import * as resources from '../resources.ts';
+import { failoverCommand } from '../stack/failover-command.ts';
+import { stackLabel } from '../stack/stack-names.ts';
+import { expectedAgeSeconds } from '../stack/stack-protection.ts';
+import { formatDuration } from '../text/age.ts';
+import { formatTime, parseTime } from '../text/time.ts';
 import {
   failoverBlockedCondition,
   isStandbyOlderThanRestore,
@@ -5,13 +11,7 @@ import {
   standbyGroupCondition,
   standbyRequestOf,
   standbyTimeMs,
-} from '../core/v1/claim-requests.ts';
-import { failoverCommand } from '../core/v1/failover-command.ts';
-import { stackLabel } from '../core/v1/stack-names.ts';
-import { expectedAgeSeconds } from '../core/v1/stack-protection.ts';
-import * as resources from '../resources.ts';
-import { formatDuration } from '../text/age.ts';
-import { formatTime, parseTime } from '../text/time.ts';
+} from '../volume/claim-requests.ts';
 import { type HealthProblem, healthProblem, type ListObjects } from './health-problem.ts';
 
 /** A claim that asks for a standby copy. */

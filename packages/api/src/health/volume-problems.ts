@@ -1,4 +1,4 @@
-import { type VolumeNames, withVolumeNames } from '../core/v1/volume-wording.ts';
+import { type VolumeNames, withVolumeNames } from '../stack/volume-wording.ts';
 import { type HealthProblem, type ProblemSubject, subjectText } from './health-problem.ts';
 
 /** Adds the field `volume` to an entry of the health model, if its claim belongs to a stack. */

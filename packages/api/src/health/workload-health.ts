@@ -6,14 +6,15 @@ import { sleepStateOf, type WakeableWorkload, wakingAutoscaler } from '../autosc
 import type { Job } from '../batch/v1/job.ts';
 import { isReleaseFinished } from '../berth/v1/stack-release.ts';
 import { logsCommand } from '../core/ended-runs.ts';
-import { isOneOff } from '../core/v1/one-off-pods.ts';
-import { stackServiceOf } from '../core/v1/stack-names.ts';
+import type { Pod } from '../core/v1/pod.ts';
 import type { ApiObject } from '../kind/api-object.ts';
 import * as resources from '../resources.ts';
 import { rolloutStateOf } from '../rollout/rollout-state.ts';
 import { servingPods } from '../rollout/serving-revisions.ts';
 import { hasDeferred, workloadMarksOf } from '../rollout/workload-marks.ts';
-import { indexClaims, withLostVolumes, withMissingClaim } from './claim-health.ts';
+import { isOneOff } from '../stack/one-off-pods.ts';
+import { stackServiceOf } from '../stack/stack-names.ts';
+import { indexClaims, withLostData, withLostVolumes, withMissingClaim } from './claim-health.ts';
 import {
   type HealthProblem,
   healthProblem,
@@ -21,8 +22,16 @@ import {
   type ProblemCode,
   type ProblemSubject,
 } from './health-problem.ts';
+import { jobFailureText } from './job-failure.ts';
 import { unreadyPods } from './outages.ts';
-import { isPodHealthy, lastPodWarnings, memoryKillProblems, memoryKillReason, siblingProblems } from './pod-health.ts';
+import {
+  isPodHealthy,
+  killProblems,
+  lastPodWarnings,
+  memoryKillProblems,
+  memoryKillReason,
+  siblingProblems,
+} from './pod-health.ts';
 import { overdueSchedule } from './schedule-health.ts';
 
 export interface WorkloadReplicas extends ProblemSubject {
@@ -47,7 +56,12 @@ type Workload = DaemonSet | Deployment | StatefulSet;
  * The problems of pods, rolled up to the workloads that own them, and the problems of the workloads themselves. `outage`
  * is the problem because of which the servers cannot write.
  */
-export function inspectWorkloads(list: ListObjects, nowMs: number, outage?: HealthProblem): WorkloadFindings {
+export function inspectWorkloads(
+  list: ListObjects,
+  nowMs: number,
+  outage?: HealthProblem,
+  listHidden: ListObjects = list,
+): WorkloadFindings {
   const autoscalers = Map.groupBy(list(resources.horizontalPodAutoscalers), ({ metadata, spec }) =>
     keyOf({ ...spec.scaleTargetRef, namespace: metadata.namespace ?? '' }),
   );
@@ -56,17 +70,23 @@ export function inspectWorkloads(list: ListObjects, nowMs: number, outage?: Heal
   const warnings = lastPodWarnings(events);
   const replicas = list(resources.pods).filter((pod) => !isOneOff(pod));
   const podsByOwner = Map.groupBy(replicas, (pod) => keyOf(ownerOf('Pod', pod)));
+  const claims = indexClaims(list, listHidden);
   const podProblems = new Map(
-    [...podsByOwner].map(([key, pods]) => [key, siblingProblems(pods, (pod) => ownerOf('Pod', pod), warnings, nowMs)]),
+    [...podsByOwner].map(([key, pods]) => [
+      key,
+      siblingProblems(pods, (pod) => ownerOf('Pod', pod), warnings, nowMs).map((each) =>
+        withLostData(each, pods, claims),
+      ),
+    ]),
   );
   const kills = lastPodWarnings(events.filter(({ reason }) => reason === memoryKillReason));
-  const killed = [...podsByOwner.values()].flatMap((pods) =>
-    memoryKillProblems(pods, (pod) => ownerOf('Pod', pod), kills, nowMs),
-  );
+  const killed = [...podsByOwner.values()].flatMap((pods) => [
+    ...memoryKillProblems(pods, (pod) => ownerOf('Pod', pod), kills, nowMs),
+    ...killProblems(pods, (pod) => ownerOf('Pod', pod), nowMs),
+  ]);
   // The pods of a canary at 0% serve nobody, so they must not hide an outage of the stable revision.
   const sets = new Map(list(resources.replicaSets).map((set) => [set.metadata.uid, set]));
   const setOf = (pod: ApiObject) => sets.get(controllerOf(pod)?.uid ?? '');
-  const claims = indexClaims(list);
   const workloads: WorkloadReplicas[] = [];
   const problems: HealthProblem[] = [];
   for (const [kind, workload] of workloadsOf(list)) {
@@ -105,7 +125,7 @@ export function inspectWorkloads(list: ListObjects, nowMs: number, outage?: Heal
   }
   problems.push(...deferredRoutes(list), ...killed);
   problems.push(...list(resources.cronJobs).flatMap((cronJob) => overdueSchedule(cronJob, nowMs) ?? []));
-  const all = [...problems, ...failedJobs(list, ownerOf), ...[...podProblems.values()].flat()];
+  const all = [...problems, ...failedJobs(list, ownerOf, podsByOwner), ...[...podProblems.values()].flat()];
   return {
     workloads,
     problems: all.map((each) => withMissingClaim(each, podsByOwner.get(keyOf(each.subject)) ?? [], claims)),
@@ -152,7 +172,11 @@ function conditionProblems(subject: ProblemSubject, workload: Workload): readonl
   return problems;
 }
 
-function failedJobs(list: ListObjects, ownerOf: TopOwner): readonly HealthProblem[] {
+function failedJobs(
+  list: ListObjects,
+  ownerOf: TopOwner,
+  podsByOwner: ReadonlyMap<string, readonly Pod[]>,
+): readonly HealthProblem[] {
   const isFinished = (job: Job): boolean =>
     (conditionOf(job, 'Failed', 'True') ?? conditionOf(job, 'Complete', 'True')) !== undefined;
   const byOwner = Map.groupBy(list(resources.jobs).filter(isFinished), (job) => keyOf(ownerOf('Job', job)));
@@ -162,12 +186,17 @@ function failedJobs(list: ListObjects, ownerOf: TopOwner): readonly HealthProble
     );
     const failed = conditionOf(newest, 'Failed', 'True');
     if (failed === undefined) return [];
-    const message = `job ${newest.metadata.name} failed: ${failed.message ?? failed.reason}`;
+    const pods = podsByOwner.get(keyOf(ownerOf('Job', newest))) ?? [];
+    const message = `job ${newest.metadata.name} failed: ${jobFailureText(newest, pods)}`;
     const problem = healthProblem('JobFailed', ownerOf('Job', newest), message, failed.lastTransitionTime);
-    const scheduled = problem.subject.kind === 'CronJob' && stackServiceOf(newest.metadata.labels);
-    if (scheduled) {
-      const command = `berth stack logs ${scheduled.stack} ${scheduled.service} -n ${newest.metadata.namespace}`;
-      return [{ ...problem, action: `Run "${command}". The problem ends when a scheduled run succeeds.` }];
+    const own = stackServiceOf(newest.metadata.labels);
+    if (own) {
+      const command = `berth stack logs ${own.stack} ${own.service} -n ${newest.metadata.namespace}`;
+      const next =
+        problem.subject.kind === 'CronJob'
+          ? 'The problem ends when a scheduled run succeeds.'
+          : 'Then deploy a correction, or roll the stack back.';
+      return [{ ...problem, action: `Run "${command}". ${next}` }];
     }
     // The subject may be the CronJob, whose other Jobs have not failed.
     return [{ ...problem, action: problem.action.replace('berth logs job/NAME', logsCommand('Job', newest.metadata)) }];

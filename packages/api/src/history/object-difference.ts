@@ -1,3 +1,4 @@
+import { isFields } from '../meta/json-annotation.ts';
 import { deepEqual } from '../schema/deep-equal.ts';
 import { maskedPair } from './masked-values.ts';
 
@@ -151,10 +152,6 @@ function namedItems(items: readonly unknown[], identity: string): ReadonlyMap<st
   return named;
 }
 
-function isFields(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
 /** Sort order: deletion, desired state, metadata, status. */
 function rank(field: string): number {
   if (field === deletionTimestampField) return -1;
@@ -180,5 +177,8 @@ export function repeatsSecret(name: string, value: unknown): boolean {
 
 function secretText(value: unknown, field: string): string {
   if (!/^(?:data|stringData)\b/.test(field) && !repeatsSecret(field, value)) return shortText(value);
-  return typeof value === 'string' ? `(${value.length} characters)` : '(secret)';
+  if (typeof value !== 'string') return '(secret)';
+  if (!/^data\b/.test(field)) return `(${value.length} characters)`;
+  const bytes = Math.floor((value.replace(/=+$/, '').length * 3) / 4);
+  return bytes === 1 ? '(1 byte)' : `(${bytes} bytes)`;
 }

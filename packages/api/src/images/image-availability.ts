@@ -3,7 +3,6 @@ import { hasDigest, shortImageName } from '../core/v1/image-reference.ts';
 import { isSharedImage } from '../core/v1/namespace-images.ts';
 import type { Node } from '../core/v1/node.ts';
 import type { Pod } from '../core/v1/pod.ts';
-import { agentLacks } from '../features/feature-table.ts';
 import { architectureOf, imageSources } from './image-placement.ts';
 import { loadedImagesOf } from './image-uses.ts';
 
@@ -70,7 +69,7 @@ export function imageObstacle(
     const { backup, failures, nodes } = image?.copies ?? {};
     const unavailable = blocked(`no reachable node can supply the image ${name}`);
     if (nodes?.includes(nodeName) || (named.length === 0 && (isSharedImage(name) || !origins.has(name)))) return [];
-    if (named.length === 0 || agentLacks(node, 'imageCopies')) return lacks(node, name) ? unavailable : [];
+    if (named.length === 0) return lacks(node, name) ? unavailable : [];
     if (image === undefined || (backup === undefined && imageSources(image, sources()).length === 0))
       return unavailable;
     // The failure of a copy that is no longer attempted may be outdated.

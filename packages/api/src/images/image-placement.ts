@@ -1,6 +1,5 @@
 import type { ImagePlacement, LoadedImage } from '../berth/v1/loaded-image.ts';
 import { isNodeReady, type Node, zoneOfNode } from '../core/v1/node.ts';
-import { agentLacks } from '../features/feature-table.ts';
 import type { ImageUse } from './image-uses.ts';
 
 /** A message names this many nodes. */
@@ -15,11 +14,7 @@ export function architectureOf({ metadata, status }: Node): string {
 
 /** What `imagePlacement` reads of a node. */
 export function imagePlacementInputs(node: Node): readonly unknown[] {
-  return [isNodeReady(node), copiesImages(node), architectureOf(node), zoneOfNode(node), node.spec.unschedulable];
-}
-
-function copiesImages(node: Node): boolean {
-  return isNodeReady(node) && !agentLacks(node, 'imageCopies');
+  return [isNodeReady(node), architectureOf(node), zoneOfNode(node), node.spec.unschedulable];
 }
 
 function holders({ copies }: LoadedImage, nodes: readonly Node[]): readonly Node[] {
@@ -29,7 +24,7 @@ function holders({ copies }: LoadedImage, nodes: readonly Node[]): readonly Node
 
 /** The nodes from which the image can be read now. */
 export function imageSources(image: LoadedImage, nodes: readonly Node[]): readonly string[] {
-  return holders(image, nodes).filter(copiesImages).map(nameOf);
+  return holders(image, nodes).filter(isNodeReady).map(nameOf);
 }
 
 /**
@@ -43,7 +38,7 @@ export function imagePlacement(image: LoadedImage, nodes: readonly Node[], use: 
   const present = holders(image, nodes);
   const held = new Set(present.map(nameOf));
   const readyCount = present.filter(isNodeReady).length;
-  const able = nodes.filter((node) => copiesImages(node) && architectureOf(node) === image.spec.architecture);
+  const able = nodes.filter((node) => isNodeReady(node) && architectureOf(node) === image.spec.architecture);
   const chosen = chosenNodes(image, able, podNodes);
   const isComplete = chosen.filter((name) => held.has(name)).length === Math.max(2, chosen.length);
   const kept = { usedBy, keptOn: [...new Set([...chosen, ...(isComplete ? [] : held)])].sort() };

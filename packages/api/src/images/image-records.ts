@@ -1,12 +1,11 @@
 import { podTemplateHash } from '../apps/pod-template-hash.ts';
 import type { ImagePlacement, LoadedImage, LoadedImageSpec } from '../berth/v1/loaded-image.ts';
-import { isFields } from '../core/v1/json-annotation.ts';
 import { imageNamespace, isNamespaceImage, isSharedImage, recordNamespace } from '../core/v1/namespace-images.ts';
 import { isNodeReady, type Node } from '../core/v1/node.ts';
-import { stackLabel } from '../core/v1/stack-names.ts';
-import { agentLacks } from '../features/feature-table.ts';
+import { isFields } from '../meta/json-annotation.ts';
 import { given } from '../schema/field-builder.ts';
 import type { Section } from '../section/section.ts';
+import { stackLabel } from '../stack/stack-names.ts';
 import { parseTime } from '../text/time.ts';
 import { type ImageOrigins, imageOrigins } from './image-availability.ts';
 import { architectureOf } from './image-placement.ts';
@@ -14,7 +13,7 @@ import { architectureOf } from './image-placement.ts';
 /** What the nodes of its architecture know of a LoadedImage. */
 export type ImageEntry = Pick<LoadedImageSpec, 'contentId'> &
   Pick<ImagePlacement, 'keptOn' | 'message' | 'state'> & {
-    /** A deploy has sent the image, and its stack no longer needs it. Agents up to 0.4.0 ignore this. */
+    /** A deploy has sent the image, and its stack no longer needs it. */
     readonly isExpired?: true;
   };
 
@@ -78,7 +77,7 @@ interface Copy {
 /** The reports of all nodes. A node without a report keeps the copies that the records list for it. */
 export class ImageReports {
   readonly #copies = new Map<string, Copy[]>();
-  readonly #nodes: ReadonlyMap<string | undefined, Node>;
+  readonly #nodes: ReadonlySet<string | undefined>;
   readonly #reporting = new Set<string | undefined>();
 
   /** `reportOf` may return any JSON. `uidOf` returns undefined for a namespace that is gone or terminating. */
@@ -87,7 +86,7 @@ export class ImageReports {
     reportOf: (nodeName: string) => unknown,
     uidOf: (namespace: string) => string | undefined,
   ) {
-    this.#nodes = new Map(nodes.map((node) => [node.metadata.name, node]));
+    this.#nodes = new Set(nodes.map((node) => node.metadata.name));
     let origins: ImageOrigins | undefined;
     for (const node of nodes) {
       const report = reportOf(node.metadata.name ?? '');
@@ -153,7 +152,7 @@ export class ImageReports {
       isFromAgent &&
       new Set<string | undefined>(image.copies?.nodes).has(node.metadata.name) &&
       reported.every((copy) => copy.spec.contentId !== contentId) &&
-      this.#silent(image.copies?.nodes).every((name) => agentLacks(this.#nodes.get(name), 'imageCopies'))
+      this.#silent(image.copies?.nodes).length === 0
     );
   }
 

@@ -1,11 +1,11 @@
 import { copyNamespace } from '../berth/v1/stack-copy.ts';
-import { engineSettingsPrefix, parseEngineSettings } from '../core/v1/engine-settings.ts';
 import { imageNamespace, isSharedImage, recordedName } from '../core/v1/namespace-images.ts';
 import { isFinalPhase } from '../core/v1/pod-phase.ts';
 import { valuesAtFields } from '../json-path/path-values.ts';
 import type { ApiObject, Stored } from '../kind/api-object.ts';
 import type { Kind } from '../kind/kind.ts';
 import * as resources from '../resources.ts';
+import { engineSettingsPrefix, parseEngineSettings } from '../stack/engine-settings.ts';
 import { releaseImages } from './release-images.ts';
 
 export interface ImageUse {

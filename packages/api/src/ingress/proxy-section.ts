@@ -95,11 +95,11 @@ export interface ProxyEndpoints {
   readonly service: ServicePortReference;
   readonly endpoints: readonly ProxyEndpoint[];
   readonly publishNotReadyAddresses?: true;
-  /** The pods of canaries that have a preview header, also at 0%. Older agents ignore them. */
+  /** The pods of canaries that have a preview header, also at 0%. */
   readonly previews?: readonly ProxyEndpoint[];
-  /** An autoscaler wakes the Service's workload, so requests wait for an endpoint. Older agents ignore it. */
+  /** An autoscaler wakes the Service's workload, so requests wait for an endpoint. */
   readonly wakes?: true;
-  /** Requests wait for an endpoint too, but the workload does not sleep. Agents before 0.4.0 ignore it. */
+  /** Requests wait for an endpoint too, but the workload does not sleep. */
   readonly holds?: true;
 }
 

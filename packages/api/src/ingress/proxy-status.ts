@@ -1,5 +1,4 @@
 import type { Node } from '../core/v1/node.ts';
-import { agentLacks } from '../features/feature-table.ts';
 import { type Cidr, cidrSize, formatIpv4 } from '../text/ipv4.ts';
 
 /** The servers record the state of a node's ingress proxy in this annotation of the Node. */
@@ -12,7 +11,7 @@ export type ProxyStatus =
       readonly ports: readonly number[];
       /** The ACME tokens that it serves. */
       readonly challenges: readonly string[];
-      /** Why it cannot serve entries, by their keys in the route table. Servers of 0.2.0 take its absence for an older agent. */
+      /** Why it cannot serve entries, by their keys in the route table. */
       readonly faults?: Readonly<Record<string, string>>;
       /** Why it still serves earlier routes. */
       readonly stale?: string;
@@ -88,11 +87,11 @@ export function proxyNodes<T extends Node>(nodes: readonly T[]): readonly T[] {
   return found;
 }
 
-/** The nodes whose proxies answer 503 for a sleeping workload, because of an older agent or an HAProxy without Lua. */
+/** The nodes whose proxies answer 503 for a sleeping workload, because of an HAProxy without Lua. */
 export function proxiesWithoutHolding(nodes: readonly Node[]): readonly string[] {
   return proxyNodes(nodes).flatMap((node) => {
     const status = proxyStatusOf(node);
-    const cannotHold = status?.state === 'ready' && (status.holds !== true || agentLacks(node, 'scaleToZero'));
+    const cannotHold = status?.state === 'ready' && status.holds !== true;
     return cannotHold ? (node.metadata.name ?? '') : [];
   });
 }

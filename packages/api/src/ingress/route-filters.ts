@@ -35,6 +35,8 @@ export interface BasicAuthFilter {
   readonly realm: string;
   /** The hashes are bcrypt, apr1, MD5-crypt, `{SHA}` or SHA-crypt. */
   readonly users: readonly { readonly name: string; readonly hash: string }[];
+  /** Without HTTPS, a request gets 403 and no challenge, unless its host is `localhost` or below it. */
+  readonly needsTls?: boolean;
   /** Removes `Authorization` from an admitted request. */
   readonly removeHeader?: boolean;
   /** The request header that receives the user's name. */

@@ -31,7 +31,3 @@ export function checkSettings(
     if (error !== undefined) errors.invalid(`data[${name}]`, data[name]?.slice(0, 60) ?? '', error);
   }
 }
-
-export function checkAcmeSettings(configMap: ConfigMap, errors: FieldErrorList): void {
-  checkSettings(acmeSettingRules, configMap, errors);
-}

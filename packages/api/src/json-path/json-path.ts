@@ -14,13 +14,7 @@ export type Operator = 'exists' | '==' | '!=' | '<' | '<=' | '>' | '>=';
 export type Operand = { readonly constant: string | number | bigint | boolean } | { readonly path: JsonPath };
 export type JsonPath = readonly PathStep[];
 
-/** A part of a template such as `{.metadata.name}: {.status.phase}`. */
-export type TemplatePart =
-  | { readonly kind: 'text'; readonly text: string }
-  | { readonly kind: 'path'; readonly path: JsonPath }
-  | { readonly kind: 'range'; readonly path: JsonPath; readonly parts: readonly TemplatePart[] };
-
-/** A syntax or evaluation error in a template or path. */
+/** A syntax or evaluation error in a path. */
 export class JsonPathError extends Error {
   constructor(message: string) {
     super(message);
@@ -28,14 +22,8 @@ export class JsonPathError extends Error {
   }
 }
 
-/** The maximum length of a template or path. */
+/** The maximum length of a path. */
 const lengthMax = 16_384;
-
-/** Parses the dialect of `kubectl -o jsonpath`: literal text, and paths in braces. */
-export function parseTemplate(template: string): readonly TemplatePart[] {
-  if (template.length > lengthMax) throw new JsonPathError(`a template may have at most ${lengthMax} characters`);
-  return new TemplateReader(template).parts({ isRange: false });
-}
 
 /** Parses a single path such as `.spec.replicas`, as in the columns and selectable fields of custom resources. */
 export function parseJsonPath(path: string): JsonPath {
@@ -44,55 +32,6 @@ export function parseJsonPath(path: string): JsonPath {
   const steps = reader.path('end');
   if (steps.length === 0) throw new JsonPathError(`${JSON.stringify(path)} names no field`);
   return steps;
-}
-
-class TemplateReader {
-  readonly #text: string;
-  #at = 0;
-
-  constructor(text: string) {
-    this.#text = text;
-  }
-
-  /** Up to the end, or up to the `{end}` of a range. */
-  parts({ isRange }: { readonly isRange: boolean }): readonly TemplatePart[] {
-    const parts: TemplatePart[] = [];
-    for (;;) {
-      const open = this.#text.indexOf('{', this.#at);
-      const text = this.#text.slice(this.#at, open < 0 ? undefined : open);
-      if (text !== '') parts.push({ kind: 'text', text });
-      if (open < 0) {
-        if (isRange) throw new JsonPathError('a {range} has no {end}');
-        return parts;
-      }
-      const inside = this.#inside(open + 1);
-      if (inside !== 'end') parts.push(this.#action(inside));
-      else if (isRange) return parts;
-      else throw new JsonPathError('{end} has no matching {range}');
-    }
-  }
-
-  #action(inside: string): TemplatePart {
-    const quoted = /^(['"])([\s\S]*)\1$/.exec(inside);
-    if (quoted !== null) return { kind: 'text', text: unquoted(quoted[2] ?? '') };
-    if (!/^range\s/.test(inside)) return { kind: 'path', path: parseJsonPath(inside) };
-    return { kind: 'range', path: parseJsonPath(inside.slice(5).trim()), parts: this.parts({ isRange: true }) };
-  }
-
-  #inside(from: number): string {
-    let quote = '';
-    for (let at = from; at < this.#text.length; at += 1) {
-      const character = this.#text[at] ?? '';
-      if (character === '\\') at += 1;
-      else if (quote !== '') quote = character === quote ? '' : quote;
-      else if (character === '"' || character === "'") quote = character;
-      else if (character === '}') {
-        this.#at = at + 1;
-        return this.#text.slice(from, at).trim();
-      }
-    }
-    throw new JsonPathError(`the brace at ${from} is not closed`);
-  }
 }
 
 class PathReader {

@@ -1,46 +1,19 @@
 import { isJsonObject } from '../patch/patch-error.ts';
 import { isNumeric } from '../schema/int64.ts';
 import { sortedJson } from '../schema/sorted-json.ts';
-import {
-  type JsonPath,
-  JsonPathError,
-  type Operand,
-  type Operator,
-  type PathStep,
-  type TemplatePart,
-} from './json-path.ts';
+import { type JsonPath, JsonPathError, type Operand, type Operator, type PathStep } from './json-path.ts';
 
 /** The maximum number of values that one step may select. */
 const valuesMax = 100_000;
 
-interface Missing {
-  /** Whether a missing field or index is ignored instead of being an error. */
-  readonly allowMissing: boolean;
-}
-
-/** All values that a path selects, in order. */
+/** All values that a path selects, in order. A missing field or index selects nothing. */
 export function valuesAt(path: JsonPath, value: unknown): readonly unknown[] {
-  return follow(path, [value], { allowMissing: true });
-}
-
-/** Renders a template for an object. Throws a `JsonPathError` for a missing value, unless that is allowed. */
-export function templateText(parts: readonly TemplatePart[], object: unknown, missing: Missing): string {
-  return parts
-    .map((part) => {
-      switch (part.kind) {
-        case 'text':
-          return part.text;
-        case 'path':
-          return follow(part.path, [object], missing).map(valueText).join(' ');
-        case 'range':
-          return follow(part.path, [object], missing)
-            .map((item) => templateText(part.parts, item, missing))
-            .join('');
-        default:
-          return part satisfies never;
-      }
-    })
-    .join('');
+  let values: readonly unknown[] = [value];
+  for (const step of path) {
+    values = next(step, values);
+    if (values.length > valuesMax) throw new JsonPathError(`the path finds more than ${valuesMax} values`);
+  }
+  return values;
 }
 
 /** Formats a value as `kubectl` does: strings unquoted, objects and lists as JSON. */
@@ -48,30 +21,16 @@ export function valueText(value: unknown): string {
   return typeof value === 'string' ? value : sortedJson(value);
 }
 
-function follow(path: JsonPath, start: readonly unknown[], missing: Missing): readonly unknown[] {
-  let values = start;
-  for (const step of path) {
-    values = next(step, values, missing);
-    if (values.length > valuesMax) throw new JsonPathError(`the path finds more than ${valuesMax} values`);
-  }
-  return values;
-}
-
-function next(step: PathStep, values: readonly unknown[], missing: Missing): readonly unknown[] {
+function next(step: PathStep, values: readonly unknown[]): readonly unknown[] {
   switch (step.kind) {
-    case 'fields': {
-      const found = values.flatMap((value) => fieldsOf(value, step.names));
-      const wanted = values.length === 1 ? step.names.length : 1;
-      if (found.length < wanted && values.length > 0 && !missing.allowMissing)
-        throw new JsonPathError(`${step.names.join(', ')} is not found`);
-      return found;
-    }
+    case 'fields':
+      return values.flatMap((value) => fieldsOf(value, step.names));
     case 'every':
       return values.flatMap(membersOf);
     case 'all-below':
       return values.flatMap((value) => [...below(value)]);
     case 'items':
-      return values.flatMap((value) => step.indexes.flatMap((index) => itemOf(value, index, missing)));
+      return values.flatMap((value) => step.indexes.flatMap((index) => itemOf(value, index)));
     case 'slice':
       return values.flatMap((value) =>
         listOf(value)
@@ -90,12 +49,10 @@ function fieldsOf(value: unknown, names: readonly string[]): readonly unknown[] 
   return names.filter((name) => Object.hasOwn(value, name)).map((name) => value[name]);
 }
 
-function itemOf(value: unknown, index: number, { allowMissing }: Missing): readonly unknown[] {
+function itemOf(value: unknown, index: number): readonly unknown[] {
   const list = listOf(value);
   const place = index < 0 ? list.length + index : index;
-  if (place >= 0 && place < list.length) return [list[place]];
-  if (allowMissing) return [];
-  throw new JsonPathError(`array index out of bounds: index ${index}, length ${list.length}`);
+  return place >= 0 && place < list.length ? [list[place]] : [];
 }
 
 function membersOf(value: unknown): readonly unknown[] {

@@ -69,8 +69,8 @@ export interface KindRules<T extends ApiObject> extends GroupVersionKind {
   readonly message: Message<T>;
   readonly plural: string;
   readonly singular: string;
-  readonly shortNames: readonly string[];
-  readonly categories: readonly string[];
+  readonly shortNames?: readonly string[];
+  readonly categories?: readonly string[];
   readonly namespaced: boolean;
   readonly verbs: readonly Verb[];
   readonly subresources: readonly Subresource[];
@@ -133,10 +133,13 @@ export interface KindRules<T extends ApiObject> extends GroupVersionKind {
    * The fields that field selectors support, besides metadata.name and metadata.namespace. An absent field is the empty
    * string.
    */
-  readonly selectableFields: Readonly<Record<string, FieldReader<T>>>;
+  readonly selectableFields?: Readonly<Record<string, FieldReader<T>>>;
 }
 
 export interface Kind<T extends ApiObject = ApiObject> extends KindRules<T> {
+  readonly shortNames: readonly string[];
+  readonly categories: readonly string[];
+  readonly selectableFields: Readonly<Record<string, FieldReader<T>>>;
   readonly form: ObjectSchema;
   /** `v1`, `apps/v1`. */
   readonly apiVersion: string;
@@ -153,6 +156,9 @@ export interface Kind<T extends ApiObject = ApiObject> extends KindRules<T> {
 export function kind<T extends ApiObject>(rules: KindRules<NoInfer<T>>): Kind<T> {
   return {
     form: builtInSchema(rules.message),
+    shortNames: [],
+    categories: [],
+    selectableFields: {},
     ...rules,
     apiVersion: rules.group === '' ? rules.version : `${rules.group}/${rules.version}`,
     listKind: rules.listKind ?? `${rules.kind}List`,

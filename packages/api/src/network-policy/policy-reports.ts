@@ -17,8 +17,7 @@ export type ReportedVerdict = PolicyVerdict | { readonly kind: 'hidden' };
 
 export interface ReportedNode {
   readonly name: string;
-  /** `outdated`: its agent is from a release that does not enforce policies. */
-  readonly state: 'applied' | 'behind' | 'outdated' | 'unreachable';
+  readonly state: 'applied' | 'behind' | 'unreachable';
   readonly problem?: string;
 }
 

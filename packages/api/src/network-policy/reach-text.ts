@@ -22,7 +22,6 @@ export const attemptTexts: Readonly<Record<AttemptOutcome, string>> = {
 const nodeStates: Readonly<Record<ReportedNode['state'], string>> = {
   applied: 'has applied the current policies',
   behind: 'has not applied the current policies yet',
-  outdated: 'does not enforce policies: upgrade its agent',
   unreachable: 'did not respond',
 };
 

@@ -1,5 +1,6 @@
 import type { ConfigMap } from '../core/v1/config-map.ts';
 import { FieldErrorList } from '../errors/field-error-list.ts';
+import { isFields } from '../meta/json-annotation.ts';
 import type { Section } from '../section/section.ts';
 import { cidrSize, parseCidr, parseIpv4 } from '../text/ipv4.ts';
 import { checkDnsLabel, checkLabelValue, checkQualifiedName } from '../text/name-format.ts';
@@ -79,7 +80,7 @@ function readPool(name: string, text: string): LoadBalancerPool {
     throw new RangeError(`the name of a pool must be a DNS label other than "${noAddressPool}"`);
   const [document] = readYaml(text, { depth: 4, entries: 10_000 }, 'text');
   const pool = document?.value;
-  if (!isRecord(pool)) throw new RangeError('expected YAML such as "addresses: [192.168.1.240-192.168.1.250]"');
+  if (!isFields(pool)) throw new RangeError('expected YAML such as "addresses: [192.168.1.240-192.168.1.250]"');
   const unknown = Object.keys(pool).find((key) => !fields.includes(key));
   if (unknown !== undefined) throw new RangeError(`unknown field "${unknown}"; expected one of ${fields.join(', ')}`);
   const read = <T>(field: string, isValid: (value: unknown) => value is T, expected: string): T | undefined => {
@@ -126,16 +127,12 @@ function parseRange(text: string): AddressRange {
   return { first: parseIpv4(first.trim()), last: parseIpv4(last.trim()) };
 }
 
-function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
 function isTextList(value: unknown): value is readonly string[] {
   return Array.isArray(value) && value.every((item) => typeof item === 'string');
 }
 
 function isTextRecord(value: unknown): value is Readonly<Record<string, string>> {
-  return isRecord(value) && isTextList(Object.values(value));
+  return isFields(value) && isTextList(Object.values(value));
 }
 
 function isBoolean(value: unknown): value is string | boolean {

@@ -41,11 +41,9 @@ export interface OverlayNode {
   readonly address: string;
   readonly publicAddress?: string;
   readonly podCidr: string;
-  /** False for an agent of a release without the overlay. */
-  readonly supportsOverlay: boolean;
   readonly facts?: NodeNetworkFacts;
   readonly rotationRequest?: string;
-  /** If two nodes report the same key, agents ignore the later one. Servers up to 0.2.0 order the entries instead. */
+  /** If two nodes report the same key, agents ignore the later one. */
   readonly createdAt?: string;
 }
 

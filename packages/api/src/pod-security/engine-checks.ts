@@ -1,4 +1,4 @@
-import { type EngineSettings, engineSettingsPrefix, parseEngineSettings } from '../core/v1/engine-settings.ts';
+import { type EngineSettings, engineSettingsPrefix, parseEngineSettings } from '../stack/engine-settings.ts';
 import { type CheckedPod, type PodCheck, plural, quoted } from './pod-check.ts';
 
 /** Limits that bound only the container itself, so any value is harmless. */

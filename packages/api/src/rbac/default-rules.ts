@@ -210,7 +210,11 @@ export const plainRules: Readonly<Record<string, readonly PolicyRule[]>> = {
 
 export const nodeImageRules: readonly PolicyRule[] = [
   { apiGroups: [nodeImages.group], resources: ['nodeimages'], verbs: ['get', 'list'] },
-  { apiGroups: [nodeImages.group], resources: ['nodeimages/inspect', 'nodeimages/load'], verbs: ['create'] },
+  {
+    apiGroups: [nodeImages.group],
+    resources: ['nodeimages/files', 'nodeimages/inspect', 'nodeimages/load'],
+    verbs: ['create'],
+  },
 ];
 
 export const namespacePlanRules: readonly PolicyRule[] = [on('berth.dev', ['plans'], ['create'])];

@@ -7,6 +7,7 @@ import { type RequestRecord, recordText } from './request-record.ts';
 export interface RequestFilter {
   /** Statuses and classes, such as `404,5xx`. */
   readonly status?: string | undefined;
+  readonly method?: string | undefined;
   /** In this and `path`, `*` stands for any text. */
   readonly host?: string | undefined;
   readonly path?: string | undefined;
@@ -24,8 +25,8 @@ const filterLengthMax = 1024;
 
 /** One test for each given filter. Throws a `BadRequest` that names the invalid one. */
 export function requestTests(filter: RequestFilter): readonly RequestTest[] {
-  const { client, durationMsMin, host, path, route, status } = filter;
-  for (const [name, text = ''] of Object.entries({ client, host, path, route, status }))
+  const { client, durationMsMin, host, method, path, route, status } = filter;
+  for (const [name, text = ''] of Object.entries({ client, host, method, path, route, status }))
     if (text.length > filterLengthMax)
       throw badRequest(`${name}: expected at most ${filterLengthMax} characters, got ${text.length}`);
   const tests: RequestTest[] = [];
@@ -34,6 +35,7 @@ export function requestTests(filter: RequestFilter): readonly RequestTest[] {
     throw badRequest(`durationMsMin: expected at least 0, got ${durationMsMin}`);
   if (durationMsMin !== undefined) tests.push((record) => record.durationMs >= durationMsMin);
   if (route !== undefined) tests.push((record) => record.route === route);
+  if (method !== undefined) tests.push((record) => record.method === method);
   if (host !== undefined) {
     if (/\/|:\d+$/.test(host))
       throw badRequest(`host: expected a name without a scheme, port or path, got ${JSON.stringify(host)}`);

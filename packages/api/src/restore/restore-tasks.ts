@@ -1,7 +1,5 @@
 import { isRestoreFinished, type Restore, type RestoreClaimStatus, restore } from '../berth/v1/restore.ts';
 import type { TaskReport } from '../berth/v1/task-report.ts';
-import { restoreSourceOf } from '../core/v1/backup-annotations.ts';
-import type { RestoredHostDirectory } from '../core/v1/host-directories.ts';
 import {
   type AssignedTask,
   hostDirectoriesIgnored,
@@ -9,6 +7,8 @@ import {
   type TaskSource,
 } from '../storage/v1/task-source.ts';
 import { formatTime } from '../text/time.ts';
+import { restoreSourceOf } from '../volume/backup-annotations.ts';
+import type { RestoredHostDirectory } from '../volume/host-directories.ts';
 
 /** The directory that a restore writes, and then switches the volume to. */
 export function replacementDirectory({ metadata }: Restore, volumeName: string): string {
@@ -27,11 +27,12 @@ export function restoreTaskOf(
   const repository = { target, namespace: source.namespace };
   const isNew = directory.endsWith(`-restored-${uid}`);
   const host = source.hostDirectories && { host: { id: source.groupId ?? id, copies: source.hostDirectories } };
+  const refill = source.local?.kind === 'snapshot' && source.local.isCopy === true && { isRefill: true };
   const tasks: Readonly<Record<string, ResticTask>> = {
     Staging: source.local
       ? { kind: 'stage-local', directory, id, source: source.local, bytes, isNew, ...host }
       : { kind: 'stage', directory, id, repository, snapshot, saved, bytes, isNew, ...host },
-    Committing: { kind: 'commit', directory, id, namespace, claim: name, isNew, ...host },
+    Committing: { kind: 'commit', directory, id, namespace, claim: name, isNew, ...host, ...refill },
     Discarding: { kind: 'discard', directory, ...host },
   };
   const task = tasks[step];

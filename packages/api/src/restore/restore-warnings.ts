@@ -1,4 +1,4 @@
-import type { CopyCaveats } from '../core/v1/backup-annotations.ts';
+import type { CopyCaveats } from '../volume/backup-annotations.ts';
 import { type ComparedObject, ownersOf } from './restorable-object.ts';
 
 /**

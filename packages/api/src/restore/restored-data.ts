@@ -1,5 +1,5 @@
-import { isPinClaim, type RestoredHostDirectory } from '../core/v1/host-directories.ts';
 import type { PersistentVolumeClaim } from '../core/v1/persistent-volume-claim.ts';
+import { isPinClaim, type RestoredHostDirectory } from '../volume/host-directories.ts';
 
 /** What the restore of a claim has given back. `directories` are those that its node has reported. */
 export function restoredDataLines(
@@ -10,7 +10,7 @@ export function restoredDataLines(
     ...(isPinClaim(claim) ? [] : [`the data of claim ${claim.metadata.name} is restored`]),
     ...directories.map(
       ({ path, previous }) =>
-        `the directory ${path} is restored${previous === undefined ? '' : `, and its previous contents are in ${previous}`}`,
+        `${path} is restored${previous === undefined ? '' : `, and its previous contents are in ${previous}`}`,
     ),
   ];
 }

@@ -1,4 +1,4 @@
-import { restoreOwnersAnnotation } from '../core/v1/backup-annotations.ts';
+import { restoreOwnersAnnotation } from '../volume/backup-annotations.ts';
 import {
   type ComparedObject,
   isCustomResource,

@@ -1,9 +1,9 @@
 import type { CronJob } from '../batch/v1/cron-job.ts';
 import type { PodSpec } from '../core/v1/pod-spec.ts';
 import type { PodTemplateSpec } from '../core/v1/pod-template.ts';
-import { allContainers, isTimeZoneFile } from '../core/v1/seal-obstacles.ts';
 import type { Service } from '../core/v1/service.ts';
 import { type ComparedObject, kindOf, specOf } from './restorable-object.ts';
+import { allContainers, isTimeZoneFile } from './seal-obstacles.ts';
 
 const workloadKind = /^(?:CronJob|DaemonSet|Deployment|Job|Pod|ReplicaSet|ReplicationController|StatefulSet)$/;
 const passiveKind =

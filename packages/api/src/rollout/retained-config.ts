@@ -6,7 +6,7 @@ import type { ObjectMeta } from '../meta/v1/object-meta.ts';
 import { revisionTemplate, type WorkloadRevision } from './workload-revision.ts';
 
 /** The name of the deleted object. */
-export const copyOfAnnotation = 'berth.dev/copy-of';
+export const retainedCopyAnnotation = 'berth.dev/copy-of';
 /** The names of the revisions. Unlike the owner references, they are valid at every step of a restore. */
 const retainedForAnnotation = 'berth.dev/retained-for';
 
@@ -20,7 +20,7 @@ export function retainedName(original: string): string {
 
 /** The name of the object that this one stands for. Undefined if it is no retained copy. */
 export function originalName({ metadata }: Described): string | undefined {
-  const name = metadata.annotations?.[copyOfAnnotation];
+  const name = metadata.annotations?.[retainedCopyAnnotation];
   return name !== undefined && metadata.name === retainedName(name) ? name : undefined;
 }
 

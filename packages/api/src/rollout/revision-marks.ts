@@ -13,7 +13,7 @@ const admissionAnnotation = 'berth.dev/admission';
 const unavailableSinceAnnotation = 'berth.dev/unavailable-since';
 export const canaryStateAnnotation = 'berth.dev/canary-state';
 export const canaryPromotedAnnotation = 'berth.dev/canary-promoted';
-export const domainStepAnnotation = 'berth.dev/domain-step';
+const domainStepAnnotation = 'berth.dev/domain-step';
 
 export function isRevisionMark(key: string): boolean {
   return key in revisionMarksPatch(marksOf(undefined));
@@ -141,12 +141,6 @@ export function isProven(revision: Annotated | undefined): boolean {
 /** Whether no other revision has completed since. Release 0.2.0 supersedes no mark, so this can hold for several. */
 export function isLastProven(revision: Annotated | undefined): boolean {
   return isProven(revision) && marksOf(revision).proof === 'last';
-}
-
-/** The annotation that a revision should have once `last` is recorded as the last one to complete. */
-export function proofBeside(revision: Annotated, last: Annotated | undefined): AnnotationPatch {
-  const { proof } = marksOf(revision);
-  return proof ? revisionMarksPatch({ proof: last === undefined || last === revision ? proof : 'superseded' }) : {};
 }
 
 /** Why the revision was rejected, as `SIGNAL: why`. */

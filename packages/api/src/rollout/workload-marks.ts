@@ -1,11 +1,11 @@
 // The only reader and writer of the annotations that record the rollouts of a Deployment, StatefulSet or DaemonSet.
 import type { ObjectMeta } from '../meta/v1/object-meta.ts';
 
-export const configSeenAnnotation = 'berth.dev/config-seen';
-export const configSourcesAnnotation = 'berth.dev/config-sources';
-export const stableSeenAnnotation = 'berth.dev/stable-config-seen';
-export const stableHashAnnotation = 'berth.dev/stable-config-hash';
-export const deferredAnnotation = 'berth.dev/deferred';
+const configSeenAnnotation = 'berth.dev/config-seen';
+const configSourcesAnnotation = 'berth.dev/config-sources';
+const stableSeenAnnotation = 'berth.dev/stable-config-seen';
+const stableHashAnnotation = 'berth.dev/stable-config-hash';
+const deferredAnnotation = 'berth.dev/deferred';
 export const sleepingAnnotation = 'berth.dev/sleeping';
 export const restoreRevisionsAnnotation = 'berth.dev/restore-revisions';
 

@@ -12,18 +12,12 @@ export function base64Error(text: string): string | undefined {
 }
 
 export function base64Encode(bytes: Uint8Array): string {
-  let binary = '';
-  const chunk = 0x8000;
-  for (let at = 0; at < bytes.length; at += chunk) binary += String.fromCharCode(...bytes.subarray(at, at + chunk));
-  return btoa(binary);
+  return bytes.toBase64();
 }
 
 /** Decodes a text that `base64Error` accepts. */
 export function base64Decode(text: string): Uint8Array {
-  const binary = atob(withoutLineBreaks(text));
-  const bytes = new Uint8Array(binary.length);
-  for (let at = 0; at < binary.length; at += 1) bytes[at] = binary.charCodeAt(at);
-  return bytes;
+  return Uint8Array.fromBase64(text);
 }
 
 /** The decoded length in bytes. */

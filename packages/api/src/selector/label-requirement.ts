@@ -15,7 +15,6 @@ export type LabelRequirements = readonly LabelRequirement[];
 export type Labels = Readonly<Record<string, string>>;
 
 export const selectsNothing: LabelRequirements = [{ key: '', operator: 'never', values: [] }];
-export const selectsEverything: LabelRequirements = [];
 
 const noLabels: Labels = {};
 

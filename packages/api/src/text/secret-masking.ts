@@ -11,6 +11,13 @@ export function isSecretName(name: string): boolean {
   return /pass|pwd|secret|token|key|credential/i.test(name);
 }
 
+/** Whether a variable or a file loses a password, a token or a key when its value changes from `before` to `after`. */
+export function replacesCredential(name: string, before: string, after: string): boolean {
+  if (before === '' || before === after) return false;
+  if (isSecretName(name) || before.includes('PRIVATE KEY')) return true;
+  return [...credentialsIn(before), ...urlTokens(before.trim())].some((each) => !after.includes(each));
+}
+
 /** The texts that give a variable away: its value, the lines of a key, and the credentials within it. */
 export function secretsOf(value: string, { isCredential }: { readonly isCredential: boolean }): readonly string[] {
   const lines = value.split(/[\r\n]+/).map((line) => line.trim());

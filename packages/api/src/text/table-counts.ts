@@ -33,8 +33,7 @@ type LineKind = 'D' | 'T' | 'L' | 'C' | 'S' | 'E';
 /** Further tables of one place are not compared, so that the counts fit into the status of a copy. */
 const tablesMax = 2_000;
 
-const hexOf = (text: string): string =>
-  Array.from(new TextEncoder().encode(text), (byte) => byte.toString(16).padStart(2, '0')).join('');
+const hexOf = (text: string): string => new TextEncoder().encode(text).toHex();
 const textOf = (hex = ''): string =>
   new TextDecoder().decode(Uint8Array.from(hex.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16)));
 

@@ -1,6 +1,6 @@
+import type { Applied } from '../../src/apply/applied-object.ts';
 import {
   type ApiObject,
-  type Applied,
   applyObject,
   decodeObject,
   ignoredFields,

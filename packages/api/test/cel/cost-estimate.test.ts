@@ -1,6 +1,6 @@
-import type { RuleSchema } from '@berth/api';
 import { expect, test } from 'vitest';
 import { ruleProgram } from '../../src/cel/schema/rule-program.ts';
+import type { RuleSchema } from '../../src/cel/schema/rule-schema.ts';
 import { schemaType } from '../../src/cel/schema/schema-type.ts';
 
 const text = { type: 'string', maxLength: 100 };

@@ -1,8 +1,11 @@
 import { readFileSync } from 'node:fs';
-import { compileExpression, Failure, jsonValue, typeText, untyped } from '@berth/api';
+import { Failure } from '@berth/api';
 import { expect, test } from 'vitest';
+import { typeText } from '../../src/cel/check/cel-type.ts';
+import { compileExpression, untyped } from '../../src/cel/expression-program.ts';
 import type { CelValue } from '../../src/cel/value/cel-value.ts';
 import { ListValue, MapValue, Uint } from '../../src/cel/value/cel-value.ts';
+import { jsonValue } from '../../src/cel/value/json-value.ts';
 
 interface Recorded {
   readonly name: string;

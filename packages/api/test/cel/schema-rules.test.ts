@@ -1,6 +1,8 @@
 import { readFileSync } from 'node:fs';
-import { checkRuleDefinitions, type RuleSchema, schemaRules } from '@berth/api';
 import { expect, test } from 'vitest';
+import { checkRuleDefinitions } from '../../src/cel/schema/rule-definition.ts';
+import type { RuleSchema } from '../../src/cel/schema/rule-schema.ts';
+import { schemaRules } from '../../src/cel/schema/schema-rules.ts';
 import type { FieldErrorKind } from '../../src/errors/field-error.ts';
 import { FieldErrorList } from '../../src/errors/field-error-list.ts';
 

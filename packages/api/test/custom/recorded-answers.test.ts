@@ -1,16 +1,10 @@
 import { readFileSync } from 'node:fs';
-import {
-  type CustomResourceDefinition,
-  customObjectSchema,
-  type FieldError,
-  FieldErrorList,
-  JsonPathError,
-  parseTemplate,
-  resources,
-  templateText,
-} from '@berth/api';
+import { type CustomResourceDefinition, type FieldError, FieldErrorList, resources } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { createErrorList, draftOf } from '../../../../test/support/api/definitions.ts';
+import { customObjectSchema } from '../../src/custom/custom-object-schema.ts';
+import { parseJsonPath } from '../../src/json-path/json-path.ts';
+import { valuesAt, valueText } from '../../src/json-path/path-values.ts';
 
 /** Results recorded from Kubernetes' own libraries for the same inputs. */
 function recorded<In, Out>(name: string): readonly { readonly name: string; readonly in: In; readonly out: Out }[] {
@@ -88,16 +82,15 @@ describe('definitions are rejected as in Kubernetes', () => {
 interface TemplateQuestion {
   readonly template: string;
   readonly object: object;
-  readonly allowMissing?: boolean;
 }
 
-describe('JSONPath templates print the same as in kubectl', () => {
-  test.each(recorded<TemplateQuestion, { readonly text?: string; readonly error?: true }>('jsonpath'))(
-    '$in.template',
-    ({ in: { allowMissing = false, object, template }, out }) => {
-      const print = (): string => templateText(parseTemplate(template), object, { allowMissing });
-      if (out.error === true) expect(print).toThrow(JsonPathError);
-      else expect(print()).toBe(out.text);
-    },
+// Berth evaluates only paths, and ignores what is missing. So it has no use for the cases with text, ranges or errors.
+describe('JSONPath expressions select the same as in kubectl', () => {
+  const cases = recorded<TemplateQuestion, { readonly text?: string }>('jsonpath').filter(
+    ({ in: { template }, out }) => out.text !== undefined && /^\{[.@$]/.test(template),
   );
+  test.each(cases)('$in.template', ({ in: { object, template }, out }) => {
+    const print = (path: string): string => valuesAt(parseJsonPath(path), object).map(valueText).join(' ');
+    expect(template.replaceAll(/\{[^}]*\}/g, print)).toBe(out.text);
+  });
 });

@@ -1,6 +1,5 @@
 import {
   type CustomResourceDefinition,
-  customObjectSchema,
   type FieldError,
   FieldErrorList,
   resources,
@@ -9,6 +8,7 @@ import {
 } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { createErrorList, draftOf } from '../../../../test/support/api/definitions.ts';
+import { customObjectSchema } from '../../src/custom/custom-object-schema.ts';
 import { acceptedSchemas, objectCases, rejectedRoots, rejectedSchemas } from './schema-cases.ts';
 
 const definitions = resources.customResourceDefinitions;

@@ -1,6 +1,8 @@
 import { type ApiObject, podViolationText, resources } from '@berth/api';
-import { found, pathOf } from '@berth/client';
-import { resourceOf, stackLabel, templateOf, type Workload } from '@berth/compose';
+import { found } from '@berth/client';
+import { pathOf } from '@berth/client/basics';
+import { stackLabel, templateOf, type Workload } from '@berth/compose';
+import { resourceOf } from '@berth/stack';
 import type { ApiClient } from '../client/api-client.ts';
 
 const enforceLabel = 'pod-security.kubernetes.io/enforce';

@@ -2,13 +2,13 @@ import { hash } from 'node:crypto';
 import {
   type ApplySet,
   definedResources,
-  discover,
   inApplyOrder,
   type Manifest,
   openApplySet,
   type Target,
   targetOf,
 } from '@berth/client';
+import { discover } from '@berth/client/basics';
 import type { ApiClient } from '../client/api-client.ts';
 import { type LoadedManifests, loadManifests } from '../client/manifest-files.ts';
 import type { ManifestRun } from './manifest-run.ts';

@@ -3,7 +3,6 @@ import {
   type ApplyCommand,
   applyOne,
   definedResources,
-  discover,
   discoverKindOf,
   type Manifest,
   type ManifestObject,
@@ -15,6 +14,7 @@ import {
   targetOf,
   valuesAt,
 } from '@berth/client';
+import { discover } from '@berth/client/basics';
 import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure, ServerUnreachable } from '../client/api-client.ts';
 import { type LoadedManifests, loadManifests, type ManifestChoice } from '../client/manifest-files.ts';

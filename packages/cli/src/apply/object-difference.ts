@@ -1,5 +1,6 @@
-import { formatYaml, type IsLiteral, maskedPair } from '@berth/api';
+import { type IsLiteral, maskedPair } from '@berth/api';
 import type { ComparedObject } from '@berth/api/backup';
+import { formatYaml } from '@berth/api/basics';
 import { createTwoFilesPatch } from 'diff';
 import type { Terminal } from '../terminal/terminal.ts';
 

@@ -2,9 +2,8 @@ import { createWriteStream } from 'node:fs';
 import { chmod, lstat, mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
 import { join, posix, resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { formatBytes } from '@berth/api';
+import { type BackupFile, type BackupFileList, formatBytes } from '@berth/api';
 import type { StoredBackup } from '@berth/api/backup';
-import type { BackupFile, BackupFileList } from '@berth/api/internal';
 import { objectName } from '@berth/compose';
 import { messageOf } from '@berth/world';
 import { type ApiClient, ApiFailure, type ApiRequest } from '../client/api-client.ts';
@@ -31,7 +30,10 @@ export type SavedPath = Readonly<Record<'name' | 'namespace' | 'path' | 'service
 async function backupName(client: ApiClient, namespace: string, name: string, { target }: FilesFlags): Promise<string> {
   if (name !== 'latest') return name;
   const { items } = await client.json<{ items: StoredBackup[] }>({ path: storedPath(namespace), query: { target } });
-  const newest = items.toSorted((a, b) => a.time.localeCompare(b.time)).at(-1);
+  const newest = items
+    .filter(({ isAbandoned }) => !isAbandoned)
+    .toSorted((a, b) => a.time.localeCompare(b.time))
+    .at(-1);
   return items.some((each) => each.name === name) ? name : (newest?.name ?? name);
 }
 
@@ -46,8 +48,6 @@ async function lookUp(
   terminal.status('opening the target');
   const list = await client.json<BackupFileList>(request('list'));
   terminal.status('');
-  if (!Array.isArray(list.mounts))
-    throw new Error('servers up to 0.4.0 cannot read the files of a backup: run "berth upgrade"');
   if (list.inconsistency !== undefined) terminal.error(`Warning: the copy is not consistent: ${list.inconsistency}`);
   return { list, download: request('download') };
 }

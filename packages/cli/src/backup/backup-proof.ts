@@ -3,7 +3,7 @@
 import type { BackupContents } from '@berth/api/backup';
 import { stackLabel } from '@berth/api/stack';
 import { podOf } from '@berth/client';
-import { hasNamespace } from '@berth/compose';
+import { hasNamespace } from '@berth/stack';
 import { followCopy, reportVerdict, suggestKeeping } from '../stack/copy-display.ts';
 import { exitCodes } from '../stack/rollout-report.ts';
 import type { StackContext } from '../stack/stack-context.ts';
@@ -33,7 +33,7 @@ export async function proveBackup(
     throw new Error(`the backup has no Compose stack in the namespace ${namespace}. Omit --start to compare its files`);
   if (!(await hasNamespace({ client, namespace })))
     throw new Error(
-      `--start needs the namespace ${namespace}, which no longer exists. Restore the backup with --into and --isolate instead`,
+      `--start needs the namespace ${namespace}, which no longer exists. Restore the backup with --into instead`,
     );
   const codes: number[] = [];
   for (const stack of stacks) {

@@ -1,17 +1,16 @@
 import { formatBytes, formatTime } from '@berth/api';
 import {
   type Backup,
-  type BackupSchedule,
   clusterBackupNamespace,
   inconsistencyOf,
   isBackupFinished,
+  isOnlyInconsistent,
   type StoredBackup,
-  serversLack,
   storedBackupNote,
+  storedBackupPhase,
   storedBackups,
   type VerificationEvent,
 } from '@berth/api/backup';
-import { isOnlyInconsistent, storedBackupPhase } from '@berth/api/internal';
 import { found } from '@berth/client';
 import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
@@ -52,7 +51,6 @@ export interface ScheduleFlags extends ContentFlags {
 }
 
 export const pollMs = 250;
-const oldServerAdvice = 'the servers are too old for --verify. Upgrade them, or run "berth backup verify"';
 
 function pathOf(plural: string, namespace: string | undefined, name?: string): string {
   const scope = namespace === undefined ? '' : `/namespaces/${encodeURIComponent(namespace)}`;
@@ -108,8 +106,10 @@ async function createBackup(
     throw new Error(`the backup ${name} already exists (${status?.phase ?? 'Waiting'}). Choose another name${remedy}`);
   });
   terminal.line(`backup ${name} started`);
-  for (const line of omissionLines(await omittedMounts(client, flags, terminal.error))) terminal.line(line);
-  if (!flags.wait) return 0;
+  if (!flags.wait) {
+    for (const line of omissionLines(await omittedMounts(client, flags, terminal.error))) terminal.line(line);
+    return 0;
+  }
   const progress = progressLines(terminal, world);
   while (!isBackupFinished(backup)) {
     const { attempts = 1, progress: text = 'waiting for other backups' } = backup.status ?? {};
@@ -118,12 +118,7 @@ async function createBackup(
     backup = await client.withRetries(world).json<Backup>({ path: pathOf('backups', namespace, name) });
   }
   const { message, phase, verifiedAt, warning } = backup.status ?? {};
-  // Servers of earlier releases call an inconsistent backup Completed.
-  const isInconsistent =
-    phase === 'Completed'
-      ? backup.status?.conditions?.some(({ status, type }) => type === 'Consistent' && status === 'False')
-      : isOnlyInconsistent(backup.status);
-  if (isInconsistent)
+  if (isOnlyInconsistent(backup.status))
     terminal.error(
       `backup ${name} is not consistent: ${message}. It can be restored, but a database may not start from it`,
     );
@@ -133,9 +128,7 @@ async function createBackup(
     if (text !== undefined) terminal.error(`Warning: ${text}`);
   const isUnverified = flags.verify === true && verifiedAt === undefined;
   if (verifiedAt !== undefined) terminal.line('everything that is stored was restored and matches what was backed up');
-  else if (isUnverified && phase !== 'Failed' && warning === undefined)
-    terminal.error(`backup ${name} was not verified: ${oldServerAdvice}`);
-  return phase === 'Completed' && !isInconsistent && !isUnverified ? 0 : 1;
+  return phase === 'Completed' && !isUnverified ? 0 : 1;
 }
 
 export async function schedule(
@@ -148,8 +141,6 @@ export async function schedule(
   const keep =
     (last ?? daily ?? weekly ?? monthly) === undefined ? { daily: 7, weekly: 4 } : { last, daily, weekly, monthly };
   if (flags.acceptLoss !== undefined && !flags.start) throw new Error('--accept-loss needs --start');
-  if (flags.start && (await serversLack(client, 'sealedNamespaces')))
-    throw new Error('--start needs release 0.6.0 on all servers: run "berth upgrade"');
   const start = flags.start ? { acceptedLosses: flags.acceptLoss } : undefined;
   const spec = { ...contentOf(flags), schedule: cron, timeZone, keep, start };
   const path = pathOf('backupschedules', flags.namespace ?? clusterBackupNamespace, name);
@@ -162,9 +153,7 @@ export async function schedule(
   if (flags.start) terminal.line('after each backup, every stack with data is started from it in a sealed copy');
   const obstacle = await knownTargetObstacle(client, flags.target, flags.namespace);
   if (obstacle !== undefined) terminal.error(`Warning: its backups will fail, because ${obstacle}`);
-  if (flags.verify !== true || (await client.json<BackupSchedule>({ path })).spec.verify === true) return 0;
-  terminal.error(`its backups will not be verified: ${oldServerAdvice}`);
-  return 1;
+  return 0;
 }
 
 export async function list(client: ApiClient, terminal: Terminal, flags: Selection & OutputFlags): Promise<number> {

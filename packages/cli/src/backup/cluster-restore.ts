@@ -13,22 +13,25 @@ import {
   releaseServerNames,
   restoredClusterChanges,
   restoreState,
+  revocations,
   storeFolder,
 } from '@berth/control-plane';
-import { assertStopped, verifySnapshot } from '@berth/store';
+import { assertStopped } from '@berth/store';
 import type { World } from '@berth/world';
-import type { OutputFlags } from '../terminal/list-output.ts';
+import { type AccountFlags, accountsInSnapshot, confirmAccounts } from '../restore/earlier-accounts.ts';
+import { type OutputFlags, printJson } from '../terminal/list-output.ts';
 import { terminalSteps } from '../terminal/steps.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { printBackups } from './backups.ts';
 import { type AccessFlags, accessFromFlags } from './targets.ts';
 
-export interface ClusterRestoreFlags extends AccessFlags {
+export interface ClusterRestoreFlags extends AccessFlags, AccountFlags {
   readonly from: string;
   readonly dataDir: string;
   readonly name?: string;
   readonly replace?: boolean;
   readonly keepNodes?: boolean;
+  readonly trial?: boolean;
   /** False for `berth server add`, which takes these steps itself. */
   readonly nextSteps?: boolean;
 }
@@ -64,6 +67,38 @@ export function listTarget(terminal: Terminal, world: World, flags: SourceFlags 
   return withTarget(world, flags, async (target) => printBackups(terminal, flags, await target.entries()));
 }
 
+/** `berth backup list --from URL --accounts-of NAME`, with which `berth server add` asks before it changes a machine. */
+export function listAccounts(terminal: Terminal, world: World, backup: string, flags: SourceFlags): Promise<void> {
+  return withTarget(world, flags, async (target, temporary) => {
+    const entry = chosenBackup((await target.entries()).filter(isOfCluster), backup, flags);
+    const { accounts } = await readState(target, entry, temporary, () => undefined);
+    printJson(terminal, { accounts });
+  });
+}
+
+type Entry = Awaited<ReturnType<OpenedTarget['entries']>>[number];
+
+function chosenBackup(entries: readonly Entry[], backup: string, { from }: SourceFlags): Entry {
+  // A replaced server may have run the same schedule.
+  const live = entries.filter(({ isAbandoned }) => isAbandoned !== true);
+  const named = ({ name }: Entry): boolean => name === backup;
+  const entry = backup === 'latest' ? live.at(-1) : (live.findLast(named) ?? entries.findLast(named));
+  if (entry !== undefined) return entry;
+  throw new Error(
+    `${from} has no ${backup === 'latest' ? 'backup of the cluster' : `backup of the cluster named ${backup}`}: "berth backup list --from" shows the backups`,
+  );
+}
+
+async function readState(target: OpenedTarget, entry: Entry, directory: string, progress: (bytes: number) => void) {
+  const snapshot = join(directory, contentDirectory, contentFiles.state);
+  await target.catalog.restore(entry.snapshot, directory, progress);
+  if (!existsSync(snapshot))
+    throw new Error(
+      'the cluster used etcd, so the backup has no state: restore etcd, and then each namespace with "berth backup restore -n"',
+    );
+  return { snapshot, accounts: await accountsInSnapshot(snapshot) };
+}
+
 /** What the backup lacks, and which backup lacks nothing. */
 function gapsOf(
   { failed, volumes }: Awaited<ReturnType<typeof readManifest>>,
@@ -96,6 +131,7 @@ export async function restoreCluster(
 ): Promise<void> {
   const dataDir = resolve(flags.dataDir);
   const keepsNodes = flags.keepNodes === true;
+  if (keepsNodes && flags.trial) throw new Error('--trial needs new nodes: omit --keep-nodes');
   const name = flags.name ?? (hostname().split('.')[0] ?? '').toLowerCase();
   const existing = (await readdir(dataDir).catch(() => [])).filter(
     (file) => !/^(?:lost\+found|replaced-.*)$/.test(file),
@@ -105,25 +141,14 @@ export async function restoreCluster(
   const steps = terminalSteps(terminal, world.clock);
   await withTarget(world, flags, async (target, temporary) => {
     const entries = (await target.entries()).filter(isOfCluster);
-    // Abandoned servers may have run the same schedule.
-    const entry = entries
-      .toSorted((a, b) => (a.epoch?.revision ?? 0) - (b.epoch?.revision ?? 0))
-      .findLast((each) => each.name === (backup === 'latest' ? entries.at(-1)?.name : backup));
-    if (entry === undefined)
-      throw new Error(
-        `${flags.from} has no ${backup === 'latest' ? 'backup of the cluster' : `backup of the cluster named ${backup}`}: "berth backup list --from" shows the backups`,
-      );
+    const entry = chosenBackup(entries, backup, flags);
     const manifest = await readManifest(target.catalog, entry);
     if (!keepsNodes) for (const text of gapsOf(manifest, entry, entries)) terminal.error(`Warning: ${text}`);
-    const snapshot = join(temporary, contentDirectory, contentFiles.state);
-    await steps.run(`read the state and the keys of ${entry.name} (${entry.time})`, async (progress) => {
-      await target.catalog.restore(entry.snapshot, temporary, (bytes) => progress(formatBytes(bytes)));
-      if (!existsSync(snapshot))
-        throw new Error(
-          'the cluster used etcd, so the backup has no state: restore etcd, and then each namespace with "berth backup restore -n"',
-        );
-      await verifySnapshot(snapshot);
-    });
+    const { accounts, snapshot } = await steps.run(
+      `read the state and the keys of ${entry.name} (${entry.time})`,
+      (progress) => readState(target, entry, temporary, (bytes) => progress(formatBytes(bytes))),
+    );
+    await confirmAccounts(terminal, accounts, flags);
     for (const [namespace, volumes] of Map.groupBy(keepsNodes ? [] : manifest.volumes, (volume) => volume.namespace))
       await steps.run(`check the volumes of namespace ${namespace}`, () => target.checkVolumes(namespace, volumes));
     await mkdir(dataDir, { recursive: true, mode: 0o700 });
@@ -143,13 +168,18 @@ export async function restoreCluster(
       member: { ...unknownAddresses, name },
       amend: (values) => [
         ...releaseServerNames(name, values),
-        ...restoredClusterChanges({ target, entry, manifest, keepsNodes, world, note }, values),
+        ...revocations(values, flags.revoke ?? [], world.clock.wallMs()),
+        ...restoredClusterChanges(
+          { target, entry, manifest, keepsNodes, isTrial: flags.trial === true, world, note },
+          values,
+        ),
       ],
     });
     if (flags.nextSteps === false) return;
     terminal.line(`The cluster is restored in ${dataDir}. Next:`);
     terminal.line(`  1. Start this server: berth server install --name ${name} --data-dir ${dataDir}`);
-    if (keepsNodes) return terminal.line('  2. Point the agents at it, and add the other servers.');
+    if (keepsNodes)
+      return terminal.line('  2. Point the agents at it, add the other servers, and run: berth backup target enable');
     terminal.line(`     To run pods on this machine too, add: --with-agent --zone ${name}`);
     terminal.line('  2. Join nodes and further servers. Each volume is restored before its pods start.');
     terminal.line('  3. Unless this is a rehearsal, allow backups again: berth backup target enable');

@@ -1,5 +1,6 @@
-import { forCreation, kindOf, type Restoration, type RestoreClient, writeRestoration } from '@berth/api/backup';
-import { type TargetRestoration, titleOf } from '@berth/compose/internal';
+import { forCreation, kindOf } from '@berth/api/backup';
+import { type Restoration, type RestoreClient, writeRestoration } from '@berth/client';
+import { type TargetRestoration, titleOf } from '@berth/stack';
 import { ApiFailure } from '../client/api-client.ts';
 
 /** The kinds with immutable fields whose deletion deletes no claim. */
@@ -32,7 +33,7 @@ export async function checkOverwrites(
     if (!refusal || (await refusalOf({ desired: forCreation(past), past, path, present: undefined }))) continue;
     const remedy = replaceableKinds.test(kindOf(past))
       ? `Run "berth delete ${titleOf(target)} -n ${target.namespace}", and then the restore again`
-      : 'Restore into another namespace with --into, or only the data with --claim';
+      : 'Restore into another namespace with --into and --no-isolate, or only the data with --claim';
     throw new Error(
       `nothing was changed, because ${titleOf(target)} cannot be overwritten: ${refusal.message}. ${remedy}`,
     );

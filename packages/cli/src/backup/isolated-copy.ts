@@ -1,37 +1,35 @@
 // A copy of a namespace has the keys of its source, so it could send mail or charge cards.
-import { agentLacks, type Namespace, type Node, noneIfForbidden } from '@berth/api';
-import {
-  type BackupContents,
-  type ComparedObject,
-  findObject,
-  hostDirectoriesOf,
-  jobResultOf,
-  kindOf,
-  serversLack,
-  specOf,
-} from '@berth/api/backup';
 import {
   isContainedKind,
   isolationPolicyName,
   isSealed,
   isWorkloadKind,
+  type Namespace,
   podTemplateIn,
   sealObstacle,
   sealPath,
-} from '@berth/api/internal';
+} from '@berth/api';
+import {
+  type BackupContents,
+  type ComparedObject,
+  hostDirectoriesOf,
+  jobResultOf,
+  kindOf,
+  specOf,
+} from '@berth/api/backup';
+import { noneIfForbidden } from '@berth/api/basics';
+import { findObject } from '@berth/client';
 import { messageOf } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
-import { policiesPath, policyObstacle, writeIsolationPolicy } from '../earlier-releases/isolation-policy.ts';
 import { itemsOf } from '../volume/volume-access.ts';
 
-/** `policy` is for a cluster that cannot seal a namespace. */
-export type Isolation = 'seal' | 'policy';
-
+const policiesPath = (namespace: string): string =>
+  `/apis/networking.k8s.io/v1/namespaces/${encodeURIComponent(namespace)}/networkpolicies`;
 const namespacePath = (name: string): string => `/api/v1/namespaces/${encodeURIComponent(name)}`;
 const isIsolationPolicy = ({ metadata }: ComparedObject): boolean => metadata.name === isolationPolicyName;
 const hasSeal = (namespace: ComparedObject | undefined): boolean => isSealed(namespace as Namespace | undefined);
 
-/** A repeated restore must not undo the isolation, whether or not it has the flag. */
+/** A repeated restore must not undo the isolation, even with `--no-isolate`. */
 export async function isIsolatedCopy(client: ApiClient, namespace: string): Promise<boolean> {
   const found = await findObject(client, namespacePath(namespace)).catch(noneIfForbidden);
   if ([found].flat().some(hasSeal)) return true;
@@ -41,32 +39,29 @@ export async function isIsolatedCopy(client: ApiClient, namespace: string): Prom
 }
 
 /** Throws unless every pod of the namespace would be confined. `existing` is undefined for a new namespace. */
-export async function chooseIsolation(
+export async function checkIsolation(
   client: ApiClient,
   into: string,
   existing: ComparedObject | undefined,
-): Promise<Isolation> {
-  if (hasSeal(existing)) return 'seal';
-  const nodes = await itemsOf<Node>(client, '/api/v1/nodes').catch(noneIfForbidden);
-  const lacksSeals =
-    nodes.some((node) => agentLacks(node, 'sealedNamespaces')) || (await serversLack(client, 'sealedNamespaces'));
-  const policies = existing === undefined ? [] : await itemsOf<ComparedObject>(client, policiesPath(into));
-  const refusal = (reason: string) => new Error(`nothing was changed, because ${into} cannot be isolated: ${reason}`);
-  const obstacle = lacksSeals ? await policyObstacle(client, nodes, policies) : undefined;
-  if (obstacle !== undefined) throw refusal(obstacle);
-  const pods = existing === undefined ? [] : await itemsOf(client, `${namespacePath(into)}/pods`);
+): Promise<void> {
+  if (existing === undefined || hasSeal(existing)) return;
+  const policies = await itemsOf<ComparedObject>(client, policiesPath(into));
+  const pods = await itemsOf(client, `${namespacePath(into)}/pods`);
   if (pods.length > 0 && !policies.some(isIsolationPolicy))
-    throw refusal('it has pods, which would lose their network. Choose a new namespace with --into');
-  return lacksSeals ? 'policy' : 'seal';
+    throw new Error(
+      `nothing was changed, because ${into} cannot be isolated: it has pods, which would lose their network. Choose a new namespace with --into, or pass --no-isolate to let its pods use the restored data and keys`,
+    );
 }
 
 /** This must succeed before the first workload is written. */
-export async function isolate(client: ApiClient, namespace: string, isolation: Isolation): Promise<void> {
+export async function isolate(client: ApiClient, namespace: string): Promise<void> {
   try {
-    if (isolation === 'policy') await writeIsolationPolicy(client, namespace);
-    else await client.text({ method: 'POST', path: `${sealPath}/${encodeURIComponent(namespace)}` });
+    await client.text({ method: 'POST', path: `${sealPath}/${encodeURIComponent(namespace)}` });
   } catch (cause) {
-    throw new Error(`nothing was restored, because ${namespace} cannot be isolated: ${messageOf(cause)}`, { cause });
+    throw new Error(
+      `nothing was restored, because ${namespace} cannot be isolated: ${messageOf(cause)}. For a copy without a seal, pass --no-isolate`,
+      { cause },
+    );
   }
 }
 
@@ -86,21 +81,19 @@ export function isolationObstacle(
 interface Copy {
   readonly source: string;
   readonly into: string;
-  readonly isolation: Isolation | undefined;
+  readonly isIsolated: boolean;
 }
 
 /** What the user confirms for a copy: which of the written objects run, and what they can reach. */
-export function copyLines(written: readonly ComparedObject[], { into, isolation, source }: Copy): readonly string[] {
+export function copyLines(written: readonly ComparedObject[], { into, isIsolated, source }: Copy): readonly string[] {
   const workloads = written.flatMap((object) => {
     const activity = activityOf(object);
     return activity === undefined ? [] : `  ${kindOf(object).toLowerCase()}/${object.metadata.name} ${activity}`;
   });
   const list = workloads.length === 0 ? [] : [`Workloads of the copy ${into}:`, ...workloads];
-  if (isolation === 'seal')
+  if (isIsolated)
     return [...list, `The namespace ${into} is sealed until it is deleted: no connection and no DNS query leaves it.`];
-  if (isolation === 'policy')
-    return [...list, `The pods of ${into} can connect only to each other. They can still look up DNS names.`];
-  const warning = `Warning: these workloads have the settings and keys of ${source}, and can reach what it reaches, so they could send mail or charge cards. --isolate suspends their schedules and lets no connection leave the copy`;
+  const warning = `Warning: these workloads have the settings and keys of ${source}, and can reach what it reaches, so they could send mail or charge cards. Without --no-isolate, their schedules are suspended, and no connection leaves the copy`;
   return workloads.length === 0 ? [] : [...list, warning];
 }
 

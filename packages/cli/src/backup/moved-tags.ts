@@ -1,4 +1,13 @@
-import { type CronJob, type Pod, type PodTemplateSpec, runningDigests, withPinnedImages } from '@berth/api';
+import {
+  type CronJob,
+  hasDigest,
+  type Pod,
+  type PodTemplateSpec,
+  parseImage,
+  runningDigests,
+  withDigest,
+  withPinnedImages,
+} from '@berth/api';
 import {
   type BackupContents,
   type ComparedObject,
@@ -6,14 +15,12 @@ import {
   kindOf,
   managingOwner,
   type Restore,
-  restoresPath,
   specOf,
-  stableRevisionIn,
   withSpec,
 } from '@berth/api/backup';
-import { hasDigest, parseImage, withDigest } from '@berth/api/internal';
 import { revisionTemplate, type WorkloadRevision } from '@berth/api/rollout';
-import { listKind } from '@berth/compose/internal';
+import { restoresPath, stableRevisionIn } from '@berth/client';
+import { listKind } from '@berth/stack';
 import type { ApiClient } from '../client/api-client.ts';
 import { ifStatus, itemsOf } from '../volume/volume-access.ts';
 

@@ -1,6 +1,8 @@
 // What belongs to the administrator or to another team in the namespace that a backup is restored into.
-import { noneIfForbidden, type RoleBinding } from '@berth/api';
+
+import type { RoleBinding } from '@berth/api';
 import type { BackupContents, ComparedObject } from '@berth/api/backup';
+import { noneIfForbidden } from '@berth/api/basics';
 import type { ApiClient } from '../client/api-client.ts';
 
 /** Rejects if the saved namespace was deleted, and its successor has other users. Each team would get the other's data. */
@@ -18,7 +20,7 @@ export async function checkSameTeam(
   const [added] = subjectsOf(present).difference(subjectsOf(saved));
   if (added !== undefined)
     throw new Error(
-      `nothing was changed, because the backup is of an earlier namespace named ${name}, and ${added} has a role only in the present one. Pass --into with a new name, or --into ${name} if both belong to one team`,
+      `nothing was changed, because the backup is of an earlier namespace named ${name}, and ${added} has a role only in the present one. Pass --into with a new name and --no-isolate, or --into ${name} if both belong to one team`,
     );
 }
 

@@ -1,22 +1,17 @@
-import { given, noneIfForbidden } from '@berth/api';
+import { copyOfAnnotation, given, isSealed, sealAnnotation } from '@berth/api';
 import {
   annotationsOf,
   type BackupContents,
   type ComparedObject,
-  canHoldVolumes,
   copiedObject,
-  earlierRestoreWarning,
-  findObject,
-  lacksObjectRestores,
-  type ObjectSource,
   type RestoreObjects,
   replicaWarnings,
   restoreWarnings,
   withMetadata,
-  writeRestoration,
 } from '@berth/api/backup';
-import { copyOfAnnotation, isSealed, sealAnnotation } from '@berth/api/internal';
-import { discover } from '@berth/client';
+import { noneIfForbidden } from '@berth/api/basics';
+import { canHoldVolumes, findObject, type ObjectSource, refuseOldServers, writeRestoration } from '@berth/client';
+import { discover } from '@berth/client/basics';
 import {
   filledClaims,
   laterWorkloadLine,
@@ -24,14 +19,14 @@ import {
   orderedData,
   planRestore,
   type RestorePlan,
-} from '@berth/compose/internal';
+} from '@berth/stack';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { listClaims, showingVolumes } from '../volume/volume-names.ts';
 import { storedPath } from './backups.ts';
 import { checkOverwrites } from './immutable-objects.ts';
-import { chooseIsolation, copyLines, isIsolatedCopy, isolate } from './isolated-copy.ts';
+import { checkIsolation, copyLines, isIsolatedCopy, isolate } from './isolated-copy.ts';
 import { movedTags, withImages } from './moved-tags.ts';
 import { checkSameTeam } from './namespace-owner.ts';
 import { newerCopies } from './newer-copies.ts';
@@ -111,7 +106,7 @@ async function restoreContents(
   const existing = await findObject(client, `/api/v1/namespaces/${encodeURIComponent(into)}`);
   const isNew = existing === undefined;
   if (!isNew && flags.into === undefined) await checkSameTeam(client, contents, existing);
-  const isolation = flags.isolate ? await chooseIsolation(client, into, existing) : undefined;
+  if (flags.isolate) await checkIsolation(client, into, existing);
   const pinned = isNew ? [] : await movedTags(client, into, contents);
   contents = withImages(contents, pinned);
   const contentOf = (own: BackupContents) => ({
@@ -137,7 +132,7 @@ async function restoreContents(
   }
   for (const warning of dataWarnings(contents, planned, into, flags)) terminal.line(`Warning: ${warning}`);
   const written = planned.restorations.map(({ past }) => past);
-  const copy = { source: namespace, into, isolation };
+  const copy = { source: namespace, into, isIsolated: flags.isolate === true };
   for (const line of into === namespace ? [] : copyLines(written, copy)) terminal.line(line);
   const objects = isNew
     ? undefined
@@ -147,8 +142,7 @@ async function restoreContents(
   const directories = directoriesOf(contents, replaced);
   const copies = { directories, target, namespace, into, snapshot, time, replaced, claims: filledClaims(planned) };
   for (const line of await newerCopies(client, copies, 'before')) terminal.line(line);
-  const isEarlier = await lacksObjectRestores(client);
-  if (isEarlier) terminal.line(`Warning: ${earlierRestoreWarning}`);
+  await refuseOldServers(client);
   const source = () => ({
     restoreTarget: target,
     restoreBackup: backup,
@@ -158,14 +152,14 @@ async function restoreContents(
   const summary = `This restores the state of ${contents.time} in the namespace ${into}.`;
   if (!(await start.confirm(backup, summary, planned, flags))) return 1;
   if (isNew) {
-    await createNamespace(client, contents, into, isEarlier ? undefined : source());
+    await createNamespace(client, contents, into, source());
     terminal.line(`namespace/${into} created`);
     // The sources are signed for the UID that the namespace has now.
     contents = await readContents(client, backup, flags);
     content = contentOf(contents);
     planned = await planRestore(client, { ...content, isNew });
   }
-  if (isolation !== undefined) await isolate(client, into, isolation);
+  if (flags.isolate) await isolate(client, into);
   if (images.length > 0) await client.json({ method: 'POST', path, query: { target, into, replace, images: true } });
   const order = { ...orderedData(planned), content, as, source: source(), objects, directories, wait, podWaitMs };
   const result = await start.run(backup, order, planned);
@@ -181,9 +175,10 @@ async function restoreContents(
   return 0;
 }
 
+/** A copy is sealed unless the user says otherwise. */
 async function withIsolation(client: ApiClient, flags: NamespaceRestoreFlags): Promise<NamespaceRestoreFlags> {
   const { namespace = client.namespace, into = namespace } = flags;
-  if (into !== namespace) return { ...flags, isolate: flags.isolate || (await isIsolatedCopy(client, into)) };
+  if (into !== namespace) return { ...flags, isolate: flags.isolate !== false || (await isIsolatedCopy(client, into)) };
   if (flags.isolate) throw new Error(`--isolate is for a copy: name another namespace than ${namespace} with --into`);
   return flags;
 }
@@ -228,7 +223,7 @@ async function planWorkloads(
   }
   if (!(await canHoldVolumes(client, into))) {
     terminal.line(
-      'Warning: a later revision can run on the restored data, because a server is older than 0.4.0 or you may not create, list and patch restores.berth.dev. First stop the workloads that have changed since the backup',
+      'Warning: a later revision can run on the restored data, because you may not create, list and patch restores.berth.dev. First stop the workloads that have changed since the backup',
     );
     return undefined;
   }

@@ -2,18 +2,16 @@ import {
   formatTime,
   isStandbyOlderThanRestore,
   localVolumeLocation,
-  noneIfForbidden,
   type PersistentVolume,
   type PersistentVolumeClaim,
-  parseTime,
   standbyTimeMs,
   volumeHistoryOf,
 } from '@berth/api';
-import { type Backup, findObject, isPinClaim, type Restore, restoresPath, type StoredBackup } from '@berth/api/backup';
-import { isOnlyInconsistent } from '@berth/api/internal';
+import { type Backup, isOnlyInconsistent, isPinClaim, type Restore, type StoredBackup } from '@berth/api/backup';
+import { noneIfForbidden, parseTime } from '@berth/api/basics';
 import { copyStateOf, type VolumeSnapshot } from '@berth/api/volume-copy';
+import { findObject, keptDeletion, restoresPath } from '@berth/client';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
-import { keptDeletion } from '../restore/claim-deletions.ts';
 import { claimPath, ifStatus, itemsOf } from '../volume/volume-access.ts';
 import { storedPath } from './backups.ts';
 

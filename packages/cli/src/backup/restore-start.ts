@@ -1,21 +1,24 @@
 // Confirms a restore and starts it. If it replaces the data of a stack, it is a release that the cluster carries out.
 import { hash } from 'node:crypto';
 import type { ApiObject } from '@berth/api';
-import { serversLack } from '@berth/api/backup';
+import { checkRestoreRole } from '@berth/client';
 import {
   awaitTurn,
   executeRestore,
-  finding,
+  findingText,
+  PlanTooLarge,
   type RestoreContent,
   type RestoreOrder,
   type RestorePlan,
+  restoredData,
   reviewRestore,
   stackNameOf,
   submitRelease,
   type Turn,
-} from '@berth/compose/internal';
+} from '@berth/stack';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
+import { returningAccess } from '../restore/returning-access.ts';
 import { watchRelease } from '../stack/release-watch.ts';
 import { ReviewDialogue, type ReviewFlags } from '../stack/review-dialogue.ts';
 import { type StackContext, stackCommandLine } from '../stack/stack-context.ts';
@@ -37,10 +40,12 @@ export class RestoreStart {
   /** Those whose data is replaced. The release belongs to the first. */
   readonly #stacks: readonly StackContext[];
   readonly #turn: Turn | undefined;
+  readonly #namespace: string;
   #accepted: readonly string[] | undefined;
 
-  private constructor(context: RestoreContext, stacks: readonly StackContext[], turn: Turn | undefined) {
+  private constructor(context: RestoreContext, namespace: string, stacks: readonly StackContext[], turn?: Turn) {
     this.#context = context;
+    this.#namespace = namespace;
     this.#stacks = stacks;
     this.#turn = turn;
   }
@@ -56,30 +61,35 @@ export class RestoreStart {
     );
     const names = replace && !isCopy ? new Set(claims.flatMap(({ past }) => stackNameOf(past) ?? [])) : [];
     const stacks = [...names].sort().map((stack) => ({ ...context, stack, namespace: into }));
-    const turns: (Turn | undefined)[] = [];
+    const turns: Turn[] = [];
     for (const each of stacks)
       turns.push(await awaitTurn({ ...each, client: each.client.withRetries(each.world) }, timeoutSeconds));
-    const isManaged = turns[0] !== undefined && !(await serversLack(context.client, 'restoreReleases'));
-    return new RestoreStart(context, stacks, isManaged ? turns[0] : undefined);
+    return new RestoreStart(context, into, stacks, turns[0]);
   }
 
   /** A stack gets the review of a deploy. Returns whether the restore may begin. */
   async confirm(
     backup: string,
     summary: string,
-    { restorations }: RestorePlan,
+    { replaced, restorations }: RestorePlan,
     flags: ReviewFlags & { readonly claim?: string | undefined },
   ): Promise<boolean> {
     const [first] = this.#stacks;
-    if (first === undefined) return await confirmed(this.#context.terminal, summary, flags.yes === true);
+    if (replaced.size > 0) await checkRestoreRole(this.#context.client, this.#namespace);
+    const access = returningAccess(restorations);
+    if (first === undefined)
+      return await confirmed(
+        this.#context.terminal,
+        [...access.map(findingText), summary].join('\n'),
+        flags.yes === true,
+      );
     const restored = restorations.map(({ past }) => past as unknown as ApiObject);
     const reviews = await Promise.all(this.#stacks.map((each) => reviewRestore(each, restored)));
     const stack = this.#stacks.map((each) => each.stack).join(', ');
     const subject = flags.claim === undefined ? stack : `claim ${flags.claim} in ${stack}`;
-    const effect = `The data of ${subject} returns to the backup ${backup}, and the services that mount it restart. All later writes to it are set aside`;
     const dialogue = new ReviewDialogue({ ...first, stack }, flags);
     const changes = reviews.flatMap((each) => each.changes);
-    const findings = [...reviews.flatMap((each) => each.findings), finding('earlier-data', backup, effect)];
+    const findings = [...reviews.flatMap((each) => each.findings), ...access, restoredData(backup, subject)];
     const isConfirmed = await dialogue.confirm({ changes, findings }, summary);
     this.#accepted = dialogue.details.accepted;
     return isConfirmed;
@@ -94,9 +104,15 @@ export class RestoreStart {
     const started =
       stack &&
       this.#turn &&
-      (await submitRelease({ ...stack, client: reader }, request, { ...this.#turn, timeoutSeconds }));
+      (await submitRelease({ ...stack, client: reader }, request, { ...this.#turn, timeoutSeconds }).catch((error) => {
+        // A refusal would leave no way to this backup, so it is restored like a namespace without a stack.
+        if (!(error instanceof PlanTooLarge)) throw error;
+        terminal.error(
+          'Warning: the objects are too large for a release, so do not interrupt this command or deploy meanwhile',
+        );
+      }));
     if (started === 'outdated') return started;
-    if (stack !== undefined && started !== undefined && started !== 'refused') {
+    if (stack && started) {
       const { end, status } = await watchRelease(stack, started, { wait: true, timeoutSeconds });
       if (end !== 'finished')
         throw new Error(

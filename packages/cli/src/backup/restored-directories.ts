@@ -9,15 +9,18 @@ export function directoriesOf({ hostPaths = {} }: BackupContents, claims: readon
 export function plannedDirectories(contents: BackupContents, claims: readonly string[]): readonly string[] {
   return directoriesOf(contents, claims).map(
     (path) =>
-      `the directory ${path} will be restored: files that it has now move to ${path}.before-restore-ID. Add "**/*.before-restore-*" to .dockerignore and .gitignore`,
+      `${path} will be restored: all that it contains now moves to ${path}.before-restore-ID. Add "**/*.before-restore-*" to .dockerignore and .gitignore`,
   );
 }
 
-/** Names each host path that the saved workloads write to, and that a restore in the namespace `into` leaves as it is. */
-export function omittedPathWarnings({ namespace, objects }: BackupContents, into: string): readonly string[] {
-  const effect =
-    into === namespace.metadata.name
-      ? 'its data will not be restored'
-      : 'pods of the copy can write to the files of the source';
-  return omittedHostPaths(objects).map((path) => `the host path ${path} is not in the backup, so ${effect}`);
+/** Names each mount that the saved workloads write to, and that a restore in the namespace `into` leaves as it is. */
+export function omittedPathWarnings(
+  { namespace, objects, omissions = [] }: BackupContents,
+  into: string,
+): readonly string[] {
+  return [...new Set([...omittedHostPaths(objects), ...omissions.map(({ source }) => source)])].map((source) => {
+    if (!source.startsWith('/')) return `${source} is not in the backup, so its data will not be restored`;
+    const effect = into === namespace.metadata.name ? 'its data will not be restored' : 'the copy cannot write to it';
+    return `the host path ${source} is not in the backup, so ${effect}`;
+  });
 }

@@ -10,7 +10,7 @@ import {
   servingRevisions,
   type WorkloadRevision,
 } from '@berth/api/rollout';
-import { listKind } from '@berth/compose/internal';
+import { listKind } from '@berth/stack';
 import type { ApiClient } from '../client/api-client.ts';
 
 const workloadKinds = ['Deployment', 'StatefulSet', 'DaemonSet'] as const;

@@ -1,3 +1,4 @@
+import { withinSeal } from '@berth/api';
 import {
   type BackupContents,
   type ComparedObject,
@@ -6,12 +7,10 @@ import {
   kindOf,
   ownersOf,
   sourceReference,
-  stableRevisionIn,
   withMetadata,
 } from '@berth/api/backup';
-import { withinSeal } from '@berth/api/internal';
-import { type ResourceInfo, targetOf } from '@berth/client';
-import { type PastObject, titleOf } from '@berth/compose/internal';
+import { type ResourceInfo, stableRevisionIn, targetOf } from '@berth/client';
+import { type PastObject, titleOf } from '@berth/stack';
 import { contentOf } from '../restore/namespace-content.ts';
 import { isolationObstacle } from './isolated-copy.ts';
 

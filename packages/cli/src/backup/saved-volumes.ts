@@ -1,7 +1,13 @@
 // A backup has the claims of its namespace, and so the names that their Compose file gave them.
-import type { PersistentVolumeClaim } from '@berth/api';
+import {
+  holdsData,
+  namedVolumes,
+  type PersistentVolumeClaim,
+  resolveVolume,
+  savedClaims,
+  volumeLabelOf,
+} from '@berth/api';
 import { type BackupContents, hostDirectoriesOf } from '@berth/api/backup';
-import { holdsData, namedVolumes, resolveVolume, savedClaims, volumeLabelOf } from '@berth/api/internal';
 
 /** The claims that a namespace has after the restore. */
 export function restoredClaims(

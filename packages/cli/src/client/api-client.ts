@@ -3,10 +3,15 @@ import type { IncomingMessage } from 'node:http';
 import { type RequestOptions, request } from 'node:https';
 import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import type { ServerEntry, StatusReasonInfo } from '@berth/api';
-import { parseExactJson, statusReasons } from '@berth/api/basics';
-import type { FailureCause, JsonRequest } from '@berth/client';
-import { ApiFailure } from '@berth/client/basics';
+import type { FailureCause, JsonRequest, ServerEntry, StatusReasonInfo } from '@berth/api';
+import {
+  ApiFailure,
+  parseExactJson,
+  releaseVersion,
+  statusReasons,
+  versionHeader,
+  versionRefusal,
+} from '@berth/api/basics';
 import type { World } from '@berth/world';
 import type { WebSocket } from 'ws';
 import { ClusterAgent } from './cluster-agent.ts';
@@ -203,6 +208,9 @@ export class ApiClient implements Disposable {
     response: Pick<IncomingMessage, 'headers' | 'statusCode'>,
     readBody: () => Promise<string>,
   ): Promise<void> {
+    const version = response.headers[versionHeader]?.toString();
+    const refusal = version && versionRefusal(`the server ${this.server}`, version);
+    if (refusal) throw new Error(refusal);
     for (const message of apiRequest.ignoresWarnings ? [] : warningsIn(response.headers['warning'])) {
       if (!this.#warned.has(message)) this.#warn(message);
       this.#warned.add(message);
@@ -222,7 +230,7 @@ export class ApiClient implements Disposable {
     for (const [name, value] of Object.entries(query))
       for (const each of [value].flat()) if (each !== undefined) url.searchParams.append(name, String(each));
     const socket = new (await import('ws')).WebSocket(url, {
-      headers: bearerHeader(this.#access),
+      headers: { [versionHeader]: releaseVersion, ...bearerHeader(this.#access) },
       // Kubernetes subprotocol names can contain a slash, which `ws` rejects, so hide the header from it.
       finishRequest(request) {
         request.setHeader('sec-websocket-protocol', protocol);
@@ -263,6 +271,7 @@ export class ApiClient implements Disposable {
       method: apiRequest.method ?? 'GET',
       headers: {
         accept: apiRequest.accept ?? 'application/json',
+        [versionHeader]: releaseVersion,
         ...bearerHeader(this.#access),
         ...(apiRequest.stream === undefined
           ? {}
@@ -363,6 +372,6 @@ function failure(code: number, body: string): ApiFailure {
   } catch {
     // The body is not a Status, so show it as it is.
   }
-  // A load balancer responds like this, and so does a server of 0.2.0 that is shutting down.
+  // A load balancer responds like this.
   return new ApiFailure(code, code === 503 ? 'ServiceUnavailable' : 'Unknown', `HTTP ${code}: ${body.slice(0, 500)}`);
 }

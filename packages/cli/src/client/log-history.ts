@@ -1,5 +1,6 @@
 import { defaultContainerName, type EndedRun, type EndedRunList, type Job, type Pod } from '@berth/api';
-import { discover, pathOf, resolveResource, unlessGone } from '@berth/client';
+import { resolveResource, unlessGone } from '@berth/client';
+import { discover, pathOf } from '@berth/client/basics';
 import type { Terminal } from '../terminal/terminal.ts';
 import { type ApiClient, ApiFailure } from './api-client.ts';
 import type { LogChoice, LogSource } from './log-sources.ts';
@@ -17,6 +18,7 @@ interface RunFilter {
   readonly owner?: string;
   readonly labelSelector?: string | undefined;
   readonly sinceSeconds?: number | undefined;
+  readonly sinceTime?: string | undefined;
 }
 
 /** The ended runs whose logs the nodes have, oldest first. Prints a warning for whatever is missing. */
@@ -33,8 +35,7 @@ export async function endedRuns(
     return items;
   } catch (error) {
     if (!(error instanceof ApiFailure) || error.code === 400) throw error;
-    const isUnknown = error.code === 403 || (error.code === 404 && error.resource !== 'namespaces');
-    const reason = isUnknown ? 'they need servers of 0.3.0 and the permission to get pods/log' : error.message;
+    const reason = error.code === 403 ? 'they need the permission to get pods/log' : error.message;
     terminal.error(`Warning: the logs of deleted pods are not shown: ${reason}`);
     return [];
   }

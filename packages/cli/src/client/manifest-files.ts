@@ -1,7 +1,8 @@
 import { existsSync, globSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { decodeYamlText, YamlError } from '@berth/api';
+import { YamlError } from '@berth/api';
+import { decodeYamlText } from '@berth/api/basics';
 import { type Manifest, parseManifests, placeText } from '@berth/client';
 import { messageOf, ProcessError, runProcess } from '@berth/world';
 

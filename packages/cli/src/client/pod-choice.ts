@@ -1,5 +1,6 @@
 import { defaultContainerName, type LabelSelector, type Pod } from '@berth/api';
-import { discover, pathOf, resolveResource } from '@berth/client';
+import { resolveResource } from '@berth/client';
+import { discover, pathOf } from '@berth/client/basics';
 import type { Terminal } from '../terminal/terminal.ts';
 import type { ApiClient } from './api-client.ts';
 

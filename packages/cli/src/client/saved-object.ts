@@ -1,4 +1,4 @@
-import { findObject } from '@berth/api/backup';
+import { findObject } from '@berth/client';
 import type { ApiClient } from './api-client.ts';
 
 /** Creates the object at `path`, or replaces everything but its metadata. */

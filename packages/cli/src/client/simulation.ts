@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import type { SimulationStatus } from '@berth/rehearsal';
+import type { SimulationStatus } from '@berth/fork';
 import { ApiClient, ApiFailure, ServerUnreachable } from './api-client.ts';
 import { loadKubeconfig } from './kubeconfig.ts';
 

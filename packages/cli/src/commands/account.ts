@@ -1,3 +1,4 @@
+import { ApiFailure } from '@berth/api/basics';
 import type { Credentials, StackAccessFlags } from '../access/stack-access.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { closedPortNotes } from '../remote/cluster-ports.ts';
@@ -83,20 +84,26 @@ async function issueCertificate(
   const { createCertificateRequest, generateKeyPair } = await import('@berth/control-plane');
   const keys = await generateKeyPair();
   const certificateRequest = await createCertificateRequest(keys, name);
-  const made = await client.json<{
-    readonly certificate: string;
-    readonly caCertificate: string;
-    readonly expiresAt: string;
-  }>({
-    method: 'POST',
-    path: `/berth/v1/${accountType}s`,
-    body: {
-      name,
-      certificateRequest,
-      ...(groups === undefined ? {} : { groups }),
-      ...(ttlSeconds === undefined ? {} : { ttlSeconds }),
-    },
-  });
+  const made = await client
+    .json<{
+      readonly certificate: string;
+      readonly caCertificate: string;
+      readonly expiresAt: string;
+    }>({
+      method: 'POST',
+      path: `/berth/v1/${accountType}s`,
+      body: {
+        name,
+        certificateRequest,
+        ...(groups === undefined ? {} : { groups }),
+        ...(ttlSeconds === undefined ? {} : { ttlSeconds }),
+      },
+    })
+    .catch((cause: unknown) => {
+      if (!(cause instanceof ApiFailure && cause.code === 404)) throw cause;
+      const remedy = 'to add users, start a real one with "berth dev up"';
+      throw new Error(`this cluster is simulated, and has only its administrator: ${remedy}`, { cause });
+    });
   const { caCertificate, certificate: clientCertificate, expiresAt } = made;
   return { caCertificate, clientCertificate, clientKey: keys.privateKey, expiresAt };
 }

@@ -60,12 +60,17 @@ export function backupCommand(backup: Command, commands: ObjectCommands): void {
     );
   accessOptions(withListFlags(selecting('list', 'list the backups in a target, and those that run or have failed')))
     .option('--from <url>', 'read this target directly, without a cluster')
-    .action(async (flags: Selection & OutputFlags & Partial<ClusterRestoreFlags>) => {
-      const { from } = flags;
-      if (from === undefined)
-        return await withClient(async (client) => (await backups()).list(client, terminal, flags));
-      await (await import('../backup/cluster-restore.ts')).listTarget(terminal, world, { ...flags, from });
-    });
+    .addOption(new Option('--accounts-of <name>').hideHelp())
+    .action(
+      async (flags: Selection & OutputFlags & Partial<ClusterRestoreFlags> & { readonly accountsOf?: string }) => {
+        const { accountsOf, from } = flags;
+        if (from === undefined)
+          return await withClient(async (client) => (await backups()).list(client, terminal, flags));
+        const { listAccounts, listTarget } = await import('../backup/cluster-restore.ts');
+        const source = { ...flags, from };
+        await (accountsOf ? listAccounts(terminal, world, accountsOf, source) : listTarget(terminal, world, source));
+      },
+    );
   selecting('verify <name>', 'restore a backup into temporary directories and compare every file')
     .option('--start', 'start the stack of -n from it in a sealed copy instead; exit code 6 if that cannot be tried')
     .option(...acceptLossFlag)
@@ -143,8 +148,12 @@ function restoreCommand(restore: Command, { terminal, withClient, world }: Objec
       single('omit --claim to restore the whole namespace'),
     )
     .option('--as <name>', 'with --claim: restore it under another name')
-    .option('--into <namespace>', 'restore into another namespace')
-    .option('--isolate', 'with --into: suspend the schedules of the copy, and let no connection leave or enter it')
+    .option('--into <namespace>', 'restore into another namespace, as a sealed copy')
+    .option(
+      '--isolate',
+      'the default with --into: suspend the schedules, and let no connection leave or enter the copy',
+    )
+    .option('--no-isolate', 'with --into: let the copy run with the keys of its source, and reach what that reaches')
     .option(
       '--include-source-references',
       'with --into: also restore the objects that could act on the source namespace',
@@ -166,9 +175,12 @@ function restoreCommand(restore: Command, { terminal, withClient, world }: Objec
     .option('--data-dir <dir>', "with --from: the server's data directory", '/var/lib/berth/server')
     .option('--name <name>', "with --from: the server's name; default: the name of this machine")
     .option('--keep-nodes', 'with --from: the nodes and their volumes still exist, so restore only the servers')
+    .option('--revoke <account>', 'with --from: keep this admin/NAME or user/NAME out; may be repeated', collected)
+    .option('--trial', 'with --from: start no services, schedules or notifications before "berth backup target enable"')
     .addOption(new Option('--no-next-steps').hideHelp());
   accessOptions(restore).action(async (name: string, flags: NamespaceRestoreFlags & Partial<ClusterRestoreFlags>) => {
     const { dataDir = '', from } = flags;
+    if (from === undefined && (flags.trial || flags.revoke)) throw new Error('--trial and --revoke need --from');
     if (from === undefined)
       return await withClient(async (client) =>
         (await import('../backup/namespace-restore.ts')).restoreNamespace(client, terminal, world, name, flags),
@@ -188,6 +200,8 @@ function restoreCommand(restore: Command, { terminal, withClient, world }: Objec
 function targetCommand(target: Command, { terminal, withClient }: ObjectCommands): void {
   accessOptions(target.command('set <url>'))
     .description('test and save a target: /DIRECTORY, sftp:USER@HOST:/DIRECTORY or s3:https://HOST/BUCKET')
+    .option('--s3-node-key-id <id>', 'S3: access key ID for the nodes, which must be unable to delete backups')
+    .option('--s3-node-secret-file <file>', 'S3: file with the secret access key for the nodes')
     .option('--name <name>', 'name of the target', 'default')
     .option('--namespaces <names>', 'namespaces that may use it besides kube-system, separated by commas; default: all')
     .option('--read-only', 'only restore from it, for example because it belongs to another cluster')
@@ -196,10 +210,18 @@ function targetCommand(target: Command, { terminal, withClient }: ObjectCommands
     );
   target
     .command('enable')
-    .description('allow backups to a read-only target, as after the restore of a cluster')
+    .description('make this cluster the only one that writes to a target, as after a restore')
     .option('--name <name>', 'name of the target', 'default')
     .action(({ name }: TargetFlags) =>
       withClient(async (client) => (await targets()).enableTarget(client, terminal, name)),
+    );
+  target
+    .command('limit')
+    .description('set how many backups of its own each namespace may have in a target')
+    .argument('<count>', 'number of backups', wholeNumber)
+    .option('--name <name>', 'name of the target', 'default')
+    .action((count: number, { name }: TargetFlags) =>
+      withClient(async (client) => (await targets()).limitTarget(client, terminal, name, count)),
     );
 }
 

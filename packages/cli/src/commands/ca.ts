@@ -13,8 +13,7 @@ interface CaStatus {
   readonly dependents: {
     readonly nodes: readonly string[];
     readonly administrators: readonly string[];
-    /** Older servers omit this field. */
-    readonly users?: readonly string[];
+    readonly users: readonly string[];
   };
 }
 
@@ -31,7 +30,7 @@ export async function printCaStatus(client: ApiClient, terminal: Terminal): Prom
   terminal.line(phaseDescriptions[phase]);
   if (next !== undefined) terminal.line(`new CA: ${next}`);
   if (waitingFor.length > 0) terminal.line(`waiting for servers: ${waitingFor.join(', ')}`);
-  const { administrators, nodes, users = [] } = dependents;
+  const { administrators, nodes, users } = dependents;
   if (nodes.length > 0) terminal.line(`nodes with a certificate from the old CA: ${nodes.join(', ')}`);
   if (administrators.length > 0)
     terminal.line(`administrators with a kubeconfig from the old CA: ${administrators.join(', ')}`);

@@ -1,4 +1,5 @@
-import { discover, pathOf, qualifiedName, selectionsOf, type Target, unlessGone } from '@berth/client';
+import { type Target, unlessGone } from '@berth/client';
+import { discover, pathOf, qualifiedName, selectionsOf } from '@berth/client/basics';
 import { type ManifestRun, runManifests } from '../apply/manifest-run.ts';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';

@@ -1,5 +1,6 @@
 import { formatAge } from '@berth/api';
-import { discover, pathOf, type ResourceInfo, selectionsOf } from '@berth/client';
+import type { ResourceInfo } from '@berth/client';
+import { discover, pathOf, selectionsOf } from '@berth/client/basics';
 import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { cellText } from '../terminal/plain-text.ts';

@@ -1,10 +1,11 @@
 import type { ComparedObject } from '@berth/api/backup';
-import { discover, pathOf, qualifiedName, selectionsOf } from '@berth/client';
+import { findObject } from '@berth/client';
+import { discover, pathOf, qualifiedName, selectionsOf } from '@berth/client/basics';
 import type { World } from '@berth/world';
 import { loadInput } from '../apply/apply-set-input.ts';
 import { type ManifestRun, runApplier, runLoadedManifests } from '../apply/manifest-run.ts';
 import { objectDiff, printDiff } from '../apply/object-difference.ts';
-import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+import type { ApiClient } from '../client/api-client.ts';
 import { localTime } from '../client/point-in-time.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
@@ -62,7 +63,7 @@ export async function diff(
     const wanted = names.length > 0 ? names : await namesAt(sides, pathOf(resource, place));
     for (const name of wanted) {
       const path = pathOf(resource, place, name);
-      const [before, after] = await Promise.all(sides.map((side) => objectAt(side, path)));
+      const [before, after] = await Promise.all(sides.map((side) => findObject(side, path)));
       if (before === undefined && after === undefined)
         throw new Error(
           `${qualifiedName(resource)}/${name} did not exist at that time ${to === undefined ? 'and does not exist now' : 'or at the time of --to'}`,
@@ -90,13 +91,4 @@ async function namesAt(sides: readonly ApiClient[], path: string): Promise<reado
     sides.map((side) => side.json<{ readonly items: readonly ComparedObject[] }>({ path })),
   );
   return [...new Set(lists.flatMap(({ items }) => items.map(({ metadata }) => metadata.name)))].sort();
-}
-
-async function objectAt(side: ApiClient, path: string): Promise<ComparedObject | undefined> {
-  try {
-    return await side.json<ComparedObject>({ path });
-  } catch (error) {
-    if (error instanceof ApiFailure && error.code === 404 && error.reason === 'NotFound') return undefined;
-    throw error;
-  }
 }

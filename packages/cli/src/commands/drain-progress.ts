@@ -40,7 +40,7 @@ export async function followDrain(context: VolumeContext, drain: FollowedDrain):
     }
     for (const claim of claims.filter((each) => each.state !== 'Pending' && !moved.has(titleOf(each)))) {
       if (claim.state === 'Moved') terminal.line(`claim ${titleOf(claim)}: ${claim.message}`);
-      else await followRequest(context, claim, moveFromAnnotation, timeoutMs).catch(stop);
+      else await followRequest(context, claim, [moveFromAnnotation, nodeName], timeoutMs).catch(stop);
       moved.add(titleOf(claim));
       endMs = world.clock.monotonicMs() + timeoutMs;
     }

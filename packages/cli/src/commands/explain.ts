@@ -19,7 +19,6 @@ interface PodExplanation {
     readonly parts: readonly { readonly rule: string; readonly points: number }[];
   }[];
   readonly suggestions: readonly { readonly text: string }[];
-  /** Servers of earlier releases send none of the following. */
   readonly share?: Share;
   readonly wait?: string;
   readonly queue?: {

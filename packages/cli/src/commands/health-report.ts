@@ -1,5 +1,6 @@
 import type { HealthReport } from '@berth/api/health';
-import { discover, resolveResource } from '@berth/client';
+import { resolveResource } from '@berth/client';
+import { discover } from '@berth/client/basics';
 import type { ApiClient } from '../client/api-client.ts';
 
 type Spec = HealthReport['spec'];

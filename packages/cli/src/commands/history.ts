@@ -1,5 +1,6 @@
 import { type ChangeRecord, ruleAllows, type SelfSubjectRulesReview } from '@berth/api';
-import { discover, pathOf, type ResourceInfo, selectionsOf } from '@berth/client';
+import type { ResourceInfo } from '@berth/client';
+import { discover, pathOf, selectionsOf } from '@berth/client/basics';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { localTime } from '../client/point-in-time.ts';
 import { cellText } from '../terminal/plain-text.ts';
@@ -137,7 +138,7 @@ async function changesOf(
   while (items.length < limit) {
     const wanted = Math.min(pageMax, limit - items.length);
     const answer = await client.json<ChangeList>({ path, query: { ...query, ...from, since, limit: wanted } });
-    // A server without history support ignores the parameter and returns the object.
+    // The server of an aggregated API ignores the parameter and returns the object.
     if (answer.items === undefined) throw new ApiFailure(501, 'NotImplemented', 'this server does not support history');
     items.push(...answer.items);
     oldest = answer.oldest?.time;

@@ -29,6 +29,15 @@ function withRestoreFlags(command: Command): Command {
     command
       .option('--restore-from <url>', 'restore the whole cluster from this backup target, as a new first server')
       .option('--backup <name>', 'with --restore-from: the backup to restore (default: the newest)')
+      .option(
+        '--replace-original',
+        'with --restore-from: start the services although the original cluster still responds',
+      )
+      .option(
+        '--revoke <account>',
+        'with --restore-from: keep this admin/NAME or user/NAME out; may be repeated',
+        collected,
+      )
       .option('--yes', 'with --restore-from: do not ask for confirmation'),
   );
 }

@@ -29,7 +29,7 @@ export async function requestLogSettings(
   const current = (await found<Entrance>(client, path))?.spec?.requestLog;
   const disabled = state === undefined ? current?.disabled === true : state === 'off';
   const shortenClients = clients === undefined ? current?.shortenClients === true : clients === 'short';
-  // The defaults remove the field, which a server of 0.5.0 does not know.
+  // The defaults remove the field, so they need no Entrance.
   const requestLog = disabled || shortenClients ? { disabled, shortenClients } : null;
   if ((state ?? clients) !== undefined) await changedEntrance(client, { requestLog }, requestLog !== null);
   terminal.line(`request log: ${disabled ? 'off' : 'on'}`);

@@ -25,7 +25,7 @@ export async function podClientNotes(
   const settings = await client.json<ConfigMap>({ path, query: { resourceVersion: '0' } }).catch(() => undefined);
   if (settings?.data === undefined || 'podClients' in settings.data) return [];
   return [
-    `Note: other machines on the nodes' networks can connect to all pods. Once all machines run 0.4.0 or later, stop that with "berth network set podClients=none", or give their ranges or "all" as the value.`,
+    `Note: other machines on the nodes' networks can connect to all pods. Stop that with "berth network set podClients=none", or give their ranges or "all" as the value.`,
   ];
 }
 
@@ -39,7 +39,7 @@ export async function patchSettings(
     .json<ConfigMap>({ path, ...(Object.keys(data).length > 0 ? patch : {}) })
     .catch((error: unknown) => {
       if (!(error instanceof ApiFailure) || error.code !== 404) throw error;
-      throw new Error('this cluster has no network settings; upgrade its servers first', { cause: error });
+      throw new Error('this cluster has no network settings yet; try again when it has a leader', { cause: error });
     });
 }
 

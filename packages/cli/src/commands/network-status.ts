@@ -8,7 +8,7 @@ import {
   rotateKeysAnnotation,
 } from '@berth/api/overlay';
 import type { World } from '@berth/world';
-import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+import type { ApiClient } from '../client/api-client.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
@@ -27,10 +27,7 @@ export async function showNetworkStatus(
   { node, json }: NetworkStatusOptions,
 ): Promise<number> {
   const path = `/berth/v1/network${node === undefined ? '' : `?node=${encodeURIComponent(node)}`}`;
-  const status = await client.json<NetworkStatus>({ path }).catch((error: unknown) => {
-    if (!(error instanceof ApiFailure) || error.code !== 404 || node !== undefined) throw error;
-    throw new Error('this cluster has no network status; upgrade its servers first', { cause: error });
-  });
+  const status = await client.json<NetworkStatus>({ path });
   for (const line of json ? JSON.stringify(status, undefined, 2).split('\n') : networkStatusLines(status))
     terminal.line(line);
   const isFailing = ({ error, problems, peers }: NodeNetworkStatus) =>

@@ -86,7 +86,7 @@ async function printLosses(
     ...section(
       'volumes',
       volumes,
-      'After the removal their data is unreachable, and pods that use them stay Pending until you restore a backup; "berth status" then names the command. Volumes with a standby copy fail over to it, unless it is older than a restore. They lose the writes since that copy, unless --drain refreshes it, which needs a ready node, and Berth 0.3.0 or later on the node and the servers.',
+      'After the removal their data is unreachable, and pods that use them stay Pending until you restore a backup; "berth status" then names the command. Volumes with a standby copy fail over to it, unless it is older than a restore. They lose the writes since that copy, unless --drain refreshes it, which needs a ready node.',
     ),
     ...(snapshots === undefined
       ? [

@@ -1,7 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
 import type { Secret } from '@berth/api';
-import { findObject } from '@berth/api/backup';
 import {
   checkedReceiverUrl,
   type NotificationSettings,
@@ -9,6 +8,7 @@ import {
   notificationSettingsOf,
   notificationTestPath,
 } from '@berth/api/health';
+import { findObject } from '@berth/client';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { save } from '../client/saved-object.ts';
 import type { Terminal } from '../terminal/terminal.ts';
@@ -67,7 +67,7 @@ export async function testNotifications(client: ApiClient, terminal: Terminal): 
     if (!(cause instanceof ApiFailure) || (cause.code !== 404 && cause.code !== 400)) throw cause;
     const message =
       cause.code === 404
-        ? 'this cluster sends no notifications: it is simulated, or its servers need an upgrade to 0.3.0'
+        ? 'this cluster sends no notifications: it is simulated'
         : `${cause.message}. Set another URL or --format, or repair the receiver and run "berth notifications test"`;
     throw new Error(message, { cause });
   });

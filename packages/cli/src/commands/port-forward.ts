@@ -3,7 +3,8 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import { text } from 'node:stream/consumers';
 import type { Pod, Service } from '@berth/api';
 import { targetPort as portOfPod } from '@berth/api/rollout';
-import { discover, pathOf, resolveResource } from '@berth/client';
+import { resolveResource } from '@berth/client';
+import { discover, pathOf } from '@berth/client/basics';
 import { SpdyConnection } from '@berth/wire';
 import { createWebSocketStream } from 'ws';
 import type { ApiClient } from '../client/api-client.ts';

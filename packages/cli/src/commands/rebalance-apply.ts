@@ -49,8 +49,6 @@ export async function applyRebalance(context: Context, flags: ApplyFlags): Promi
 /** Evicts the pod, and returns its replacement once that is ready and the pod is gone. */
 async function replace({ client, world }: Context, move: Move, timeoutSeconds: number): Promise<Pod> {
   const { name, namespace, owner, uid } = move;
-  // An older server ignores `evictable`, and would name pods that must not be evicted.
-  if (uid === undefined) throw new Error(`${client.server} is too old for --apply; upgrade the servers first`);
   const path = `/api/v1/namespaces/${namespace}/pods`;
   const replicas = async (): Promise<readonly Pod[]> =>
     (await client.withRetries(world).json<{ readonly items: readonly Pod[] }>({ path })).items.filter(({ metadata }) =>

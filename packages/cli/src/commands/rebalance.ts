@@ -7,9 +7,9 @@ export interface Plan {
   readonly moves: readonly {
     readonly namespace: string;
     readonly name: string;
-    /** The UIDs of the pod and its controller. Older servers omit them. */
-    readonly uid?: string;
-    readonly owner?: string;
+    /** The UIDs of the pod and its controller. */
+    readonly uid: string;
+    readonly owner: string;
     readonly from: string;
     readonly to: string;
     readonly gain: number;

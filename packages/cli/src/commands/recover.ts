@@ -1,4 +1,4 @@
-import { recoverState, storeFolder } from '@berth/control-plane';
+import { recoverState, storeFolder, validAccounts } from '@berth/control-plane';
 import { chooseSurvivor, inspectMember, type Survivor } from '@berth/store';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
@@ -113,7 +113,7 @@ export async function recover(terminal: Terminal, world: World, flags: RecoverFl
   const chosen = recommended ?? (flags.acceptLoss === true ? ranking[0]?.name : undefined);
   if (chosen === undefined) return 1;
   const others = survivors[0]?.inspection.members.length ?? 1;
-  const warning = `${chosen} will become the only member of its cluster. Data that only the other ${others - 1} held will be lost, and they must join again with empty data directories.`;
+  const warning = `${chosen} will become the only member of its cluster. Data that only the other ${others - 1} held will be lost, including the latest revocations, and they must join again with empty data directories.`;
   if (!(await confirmed(terminal, warning, flags.yes === true))) return 1;
   const { revision } = await recoverState({
     note: (text) => terminal.error(`Warning: ${text}`),
@@ -121,6 +121,12 @@ export async function recover(terminal: Terminal, world: World, flags: RecoverFl
     dataDirectory: storeFolder(chosen),
     acceptLoss: flags.acceptLoss === true,
     afterRevision: flags.afterRevision,
+    amend(values) {
+      const accounts = validAccounts(values).join(', ');
+      if (accounts !== '')
+        terminal.line(`These accounts have access. If you have revoked one, revoke it again: ${accounts}`);
+      return [];
+    },
   });
   terminal.line(
     `recovered at revision ${revision}; the recovery is recorded in the cluster state. Start the server now.`,

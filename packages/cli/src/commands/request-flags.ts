@@ -1,18 +1,17 @@
 import { parseDurationMs } from '@berth/api/basics';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { pointInTimeFlag } from '../client/point-in-time.ts';
 import { wholeNumber } from './flag-values.ts';
 import { withJsonFlag } from './list-flags.ts';
+import { withTimeFlags } from './time-flags.ts';
 
 /** The flags of `berth stack requests` and `berth network requests`. */
 export function withRequestFlags(command: Command): Command {
   const ofRecords = ['follow', 'tail'];
   const filters = ['since', 'until', 'status', 'host', 'path', 'client', 'slower'];
-  return withJsonFlag(command)
+  withJsonFlag(command)
     .addOption(new Option('-f, --follow', 'keep printing new requests').conflicts('until'))
-    .option('--tail <count>', 'number of latest requests to print; default: 100, or all with --since', wholeNumber)
-    .option('--since <time>', 'only requests since this time, e.g. 2h, 02:13 or "2026-03-29 02:13"', requestTime)
-    .option('--until <time>', 'only requests before this time', requestTime)
+    .option('--tail <count>', 'number of latest requests to print; default: 100, or all with --since', wholeNumber);
+  return withTimeFlags(command, 'requests')
     .option('--status <statuses>', 'only these statuses or classes, e.g. 404 or 4xx,5xx')
     .option('--host <pattern>', 'only this host name; * stands for any text')
     .option('--path <pattern>', 'only this path; * stands for any text, e.g. "/api/*"')
@@ -26,15 +25,6 @@ export function withRequestFlags(command: Command): Command {
     .addOption(
       new Option('--pages', 'list the usual pages of each host').conflicts([...ofRecords, ...filters, 'summary']),
     );
-}
-
-/** The server subtracts a duration, so that the clock of this machine does not matter. */
-function requestTime(text: string): string {
-  const ago = text.replace(/^-/, '');
-  if (parseDurationMs(ago) !== undefined) return ago;
-  if (/\d:\d/.test(text)) return pointInTimeFlag(text);
-  if (/^\d{4}-\d\d-\d\d$/.test(text)) return pointInTimeFlag(`${text} 00:00`);
-  throw new InvalidArgumentError(`expected a time such as 2h, 02:13 or "2026-03-29 02:13", got "${text}"`);
 }
 
 function durationMs(text: string): number {

@@ -1,4 +1,4 @@
-import { discover, pathOf, qualifiedName, selectionsOf } from '@berth/client';
+import { discover, pathOf, qualifiedName, selectionsOf } from '@berth/client/basics';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 

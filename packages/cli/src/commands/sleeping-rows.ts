@@ -1,7 +1,6 @@
 import type { HorizontalPodAutoscaler } from '@berth/api';
-import { wakingAutoscaler } from '@berth/api/basics';
+import { noneIfForbidden, wakingAutoscaler } from '@berth/api/basics';
 import type { ResourceInfo } from '@berth/client';
-import { noneIfForbidden } from '@berth/client/basics';
 import type { ApiClient } from '../client/api-client.ts';
 import type { ObjectTable } from './object-table.ts';
 

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { collected } from './flag-values.ts';
 import type { ObjectCommands } from './object-commands.ts';
 import type { RestoreFlags } from './snapshot.ts';
 
@@ -31,6 +32,8 @@ export function snapshotCommand(snapshot: Command, { terminal, withClient, world
       'server name (default: the name in the data directory, or the first member in the snapshot)',
     )
     .option('--replace', 'move an existing store out of the way')
+    .option('--revoke <account>', 'keep this admin/NAME or user/NAME out; may be repeated', collected)
+    .option('--yes', 'do not ask for confirmation')
     .option('--without-secrets', 'restore Secrets whose encryption key is lost as empty Secrets')
     .action(
       async (file: string, flags: RestoreFlags) =>

@@ -6,6 +6,7 @@ import {
   missingSecretKeys,
   releaseServerNames,
   restoreState,
+  revocations,
   setAsideDifferingHome,
   storedSettings,
   storeFolder,
@@ -21,6 +22,7 @@ import {
 import type { World } from '@berth/world';
 import { unknownAddresses } from '../backup/cluster-restore.ts';
 import type { ApiClient } from '../client/api-client.ts';
+import { type AccountFlags, accountsInSnapshot, confirmAccounts } from '../restore/earlier-accounts.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
@@ -65,7 +67,7 @@ export async function verify(terminal: Terminal, file: string): Promise<number> 
   return 0;
 }
 
-export interface RestoreFlags {
+export interface RestoreFlags extends AccountFlags {
   readonly dataDir: string;
   /** Default: the name in the data directory, or the first member in the snapshot. */
   readonly name?: string;
@@ -78,6 +80,7 @@ export interface RestoreFlags {
 /** Restores the snapshot into the data directory of a new cluster's first server. Existing keys are kept. */
 export async function restore(terminal: Terminal, world: World, file: string, flags: RestoreFlags): Promise<number> {
   const { members } = await verifySnapshot(file);
+  await confirmAccounts(terminal, await accountsInSnapshot(file), flags);
   const name = flags.name ?? (await nameOf(flags.dataDir)) ?? members[0]?.name ?? 'server-1';
   const addresses = members.find((member) => member.name === name) ?? unknownAddresses;
   const directory = storeFolder(flags.dataDir);
@@ -97,7 +100,10 @@ export async function restore(terminal: Terminal, world: World, file: string, fl
     snapshot: file,
     dataDirectory: directory,
     member: { ...addresses, name },
-    amend: (values) => releaseServerNames(name, values),
+    amend: (values) => [
+      ...releaseServerNames(name, values),
+      ...revocations(values, flags.revoke ?? [], world.clock.wallMs()),
+    ],
   });
   terminal.line(`restored at revision ${revision}; start it: berth server --name ${name} --data-dir ${flags.dataDir}`);
   const stored = storedSettings(valuesIn);

@@ -1,11 +1,12 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import type { TimeFlags } from '../client/time-range.ts';
 import type { RequestFlags } from '../requests/request-commands.ts';
 import type { StackLogsOptions } from '../stack/stack-logs.ts';
 import type { ProjectFlags } from '../stack/stack-project.ts';
 import type { ListFlags } from '../terminal/list-output.ts';
 import { withBuildFlags } from './build-flags.ts';
 import { type DryRun, dryRunOf, withDryRunFlag } from './dry-run-flag.ts';
-import { collected, seconds, wholeNumber } from './flag-values.ts';
+import { collected, wholeNumber } from './flag-values.ts';
 import { withJsonFlag, withListFlags } from './list-flags.ts';
 import type { ObjectCommands } from './object-commands.ts';
 import { withRequestFlags } from './request-flags.ts';
@@ -23,6 +24,7 @@ import {
 import { stackMoveCommands } from './stack-move-commands.ts';
 import { stackProtectCommand } from './stack-protect-command.ts';
 import { stackServiceCommands, withCopyFlag } from './stack-service-commands.ts';
+import { withTimeFlags } from './time-flags.ts';
 
 interface RollbackFlags extends WaitFlags {
   readonly data: boolean;
@@ -85,6 +87,7 @@ export function stackCommand(stack: Command, commands: ObjectCommands): void {
     );
   addLogs(stack.command('logs <name> [services...]'), withStack);
   addRequests(stack.command('requests <name>'), withStack);
+  addTimeline(stack.command('timeline <name>'), withStack);
   addReleases(stack, withStack);
   stackCopyCommands(stack, withStack);
   stackServiceCommands(stack, withStack);
@@ -132,7 +135,7 @@ function addFileCommands(stack: Command, { terminal }: ObjectCommands, withStack
     .description('create or update a stack, or the given services, from Compose files and wait until it is ready')
     .option('--rehearse', 'rehearse the release on a copy first, and deploy it only if it passes')
     .option('--no-rehearse', 'do not rehearse it, whatever the stored settings say')
-    .option('--snapshot', 'take snapshots of all data for "rollback --data", also where that needs a full copy', false)
+    .option('--snapshot', 'take snapshots of all data for "rollback --data", also if no code changes', false)
     .option('--yes', 'accept every finding that needs a confirmation', false)
     .option(...acceptFlag)
     .action((name: string, services: readonly string[], flags: DeployFlags) => deploy(name, services, flags));
@@ -252,12 +255,16 @@ function factor(text: string): number {
 }
 
 function addLogs(logs: Command, withStack: WithStack): void {
-  withCopyFlag(withNamespaceFlag(logs))
+  withTimeFlags(withCopyFlag(withNamespaceFlag(logs)), 'lines')
     .description('print the logs of all replicas of the given services, or of all services')
-    .option('-f, --follow', 'stream new log lines, including those of replicas that start later')
+    .addOption(
+      new Option('-f, --follow', 'stream new log lines, including those of replicas that start later').conflicts(
+        'until',
+      ),
+    )
     .option('--timestamps', 'prefix each line with its timestamp')
     .option('--tail <lines>', 'number of recent lines to print for each container', wholeNumber)
-    .option('--since <time>', 'only logs newer than this duration, e.g. 90s, 5m, 2h', seconds)
+    .option('--grep <text>', 'only lines that contain this text, in upper or lower case; it is not a pattern')
     .action(async (name: string, services: readonly string[], flags: NamespaceFlags & StackLogsOptions) =>
       withStack(name, flags, async (context) =>
         (await import('../stack/stack-logs.ts')).stackLogs(context, services, flags),
@@ -273,5 +280,17 @@ function addRequests(requests: Command, withStack: WithStack): void {
         const requireSite = async () => (await import('../stack/deployed-services.ts')).deployedServices(context);
         return (await import('../requests/request-commands.ts')).showRequests({ ...context, requireSite }, flags);
       }),
+    );
+}
+
+function addTimeline(timeline: Command, withStack: WithStack): void {
+  withTimeFlags(withJsonFlag(withNamespaceFlag(timeline)), 'entries')
+    .description(
+      'list what has happened to a stack in the last week, with the causes; exit code 1 if a source is missing',
+    )
+    .action(async (name: string, flags: ListFlags & TimeFlags) =>
+      withStack(name, flags, async (context) =>
+        (await import('../stack/stack-timeline.ts')).showTimeline(context, flags),
+      ),
     );
 }

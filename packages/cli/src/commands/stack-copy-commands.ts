@@ -27,6 +27,7 @@ export function stackCopyCommands(stack: Command, withStack: WithStack): void {
     .description('deploy the checkout onto a sealed copy of the stack and its data, and print its URL')
     .option('--domain <name>', 'the previews get names directly below it; needed only the first time')
     .option('--fresh', 'replace the data of the preview with the present data of the stack')
+    .option('--real-data', 'show the data as it is, although no service prepares it')
     .option(
       '--expires <time>',
       'delete the preview this long after the push, at most 30d (default 3d)',

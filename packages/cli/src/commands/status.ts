@@ -1,8 +1,16 @@
-import { formatAge, formatDuration, parseTime } from '@berth/api';
-import { type HealthProblem, type HealthResponse, type HealthState, healthKinds, subjectText } from '@berth/api/health';
-import { describeFileSystem, dividedProblems, nodeLossConsequences, problemTexts } from '@berth/api/internal';
-import { type ApiClient, ApiFailure } from '../client/api-client.ts';
-import { evaluateLocally } from '../earlier-releases/local-health.ts';
+import { describeFileSystem, formatAge, formatDuration } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
+import {
+  dividedProblems,
+  type HealthProblem,
+  type HealthResponse,
+  type HealthState,
+  healthKinds,
+  nodeLossConsequences,
+  problemTexts,
+  subjectText,
+} from '@berth/api/health';
+import type { ApiClient } from '../client/api-client.ts';
 import { continuedText } from '../terminal/plain-text.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
@@ -44,15 +52,10 @@ function expectChecks({ controlPlane, hidden, problems }: HealthResponse, namesp
 async function readHealth(client: ApiClient, { allNamespaces, namespace }: StatusOptions): Promise<HealthResponse> {
   const read = (scope: string | undefined): Promise<HealthResponse> =>
     client.json({ path: '/berth/v1/health', query: scope === undefined ? {} : { namespace: scope } });
-  try {
-    const health = await read(namespace);
-    // A user who may not list all pods sees the namespace of their context.
-    const hasScope = namespace !== undefined || allNamespaces === true;
-    return !hasScope && health.hidden.includes('pods') ? await read(client.namespace) : health;
-  } catch (error) {
-    if (error instanceof ApiFailure && (error.code === 404 || error.code === 403)) return await evaluateLocally(client);
-    throw error;
-  }
+  const health = await read(namespace);
+  // A user who may not list all pods sees the namespace of their context.
+  const hasScope = namespace !== undefined || allNamespaces === true;
+  return !hasScope && health.hidden.includes('pods') ? await read(client.namespace) : health;
 }
 
 function printSummary(terminal: Terminal, health: HealthResponse, limit: number): void {

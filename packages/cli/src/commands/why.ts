@@ -1,5 +1,5 @@
 import type { ChangeRecord } from '@berth/api';
-import { discover, pathOf, selectionsOf } from '@berth/client';
+import { discover, pathOf, selectionsOf } from '@berth/client/basics';
 import type { ApiClient } from '../client/api-client.ts';
 import { localTime } from '../client/point-in-time.ts';
 import type { Terminal } from '../terminal/terminal.ts';

@@ -55,7 +55,7 @@ export function localFleet(plan: ClusterPlan, directory: DevDirectory): Fleet {
     async remove({ keepData }) {
       // Load the large package lazily, so that other commands start faster.
       const { cleanup } = await import('@berth/node-agent');
-      const { releaseVolumes } = await import('@berth/node-agent/internal');
+      const { releaseVolumes } = await import('@berth/node-agent');
       const pid = await machinePid(socket);
       const hostAccess = pid === undefined ? {} : { machinePid: pid };
       await Promise.all(

@@ -25,10 +25,7 @@ export function createDrill(client: ApiClient, drill: Drill, options: { isDryRun
   const { name, ...metadata } = drill.metadata;
   const body = { ...drill, metadata: { ...metadata, generateName: `${name}-` } };
   const query = { dryRun: options.isDryRun ? 'All' : undefined };
-  return client.json<Stored<Drill>>({ method: 'POST', path: drillsPath, query, body }).catch((error: unknown) => {
-    if (!isNotFound(error)) throw error;
-    throw new Error(`${client.server} cannot run drills: upgrade its servers`, { cause: error });
-  });
+  return client.json<Stored<Drill>>({ method: 'POST', path: drillsPath, query, body });
 }
 
 /** Waits for the report of a drill. */

@@ -1,5 +1,5 @@
 import type { Drill } from '@berth/api/drill';
-import { runPlan } from '@berth/rehearsal';
+import { runPlan } from '@berth/fork';
 import { durationText, effectText, parseDrill, runScenario, type Scenario, secretNamespacesOf } from '@berth/scenario';
 import { messageOf } from '@berth/world';
 import { ApiClient, ApiFailure } from '../client/api-client.ts';
@@ -109,9 +109,8 @@ async function drillCluster(
 async function predict(terminal: Terminal, client: ApiClient, scenario: Scenario): Promise<DrillReport> {
   const { namespace } = client;
   const request = { ...scenario, namespace, eachZone: false, seeds: 1, strict: false, upgrade: false, isDrill: true };
-  using cleanup = new DisposableStack();
   terminal.status('predicting the result on a fork');
-  const source = await clusterSource(client, {}, cleanup, secretNamespacesOf(request));
+  const source = await clusterSource(client, {}, secretNamespacesOf(request));
   const { runs, source: forked } = await runPlan(source, request);
   const [run] = runs;
   if (run === undefined) throw new Error('the plan has no result');

@@ -1,4 +1,5 @@
-import { applyOne, discover, type ManifestObject, pathOf, resolveResource, targetOf } from '@berth/client';
+import { applyOne, type ManifestObject, resolveResource, targetOf } from '@berth/client';
+import { discover, pathOf } from '@berth/client/basics';
 import type { Action, Manifest, Observation, StepEffect } from '@berth/scenario';
 import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';

@@ -1,9 +1,11 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { noneIfForbidden, type Pod, resources } from '@berth/api';
-import { namedVolumes } from '@berth/api/internal';
-import { ApiFailure, discover, type JsonRequest, pathOf, type ResourceInfo, resolveResource } from '@berth/client';
-import { resourceOf, selectorOf, serviceLabel, stackLabel } from '@berth/compose';
+import { type JsonRequest, namedVolumes, type Pod, resources } from '@berth/api';
+import { ApiFailure, noneIfForbidden } from '@berth/api/basics';
+import { type ResourceInfo, resolveResource } from '@berth/client';
+import { discover, pathOf } from '@berth/client/basics';
+import { serviceLabel, stackLabel } from '@berth/compose';
+import { resourceOf, selectorOf } from '@berth/stack';
 import { decodeAccess } from '../client/access-value.ts';
 import { ApiClient } from '../client/api-client.ts';
 import { accessVariable, contextNames, findKubeconfig, loadKubeconfig } from '../client/kubeconfig.ts';

@@ -122,6 +122,7 @@ export const argumentSources: Readonly<Record<string, readonly Source[]>> = {
   'stack start': [stacks, services],
   'stack logs': [stacks, services],
   'stack requests': [stacks],
+  'stack timeline': [stacks],
   'stack restart': [stacks, services],
   'stack scale': [stacks, replicas],
   'stack rm': [stacks],
@@ -156,6 +157,7 @@ export const argumentSources: Readonly<Record<string, readonly Source[]>> = {
   'backup files': [words(), stacks, savedServices, words()],
   'backup fetch': [words(), stacks, savedServices, words()],
   'backup target set': ['directories'],
+  'backup target limit': [words()],
 };
 
 export function argumentSource(command: Command, index: number): Source | undefined {

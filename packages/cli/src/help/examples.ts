@@ -49,7 +49,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'stack rollback': [
     'berth stack rollback shop',
     'berth stack rollback shop 7 --dry-run # Show the difference to release 7',
-    'berth stack rollback shop --data --volume db # Also return this volume to its `deploy --snapshot`',
+    'berth stack rollback shop --data --volume db # Also return this volume to its snapshot',
   ],
   'stack watch': ['berth stack watch shop'],
   'stack cancel': ['berth stack cancel shop'],
@@ -94,7 +94,8 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'stack env use': ['berth stack env use shop -c compose.yaml -c compose.prod.yaml --profile metrics'],
   'stack env rm': ['berth stack env rm shop'],
   'stack ps': ['berth stack ps shop'],
-  'stack logs': ['berth stack logs shop web -f'],
+  'stack logs': ['berth stack logs shop web -f', 'berth stack logs shop --since 02:10 --until 02:20 --grep error'],
+  'stack timeline': ['berth stack timeline shop', 'berth stack timeline shop --since 12h'],
   'stack requests': [
     'berth stack requests shop -f',
     'berth stack requests shop --since 12h --status 5xx',
@@ -273,10 +274,11 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'backup create': ['berth backup create first -n shop', 'berth backup create --verify # Back up the whole cluster'],
   'backup restore': [
     'berth backup restore first -n shop --claim data --replace # Replace the data of one claim',
-    'berth backup restore first -n shop --into shop-test --isolate # Test with a copy that can reach nothing else',
+    'berth backup restore first -n shop --into shop-test # Test with a copy that can reach nothing else',
     'berth backup restore latest --from /mnt/backups --password-file backup.password # Restore the whole cluster',
   ],
   'backup target enable': ['berth backup target enable'],
+  'backup target limit': ['berth backup target limit 200'],
   'backup schedule': ["berth backup schedule nightly --cron '0 3 * * *' --keep-daily 7 --keep-weekly 4"],
   'backup list': [
     'berth backup list -n shop',

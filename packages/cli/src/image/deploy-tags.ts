@@ -1,7 +1,6 @@
 // The tags with which a deploy names images in this machine's engine. A label would change the ID of every built image.
 
-import { imageNamespace, namespaceImage } from '@berth/api';
-import { formatImage, imageTag, parseImage } from '@berth/api/internal';
+import { formatImage, imageNamespace, imageTag, namespaceImage, parseImage } from '@berth/api';
 import type { BuildPlan } from '@berth/compose';
 import { type LocalImage, shortId } from './local-images.ts';
 

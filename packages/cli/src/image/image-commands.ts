@@ -1,5 +1,13 @@
-import { type ImageNode, imageNamespace, type ListedImage, namespaceImage, runsOn } from '@berth/api';
-import { hasDigest, imageTag, withDefaultTag } from '@berth/api/internal';
+import {
+  hasDigest,
+  type ImageNode,
+  imageNamespace,
+  imageTag,
+  type ListedImage,
+  namespaceImage,
+  runsOn,
+  withDefaultTag,
+} from '@berth/api';
 import { inParallel, listLoadedImages } from '@berth/client';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
@@ -65,13 +73,11 @@ export async function listImages({ client, terminal }: ImageContext, flags: Imag
   let code = 0;
   await inParallel(nodes, listsAtOnce, async ({ name: node, ready }) => {
     const listed = ready ? await images.list(node).catch((error: Error) => error) : new Error('it is not ready');
-    if (Array.isArray(listed)) {
-      found.push(...listed.map((image: ListedImage) => ({ ...image, node })));
+    if (!(listed instanceof Error)) {
+      found.push(...listed.map((image) => ({ ...image, node })));
       return;
     }
-    terminal.error(
-      `Warning: the images of ${node} are not listed: ${listed instanceof Error ? listed.message : 'its agent is too old'}`,
-    );
+    terminal.error(`Warning: the images of ${node} are not listed: ${listed.message}`);
     if (ready) code = 1;
   });
   const items = [...Map.groupBy(found, ({ id, contentId = id, name }) => `${name} ${contentId}`)]

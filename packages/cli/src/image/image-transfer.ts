@@ -71,18 +71,16 @@ export async function sendImages(
   const sendTo = async ({ architecture, name: node }: ImageNode): Promise<void> => {
     let present = await target.list(node).catch((cause: Error) => Promise.reject(explain(first, cause)));
     for (const image of images) {
-      if (!runsOn(image.architecture, architecture) || present?.some((listed) => isSame(listed, image)) === true)
-        continue;
+      if (!runsOn(image.architecture, architecture) || present.some((listed) => isSame(listed, image))) continue;
       const { contentId, layers, name, sizeBytes } = image;
       const isRepeated = ready.length > 1 || images.some((other) => other !== image && other.contentId === contentId);
       await steps
         .run(`${name} to ${node}`, (progress) => {
           const sendArchive = (archive: OutgoingImage) => send(target, node, archive, progress);
-          return sendMissing(image, { exports, isRepeated, present: present ?? [], sendArchive });
+          return sendMissing(image, { exports, isRepeated, present, sendArchive });
         })
         .catch((cause: unknown) => Promise.reject(explain(image, cause as Error)));
-      // An agent that lists nothing accepts only whole archives.
-      if (contentId !== undefined && layers !== undefined && present !== undefined)
+      if (contentId !== undefined && layers !== undefined)
         present = [...present, { name, id: '', contentId, layers, sizeBytes }];
     }
   };
@@ -91,7 +89,7 @@ export async function sendImages(
   for (const group of [ready.slice(0, 1), ready.slice(1)]) await inParallel(group, transfersAtOnce, sendTo);
   if (away.length > 0) {
     const names = away.map(({ name }) => name).join(', ');
-    const advice = 'from 0.3.0 on, nodes get them from each other when they need them';
+    const advice = 'nodes get them from each other when they need them';
     terminal.error(`Warning: no images were sent to ${names} (not ready); ${advice}`);
   }
 }
@@ -129,8 +127,8 @@ interface Transfer {
 
 /**
  * Sends only the name of an image that the node has, and otherwise leaves out the longest chain of layers that one of the
- * node's images has too. If that fails, the agent may be too old, or may have removed its image meanwhile, so a larger
- * archive follows. A lasting fault occurs again with the whole archive, and is reported then.
+ * node's images has too. If that fails, the agent may have removed its image meanwhile, so a larger archive follows.
+ * A lasting fault occurs again with the whole archive, and is reported then.
  */
 async function sendMissing(image: OutgoingImage, { exports, isRepeated, present, sendArchive }: Transfer) {
   const succeeds = (archive: Partial<OutgoingImage>): Promise<boolean> =>

@@ -1,6 +1,6 @@
 // Docker exports only whole images, but it pushes single layers. So the command receives a push.
 import { createInterface } from 'node:readline';
-import { parseImage, withDefaultTag } from '@berth/api/internal';
+import { parseImage, withDefaultTag } from '@berth/api';
 import { isFreePort } from '../machine/server-probe.ts';
 import { EngineApi } from './engine-api.ts';
 import { type ArchiveEntry, archiveOf, type LayerFile, type PartialArchive } from './layer-files.ts';

@@ -2,8 +2,16 @@ import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { PassThrough, type Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { type ImageConfiguration, type InspectedImage, imageContent, imageDeclarations } from '@berth/api';
-import { digestsOf, type ImageOrigin, imageOrigin } from '@berth/api/internal';
+import {
+  digestsOf,
+  type ImageConfiguration,
+  type ImageOrigin,
+  type InspectedImage,
+  imageContent,
+  imageDeclarations,
+  imageOrigin,
+} from '@berth/api';
+import { declaredDataDirectory } from '@berth/api/databases';
 import { run } from '../machine/machine-command.ts';
 
 /** An image in the Docker Engine of this machine. */
@@ -49,6 +57,7 @@ export async function localImage(name: string): Promise<LocalImage> {
     origin: imageOrigin({ id: found.Id, names }, name),
     tags: found.RepoTags ?? [],
     ...imageDeclarations(found.Config),
+    ...declaredDataDirectory(found.Config?.Env ?? []),
   };
 }
 

@@ -9,7 +9,6 @@ import {
   nodeImages,
 } from '@berth/api';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
-import { retryForCluster } from '../earlier-releases/image-fallback.ts';
 
 /**
  * `image`: an archive as `docker save` writes it. `partial`: the same without some layers of an image that the node has
@@ -21,8 +20,7 @@ export type ArchiveContent = 'image' | 'partial' | 'known' | 'files';
 /** The images on the nodes of a cluster, either those of one namespace or all of them. */
 export interface NodeImages {
   nodes(): Promise<readonly ImageNode[]>;
-  /** Undefined when the agent is too old to list its images. */
-  list(node: string): Promise<readonly ListedImage[] | undefined>;
+  list(node: string): Promise<readonly ListedImage[]>;
   load(node: string, name: string, archive: Readable, content: ArchiveContent): Promise<void>;
 }
 
@@ -41,59 +39,37 @@ export function clusterImages(client: ApiClient): NodeImages {
       return items.map(imageNodeOf);
     },
     async list(node) {
-      try {
-        return (await client.json<{ readonly items: readonly ListedImage[] }>({ path: pathAt(node) })).items;
-      } catch (error) {
-        if (error instanceof ApiFailure && error.code === 400) return undefined;
-        throw error;
-      }
+      return (await client.json<{ readonly items: readonly ListedImage[] }>({ path: pathAt(node) })).items;
     },
     async load(node, name, stream, content) {
-      if (content === 'files')
-        throw new Error(`the agent of ${node} is too old to receive directories: upgrade it first`);
       const query = content === 'image' ? {} : { name, content };
       await client.text({ method: 'POST', path: pathAt(node), query, contentType, stream });
     },
   };
 }
 
-/** The images of one namespace. Where a server or agent is too old for that, an administrator's permissions still work. */
+/** The images of one namespace. */
 export class NamespaceImages implements NodeImages {
   readonly #client: ApiClient;
   readonly #path: string;
   readonly #stack: string | undefined;
-  readonly #cluster: NodeImages;
-  readonly #outdated = new Set<string>();
 
   /** `stack` is the stack whose deploy sends the images. */
   constructor(client: ApiClient, namespace: string, stack?: string) {
     this.#stack = stack;
     this.#client = client;
     this.#path = `/apis/${nodeImages.group}/v1/namespaces/${namespace}/${nodeImages.plural}`;
-    this.#cluster = clusterImages(client);
   }
 
   async nodes(): Promise<readonly ImageNode[]> {
-    try {
-      return (await this.#client.json<{ readonly items: readonly ImageNode[] }>({ path: this.#path })).items;
-    } catch (error) {
-      return await retryForCluster(error, () => this.#cluster.nodes());
-    }
+    return (await this.#client.json<{ readonly items: readonly ImageNode[] }>({ path: this.#path })).items;
   }
 
-  async list(node: string): Promise<readonly ListedImage[] | undefined> {
-    try {
-      return (await this.#client.json<{ readonly items: readonly ListedImage[] }>({ path: this.#at(node) })).items;
-    } catch (error) {
-      await retryForCluster(error, () => this.#cluster.list(node), node);
-      this.#outdated.add(node);
-      return undefined;
-    }
+  async list(node: string): Promise<readonly ListedImage[]> {
+    return (await this.#client.json<{ readonly items: readonly ListedImage[] }>({ path: this.#at(node) })).items;
   }
 
-  /** Call `list` first, because an archive cannot be sent twice. */
   async load(node: string, name: string, stream: Readable, content: ArchiveContent): Promise<void> {
-    if (this.#outdated.has(node)) return await this.#cluster.load(node, name, stream, content);
     const query = { name, content, ...(this.#stack && { stack: this.#stack }) };
     await this.#client.text({ method: 'POST', path: `${this.#at(node)}/load`, query, contentType, stream });
   }

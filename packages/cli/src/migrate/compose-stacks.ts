@@ -1,8 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { checkStackName, objectName, type ProjectFiles, type StackSurvey, surveyStack } from '@berth/compose';
-import { fieldAt, type Note } from '@berth/rehearsal';
+import { objectName, type ProjectFiles, type StackSurvey, surveyStack } from '@berth/compose';
+import { fieldAt, type Note } from '@berth/fork';
+import { checkStackName } from '@berth/stack';
 import { messageOf } from '@berth/world';
 import { projectFiles } from '../stack/stack-project.ts';
 import { parseFile, type SourceText } from './input-files.ts';

@@ -1,7 +1,8 @@
 import { basename } from 'node:path';
-import { type ApiObject, readYaml, YamlError } from '@berth/api';
+import { type ApiObject, YamlError } from '@berth/api';
+import { readYaml } from '@berth/api/basics';
 import { parseManifests, placeText } from '@berth/client';
-import { fieldAt, kindRole, type Note, type PlacedObject } from '@berth/rehearsal';
+import { fieldAt, kindRole, type Note, type PlacedObject } from '@berth/fork';
 import { messageOf } from '@berth/world';
 import { parse as parseToml } from 'smol-toml';
 import { readSources, standardInput } from '../client/manifest-files.ts';

@@ -1,6 +1,6 @@
 import { deepEqual } from '@berth/api';
 import { problemText } from '@berth/compose';
-import { fieldAt, kindRole, loadForks, type MigrationReport, type Note, type PlacedObject } from '@berth/rehearsal';
+import { fieldAt, kindRole, loadForks, type MigrationReport, type Note, type PlacedObject } from '@berth/fork';
 import type { World } from '@berth/world';
 import { ApiClient } from '../client/api-client.ts';
 import type { Terminal } from '../terminal/terminal.ts';

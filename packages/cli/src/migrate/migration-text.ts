@@ -1,5 +1,5 @@
-import { formatYaml } from '@berth/api';
-import type { MigrationReport, Note, Verdict } from '@berth/rehearsal';
+import { formatYaml } from '@berth/api/basics';
+import type { MigrationReport, Note, Verdict } from '@berth/fork';
 import { continuedText, type Style } from '../terminal/plain-text.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { fieldAt } from '@berth/rehearsal';
+import { fieldAt } from '@berth/fork';
 import { ProcessError, runProcess } from '@berth/world';
 import {
   type ClusterAccess,

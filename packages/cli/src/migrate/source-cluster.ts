@@ -1,5 +1,5 @@
 import type { ApiObject, Secret } from '@berth/api';
-import { kindRole, type MigrationInput, migrationGroups, type Note, type PlacedObject } from '@berth/rehearsal';
+import { kindRole, type MigrationInput, migrationGroups, type Note, type PlacedObject } from '@berth/fork';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 
 interface ListedKind {

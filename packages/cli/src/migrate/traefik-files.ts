@@ -1,8 +1,9 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, posix, relative, resolve } from 'node:path';
-import { type ApiObject, decodeYamlText, deepEqual } from '@berth/api';
+import { type ApiObject, deepEqual } from '@berth/api';
+import { decodeYamlText } from '@berth/api/basics';
 import { type TraefikContainer, traefikDynamicFile } from '@berth/compose';
-import { type Note, type RouterInput, type TraefikInput, traefikSettings } from '@berth/rehearsal';
+import { type Note, type RouterInput, type TraefikInput, traefikSettings } from '@berth/fork';
 import { messageOf } from '@berth/world';
 import { sharedNamespace } from './compose-stacks.ts';
 import { type InputFiles, noteOf, parseFile, type SourceText } from './input-files.ts';

@@ -1,12 +1,9 @@
-import { createWriteStream, existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { pipeline } from 'node:stream/promises';
-import type { ForkSource } from '@berth/rehearsal';
+import type { ForkSource } from '@berth/fork';
 import type { World } from '@berth/world';
-import { type ApiClient, ApiFailure } from '../client/api-client.ts';
-import { cleanUpOnExit } from '../machine/stop-signal.ts';
+import type { ApiClient } from '../client/api-client.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
 export interface PlanContext {
@@ -35,36 +32,16 @@ export function snapshotSource(path: string, { at, schedulerConfig, withSecrets 
   return { kind: 'snapshot', path: resolve(path), ...profiles };
 }
 
-/**
- * Downloads what the user may list. A server of a release without exports gives an administrator a snapshot instead,
- * whose file is removed with `cleanup`. The values of the Secrets in `usefulSecrets` are included if the server can
- * export them.
- */
+/** Downloads what the user may list, with the values of the Secrets in `usefulSecrets`. */
 export async function clusterSource(
   client: ApiClient,
   flags: SourceFlags,
-  cleanup: DisposableStack,
   usefulSecrets: readonly string[] = [],
 ): Promise<ForkSource> {
   const { at } = flags;
   const withSecrets = [...(flags.withSecrets ?? []), ...usefulSecrets];
   if (flags.schedulerConfig !== undefined)
     throw new Error('--scheduler-config requires --snapshot: a cluster exports its profiles');
-  try {
-    const query = { at, withSecrets: withSecrets.length === 0 ? undefined : withSecrets.join(',') };
-    return { kind: 'export', bytes: await buffer(await client.open({ path: '/berth/v1/export', query })) };
-  } catch (error) {
-    if (!(error instanceof ApiFailure) || error.code !== 404) throw error;
-  }
-  if (at !== undefined)
-    throw new Error(`${client.server} cannot export a past state: upgrade the servers, or omit --at`);
-  if (flags.withSecrets !== undefined)
-    throw new Error(
-      `${client.server} cannot export the values of Secrets: upgrade the servers, or omit --with-secrets`,
-    );
-  const directory = mkdtempSync(join(tmpdir(), 'berth-fork-'));
-  cleanup.use(cleanUpOnExit(() => rmSync(directory, { recursive: true, force: true })));
-  const path = join(directory, 'cluster.snapshot');
-  await pipeline(await client.open({ path: '/berth/v1/snapshot' }), createWriteStream(path, { mode: 0o600 }));
-  return { kind: 'snapshot', path };
+  const query = { at, withSecrets: withSecrets.length === 0 ? undefined : withSecrets.join(',') };
+  return { kind: 'export', bytes: await buffer(await client.open({ path: '/berth/v1/export', query })) };
 }

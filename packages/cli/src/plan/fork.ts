@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { type ForkSource, loadForks, serverPlanner } from '@berth/rehearsal';
+import { type ForkSource, loadForks, serverPlanner } from '@berth/fork';
 import { counted } from '@berth/scenario';
 import { controlSimulation, simulationStatus } from '../client/simulation.ts';
 import { typed } from '../installation.ts';
@@ -39,9 +39,8 @@ export async function runFork(
   // The connection to the source, with its credentials, is closed before the fork starts.
   if (state === undefined)
     await withClient(async (client) => {
-      using cleanup = new DisposableStack();
       origin = client.server;
-      state = await load(await clusterSource(client, flags, cleanup));
+      state = await load(await clusterSource(client, flags));
       return 0;
     });
   if (state === undefined) return;

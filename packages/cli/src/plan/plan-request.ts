@@ -145,8 +145,9 @@ async function stackSteps(
     import('../stack/review-dialogue.ts'),
     import('../stack/stack-context.ts'),
   ]);
-  const { objectsIn, objectsOfNewStack, objectsWithRetries, stackSurplus } = await import('@berth/compose');
-  const { withOtherProfiles } = await import('@berth/compose/internal');
+  const { objectsIn, objectsOfNewStack, objectsWithRetries, stackSurplus, withOtherProfiles } = await import(
+    '@berth/stack'
+  );
   const namespace =
     client === undefined ? (flags.namespace ?? stack) : await namespaceOf(client, stack, flags.namespace);
   const read =
@@ -182,7 +183,7 @@ export async function askWebhooks(
   { client, terminal, world }: Context & { readonly client: ApiClient },
   request: PlanRequest,
 ): Promise<{ readonly request: PlanRequest; readonly rejections: readonly string[] }> {
-  const { targetOfObject } = await import('@berth/compose');
+  const { targetOfObject } = await import('@berth/stack');
   const { kindOfObject } = await import('@berth/api');
   const rejections: string[] = [];
   const reviewed = async (object: ManifestObject): Promise<ManifestObject> => {

@@ -1,8 +1,9 @@
-import type { StackSurvival } from '@berth/api/internal';
+import type { StackSurvival } from '@berth/api/health';
 import {
   counted,
   durationText,
   type Finding,
+  lossVerdictOf,
   type PlanResult,
   type PlanRun,
   passedText,
@@ -109,11 +110,16 @@ function shellWord(text: string): string {
 function zoneSections(styles: Styles, byZone: readonly (readonly PlanRun[])[]): readonly (readonly string[])[] {
   const worst = byZone.map(worstOf);
   const rows = byZone.map((runs, index) => {
-    const { effects, findings, isSettled, zone = '' } = worst[index] as PlanRun;
+    const { effects, findings, zone = '' } = worst[index] as PlanRun;
     const marks = findings.flatMap(({ alsoWithoutChanges }) => alsoWithoutChanges ?? []);
     const failed = marks.length === 0 ? 'FAIL' : marks.includes(false) ? 'FAIL, new' : 'FAIL, as before';
-    const passed = runs.every(isJudged) ? 'survives' : 'not fully judged';
-    const outcome = !isSettled ? 'did not settle' : failuresOf(findings) > 0 ? styles.style('red', failed) : passed;
+    const outcomes = {
+      fails: styles.style('red', failed),
+      notSettled: 'did not settle',
+      notJudged: 'not fully judged',
+      survives: 'survives',
+    };
+    const outcome = outcomes[lossVerdictOf(runs)];
     const caused = runs.flatMap((run) =>
       run.workloads.filter(({ id, isUnrelated }) => !isUnrelated && !isExisting(run, id)),
     );
@@ -140,10 +146,6 @@ function zoneSections(styles: Styles, byZone: readonly (readonly PlanRun[])[]): 
       ...listedFindings(styles, [...new Map(existing.map((each) => [each.subject, each])).values()]),
     ],
   ];
-}
-
-function isJudged({ unjudgedChecks = [] }: PlanRun): boolean {
-  return unjudgedChecks.length === 0;
 }
 
 function isExisting({ findings }: PlanRun, id: string): boolean {
@@ -214,7 +216,11 @@ function verdictLine({ runs, upgrade, verdict }: PlanResult, byZone: readonly (r
     const since = fresh === 0 ? '' : `; the changes add failures for ${fresh}`;
     if (failing > 0)
       return `The cluster does not survive the loss of ${failing} of its ${counted(byZone.length, 'zone')}${since}.`;
-    if (verdict === 'passed' && runs.every(isJudged) && runs.every(({ accepted = [] }) => accepted.length === 0))
+    if (
+      verdict === 'passed' &&
+      lossVerdictOf(runs) === 'survives' &&
+      runs.every(({ accepted = [] }) => accepted.length === 0)
+    )
       return 'The cluster survives the loss of any one zone.';
   }
   const failures = failuresOf(worstOf(runs).findings) + (upgrade?.unreadable.length ?? 0);

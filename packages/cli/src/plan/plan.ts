@@ -1,5 +1,5 @@
 import type { Access } from '@berth/api';
-import { type ForkSource, runPlan } from '@berth/rehearsal';
+import { type ForkSource, runPlan } from '@berth/fork';
 import {
   type Finding,
   type PlanRequest,
@@ -45,9 +45,8 @@ async function planCluster(commands: PlanContext, client: ApiClient, flags: Plan
   const written = await planRequestOf(context, flags);
   const { rejections, request } =
     flags.askWebhooks === true ? await askWebhooks(context, written) : { request: written, rejections: [] };
-  using cleanup = new DisposableStack();
   terminal.status('exporting the cluster');
-  const source = await clusterSource(client, flags, cleanup, secretNamespacesOf(request));
+  const source = await clusterSource(client, flags, secretNamespacesOf(request));
   const result = await run(terminal, source, request, flags, (access) => mayWrite(client, access));
   return print(terminal, withRejections(result, rejections), client.server, flags);
 }

@@ -1,5 +1,6 @@
 import { isFinalPhase, type Pod, podClaims } from '@berth/api';
 import type { BackupTarget } from '@berth/api/backup';
+import { noneIfForbidden } from '@berth/api/basics';
 import { stackLabel } from '@berth/api/stack';
 import { backupApi } from '../backup/targets.ts';
 import { ApiClient } from '../client/api-client.ts';
@@ -16,18 +17,28 @@ export function stackCommandOf(verb: string, { labels, namespace }: Pod['metadat
   return stack && `${typed.berth} stack ${verb} ${stack}${namespace === stack ? '' : ` -n ${namespace}`}`;
 }
 
-/** Names the writes that a move would lose, if the cluster of the current context still runs and uses this target. */
-export async function formerClusterWarnings(
+/** The original of a restored cluster, as it is now. */
+export interface FormerCluster {
+  readonly pods: readonly Pod[];
+  /** Each is `admin/NAME` or `user/NAME`. */
+  readonly revoked: readonly string[];
+}
+
+/** The cluster of the current context, if it still responds and uses this target. */
+export async function formerCluster(
   { steps }: Addition,
   kubeconfig: string,
   url: string,
-): Promise<readonly string[]> {
-  const pods = await steps.run('the cluster of the current context is checked for running workloads', (note) =>
-    podsOfUser(kubeconfig, url).catch((): undefined => {
+): Promise<FormerCluster | undefined> {
+  return await steps.run('the cluster of the current context is checked for running workloads', (note) =>
+    stateOfUser(kubeconfig, url).catch((): undefined => {
       note('no response');
     }),
   );
-  if (pods === undefined) return [];
+}
+
+/** Names the writes that a move would lose. */
+export function moveWarnings({ pods }: FormerCluster): readonly string[] {
   const writers = pods.filter((pod) => !isFinalPhase(pod.status?.phase) && podClaims(pod).length > 0);
   if (writers.length === 0)
     return [
@@ -44,10 +55,17 @@ export async function formerClusterWarnings(
 }
 
 /** Undefined if the cluster does not use the target. */
-async function podsOfUser(kubeconfig: string, url: string): Promise<readonly Pod[] | undefined> {
+async function stateOfUser(kubeconfig: string, url: string): Promise<FormerCluster | undefined> {
   using client = new ApiClient(loadKubeconfig(kubeconfig));
   const list = async <T>(path: string): Promise<readonly T[]> =>
     (await client.json<{ items: readonly T[] }>({ path, signal: AbortSignal.timeout(responseTimeoutMs) })).items;
   const targets = await list<BackupTarget>(`${backupApi}/backuptargets`);
-  return targets.some(({ spec }) => spec.url === url) ? await list<Pod>('/api/v1/pods') : undefined;
+  if (!targets.some(({ spec }) => spec.url === url)) return undefined;
+  const revoked: string[] = [];
+  for (const kind of ['admin', 'user'])
+    for (const { name, state } of await list<Record<'name' | 'state', string>>(`/berth/v1/${kind}s`).catch(
+      noneIfForbidden,
+    ))
+      if (state === 'revoked') revoked.push(`${kind}/${name}`);
+  return { pods: await list<Pod>('/api/v1/pods'), revoked };
 }

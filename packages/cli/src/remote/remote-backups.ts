@@ -81,23 +81,41 @@ function accessArguments({ credentials, password, url }: RepositoryAccess): { ar
   };
 }
 
-/** Oldest first. */
-export async function listRemoteBackups({ access, addition, program }: RemoteSource): Promise<readonly RemoteBackup[]> {
+async function remoteList<T>({ access, addition, program }: RemoteSource, flags: readonly string[]): Promise<T> {
   const { args, input } = accessArguments(access);
-  const output = await addition.host.run(listing, [program, 'backup', 'list', '-o', 'json', ...args], { input });
-  const text = Buffer.from(/^berth-list=(.*)$/m.exec(output)?.[1] ?? '', 'base64').toString();
-  return (JSON.parse(text) as { readonly items: readonly RemoteBackup[] }).items;
+  const output = await addition.host.run(listing, [program, 'backup', 'list', '-o', 'json', ...flags, ...args], {
+    input,
+  });
+  return JSON.parse(Buffer.from(/^berth-list=(.*)$/m.exec(output)?.[1] ?? '', 'base64').toString()) as T;
+}
+
+/** Oldest first. */
+export async function listRemoteBackups(source: RemoteSource): Promise<readonly RemoteBackup[]> {
+  return (await remoteList<{ readonly items: readonly RemoteBackup[] }>(source, [])).items;
+}
+
+/** Those that are valid in the backup. */
+export async function remoteAccounts(source: RemoteSource, { name }: RemoteBackup): Promise<readonly string[]> {
+  return (await remoteList<{ readonly accounts: readonly string[] }>(source, [`--accounts-of=${name}`])).accounts;
 }
 
 /** Fills the data directory of a server that has never started. What an earlier attempt has left is moved aside. */
 export async function restoreRemotely(
   { access, addition, program }: RemoteSource,
   { name, startedAt }: RemoteBackup,
+  options: readonly string[],
 ): Promise<void> {
   const { args, input } = accessArguments(access);
   const { dataDir } = addition.machine.server;
   const record: RestoreRecord = { url: access.url, name, startedAt };
-  const flags = [`--data-dir=${dataDir}`, `--name=${addition.name}`, '--replace', '--no-next-steps', ...args];
+  const flags = [
+    `--data-dir=${dataDir}`,
+    `--name=${addition.name}`,
+    '--replace',
+    '--no-next-steps',
+    ...options,
+    ...args,
+  ];
   await addition.host.run(restoring, [dataDir, JSON.stringify(record), program, 'backup', 'restore', name, ...flags], {
     input,
     onLine: (line) => addition.terminal.line(`  ${line}`),

@@ -1,7 +1,6 @@
 import { lookup } from 'node:dns/promises';
 import {
   type ApiObject,
-  found,
   isFinalPhase,
   isStopped,
   type PersistentVolumeClaim,
@@ -19,9 +18,10 @@ import {
   restoreProgressAnnotation,
   restoreSourceOf,
 } from '@berth/api/backup';
-import { shellWord } from '@berth/compose/internal';
+import { found } from '@berth/client';
+import { shellWord } from '@berth/compose';
 import { messageOf } from '@berth/world';
-import { backupApi } from '../backup/targets.ts';
+import { backupApi, isTrialRestore } from '../backup/targets.ts';
 import { stackBindingPrefix } from '../client/access-value.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { typed } from '../installation.ts';
@@ -50,7 +50,9 @@ export async function finishRestore(
   if (waiting.length > 0)
     terminal.line(`These claims get their data when their first pod starts: ${waiting.join(', ')}.`);
   terminal.line(
-    'Delete the former machines, or keep them switched off: they would back up outdated data to the same target.',
+    (await isTrialRestore(client))
+      ? `This is a trial, in which no service runs. To let it replace the original, switch that off, and run "${typed.berth} backup target enable" first.`
+      : 'Delete the former machines, or keep them switched off: they would back up outdated data to the same target.',
   );
   for (const line of [...contextLines, ...(await remainingCommands(client)), ...(await dnsLines(addition, client))])
     terminal.line(line);
@@ -90,7 +92,8 @@ interface WaitingClaim {
 }
 
 async function waitingClaims(client: ApiClient): Promise<readonly WaitingClaim[]> {
-  const used = (await itemsOf<Pod>(client, '/api/v1/pods'))
+  // No pod of a trial gets a node.
+  const used = ((await isTrialRestore(client)) ? [] : await itemsOf<Pod>(client, '/api/v1/pods'))
     .filter(({ status }) => !isFinalPhase(status?.phase))
     .flatMap((pod) => podClaims(pod).map(({ name }) => `${pod.metadata.namespace}/${name}`));
   const claims = await itemsOf<PersistentVolumeClaim>(client, '/api/v1/persistentvolumeclaims');

@@ -3,11 +3,12 @@ import { type BackupTarget, clusterBackupNamespace } from '@berth/api/backup';
 import type { RepositoryAccess } from '@berth/restic';
 import { type AccessFlags, accessFromFlags, backupApi, setTarget } from '../backup/targets.ts';
 import type { ApiClient } from '../client/api-client.ts';
+import { type AccountFlags, accountLines } from '../restore/earlier-accounts.ts';
 import { serviceRoles } from '../service/service-files.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import { itemsOf } from '../volume/volume-access.ts';
 import { chooseCluster, type LocalClusters } from './cluster-choice.ts';
-import { formerClusterWarnings } from './former-cluster.ts';
+import { formerCluster, moveWarnings } from './former-cluster.ts';
 import {
   type Addition,
   type AdditionContext,
@@ -20,16 +21,17 @@ import {
   listRemoteBackups,
   type RemoteBackup,
   readRestoreRecord,
+  remoteAccounts,
   restoreRemotely,
 } from './remote-backups.ts';
 import { finishRestore } from './restored-cluster.ts';
 import { addServer, planServer, type ServerAdditionFlags, savedOption } from './server-addition.ts';
 import { SshHost } from './ssh.ts';
 
-export interface ServerRestoreFlags extends ServerAdditionFlags, AccessFlags {
+export interface ServerRestoreFlags extends ServerAdditionFlags, AccessFlags, AccountFlags {
   readonly restoreFrom?: string;
   readonly backup?: string;
-  readonly yes?: boolean;
+  readonly replaceOriginal?: boolean;
 }
 
 /** `berth server add`. With `--restore-from`, the machine first gets the data directory of a restored cluster. */
@@ -40,7 +42,9 @@ export async function addOrRestoreServer(
 ): Promise<number> {
   const { restoreFrom: url } = flags;
   if (url === undefined) {
-    const stray = [...accessFlagNames, 'backup' as const].find((name) => flags[name] !== undefined);
+    const stray = ([...accessFlagNames, 'backup', 'replaceOriginal', 'revoke'] as const).find(
+      (name) => flags[name] !== undefined,
+    );
     if (stray === undefined) return await addServer(context, destination, flags);
     const flag = stray.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
     throw new Error(`--${flag} applies only to a restore: name the backup target with --restore-from`);
@@ -98,14 +102,30 @@ async function restore(
       names.length === 0 ? '' : ` named ${JSON.stringify(flags.backup)}; the newest are ${names.join(', ')}`;
     throw new Error(`${access.url} has no backup of a whole cluster${others}`);
   }
+  const former = await formerCluster(addition, flags.kubeconfig, access.url);
+  const isTrial = former !== undefined && !flags.replaceOriginal;
+  const start = isTrial
+    ? 'The original cluster responds, so this is a trial: no service, schedule or notification starts before "berth backup target enable". If the restored cluster replaces the original, pass --replace-original.'
+    : `The restored workloads start on ${host.destination} with their real Secrets.`;
+  const accounts = await steps.run('the accounts in the backup are read', () => remoteAccounts(source, backup));
+  const known = accounts.filter((each) => former?.revoked.includes(each));
+  const revoke = [...new Set([...known, ...(flags.revoke ?? [])])];
   const lines = [
     ...findings(backup, backups, world.clock.wallMs()),
-    ...(await formerClusterWarnings(addition, flags.kubeconfig, access.url)),
-    `The restored workloads start on ${host.destination} with their real Secrets. So far, it has only got Berth's package.`,
+    ...(known.length > 0
+      ? [`These accounts were revoked after the backup, and stay revoked: ${known.join(', ')}.`]
+      : []),
+    ...accountLines(accounts, { revoke }),
+    ...(former ? moveWarnings(former) : []),
+    `${start} So far, ${host.destination} has only got Berth's package.`,
   ];
   if (!(await confirmed(terminal, lines.join('\n'), flags.yes === true))) return false;
   await steps.run(`the backup ${backup.name} is checked, and its state is restored`, () =>
-    restoreRemotely(source, backup),
+    restoreRemotely(source, backup, [
+      '--yes',
+      ...(isTrial ? ['--trial'] : []),
+      ...revoke.map((each) => `--revoke=${each}`),
+    ]),
   );
   return true;
 }

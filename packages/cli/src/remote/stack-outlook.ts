@@ -1,11 +1,11 @@
 import { type Ingress, isPrivateRange, type Node, publishedAddresses, resources } from '@berth/api';
-import { objectsOf, type StackObject, selectorOf } from '@berth/compose';
-import { stackCommandLine } from '@berth/compose/internal';
+import { needsProtection } from '@berth/api/health';
+import { objectsOf, type StackObject, selectorOf, stackCommandLine } from '@berth/stack';
 import { messageOf } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
 import { typed } from '../installation.ts';
 import { findStacks } from '../stack/stack-tables.ts';
-import { needsProtection, readSurvival, survivalLines } from '../stack/survival-report.ts';
+import { readSurvival, survivalLines } from '../stack/survival-report.ts';
 
 /** The statements of further stacks are left to `berth stack ps`. */
 const stacksMax = 20;

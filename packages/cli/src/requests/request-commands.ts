@@ -1,4 +1,4 @@
-import { parseDurationMs, parseTime } from '@berth/api';
+import { parseDurationMs } from '@berth/api/basics';
 import {
   gapTexts,
   type RequestGaps,
@@ -7,20 +7,18 @@ import {
   requestRecordsMax,
   requestsPath,
   usualPages,
-} from '@berth/api/internal';
+} from '@berth/api/requests';
 import type { World } from '@berth/world';
-import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+import type { ApiClient } from '../client/api-client.ts';
 import { localTime } from '../client/point-in-time.ts';
+import { rangeOf, type TimeFlags } from '../client/time-range.ts';
 import { type OutputFlags, printJson } from '../terminal/list-output.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { pageLines, RecordTable, summaryLines } from './request-tables.ts';
 
-export interface RequestFlags extends OutputFlags {
+export interface RequestFlags extends OutputFlags, TimeFlags {
   readonly follow?: boolean;
   readonly tail?: number;
-  /** A duration before now, or a time in RFC 3339. */
-  readonly since?: string;
-  readonly until?: string;
   readonly status?: string;
   readonly host?: string;
   readonly path?: string;
@@ -50,41 +48,16 @@ const followIntervalMs = 1000;
 
 /** `berth stack requests` and `berth network requests`. The exit code is 1 if the requests of a node are missing. */
 export async function showRequests(scope: RequestScope, flags: RequestFlags): Promise<number> {
-  requireOrderedTimes(flags);
+  rangeOf(flags, scope.world.clock.wallMs());
   const gaps = new GapReport(scope.terminal);
   const show = flags.pages ? showPages : flags.summary ? showSummary : showRecords;
-  try {
-    const nothing = await show(scope, flags, gaps);
-    if (nothing === undefined) return gaps.exitCode;
-    await scope.requireSite?.();
-    scope.terminal.error(nothing);
-    if (scope.namespace !== undefined && (scope.stack ?? scope.route) === undefined)
-      scope.terminal.error(`Only the namespace ${scope.namespace} was searched; -n selects another.`);
-    return gaps.exitCode;
-  } catch (error) {
-    if (!(error instanceof ApiFailure) || !(await lacksRequestLog(scope.client, error))) throw error;
-    throw new Error('the server has no request log; upgrade the cluster to 0.6.0 with "berth upgrade"');
-  }
-}
-
-/** Two times of day can fall on other days than the user means, so the message shows their dates. */
-function requireOrderedTimes({ since = '', until = '' }: RequestFlags): void {
-  const [sinceMs, untilMs] = [parseTime(since), parseTime(until)];
-  if (sinceMs === undefined || untilMs === undefined || sinceMs < untilMs) return;
-  throw new Error(
-    `--since "${localTime(sinceMs)}" is not before --until "${localTime(untilMs)}". A time without a date means its latest occurrence; add the dates, or omit --until to read until now`,
-  );
-}
-
-/** A server refuses a path that it does not know to all users but administrators. */
-async function lacksRequestLog(client: ApiClient, { code, resource }: ApiFailure): Promise<boolean> {
-  if (resource !== undefined || (code !== 403 && code !== 404)) return false;
-  return code === 404 || !(await serverKnows(client));
-}
-
-async function serverKnows(client: ApiClient): Promise<boolean> {
-  const { paths } = await client.json<{ readonly paths: object }>({ path: '/berth/v1/openapi.json' });
-  return Object.keys(paths).some((path) => path.includes('/requests/'));
+  const nothing = await show(scope, flags, gaps);
+  if (nothing === undefined) return gaps.exitCode;
+  await scope.requireSite?.();
+  scope.terminal.error(nothing);
+  if (scope.namespace !== undefined && (scope.stack ?? scope.route) === undefined)
+    scope.terminal.error(`Only the namespace ${scope.namespace} was searched; -n selects another.`);
+  return gaps.exitCode;
 }
 
 /** Prints each gap once, also while the command follows. */

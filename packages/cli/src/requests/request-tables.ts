@@ -5,7 +5,7 @@ import {
   type RequestSummary,
   requestReasons,
   type UsualPage,
-} from '@berth/api/internal';
+} from '@berth/api/requests';
 import { localTime } from '../client/point-in-time.ts';
 import { formatRow, formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';

@@ -1,14 +1,8 @@
-import {
-  type ComparedObject,
-  isCustomResource,
-  kindOf,
-  managingOwner,
-  ownersOf,
-  specOf,
-  wouldBeRetaken,
-} from '@berth/api/backup';
-import { discover, noneIfForbidden, pathOf, type ResourceInfo } from '@berth/client';
-import type { PastObject } from '@berth/compose/internal';
+import { type ComparedObject, isCustomResource, kindOf, managingOwner, ownersOf, specOf } from '@berth/api/backup';
+import { noneIfForbidden } from '@berth/api/basics';
+import { type ResourceInfo, wouldBeRetaken } from '@berth/client';
+import { discover, pathOf } from '@berth/client/basics';
+import type { PastObject } from '@berth/stack';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 
 export interface NamespaceContent {

@@ -1,18 +1,17 @@
 import { hash, randomUUID } from 'node:crypto';
 import { deepEqual } from '@berth/api';
+import { type ComparedObject, isSameIncarnation, ownersOf, restoredState } from '@berth/api/backup';
 import {
-  type ComparedObject,
-  earlierRestoreWarning,
   findObject,
-  isSameIncarnation,
-  lacksObjectRestores,
-  ownersOf,
   planRestoration,
-  restoredState,
+  refuseOldServers,
   restoreObstacle,
-} from '@berth/api/backup';
-import { discover, selectionsOf, type Target } from '@berth/client';
+  revisionBeforeDeletion,
+  type Target,
+} from '@berth/client';
+import { discover, selectionsOf } from '@berth/client/basics';
 import {
+  findingText,
   isIncomplete,
   objectPath,
   type PastObject,
@@ -22,14 +21,14 @@ import {
   titleOf,
   withOrphans,
   writeAll,
-} from '@berth/compose/internal';
+} from '@berth/stack';
 import { objectDiff, printDiff } from '../apply/object-difference.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { localTime } from '../client/point-in-time.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { revisionBeforeDeletion } from './claim-deletions.ts';
 import { contentAt, inCreationOrder, type NamespaceContent } from './namespace-content.ts';
+import { returningAccess } from './returning-access.ts';
 
 export interface RestoreOptions {
   readonly namespace?: string;
@@ -88,8 +87,9 @@ export async function restore(
   printSkipped(terminal, contents);
   for (const failure of failures) terminal.line(`Cannot restore ${failure}`);
   if (restorations.length === 0) return failures.length === 0 ? 0 : 1;
-  if (await lacksObjectRestores(client)) terminal.line(`Warning: ${earlierRestoreWarning}`);
+  await refuseOldServers(client);
   await warnOfNewNamespaces(client, terminal, writes, options.at);
+  for (const each of returningAccess(writes)) terminal.line(findingText(each));
   const count = writes.length === 1 ? 'This object' : `These ${writes.length} objects`;
   if (!(await confirmed(terminal, `${count} will be restored as shown.`, options.yes === true))) return 1;
   const writer = { client, terminal, uuid: randomUUID, sha256: (text: string) => hash('sha256', text) };

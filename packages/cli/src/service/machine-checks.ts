@@ -11,6 +11,7 @@ import {
 } from 'node:fs';
 import { createServer } from 'node:net';
 import { delimiter, dirname, join } from 'node:path';
+import { isVersionAtLeast } from '@berth/api';
 import {
   type AgentOptions,
   cdiRefusal,
@@ -97,7 +98,7 @@ function isOnPath(program: string): boolean {
   });
 }
 
-const oldestEngine = [20, 10] as const;
+const oldestEngine = '20.10';
 
 export async function checkEngine(
   socketPath: string,
@@ -108,10 +109,9 @@ export async function checkEngine(
     const engine = await inspectEngine(socketPath);
     const { hindrances, unenforced, version } = engine;
     if (hindrances.length > 0) return { title, state: 'failed', detail: hindrances.join('; ') };
-    const [major = 0, minor = 0] = version.split('.').map(Number);
-    const isOld = major < oldestEngine[0] || (major === oldestEngine[0] && minor < oldestEngine[1]);
     const detail = `Docker Engine ${version}`;
-    if (isOld) return { title, state: 'failed', detail, remedy: `install ${oldestEngine.join('.')} or newer` };
+    if (!isVersionAtLeast(version, oldestEngine))
+      return { title, state: 'failed', detail, remedy: `install ${oldestEngine} or newer` };
     const results: CheckResult[] = [{ title, state: 'passed', detail }];
     if (unenforced.length > 0)
       results.push({

@@ -72,7 +72,7 @@ export async function checkGateway(urls: readonly string[]): Promise<CheckResult
   };
 }
 
-/** A server of an earlier release does not name its addresses, and is assumed to use the default port. */
+/** A server that does not respond with its addresses is assumed to use the default port. */
 async function serverAt(url: URL): Promise<ServerEntry> {
   const assumed = { name: '', apiAddress: addressOfUrl(url), gatewayAddress: `${url.hostname}:${gatewayPort}` };
   try {

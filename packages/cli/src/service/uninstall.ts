@@ -1,7 +1,13 @@
 import { existsSync, rmSync } from 'node:fs';
 import { markerFileOf, parseServerOptions } from '@berth/control-plane';
-import { cleanup, lockDataDirectory, parseAgentOptions, readNodeRecord, removeOwnImages } from '@berth/node-agent';
-import { releaseVolumes } from '@berth/node-agent/internal';
+import {
+  cleanup,
+  lockDataDirectory,
+  parseAgentOptions,
+  readNodeRecord,
+  releaseVolumes,
+  removeOwnImages,
+} from '@berth/node-agent';
 import { messageOf, type World } from '@berth/world';
 import { removeEmptyDirectory } from '../machine/empty-directory.ts';
 import { confirmed } from '../terminal/confirmation.ts';

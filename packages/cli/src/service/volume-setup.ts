@@ -1,5 +1,5 @@
-import { storageCommand } from '@berth/api/internal';
-import type { SetupResult } from '@berth/node-agent/internal';
+import { storageCommand } from '@berth/api';
+import type { SetupResult } from '@berth/node-agent';
 import type { CheckResult } from './preflight.ts';
 
 /** The flags with which an installation chooses the volume file system of a new node. */
@@ -9,7 +9,7 @@ export interface VolumeFlags {
   readonly volumeDisk?: string;
 }
 
-/** The same flags for the installation on another machine. The default needs none, so an earlier release accepts it. */
+/** The same flags for the installation on another machine. The default needs none. */
 export function volumeArguments({ loopFile, volumeDisk }: VolumeFlags): readonly string[] {
   if (volumeDisk !== undefined) return ['--volume-disk', volumeDisk];
   return loopFile === false ? ['--no-loop-file'] : [];

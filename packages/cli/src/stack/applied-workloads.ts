@@ -8,10 +8,17 @@ import {
   type ReplicaSet,
   startDependencies,
 } from '@berth/api';
-import { wakingAutoscaler } from '@berth/api/autoscaling';
-import { type LiveObject, noneIfForbidden, pathOf, type Target, targetName } from '@berth/client';
-import { dependencyOf, type LiveService, liveServiceOf, type RolledOutWorkload, templateOf } from '@berth/compose';
-import { type FollowedService, rejectReplaced } from '@berth/compose/internal';
+import { noneIfForbidden, wakingAutoscaler } from '@berth/api/basics';
+import { type LiveObject, type Target, targetName } from '@berth/client';
+import { pathOf } from '@berth/client/basics';
+import { dependencyOf, templateOf } from '@berth/compose';
+import {
+  type FollowedService,
+  type LiveService,
+  liveServiceOf,
+  type RolledOutWorkload,
+  rejectReplaced,
+} from '@berth/stack';
 import type { ApiClient } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';
 import { followRollouts } from './rollout.ts';

@@ -1,8 +1,7 @@
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join, matchesGlob, normalize } from 'node:path';
-import { imageBaseName } from '@berth/api/internal';
-import type { BuildPlan } from '@berth/compose';
-import { isRemoteContext } from '@berth/compose/internal';
+import { imageBaseName } from '@berth/api';
+import { type BuildPlan, isRemoteContext } from '@berth/compose';
 
 /** Deeper directories are not searched, because each deploy would then read the whole context twice. */
 const replacedData = ['', '*/', '*/*/'].map((parents) => `${parents}*.before-restore-*`);

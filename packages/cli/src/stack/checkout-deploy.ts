@@ -1,23 +1,23 @@
 // The commands that read a stack from the user's checkout and the cluster's settings.
 import { statSync } from 'node:fs';
 import { basename, relative, resolve } from 'node:path';
-import { checkStackName, forgetReads } from '@berth/compose';
+import { type StackSettings, shellWord, valueChanges, withImport } from '@berth/compose';
 import {
   type CurrentSettings,
+  checkStackName,
+  type Finding,
+  finding,
+  forgetReads,
   keepVersion,
   SettingsChanged,
-  type StackSettings,
   settingsStamp,
-  shellWord,
   storedSettings,
-  valueChanges,
-  withImport,
-} from '@berth/compose/internal';
+} from '@berth/stack';
 import { showingPresentVolumes } from '../volume/volume-names.ts';
 import { deploySource } from './checkout-facts.ts';
 import type { DeployOptions } from './deploy.ts';
 import { removeExpiredTags } from './expired-tags.ts';
-import { ignoredFiles } from './git-commit.ts';
+import { pathInCheckout, untrackedFiles } from './git-commit.ts';
 import { areLocal, knownNodes } from './local-plan.ts';
 import { ReviewDialogue } from './review-dialogue.ts';
 import { readingAhead, sharing } from './shared-client.ts';
@@ -42,29 +42,41 @@ export async function readCheckout(given: StackContext, flags: ProjectFlags): Pr
   const { namespace, stack, terminal } = context;
   checkStackName(stack);
   const [nodes, stored] = await Promise.all([knownNodes(context), storedSettings(context)]);
-  const options = { hasLocalNodes: areLocal(nodes), settings: stored?.settings };
+  // The runner of a pipeline deletes or cleans its clone, so no service may keep data there.
+  const options = { hasLocalNodes: areLocal(nodes) && !process.env['CI'], settings: stored?.settings };
   const read = await readStack(stack, { ...flags, namespace }, terminal, options);
-  const { overruled = [], unstored = [] } = read?.inputs ?? {};
-  for (const path of await ignoredFiles(unstored.filter((each) => !overruled.some(({ path }) => path === each))))
-    terminal.error(
-      `Warning: ${path} is neither in Git nor in the stored settings, so the services get this machine's values. To store them, run "${stackCommandLine('env import', context)} ${shellWord(path)}". For other values, import another file with --as ${shellWord(path)}`,
-    );
-  if (read !== undefined && stored !== undefined) await warnOfEditedFiles(context, read.root, stored.settings);
-  return read && { ...read, stored };
+  if (read === undefined) return undefined;
+  const edited = stored === undefined ? [] : await editedFiles(context, read.root, stored.settings);
+  return { ...read, findings: [...read.findings, ...edited, ...(await unstoredFiles(context, read))], stored };
+}
+
+/** Such a file has the values of this machine, which may be those of another stack. */
+async function unstoredFiles(context: StackContext, { inputs, root }: LocalStack): Promise<readonly Finding[]> {
+  // A file that overrules stored values has a finding of its own.
+  const paths = inputs.unstored.filter((each) => !inputs.overruled.some(({ path }) => path === each));
+  return [...(await untrackedFiles(paths))].map((path) =>
+    finding(
+      'unstored-file',
+      pathInCheckout(path, root),
+      `${path} is neither in Git nor in the stored settings, so the services would get this machine's values`,
+      `To store them, run "${stackCommandLine('env import', context)} ${shellWord(path)}". For other values, import another file with --as ${shellWord(path)}`,
+    ),
+  );
 }
 
 /** Someone who replaces a key in an imported file must not believe that it is deployed. */
-async function warnOfEditedFiles(context: StackContext, root: string, settings: StackSettings): Promise<void> {
+async function editedFiles(context: StackContext, root: string, settings: StackSettings): Promise<readonly Finding[]> {
+  const findings: Finding[] = [];
   for (const [name, { modifiedAtMs }] of settings.envFiles) {
     // On most machines, a file of this name has the values for development.
     if (modifiedAtMs === undefined || basename(name) === '.env') continue;
     const path = relative('.', resolve(root, name));
     const names = await editedVariables(settings, name, path).catch(() => []);
-    if (names.length > 0)
-      context.terminal.error(
-        `Warning: ${path} has changed since its import, but the stored values of ${names.join(', ')} are used. Change one with "${stackCommandLine('env set', context)} NAME", or all of them with "${stackCommandLine('env import', context)} ${shellWord(path)}"`,
-      );
+    const message = `${path} has changed since its import, but the stored values of ${names.join(', ')} would be used`;
+    const remedy = `Change one with "${stackCommandLine('env set', context)} NAME", or all of them with "${stackCommandLine('env import', context)} ${shellWord(path)}". If the file is outdated, delete it`;
+    if (names.length > 0) findings.push(finding('incomplete-settings', name, message, remedy));
   }
+  return findings;
 }
 
 /** What an import of the file would change, if it is newer than the stored one. */
@@ -105,6 +117,7 @@ async function readAndDeploy(context: StackContext, options: CheckoutOptions): P
     ...options,
     factsFor,
     rehearse: options.rehearse ?? stored?.settings.rehearses,
+    requiresRehearsal: stored?.settings.rehearses,
     details: { ...details, settingsVersion: stored?.version },
     isBrief: context.terminal.isInteractive && !verbose,
     settingsStamp: settingsStamp(stored?.secret),

@@ -1,21 +1,21 @@
-// What the review of a deploy needs to know of this machine, of Git and of deleted data.
+// What the review of a deploy needs to know of this machine and of Git.
 import { createHash } from 'node:crypto';
 import { existsSync, realpathSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { dirname, join, relative, resolve } from 'node:path';
-import { objectName, type Release, type ReleaseDetails } from '@berth/compose';
+import { userName } from '@berth/client';
+import { objectName, shellWord } from '@berth/compose';
 import {
+  buildValuesOf,
   commitOf,
-  type Finding,
   finding,
+  type Release,
+  type ReleaseDetails,
   type ReleaseInputs,
   type ReviewFacts,
   releaseWithInputs,
   replacedRelease,
-  shellWord,
-  userName,
-} from '@berth/compose/internal';
-import { keptDeletionsInTime } from '../restore/claim-deletions.ts';
+} from '@berth/stack';
 import { gitFacts, gitHead, untrackedFiles } from './git-commit.ts';
 import { type StackContext, stackCommandLine } from './stack-context.ts';
 import type { LocalStack, ProjectFlags } from './stack-project.ts';
@@ -34,21 +34,28 @@ export async function deploySource(
   const directory = dirname(flags.composeFile?.[0] ?? '.');
   const [{ commit, head, refusal }, files, user] = await Promise.all([
     gitHead(directory),
-    untrackedFiles(values.map(({ file }) => file)),
+    untrackedFiles(values.flatMap(({ file }) => file ?? [])),
     userName(context),
   ]);
-  const untracked = values.filter(({ file }) => files.has(file));
+  const { tracked = [], untracked = [] } = Object.groupBy(values, ({ file }) =>
+    file === undefined || files.has(file) ? 'untracked' : 'tracked',
+  );
+  const local = [...new Set(untracked.map(({ name }) => name))]
+    .filter((name) => inputs.recorded.variables.includes(name))
+    .sort();
+  // Each job of a pipeline may have another machine and directory.
   const id = createHash('sha256')
-    .update(`${hostname()}:${realpathSync(root)}`)
+    .update(process.env['CI'] ? 'pipeline' : `${hostname()}:${realpathSync(root)}`)
     .digest('hex')
     .slice(0, 16);
   const selected = (flags.services ?? []).map(objectName);
   const deployed = untracked.filter(({ service = '' }) => selected.length === 0 || selected.includes(service));
-  const origin = { user, checkout: id, untracked: [...new Set(deployed.map(({ name }) => name))] };
+  const buildValues = buildValuesOf(deployed);
+  const origin = { user, checkout: id, untracked: [...new Set(deployed.map(({ name }) => name))], buildValues };
   const message = `Git cannot read this checkout, so its commit is not compared with the deployed one: ${refusal}`;
   const findings = [
     ...read.findings,
-    ...(refusal && existsSync(join(root, '.git')) ? [finding('unchecked', '', message)] : []),
+    ...(refusal && existsSync(join(root, '.git')) ? [finding('unchecked', 'git', message)] : []),
   ];
   const factsFor: DeploySource['factsFor'] = async (releases) => {
     const [earlier, own] = [releaseWithInputs(releases)?.inputs, inputs.recorded].map(
@@ -58,10 +65,10 @@ export async function deploySource(
     const earlierCommand = earlier === own ? undefined : earlier;
     return {
       findings,
-      checkout: { id, user, inputs, untracked, git, earlierCommand, namesProfiles: flags.profile !== undefined },
+      checkout: { id, user, inputs, tracked, untracked, buildValues, git, earlierCommand },
     };
   };
-  return { details: { commit, git: head, origin, inputs: inputs.recorded }, factsFor };
+  return { details: { commit, git: head, origin, inputs: { ...inputs.recorded, local } }, factsFor };
 }
 
 /** The command that chooses these inputs in the working directory. */
@@ -74,31 +81,4 @@ function commandOf(context: StackContext, { envFiles, files, profiles }: Release
     ...profiles.flatMap((name) => ['--profile', name]),
   ];
   return [stackCommandLine('deploy', context), ...words.map(shellWord)].join(' ');
-}
-
-/** For the claims that a deploy creates. It does not depend on the history, or on the node of a deleted volume. */
-export async function deletedData(
-  { client, namespace, world }: StackContext,
-  claims: readonly string[],
-): Promise<readonly Finding[]> {
-  const found = await keptDeletionsInTime(
-    client,
-    world.timers,
-    claims.map((name) => ({ namespace, name })),
-  );
-  return [...found].map(([name, kept]) =>
-    kept === 'unknown'
-      ? finding(
-          'unchecked',
-          name,
-          `the search for deleted data of the new claim ${name} took too long`,
-          `"berth volume list -n ${namespace}" shows whether a node has any`,
-        )
-      : finding(
-          'deleted-data',
-          name,
-          `claim ${name} starts empty, but its node still has the data that was deleted at ${kept.deletedAt}`,
-          `To bring it back, run "${kept.command}"`,
-        ),
-  );
 }

@@ -7,9 +7,9 @@ import {
   hasVerdict,
   type ReportLine,
   type StackCopy,
-} from '@berth/api/internal';
+} from '@berth/api/stack';
 import { found } from '@berth/client';
-import { removeCopy, stackCopyPath } from '@berth/compose/internal';
+import { removeCopy, stackCopyPath } from '@berth/stack';
 import { progressLines } from '../terminal/progress-display.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { RolloutDisplay } from './rollout-display.ts';

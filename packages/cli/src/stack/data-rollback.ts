@@ -1,12 +1,5 @@
-import {
-  canHoldVolumes,
-  hasUnwrittenObjects,
-  isPinClaim,
-  isRestoreFinished,
-  type Restore,
-  restoresPath,
-} from '@berth/api/backup';
-import { type Release, type StackPlan, stackReleases } from '@berth/compose';
+import { hasUnwrittenObjects, isPinClaim, isRestoreFinished, type Restore } from '@berth/api/backup';
+import { checkRestoreRole, restoresPath } from '@berth/client';
 import {
   claimsOf,
   type DataReturn,
@@ -14,11 +7,13 @@ import {
   finding,
   finishingLabel,
   podSpecsOf,
+  type Release,
   type ReleaseRequest,
+  type StackPlan,
+  stackReleases,
   uncoveredMounts,
   writableMounts,
-} from '@berth/compose/internal';
-import { requireLocalRestores } from '../volume/archive-transfer.ts';
+} from '@berth/stack';
 import { itemsOf } from '../volume/volume-access.ts';
 import { showingPresentVolumes } from '../volume/volume-names.ts';
 import { release } from './release.ts';
@@ -44,9 +39,7 @@ interface DataRollbackOptions extends RollbackOptions, SetChoice {
 export async function rollBackData(given: StackContext, options: DataRollbackOptions): Promise<number> {
   const context = { ...given, client: given.client.withRetries(given.world) };
   const { client, namespace } = context;
-  await requireLocalRestores(client, '--data');
-  if (!(await canHoldVolumes(client, namespace)))
-    throw new Error('nothing was changed: --data needs the permissions create, list and patch on restores.berth.dev');
+  await checkRestoreRole(client, namespace, { holds: true });
   return await showingPresentVolumes(context, namespace, async (terminal) => {
     const dialogue = new ReviewDialogue({ ...context, terminal }, options);
     const planner = () => planDataRollback({ ...context, terminal }, options, dialogue);
@@ -62,7 +55,7 @@ async function planDataRollback(
   const { terminal } = context;
   const releases = await stackReleases(context, { dryRun: true });
   const interrupted = await interruptedRestore(context, releases);
-  const set = chosenSet(context, releases, options, interrupted);
+  const set = await chosenSet(context, releases, options, interrupted);
   const whole = await rollbackData(context, releases, set);
   const { chosen: data, kept } = withChosenVolumes(context, whole, options.volume);
   const { plan, reviewed, summary } = await reviewRollback(context, {
@@ -123,7 +116,7 @@ async function dataNotes(
   const omitted = uncoveredMounts(writableMounts(podSpecsOf(plan.members), await claimsOf(context)), data.group);
   const attempt = data.served.number + 1;
   return [
-    ...otherSetLines(context, releases, data.release),
+    ...(await otherSetLines(context, releases, data.release)),
     ...(omitted.length > 0
       ? [`These mounts are not in the snapshots, and stay as they are: ${omitted.join(', ')}`]
       : []),

@@ -1,8 +1,9 @@
-import { surplusText } from '@berth/client';
+import { refuseOldServers, surplusText } from '@berth/client';
 import {
   applyObject,
   type CheckedPlan,
   contentKey,
+  deletedData,
   forgetReads,
   isVersion,
   manifestOf,
@@ -14,15 +15,16 @@ import {
   prepareInNamespace,
   type ReadStack,
   type ReleaseDetails,
+  type ReviewRequest,
   rejectForeignObjects,
+  reviewPlan,
   type StackPlan,
   selectServices,
   stackSurplus,
-} from '@berth/compose';
-import { type ReviewRequest, reviewPlan, withOtherProfiles } from '@berth/compose/internal';
+  unrehearsed,
+  withOtherProfiles,
+} from '@berth/stack';
 import { questioner } from '../terminal/confirmation.ts';
-import { requireLocalRestores } from '../volume/archive-transfer.ts';
-import { deletedData } from './checkout-facts.ts';
 import { convertDirectories, convertiblePaths } from './directory-conversion.ts';
 import { outgoingCopy } from './directory-copies.ts';
 import type { BuildFlags } from './image-choice.ts';
@@ -35,7 +37,7 @@ import { ReviewDialogue, type ReviewFlags } from './review-dialogue.ts';
 import { exitCodes, type WaitOptions } from './rollout-report.ts';
 import { readPlanAhead, sharing, withSharedClient } from './shared-client.ts';
 import type { StackContext } from './stack-context.ts';
-import { offerImports } from './volume-offers.ts';
+import { offerImports, withUnimportedData } from './volume-offers.ts';
 
 export interface DeployOptions
   extends WaitOptions,
@@ -58,6 +60,8 @@ export interface DeployOptions
   readonly snapshot?: boolean;
   /** Rehearse the release on a copy first. With `only`, nothing is deployed. */
   readonly rehearse?: boolean | 'only' | undefined;
+  /** The stored settings ask for a rehearsal, so the cluster needs an acceptance for a release without one. */
+  readonly requiresRehearsal?: boolean | undefined;
   /** Of an earlier attempt of the same command. */
   readonly dialogue?: ReviewDialogue;
   /** Called after the review, before the first change. */
@@ -75,8 +79,7 @@ export async function deploy(own: StackContext, whole: ReadStack, options: Deplo
   const shared = sharing(context);
   const select = async () => await selectServices(shared, await withOtherProfiles(shared, whole), services);
   const factsFor: ReviewRequest['factsFor'] = async (releases, created) => {
-    const claims = created.flatMap(({ kind, metadata }) => (kind === 'PersistentVolumeClaim' && metadata.name) || []);
-    const [facts, deleted] = await Promise.all([options.factsFor?.(releases, created), deletedData(context, claims)]);
+    const [facts, deleted] = await Promise.all([options.factsFor?.(releases, created), deletedData(context, created)]);
     return { ...facts, findings: [...(facts?.findings ?? []), ...deleted] };
   };
   if (options.dryRun)
@@ -85,25 +88,29 @@ export async function deploy(own: StackContext, whole: ReadStack, options: Deplo
     return await rehearseOnly(context, shared, await select(), { ...options, factsFor }, dialogue);
   if (!options.rehearse && (options.keep || options.acceptLoss))
     throw new Error(`${options.keep ? '--keep' : '--accept-loss'} belongs to a rehearsal, so it needs --rehearse`);
-  if (snapshot) await requireLocalRestores(context.client, '--snapshot');
+  await refuseOldServers(shared.client);
   let isPlanned = false;
   const code = await release(given, options, async () => {
     isPlanned = false;
     readPlanAhead(shared);
-    const checked = await preparePlan(context, shared, await select(), { ...options, factsFor }, dialogue);
+    const prepared = await preparePlan(context, shared, await select(), { ...options, factsFor }, dialogue);
+    const { checked, conversions = 0 } = prepared;
     if (checked === undefined) return exitCodes.failed;
     const changesNothing = await isUnchanged(shared, checked);
     if (options.rehearse && changesNothing) context.terminal.line('Nothing changes, so there is nothing to rehearse.');
+    const skipped = unrehearsed(context);
+    const skips = changesNothing || options.rehearse === false || dialogue.names(skipped);
+    if (skips && options.requiresRehearsal) dialogue.accept([skipped]);
     const rehearsal =
-      options.rehearse && !changesNothing
+      options.rehearse && !skips
         ? await (await import('./rehearsal.ts')).rehearseRelease(context, checked, { ...options, deploys: true })
         : undefined;
     if (typeof rehearsal === 'number') return rehearsal;
     await options.onConfirmed?.();
     // An import can take hours, and touches only claims that no service uses yet.
-    await offerImports(context, checked.plan, questioner(context.terminal));
+    const imports = conversions + (await offerImports(context, checked.plan, questioner(context.terminal)));
     isPlanned = true;
-    return { ...checked, changesNothing, details: { ...details, ...dialogue.details, rehearsal }, snapshot };
+    return { ...checked, changesNothing, imports, details: { ...details, ...dialogue.details, rehearsal }, snapshot };
   });
   if (isPlanned) await suggestRollbacks(context, code);
   return code;
@@ -116,26 +123,27 @@ async function preparePlan(
   read: ReadStack,
   given: DeployOptions,
   dialogue: ReviewDialogue,
-): Promise<CheckedPlan | undefined> {
+): Promise<{ readonly checked: CheckedPlan | undefined; readonly conversions?: number }> {
   const prepare = (options: DeployOptions) =>
     prepareInNamespace(shared, read, async () => {
       if (!(await confirmBeforeImages(shared, read, options, dialogue))) return undefined;
       const plan = await planWithImages(shared, read, options);
       const reviewed = plan && (await reviewPlan(shared, plan, options));
-      if (!reviewed || !(await dialogue.confirm(reviewed))) return undefined;
+      if (!reviewed || !(await dialogue.confirm(await withUnimportedData(shared, plan, reviewed)))) return undefined;
       await sendDirectories(shared, plan);
       return reviewed.checked;
     });
   const checked = await prepare(await withConversions(shared, given));
-  if (checked?.plan.conversions === undefined) return checked;
+  if (checked?.plan.conversions === undefined) return { checked };
   await convertDirectories(context, checked.plan, given.timeoutSeconds * 1_000);
   forgetReads(shared);
   // The user has confirmed this release already, and its services are down until it begins.
   const plan = await planWithImages(shared, read, given);
   const reviewed = plan && (await reviewPlan(shared, plan, given));
   if (reviewed !== undefined && reviewed.checked === undefined) dialogue.report(reviewed);
+  if (reviewed !== undefined) dialogue.assume(reviewed);
   if (plan !== undefined) await sendDirectories(shared, plan);
-  return reviewed?.checked;
+  return { checked: reviewed?.checked, conversions: checked.plan.conversions.length };
 }
 
 /** A conversion deletes its services, so it needs a deploy that creates all of them again, and that no rehearsal can stop. */
@@ -182,7 +190,7 @@ async function rehearseOnly(
   return code;
 }
 
-/** An accident costs no build, and moves no tag on a node. */
+/** An accident costs no build and no pull. */
 async function confirmBeforeImages(
   context: StackContext,
   read: ReadStack,
@@ -209,7 +217,7 @@ async function dryRun(
   if (plan) await rejectForeignObjects(context, read);
   else if (validates)
     terminal.error(`the namespace ${namespace} does not exist yet, so the server cannot validate the objects`);
-  await dialogue.confirm(reviewed);
+  await dialogue.confirm(await withUnimportedData(context, { members: [], ...stack }, reviewed));
   if (options.isBrief && (checked || !plan)) return exitCodes.ready;
   for (const object of objectsIn(stack).filter((each) => !isVersion(each))) {
     const known = plan ? checked?.results.get(contentKey(object)) : { outcome: 'created' };

@@ -1,4 +1,4 @@
-import { type LiveService, liveServices, missingStack } from '@berth/compose';
+import { type LiveService, liveServices, missingStack } from '@berth/stack';
 import type { StackContext } from './stack-context.ts';
 
 export async function deployedServices(context: StackContext): Promise<ReadonlyMap<string, LiveService>> {

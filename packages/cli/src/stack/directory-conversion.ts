@@ -1,10 +1,20 @@
 // A deploy of a protected stack moves the data of its host directories into claims, because only claims get standby copies.
-import { localVolumeLocation, type PersistentVolume, type PersistentVolumeClaim, resources } from '@berth/api';
-import { hostDirectoriesAnnotation, hostDirectoriesOf, hostMountsOf, isWithin } from '@berth/api/backup';
-import { convertedFromAnnotation } from '@berth/api/internal';
+
+import {
+  isWithin,
+  localVolumeLocation,
+  type PersistentVolume,
+  type PersistentVolumeClaim,
+  resources,
+} from '@berth/api';
+import { hostDirectoriesAnnotation, hostDirectoriesOf, hostMountsOf } from '@berth/api/backup';
+import { convertedFromAnnotation } from '@berth/api/stack';
 import { found } from '@berth/client';
+import { templateOf } from '@berth/compose';
 import {
   applyObject,
+  claimsIn,
+  isStoppedService,
   type LiveService,
   liveServices,
   manifestOf,
@@ -16,9 +26,7 @@ import {
   startServices,
   stopServices,
   targetOfObject,
-  templateOf,
-} from '@berth/compose';
-import { claimsIn, isStoppedService } from '@berth/compose/internal';
+} from '@berth/stack';
 import { messageOf } from '@berth/world';
 import { packedBytes } from '../volume/directory-packing.ts';
 import { pathSource } from '../volume/import-sources.ts';

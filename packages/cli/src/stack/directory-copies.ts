@@ -37,6 +37,15 @@ function entriesOf(given: string): readonly Entry[] {
   return below(root, lstatSync(root).isFile() ? `${copyRoot}/file` : copyRoot);
 }
 
+function namedEntries(given: string, names: readonly string[]): readonly Entry[] {
+  const root = realpathSync(given);
+  const parents = names.flatMap((name) => [...name.matchAll(/\//g)].map(({ index }) => name.slice(0, index)));
+  return [...new Set(['', ...parents, ...names])].sort().map((name) => {
+    const path = join(root, name);
+    return { name: join(copyRoot, name), path, stats: lstatSync(path) };
+  });
+}
+
 const totalBytes = (entries: readonly Entry[]): number =>
   entries.reduce((sum, { stats }) => sum + (stats.isFile() ? stats.size : 0), 0);
 
@@ -100,6 +109,12 @@ function sampleDigest({ path, stats }: Entry, sampleBytes: number): string {
   return hash.digest('hex').slice(0, digestLength);
 }
 
+export function fileDigest(path: string, bytes: number): string {
+  const hash = createHash('sha256');
+  addBytes(hash, path, 0, bytes);
+  return hash.digest('hex').slice(0, digestLength);
+}
+
 function addBytes(hash: Hash, path: string, start: number, end: number): void {
   const chunk = Buffer.allocUnsafe(Math.min(chunkBytes, end - start));
   const file = openSync(path, 'r');
@@ -123,8 +138,8 @@ export function realPath(path: string): string | undefined {
 }
 
 /** The files as the content of an image. A writable copy keeps their owners and modes. */
-export function outgoingCopy({ image, isReadOnly = false, path }: Omit<DirectoryCopy, 'origin'>): OutgoingImage {
-  const entries = entriesOf(path);
+export function outgoingCopy({ image, isReadOnly = false, names, path }: Omit<DirectoryCopy, 'origin'>): OutgoingImage {
+  const entries = names === undefined || names.includes('') ? entriesOf(path) : namedEntries(path, names);
   const attributesOf = (stats: Stats): Attributes =>
     isReadOnly ? { mode: checkoutMode(stats), uid: 0, gid: 0 } : stats;
   return {

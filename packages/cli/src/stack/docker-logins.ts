@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import type { Login } from '@berth/compose';
+import type { Login } from '@berth/stack';
 import { type ProcessError, runProcess } from '@berth/world';
 import type { StackContext } from './stack-context.ts';
 

@@ -2,10 +2,10 @@
 import { hash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { imageNamespace, resources, type Secret } from '@berth/api';
-import { imageTag, releaseImages } from '@berth/api/internal';
+import { imageNamespace, imageTag, resources, type Secret } from '@berth/api';
+import { releaseImages } from '@berth/api/images';
 import { listLoadedImages } from '@berth/client';
-import { objectsOf, releaseSelector, type StackObject } from '@berth/compose';
+import { objectsOf, releaseSelector, type StackObject } from '@berth/stack';
 import { messageOf, writeFileAtomicallySync } from '@berth/world';
 import { docker, localImage, shortId } from '../image/local-images.ts';
 import { userCache } from '../machine/user-cache.ts';

@@ -1,6 +1,6 @@
 import { startDependencies } from '@berth/api';
-import { dependencyOf, type LiveService, templateOf } from '@berth/compose';
-import type { FollowedService } from '@berth/compose/internal';
+import { dependencyOf, templateOf } from '@berth/compose';
+import type { FollowedService, LiveService } from '@berth/stack';
 import { rollOut } from './rollout.ts';
 import { exitCodes, reportRollout, type WaitOptions } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';

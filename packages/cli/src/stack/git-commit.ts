@@ -1,6 +1,6 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, relative, resolve } from 'node:path';
-import type { GitCommit, GitFacts } from '@berth/compose/internal';
+import type { GitCommit, GitFacts } from '@berth/stack';
 import { type ProcessError, runProcess } from '@berth/world';
 
 /** After this time, Git counts as unable to answer. */
@@ -17,15 +17,28 @@ const git: (...args: Parameters<typeof runGit>) => Promise<string | undefined> =
 export async function gitHead(
   directory: string,
 ): Promise<{ readonly commit?: string; readonly head?: GitCommit; readonly refusal?: string }> {
-  const [status, head] = await Promise.all([
+  const [status, head, isUnpushed] = await Promise.all([
     runGit(directory, 'status', '--porcelain=v2', '--branch').catch((error: ProcessError) => error),
     describeCommit(directory, 'HEAD'),
+    isHeadUnpushed(directory),
   ]);
   if (typeof status !== 'string') return { refusal: status.detail.replaceAll(/\s+/g, ' ') };
   const [id, branch] = [/^# branch\.oid ([\da-f]+)$/m, /^# branch\.head (?!\(detached\))(.+)$/m].map(
     (form) => form.exec(status)?.[1],
   );
-  return id && head ? { commit: /^[^#\n]/m.test(status) ? `${id}-dirty` : id, head: { ...head, branch } } : {};
+  if (!id || !head) return {};
+  const commit = /^[^#\n]/m.test(status) ? `${id}-dirty` : id;
+  return { commit, head: { ...head, branch, ...(isUnpushed && { isUnpushed }) } };
+}
+
+async function isHeadUnpushed(directory: string): Promise<boolean> {
+  // A pipeline has its commit from the remote, whichever references it has fetched.
+  if (process.env['CI']) return false;
+  const [remotes, unpushed] = await Promise.all([
+    git(directory, 'remote'),
+    git(directory, 'rev-list', '--max-count=1', 'HEAD', '--not', '--remotes'),
+  ]);
+  return Boolean(remotes && unpushed);
 }
 
 /** Only the text of a commit names the parents that a shallow clone lacks. */
@@ -79,12 +92,4 @@ export function pathInCheckout(path: string, root: string): string {
 function realDirectory(path: string): string {
   const directory = dirname(path);
   return existsSync(directory) ? realpathSync(directory) : resolve(directory);
-}
-
-/** The files that no other clone has, because Git ignores them. */
-export async function ignoredFiles(paths: readonly string[]): Promise<readonly string[]> {
-  if (paths.length === 0) return [];
-  // Git exits with 1 if it ignores none.
-  const found = await runProcess('git', ['check-ignore', '--', ...paths], { timeoutMs }).catch(() => '');
-  return paths.filter((path) => found.split('\n').includes(path));
 }

@@ -1,7 +1,6 @@
 import { hash } from 'node:crypto';
-import type { HostCryptography } from '@berth/compose/internal';
-import { readKeyPair, realWorld } from '@berth/world';
-import { encrypt } from 'unixcrypt';
+import type { HostCryptography } from '@berth/compose';
+import { readKeyPair, realWorld, shaCrypt } from '@berth/world';
 
 /** For the passwords and certificates of `x-berth-host`. A deploy converts its files several times, and hashes once. */
 export function hostCryptography(): HostCryptography {
@@ -12,9 +11,7 @@ export function hostCryptography(): HostCryptography {
     hashPassword(password, seed) {
       // SHA-crypt, because bcrypt ignores what follows the first 72 bytes.
       const settings = `$6$${hash('sha256', seed).slice(0, 16)}`;
-      const known = hashes.get(settings + password) ?? encrypt(password, settings);
-      hashes.set(settings + password, known);
-      return known;
+      return hashes.getOrInsertComputed(settings + password, () => shaCrypt(Buffer.from(password), settings));
     },
   };
 }

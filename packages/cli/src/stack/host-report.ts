@@ -1,5 +1,6 @@
 import { type Deployment, type Ingress, resources } from '@berth/api';
-import { objectsOf, type StackObject, selectorOf, serviceLabel } from '@berth/compose';
+import { serviceLabel } from '@berth/compose';
+import { objectsOf, plainUrl, type StackObject, selectorOf } from '@berth/stack';
 import { checkHost } from './host-check.ts';
 import type { StackContext } from './stack-context.ts';
 
@@ -81,9 +82,7 @@ async function reportsOf(
   const logs = `berth stack logs ${stack} ${name}${namespace === stack ? '' : ` -n ${namespace}`}`;
   const rules = state === 'NotServed' ? [] : (ingress.spec?.rules ?? []);
   const checks = rules.map(async ({ host = '*', http }) => {
-    const { path = '/', pathType } = http?.paths[0] ?? {};
-    const text = `http://${host}${path}`;
-    const isPattern = host.startsWith('*') || pathType === 'ImplementationSpecific' || !URL.canParse(text);
+    const { isPattern, text } = plainUrl(host, http?.paths[0]);
     // A request would wake a sleeping service.
     if (web === undefined || isPattern || idle.includes(name))
       return report([`${name} has the URL ${text} (not requested)`]);

@@ -1,9 +1,9 @@
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { createInterface } from 'node:readline';
-import type { ImageNode } from '@berth/api';
-import { masked, repositoryOf, withDigest } from '@berth/api/internal';
-import { type BuildPlan, notPrepared } from '@berth/compose';
+import { type ImageNode, masked, repositoryOf, withDigest } from '@berth/api';
+import type { BuildPlan } from '@berth/compose';
+import { notPrepared } from '@berth/stack';
 import { deployTag } from '../image/deploy-tags.ts';
 import { docker, type LocalImage, localImage } from '../image/local-images.ts';
 import { mentionsImage, replacedDataObstacles } from './build-context.ts';

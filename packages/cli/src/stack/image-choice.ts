@@ -1,17 +1,17 @@
 // For each service with `build`, a deploy either builds the image or uses one that exists.
 import { type ImageNode, runsOn } from '@berth/api';
+import { type BuildPlan, isBuildOf, type ServiceImage } from '@berth/compose';
 import {
   accountPullSecrets,
-  type BuildPlan,
   type DeployContext,
   type DeployingProgram,
+  deployedBuild,
   inspectImages,
   type LiveService,
   liveServices,
+  plannedLogins,
   type ReadStack,
-  type ServiceImage,
-} from '@berth/compose';
-import { deployedBuild, isBuildOf, plannedLogins } from '@berth/compose/internal';
+} from '@berth/stack';
 import { deployTag, hasDeployTag, type Role } from '../image/deploy-tags.ts';
 import { type LocalImage, localImage, shortId } from '../image/local-images.ts';
 import { missingBuildFile } from './build-context.ts';

@@ -1,7 +1,7 @@
 import { addAbortSignal } from 'node:stream';
 import type { ImageNode } from '@berth/api';
-import { notPrepared, type ReadStack } from '@berth/compose';
-import { isBuildOf, warnOfOmission } from '@berth/compose/internal';
+import { isBuildOf } from '@berth/compose';
+import { notPrepared, type ReadStack, warnOfOmission } from '@berth/stack';
 import { messageOf } from '@berth/world';
 import { type OutgoingImage, outgoingImage, sendImages } from '../image/image-transfer.ts';
 import { LayerSource } from '../image/layer-source.ts';

@@ -1,15 +1,19 @@
 import { networkInterfaces } from 'node:os';
 import type { ImageNode } from '@berth/api';
+import type { Stack } from '@berth/compose';
 import {
   type DeployingProgram,
   hasNamespace,
+  newStackOf,
   type PlanOptions,
   planStack,
   type ReadStack,
-  type Stack,
+  type ReviewedPlan,
+  type ReviewRequest,
+  reviewNewStack,
+  reviewPlan,
   type StackPlan,
-} from '@berth/compose';
-import { newStackOf, type ReviewedPlan, type ReviewRequest, reviewNewStack, reviewPlan } from '@berth/compose/internal';
+} from '@berth/stack';
 import { localImage } from '../image/local-images.ts';
 import { isForbidden, NamespaceImages } from '../image/node-images.ts';
 import { terminalSteps } from '../terminal/steps.ts';

@@ -1,6 +1,6 @@
-import { formatDuration, parseTime } from '@berth/api';
-import type { StackMove } from '@berth/api/internal';
-import { ApiFailure } from '../client/api-client.ts';
+import { lossSinceText } from '@berth/api';
+import { noneIfForbidden, parseTime } from '@berth/api/basics';
+import type { StackMove, StackMoveStatus } from '@berth/api/stack';
 import { ifStatus, itemsOf } from '../volume/volume-access.ts';
 import type { StackContext } from './stack-context.ts';
 
@@ -8,12 +8,9 @@ export function movesPath({ namespace }: Pick<StackContext, 'namespace'>, name?:
   return `/apis/berth.dev/v1/namespaces/${encodeURIComponent(namespace)}/stackmoves${name ? `/${name}` : ''}`;
 }
 
-/** Oldest first. Servers before 0.6.0 have none, and a role of an earlier release may not list them. */
+/** Oldest first. Empty for a user who may not list them. */
 export async function stackMoves(context: StackContext): Promise<readonly StackMove[]> {
-  const all = await itemsOf<StackMove>(context.client, movesPath(context)).catch((error: unknown) => {
-    if (error instanceof ApiFailure && [403, 404].includes(error.code)) return [];
-    throw error;
-  });
+  const all = await itemsOf<StackMove>(context.client, movesPath(context)).catch(noneIfForbidden);
   const timeOf = ({ metadata }: StackMove): number => parseTime(metadata.creationTimestamp ?? '') ?? 0;
   return all.filter(({ spec }) => spec.stack === context.stack).toSorted((a, b) => timeOf(a) - timeOf(b));
 }
@@ -30,25 +27,45 @@ export interface MoveSummary {
   readonly user: string;
   /** The writes after this time are lost. Absent if nothing was lost. */
   readonly lostSince?: string;
+  /** The time of the switch. */
+  readonly lostUntil?: string;
+  /** The old node is known to have accepted no write after `lostUntil`. */
+  readonly hadStopped?: boolean;
+}
+
+/** A failover that is running, or that 0.6.0 has carried out, has only the times of its plan. */
+function lossOf(status: StackMoveStatus): Pick<MoveSummary, 'hadStopped' | 'lostSince' | 'lostUntil'> {
+  const { startedAt = '', switchedAt = startedAt, volumes = [] } = status;
+  const losses = volumes.flatMap(({ copyTime, hadStopped = false, lostSince, lostUntil = switchedAt, obstacle }) => {
+    const since = lostSince ?? (obstacle ? undefined : copyTime);
+    return since === undefined ? [] : { since, lostUntil, hadStopped };
+  });
+  const [lostSince] = losses.map(({ since }) => since).toSorted();
+  const [lostUntil = ''] = losses
+    .map((each) => each.lostUntil)
+    .toSorted()
+    .toReversed();
+  return lostSince === undefined ? {} : { lostSince, lostUntil, hadStopped: losses.every((each) => each.hadStopped) };
 }
 
 /** The failovers and moves that have begun. */
 export async function moveHistory(context: StackContext): Promise<readonly MoveSummary[]> {
   return (await stackMoves(context)).flatMap(({ spec, status = {} }) => {
-    const { finishedAt, node = '', phase = '', startedAt: time, volumes = [] } = status;
+    const { finishedAt, node = '', phase = '', reason = phase, startedAt: time } = status;
     if (time === undefined) return [];
-    const [lostSince] = volumes.flatMap(({ copyTime, obstacle }) => (obstacle ? [] : (copyTime ?? []))).toSorted();
     const mode = spec.mode === 'Move' ? 'move' : 'failover';
-    const result = finishedAt === undefined ? 'running' : phase.toLowerCase();
-    return { mode, node, result, time, user: spec.author?.user ?? '-', ...(lostSince && { lostSince }) };
+    const result = finishedAt === undefined ? 'running' : reason.toLowerCase();
+    return { mode, node, result, time, user: spec.author?.user ?? '-', ...lossOf(status) };
   });
 }
 
 /** The lines of `berth stack history` below the releases. */
 export function moveRows(moves: readonly MoveSummary[]): readonly (readonly string[])[] {
-  const rows = moves.map(({ lostSince, mode, node, result, time, user }) => {
-    const span = formatDuration((parseTime(time) ?? 0) - (parseTime(lostSince ?? '') ?? 0));
-    const loss = lostSince === undefined ? 'none' : `the writes since ${lostSince} (${span})`;
+  const rows = moves.map(({ hadStopped = false, lostSince, lostUntil = '', mode, node, result, time, user }) => {
+    const spanMs = (parseTime(lostUntil) ?? 0) - (parseTime(lostSince ?? '') ?? 0);
+    // Another operation may have replaced the data of a superseded one in any way.
+    const otherwise = result === 'superseded' ? 'see the operation that has superseded it' : 'none';
+    const loss = lostSince === undefined ? otherwise : lossSinceText(lostSince, { spanMs, isLimit: hadStopped });
     return [`${mode} ${mode === 'move' ? 'to' : 'from'} ${node}`, result, time, user, loss];
   });
   return [['OPERATION', 'RESULT', 'TIME', 'USER', 'LOSS'], ...rows];

@@ -1,8 +1,9 @@
 // The domain and the password that all previews of a stack share.
 
 import { randomBytes } from 'node:crypto';
-import { checkDnsSubdomain, found, type Secret } from '@berth/api';
-import { created, decodeText, encodeText, previewSettingsName, secretPath } from '@berth/compose/internal';
+import { checkDnsSubdomain, type Secret } from '@berth/api';
+import { found } from '@berth/client';
+import { created, decodeText, encodeText, previewSettingsName, secretPath } from '@berth/stack';
 import { hostCryptography } from './host-cryptography.ts';
 import type { StackContext } from './stack-context.ts';
 

@@ -3,8 +3,10 @@
 import {
   failoverBlockedCondition,
   formatDuration,
+  namedVolumes,
   type PersistentVolumeClaim,
   type PodSpec,
+  pathLabel,
   standbyCondition,
   standbyGroupCondition,
   standbyRequestOf,
@@ -15,15 +17,13 @@ import {
   convertedFromAnnotation,
   expectedAgeSeconds,
   isLeftUnprotected,
-  namedVolumes,
-  pathLabel,
   pendingConversion,
   projectPathsOf,
   protectionRecordOf,
   type StackProtection,
-} from '@berth/api/internal';
-import { type LiveService, stackLabel, templateOf } from '@berth/compose';
-import { claimsIn } from '@berth/compose/internal';
+} from '@berth/api/stack';
+import { stackLabel, templateOf } from '@berth/compose';
+import { claimsIn, type LiveService } from '@berth/stack';
 import { type StackContext, stackCommandLine } from './stack-context.ts';
 
 export interface DataState {
@@ -48,7 +48,7 @@ type Verdict = Omit<DataState, 'claim' | 'name'>;
 
 const placementRemedy =
   'A copy needs a ready node in another zone, on which the services can run. If there is none, add one with "berth server add"';
-const spaceRemedy = 'If space is short, free some on that node, or raise `x-berth-size` and deploy';
+const spaceRemedy = 'If space is short, free some on that node';
 
 /** During and after a failed update, the revision that serves may mount other data than the spec. */
 function podSpecsOf({ serving, workload }: LiveService): readonly PodSpec[] {
@@ -95,7 +95,7 @@ function claimVerdict(context: StackName, claim: PersistentVolumeClaim, data: St
   const ageMs = Math.max(0, data.nowMs - (standbyTimeMs(claim) ?? 0));
   const expectedMs = 1_000 * expectedAgeSeconds(claim, request.intervalSeconds);
   if (reason !== 'Consistent' || ageMs > 2 * expectedMs) return { kind: 'copying', text: message };
-  const copy = `standby copy on ${nodeName ?? 'another node'}, ${formatDuration(ageMs)} old, at most ${formatDuration(expectedMs)}`;
+  const copy = `standby copy on ${nodeName ?? 'another node'}, ${formatDuration(ageMs)} old`;
   if (blocked !== undefined)
     return fault(`${copy}, but no failover is possible: ${blocked.message}`, 'Let its services run on that node');
   if (group?.status === 'False')

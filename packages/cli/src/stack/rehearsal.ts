@@ -1,7 +1,6 @@
 // Has the cluster rehearse a planned release on a copy, and prints the report.
 
-import type { ReleaseDetails } from '@berth/compose';
-import { type ReleaseRequest, submitCopy } from '@berth/compose/internal';
+import { type ReleaseDetails, type ReleaseRequest, submitCopy } from '@berth/stack';
 import { followCopy, suggestKeeping } from './copy-display.ts';
 import { exitCodes } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';

@@ -1,4 +1,4 @@
-import { isReleaseFinished, type ReleaseLine, type StackReleaseStatus } from '@berth/api/internal';
+import { isReleaseFinished, type ReleaseLine, type StackReleaseStatus } from '@berth/api/stack';
 import { pruneWaitSeconds } from '@berth/client';
 import { RolloutDisplay, type ServiceLogs } from './rollout-display.ts';
 import type { WaitOptions } from './rollout-report.ts';

@@ -1,7 +1,9 @@
 // Follows a release that the cluster carries out. Nothing here changes it, except `cancelRelease`.
-import { currentRelease, isReleaseFinished, releaseTitle, type StackRelease } from '@berth/api/internal';
+
+import { releaseTitle } from '@berth/api/health';
+import { currentRelease, isReleaseFinished, type StackRelease } from '@berth/api/stack';
 import { found } from '@berth/client';
-import { activityOf, releaseObjects, stackReleasePath } from '@berth/compose/internal';
+import { activityOf, releaseObjects, stackReleasePath } from '@berth/stack';
 import { isTransient } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';
 import { ReleaseDisplay, type WatchResult } from './release-display.ts';
@@ -86,7 +88,7 @@ async function* changesOf(
 async function lastRelease(context: StackContext): Promise<StackRelease> {
   const all = await releaseObjects({ ...context, client: context.client.withRetries(context.world) });
   if (all === undefined)
-    throw new Error('this needs release 0.5.0 on all servers, and the permission to list stackreleases.berth.dev');
+    throw new Error(`you may not list stackreleases.berth.dev in the namespace ${context.namespace}`);
   const active = all.find((each) => each.status?.phase !== undefined && !isReleaseFinished(each));
   const release = active ?? currentRelease(all);
   if (release === undefined)

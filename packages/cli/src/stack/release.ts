@@ -1,15 +1,13 @@
-import { forgetReads } from '@berth/compose';
 import {
   awaitTurn,
+  forgetReads,
   haveSettingsChanged,
   type ReleaseRequest,
-  releaseFromClient,
   SettingsChanged,
   StackBusy,
   submitRelease,
   type Turn,
-} from '@berth/compose/internal';
-import { ReleaseDisplay, type WatchResult } from './release-display.ts';
+} from '@berth/stack';
 import { reportRelease } from './release-report.ts';
 import { watchRelease } from './release-watch.ts';
 import { exitCodes, type WaitOptions } from './rollout-report.ts';
@@ -19,6 +17,8 @@ import type { StackContext } from './stack-context.ts';
 interface PlannedRelease extends Omit<ReleaseRequest, 'wait'> {
   /** It writes nothing, so the reads of its report need not wait for its end. */
   readonly changesNothing?: boolean;
+  /** The number of imports that the planner has carried out. Each was a release, and has taken a turn. */
+  readonly imports?: number;
 }
 
 /** Plans a release for the present state of the stack. A number is the exit code of a command that ends without one. */
@@ -41,7 +41,7 @@ export async function release(
     if (await haveSettingsChanged(context, settingsStamp)) throw new SettingsChanged();
   };
   for (let isRepeated = false; ; isRepeated = true) {
-    let turn: Turn | undefined;
+    let turn: Turn;
     try {
       turn = await awaitTurn(shared, timeoutSeconds);
     } catch (error) {
@@ -49,26 +49,19 @@ export async function release(
       context.terminal.error(`berth: ${error.message}`);
       return exitCodes.timedOut;
     }
-    if (isRepeated || turn?.hasWaited) await checkSettings();
+    if (isRepeated || turn.hasWaited) await checkSettings();
     const planned = await planner();
     if (typeof planned === 'number') return planned;
-    const { changesNothing = false, ...plan } = planned;
+    const { changesNothing = false, imports = 0, ...plan } = planned;
     const request = { ...plan, wait, settingsStamp };
-    // A leader of 0.5.0 does not check the settings.
-    const submission = turn && { ...turn, timeoutSeconds, check: checkSettings };
-    const started = submission ? await submitRelease(context, request, submission) : void (await checkSettings());
+    const submission = { ...turn, sequence: turn.sequence + imports, timeoutSeconds, check: checkSettings };
+    const started = await submitRelease(context, request, submission);
     forgetReads(shared);
-    let result: WatchResult | undefined;
-    if (started === undefined || started === 'refused') {
-      const display = new ReleaseDisplay(context, options);
-      result = await releaseFromClient(context, request, (status) => display.show(status));
-    } else if (started !== 'outdated') {
+    if (started !== 'outdated') {
       if (wait && changesNothing) readReportAhead(shared);
-      result = await watchRelease(given, started, options);
-    }
-    if (result !== undefined && result.status.phase !== 'Outdated') {
+      const result = await watchRelease(given, started, options);
       if (wait && result.status.phase === 'Succeeded') readReportAhead(shared);
-      return await reportRelease(shared, result, options);
+      if (result.status.phase !== 'Outdated') return await reportRelease(shared, result, options);
     }
     forgetReads(shared);
     await checkSettings();

@@ -1,12 +1,6 @@
-import {
-  hasUnwrittenObjects,
-  isRestoreFinished,
-  type Restore,
-  restoreCommandOf,
-  restoresPath,
-} from '@berth/api/backup';
-import type { LiveService } from '@berth/compose';
-import { claimsIn, podSpecsOf } from '@berth/compose/internal';
+import { hasUnwrittenObjects, isRestoreFinished, type Restore, restoreCommandOf } from '@berth/api/backup';
+import { restoresPath } from '@berth/client';
+import { claimsIn, type LiveService, podSpecsOf } from '@berth/stack';
 import { ifStatus, itemsOf } from '../volume/volume-access.ts';
 import type { StackContext } from './stack-context.ts';
 

@@ -1,15 +1,17 @@
-// Prints a review, and asks what the table of harms says to ask.
-import { notPrepared, type ReleaseDetails } from '@berth/compose';
+// Prints a review, and asks about the findings that stop the change.
 import {
   acceptanceFault,
   acceptanceOf,
+  acceptancesOf,
   acceptFlags,
   accepts,
   decide,
   type Finding,
   findingText,
+  notPrepared,
+  type ReleaseDetails,
   type StackReview,
-} from '@berth/compose/internal';
+} from '@berth/stack';
 import { canAsk, confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
@@ -27,12 +29,11 @@ export function printFindings(terminal: Terminal, findings: readonly Finding[]):
   const print = (prefix: string, own: readonly Finding[]): void => {
     for (const text of new Set(own.map(findingText))) terminal.error(prefix + text);
   };
-  const { doubt = [], failure = [], note = [], ...dangers } = Object.groupBy(findings, ({ harm }) => harm);
-  print('Note: ', note);
-  print('Warning: ', doubt);
-  if (Object.keys(dangers).length > 0) terminal.error('\n!! This can break a site or lose data:');
-  print('Warning: ', Object.values(dangers).flat());
-  print('Warning: deploy would fail: ', failure);
+  const { notes, obstacles, open } = decide({ findings });
+  print('Note: ', notes);
+  if (open.length > 0) terminal.error('\n!! This can break a site, expose it or lose data:');
+  print('Warning: ', open);
+  print('Warning: deploy would fail: ', obstacles);
 }
 
 /** The reviews of one command, which may plan several times. No finding is printed or asked twice. */
@@ -44,6 +45,7 @@ export class ReviewDialogue {
   readonly #flags: ReviewFlags;
   readonly #answered: string[] = [];
   readonly #printed = new Set<string>();
+  #standing: StackReview['standing'];
 
   constructor({ stack, terminal }: { readonly stack: string; readonly terminal: Terminal }, flags: ReviewFlags) {
     const fault = flags.accept?.map(acceptanceFault).find(Boolean);
@@ -54,11 +56,26 @@ export class ReviewDialogue {
   }
 
   /** As `confirm`, for a plan that is not final. It prints nothing unless it has to ask or to refuse. */
-  async confirmEarly({ changes, findings: all }: StackReview): Promise<boolean> {
+  async confirmEarly(review: StackReview): Promise<boolean> {
     // A build or a pull may remove an obstacle.
-    const findings = all.filter(({ harm }) => harm !== 'failure');
-    const { ask, refuse } = this.#decide(findings);
-    return ask.length + refuse.length === 0 || (await this.#show({ changes, findings }));
+    const findings = review.findings.filter(({ code }) => code !== 'obstacle');
+    return this.#decide(review).open.length === 0 || (await this.#show({ ...review, findings }));
+  }
+
+  /** For a plan that continues one which the user has confirmed. */
+  assume({ findings }: StackReview): void {
+    this.accept(decide({ findings }).open);
+  }
+
+  accept(findings: readonly Finding[]): void {
+    const accepted = [...new Set([...(this.details.accepted ?? []), ...acceptancesOf(findings)])];
+    this.details = accepted.length > 0 ? { accepted } : {};
+  }
+
+  /** Whether a flag or the Compose file names the finding. `--yes` does not. */
+  names(found: Finding): boolean {
+    const accepted = this.#flags.accept;
+    return decide({ findings: [found], standing: this.#standing }, { accepted }).accepted.length > 0;
   }
 
   /**
@@ -67,18 +84,19 @@ export class ReviewDialogue {
    */
   async confirm(review: StackReview, summary?: string): Promise<boolean> {
     for (const each of this.#flags.accept ?? [])
-      if (!review.findings.some((found) => accepts(each, found)))
+      if (!each.startsWith('unrehearsed') && !review.findings.some((found) => accepts(each, found)))
         this.#terminal.error(`Note: --accept ${each} matches no finding, so you can remove it`);
     return await this.#show(review, summary);
   }
 
-  #decide(findings: readonly Finding[]) {
+  #decide(review: StackReview) {
     const { accept = [], yes } = this.#flags;
-    return decide(findings, { canAsk: canAsk(this.#terminal), yes, accepted: [...accept, ...this.#answered] });
+    return decide(review, { yes, accepted: [...accept, ...this.#answered] });
   }
 
-  /** Prints the review, and returns its findings. Throws if one of them is an obstacle. */
-  report({ changes, findings }: StackReview): readonly Finding[] {
+  /** Prints the review. Throws if it has an obstacle. */
+  report(review: StackReview): void {
+    const { changes } = review;
     const [terminal, { dryRun }] = [this.#terminal, this.#flags];
     const suffix = dryRun ? ' (dry run)' : '';
     const none = `No service, host name, port or volume of ${this.#stack} changes${suffix}.`;
@@ -87,33 +105,41 @@ export class ReviewDialogue {
     else if (terminal.isInteractive) terminal.line(none);
     for (const { action, note, subject } of changes)
       terminal.line(`  ${terminal.style(marks[action][1], `${marks[action][0]} ${subject}`)}${note ? ` ${note}` : ''}`);
-    const { failures = [], others = [] } = Object.groupBy(findings, ({ harm }) =>
-      harm === 'failure' ? 'failures' : 'others',
-    );
-    printFindings(
-      terminal,
-      others.filter((each) => !this.#printed.has(findingText(each))),
-    );
-    for (const each of others) this.#printed.add(findingText(each));
-    if (failures.length > 0) throw notPrepared(failures.map(findingText));
-    return others;
+    const { notes, obstacles, open, accepted } = decide(review);
+    const shown = [...notes, ...open].filter((each) => !this.#printed.has(findingText(each)));
+    printFindings(terminal, shown);
+    for (const each of shown) this.#printed.add(findingText(each));
+    for (const each of acceptancesOf(accepted).filter((text) => !this.#printed.has(text))) {
+      terminal.line(`Accepted earlier, or in x-berth-accept: ${each}`);
+      this.#printed.add(each);
+    }
+    if (obstacles.length > 0) throw notPrepared(obstacles.map(findingText));
   }
 
   async #show(review: StackReview, summary?: string): Promise<boolean> {
     const [terminal, { dryRun, yes }] = [this.#terminal, this.#flags];
-    const { accept, ask, refuse } = this.#decide(this.report(review));
-    const needs = `needs a confirmation. If it is intended, pass ${acceptFlags([...refuse, ...ask])}, or --yes to accept everything`;
+    this.report(review);
+    const { accepted, open } = this.#decide(review);
+    const entries = acceptancesOf(open).map((each) => JSON.stringify(each));
+    const addition = review.committed?.length
+      ? `${entries.join(', ')} to the list x-berth-accept of`
+      : `\`x-berth-accept: [${entries.join(', ')}]\` to`;
+    const inFile = review.committed ? `add ${addition} the Compose file, or ` : '';
+    const needs = `needs a confirmation. If it is intended, ${inFile}pass ${acceptFlags(open)}, or --yes to accept everything`;
     if (summary !== undefined) terminal.line(summary + (dryRun ? ' (dry run)' : ''));
-    if (dryRun && refuse.length + ask.length > 0)
-      terminal.error(`Without --dry-run, the command would ${ask.length > 0 ? 'ask' : 'stop'}, because this ${needs}`);
+    if (dryRun && open.length > 0)
+      terminal.error(
+        `Without --dry-run, the command would ${canAsk(terminal) ? 'ask' : 'stop'}, because this ${needs}`,
+      );
     if (dryRun) return false;
-    if (refuse.length > 0) throw notPrepared([`this ${needs}`]);
-    const asks = ask.length > 0 || (summary !== undefined && !yes && canAsk(terminal));
-    const warning = ask.length > 0 ? 'This may be a mistake: see the warnings above.' : undefined;
+    if (open.length > 0 && !canAsk(terminal)) throw notPrepared([`this ${needs}`]);
+    const asks = open.length > 0 || (summary !== undefined && !yes && canAsk(terminal));
+    const warning = open.length > 0 ? 'This may be a mistake: see the warnings above.' : undefined;
     if (asks && !(await confirmed(terminal, warning, false))) return false;
-    this.#answered.push(...ask.map(acceptanceOf));
-    const accepted = [...new Set([...accept, ...ask].map(acceptanceOf))];
-    this.details = accepted.length > 0 ? { accepted } : {};
+    this.#answered.push(...open.map(acceptanceOf));
+    this.#standing = review.standing;
+    this.details = {};
+    this.accept([...accepted, ...open]);
     return true;
   }
 }

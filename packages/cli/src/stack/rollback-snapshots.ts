@@ -6,8 +6,7 @@ import {
   snapshotGroupAnnotation,
   type VolumeSnapshot,
 } from '@berth/api/volume-copy';
-import { notPrepared, type Release, type SnapshotSet, snapshotSets } from '@berth/compose';
-import { claimsOf, snapshotsPath } from '@berth/compose/internal';
+import { claimsOf, notPrepared, type Release, type SnapshotSet, snapshotSets, snapshotsPath } from '@berth/stack';
 import { ifStatus } from '../volume/volume-access.ts';
 import type { StackContext } from './stack-context.ts';
 
@@ -34,30 +33,34 @@ export function restoresSet({ spec }: Restore, { release }: SnapshotSet<Release>
 }
 
 /** By default, the set of an interrupted command, or else that from before the first attempt at the last update. */
-export function chosenSet(
+export async function chosenSet(
   context: StackContext,
   releases: readonly Release[],
   { before, number }: SetChoice,
   interrupted: Restore | undefined,
-): SnapshotSet<Release> {
+): Promise<SnapshotSet<Release>> {
   const sets = snapshotSets(releases);
   const fitting = sets.filter(
     ({ release, served }) =>
-      (before ?? release.number) === release.number && (number ?? served.number) === served.number,
+      // A rollback of the code is no update, and its snapshots have the damage that it was meant to end.
+      (before === undefined ? release.rollbackOf === undefined : before === release.number) &&
+      (number ?? served.number) === served.number,
   );
+  // The attempts at one update follow the same release that has served, or none.
+  const updateOf = ({ release }: SnapshotSet<Release>) =>
+    releases.findLast((each) => each.number < release.number && each.result === 'served');
   const set =
     fitting.find((each) => interrupted && restoresSet(interrupted, each)) ??
-    fitting.find(({ served }) => served === fitting.at(-1)?.served);
+    fitting.find((each) => updateOf(each) === updateOf(fitting.at(-1) ?? each));
   if (set !== undefined && (before ?? number ?? interrupted) === undefined && isOfEarlierUpdate(set, releases))
     throw notPrepared([
       'the last update has no snapshots, and earlier ones lack more writes. Roll back without --data, restore a backup, or choose the snapshots',
-      ...otherSetLines(context, releases),
+      ...(await otherSetLines(context, releases)),
     ]);
   if (set !== undefined) return set;
-  const subject = sets.length === 0 ? 'a release that has served' : 'this release';
   throw notPrepared([
-    `the stack ${context.stack} has no snapshots of ${subject}, which "berth stack deploy --snapshot" takes. Roll back without --data, or restore a backup`,
-    ...otherSetLines(context, releases),
+    `the stack ${context.stack} has no snapshots${sets.length === 0 ? '' : ' of this release'}. Roll back without --data, or restore a backup`,
+    ...(await otherSetLines(context, releases)),
   ]);
 }
 
@@ -67,17 +70,26 @@ function isOfEarlierUpdate({ release }: SnapshotSet<Release>, releases: readonly
   return releases.slice(releases.indexOf(release), lastDeploy).some(({ result }) => result === 'served');
 }
 
-export function otherSetLines(
-  { namespace, stack }: StackContext,
+/** The commands for the other sets, each with the time of its first snapshot if one still exists. */
+export async function otherSetLines(
+  context: StackContext,
   releases: readonly Release[],
   chosen?: Release,
-): readonly string[] {
-  return snapshotSets(releases)
-    .filter(({ release }) => release !== chosen)
-    .map(
-      ({ release: { number, time }, served }) =>
-        `For release ${served.number} with the data from before release ${number} (${time}), run "berth stack rollback ${stack} -n ${namespace} --data --before ${number}"`,
-    );
+): Promise<readonly string[]> {
+  const { client, namespace, stack } = context;
+  const sets = snapshotSets(releases).filter(({ release }) => release !== chosen);
+  if (sets.length === 0) return [];
+  const { items } = await client.json<{ readonly items: readonly VolumeSnapshot[] }>({ path: snapshotsPath(context) });
+  const times = new Map(items.map(({ metadata, status }) => [metadata.name, status?.creationTime]));
+  const claims = new Set(releases.flatMap(({ snapshots = {} }) => Object.keys(snapshots)));
+  return sets.map(({ release: { number, snapshots = {} }, served }) => {
+    const kept = [...claims].filter((claim) => !Object.hasOwn(snapshots, claim));
+    const note = kept.length === 0 ? '' : `. That leaves the present data in ${kept.join(', ')}`;
+    const [time] = Object.values(snapshots)
+      .flatMap((name) => times.get(name) ?? [])
+      .toSorted();
+    return `For release ${served.number} with the data from before release ${number}${time ? ` (${time})` : ''}, run "berth stack rollback ${stack} -n ${namespace} --data --before ${number}"${note}`;
+  });
 }
 
 /** Rejects unless each snapshot of the set is ready, and each of its claims exists. */
@@ -99,11 +111,9 @@ export async function rollbackData(
     if (found?.status?.readyToUse !== true || claim === undefined) {
       const why = found
         ? (found.status?.error?.message ?? `its claim ${claimName} was deleted`)
-        : set.release.hasAutomaticSnapshots
-          ? 'it was deleted, by a user or because its node needed the space'
-          : 'it was deleted';
+        : 'it was deleted, by a user, after seven days, or because its node needed the space';
       const problem = `volumesnapshot/${name} from before release ${number} cannot be restored: ${why}`;
-      throw notPrepared([problem, ...otherSetLines(context, releases, set.release)]);
+      throw notPrepared([problem, ...(await otherSetLines(context, releases, set.release))]);
     }
     claims.push(claim);
     group[claimName] = parseSnapshotGroup(found.metadata.annotations?.[snapshotGroupAnnotation])?.[claimName] ?? [];

@@ -1,7 +1,8 @@
 // `berth stack rollback --data --volume`: the part of the snapshots that the user has chosen.
+
+import { holdsData, type NamedVolume, namedVolumes, resolveVolume } from '@berth/api';
 import { isPinClaim } from '@berth/api/backup';
-import { holdsData, type NamedVolume, namedVolumes, resolveVolume } from '@berth/api/internal';
-import { notPrepared } from '@berth/compose';
+import { notPrepared } from '@berth/stack';
 import type { RollbackData } from './rollback-snapshots.ts';
 import type { StackContext } from './stack-context.ts';
 

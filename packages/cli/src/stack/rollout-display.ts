@@ -1,5 +1,5 @@
-import { deepEqual } from '@berth/api';
-import { type LogSource, masked, type ServiceReport } from '@berth/api/internal';
+import { deepEqual, masked } from '@berth/api';
+import type { LogSource, ServiceReport } from '@berth/api/stack';
 import { type ProgressDisplay, type ProgressRow, progressDisplay } from '../terminal/progress-display.ts';
 import type { StackContext } from './stack-context.ts';
 import { jobLogTail, logTail } from './stack-logs.ts';

@@ -1,5 +1,5 @@
 import { resources, type Service } from '@berth/api';
-import { objectsOf, type StackObject, selectorOf } from '@berth/compose';
+import { objectsOf, type StackObject, selectorOf } from '@berth/stack';
 import { showHosts } from './host-report.ts';
 import type { RolloutResult } from './rollout.ts';
 import { type StackContext, stackCommandLine } from './stack-context.ts';

@@ -1,13 +1,13 @@
 import { kindOfName } from '@berth/api';
-import type { ServiceReport } from '@berth/api/internal';
-import { liveServices } from '@berth/compose';
+import type { ServiceReport } from '@berth/api/stack';
 import {
   type FollowedService,
   type LiveLookup,
+  liveServices,
   RolloutProgress,
   type RolloutVerdict,
   verdictOf,
-} from '@berth/compose/internal';
+} from '@berth/stack';
 import { isTransient } from '../client/api-client.ts';
 import { type RolloutContext, RolloutDisplay, type ServiceLogs } from './rollout-display.ts';
 import type { StackContext } from './stack-context.ts';

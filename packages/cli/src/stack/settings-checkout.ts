@@ -1,16 +1,19 @@
 // What the checkout in which `berth stack env` runs says about the stored files. The commands also work without one.
 import { dirname, relative, resolve } from 'node:path';
-import { loadProject, Problems, type Project, type ProjectFiles } from '@berth/compose';
 import {
   canonicalPath,
   checkoutRoot,
   isSameFile,
+  loadProject,
+  Problems,
+  type Project,
+  type ProjectFiles,
   type ProjectUses,
   type SettingsPlace,
   type StackSettings,
   settingsUses,
   storedPathOf,
-} from '@berth/compose/internal';
+} from '@berth/compose';
 import { pathInCheckout } from './git-commit.ts';
 import { projectFiles, shellOf } from './stack-project.ts';
 

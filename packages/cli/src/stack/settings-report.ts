@@ -1,26 +1,20 @@
 // The messages about stored settings. None contains a value.
-import { isSecretName } from '@berth/api/internal';
-import type { Project } from '@berth/compose';
+import { isSecretName } from '@berth/api';
 import {
   allValues,
   definedNames,
-  type Finding,
   filesWithout,
-  finding,
-  findingText,
-  isServiceFile,
+  type Project,
   type StackSettings,
   settingsValues,
   shellReferences,
   shellWord,
   type ValueChanges,
-} from '@berth/compose/internal';
+} from '@berth/compose';
+import { emptyVariables, findingText, serviceFilesOf } from '@berth/stack';
 import { type StackContext, stackCommandLine } from './stack-context.ts';
 
 type StackName = Pick<StackContext, 'namespace' | 'stack'>;
-
-export const serviceFilesOf = (settings: StackSettings): readonly string[] =>
-  [...settings.envFiles.keys()].filter((path) => isServiceFile(settings, path));
 
 /** Stored Compose files and profiles take precedence over Compose's variables for them. */
 function choiceOf(settings: StackSettings, chosen: readonly string[], variable: string, otherwise: string): string {
@@ -61,26 +55,6 @@ export function settingsWarnings({ settings, sources, variables }: Project): rea
   // In Compose, the shell's value would count.
   const shell = `Warning: the stored value of ${[...overruled].join(', ')} is used, not that of your shell. Change it with \`berth stack env set\`, or let the shell decide with \`berth stack env unset\``;
   return overruled.size > 0 ? [shell] : [];
-}
-
-/** `unset` are variables that the Compose files name, and that have no value. */
-export function emptyVariables(stack: StackName, settings: StackSettings, unset: Iterable<string>): Finding[] {
-  const wanted = new Set(unset);
-  const chosen = settings.projectEnvFiles.filter(
-    (path) => path !== settings.uses?.dotEnv && settings.uses?.readings.has(path),
-  );
-  return serviceFilesOf(settings).flatMap((path) => {
-    const names = [...definedNames(settings, path).intersection(wanted)];
-    const flags = [...chosen, path].map((each) => `--env-file ${shellWord(each)}`).join(' ');
-    return names.length === 0
-      ? []
-      : finding(
-          'empty-variable',
-          names.join(),
-          `the Compose files refer to ${names.join(', ')}, which only ${path} has. As in Compose, a service's file gives its variables only to that service`,
-          `To use them in the Compose files too, run "${stackCommandLine('env use', stack)} ${flags}"`,
-        );
-  });
 }
 
 /** Where the new values do not arrive, although a user may expect them there. */

@@ -1,23 +1,26 @@
 // The steps that every change of the stored settings takes: check, ask, store and report.
-import { checkStackName, createNamespace, hasNamespace } from '@berth/compose';
 import {
   allValues,
-  type CurrentSettings,
-  changeSettings,
-  hasSettings,
-  isSharedFormat,
   noSettings,
-  type ReleaseInputs,
-  releaseWithInputs,
   SettingsRefusal,
-  type SettingsVersion,
   type StackSettings,
   settingsValues,
-  storedReleases,
   type ValueChanges,
   valueChanges,
   variableFault,
-} from '@berth/compose/internal';
+} from '@berth/compose';
+import {
+  type CurrentSettings,
+  changeSettings,
+  checkStackName,
+  createNamespace,
+  hasNamespace,
+  hasSettings,
+  type ReleaseInputs,
+  releaseWithInputs,
+  type SettingsVersion,
+  storedReleases,
+} from '@berth/stack';
 import { canAsk, confirmed } from '../terminal/confirmation.ts';
 import { changeLines, filesLine, reachWarnings, staleCopyWarnings } from './settings-report.ts';
 import { type StackContext, stackCommandLine } from './stack-context.ts';
@@ -77,9 +80,6 @@ export async function storeSettings(context: StackContext, edit: Edit): Promise<
     ...reachWarnings(context, after, changes),
     ...staleCopyWarnings(before, after, changes.changed),
   ];
-  const wasShared = stored.before === undefined ? situation.hasReleases : isSharedFormat(stored.before);
-  if (wasShared && !isSharedFormat(stored.after))
-    warnings.push('The command of Berth 0.5.0 cannot use these settings. Upgrade it wherever this stack is deployed.');
   for (const line of warnings) terminal.error(line);
   if (stored.before === undefined) reportFirst(context, after, deployed);
   const isChanged = stored.before?.version !== stored.after.version || lines.length > 0;

@@ -1,14 +1,24 @@
 // A deploy requests all that it will read at once, so that a distant server costs few round trips.
+
 import { nodeImages, resources } from '@berth/api';
-import { serversLack } from '@berth/api/backup';
-import { localityTest } from '@berth/api/internal';
-import { pathOf } from '@berth/client';
-import { hasNamespace, liveServices, managedKinds, objectsOf, releaseSelector, resourceOf } from '@berth/compose';
-import { SharedReads, type SharingClient, userName } from '@berth/compose/internal';
+import { localityTest, refuseOldServers, userName } from '@berth/client';
+import { pathOf } from '@berth/client/basics';
+import {
+  hasNamespace,
+  liveServices,
+  managedKinds,
+  objectsOf,
+  readTurnAhead,
+  releaseSelector,
+  resourceOf,
+  SharedReads,
+  type SharingClient,
+} from '@berth/stack';
 import type { Timers } from '@berth/world';
 import { ApiClient, type ApiRequest } from '../client/api-client.ts';
 import { omittedMounts } from '../client/omitted-mounts.ts';
 import { NamespaceImages } from '../image/node-images.ts';
+import { missingBackupLines } from './backup-warning.ts';
 import type { StackContext } from './stack-context.ts';
 
 const nodePath = `/${nodeImages.plural}/`;
@@ -85,9 +95,9 @@ export function readPlanAhead(shared: StackContext): void {
   const { client, namespace } = shared;
   void Promise.allSettled([
     ...listedKinds.map((kind) => objectsOf(shared, kind)),
-    ...[hasNamespace, liveServices, managedKinds, userName].map((read) => read(shared)),
+    ...[hasNamespace, liveServices, managedKinds, readTurnAhead, userName].map((read) => read(shared)),
     new NamespaceImages(client, namespace).nodes(),
-    serversLack(client, 'stackReleases'),
+    refuseOldServers(client),
     client.json({ path: pathOf(resourceOf(resources.serviceAccounts), namespace, 'default') }),
     client.json({ path: pathOf(resourceOf(resources.ingressClasses), undefined, 'berth') }),
   ]);
@@ -110,8 +120,8 @@ export function readReportAhead(shared: StackContext): void {
     ...kinds.map((kind) => objectsOf(shared, kind)),
     objectsOf(shared, resources.secrets, releaseSelector(shared.stack)),
     omittedMounts(client, shared, () => undefined),
+    missingBackupLines(shared),
     localityTest(client),
-    serversLack(client, 'hostDirectories'),
     liveServices(shared),
   ]);
 }

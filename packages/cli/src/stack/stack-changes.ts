@@ -9,10 +9,11 @@ import {
   objectsIn,
   plannedRestarts,
   type ReadStack,
+  type ReviewRequest,
   type StackPlan,
   stackSurplus,
-} from '@berth/compose';
-import { type ReviewRequest, withOtherProfiles } from '@berth/compose/internal';
+  withOtherProfiles,
+} from '@berth/stack';
 import { objectDiff, printDiff } from '../apply/object-difference.ts';
 import { reviewLocally } from './local-plan.ts';
 import { printFindings } from './review-dialogue.ts';

@@ -1,7 +1,5 @@
 import type { IsLiteral } from '@berth/api';
-import { ApiFailure } from '@berth/client';
-import { type DeployContext, hasNamespace } from '@berth/compose';
-import type { SharingClient } from '@berth/compose/internal';
+import { type DeployContext, type SharingClient, stackNamespace } from '@berth/stack';
 import type { World } from '@berth/world';
 import { type ApiClient, ServerUnreachable } from '../client/api-client.ts';
 import type { Terminal } from '../terminal/terminal.ts';
@@ -29,20 +27,16 @@ export interface StackContext extends DeployContext {
  */
 export async function namespaceOf(client: ApiClient, stack: string, named: string | undefined): Promise<string> {
   if (named !== undefined) return named;
-  const isAllowed = (namespace: string): Promise<boolean> =>
-    hasNamespace({ client, namespace }).then(
-      () => true,
-      (error: unknown) => {
-        if (error instanceof ServerUnreachable) throw error;
-        return !(error instanceof ApiFailure && error.code === 403);
-      },
-    );
-  if (await isAllowed(stack)) return stack;
-  const { stacks } = client.access;
-  // The namespace of such a user belongs to another stack.
-  if (stacks !== undefined)
-    throw new Error(`BERTH_ACCESS gives no access to the stack ${stack}; it was issued for ${stacks.join(', ')}`);
-  return (await isAllowed(client.namespace)) ? client.namespace : stack;
+  return await stackNamespace(client, stack, {
+    isFatal: (error) => error instanceof ServerUnreachable,
+    ownNamespace() {
+      const { stacks } = client.access;
+      // The namespace of such a user belongs to another stack.
+      if (stacks !== undefined)
+        throw new Error(`BERTH_ACCESS gives no access to the stack ${stack}; it was issued for ${stacks.join(', ')}`);
+      return client.namespace;
+    },
+  });
 }
 
-export { stackCommandLine } from '@berth/compose/internal';
+export { stackCommandLine } from '@berth/stack';

@@ -1,9 +1,16 @@
 // The commands that open, select and delete the copies of a stack.
 
-import { copyDataExpiryMs, copyNamespace, isLastingCopy, type StackCopy } from '@berth/api/internal';
-import { hasNamespace, missingStack } from '@berth/compose';
-import type { CopyOptions } from '@berth/compose/internal';
-import { createCopy, removeCopy, stackCommandLine, stackCopies, stackCopyPath } from '@berth/compose/internal';
+import { copyDataExpiryMs, copyNamespace, isLastingCopy, type StackCopy } from '@berth/api/stack';
+import {
+  type CopyOptions,
+  createCopy,
+  hasNamespace,
+  missingStack,
+  removeCopy,
+  stackCommandLine,
+  stackCopies,
+  stackCopyPath,
+} from '@berth/stack';
 import { confirmed } from '../terminal/confirmation.ts';
 import { followCopy, reportVerdict } from './copy-display.ts';
 import { deployedServices } from './deployed-services.ts';

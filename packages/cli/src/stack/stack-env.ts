@@ -1,28 +1,34 @@
 // `berth stack env`. No message of these commands may contain a value.
+
 import { resolve } from 'node:path';
 import { found } from '@berth/client';
-import { checkStackName, type StackObject, stackLabel } from '@berth/compose';
 import {
   allValues,
-  type CurrentSettings,
   definedNames,
   filesWith,
-  hasSettings,
   projectRoots,
-  removeSettings,
   type StackSettings,
   settingsValues,
-  settingsVersion,
   shellWord,
-  storedReleases,
-  storedSettings,
+  stackLabel,
   withImport,
   withoutVariables,
   withPipedLines,
   withProjectEnvFiles,
   withRole,
   withValues,
-} from '@berth/compose/internal';
+} from '@berth/compose';
+import {
+  type CurrentSettings,
+  checkStackName,
+  hasSettings,
+  removeSettings,
+  type StackObject,
+  serviceFilesOf,
+  settingsVersion,
+  storedReleases,
+  storedSettings,
+} from '@berth/stack';
 import { confirmed } from '../terminal/confirmation.ts';
 import { type OutputFlags, printJson } from '../terminal/list-output.ts';
 import { formatTable } from '../terminal/table.ts';
@@ -34,7 +40,6 @@ import {
   lostReferenceWarnings,
   overriddenWarnings,
   referenceWarnings,
-  serviceFilesOf,
 } from './settings-report.ts';
 import { situationOf, storeSettings } from './settings-store.ts';
 import { type StackContext, stackCommandLine } from './stack-context.ts';

@@ -1,9 +1,8 @@
 // The commands that use the running containers of a stack.
 import type { Pod } from '@berth/api';
-import { isStoppedService, type ResolvedService, resolveService, serviceNames } from '@berth/compose';
+import { isStoppedService, type ResolvedService, resolveService, serviceNames } from '@berth/stack';
 import { startPodCommand } from '../client/pod-command.ts';
 import { connectStreams } from '../client/pod-streams.ts';
-import { requireFeature } from '../client/server-features.ts';
 import { cellText } from '../terminal/plain-text.ts';
 import { formatTable } from '../terminal/table.ts';
 import { deployedServices } from './deployed-services.ts';
@@ -55,7 +54,6 @@ export async function execInService(
   const pod = replicaOf(context, service, flags).metadata.name ?? '';
   const { detach, user, workdir } = flags;
   const env = [...variables].map((pair) => pair.join('='));
-  if ((detach ?? user ?? workdir ?? env[0]) !== undefined) await requireFeature(client, 'stackCommands');
   const request = { namespace, pod, container: service.container.name, command, stdin: !detach, tty };
   return await connectStreams(
     await startPodCommand(client, { ...request, settings: { detach, env, user, workdir } }),
@@ -97,7 +95,6 @@ export async function showProcesses(context: StackContext, names: readonly strin
   const { client, namespace, terminal } = context;
   const all = await deployedServices(context);
   const services = (names.length > 0 ? names : serviceNames(all)).map((name) => resolveService(context, all, name));
-  await requireFeature(client, 'stackCommands');
   const { waitForExit } = await import('../client/pod-files.ts');
   const table: (readonly string[])[] = [];
   let code = 0;

@@ -1,7 +1,18 @@
-import { hasVerdict } from '@berth/api/internal';
-import { releaseCells, stackReleases, summaryOf } from '@berth/compose';
-import { rehearsalCell, stackCopies } from '@berth/compose/internal';
+import { hasVerdict } from '@berth/api/stack';
+import {
+  liveServices,
+  type Release,
+  rehearsalCell,
+  releaseCells,
+  releaseFailure,
+  releaseObjects,
+  servingRelease,
+  stackCopies,
+  stackReleases,
+  summaryOf,
+} from '@berth/stack';
 import { type OutputFlags, printJson } from '../terminal/list-output.ts';
+import { plainText } from '../terminal/plain-text.ts';
 import { formatTable } from '../terminal/table.ts';
 import { deployedServices } from './deployed-services.ts';
 import { moveHistory, moveRows } from './move-records.ts';
@@ -33,11 +44,17 @@ export async function showHistory(context: StackContext, { output }: OutputFlags
       rehearsal: rehearsalCell(release) ?? '-',
     }))
     .map((cells) => shown.map((column) => cells[column]));
-  if (output === 'json') printJson(terminal, { items: releases.map(summaryOf), ...(moves.length > 0 && { moves }) });
+  // The log of a pipeline has more readers than the records, and a hash would let them test guesses.
+  const items = releases.map(summaryOf).map((each) => ({
+    ...each,
+    origin: each.origin && { ...each.origin, buildValues: undefined },
+  }));
+  if (output === 'json') printJson(terminal, { items, ...(moves.length > 0 && { moves }) });
   else if (rows.length === 0) terminal.line(`the stack ${stack} has no recorded release; its next deploy records one`);
   else for (const line of formatTable([shown.map((each) => each.toUpperCase()), ...rows])) terminal.line(line);
   if (output !== 'json' && moves.length > 0)
     for (const line of ['', ...formatTable(moveRows(moves))]) terminal.line(line);
+  if (output !== 'json') await explainFailure(context, releases);
   const last = copies.findLast((each) => (each.spec.purpose ?? 'Rehearsal') === 'Rehearsal' && hasVerdict(each));
   const { finishedAt = '', message, phase } = last?.status ?? {};
   if (last !== undefined && phase !== 'Passed' && finishedAt > (releases.at(-1)?.time ?? ''))
@@ -45,4 +62,14 @@ export async function showHistory(context: StackContext, { output }: OutputFlags
       `The rehearsal by ${last.spec.author?.user} at ${finishedAt} ${phase === 'Failed' ? 'has failed' : 'had no result'}: ${message}`,
     );
   return 0;
+}
+
+/** After a failure, the last row is not the release that runs. */
+async function explainFailure(context: StackContext, releases: readonly Release[]): Promise<void> {
+  const newest = releases.at(-1);
+  if (newest?.result !== 'failed') return;
+  const [operations = [], live] = await Promise.all([releaseObjects(context), liveServices(context)]);
+  const [cause, serving] = [releaseFailure(newest, operations), servingRelease(releases, live)];
+  if (cause !== undefined) context.terminal.error(plainText(`Release ${newest.number} has failed: ${cause}.`));
+  if (serving !== undefined) context.terminal.error(`Release ${serving.number} is running.`);
 }

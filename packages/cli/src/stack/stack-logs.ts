@@ -1,50 +1,43 @@
 import { type EndedRun, type Event, isFinalPhase, oneOffLabel, resources } from '@berth/api';
-import { pathOf } from '@berth/client';
+import { parseDurationMs, parseTime } from '@berth/api/basics';
+import { pathOf } from '@berth/client/basics';
+import { objectName, serviceLabel, stackLabel } from '@berth/compose';
 import {
+  failureLines,
+  failureLinesRead,
   type LiveService,
+  type LogQuery,
+  lastLinesOf,
   liveServices,
   missingService,
-  objectName,
   resourceOf,
   type ServiceState,
-  serviceLabel,
-  stackLabel,
-} from '@berth/compose';
+} from '@berth/stack';
 import { type ApiClient, ApiFailure, isTransient } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';
 import { currentRuns, endedRuns, type LogPlace, runKey } from '../client/log-history.ts';
 import { podPath } from '../client/pod-choice.ts';
+import { rangeOf, type TimeFlags } from '../client/time-range.ts';
 import type { Style } from '../terminal/plain-text.ts';
+import { warnOfRemovedLines } from './log-reach.ts';
 import type { StackContext } from './stack-context.ts';
 
-export interface StackLogsOptions {
+export interface StackLogsOptions extends TimeFlags {
   readonly follow?: boolean;
   readonly timestamps?: boolean;
   /** Lines from the end of each container. */
   readonly tail?: number;
-  /** Seconds. */
-  readonly since?: number;
+  /** Plain text, in any case. */
+  readonly grep?: string;
 }
 
 const colours: readonly Style[] = ['cyan', 'green', 'yellow', 'bold'];
 const pollIntervalMs = 1_000;
 
-const readLines = 500;
-/** A line of a stack trace of Node.js, Java, .NET, Ruby or PHP, which print the message first. */
-const frame = /^\s+at |^\s+from \S+:\d+|^\S+\.rb:\d+:in \S+$|^#\d+ \//;
-/** Enough for the message of an error, its first frames, and the fields that Node.js prints after them. */
-const shownLines = 30;
 const slowStartAdvice =
   'the container has not been healthy yet; if it only starts slowly, raise healthcheck.start_period in the Compose file';
 const closedPortAdvice = (port: number | string): string =>
   `the program must listen on 0.0.0.0:${port}; if it uses another port, set \`port\` in x-berth-host, or the port in the Traefik labels`;
-
-/** Of a stack trace, only the first frames stay, so that the message above it is shown. */
-export function lastLinesOf(text: string): readonly string[] {
-  const lines = text.split('\n').filter((line) => line !== '');
-  const isFrame = (index: number): boolean => frame.test(lines[index] ?? '');
-  return lines.filter((_, index) => ![0, 1, 2, 3].every((back) => isFrame(index - back))).slice(-shownLines);
-}
 
 /** The last log lines and probe failure of a failed container, which usually show the cause. */
 export async function logTail(
@@ -54,22 +47,14 @@ export async function logTail(
 ): Promise<readonly string[]> {
   if (failingContainer === undefined) return [];
   const path = podPath(namespace, failingContainer.pod, 'log');
-  const ask = (previous: boolean): Promise<string> =>
-    client.text({
-      path,
-      accept: '*/*',
-      query: { container: failingContainer.container, tailLines: readLines, previous },
-    });
   const { checkFailure, closedPort } = failingContainer;
-  // The log of a container that still waits for its check is that of the present run.
-  const text = await ask(checkFailure === undefined && !isReady)
-    .catch(() => ask(false))
-    .catch(() => '');
+  const read = (query: LogQuery): Promise<string> => client.text({ path, accept: '*/*', query });
+  const lastLines = await failureLines(read, failingContainer, { isReady }).catch(() => []);
   const probeFailure = isReady
     ? undefined
     : (checkFailure ?? (await lastProbeFailure(client, namespace, failingContainer.pod).catch(() => undefined)));
   return [
-    ...lastLinesOf(text),
+    ...lastLines,
     ...(probeFailure === undefined ? [] : [probeFailure]),
     ...(closedPort === undefined ? [] : [closedPortAdvice(closedPort)]),
     ...(checkFailure === undefined ? [] : [slowStartAdvice]),
@@ -81,7 +66,7 @@ export async function jobLogTail(place: LogPlace, uid: string | undefined): Prom
   const runs = await endedRuns(place, { labelSelector: `batch.kubernetes.io/controller-uid=${uid}` });
   const last = runs.findLast(({ isDefault }) => isDefault) ?? runs.at(-1);
   if (last === undefined) return [];
-  const query = { container: last.container, run: last.id, tailLines: readLines };
+  const query = { container: last.container, run: last.id, tailLines: failureLinesRead };
   const text = await place.client.text({ path: podPath(place.namespace, last.pod, 'log'), accept: '*/*', query });
   return lastLinesOf(text);
 }
@@ -106,7 +91,9 @@ export async function stackLogs(
 ): Promise<number> {
   const wanted = names.map(objectName);
   const context = { ...given, client: given.client.withRetries(given.world) };
-  const follower = new LogFollower(context, options);
+  const { sinceMs, untilMs } = rangeOf(options, context.world.clock.wallMs());
+  const follower = new LogFollower(context, options, untilMs);
+  const isSearch = (options.since ?? options.until ?? options.grep) !== undefined;
   for (let isFirst = true; ; isFirst = false) {
     const services = await liveServices(context);
     const pods = [...services].flatMap(([service, { allPods }]) => allPods.map((pod) => ({ pod, service })));
@@ -114,16 +101,14 @@ export async function stackLogs(
     const styleOf = (service: string): Style =>
       colours[[...services.keys()].indexOf(service) % colours.length] ?? 'bold';
     if (isFirst) {
-      // As in `berth logs`: with `--since`, or for a service without pods.
+      // As in `berth logs`: for a search, or for a service without pods.
       const needsHistory = (service: string): boolean =>
         isWanted(service) &&
-        (options.since !== undefined ||
-          hasLostRun(services.get(service)) ||
-          !pods.some((each) => each.service === service));
+        (isSearch || hasLostRun(services.get(service)) || !pods.some((each) => each.service === service));
       const expected = wanted.length > 0 ? wanted : [...services.keys()];
       const labelSelector = `${stackLabel}=${context.stack},!${oneOffLabel},${serviceLabel}${wanted.length > 0 ? ` in (${wanted})` : ''}`;
-      const isAsked = options.since !== undefined || expected.some(needsHistory);
-      const runs = isAsked ? await endedRuns(context, { labelSelector, sinceSeconds: options.since }) : [];
+      const isAsked = isSearch || expected.some(needsHistory);
+      const runs = isAsked ? await endedRuns(context, { labelSelector, ...sinceQuery(options) }) : [];
       const ended = runs.map((run) => ({ ...run, service: run.labels[serviceLabel] ?? '' }));
       const unknown = wanted.find((name) => !services.has(name) && !ended.some(({ service }) => service === name));
       if (unknown !== undefined || services.size + ended.length === 0)
@@ -138,9 +123,18 @@ export async function stackLogs(
         // The runs of a schedule appear in their order.
         if (isFinalPhase(pod.status?.phase)) await printed;
       }
-    if (options.follow !== true) return await follower.ended();
+    if (options.follow !== true) await follower.ended();
+    if (isFirst && sinceMs !== undefined)
+      await warnOfRemovedLines(context, new Map([...services].filter(([name]) => isWanted(name))), sinceMs);
+    if (options.follow !== true) return 0;
     await Promise.race([context.world.timers.sleep(pollIntervalMs), follower.failed]);
   }
+}
+
+/** The server subtracts a duration, so that the clock of this machine does not matter. */
+function sinceQuery({ since }: TimeFlags): { readonly sinceSeconds?: number; readonly sinceTime?: string | undefined } {
+  const agoMs = parseDurationMs(since ?? '');
+  return agoMs === undefined ? { sinceTime: since } : { sinceSeconds: Math.ceil(agoMs / 1_000) };
 }
 
 /** A scheduled run that has used up its retries deletes its pod. */
@@ -161,6 +155,7 @@ class LogFollower {
   readonly failed: Promise<never>;
   readonly #context: StackContext;
   readonly #options: StackLogsOptions;
+  readonly #untilMs: number | undefined;
   readonly #seen = new Set<string>();
   /** By container: the time of its last line. */
   readonly #lastPrinted = new Map<string, string>();
@@ -168,13 +163,14 @@ class LogFollower {
   readonly #running = new Map<string, Promise<void>>();
   readonly #fail: (error: unknown) => void;
 
-  constructor(context: StackContext, options: StackLogsOptions) {
+  constructor(context: StackContext, options: StackLogsOptions, untilMs: number | undefined) {
     const { promise, reject } = Promise.withResolvers<never>();
     promise.catch(() => undefined);
     this.failed = promise;
     this.#fail = reject;
     this.#context = context;
     this.#options = options;
+    this.#untilMs = untilMs;
   }
 
   /** Resolves when the run is printed. Never rejects. */
@@ -194,19 +190,22 @@ class LogFollower {
     await printed;
   }
 
-  async ended(): Promise<number> {
+  async ended(): Promise<void> {
     await Promise.race([this.failed, Promise.all(this.#running.values())]);
-    return 0;
   }
 
   async #print({ container, id: run, pod: name, podUid, service, style }: Source): Promise<void> {
     const { client, namespace, terminal } = this.#context;
-    const { follow, since, tail, timestamps } = this.#options;
+    const { follow, tail, timestamps } = this.#options;
+    const [grep, untilMs] = [this.#options.grep?.toLowerCase(), this.#untilMs];
+    // The node would take the last lines before the filter.
+    const held: string[] | undefined =
+      tail !== undefined && !follow && (grep ?? untilMs) !== undefined ? [] : undefined;
     const id = `${podUid}/${container}`;
     const lastPrinted = this.#lastPrinted.get(id);
     const part =
       lastPrinted === undefined || !follow || run !== undefined
-        ? { tailLines: tail, sinceSeconds: since }
+        ? { tailLines: held ? undefined : tail, ...sinceQuery(this.#options) }
         : { sinceTime: lastPrinted };
     const label = terminal.style(style, `${name.startsWith(`${service}-`) ? name : `${service} ${name}`} |`);
     try {
@@ -217,9 +216,15 @@ class LogFollower {
         const time = comparable(line.slice(0, end));
         // The server may return lines that were already printed.
         if (lastPrinted !== undefined && time <= lastPrinted) continue;
+        if (untilMs !== undefined && (parseTime(line.slice(0, end)) ?? 0) >= untilMs) break;
         this.#lastPrinted.set(id, time);
-        terminal.line(`${label} ${timestamps === true ? line : line.slice(end + 1)}`);
+        const text = line.slice(end + 1);
+        if (grep !== undefined && !text.toLowerCase().includes(grep)) continue;
+        const shown = `${label} ${timestamps === true ? line : text}`;
+        if (held === undefined) terminal.line(shown);
+        else if (held.push(shown) > (tail ?? 0)) held.shift();
       }
+      for (const line of held ?? []) terminal.line(line);
     } catch (error) {
       // The pod may have been deleted in the meantime.
       if (!(error instanceof ApiFailure) || error.code !== 404) throw error;

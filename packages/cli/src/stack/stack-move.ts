@@ -1,14 +1,15 @@
-import { formatDuration, localVolumeLocation, type PersistentVolume, type Pod, parseTime, podClaims } from '@berth/api';
+import { localVolumeLocation, lossSinceText, type PersistentVolume, type Pod, podClaims } from '@berth/api';
 import { isPinClaim } from '@berth/api/backup';
+import { parseTime } from '@berth/api/basics';
+import { stacksOfClaim } from '@berth/api/health';
 import {
   copyNamespacePrefix,
   isMoveFinished,
   type StackMove,
   type StackMoveSpec,
   type StackMoveVolume,
-  stacksOfClaim,
-} from '@berth/api/internal';
-import { stackLabel } from '@berth/api/stack';
+  stackLabel,
+} from '@berth/api/stack';
 import { confirmed } from '../terminal/confirmation.ts';
 import { formatTable } from '../terminal/table.ts';
 import { ifStatus, itemsOf } from '../volume/volume-access.ts';
@@ -118,6 +119,7 @@ async function cancelMove(context: StackContext, move: StackMove | undefined): P
     (each) => isMoveFinished(each) || each.status?.phase === 'Starting',
   );
   if (status?.switchedAt !== undefined) throw new Error(`the volumes have already moved to node ${status.node}`);
+  if (status?.reason === 'Superseded') throw new Error(status.message);
   terminal.line(`the move of ${stack} was cancelled, and its volumes stay where they were`);
   return 0;
 }
@@ -154,7 +156,7 @@ async function failOver(
   }
   if (!isConfirmed) return 1;
   const results = await Promise.all(possible.map(carriedOut));
-  const switched = results.filter(({ move }) => move.status?.volumes?.some((each) => each.switched));
+  const switched = results.filter(({ move }) => move.status?.volumes?.some((each) => each.switched || each.lostSince));
   const hosts = switched.flatMap((each) => each.hosts);
   if (hosts.length > 0)
     terminal.line(
@@ -178,12 +180,11 @@ function showPlan({ context, move: { status = {} } }: Operation): void {
   const rows = usable.map(({ copyTime = '', name, to = '' }) => [
     name,
     to,
-    formatDuration(Math.max(0, world.clock.wallMs() - (parseTime(copyTime) ?? 0))),
-    `all writes since ${copyTime}`,
+    lossSinceText(copyTime, { spanMs: world.clock.wallMs() - (parseTime(copyTime) ?? 0), isLimit: false }),
   ]);
   if (rows.length > 0) {
     terminal.line(`The stack ${stack} fails over from node ${node}:`);
-    for (const line of formatTable([['VOLUME', 'COPY ON', 'AGE', 'LOST'], ...rows])) terminal.line(line);
+    for (const line of formatTable([['VOLUME', 'COPY ON', 'LOST'], ...rows])) terminal.line(line);
     if (new Set(usable.map(({ copyTime }) => copyTime)).size > 1)
       terminal.line('The copies are from different times, so a database can name a file that another volume lacks.');
   }
@@ -203,11 +204,12 @@ function restoreAdvice({ namespace }: StackContext, stuck: readonly StackMoveVol
   const lost = stuck.filter(({ needsRestore }) => needsRestore);
   return [...Map.groupBy(lost, ({ backup }) => backup)].map(([backup, volumes]) => {
     const node = volumes[0]?.from;
+    if (backup === undefined)
+      return `Start ${node} again, and do not remove it: no backup of ${volumes.map(({ name }) => name).join(', ')} is known.`;
     // Without `--claim`, the restore would also replace the newer data of the volumes that have failed over.
     const claims = volumes.map(({ claim }) => ` --claim ${claim}`).join('');
-    const restore = `"berth backup restore ${backup ?? 'BACKUP'} -n ${namespace}${claims} --replace"`;
-    const hint = backup === undefined ? ` No backup of it is known; "berth backup list" shows all.` : '';
-    return `Start ${node} again. If it is lost permanently, run "berth node remove ${node}" and ${restore}.${hint}`;
+    const restore = `"berth backup restore ${backup} -n ${namespace}${claims} --replace"`;
+    return `Start ${node} again. If it is lost permanently, run "berth node remove ${node}" and ${restore}.`;
   });
 }
 

@@ -1,31 +1,34 @@
 // `berth stack preview`: deploys the checkout onto a copy that has a URL.
 
-import { ApiFailure, formatTime, found } from '@berth/api';
+import { checkDnsLabel, formatTime } from '@berth/api';
+import { ApiFailure } from '@berth/api/basics';
 import {
   awaitsPlan,
-  checkDnsLabel,
   copyExpiryMs,
   copyNamespace,
   hasVerdict,
   type PreviewSpec,
   type StackCopy,
   tooManyPreviews,
-} from '@berth/api/internal';
-import { hasNamespace, type ReadStack } from '@berth/compose';
+} from '@berth/api/stack';
+import { found } from '@berth/client';
 import {
   checkPlan,
   createCopy,
+  findingText,
+  hasNamespace,
   hostsIn,
   isCovered,
   previewObstacle,
   previewVariables,
+  type ReadStack,
   removeCopy,
   stackCommandLine,
   stackCopies,
   stackCopyPath,
   withOtherProfiles,
   withStoredPlan,
-} from '@berth/compose/internal';
+} from '@berth/stack';
 import { type OutputFlags, printJson } from '../terminal/list-output.ts';
 import { formatTable } from '../terminal/table.ts';
 import { readCheckout } from './checkout-deploy.ts';
@@ -48,6 +51,7 @@ import type { ProjectFlags } from './stack-project.ts';
 export interface PreviewFlags extends ProjectFlags, BuildFlags {
   readonly domain?: string;
   readonly fresh?: boolean;
+  readonly realData?: boolean;
   readonly expires: number;
   readonly timeout: number;
   readonly registryAuth: boolean;
@@ -74,11 +78,22 @@ export async function deployPreview(given: StackContext, name: string, flags: Pr
   await deployedServices(context);
   const settings = await previewSettings(context, flags.domain);
   const host = `${name}.${settings.domain}`;
-  const read = await readCheckout(context, { ...flags, variables: previewVariables(host) });
+  // The variables depend on the hosts in the files. The second reading prints the problems.
+  const quiet = { ...context, terminal: { ...terminal, error: () => undefined } };
+  const { shared = [] } = (await readCheckout(quiet, { ...flags, ...previewVariables([], host) })) ?? {};
+  const read = await readCheckout(context, { ...flags, ...previewVariables(shared, host) });
   if (read === undefined) return exitCodes.failed;
+  // A preview has no review, and its seal keeps these values in.
+  for (const each of read.findings.filter(({ code }) => code === 'unstored-file'))
+    terminal.error(`Warning: ${findingText(each)}`);
   if (isCovered(host, hostsIn(read.shared)))
     throw new Error(`${host} is a host of the stack itself. Choose another name, or another --domain`);
-  const preview = { host, lifetimeSeconds: flags.expires, dataId: context.world.random.uuid() };
+  const preview = {
+    host,
+    lifetimeSeconds: flags.expires,
+    dataId: context.world.random.uuid(),
+    ...(flags.realData && { realData: true }),
+  };
   // A domain with a typo must not move the other previews, so it is remembered only when it has worked.
   const stored = await storePreviewSettings(context, {
     ...settings,
@@ -173,7 +188,9 @@ async function submit(
       present;
       present = await presentState(context, reserved)
     ) {
-      const dataId = flags.fresh ? flags.preview.dataId : (present.spec.preview?.dataId ?? '');
+      // Data that was taken as it is has passed no preparing service.
+      const isFresh = flags.fresh || (present.spec.preview?.realData && !flags.realData);
+      const dataId = isFresh ? flags.preview.dataId : (present.spec.preview?.dataId ?? '');
       const spec = {
         stack: context.stack,
         purpose: 'Preview',

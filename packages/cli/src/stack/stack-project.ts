@@ -1,42 +1,47 @@
 import { lstatSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { formatYaml, type IsLiteral } from '@berth/api';
+import type { IsLiteral } from '@berth/api';
+import { formatYaml } from '@berth/api/basics';
 import {
   type ClusterFacts,
-  checkStackName,
   type FileKind,
+  type FileValue,
+  fileValues,
   literalValues,
   loadProject,
+  type OtherProfiles,
+  objectName,
+  otherProfilesOf,
   type Problem,
   Problems,
   type Project,
   type ProjectFiles,
   problemText,
-  type ReadStack,
   type Stack,
+  type StackSettings,
   stackOf,
 } from '@berth/compose';
 import {
-  type FileValue,
+  checkStackName,
+  emptyVariables,
   type Finding,
-  fileValues,
   finding,
   inputsOf,
-  type OtherProfiles,
-  otherProfilesOf,
   type PresentInputs,
-  type StackSettings,
-} from '@berth/compose/internal';
+  projectSecrets,
+  type ReadStack,
+} from '@berth/stack';
 import { manualPage } from '@berth/upgrade';
 import type { Terminal } from '../terminal/terminal.ts';
 import { composeVolumeNames } from './compose-names.ts';
 import { measure, realPath } from './directory-copies.ts';
 import { pathInCheckout } from './git-commit.ts';
 import { hostCryptography } from './host-cryptography.ts';
+import { mountedFiles, once } from './mounted-files.ts';
+import { hasPrivateFiles } from './private-files.ts';
 import { printFindings } from './review-dialogue.ts';
-import { emptyVariables, settingsWarnings } from './settings-report.ts';
-import { projectSecrets } from './stack-secrets.ts';
+import { settingsWarnings } from './settings-report.ts';
 
 /** The Compose files of a stack and the options for reading them. */
 export interface ProjectFlags {
@@ -51,6 +56,8 @@ export interface ProjectFlags {
   readonly verbose?: boolean;
   /** The files can refer to these as to variables of the shell. */
   readonly variables?: Readonly<Record<string, string>>;
+  /** By container name, other values of these for one service. */
+  readonly serviceVariables?: ReadonlyMap<string, Readonly<Record<string, string>>>;
 }
 
 interface Converted {
@@ -100,12 +107,21 @@ export async function readStack(
   const { repeatsWarnings = false } = flags;
   const port = projectFiles(files.includes('-') ? await typedFile(input) : undefined);
   const environment = shellOf(name, flags.variables);
+  const serviceVariables = (service: string) => flags.serviceVariables?.get(objectName(service));
   const directory = resolve('.');
   const cryptography = hostCryptography();
   const printed = new Set<string>();
   const convert = (cluster?: ClusterFacts): Converted | undefined => {
     const problems = new Problems();
-    const request = { files, environment, profiles, directory, settings, ...(envFiles && { envFiles }) };
+    const request = {
+      files,
+      environment,
+      serviceVariables,
+      profiles,
+      directory,
+      settings,
+      ...(envFiles && { envFiles }),
+    };
     const project = loadProject(request, port, problems);
     const conversion = {
       stack: name,
@@ -133,7 +149,9 @@ export async function readStack(
     const findings = project.settings
       ? emptyVariables(conversion, project.settings, project.sources.unsetVariables)
       : [];
-    const dangers = (stack.fileFacts?.dangers ?? []).map((text) => finding('file-danger', '', text));
+    const dangers = (stack.fileFacts?.dangers ?? []).map(({ code, message, subject }) =>
+      finding(code, subject, message),
+    );
     if (isLast) printFindings(terminal, [...findings, ...dangers]);
     const values = () => fileValues(conversion);
     if (errors.length === 0)
@@ -172,7 +190,7 @@ export async function readStack(
 function warningLines(problems: readonly Problem[], { verbose }: ProjectFlags): readonly string[] {
   const topics = new Set(verbose ? [] : problems.flatMap(({ topic }) => topic ?? []));
   const note = `Note: Berth differs from Compose in ${new Intl.ListFormat('en-GB').format(topics)}. Pass --verbose, or see ${manualPage('reference/stacks.md')}`;
-  const shown = problems.filter(({ isDanger, topic }) => !isDanger && (verbose || topic === undefined));
+  const shown = problems.filter(({ danger, topic }) => !danger && (verbose || topic === undefined));
   return [...(topics.size > 0 ? [note] : []), ...shown.map((each) => `Warning: ${problemText(each)}`)];
 }
 
@@ -210,8 +228,11 @@ export async function convertStack(name: string, flags: ProjectFlags, terminal: 
 
 export function projectFiles(typed: Uint8Array | undefined): ProjectFiles {
   const measured = new Map<string, ReturnType<typeof measure>>();
-  return {
+  const privacy = new Map<string, boolean>();
+  const files: ProjectFiles = {
     realPath,
+    mountedFiles: once(mountedFiles),
+    isPrivate: (path) => privacy.getOrInsertComputed(path, () => hasPrivateFiles(path, files.list(path))),
     measure(path) {
       const size = measured.get(path) ?? measure(path);
       measured.set(path, size);
@@ -248,4 +269,5 @@ export function projectFiles(typed: Uint8Array | undefined): ProjectFiles {
         .sort();
     },
   };
+  return files;
 }

@@ -1,4 +1,12 @@
-import { type ConfigMap, formatDuration, type PersistentVolumeClaim, resources, standbyRequestOf } from '@berth/api';
+import {
+  type ConfigMap,
+  formatDuration,
+  lossText,
+  type PersistentVolumeClaim,
+  resources,
+  standbyRequestOf,
+  storageCommand,
+} from '@berth/api';
 import {
   defaultIntervals,
   protectionFault,
@@ -7,8 +15,7 @@ import {
   protectionOf,
   protectionRecordOf,
   type StackProtection,
-  storageCommand,
-} from '@berth/api/internal';
+} from '@berth/api/stack';
 import { found } from '@berth/client';
 import {
   applyObject,
@@ -18,11 +25,11 @@ import {
   missingStack,
   objectsOf,
   type StackObject,
-} from '@berth/compose';
-import { requireFeature } from '../client/server-features.ts';
+} from '@berth/stack';
 import { progressLines } from '../terminal/progress-display.ts';
 import { type DataState, dataStates } from './protection-states.ts';
 import { type StackContext, stackCommandLine } from './stack-context.ts';
+import { readSurvival } from './survival-report.ts';
 
 export interface ProtectFlags extends StackProtection {
   readonly off?: boolean;
@@ -50,7 +57,6 @@ export async function removeProtection(context: StackContext): Promise<void> {
 export async function protectStack(given: StackContext, flags: ProtectFlags): Promise<number> {
   const context = { ...given, client: given.client.withRetries(given.world) };
   checkFlags(flags);
-  await requireFeature(context.client, 'stackProtection');
   const stored = await storedProtection(context);
   if (stored === undefined && (await liveServices(context)).size === 0) throw missingStack(context);
   if (flags.off) return await endProtection(context, stored);
@@ -58,7 +64,7 @@ export async function protectStack(given: StackContext, flags: ProtectFlags): Pr
   const protection = { interval, pause: flags.pause ?? stored?.pause };
   await applyObject(context, manifestOf(protectionObject(context.stack, protection)), { dryRun: false });
   context.terminal.line(`The cluster now keeps a standby copy of each volume of ${context.stack}, also of later ones.`);
-  return report(context, await awaitCopies(context, protection, flags.timeout), protection);
+  return await report(context, await awaitCopies(context, protection, flags.timeout), protection);
 }
 
 function checkFlags({ interval, off, pause }: ProtectFlags): void {
@@ -115,7 +121,20 @@ async function awaitCopies(
   }
 }
 
-function report(context: StackContext, states: readonly DataState[], { interval }: StackProtection): number {
+/** The same statement as that of `berth stack ps`. */
+async function failoverLoss(context: StackContext): Promise<string> {
+  const survival = await readSurvival(context).catch(() => undefined);
+  const losses = survival?.losses.filter(({ lossSeconds }) => lossSeconds !== undefined) ?? [];
+  if (losses.length === 0) return 'all writes since that copy';
+  const spanMs = 1_000 * Math.max(...losses.map(({ lossSeconds = 0 }) => lossSeconds));
+  return lossText({ spanMs, isLimit: !losses.some(({ isLossGrowing }) => isLossGrowing) });
+}
+
+async function report(
+  context: StackContext,
+  states: readonly DataState[],
+  { interval }: StackProtection,
+): Promise<number> {
   const { stack, terminal } = context;
   const width = Math.max(0, ...states.map(({ name }) => name.length));
   for (const { name, text } of states) terminal.line(`  ${name.padEnd(width)}  ${text}`);
@@ -140,7 +159,7 @@ function report(context: StackContext, states: readonly DataState[], { interval 
   terminal.line(
     states.length === 0
       ? `The stack ${stack} has no volumes yet.`
-      : `Every volume of ${stack} has a consistent standby copy${exception}. A failover loses the writes since that copy.`,
+      : `Every volume of ${stack} has a consistent standby copy${exception}. A failover loses ${await failoverLoss(context)}.`,
   );
   return 0;
 }

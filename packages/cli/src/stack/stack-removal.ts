@@ -1,11 +1,15 @@
-import type { PersistentVolumeClaim } from '@berth/api';
-import { resources } from '@berth/api';
+import { holdsData, namedVolumes, type PersistentVolumeClaim, resources, volumeNamesOf } from '@berth/api';
 import { isRestoreFinished, type Restore } from '@berth/api/backup';
 import type { LoadedImage } from '@berth/api/images';
-import { holdsData, namedVolumes, releasePlanType, volumeNamesOf } from '@berth/api/internal';
-import { discover, found, pathOf, podOf, qualifiedName } from '@berth/client';
+import { releasePlanType } from '@berth/api/stack';
+import { found, podOf, presentRevision, restoreCommand } from '@berth/client';
+import { discover, pathOf, qualifiedName } from '@berth/client/basics';
+import { stackLabel } from '@berth/compose';
 import {
   beginRemoval,
+  hasSettings,
+  imageWatchOf,
+  imageWatchPath,
   isContent,
   isPolicy,
   isRouting,
@@ -14,27 +18,20 @@ import {
   missingStack,
   nameOf,
   objectsOf,
-  removeObject,
-  removeReleases,
-  type StackObject,
-  selectorOf,
-  stackLabel,
-  targetOfObject,
-} from '@berth/compose';
-import {
-  hasSettings,
-  imageWatchOf,
-  imageWatchPath,
   previewSettingsName,
   removeCopy,
+  removeObject,
   removeReleaseObjects,
+  removeReleases,
+  type StackObject,
   secretPath,
+  selectorOf,
   stackCopies,
-} from '@berth/compose/internal';
+  targetOfObject,
+} from '@berth/stack';
 import { ApiFailure } from '../client/api-client.ts';
 import { shortId } from '../image/local-images.ts';
 import { isForbidden, NamespaceImages } from '../image/node-images.ts';
-import { presentRevision, restoreCommand } from '../restore/claim-deletions.ts';
 import { canAsk, confirmed } from '../terminal/confirmation.ts';
 import { removeMove, stackMoves } from './move-records.ts';
 import { type StackContext, stackCommandLine } from './stack-context.ts';

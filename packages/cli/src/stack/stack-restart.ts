@@ -1,17 +1,15 @@
+import { inStartOrder, objectName, templateOf } from '@berth/compose';
 import {
   canRestartInPlace,
-  inStartOrder,
   isStoppedService,
   type LiveService,
-  objectName,
   type RestartFailure,
   replacePods,
   resolveService,
   restartInPlace,
   restartsWith,
   serviceState,
-  templateOf,
-} from '@berth/compose';
+} from '@berth/stack';
 import { deployedServices } from './deployed-services.ts';
 import { awaitServices, followed } from './followed-services.ts';
 import { rollOut } from './rollout.ts';

@@ -1,5 +1,4 @@
-import { releaseCells, type StackPlan } from '@berth/compose';
-import { planRollback, type ReviewedPlan, reviewPlan } from '@berth/compose/internal';
+import { planRollback, type ReviewedPlan, releaseCells, reviewPlan, type StackPlan } from '@berth/stack';
 import { knownNodes, localProgram } from './local-plan.ts';
 import { release } from './release.ts';
 import { suggestRollbacks } from './release-report.ts';
@@ -20,7 +19,7 @@ export async function rollBackStack(given: StackContext, options: RollbackOption
   let isPlanned = false;
   const planner = async () => {
     const { reviewed, summary } = await reviewRollback(context, options);
-    const data = reviewed.findings.some(({ harm }) => harm === 'data')
+    const data = reviewed.findings.some(({ code }) => code === 'other-data')
       ? ''
       : ' The data in its volumes stays as it is.';
     isPlanned = await dialogue.confirm(reviewed, summary + data);

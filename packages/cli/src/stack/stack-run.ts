@@ -1,13 +1,12 @@
 import { constants } from 'node:os';
 import { awaitsAttachAnnotation, clientSeenAnnotation, isFinalPhase, type Pod, startDependencies } from '@berth/api';
 import { found } from '@berth/client';
-import { beginRemoval, createOneOff, liveServices, podProblem, resolveService, startServices } from '@berth/compose';
-import { copyRunOf, isIdle } from '@berth/compose/internal';
+import { copyRunOf, isIdle } from '@berth/compose';
+import { beginRemoval, createOneOff, liveServices, podProblem, resolveService, startServices } from '@berth/stack';
 import { ApiFailure } from '../client/api-client.ts';
 import { podPath } from '../client/pod-choice.ts';
 import { type PodCommand, startPodCommand } from '../client/pod-command.ts';
 import { connectStreams } from '../client/pod-streams.ts';
-import { requireFeature } from '../client/server-features.ts';
 import type { StackContext } from './stack-context.ts';
 import { type ProcessFlags, processSettings } from './stack-exec.ts';
 
@@ -39,7 +38,6 @@ export async function runInService(
     throw new Error(
       `${name} has "run: prepare" in x-berth-copy, and would change the real data. Only previews and refills run it`,
     );
-  await requireFeature(context.client, 'stackCommands');
   const needed = startDependencies(service.template).flatMap((each) =>
     all.has(each.name) && !each.isOptional ? each.name : [],
   );

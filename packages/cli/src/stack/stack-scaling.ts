@@ -1,14 +1,7 @@
 import { resources } from '@berth/api';
-import {
-  anonymousVolumeAnnotation,
-  isStoppedService,
-  type LiveService,
-  objectsOf,
-  patchWorkload,
-  resolveService,
-  templateOf,
-  type Workload,
-} from '@berth/compose';
+import { anonymousVolumeAnnotation } from '@berth/api/stack';
+import { secondInstanceText, templateOf, type Workload } from '@berth/compose';
+import { databaseOf, isStoppedService, type LiveService, objectsOf, patchWorkload, resolveService } from '@berth/stack';
 import { deployedServices } from './deployed-services.ts';
 import { awaitServices, followed } from './followed-services.ts';
 import type { WaitOptions } from './rollout-report.ts';
@@ -34,8 +27,10 @@ export async function scaleStack(given: StackContext, args: readonly string[], o
     factor === undefined
       ? args.map((word) => parseTarget(word, live, context))
       : [...live.values()].map((service) => ({ service, replicas: multiplied(replicasOf(service.workload), factor) }));
-  const scaled = targets.filter(({ replicas, service: { workload } }) => {
-    const obstacle = obstacleOf(workload, replicas, anonymous);
+  const scaled = targets.filter(({ replicas, service }) => {
+    const { workload } = service;
+    const database = replicas > 1 ? databaseOf(service) : undefined;
+    const obstacle = database ? secondInstanceText(database) : obstacleOf(workload, replicas, anonymous);
     if (obstacle !== undefined && factor === undefined)
       throw new Error(`${workload.metadata.name} cannot be scaled: ${obstacle}`);
     if (obstacle !== undefined) context.terminal.line(`${workload.metadata.name} is not scaled: ${obstacle}`);

@@ -1,5 +1,4 @@
-import { startServices, stopServices } from '@berth/compose';
-import { requireFeature } from '../client/server-features.ts';
+import { startServices, stopServices } from '@berth/stack';
 import type { WaitOptions } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';
 
@@ -10,7 +9,6 @@ export async function stopStack(
   { timeoutSeconds }: Pick<WaitOptions, 'timeoutSeconds'>,
 ): Promise<number> {
   const client = given.client.withRetries(given.world);
-  await requireFeature(client, 'stoppedServices');
   await stopServices({ ...given, client }, names, { timeoutMs: timeoutSeconds * 1_000 });
   return 0;
 }

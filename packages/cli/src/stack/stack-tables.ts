@@ -1,36 +1,31 @@
 import { formatAge, podSummary, resources, type Service } from '@berth/api';
-import { isPodReady } from '@berth/api/health';
+import { noneIfForbidden } from '@berth/api/basics';
+import { overdueSchedule, type ProblemCode, releaseProblem, stackRemedyOf } from '@berth/api/health';
+import { copyDataExpiryMs, copyNamespace, currentRelease, isReleaseFinished } from '@berth/api/stack';
+import { pathOf } from '@berth/client/basics';
+import { serviceLabel, stackLabel, templateOf, type Workload } from '@berth/compose';
 import {
-  copyDataExpiryMs,
-  copyNamespace,
-  currentRelease,
-  isReleaseFinished,
-  overdueSchedule,
-  releaseProblem,
-} from '@berth/api/internal';
-import { noneIfForbidden, pathOf } from '@berth/client';
-import {
-  isStoppedService,
+  activityOf,
+  isWorking,
   type LiveService,
   liveServices,
   objectsOf,
+  releaseObjects,
+  replicaState,
   resourceOf,
   type ScheduleState,
   type StackObject,
   scheduleState,
   selectorOf,
-  serviceLabel,
-  serviceState,
-  stackLabel,
-  templateOf,
-  type Workload,
-} from '@berth/compose';
-import { activityOf, releaseObjects, stackCopies } from '@berth/compose/internal';
+  serviceStatus,
+  stackCopies,
+} from '@berth/stack';
 import { isForbidden } from '../image/node-images.ts';
 import { type ListFlags, type OutputFlags, printJson } from '../terminal/list-output.ts';
-import { cellText } from '../terminal/plain-text.ts';
+import { cellText, plainText } from '../terminal/plain-text.ts';
 import { formatTable } from '../terminal/table.ts';
 import { showingPresentVolumes } from '../volume/volume-names.ts';
+import { missingBackupLines } from './backup-warning.ts';
 import { deployedServices } from './deployed-services.ts';
 import { restoreNotes } from './restore-notes.ts';
 import { portRanges } from './rollout-report.ts';
@@ -78,7 +73,7 @@ export async function listStacks({ client, terminal, world }: ListContext, flags
   const stacks = [...places]
     .sort(([one], [other]) => (one < other ? -1 : 1))
     .map(async ([, { namespace, stack }]) => {
-      const states = [...(await liveServices({ client, namespace, stack })).values()].map(stateOf);
+      const states = [...(await liveServices({ client, namespace, stack })).values()].map(replicaState);
       const readyServices = states.filter(({ phase }) => phase === 'ready').length;
       return { name: stack, namespace, services: states.length, readyServices };
     });
@@ -103,6 +98,7 @@ export async function listStacks({ client, terminal, world }: ListContext, flags
 export async function showStack(context: StackContext, { output }: OutputFlags = {}): Promise<number> {
   const { stack, terminal, world } = context;
   const asked = optionalSurvival(context);
+  const unprotected = output === 'json' ? [] : missingBackupLines(context);
   const [services, releases = []] = await Promise.all([deployedServices(context), releaseObjects(context)]);
   const published = await objectsOf<StackObject & Service>(context, resources.services, selectorOf(stack));
   const items = [...services].map(([name, live]) => serviceItem(name, live, published, world.clock.wallMs()));
@@ -119,20 +115,24 @@ export async function showStack(context: StackContext, { output }: OutputFlags =
     await showingPresentVolumes(context, context.namespace, async (shown) => {
       for (const note of notes) shown.error(`Warning: ${note}`);
     });
-  for (const [name, { workload }] of services) {
+  for (const [name, live] of services) {
+    const { workload } = live;
+    for (const { action, code, message } of serviceStatus(live, world.clock.wallMs()).problems) {
+      const remedy = stackRemedyOf(code as ProblemCode, { stack, service: name }, context.namespace) ?? action;
+      terminal.error(plainText(`Warning: ${name}: ${message}. ${remedy}`));
+    }
     const overdue = workload.kind === 'CronJob' ? overdueSchedule(workload, world.clock.wallMs()) : undefined;
     if (overdue) terminal.error(`Warning: ${name} is overdue: ${overdue.message}. ${overdue.action}`);
   }
+  for (const line of await unprotected) terminal.error(line);
   const survival = output === 'json' ? undefined : await asked;
   for (const line of survival ? ['', ...survivalLines(survival), ...protectionHint(survival)] : [])
     terminal.error(line);
-  // The replicas behind a host that gives only errors are ready.
-  const hasFailedHost = (release?.status?.failedHosts ?? []).length > 0;
-  return !hasFailedHost && items.every(({ state }) => state === 'ready') ? 0 : 1;
+  return isWorking(items, release) ? 0 : 1;
 }
 
 function serviceItem(name: string, live: LiveService, published: readonly (StackObject & Service)[], nowMs: number) {
-  const { note, phase } = stateOf(live);
+  const { note, state } = serviceStatus(live, nowMs);
   const images = templateOf(live.workload).spec?.containers.map(({ image }) => image) ?? [];
   const pods = live.allPods.map((pod) => {
     const { ready, restarts, status, total } = podSummary(pod);
@@ -141,8 +141,6 @@ function serviceItem(name: string, live: LiveService, published: readonly (Stack
     return { name: podName, status, readyContainers: ready, containers: total, restarts, node, creationTimestamp };
   });
   const schedule = live.workload.kind === 'CronJob' ? scheduleState(live.workload, live.runs ?? [], nowMs) : undefined;
-  const isOverdue = live.workload.kind === 'CronJob' && overdueSchedule(live.workload, nowMs) !== undefined;
-  const state = isOverdue ? 'overdue' : phase;
   return { name, state, replicas: note, ports: portsOf(live.workload, published), images, pods, schedule };
 }
 
@@ -174,19 +172,6 @@ function scheduleCells({ cron, lastRun, nextRunTime, timeZone }: ScheduleState):
   const format = new Intl.DateTimeFormat('sv-SE', { timeZone, dateStyle: 'short', timeStyle: 'short' });
   const local = (time: string | undefined): string => (time === undefined ? '<none>' : format.format(new Date(time)));
   return [cron, timeZone, local(lastRun?.startTime), lastRun?.result ?? '<none>', local(nextRunTime)];
-}
-
-function stateOf({ autoscaler, pods, serving, workload }: LiveService): {
-  readonly phase: string;
-  readonly note: string;
-} {
-  if (isStoppedService(workload)) return { phase: 'stopped', note: '0' };
-  const { note, phase } = serviceState(workload, pods, autoscaler);
-  const earlier = (serving?.pods ?? []).filter((pod) => isPodReady(pod) && !pods.includes(pod)).length;
-  return {
-    phase,
-    note: earlier > 0 && phase !== 'ready' ? `${note}; the previous version serves with ${earlier}` : note,
-  };
 }
 
 /** More published ports are shown as ranges, without their targets. */

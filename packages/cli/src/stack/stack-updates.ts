@@ -1,12 +1,12 @@
 // `berth stack updates`: notices, rehearses and deploys the new images of a stack's tags.
 
-import { found, given } from '@berth/api';
-import { serversLack } from '@berth/api/backup';
-import type { ImageUpdate, ImageWatch, ImageWatchSpec, StackCopy } from '@berth/api/internal';
-import { notPrepared } from '@berth/compose';
+import { given } from '@berth/api';
+import type { ImageUpdate, ImageWatch, ImageWatchSpec, StackCopy } from '@berth/api/stack';
+import { found } from '@berth/client';
 import {
   imageWatchOf,
   imageWatchPath,
+  notPrepared,
   planUpdates,
   pullUpdates,
   servedRelease,
@@ -15,7 +15,7 @@ import {
   stackCopyPath,
   watchedImages,
   withServing,
-} from '@berth/compose/internal';
+} from '@berth/stack';
 import { save } from '../client/saved-object.ts';
 import { type OutputFlags, printJson } from '../terminal/list-output.ts';
 import { continuedText } from '../terminal/plain-text.ts';
@@ -31,8 +31,6 @@ const pollMs = 250;
 
 async function saveWatch(context: StackContext, { author: _author, ...spec }: ImageWatchSpec): Promise<void> {
   const { client, stack } = context;
-  if (await serversLack(client, 'sealedNamespaces'))
-    throw new Error('image updates need release 0.6.0 on all servers: run "berth upgrade"');
   await save(client, imageWatchPath(context), {
     apiVersion: 'berth.dev/v1',
     kind: 'ImageWatch',

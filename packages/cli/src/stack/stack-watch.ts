@@ -1,6 +1,6 @@
 import { type Kind, resources } from '@berth/api';
-import { pathOf } from '@berth/client';
-import { resourceOf, selectorOf } from '@berth/compose';
+import { pathOf } from '@berth/client/basics';
+import { resourceOf, selectorOf } from '@berth/stack';
 import type { StackContext } from './stack-context.ts';
 
 /** A burst of changes causes one read in this time. */

@@ -1,11 +1,13 @@
 import {
   type LossOutcome,
+  mayBeProtected,
+  needsFailover,
   outcomeText,
   type StackSurvival,
   type StackSurvivalList,
   survivalPath,
-} from '@berth/api/internal';
-import { stackCommandLine } from '@berth/compose/internal';
+} from '@berth/api/health';
+import { stackCommandLine } from '@berth/stack';
 import type { ApiClient } from '../client/api-client.ts';
 import { cellText } from '../terminal/plain-text.ts';
 
@@ -43,20 +45,14 @@ export function survivalLines(survival: StackSurvival, opening = 'If'): readonly
 }
 
 function lossText(loss: LossOutcome, place: StackSurvival): string {
-  const { losesQuorum, lossSeconds, outcome, reason } = loss;
+  const { losesQuorum, outcome, reason } = loss;
   const sentences = [outcomeText(loss), ...(reason === undefined ? [] : [reason])];
-  if (outcome === 'NeedsFailover' || (outcome === 'Unknown' && lossSeconds !== undefined))
-    sentences.push(`Then run "${stackCommandLine('failover', place)}"`);
+  if (needsFailover(loss)) sentences.push(`Then run "${stackCommandLine('failover', place)}"`);
   if (losesQuorum && outcome !== 'StaysDown') sentences.push('The cluster cannot be managed without this server');
   return `${sentences.join('. ')}.`;
 }
 
-export function needsProtection({ losses }: StackSurvival): boolean {
-  return losses.some(({ outcome }) => outcome === 'NeedsBackup');
-}
-
-/** Without a quorum no failover can run, so such a cluster needs servers first. */
 export function protectionHint(survival: StackSurvival): readonly string[] {
-  if (!needsProtection(survival) || survival.losses.some(({ losesQuorum }) => losesQuorum)) return [];
+  if (!mayBeProtected(survival)) return [];
   return [`"${stackCommandLine('protect', survival)}" keeps standby copies of its data on other servers.`];
 }

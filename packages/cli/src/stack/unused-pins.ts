@@ -1,6 +1,7 @@
 import { type PersistentVolumeClaim, resources } from '@berth/api';
 import { hostDirectoriesOf, isPinClaim } from '@berth/api/backup';
-import { type DeployContext, liveServices, objectsOf, type StackObject, selectorOf, templateOf } from '@berth/compose';
+import { templateOf } from '@berth/compose';
+import { type DeployContext, liveServices, objectsOf, type StackObject, selectorOf } from '@berth/stack';
 
 /** The claim of a removed bind mount stays, because only the user knows whether its directories still need backups. */
 export async function warnOfUnusedPins(context: DeployContext): Promise<void> {

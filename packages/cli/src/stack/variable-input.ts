@@ -1,7 +1,8 @@
 // Reads the values for `berth stack env` from files, arguments, pipes and the terminal. No message contains a value.
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
-import { EnvFileError, envText, type StoredFile, settingsBytesMax } from '@berth/compose/internal';
+import { EnvFileError, envText, type StoredFile } from '@berth/compose';
+import { settingsBytesMax } from '@berth/stack';
 import { hiddenLine, type KeyInput, terminalLineBytesMax } from '../terminal/hidden-line.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 

@@ -1,15 +1,18 @@
-import { noneIfForbidden, type PersistentVolumeClaim, type PodSpec } from '@berth/api';
-import { type Restore, restoreSourceOf, restoresPath } from '@berth/api/backup';
+import type { PersistentVolumeClaim, PodSpec } from '@berth/api';
+import { type Restore, restoreSourceOf } from '@berth/api/backup';
+import { noneIfForbidden } from '@berth/api/basics';
 import { volumeNameAnnotation } from '@berth/api/stack';
-import { applyObject, manifestOf, type StackPlan } from '@berth/compose';
-import { claimsIn, podSpecsOf } from '@berth/compose/internal';
-import { requireLocalRestores } from '../volume/archive-transfer.ts';
+import { restoresPath } from '@berth/client';
+import { applyObject, claimsIn, finding, manifestOf, podSpecsOf, type StackPlan, type StackReview } from '@berth/stack';
+import { canAsk } from '../terminal/confirmation.ts';
 import type { DockerVolume } from '../volume/docker-volumes.ts';
 import { dockerSource } from '../volume/import-sources.ts';
 import { claimPath, ifStatus, itemsOf } from '../volume/volume-access.ts';
 import { importInto } from '../volume/volume-import.ts';
 import { listClaims, showingVolumes } from '../volume/volume-names.ts';
 import type { StackContext } from './stack-context.ts';
+
+type OfferedPlan = Pick<StackPlan, 'composeVolumeNames' | 'expected' | 'members' | 'shared'>;
 
 interface Offer {
   readonly claim: string;
@@ -25,29 +28,55 @@ function matchingVolume(
   return [...composeNames, dockerName].find((name) => volumes.some((volume) => volume.name === name));
 }
 
-/**
- * Fills the new claims of a deploy from the project's Docker volumes, if the user agrees. Without `ask`, it only warns.
- * A failed import rejects, so that no service starts without its data.
- */
-export async function offerImports(
+async function offersOf(
   context: StackContext,
-  plan: StackPlan,
-  ask: ((question: string) => Promise<boolean>) | undefined,
-): Promise<void> {
-  const { client, dockerVolumes, namespace, terminal } = context;
-  if (dockerVolumes === undefined) return;
-  const empty = await emptyClaims(context, plan);
-  const volumes = (empty.length === 0 ? undefined : await dockerVolumes()) ?? [];
+  plan: OfferedPlan,
+): Promise<{ readonly empty: readonly PersistentVolumeClaim[]; readonly offers: readonly Offer[] }> {
+  const { dockerVolumes } = context;
+  const empty = dockerVolumes === undefined ? [] : await emptyClaims(context, plan);
+  const volumes = (empty.length === 0 ? undefined : await dockerVolumes?.()) ?? [];
   const composeNames = volumes.length === 0 ? undefined : plan.composeVolumeNames?.();
   const offers = empty.flatMap(({ metadata: { annotations, name = '' } }): readonly Offer[] => {
     const dockerName = externalName(name, plan) ?? annotations?.[volumeNameAnnotation] ?? '';
     const volume = matchingVolume(dockerName, composeNames?.get(dockerName) ?? [], volumes);
     return volume === undefined ? [] : [{ claim: name, volume }];
   });
-  if (offers.length === 0) return;
+  return { empty, offers };
+}
+
+/** A terminal is asked by `offerImports` instead, which can bring the data along. */
+export async function withUnimportedData(
+  context: StackContext,
+  plan: OfferedPlan,
+  review: StackReview,
+): Promise<StackReview> {
+  const { offers = [] } = canAsk(context.terminal) ? {} : await offersOf(context, plan);
+  const findings = offers.map(({ claim, volume }) =>
+    finding(
+      'unimported-data',
+      volume,
+      `claim ${claim} would start empty, but this machine has the Docker volume ${volume}`,
+      'To import its data first, run this command on a terminal',
+    ),
+  );
+  return { ...review, findings: [...review.findings, ...findings] };
+}
+
+/**
+ * Fills the new claims of a deploy from the project's Docker volumes, if the user agrees. Without `ask`, it only warns.
+ * A failed import rejects, so that no service starts without its data. Returns the number of imports.
+ */
+export async function offerImports(
+  context: StackContext,
+  plan: StackPlan,
+  ask: ((question: string) => Promise<boolean>) | undefined,
+): Promise<number> {
+  const { client, namespace, terminal } = context;
+  const { empty, offers } = await offersOf(context, plan);
+  if (offers.length === 0) return 0;
   const present = terminal.isInteractive ? await listClaims(client, namespace).catch(noneIfForbidden) : [];
   const others = present.filter(({ metadata }) => !empty.some((each) => each.metadata.name === metadata.name));
-  await showingVolumes(terminal, [...empty, ...others], namespace, (shown) =>
+  return await showingVolumes(terminal, [...empty, ...others], namespace, (shown) =>
     importOffers({ ...context, terminal: shown }, plan, { empty, offers }, ask),
   );
 }
@@ -57,14 +86,14 @@ async function importOffers(
   plan: StackPlan,
   { empty, offers }: { readonly empty: readonly PersistentVolumeClaim[]; readonly offers: readonly Offer[] },
   ask: ((question: string) => Promise<boolean>) | undefined,
-): Promise<void> {
+): Promise<number> {
   const { client, namespace, terminal } = context;
-  if (ask === undefined) return warn(context, offers);
-  for (const { claim, volume } of offers)
+  for (const { claim, volume } of ask === undefined ? [] : offers)
     terminal.line(`This machine has the Docker volume ${volume}, which matches the claim ${claim}.`);
-  if (!(await ask('Import this data before the services start? The Docker volumes stay as they are.')))
-    return warn(context, offers);
-  await requireLocalRestores(client, 'an import');
+  if (!(await ask?.('Import this data before the services start? The Docker volumes stay as they are.'))) {
+    warn(context, offers);
+    return 0;
+  }
   const imports = [];
   for (const { claim, volume } of offers) imports.push({ name: claim, source: await dockerSource(volume) });
   // Another claim of the same pod may name the node.
@@ -76,9 +105,10 @@ async function importOffers(
     const placement = { placedWith: users.flatMap(claimsIn), needs: { requirements: users.flatMap(requirementsOf) } };
     await importInto(context, await client.json({ path: claimPath({ name, namespace }) }), source, placement);
   }
+  return imports.length;
 }
 
-function externalName(claim: string, { expected }: StackPlan): string | undefined {
+function externalName(claim: string, { expected }: OfferedPlan): string | undefined {
   return expected.find(({ kind, name }) => kind === 'PersistentVolumeClaim' && name === claim)?.dockerName;
 }
 
@@ -101,7 +131,7 @@ function warn({ namespace, stack, terminal }: StackContext, offers: readonly Off
 /** The claims that no deployed service mounts, and that have no volume or only that of a failed import. */
 async function emptyClaims(
   { client, namespace }: StackContext,
-  plan: StackPlan,
+  plan: OfferedPlan,
 ): Promise<readonly PersistentVolumeClaim[]> {
   const mounted = podSpecsOf(plan.members).flatMap(claimsIn);
   const found: PersistentVolumeClaim[] = [];

@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import type { Node, Pod, ServerEntry } from '@berth/api';
-import { discover, pathOf } from '@berth/client';
+import { discover, pathOf } from '@berth/client/basics';
 import { messageOf } from '@berth/world';
 import { pack } from 'tar-stream';
 import type { ApiClient, ApiRequest } from '../client/api-client.ts';

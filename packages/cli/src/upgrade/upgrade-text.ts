@@ -1,4 +1,4 @@
-import { type Machine, manualPage, ownBuild, type Reboot, type UpgradePlan, type UpgradeStatus } from '@berth/upgrade';
+import { type Machine, ownBuild, type Reboot, type UpgradePlan, type UpgradeStatus } from '@berth/upgrade';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { continuedText } from '../terminal/plain-text.ts';
 import { formatTable } from '../terminal/table.ts';
@@ -10,10 +10,9 @@ export async function askUpgrade<T>(client: ApiClient, path = '', body?: object)
     return await client.json<T>({ path: `/berth/v1/upgrade${path}`, ...(body && { method: 'POST', body }) });
   } catch (error) {
     if (!(error instanceof ApiFailure && error.code === 404) || error.resource === 'nodes') throw error;
-    throw new Error(
-      `${client.server} is simulated, or runs a release that reports no versions and cannot be upgraded by command: follow the manual steps in ${manualPage('operations/upgrade.md')}`,
-      { cause: error },
-    );
+    throw new Error(`${client.server} is simulated, so it reports no versions and cannot be upgraded`, {
+      cause: error,
+    });
   }
 }
 

@@ -1,7 +1,5 @@
-import type { PersistentVolumeClaim } from '@berth/api';
-import { formatBytes, volumeArchivesPath } from '@berth/api';
-import { hostDirectoriesOf, isPinClaim, serversLack } from '@berth/api/backup';
-import type { ApiClient } from '../client/api-client.ts';
+import { formatBytes, type PersistentVolumeClaim, volumeArchivesPath } from '@berth/api';
+import { hostDirectoriesOf, isPinClaim } from '@berth/api/backup';
 import type { Bytes } from './archive-programs.ts';
 import type { ClaimName, VolumeContext } from './volume-access.ts';
 
@@ -10,11 +8,6 @@ const redrawMs = 100;
 
 export function archivePath({ name, namespace }: ClaimName): string {
   return `${volumeArchivesPath}${encodeURIComponent(namespace)}/${encodeURIComponent(name)}`;
-}
-
-export async function requireLocalRestores(client: ApiClient, subject: string): Promise<void> {
-  if (await serversLack(client, 'localRestores'))
-    throw new Error(`nothing was changed: ${subject} needs release 0.4.0 on all servers: run "berth upgrade"`);
 }
 
 /** Such a claim is empty, so its export would look like a copy of the service's data, and an import would reach no service. */

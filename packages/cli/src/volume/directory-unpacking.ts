@@ -52,7 +52,8 @@ function normalized(name: string): string {
 /** Names need not be UTF-8, so each of their characters is one byte. */
 function extractWithByteNames(): ReturnType<typeof extract> {
   const archive = extract({ filenameEncoding: 'latin1' } as Parameters<typeof extract>[0]);
-  // The library decodes extended headers as UTF-8, and has no option for them.
+  // The library decodes extended headers as UTF-8, and has no option for them. This replaces a private member,
+  // and can go when `directory-archives.integration.test.ts` passes without it.
   const inner = archive as unknown as { _header: { type: string }; _decodeLongHeader(bytes: Buffer): void };
   const decode = inner._decodeLongHeader.bind(inner);
   inner._decodeLongHeader = (bytes) => decode(inner._header.type === 'pax-header' ? recordsInUtf8(bytes) : bytes);

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { Readable } from 'node:stream';
-import { isWithin } from '@berth/api/backup';
+import { isWithin } from '@berth/api';
 import { runProcess } from '@berth/world';
 import { docker } from '../image/local-images.ts';
 import { type Bytes, outputOf, writeTo } from './archive-programs.ts';

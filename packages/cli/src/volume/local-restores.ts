@@ -1,4 +1,5 @@
-import { isRestoreFinished, isRestoreRetrying, type Restore, restoresPath } from '@berth/api/backup';
+import { isRestoreFinished, isRestoreRetrying, type Restore } from '@berth/api/backup';
+import { restoresPath } from '@berth/client';
 import type { VolumeContext } from './volume-access.ts';
 
 const pollMs = 100;

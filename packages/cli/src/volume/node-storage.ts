@@ -1,16 +1,18 @@
-import { formatBytes, formatDuration, type Stored } from '@berth/api';
-import type { HealthResponse } from '@berth/api/health';
 import {
   type ConversionPhase,
   type ConversionPlan,
   describeFileSystem,
+  formatBytes,
+  formatDuration,
   isConversionFinished,
   oldDataRemedy,
   type StorageConversion,
   type StorageConversionSpec,
   type StorageConversionStatus,
+  type Stored,
   storageCommand,
-} from '@berth/api/internal';
+} from '@berth/api';
+import type { HealthResponse } from '@berth/api/health';
 import { confirmed } from '../terminal/confirmation.ts';
 import { terminalSteps } from '../terminal/steps.ts';
 import { ifStatus, type VolumeContext } from './volume-access.ts';
@@ -118,11 +120,7 @@ async function start(
   }
   if (present !== undefined) await remove(context, present);
   const body = { apiVersion: 'berth.dev/v1', kind: 'StorageConversion', metadata: { name }, spec };
-  const created = await context.client
-    .json<Conversion>({ method: 'POST', path: collection, body })
-    .catch(ifStatus(404));
-  if (created === undefined) throw new Error('conversions need release 0.6.0 on all servers: run "berth upgrade"');
-  return created;
+  return await context.client.json<Conversion>({ method: 'POST', path: collection, body });
 }
 
 async function confirm(context: VolumeContext, conversion: Conversion, yes: boolean): Promise<boolean> {

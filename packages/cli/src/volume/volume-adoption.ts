@@ -1,6 +1,5 @@
 import {
   adoptionOf,
-  agentVersion,
   conflictOf,
   directoryCreatedAnnotation,
   isSameLocation,
@@ -11,14 +10,13 @@ import {
   type Node,
   type PersistentVolume,
   type PersistentVolumeClaim,
-  supports,
   type VolumeDirectory,
   volumeAccess,
   volumeHistoryOf,
   withVolumeHistory,
 } from '@berth/api';
 import { copyStateOf } from '@berth/api/volume-copy';
-import { stopCompletedJobs } from '@berth/compose/internal';
+import { stopCompletedJobs } from '@berth/stack';
 import {
   type ClaimName,
   claimPath,
@@ -119,8 +117,6 @@ async function switchVolume(
   const adoption = { nodeName: node.metadata.name ?? '', directory };
   const before = localVolumeLocation(volume);
   if (before === undefined) throw new Error(`volume ${name} is not a local volume: pass another name with --claim`);
-  if (!supports(agentVersion(node), 'directoryRecords'))
-    throw new Error(`node ${adoption.nodeName} runs an earlier release, which lacks --replace: upgrade the cluster`);
   const { reason, state } = volumeAccess(volume);
   if (state !== 'open' && state !== 'outdated')
     throw new Error(`volume ${name} ${reason}: try again when that has ended`);

@@ -1,13 +1,11 @@
 import {
-  agentLacks,
   conflictOf,
   formatBytes,
   isSameLocation,
-  type Node,
   type PersistentVolume,
   volumeAccess,
+  volumeNamesOf,
 } from '@berth/api';
-import { volumeNamesOf } from '@berth/api/internal';
 import { confirmed } from '../terminal/confirmation.ts';
 import { directoriesOf, isHeldByRestore, itemsOf, knownDirectories, type VolumeContext } from './volume-access.ts';
 import { listClaims } from './volume-names.ts';
@@ -24,8 +22,8 @@ export async function eraseDirectory(
   { node, yes }: ErasureFlags,
 ): Promise<number> {
   const path = `/api/v1/nodes/${encodeURIComponent(node)}`;
-  if (agentLacks(await client.json<Node>({ path }), 'deletedVolumes'))
-    throw new Error(`node ${node} runs an earlier release, which cannot erase directories: upgrade the cluster`);
+  // Fails for an unknown node.
+  await client.json({ path });
   const found = (await directoriesOf(client, node)).find((each) => each.directory === directory);
   if (found === undefined)
     throw new Error(`node ${node} has no directory ${directory}: "berth volume list" shows the orphaned ones`);

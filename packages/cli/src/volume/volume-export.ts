@@ -8,7 +8,7 @@ import type { PersistentVolumeClaim } from '@berth/api';
 import { messageOf } from '@berth/world';
 import { docker } from '../image/local-images.ts';
 import type { Bytes } from './archive-programs.ts';
-import { archivePath, interruption, refusePinClaim, requireLocalRestores, withProgress } from './archive-transfer.ts';
+import { archivePath, interruption, refusePinClaim, withProgress } from './archive-transfer.ts';
 import { unpackDirectory } from './directory-unpacking.ts';
 import { hasDockerVolume, writeDockerVolume } from './docker-volumes.ts';
 import { type ClaimName, claimPath, ifStatus, type VolumeContext } from './volume-access.ts';
@@ -27,7 +27,6 @@ export async function exportVolume(context: VolumeContext, text: string, flags: 
   if ((to === undefined) === (toVolume === undefined)) throw new Error('expected either --to PATH or --to-volume NAME');
   if (to === '-' && terminal.isInteractive)
     throw new Error('--to - writes an archive: redirect it to a file or a pipe');
-  await requireLocalRestores(client, 'an export');
   return await withClaim(context, { text, namespace }, (shown, name) => exportClaim(shown, { name, namespace }, flags));
 }
 

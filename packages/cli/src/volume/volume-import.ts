@@ -2,22 +2,18 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { PassThrough, Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
-import { noneIfForbidden, type PersistentVolumeClaim, type Pod } from '@berth/api';
-import {
-  localRestoreSource,
-  type Restore,
-  type RestoreSource,
-  restoreFromAnnotation,
-  restoresPath,
-} from '@berth/api/backup';
-import { awaitActiveRelease, keptDataLines, stackNameOf, stopCompletedJobs } from '@berth/compose/internal';
+import type { PersistentVolumeClaim, Pod } from '@berth/api';
+import { localRestoreSource, type Restore, type RestoreSource, restoreFromAnnotation } from '@berth/api/backup';
+import { noneIfForbidden } from '@berth/api/basics';
+import { keptDataLines, stopCompletedJobs } from '@berth/stack';
 import { messageOf } from '@berth/world';
 import { ApiFailure } from '../client/api-client.ts';
 import { canAsk, confirmed } from '../terminal/confirmation.ts';
 import { archiveLayout, type Layout, layoutLine, nestingWarning } from './archive-layout.ts';
 import type { Bytes } from './archive-programs.ts';
-import { archivePath, interruption, refusePinClaim, requireLocalRestores, withProgress } from './archive-transfer.ts';
+import { archivePath, interruption, refusePinClaim, withProgress } from './archive-transfer.ts';
 import { decompressed, dockerSource, type ImportSource, pathSource } from './import-sources.ts';
+import { startImport } from './import-start.ts';
 import { untilRestore } from './local-restores.ts';
 import { type ClaimName, claimPath, ifStatus, itemsOf, type VolumeContext } from './volume-access.ts';
 import { withClaim } from './volume-names.ts';
@@ -30,16 +26,12 @@ export interface ImportFlags {
   readonly yes?: boolean;
 }
 
-/** As for a deploy, the wait for a release ends after this time. */
-const releaseWaitSeconds = 600;
-
 /** `berth volume import`. Returns the exit code. */
 export async function importVolume(context: VolumeContext, text: string, flags: ImportFlags): Promise<number> {
   const { client } = context;
   const { from, fromVolume, namespace = client.namespace, size } = flags;
   if ((from === undefined) === (fromVolume === undefined))
     throw new Error('expected either --from PATH or --from-volume NAME');
-  await requireLocalRestores(client, 'an import');
   const remedy = 'Pass its namespace with -n, or create it with --size 10Gi';
   return await withClaim(context, { text, namespace, remedy, creates: size !== undefined }, (shown, name) =>
     importClaim(shown, { name, namespace }, flags),
@@ -73,12 +65,9 @@ async function importClaim(
   const asks = hasData || (layout?.onlyDirectory !== undefined && canAsk(terminal));
   if (asks && !(await confirmed(terminal, hasData ? warning : `Claim ${name} will get ${source.title}.`, yes)))
     return 1;
-  const past = { metadata: { ...claim.metadata, name } };
-  const stack = stackNameOf(past);
-  // A migration that ran across the switch would count as completed on data that lacks its changes.
-  if (stack !== undefined) await awaitActiveRelease({ ...context, namespace, stack }, releaseWaitSeconds);
   await importInto(context, claim, source.layout === undefined ? { ...source, onLayout: show } : source);
-  // This names the Jobs that the leader has stopped, and stops them if it runs 0.5.0.
+  // This names the Jobs that the leader has stopped.
+  const past = { metadata: { ...claim.metadata, name } };
   await stopCompletedJobs({ client, terminal }, [{ past, target: { namespace } }], []);
   return 0;
 }
@@ -135,22 +124,23 @@ function createClaim(
 /** Resolves when pods can use the data. `placement` limits the node of a claim that has no volume yet. */
 export async function importInto(
   context: VolumeContext,
-  { metadata: { name = '', namespace = '', uid = '' } }: PersistentVolumeClaim,
+  claim: PersistentVolumeClaim,
   source: ImportSource,
   placement: Pick<RestoreSource, 'needs' | 'placedWith'> = {},
 ): Promise<void> {
-  const { client, terminal } = context;
+  const { terminal } = context;
+  const { name = '', namespace = '', uid = '' } = claim.metadata;
   const text = localRestoreSource(
     { kind: 'upload' },
     { id: randomUUID(), replaces: uid, bytes: source.bytes, ...placement },
   );
-  const body = { metadata: { generateName: 'import-' }, spec: { claims: [{ name, source: text }] } };
-  const restore = await client.json<Restore>({ method: 'POST', path: restoresPath(namespace), body });
+  const { restore, untilEnd } = await startImport(context, claim, { name, source: text });
   terminal.line(`restore/${restore.metadata.name} copies ${source.title} into claim ${name}`);
   await untilRestore(context, restore, ({ status }) => status?.phase === 'Staging');
   await upload(context, { name, namespace }, restore, source);
   terminal.line(`restore/${restore.metadata.name} replaces the data, and continues if you stop this command`);
   const completed = await untilRestore(context, restore);
+  await untilEnd();
   terminal.line(`claim ${name} has the data of ${source.title}`);
   for (const line of keptDataLines(completed)) terminal.line(line);
 }

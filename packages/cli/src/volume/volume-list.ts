@@ -5,6 +5,7 @@ import {
   localVolumeLocation,
   movingCondition,
   type Node,
+  namedVolumes,
   olderThanRestoreReason,
   type PersistentVolume,
   type PersistentVolumeClaim,
@@ -22,11 +23,10 @@ import {
   lastBackupOf,
   lastHostBackupOf,
 } from '@berth/api/backup';
-import { namedVolumes } from '@berth/api/internal';
 import { copyStateOf } from '@berth/api/volume-copy';
+import { keptDeletion } from '@berth/client';
 import { messageOf } from '@berth/world';
 import { omissionLines, omittedMounts } from '../client/omitted-mounts.ts';
-import { keptDeletion } from '../restore/claim-deletions.ts';
 import { type ListFlags, printJson } from '../terminal/list-output.ts';
 import { formatTable } from '../terminal/table.ts';
 import {

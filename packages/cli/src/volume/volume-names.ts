@@ -1,6 +1,13 @@
 // Commands accept the name that a volume has in its Compose file, and show that name on a terminal.
-import { checkDnsSubdomain, noneIfForbidden, type PersistentVolumeClaim } from '@berth/api';
-import { namedVolumes, resolveVolume, volumeNamesOf, withVolumeNames } from '@berth/api/internal';
+import {
+  checkDnsSubdomain,
+  namedVolumes,
+  type PersistentVolumeClaim,
+  resolveVolume,
+  volumeNamesOf,
+  withVolumeNames,
+} from '@berth/api';
+import { noneIfForbidden } from '@berth/api/basics';
 import { objectName } from '@berth/compose';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Terminal } from '../terminal/terminal.ts';

@@ -2,9 +2,10 @@ import {
   failoverBlockedCondition,
   failoverForceAnnotation,
   failoverFromAnnotation,
-  formatDuration,
+  formatTime,
   isFinalPhase,
   isStandbyOlderThanRestore,
+  lossSinceText,
   moveFromAnnotation,
   moveToAnnotation,
   movingCondition,
@@ -14,6 +15,7 @@ import {
   standbyCondition,
   standbyGroupCondition,
   standbyTimeMs,
+  switchedByAnnotation,
 } from '@berth/api';
 import { confirmed } from '../terminal/confirmation.ts';
 import { type ClaimName, claimPath, itemsOf, type VolumeContext } from './volume-access.ts';
@@ -52,7 +54,7 @@ async function moveClaim(context: VolumeContext, claim: ClaimName, flags: MoveFl
   if (flags.cancel) terminal.line(`${titleOf(claim)}: no move is requested any more`);
   else if (!flags.wait)
     terminal.line(`${titleOf(claim)}: the move was requested; "berth volume list" shows its progress`);
-  else await followRequest(context, claim, moveToAnnotation);
+  else await followRequest(context, claim, [moveToAnnotation, flags.to ?? '']);
   if (hadPods) await untilPodsReady(context, claim);
   return 0;
 }
@@ -74,7 +76,7 @@ async function failOverClaim(context: VolumeContext, claim: ClaimName, flags: Fa
     );
   const loss = isStandbyOlderThanRestore(stored)
     ? 'The standby copy is older than the last restore: a failover brings back the data that the restore has replaced'
-    : `The standby copy lacks the changes of the last ${formatDuration(world.clock.wallMs() - copyMs)}`;
+    : `A failover loses ${lossSinceText(formatTime(copyMs), { spanMs: world.clock.wallMs() - copyMs, isLimit: false })}`;
   const warning = `${loss}. Unless its agent is connected, make sure that ${flags.from} is switched off: if it is only cut off, its pods may still be running.`;
   const overridden = flags.force === true ? overriddenObstacle(context, stored) : undefined;
   if (!(await confirmed(terminal, warning, flags.yes === true))) return 1;
@@ -83,7 +85,7 @@ async function failOverClaim(context: VolumeContext, claim: ClaimName, flags: Fa
     [failoverFromAnnotation]: flags.from,
     [failoverForceAnnotation]: overridden === undefined ? null : flags.from,
   });
-  await followRequest(context, claim, failoverFromAnnotation);
+  await followRequest(context, claim, [failoverFromAnnotation, flags.from]);
   if (overridden !== undefined) terminal.line(`${titleOf(claim)}: its pods may stay Pending while ${overridden}`);
   else if (hadPods) await untilPodsReady(context, claim);
   return 0;
@@ -94,7 +96,7 @@ function overriddenObstacle({ terminal }: VolumeContext, { status }: PersistentV
   const obstacle = status?.conditions?.find(({ type }) => type === failoverBlockedCondition)?.message;
   terminal.error(
     obstacle === undefined
-      ? 'Warning: --force has no effect, because the servers report no obstacle of placement. Those before 0.4.0 never do.'
+      ? 'Warning: --force has no effect, because the servers report no obstacle of placement.'
       : `Warning: --force overrides this obstacle: ${obstacle}`,
   );
   return obstacle;
@@ -108,7 +110,7 @@ export async function moveAway(
   timeoutMs: number,
 ): Promise<void> {
   await annotate(context, claim, { [moveFromAnnotation]: nodeName });
-  await followRequest(context, claim, moveFromAnnotation, timeoutMs);
+  await followRequest(context, claim, [moveFromAnnotation, nodeName], timeoutMs);
 }
 
 async function annotate(
@@ -116,15 +118,15 @@ async function annotate(
   claim: ClaimName,
   annotations: Readonly<Record<string, string | null>>,
 ): Promise<void> {
-  const body = { metadata: { annotations } };
+  const body = { metadata: { annotations: { ...annotations, [switchedByAnnotation]: null } } };
   await client.json({ method: 'PATCH', path: claimPath(claim), contentType: 'application/merge-patch+json', body });
 }
 
-/** Shows progress until the controller has removed the request. Throws unless the volume has moved. */
+/** Shows progress until the controller has removed the request. Throws unless this request has moved the volume. */
 export async function followRequest(
   context: VolumeContext,
   claim: ClaimName,
-  key: string,
+  [key, nodeName]: readonly [key: string, nodeName: string],
   timeoutMs: number = Number.POSITIVE_INFINITY,
 ): Promise<void> {
   const { terminal, world } = context;
@@ -134,7 +136,11 @@ export async function followRequest(
   for (;;) {
     const { metadata, status } = await client.json<PersistentVolumeClaim>({ path: claimPath(claim) });
     const condition = status?.conditions?.find(({ type }) => type === movingCondition);
-    if (metadata.annotations?.[key] === undefined) {
+    const own = `${key}=${nodeName}`;
+    const { [key]: requested, [switchedByAnnotation]: switchedBy = own } = metadata.annotations ?? {};
+    const other = requested === undefined ? (condition?.reason === 'Moved' ? switchedBy : own) : `${key}=${requested}`;
+    if (other !== own) throw new Error(`${titleOf(claim)}: the request was superseded by another one, ${other}`);
+    if (requested === undefined) {
       if (condition?.reason === 'Moved') return terminal.line(`${titleOf(claim)}: ${condition.message}`);
       throw new Error(
         `${titleOf(claim)}: ${condition?.status === 'False' ? condition.message : 'the request was cancelled'}`,

@@ -1,6 +1,6 @@
 // Requires: root, restic, rsync
 
-import { mkdir } from 'node:fs/promises';
+import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { eventually } from '@berth/testing';
 import { afterAll, expect, test } from 'vitest';
@@ -18,18 +18,17 @@ const team = await Team.create(cluster);
 await team.patch(team.core, { metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } } });
 await mkdir(join(cluster.path(team.name), 'files'), { recursive: true });
 
+const upload = join(cluster.path(team.name), 'files', 'upload');
 const server = 'restart: always, healthcheck: {test: "true"}';
 
-function deployTag(tag: string, { top = '', ...options }: { top?: string; snapshot?: boolean } = {}): Promise<string> {
+function deployTag(tag: string, { top = '' } = {}): Promise<string> {
   const text = `${top}
 volumes: {data: {}}
 services:
   db: {image: "db:1", ${server}, volumes: ["data:/data", "./files:/files"]}
   migrate: {image: "once:${tag}", restart: "no", depends_on: [db]}
   web: {image: "web:${tag}", ${server}, depends_on: {migrate: {condition: service_completed_successfully}}}`;
-  return stackCommand(team, async (context) =>
-    deploy(context, await projectOf(team, context, text), { ...waiting, ...options }),
-  );
+  return stackCommand(team, async (context) => deploy(context, await projectOf(team, context, text), waiting));
 }
 
 async function report(hasReflinks: boolean, freeGiB: number): Promise<void> {
@@ -52,34 +51,36 @@ const snapshots = async () =>
     .items;
 const rollBack = () => stackCommand(team, (context) => rollBackData(context, { ...waiting, yes: true }));
 
-test('without reflinks, a release takes no snapshot by itself', async () => {
+test('a first deploy saves what its host directory already has', async () => {
   await report(false, 50);
-  await deployTag('1');
+  expect(await deployTag('1')).toMatch(/volumesnapshot\/\S+ has .*\/files\n.*exit 0$/s);
+});
+
+test('a migration is undone without reflinks, with its host directory, although nobody has asked for snapshots', async () => {
   await team.write('precious');
-  expect(await deployTag('2')).not.toMatch(/snapshot|exit 1/);
-});
-
-test('with reflinks, a migration is undone although nobody has asked for snapshots', async () => {
-  await report(true, 40);
-  expect(await deployTag('3')).toMatch(
-    /volumesnapshot\/\S+ has claim data\n.*the snapshots lack \S+\/files, .*exit 0$/s,
-  );
+  await writeFile(upload, 'precious');
+  expect(await deployTag('2')).toMatch(/volumesnapshot\/\S+ has claim data, \S+\/files\n.*exit 0$/s);
   await team.write('damaged');
-  expect(await rollBack()).toMatch(/not in the snapshots, and stay as they are: \S+\/files.*exit 0$/s);
-  await team.until('db:1 web:2 on precious');
+  await rm(upload);
+  expect(await rollBack()).toMatch(/exit 0$/);
+  await team.until('db:1 web:1 on precious');
+  expect(await readFile(upload, 'utf8')).toBe('precious');
 });
 
-test('a file turns them off', async () => {
-  expect(await deployTag('4', { top: 'x-berth-snapshots: false' })).not.toMatch(/snapshot|exit 1/);
+test('a snapshot that keeps failing stops the release, until the file accepts that it has none', async () => {
+  const directory = team.directory();
+  await rename(directory, `${directory}.away`);
+  const output = await deployTag('3');
+  await rename(`${directory}.away`, directory);
+  expect(output).toMatch(/attempt 4 of 5.*nothing was changed.*add "x-berth-snapshots: false"[^\n]*\nexit 1$/s);
+  expect(await team.run('berth get jobs -o json')).not.toContain('once:3');
+  expect(await deployTag('3', { top: 'x-berth-snapshots: false' })).not.toMatch(/snapshot|exit 1/);
 });
 
-test('a node that is short of space loses the automatic snapshots, keeps the others, and gets no new ones', async () => {
-  await deployTag('5', { snapshot: true });
+test('a node that is short of space thins the sets, and gives up the last one only when it is full', async () => {
   expect(await snapshots()).toHaveLength(2);
-  await report(true, 7);
+  await report(false, 7);
   await eventually(async () => expect(await snapshots()).toHaveLength(1), 200);
-  expect(await deployTag('6')).toMatch(/has no snapshots.*claim data is short of space.*exit 0$/s);
-  expect(await stackCommand(team, (context) => rollBackData(context, { ...waiting, dryRun: true }))).toMatch(
-    /has no snapshots.*--data --before 6/s,
-  );
+  await report(false, 3);
+  await eventually(async () => expect(await snapshots()).toHaveLength(0), 200);
 });

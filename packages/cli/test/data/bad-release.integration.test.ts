@@ -1,12 +1,16 @@
 // Requires: root, restic, rsync
 
-import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { execFileSync } from 'node:child_process';
+import { mkdir, open, readFile, rm, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { awaitTurn, submitRelease } from '@berth/stack';
 import { eventually } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, expect, test } from 'vitest';
 import { loadKubeconfig } from '../../src/client/kubeconfig.ts';
 import { deploy } from '../../src/stack/deploy.ts';
+import { watchRelease } from '../../src/stack/release-watch.ts';
+import type { StackContext } from '../../src/stack/stack-context.ts';
 import { readStack } from '../../src/stack/stack-project.ts';
 import { rollBackStack } from '../../src/stack/stack-rollback.ts';
 import { ClientWithImages } from '../client-with-images.ts';
@@ -185,16 +189,6 @@ test.concurrent('an object that cannot be overwritten is named before any pod st
   await team.until('app:1 on precious');
 });
 
-test.concurrent('a failed staging changes no object', async () => {
-  const team = await backedUp();
-  await writeFile(join(team.directory(), 'large'), Buffer.alloc(4 * 2 ** 20, 1));
-  await team.backUp('large');
-  await team.apply(workload('app:3'));
-  expect(await team.run(restoreOf(team).replace('good', 'large'))).toMatch(/no data was changed.*exit 1/s);
-  expect(JSON.stringify((await team.read(`${team.apps}/deployments/app`))['spec'])).toContain('app:3');
-  await team.until('app:3 on precious');
-});
-
 test.concurrent('the restore of one claim names the other revision and the newer copies, before and after', async () => {
   const team = await backedUp();
   await team.apply(workload('app:3'));
@@ -287,7 +281,7 @@ test.concurrent('a deploy names the kept data of a new claim, and migrates it on
   const volume = `/api/v1/persistentvolumes/${(await cluster.volumeOf(team.name, 'data')).metadata.name}`;
   await team.succeed('berth delete deployment/db pvc/data');
   await team.untilGone(volume);
-  await team.succeed(`${commandIn(await deployStack(team, '1'), 'berth restore')} --yes`);
+  await team.succeed(`${commandIn(await deployStack(team, '1', '', ['deleted-data:data']), 'berth restore')} --yes`);
   await expectOneMoreMigration(team);
 });
 
@@ -326,6 +320,34 @@ test.concurrent('the restore of a stack is reviewed, ends without its command, a
   );
   const rollback = await stackCommand(team, (context) => rollBackStack(context, { ...waiting, dryRun: true }));
   expect(rollback).toContain('returns to release 2');
+  await eventually(
+    async () =>
+      expect(await team.run(`berth stack timeline ${team.name}`)).toContain(
+        'volume data has returned to the backup good',
+      ),
+    200,
+  );
+});
+
+test.concurrent('the cluster refuses the restore of a stack whose findings are not accepted', async () => {
+  const team = await damagedStack();
+  const output = await stackCommand(team, async (context) => {
+    const content = { objects: [], sources: {}, into: team.name, replace: true };
+    const request = { restore: { content }, details: { restoreOf: 'good' } };
+    const started = await submitRelease(context, request, { ...(await awaitTurn(context, 100)), timeoutSeconds: 100 });
+    throw new Error((await watchRelease(context, started as never, waiting)).status.error);
+  });
+  expect(output).toContain('nothing was changed: this needs --accept earlier-data:good');
+});
+
+test.concurrent('a deleted backup is no longer the last one of its claim', async () => {
+  const team = await backedUp();
+  await team.backUp('later');
+  const lastAfter = async (name: string) => {
+    await cluster.succeed(`berth backup delete ${name} -n ${team.name} --yes`);
+    return (await team.read(team.claimPath)).metadata['annotations']['berth.dev/last-backup'];
+  };
+  expect([await lastAfter('later'), await lastAfter('good')]).toEqual(['good', undefined]);
 });
 
 test.concurrent('a restore and an import change nothing before a running migration is cancelled', async () => {
@@ -335,9 +357,10 @@ services:
   db: {image: "db:1", restart: always, volumes: ["data:/data"], healthcheck: {test: "true"}}
   migrate: {image: "migration:bad", restart: "no", depends_on: [db]}
   web: {image: "app:4", restart: always, depends_on: {migrate: {condition: service_completed_successfully}}}`;
-  await stackCommand(team, async (context) =>
+  const started = await stackCommand(team, async (context) =>
     deploy(context, await projectOf(team, context, text), { ...waiting, wait: false }),
   );
+  expect(started).toMatch(/exit 0$/);
   await eventually(async () => expect(team.state()).toContain('migration:bad'));
   expect(await team.run(restoreOf(team), { stopAt: /^waiting/ })).toMatch(/waiting: release 3 .*berth stack cancel/);
   const importing = `berth volume import data --from ${team.directory()} --yes`;
@@ -349,21 +372,35 @@ services:
   await team.until('app:1 db:1 on precious');
 });
 
+test.concurrent('an import is a release, for which a deploy waits', async () => {
+  const team = await stackWithData();
+  const pipe = cluster.path(`${team.name}.pipe`);
+  execFileSync('mkfifo', [pipe]);
+  const importing = team.succeed(`berth volume import data --from ${pipe} --yes`);
+  await using writer = await open(pipe, 'w');
+  await eventually(async () => expect(await team.run('berth get restores')).toMatch(/import-.*Staging/));
+  const text = `volumes: {data: {}}
+services: {db: {image: "db:2", restart: always, volumes: ["data:/data"]}}`;
+  const deploying = async (context: StackContext) => deploy(context, await projectOf(team, context, text), waiting);
+  expect(await stackCommand(team, deploying, /^waiting/)).toContain('is restoring the data');
+  await writer.writeFile(execFileSync('tar', ['-C', team.directory(), '-cf', '-', '.']));
+  await writer.close();
+  await importing;
+  expect(await team.run(`berth stack history ${team.name}`)).toContain('2 (import into data)');
+});
+
 test.concurrent('a deploy and the erasure of the replaced data are refused during an unfinished restore', async () => {
   const team = await stackWithData();
   const erase = `berth volume erase ${basename(team.directory())} --node n1 --yes`;
+  await team.apply({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'settings' } });
   await team.backUp();
-  // Without a StackRelease, the command takes the steps itself.
-  await cluster.fixture.client.json({
-    method: 'POST',
-    path: `${team.core}/resourcequotas`,
-    body: { metadata: { name: 'releases' }, spec: { hard: { 'count/stackreleases.berth.dev': '0' } } },
-  });
-  await eventually(
-    async () => expect(await team.run('berth get resourcequota/releases -o json')).toContain('used'),
-    200,
-  );
-  expect(await team.run(restoreOf(team), { stopAt: /replaces the data/ })).toContain('stay stopped');
+  // The leader cannot write this object, so the volumes stay locked.
+  await team.succeed('berth delete configmap/settings');
+  const quotas = `${team.core}/resourcequotas`;
+  const body = { metadata: { name: 'none' }, spec: { hard: { configmaps: '0' } } };
+  await cluster.fixture.client.json({ method: 'POST', path: quotas, body });
+  expect(await team.run(restoreOf(team))).toMatch(/Not restored: configmap\/settings.*stay locked.*exit 1/s);
+  await cluster.fixture.client.json({ method: 'DELETE', path: `${quotas}/none` });
   await team.problem('RestoreUnfinished');
   expect(await cluster.succeed(`berth volume list -n ${team.name}`)).not.toContain('berth volume erase');
   expect(await cluster.run(erase)).toMatch(/unfinished restore.*exit 1/s);

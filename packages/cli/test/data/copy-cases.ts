@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { localVolumeLocation, snapshotGroup } from '@berth/api';
+import { localVolumeLocation } from '@berth/api';
+import { snapshotGroup } from '@berth/api/volume-copy';
 import { eventually } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { expect } from 'vitest';
@@ -10,8 +11,6 @@ import {
   annotate,
   backUpAndRestore,
   type Case,
-  exceedClaim,
-  expandClaim,
   hourly,
   restoreOf,
   type Scene,
@@ -36,8 +35,8 @@ async function expectCopy(team: Team): Promise<void> {
   await team.succeed('berth delete deployment reader');
 }
 
-/** Moves that end with `VolumeCopyRefused`. */
-export const refusedMoveCases: readonly Case[] = [
+/** Copies that end with `VolumeCopyRefused`. */
+export const refusedCopyCases: readonly [Case, Case] = [
   [
     'space is freed for a move',
     async (scene, reported) => {
@@ -52,30 +51,31 @@ export const refusedMoveCases: readonly Case[] = [
     },
   ],
   [
-    'the claim is expanded for a move',
-    async (scene, reported) => {
-      const { cluster, spare, team } = scene;
-      await exceedClaim(team);
+    'space is freed for a standby copy',
+    async ({ cluster, spare, team }, reported) => {
+      const disk = await cluster.mountDisk(cluster.path(spare));
       await cluster.startNode(spare);
-      await team.succeed(`berth volume move data --to ${spare} --no-wait`);
-      await expandClaim(team, await reported());
-      await untilMoved(scene);
+      await disk.fill(2 ** 20);
+      await annotate(team, { 'berth.dev/standby-interval': '10s' });
+      expect(await reported()).toContain('free some space there');
+      await disk.free();
+      await untilCopied(team);
     },
   ],
 ];
 
 /** The problem of a snapshot does not end with its remedy, but after 15 minutes. */
-export async function repeatSnapshot({ team }: Scene): Promise<void> {
+async function repeatSnapshot({ team }: Scene, disk: SmallDisk): Promise<void> {
   const kind = 'VolumeSnapshot';
   const spec = { source: { persistentVolumeClaimName: 'data' } };
   const take = (name: string) => team.apply({ apiVersion: `${snapshotGroup}/v1`, kind, metadata: { name }, spec });
-  await exceedClaim(team);
+  await disk.fill(2 ** 20);
   await take('first');
   const message = await team.problem('VolumeCopyRefused');
   expect(message).toContain('Create a snapshot or a clone again');
-  await expandClaim(team, message);
+  await disk.free();
   await take('second');
-  await team.apply(claim('copy', '10Mi', { dataSource: { apiGroup: snapshotGroup, kind, name: 'second' } }), reader);
+  await team.apply(claim('copy', '1Mi', { dataSource: { apiGroup: snapshotGroup, kind, name: 'second' } }), reader);
   await expectCopy(team);
 }
 
@@ -129,17 +129,27 @@ export const longPauseCase: Case = [
 
 /** `disk` has the volumes of the application's node. */
 export const fullNodeCases: Readonly<Record<string, (scene: Scene, disk: SmallDisk) => Promise<void>>> = {
-  'a restore that a full node has refused succeeds after space is freed': async ({ team }, disk) => {
+  'a restore that a full node has refused changes no object, and succeeds after space is freed': async (
+    scene,
+    disk,
+  ) => {
+    const { deploy, team } = scene;
     await team.backUp();
     await team.write('present');
+    await deploy('app:3');
+    await team.until('app:3 on present');
     await disk.fill(2 ** 20);
-    expect(await team.run(`${restoreOf(team)} --replace --yes`)).toMatch(/free some space there.*exit 1$/s);
+    expect(await team.run(`${restoreOf(team)} --replace --yes`)).toMatch(
+      /no data was changed.*free some space there.*exit 1$/s,
+    );
     expect(await team.problem('VolumeRestoreFailed')).toContain('repeat the restore');
-    expect(team.state()).toBe('app:1 on present');
+    expect(JSON.stringify((await team.read(`${team.apps}/deployments/app`))['spec'])).toContain('app:3');
+    expect(team.state()).toBe('app:3 on present');
     await disk.free();
     await team.succeed(`${restoreOf(team)} --replace --yes`);
     await eventually(async () => expect(await team.problems('VolumeRestoreFailed')).toBe(''), 200);
   },
+  'a snapshot that a full node has refused is taken again after space is freed': repeatSnapshot,
   'a clone that a full node has refused is created again after space is freed': async ({ team }, disk) => {
     const clone = claim('copy', '1Mi', { dataSource: { kind: 'PersistentVolumeClaim', name: 'data' } });
     await disk.fill(2 ** 20);

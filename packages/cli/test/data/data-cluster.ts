@@ -1,8 +1,13 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { cp, mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { isNodeReady, type PersistentVolume, type PersistentVolumeClaim, type Pod } from '@berth/api';
-import type { VolumeFileSystem } from '@berth/api/internal';
+import {
+  isNodeReady,
+  type PersistentVolume,
+  type PersistentVolumeClaim,
+  type Pod,
+  type VolumeFileSystem,
+} from '@berth/api';
 import { eventually } from '@berth/testing';
 import { messageOf, realWorld, type World } from '@berth/world';
 import type { Command } from 'commander';

@@ -5,13 +5,12 @@ import { ownBuild } from '@berth/upgrade';
 import { realWorld as world } from '@berth/world';
 import { objectOf, type ScriptedAgent } from '../../../../test/support/control-plane/scripted-agent.ts';
 import {
-  localEngine,
   type TestPod,
   testCaptures,
+  testFreezer,
   testSpace,
 } from '../../../../test/support/node-agent/capture-fixture.ts';
 import { serveVolumeTask } from '../../../node-agent/src/backup/task-endpoint.ts';
-import { EarlierServerState } from '../../../node-agent/src/earlier-releases/earlier-servers.ts';
 import { HostCommands } from '../../../node-agent/src/host/host-commands.ts';
 import type { KnownServer } from '../../../node-agent/src/identity/node-identity.ts';
 import { silentLog as log } from '../../../node-agent/src/logging/log.ts';
@@ -64,20 +63,19 @@ export async function openDataNode(options: DataNodeOptions): Promise<AsyncDispo
   const stack = new AsyncDisposableStack();
   stack.use(agent);
   const { disk, sections, tunnels, volumes } = await openStorage(options, stack);
-  const state = new EarlierServerState((name, content) => sections.set(name, content));
   const facts = factsOf(agent.nodeName);
   const healthy = { engineResponds: true, images: [], problems: {} };
-  agent.hello({ opensStreams: true, features: { sections: [...sections.names()] } }, describedNode(facts, healthy));
+  agent.hello({ features: { sections: [...sections.names()] } }, describedNode(facts, healthy));
   agent.keepAlive();
   const pods = new Map<string, Stored<Pod>>();
   const sent = new Map<string, string>();
   const isNews = (key: string, value: unknown) => sent.get(key) !== sent.set(key, JSON.stringify(value)).get(key);
   const tick = async (): Promise<void> => {
     for (const { $case, value } of agent.received.splice(0)) {
-      if ($case === 'section') state.takeSection(value);
+      if ($case === 'section') sections.set(value.name, value.content);
       if ($case === 'volumes') disk.learn(value);
       if ($case === 'removeFolder') void volumes.remove(value);
-      if ($case === 'openTunnel') tunnels.open(value, agent.client);
+      if ($case === 'openTunnel') tunnels.open(value);
       if ($case === 'pod') pods.set(objectOf<Stored<Pod>>(value.pod).metadata.uid, objectOf(value.pod));
       if ($case === 'reportPod') sent.delete(value.uid);
       if ($case === 'podGone') for (const map of [pods, options.started]) map.delete(value.uid);
@@ -170,10 +168,7 @@ async function openStorage(
   });
   const usersOf = (names?: readonly string[]) =>
     [...started.values()].filter(({ paths }) => paths.some((path) => names?.includes(basename(path)) ?? true));
-  const setPaused = async (_id: string, state: string): Promise<boolean> => {
-    if (state === 'paused') await pause();
-    return true;
-  };
+  const freezer = testFreezer((_id, state) => state === 'paused' && pause());
   const work = {
     ...{
       host: { commands, directories, fileSystem },
@@ -181,7 +176,7 @@ async function openStorage(
       sections,
       storage: { ...storage, localVolumes: volumes, gate: new VolumeGate() },
     },
-    captures: stack.use(testCaptures(dataDir, usersOf, { engine: { ...localEngine, setPaused } })),
+    captures: stack.use(testCaptures(dataDir, usersOf, { freezer })),
     containers: { subscribe: () => undefined },
     podManager: { pods: () => [] },
     watch: { health: { engineResponds: true } },

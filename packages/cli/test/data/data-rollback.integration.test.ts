@@ -1,6 +1,6 @@
 // Requires: root, restic, rsync
 
-import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { eventually } from '@berth/testing';
 import { afterAll, expect, test } from 'vitest';
@@ -31,8 +31,9 @@ const snapshotsOf = async (team: Team) =>
     .items;
 
 /** The migration of the tag `bad` damages the data and never ends. */
-function deployTag(team: Team, tag: string, options: object = {}): Promise<string> {
-  const text = `volumes: {data: {}, wal: {}}
+function deployTag(team: Team, tag: string, options: object = {}, top = ''): Promise<string> {
+  const text = `${top}
+volumes: {data: {}, wal: {}}
 services:
   db:
     {image: "db:1", ${server}, x-berth-backup: {/cache: false}, volumes: ["data:/data", "wal:/wal", "./files:/files", "./cache:/cache"]}
@@ -60,7 +61,7 @@ async function serving(): Promise<Team> {
   const team = await Team.create(cluster);
   await team.patch(team.core, { metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } } });
   await mkdir(filesOf(team), { recursive: true });
-  expect(await deployTag(team, '1')).toMatch(/no data for a snapshot.*exit 0$/s);
+  expect(await deployTag(team, '1', { snapshot: false }, 'x-berth-snapshots: false')).toMatch(/exit 0$/);
   const [data = '', wal = ''] = cluster.running(team.name).flatMap(({ paths }) => paths);
   for (const [rows, path] of Object.entries({ precious: data, wal, files: filesOf(team) }))
     await writeFile(join(path, 'rows'), rows);
@@ -69,7 +70,7 @@ async function serving(): Promise<Team> {
 
 async function damaged(): Promise<Team> {
   const team = await serving();
-  expect(await deployTag(team, 'bad')).toMatch(/not in the snapshots: \S+\/cache\. .*exit 0$/s);
+  expect(await deployTag(team, 'bad')).toMatch(/has claim data, claim wal, \S+\/files\n.*exit 0$/s);
   await eventually(async () => expect(team.state()).toContain('migration:bad worker:bad on damaged'));
   await writeFile(join(filesOf(team), 'rows'), 'later');
   return team;
@@ -103,7 +104,7 @@ test.concurrent('after repeated attempts, code and data return to the state befo
     await team.until('app:1 db:1 on damaged');
     expect(await deployTag(team, 'bad'), `attempt ${attempt}`).toMatch(/exit 0$/);
   }
-  expect(await snapshotsOf(team)).toHaveLength(2);
+  expect(await snapshotsOf(team)).toHaveLength(3);
   expect(await rollBack(team, { yes: false })).toMatch(
     /--before 4.*All writes since 20\S+ are set aside.*--accept earlier-data:2, or --yes/s,
   );
@@ -165,11 +166,14 @@ test.concurrent('a backup is restored after a rollback that skipped the migratio
 test.concurrent('a failed snapshot changes nothing, and a rollback needs its snapshots', async () => {
   const team = await serving();
   expect(await rollBack(team)).toMatch(/has no snapshots.*exit 1$/s);
-  await rm(filesOf(team), { recursive: true });
-  expect(await deployTag(team, 'bad')).toMatch(/nothing was changed, because a snapshot has failed: .*is missing/);
+  const directory = team.directory();
+  await rename(directory, `${directory}.away`);
+  expect(await deployTag(team, 'bad')).toMatch(/nothing was changed: .*the snapshot of .* has failed: .*is missing/);
   expect(await snapshotsOf(team)).toEqual([]);
   expect(await team.succeed(`berth stack history ${team.name}`)).not.toContain('bad');
-  await mkdir(filesOf(team));
+  await rename(`${directory}.away`, directory);
+  // A path that does not exist yet has nothing to save.
+  await rm(filesOf(team), { recursive: true });
   const [, name] = /volumesnapshot\/(\S+) has/.exec(await deployTag(team, '2')) ?? [];
   await team.succeed(`berth delete volumesnapshot/${name}`);
   expect(await rollBack(team)).toMatch(/it was deleted.*exit 1$/s);
@@ -179,7 +183,7 @@ test.concurrent('a failed snapshot changes nothing, and a rollback needs its sna
 test.concurrent('the snapshots of an earlier update are restored only if they are named', async () => {
   const team = await serving();
   await deployTag(team, '2');
-  await deployTag(team, '3', { snapshot: false });
+  await deployTag(team, '3', { snapshot: false }, 'x-berth-snapshots: false');
   expect(await rollBack(team)).toMatch(/has no snapshots.*--data --before 2/s);
   // The rollback changes the schedule before its rollout, which is no sign of another deploy.
   expect(await rollBack(team, { before: 2 })).toMatch(/^(?!.*nothing was pruned).*exit 0$/s);

@@ -7,7 +7,6 @@ import { eventually } from '@berth/testing';
 import { expect } from 'vitest';
 import { run } from '../backup-fixture.ts';
 import { useCheapKeys } from '../cheap-restic-keys.ts';
-import { repeatSnapshot } from './copy-cases.ts';
 import { backUpAndRestore, type Scene, unmount } from './remedy-steps.ts';
 import { serveBucket } from './s3-bucket.ts';
 import { claim, commandIn } from './team.ts';
@@ -136,7 +135,6 @@ export const errorCases: Readonly<Record<string, (scene: Scene) => Promise<unkno
     await cluster.succeed(commandIn(await team.run(`berth backup create ${flags}`), 'berth backup target enable'));
     await backUpAndRestore(team, await team.problem('BackupFailed'));
   },
-  'a refused snapshot is taken again after the claim is expanded': repeatSnapshot,
   'the condition OrphanedVolumes ends when one directory is adopted and the other is erased': async (scene) => {
     const { cluster, node, team } = scene;
     const pathOf = (name: string) => cluster.path(`${node}/volumes/${name}`);

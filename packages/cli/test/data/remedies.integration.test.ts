@@ -1,6 +1,6 @@
 // Requires: root, restic, rsync, kubectl
 
-import type { HealthResponse, ProblemCode } from '@berth/api';
+import type { HealthResponse, ProblemCode } from '@berth/api/health';
 import { eventually } from '@berth/testing';
 import { afterAll, expect, test } from 'vitest';
 import { fullNodeCases } from './copy-cases.ts';

@@ -1,15 +1,14 @@
-import { formatTime, localVolumeLocation, type ProblemCode } from '@berth/api';
+import { formatTime, localVolumeLocation } from '@berth/api';
+import type { ProblemCode } from '@berth/api/health';
 import { eventually } from '@berth/testing';
 import { expect } from 'vitest';
 import { run } from '../backup-fixture.ts';
-import { longPauseCase, refusedMoveCases, shortPauseCase, slowRefreshCase } from './copy-cases.ts';
+import { longPauseCase, refusedCopyCases, shortPauseCase, slowRefreshCase } from './copy-cases.ts';
 import {
   annotate,
   backUpAndRestore,
   type Case,
   deleteNode,
-  exceedClaim,
-  expandClaim,
   hourly,
   loseVolume,
   restartLoop,
@@ -140,17 +139,6 @@ export const problemCases: Readonly<Record<DataProblem, Cases>> = {
   ],
   VolumeRestoreFailed: [
     [
-      'the claim is expanded',
-      async ({ team }, reported) => {
-        await exceedClaim(team);
-        await team.backUp();
-        await team.write('overwritten');
-        expect(await team.run(`${restoreOf(team)} --replace --yes`)).toMatch(/does not fit.*exit 1/s);
-        await expandClaim(team, await reported());
-        await team.succeed(`${restoreOf(team)} --replace --yes`);
-      },
-    ],
-    [
       'a pod without a controller is deleted, and the problem is dismissed',
       async ({ team }, reported) => {
         await team.backUp();
@@ -202,19 +190,7 @@ export const problemCases: Readonly<Record<DataProblem, Cases>> = {
       },
     ],
   ],
-  VolumeCopyRefused: [
-    [
-      'the claim of a standby copy is expanded',
-      async ({ cluster, spare, team }, reported) => {
-        await exceedClaim(team);
-        await cluster.startNode(spare);
-        await annotate(team, { 'berth.dev/standby-interval': '10s' });
-        await expandClaim(team, await reported());
-        await untilCopied(team);
-      },
-    ],
-    ...refusedMoveCases,
-  ],
+  VolumeCopyRefused: refusedCopyCases,
   BackupFailed: [
     [
       'the backup is repeated',
@@ -261,19 +237,19 @@ export const problemCases: Readonly<Record<DataProblem, Cases>> = {
       },
     ],
   ],
-  BackupPauseNearLimit: [longPauseCase],
-  BackupExceedsClaim: [
+  BackupMissing: [
     [
-      'the claim is expanded',
+      'the data is declared disposable, and not with a backup on its own disk',
       async ({ team }, reported) => {
-        await exceedClaim(team);
-        await team.backUp();
-        const message = await reported();
-        await expandClaim(team, message);
-        await backUpAndRestore(team, message);
+        await team.succeed(commandIn(await reported(), 'berth backup schedule'));
+        await team.succeed(commandIn(await reported(), 'berth backup create'));
+        expect(await reported()).toMatch(/on the same disk.*berth backup target set/s);
+        const [, ...words] = commandIn(await reported(), 'kubectl').split(' ');
+        await run('kubectl', ['--kubeconfig', team.kubeconfig, ...words]);
       },
     ],
   ],
+  BackupPauseNearLimit: [longPauseCase],
   BackupOverdue: [
     [
       'the list shows the cause',

@@ -1,13 +1,14 @@
+import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
-import { rename, rm, writeFile } from 'node:fs/promises';
+import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type PersistentVolumeClaim, standbyTimeMs } from '@berth/api';
 import { eventually } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { expect } from 'vitest';
 import type { DataCluster } from './data-cluster.ts';
-import { claim, commandIn, type Team } from './team.ts';
+import { commandIn, type Team } from './team.ts';
 
 /** The Deployment `app` runs on `node`, and its claim `data` has the rows `precious`. It could also run on `spare`. */
 export interface Scene {
@@ -27,16 +28,6 @@ export const restoreOf = ({ name }: Team): string => `berth backup restore good 
 export const hourly = { 'berth.dev/standby-interval': '1h' };
 export const annotate = (team: Team, annotations: object): Promise<void> =>
   team.patch(team.claimPath, { metadata: { annotations } });
-export const exceedClaim = (team: Team): Promise<void> =>
-  writeFile(join(team.directory(), 'large'), Buffer.alloc(4 * 2 ** 20, 1));
-
-export async function expandClaim(team: Team, message: string): Promise<void> {
-  expect(message).toMatch(/raise spec.resources.requests.storage/i);
-  await team.apply(claim('data', '10Mi'));
-  await eventually(async () =>
-    expect(await team.read(team.claimPath)).toMatchObject({ status: { capacity: { storage: '10Mi' } } }),
-  );
-}
 
 export function untilCopied(team: Team): Promise<void> {
   return eventually(
@@ -58,10 +49,17 @@ export async function deleteNode({ cluster, node }: Scene): Promise<void> {
 
 /** The container keeps writing and restarting, so that no pause holds it. */
 export function restartLoop({ cluster, team }: Scene): Disposable {
-  return realWorld.timers.every(1, () => {
-    writeFileSync(join(team.directory(), 'log'), randomUUID());
+  const stack = new DisposableStack();
+  const log = join(team.directory(), 'log');
+  writeFileSync(log, '');
+  // A timer would rest while other tests block this thread, and a copy of unchanged files is consistent.
+  const writer = spawn('sh', ['-c', 'while [ -d /proc/$PPID ] && echo row >>"$0"; do sleep 0.02; done', log]);
+  stack.defer(() => void writer.kill('SIGKILL'));
+  const restart = (): void => {
     for (const { containers } of cluster.running(team.name)) (containers as Map<string, string>).set('c', randomUUID());
-  });
+  };
+  stack.use(realWorld.timers.every(1, restart));
+  return stack;
 }
 
 /** Moves a directory away, as if its disk were not mounted, and returns the function that brings it back. */

@@ -52,7 +52,9 @@ async function leaveLock(scene: Scene, wrapper: readonly string[]): Promise<void
 
 const cases: Readonly<Record<string, (scene: Scene) => Promise<unknown>>> = {
   'a backup is verified and restored': async ({ backup, team }) => {
+    expect(await team.problem('BackupMissing')).toContain('berth backup create');
     await backup('create good');
+    expect(await team.problems('BackupMissing')).toBe('');
     expect(await backup('verify good')).toContain('is valid');
     await team.write('overwritten');
     await backup('restore good --claim data --replace --yes');

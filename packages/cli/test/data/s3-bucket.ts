@@ -7,8 +7,10 @@ import { buffer } from 'node:stream/consumers';
 
 export interface S3Bucket extends AsyncDisposable {
   readonly url: string;
-  /** The only access key that is accepted. Signatures are not checked. */
+  /** The access key that may do everything. Signatures are not checked. */
   keyId: string;
+  /** Further keys, each with the paths that it may delete. */
+  readonly limitedKeys: Map<string, RegExp>;
   isDown: boolean;
 }
 
@@ -16,13 +18,23 @@ export interface S3Bucket extends AsyncDisposable {
 export async function serveBucket(root: string, keyId: string, host = '127.0.0.1'): Promise<S3Bucket> {
   const server = createServer(async (request, response) => {
     const body = await buffer(request).catch(() => undefined);
+    const [, id = ''] = /Credential=([^/]*)/.exec(request.headers.authorization ?? '') ?? [];
+    const deletable = bucket.limitedKeys.get(id);
+    const isAllowed =
+      id === bucket.keyId || (deletable && (request.method !== 'DELETE' || deletable.test(request.url ?? '')));
     if (bucket.isDown || body === undefined) request.socket.resetAndDestroy();
-    else if (request.headers.authorization?.includes(`=${bucket.keyId}/`)) respond(root, request, body, response);
+    else if (isAllowed) respond(root, request, body, response);
     else response.writeHead(403).end('<Error><Code>AccessDenied</Code><Message>Access Denied.</Message></Error>');
   }).listen(0, host);
   await once(server, 'listening');
   const url = `s3:http://${host}:${(server.address() as AddressInfo).port}/bucket`;
-  const bucket: S3Bucket = { url, keyId, isDown: false, [Symbol.asyncDispose]: () => server[Symbol.asyncDispose]() };
+  const bucket: S3Bucket = {
+    url,
+    keyId,
+    limitedKeys: new Map(),
+    isDown: false,
+    [Symbol.asyncDispose]: () => server[Symbol.asyncDispose](),
+  };
   return bucket;
 }
 

@@ -2,7 +2,8 @@
 
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { ComparedObject, HealthResponse } from '@berth/api';
+import type { ComparedObject } from '@berth/api/backup';
+import type { HealthResponse } from '@berth/api/health';
 import { eventually } from '@berth/testing';
 import { messageOf } from '@berth/world';
 import { expect, test } from 'vitest';

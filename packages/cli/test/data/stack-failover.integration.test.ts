@@ -2,7 +2,8 @@
 
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type HealthResponse, type PersistentVolumeClaim, standbyTimeMs } from '@berth/api';
+import { type PersistentVolumeClaim, standbyTimeMs } from '@berth/api';
+import type { HealthResponse } from '@berth/api/health';
 import { eventually } from '@berth/testing';
 import { afterAll, expect, test } from 'vitest';
 import { deploy } from '../../src/stack/deploy.ts';
@@ -23,14 +24,15 @@ async function write(team: Team, rows: string): Promise<void> {
   for (const path of pathsOf(team)) await writeFile(join(path, 'rows'), rows);
 }
 
-/** A later release is only submitted. */
+/** A later release is only submitted, and takes no snapshots, which a lost node would prevent. */
 function deployTag(team: Team, tag: number, [data, cache, mounts]: readonly string[]): Promise<string> {
-  const text = `volumes: {db_data: ${data}, cache: ${cache}}
+  const text = `x-berth-snapshots: ${tag === 1}
+volumes: {db_data: ${data}, cache: ${cache}}
 services:
   db: {image: "db:1", ${server}, volumes: ["db_data:/data"${mounts}]}
   redis: {image: "redis:1", ${server}, volumes: ["cache:/data"]}
   migrate: {image: "once:${tag}", restart: "no", depends_on: [db]}
-  web: {image: "app:${tag}", ${server}, x-berth-host: ${team.name}.test, expose: [80], depends_on: {migrate: {condition: service_completed_successfully}}}`;
+  web: {image: "app:${tag}", ${server}, x-berth-host: ${team.name}.test, expose: [80], deploy: {update_config: {failure_action: continue}}, depends_on: {migrate: {condition: service_completed_successfully}}}`;
   return stackCommand(team, async (context) =>
     deploy(context, await projectOf(team, context, text), { ...waiting, wait: tag === 1 }),
   );
@@ -89,9 +91,13 @@ test('stacks move, and fail over with the commands that their problems name', as
   }, 200);
 
   const unconfirmed = await cluster.run('berth node failover n1');
-  expect(unconfirmed).toMatch(/db_data +n2 +\d+s +all writes since.*Switch n1 off.*pass --yes.*exit 1$/s);
+  expect(unconfirmed).toMatch(
+    /db_data +n2 +all writes since \S+ \(at least \d+ seconds?\).*Switch n1 off.*pass --yes.*exit 1$/s,
+  );
   expect(unconfirmed).toMatch(/Volume cache of \S+ cannot fail over: it has no standby copy.*berth backup restore/s);
   expect(unconfirmed).toContain('keeps data in ./files on the node');
+  expect(unconfirmed).toMatch(/Start n1 again, and do not remove it: no backup of .* is known/);
+  expect(unconfirmed).not.toContain('restore BACKUP');
   expect(await whole.run('berth node failover n1 --yes')).toContain('only an administrator');
   expect(await whole.run(`berth stack history ${whole.name}`)).not.toContain('failover');
 
@@ -101,7 +107,7 @@ test('stacks move, and fail over with the commands that their problems name', as
   expect(output).toMatch(/all services are ready.*Remove the DNS records of.*--set-aside.*exit 0$/s);
   expect(placesOf(whole).filter((place) => place.startsWith('n2'))).toEqual(['n2 copied', 'n2 copied']);
   const history = await whole.succeed(`berth stack history ${whole.name}`);
-  expect(history).toMatch(/failover from n1 +succeeded .* the writes since/);
+  expect(history).toMatch(/failover from n1 +succeeded .* all writes since \S+ \(at least/);
 
   const rest = await cluster.run('berth node failover n1 --yes');
   expect(rest).toMatch(new RegExp(`${partial.name}: db_data is on node n2.*not available again: .*exit 1$`, 's'));

@@ -1,10 +1,12 @@
 // Requires: root, restic, rsync
 
+import { execFileSync } from 'node:child_process';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { localVolumeLocation, type PersistentVolumeClaim, standbyRequestOf } from '@berth/api';
+import { expectedAgeSeconds } from '@berth/api/stack';
 import { copyStateOf } from '@berth/api/volume-copy';
-import type { ReadStack } from '@berth/compose';
+import type { ReadStack } from '@berth/stack';
 import { eventually } from '@berth/testing';
 import { afterAll, expect, test } from 'vitest';
 import { type DeployOptions, deploy } from '../../src/stack/deploy.ts';
@@ -72,11 +74,14 @@ expect(await deployed(shop, shopFile())).toMatch(/exit 0$/);
 const local = await Team.create(cluster);
 const localFile = `services:
   db: ${service('"./data:/data"')}
-  web: ${service('"./data/sub:/sub"', `x-berth-host: local.test, depends_on: [db]`)}`;
+  web: ${service('"./data/sub:/sub"', `x-berth-host: local.test, depends_on: [db], deploy: {update_config: {failure_action: continue}}`)}`;
 await local.patch(local.core, { metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } } });
 const directory = cluster.path(`${local.name}/data`);
 await mkdir(join(directory, 'sub'), { recursive: true });
 await writeFile(join(directory, 'rows'), 'early');
+// These nodes cannot receive project files.
+execFileSync('git', ['init', '--quiet', cluster.path(local.name)]);
+await writeFile(cluster.path(`${local.name}/.gitignore`), 'data\n');
 expect(await deployed(local, localFile)).toMatch(/exit 0$/);
 
 test('bad flags and an unknown stack store nothing', async () => {
@@ -92,7 +97,9 @@ test('one node is named as the cause, and with a second one, volumes that are us
   for (const name of ['n2', 'n3']) await cluster.startNode(name);
   expect(await protect(shop)).toMatch(/uploads +standby copy on n[23], \S+ old.*exit 0$/s);
   // A claim keeps its allowance for the first copies of the others until its controller runs again.
-  await eventually(async () => expect((await protect(shop)).match(/ old, at most (?:1m|60s)$/gm)).toHaveLength(3));
+  await eventually(async () =>
+    expect((await claimsOf(shop)).map((claim) => expectedAgeSeconds(claim, 60))).toEqual([60, 60, 60]),
+  );
   const standbys = [];
   for (const { metadata } of await claimsOf(shop))
     standbys.push(copyStateOf(await cluster.volumeOf(shop.name, metadata.name ?? '')).standby);
@@ -111,7 +118,10 @@ test("a deploy shows no difference and keeps the setting, which covers later vol
   await eventually(async () =>
     expect(await intervalsOf(shop)).toMatchObject({ rows: 60, late: 60, own: 3_600, cache: undefined }),
   );
-  expect(await protect(shop, '--interval 2m')).toMatch(/rows .* at most 2m.*except cache.*exit 0$/s);
+  expect(await protect(shop, '--interval 2m')).toMatch(
+    /rows .* old.*except cache. A failover loses all writes since that copy.*exit 0$/s,
+  );
+  expect(await intervalsOf(shop)).toMatchObject({ rows: 120, own: 3_600 });
   await shop.succeed(`berth stack protect ${shop.name} --off`);
   await eventually(async () => expect(await intervalsOf(shop)).toMatchObject({ rows: undefined, own: 3_600 }));
   expect(await protect(shop, '--timeout 0s')).toMatch(/not fully protected.*exit 1$/s);

@@ -1,6 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { ReadStack } from '@berth/compose';
+import type { ReadStack } from '@berth/stack';
+import { ownBuild } from '@berth/upgrade';
 import { messageOf, realWorld } from '@berth/world';
 import { loadKubeconfig } from '../../src/client/kubeconfig.ts';
 import type { StackContext } from '../../src/stack/stack-context.ts';
@@ -23,6 +24,7 @@ export async function stackCommand(
     if (stopAt?.test(text)) throw new Error('interrupted');
   };
   using client = new ClientWithImages(loadKubeconfig(team.kubeconfig));
+  client.version = ownBuild().version;
   const terminal = { ...recordingTerminal(), line: print, error: print };
   const end = await command({ client, terminal, world: realWorld, stack: team.name, namespace: team.name }).then(
     (code) => `exit ${code ?? 0}`,

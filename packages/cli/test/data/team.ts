@@ -1,6 +1,8 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type ComparedObject, findObject, type HealthResponse, type ProblemCode } from '@berth/api';
+import type { ComparedObject } from '@berth/api/backup';
+import type { HealthResponse, ProblemCode } from '@berth/api/health';
+import { findObject } from '@berth/client';
 import { eventually } from '@berth/testing';
 import { expect } from 'vitest';
 import { type CommandOptions, type DataCluster, imageOf, rowsIn } from './data-cluster.ts';

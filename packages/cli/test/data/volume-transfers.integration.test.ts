@@ -3,10 +3,10 @@
 import { randomBytes } from 'node:crypto';
 import { readdir, readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import type { Restore } from '@berth/api';
+import type { Restore } from '@berth/api/backup';
 import { eventually } from '@berth/testing';
 import { realWorld as world } from '@berth/world';
-import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { docker } from '../../src/image/local-images.ts';
 import { run } from '../../src/machine/machine-command.ts';
 import { deploy } from '../../src/stack/deploy.ts';
@@ -105,7 +105,7 @@ test('a bad archive leaves the claim and its pod as they were', async () => {
 head -c 4608 whole >between; head -c 3000 whole >inside; gzip <whole | head -c -4 >gzip; : >empty; seq 1000 >text
 tar -Pcf parent --transform 's,^,../../../../outside/,' file; ln -s "$PWD/../outside" exit
 tar -cf link exit --transform 's,^file,exit/file,' file; truncate -s 1M holes; tar -Scf sparse holes
-head -c 30M /dev/zero >big; tar -cf large big; tar -czf packed big`);
+head -c 30M /dev/zero >big; tar -cf large big`);
   const reasons = {
     between: 'truncated after "zeros"',
     inside: 'cannot be unpacked at "zeros"',
@@ -115,8 +115,6 @@ head -c 30M /dev/zero >big; tar -cf large big; tar -czf packed big`);
     parent: 'unsafe path',
     link: 'cannot be unpacked at "exit/file"',
     sparse: 'without --sparse',
-    large: 'raise spec.resources.requests.storage',
-    packed: 'raise spec.resources.requests.storage',
   };
   for (const [name, reason] of Object.entries(reasons)) {
     const output = await team.run(`berth volume import data --yes --from ${cluster.path(`bad/${name}`)}`);
@@ -126,7 +124,7 @@ head -c 30M /dev/zero >big; tar -cf large big; tar -czf packed big`);
   expect(cluster.running(team.name)[0]?.pod.metadata.uid).toBe(pod?.pod.metadata.uid);
   expect(await readdir(cluster.path('outside'))).toEqual([]);
   expect(String(await readdir(dirname(team.directory())))).not.toContain('.restore-');
-  await team.patch(team.claimPath, { spec: { resources: { requests: { storage: '40Mi' } } } });
+  // An archive that is larger than the claim's size is not a bad one.
   await team.succeed(`berth volume import data --yes --from ${cluster.path('bad/large')}`);
 });
 
@@ -163,29 +161,38 @@ async function composeProject() {
   onTestFinished(async () => void (await docker('volume', 'rm', '--force', `${name}_data`)));
   await shell('head -c 3M /dev/zero >large', origin.directory());
   await origin.succeed(`berth volume export data --to-volume ${name}_data`);
-  const text = (size = '10m') => `name: ${name}
-volumes: {data: {driver_opts: {size: ${size}}}}
+  const text = `name: ${name}
+volumes: {data: {driver_opts: {size: 1m}}}
 services: {db: {image: "db:1", restart: always, volumes: ["data:/data"], healthcheck: {test: "true"}}}`;
   return {
     team,
-    deployed: () =>
+    deployed: (more = {}) =>
       stackCommand(team, async (context) =>
-        deploy({ ...context, dockerVolumes }, await projectOf(team, context, text()), waiting),
+        deploy({ ...context, dockerVolumes }, await projectOf(team, context, text), { ...waiting, ...more }),
       ),
-    accepted: (size: string) =>
+    accepted: (upload: 'works' | 'breaks') =>
       stackCommand(team, async (context) => {
-        const plan = await planLocally(context, await projectOf(team, context, text(size)), {
+        const send = context.client.text.bind(context.client);
+        using _uploads = vi
+          .spyOn(context.client, 'text')
+          .mockImplementation((request) =>
+            upload === 'breaks' && request.method === 'PUT'
+              ? Promise.reject(new Error('connection reset'))
+              : send(request),
+          );
+        const plan = await planLocally(context, await projectOf(team, context, text), {
           nodes: [],
           registryAuth: false,
         });
-        return plan && offerImports({ ...context, dockerVolumes }, plan, async () => true);
+        if (plan) await offerImports({ ...context, dockerVolumes }, plan, async () => true);
       }),
   };
 }
 
-test('without a terminal, only the first deploy names the Docker volume, with a command that imports it', async () => {
+test('without a terminal, an empty start beside a Docker volume needs an acceptance, and names the command that imports it', async () => {
   const { deployed, team } = await composeProject();
-  const output = await deployed();
+  expect(await deployed()).toMatch(/--accept unimported-data:berth-test-\w+_data.*exit 1$/s);
+  const output = await deployed({ accept: ['unimported-data'] });
   expect(await deployed()).not.toContain('Docker volume');
   await team.succeed(commandIn(output, 'berth volume import'));
   await team.until('db:1 on precious');
@@ -193,8 +200,9 @@ test('without a terminal, only the first deploy names the Docker volume, with a 
 
 test('an accepted import precedes the services, and a failed one is offered again', async () => {
   const { accepted, deployed, team } = await composeProject();
-  expect(await accepted('1m')).toMatch(/was not changed.*exit 1$/s);
-  expect(await accepted('10m')).toMatch(/has the data of the Docker volume.*exit 0$/s);
+  expect(await accepted('breaks')).toMatch(/was not changed.*exit 1$/s);
+  // The data is larger than the volume's size, which refuses nothing.
+  expect(await accepted('works')).toMatch(/has the data of the Docker volume.*exit 0$/s);
   expect(await deployed()).not.toContain('Docker volume');
   expect(team.state()).toBe('db:1 on precious');
 });

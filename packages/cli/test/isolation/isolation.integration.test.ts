@@ -1,7 +1,8 @@
 // Requires: root, restic, rsync, pebble
 
 import { rm } from 'node:fs/promises';
-import { type Backup, isBackupFinished, patchForRestore } from '@berth/api';
+import { type Backup, isBackupFinished } from '@berth/api/backup';
+import { patchForRestore } from '@berth/client';
 import { type Dice, dice, randomCases, until } from '@berth/testing';
 import { expect, test, vi } from 'vitest';
 import { annotatedIngresses, annotatedObjects, annotationValues, writerAnnotations } from './annotation-cases.ts';

@@ -1,4 +1,4 @@
-import { middlewareOptions } from '@berth/api';
+import { middlewareOptions } from '@berth/api/ingress';
 import { sampleBody } from '../../../../test/support/api/sample-objects.ts';
 import {
   acme,

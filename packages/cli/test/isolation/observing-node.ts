@@ -1,13 +1,12 @@
 import {
-  type PolicySectionEntry,
   type ProxySectionEntry,
   type PublicDnsEntry,
   type PublicDnsReport,
-  policySection,
   proxySection,
   publicDnsSection,
   type RouteTraffic,
-} from '@berth/api';
+} from '@berth/api/ingress';
+import { type PolicySectionEntry, policySection } from '@berth/api/network-policy';
 import { realWorld } from '@berth/world';
 import {
   type AgentIdentity,
@@ -24,7 +23,6 @@ export class ObservingNode implements Disposable {
   readonly publicDns: Map<string, PublicDnsEntry> = new Map();
   readonly #agent: ScriptedAgent;
   readonly #following: Disposable;
-  #isContinued = false;
   #traffic: readonly RouteTraffic[] = [];
 
   constructor(address: string, identity: AgentIdentity) {
@@ -33,7 +31,7 @@ export class ObservingNode implements Disposable {
     const status = { capacity, allocatable: capacity, addresses: [{ type: 'InternalIP', address: nodeAddress }] };
     this.#agent.hello(
       { features: { sections: [proxySection.name, policySection.name, publicDnsSection.name] } },
-      { metadata: { annotations: { 'berth.dev/version': '0.3.0' } }, status },
+      { metadata: { annotations: { 'berth.dev/version': '0.6.0' } }, status },
     );
     this.#agent.keepAlive();
     // Unlike a wait, a timer outlasts the test in which it began.
@@ -58,21 +56,12 @@ export class ObservingNode implements Disposable {
     for (const message of this.#agent.received.splice(0)) if (message.$case === 'section') this.#apply(message.value);
   }
 
-  #apply({
-    complete,
-    entries,
-    hasMoreParts = false,
-    name,
-    removedKeys,
-    version,
-  }: Extract<FromServer, { $case: 'section' }>['value']): void {
+  #apply({ complete, entries, name, removedKeys, version }: Extract<FromServer, { $case: 'section' }>['value']): void {
     const section: Map<string, unknown> =
       name === proxySection.name ? this.proxy : name === policySection.name ? this.policies : this.publicDns;
-    if (complete && !this.#isContinued) section.clear();
+    if (complete) section.clear();
     for (const key of removedKeys) section.delete(key);
     for (const { json, key } of entries) section.set(key, JSON.parse(json));
-    this.#isContinued = hasMoreParts;
-    if (hasMoreParts) return;
     this.#agent.send({ $case: 'sectionApplied', value: { name, version } });
     if (name === proxySection.name) this.#reportProxy();
   }

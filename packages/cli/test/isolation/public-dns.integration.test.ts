@@ -1,7 +1,10 @@
 // Requires: root, pebble
 
 import { X509Certificate } from 'node:crypto';
-import { type Event, type HealthResponse, type PublicDnsReport, patchForRestore, type Secret } from '@berth/api';
+import type { Event, Secret } from '@berth/api';
+import type { HealthResponse } from '@berth/api/health';
+import type { PublicDnsReport } from '@berth/api/ingress';
+import { patchForRestore } from '@berth/client';
 import { freePorts, until } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,12 +1,7 @@
 import { X509Certificate } from 'node:crypto';
-import {
-  accountedNamespace,
-  type BackupContents,
-  type Gateway,
-  type Ingress,
-  type Secret,
-  type Service,
-} from '@berth/api';
+import { accountedNamespace, type Ingress, type Secret, type Service } from '@berth/api';
+import type { BackupContents } from '@berth/api/backup';
+import type { Gateway } from '@berth/api/ingress';
 import { storedPath } from '../../src/backup/backups.ts';
 import type { ObservingNode } from './observing-node.ts';
 import type { SharedCluster } from './shared-cluster.ts';

@@ -25,10 +25,11 @@ export function anonymousVolume({ at, owner, target }: AnonymousMount, storage: 
   const deployed = cluster?.workloads.get(objectName(main.name));
   const holder = isBound(cluster?.claims.get(claimName)) ? undefined : holderOf(deployed, objectName(owner), target);
   if (holder !== undefined && cluster?.outdatedNodes.has(holder.node) === true) {
-    const why = `the agent of ${holder.node} is unreachable, or too old to move the data into a claim`;
+    const why = `the agent of ${holder.node} is unreachable, so it cannot move the data into a claim`;
     problems.warnOfDanger(
       at,
-      `the data in ${target} is lost whenever a pod of ${owner} is replaced: ${why}. Deploy again when that node is reachable and upgraded`,
+      `unsaved-volume:${owner}:${target}`,
+      `the data in ${target} is lost whenever a pod of ${owner} is replaced: ${why}. Deploy again when that node is reachable`,
     );
     return ephemeral;
   }

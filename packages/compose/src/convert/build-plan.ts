@@ -1,4 +1,4 @@
-import { isPinnedImage, isSameImage } from '@berth/api/internal';
+import { isPinnedImage, isSameImage } from '@berth/api';
 import type { ComposeValue, Origin } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
 import { originText } from '../document/problems.ts';

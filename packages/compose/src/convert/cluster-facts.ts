@@ -5,9 +5,13 @@ import {
   lastApplied,
   type PersistentVolumeClaim,
   type PodTemplateSpec,
+  type Secret,
   type Volume,
 } from '@berth/api';
-import { type ComposeService, type Conversion, imageName, objectName } from './object-parts.ts';
+import type { RunningDatabase } from '@berth/api/databases';
+import type { HttpsOffer } from '@berth/api/ingress';
+import type { FileVersions } from '@berth/api/stack';
+import { type ComposeService, type Conversion, imageName, objectName, present } from './object-parts.ts';
 import { templateOf } from './workload-template.ts';
 import type { Workload } from './workloads.ts';
 
@@ -18,6 +22,13 @@ export interface ImageFacts {
   readonly healthcheck?: ImageHealthcheck;
   /** The TCP ports of its `EXPOSE` instructions. */
   readonly ports?: readonly number[];
+  /** Where its own variables, such as `PGDATA`, put the data of a database. */
+  readonly dataDirectory?: string;
+}
+
+/** Without the further fields of an inspection. */
+export function onlyImageFacts({ dataDirectory, healthcheck, ports, volumes }: ImageFacts): ImageFacts {
+  return { volumes, ...present({ healthcheck, ports, dataDirectory }) };
 }
 
 /** A workload of the stack as it is in the cluster. */
@@ -25,8 +36,12 @@ export interface DeployedWorkload {
   readonly workload: Workload;
   /** Its pods that have a node and are not being deleted. */
   readonly pods: readonly { readonly name: string; readonly node: string }[];
+  /** The template of the revision that serves, which is another one during and after a failed update. */
+  readonly serving?: PodTemplateSpec | undefined;
   /** Its replicas are ready, and have not completed. */
   readonly isRunning?: boolean;
+  /** The servers that the nodes have found in its pods. */
+  readonly databases?: readonly RunningDatabase[];
 }
 
 /** The state of the cluster that a conversion depends on, so that a deploy keeps the data that is there. */
@@ -37,6 +52,12 @@ export interface ClusterFacts {
   readonly claims: ReadonlyMap<string, PersistentVolumeClaim>;
   /** All ConfigMaps of the namespace, by name. */
   readonly configMaps?: ReadonlyMap<string, ConfigMap>;
+  /** All Secrets of the namespace, by name. */
+  readonly secrets?: ReadonlyMap<string, Secret>;
+  /** The answers of the nodes to the `fileQuestions` of an earlier conversion. A text says why there is none. */
+  readonly nodeFiles?: ReadonlyMap<string, readonly FileVersions[] | string>;
+  /** An agent cannot deliver project files. */
+  readonly lacksFileDelivery?: boolean;
   /** By the name of the image in the file. An image that could not be inspected is absent. */
   readonly images: ReadonlyMap<string, ImageFacts>;
   /** For images that the stack builds: the name that pods use in place of the one in the file. */
@@ -45,10 +66,16 @@ export interface ClusterFacts {
   readonly convertiblePaths?: ReadonlyMap<string, number> | undefined;
   /** Nodes whose agent cannot hand the data of a pod over to its successor. */
   readonly outdatedNodes: ReadonlySet<string>;
-  /** A server or agent is of 0.5.0. It would warn of the annotations of an update that starts first, and ignore them. */
-  readonly lacksServingUpdates?: boolean;
+  /** A server or agent cannot back up single files and paths through links. */
+  readonly lacksHostFiles?: boolean;
+  /** An agent would give a pod with `network_mode: none` a network. */
+  readonly lacksNoNetwork?: boolean;
+  /** A server or agent does not know the Secrets with the values of variables. */
+  readonly lacksPrivateValues?: boolean;
   /** For the Ingresses of all routers, so that one controller sees the restricted and the public paths. */
   readonly ingressClass?: string;
+  /** For the hosts with a password. One that already has its certificate counts as `always`. */
+  readonly httpsOffers?: ReadonlyMap<string, HttpsOffer>;
   /** Why the stack's Ingresses cannot have middlewares, with a remedy. */
   readonly middlewareObstacle?: string;
   /** The static addresses that the cluster refuses, each with the server's reason. */
@@ -68,6 +95,18 @@ export function recordedImageFacts({ metadata }: Workload): ReadonlyMap<string, 
   } catch {
     return new Map();
   }
+}
+
+/** The workload with a record in which `facts` replace those of the same images. */
+export function withImageFacts(workload: Workload, facts: ReadonlyMap<string, ImageFacts>): Workload {
+  const recorded = recordedImageFacts(workload);
+  if (!recorded.keys().some((name) => facts.has(name))) return workload;
+  const text = JSON.stringify(Object.fromEntries([...recorded].map(([name, own]) => [name, facts.get(name) ?? own])));
+  const { metadata } = workload;
+  return {
+    ...workload,
+    metadata: { ...metadata, annotations: { ...metadata.annotations, [imageFactsAnnotation]: text } },
+  };
 }
 
 /**

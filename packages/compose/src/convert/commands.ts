@@ -2,6 +2,7 @@ import type { Container, EnvVar, Lifecycle, LifecycleHandler } from '@berth/api'
 import { isVariableName } from '@berth/api/stack';
 import { describeValue, type Origin } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
+import { withOwnVariables } from '../document/interpolation.ts';
 import { argumentFault, environmentFault, variableFault } from '../document/process-limits.ts';
 import { readEnvFile } from '../project/env-reading.ts';
 import { hostPath, isAbsolute } from '../syntax/file-path.ts';
@@ -34,8 +35,9 @@ export function entryOf(fields: Fields): Pick<Container, 'command' | 'args'> {
  * The variables from `env_file`, overridden by `environment`. A name without a value takes it from the project's
  * variables.
  */
-export function environmentOf({ fields }: ComposeService, conversion: Conversion): readonly EnvVar[] {
+export function environmentOf({ fields, name: service }: ComposeService, conversion: Conversion): readonly EnvVar[] {
   const { files, problems, project } = conversion;
+  const variables = withOwnVariables(project.variables, project.serviceVariables?.(service));
   const values = new Map<string, string>();
   const pairs = fields
     .pairs('environment')
@@ -48,7 +50,7 @@ export function environmentOf({ fields }: ComposeService, conversion: Conversion
     const [at, before] = [item.at('path'), new Map(values)];
     const request = { path: hostPath(at, path, project.variables), at, environment, values };
     const options = { isRaw: item.oneOf('format', ['raw']) === 'raw', isRequired: item.flag('required') ?? true };
-    readEnvFile({ ...request, ...options }, { files, problems, variables: project.variables });
+    readEnvFile({ ...request, ...options }, { files, problems, variables });
     for (const [name, value] of values) if (before.get(name) !== value) origins.set(name, at);
   }
   for (const { at, name, value } of pairs) {

@@ -1,4 +1,5 @@
 import { base64Encode, type ConfigMap, type KeyToPath, type Secret, type Volume, type VolumeMount } from '@berth/api';
+import { privateFilesName } from '@berth/api/stack';
 import type { Fields } from '../document/fields.ts';
 import { parseMode } from '../document/units.ts';
 import { baseName, hostPath, isAbsolute } from '../syntax/file-path.ts';
@@ -19,6 +20,8 @@ type Section = 'configs' | 'secrets';
 interface Content {
   readonly objectName: string;
   readonly key: string;
+  /** Absent for a config that every reader of the stack may see, which is a ConfigMap. */
+  readonly secretName: string | undefined;
 }
 
 const bytesMax = 1024 * 1024;
@@ -42,8 +45,8 @@ export function contentObjects(
       if (bytes === undefined) return [];
       const content = contentOf(section, name, conversion);
       const annotations = annotationsOf(member.pairs('labels'), problems);
-      const metadata = metadataOf(conversion, content.objectName, { annotations });
-      if (section === 'secrets')
+      const metadata = metadataOf(conversion, content.secretName ?? content.objectName, { annotations });
+      if (content.secretName !== undefined)
         return [{ apiVersion: 'v1', kind: 'Secret', metadata, data: { [content.key]: base64Encode(bytes) } }];
       const text = textOf(bytes);
       // The escapes of JSON can make a text larger than an object may be.
@@ -56,9 +59,29 @@ export function contentObjects(
   });
 }
 
-export function contentOf(section: Section, name: string, { project }: Conversion): Content {
-  const named = givenName(name, project.top.fields(section)?.fields(name));
-  return { objectName: objectName(named), key: named.replaceAll(/[^-._a-zA-Z0-9]/g, '-') };
+export function contentOf(section: Section, name: string, conversion: Conversion): Content {
+  const member = conversion.project.top.fields(section)?.fields(name);
+  const named = givenName(name, member);
+  const own = objectName(named);
+  const isPrivate = section === 'configs' && member !== undefined && isPrivateConfig(member, own, conversion);
+  const secretName = section === 'secrets' ? own : isPrivate ? privateFilesName(own) : undefined;
+  return { objectName: own, key: named.replaceAll(/[^-._a-zA-Z0-9]/g, '-'), secretName };
+}
+
+function isPrivateConfig(member: Fields, name: string, conversion: Conversion): boolean {
+  if (isExternal(member)) return false;
+  if (member.has('content')) return member.at('content').written !== undefined;
+  const path = member.text('file');
+  if (member.has('environment') || path === undefined) return true;
+  return arePrivateFiles(name, hostPath(member.at('file'), path, conversion.project.variables), conversion);
+}
+
+/**
+ * Whether the files at a path of this machine go into a Secret instead of the ConfigMap `name`. Once there, they stay, so
+ * that checkouts with other modes or without Git do not restart the services in turn.
+ */
+export function arePrivateFiles(name: string, path: string, { cluster, files }: Conversion): boolean {
+  return Boolean(cluster?.secrets?.has(privateFilesName(name)) || files.isSettings?.(path) || files.isPrivate?.(path));
 }
 
 /** The names of the configs or secrets that the services mount. */
@@ -134,9 +157,9 @@ export function contentMounts(
       .map(({ content, item, target }): VolumeMount => {
         const items = [{ ...item, path: 'file' }];
         const source: Omit<Volume, 'name'> =
-          section === 'configs'
+          content.secretName === undefined
             ? { configMap: { name: content.objectName, items } }
-            : { secret: { secretName: content.objectName, items } };
+            : { secret: { secretName: content.secretName, items } };
         const mountPath = isAbsolute(target) ? target : `/${target}`;
         return { name: volumes.add(section, source), mountPath, subPath: 'file', readOnly: true };
       }),

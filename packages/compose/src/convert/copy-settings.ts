@@ -1,5 +1,6 @@
 // `x-berth-copy`: what a service does in the copies of its stack.
 import { type ApiObject, checkDnsSubdomain } from '@berth/api';
+import { storeAtHostPort } from '@berth/api/databases';
 import { isIdle } from './idle-workloads.ts';
 import { type Conversion, objectName } from './object-parts.ts';
 import type { Workload } from './workloads.ts';
@@ -19,10 +20,6 @@ export interface CopySettings {
   readonly allowedDestinations?: Readonly<Record<string, readonly string[]>>;
 }
 
-/** Those of PostgreSQL and its poolers, MySQL, SQL Server, Oracle, MongoDB and CockroachDB. */
-export const databasePorts: readonly number[] = [5432, 5433, 6432, 6543, 25060, 3306, 1433, 1521, 27017, 26257];
-/** Redis, Memcached, RabbitMQ and Elasticsearch also have production's data or its queues. */
-const storePorts: readonly number[] = [6379, 6380, 11211, 5671, 5672, 9200];
 const mailPorts: readonly number[] = [25, 465, 587, 2465, 2525, 2587, 110, 995, 143, 993];
 const destinationsMax = 20;
 
@@ -57,7 +54,7 @@ export function destinationFault(text: string): string | undefined {
   const isName = checkDnsSubdomain(host) === undefined && host.includes('.') && !/\.\d+$/.test(host);
   if (!isName || port < 1 || port > 65_535) return 'one DNS name and a TCP port, such as auth.example.com:443';
   if (mailPorts.includes(port)) return 'no port for mail, because a preview has the keys of production';
-  if ([...databasePorts, ...storePorts].includes(port))
+  if (storeAtHostPort(port) !== undefined)
     return 'no port of a database or queue, because a preview would change the data of production';
   return undefined;
 }

@@ -6,9 +6,8 @@ import type { Origin } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
 import { imageFactsOf } from './cluster-facts.ts';
 import type { DeclaredMount } from './declared-mounts.ts';
-import { hasOnlyInternalNetworks } from './networks.ts';
 import type { ComposeService, Conversion } from './object-parts.ts';
-import { publishedTargets } from './ports.ts';
+import { publishedPorts } from './ports.ts';
 import type { StackStorage } from './stack-storage.ts';
 import { hasRouters, isTraefik } from './traefik-stack.ts';
 import { templateOf } from './workload-template.ts';
@@ -62,7 +61,6 @@ export type DifferenceId =
   | 'local-directory'
   | 'copied-files'
   | 'pod-addresses'
-  | 'internal-ports'
   | 'shared-pod'
   | 'engine-containers'
   | 'values-as-written';
@@ -72,7 +70,7 @@ export const differences: Readonly<Record<DifferenceId, Difference>> = {
     topic: 'health checks',
     compose: 'Compose runs all health checks and only reports their results.',
     berth:
-      "Berth restarts a container that turns unhealthy, and fails a deploy if one never becomes healthy. It runs an image's own check only for `service_healthy` or a `healthcheck` key.",
+      "Berth restarts a container that turns unhealthy, unless it is a database, its node is overloaded or the file has `x-berth-restart-unhealthy: false`. A deploy fails if one never becomes healthy. Berth runs an image's own check only for `service_healthy` or a `healthcheck` key.",
     reason: better('a service that hangs recovers, and a broken release is noticed'),
     places: (service) => (isChecked(service) || hasUnusedCheck(service) ? [atKey(service.fields, 'healthcheck')] : []),
     shows: isChecked,
@@ -100,7 +98,8 @@ export const differences: Readonly<Record<DifferenceId, Difference>> = {
   'versioned-files': {
     topic: 'edited secrets',
     compose: 'Compose shows an edited secret or config after a restart, and lets a container change an inline one.',
-    berth: 'Berth mounts read-only copies. An edit takes effect with `deploy`, which replaces the pods.',
+    berth:
+      'Berth mounts read-only copies. An edit takes effect with `deploy`, which replaces the pods, as it does after a change of a mounted project file.',
     reason: better('all replicas have the same files, and a rollback restores them'),
     places: ({ fields }) =>
       ['secrets', 'configs'].flatMap((key) => (fields.list(key).length > 0 ? fields.at(key) : [])),
@@ -140,7 +139,7 @@ export const differences: Readonly<Record<DifferenceId, Difference>> = {
     topic: 'bind mounts',
     compose: 'Compose lets a service write to a directory beside the Compose file.',
     berth:
-      'Unless it runs on the node, `deploy` copies the directory into a claim, and only once. Later deploys name changed files, but do not copy them. If the services only read them, add `:ro`.',
+      'Unless it runs on the node, `deploy` copies the directory into a claim. Later deploys deliver the changes of its project files, but not those of its data.',
     reason: cluster('the nodes cannot reach the files of your machine'),
     places: (service) => mountPlaces(service, ({ type, volume }) => type === 'bind' && isClaim(volume)),
     shows: (service) => volumesOf(service).some((volume) => volume.name.startsWith('dir-') && isClaim(volume)),
@@ -160,15 +159,6 @@ export const differences: Readonly<Record<DifferenceId, Difference>> = {
     reason: cluster("a pod's address must be in the range of its node"),
     places: addressPlaces,
   },
-  'internal-ports': {
-    compose: 'Compose does not publish the ports of a service that has only internal networks.',
-    berth: 'Berth publishes them. Remove `ports` to keep them closed.',
-    reason: better('a port that the file publishes is not closed without a message'),
-    places: (service) =>
-      service.fields.list('ports').length > 0 && hasOnlyInternalNetworks(service, service.conversion)
-        ? [service.fields.at('ports')]
-        : [],
-  },
   'shared-pod': {
     compose: 'Compose updates a service with `network_mode: service:NAME` without touching NAME.',
     berth: 'Berth runs both in one pod, so an update of either replaces both.',
@@ -182,7 +172,8 @@ export const differences: Readonly<Record<DifferenceId, Difference>> = {
       "In Berth, it sees only those of its own node, under other names and without the file's labels. Configure it without them.",
     reason: cluster('the containers are spread over the engines of all nodes'),
     // Such a service is a proxy that looks for its backends in Docker.
-    isDanger: (service) => publishedTargets(service).some(({ published }) => published === 80 || published === 443),
+    isDanger: (service) =>
+      publishedPorts(service, service.conversion).some(({ published }) => published === 80 || published === 443),
     places: (service) =>
       isTraefik(service) && (service.conversion.replacesTraefik || hasRouterLabels(service.conversion))
         ? []
@@ -201,7 +192,7 @@ export const differences: Readonly<Record<DifferenceId, Difference>> = {
 };
 
 function isChecked({ container }: ServiceContainer): boolean {
-  return container.livenessProbe !== undefined;
+  return container.readinessProbe?.exec !== undefined;
 }
 
 function hasUnusedCheck(service: ConvertedService): boolean {
@@ -235,7 +226,7 @@ function isClaim(volume: Volume | undefined): boolean {
 }
 
 function isCopy(volume: Volume | undefined): boolean {
-  return (volume?.configMap ?? volume?.emptyDir) !== undefined;
+  return (volume?.configMap ?? volume?.secret ?? volume?.emptyDir) !== undefined;
 }
 
 function isShared(key: string, { main, storage }: ConvertedService): boolean {

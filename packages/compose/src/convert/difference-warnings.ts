@@ -1,3 +1,4 @@
+import { fileDanger } from '../document/problems.ts';
 import { resolvePath } from '../syntax/file-path.ts';
 import { type ConvertedService, type Difference, differences, type ServiceContainer } from './difference-table.ts';
 import { type ComposeService, objectName, present } from './object-parts.ts';
@@ -22,7 +23,7 @@ export function warnOfDifferences(
         problems.warn(
           at,
           `${compose} ${berth} [${id}]`,
-          present({ isDanger: isDanger?.(service) || undefined, topic }),
+          present({ danger: isDanger?.(service) ? fileDanger(`${id}:${service.name}`) : undefined, topic }),
         );
     }
 }

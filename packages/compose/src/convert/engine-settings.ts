@@ -10,7 +10,7 @@ import type { Mounts } from './mounts.ts';
 export function engineAnnotations(
   container: string,
   fields: Fields,
-  { devices, filled, seeds }: Mounts,
+  { devices, files, filled, seeds }: Mounts,
   names: Pick<EngineSettings, 'user' | 'group' | 'groups'>,
 ): Readonly<Record<string, string>> {
   const ulimits = limitsOf(fields);
@@ -20,6 +20,7 @@ export function engineAnnotations(
     ...(filled.length > 0 && { fill: filled }),
     ...(devices.length > 0 && { devices }),
     ...(Object.keys(seeds).length > 0 && { seeds }),
+    ...(Object.keys(files).length > 0 && { files }),
     ...names,
   };
   return Object.keys(settings).length === 0 ? {} : { [engineSettingsKey(container)]: JSON.stringify(settings) };

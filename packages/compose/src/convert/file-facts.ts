@@ -1,25 +1,27 @@
 // What a review needs to know of the files, because the objects do not show it.
 import { type ComposeValue, wholeFile } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
-import { originText, Problems, problemText } from '../document/problems.ts';
+import { type Danger, Problems, problemText } from '../document/problems.ts';
 import { readEnvFile } from '../project/env-reading.ts';
-import { hostPath } from '../syntax/file-path.ts';
+import { hostPath, resolvePath } from '../syntax/file-path.ts';
 import { contentOf } from './contents.ts';
-import { declaredMounts } from './declared-mounts.ts';
-import { nameFor } from './local-files.ts';
+import { type BindMount, declaredMounts } from './declared-mounts.ts';
+import { entryName, nameFor } from './local-files.ts';
 import { type Conversion, objectName } from './object-parts.ts';
 import { localPath } from './project-paths.ts';
 import type { Outage } from './update-order.ts';
 import { hostKey } from './web-hosts.ts';
 
 export interface FileFacts {
-  /** The warnings that predict a broken site or lost data. */
-  readonly dangers: readonly string[];
+  /** The warnings that predict a broken site, lost data or an undelivered change. */
+  readonly dangers: readonly (Danger & { readonly message: string })[];
   readonly outages?: readonly Outage[];
-  /** The places of keys and labels that look like Berth's or Traefik's, but have no effect. */
-  readonly strayKeys: readonly string[];
-  /** The variables in host names and routes that have no value. `isEmpty`: no default takes its place. */
-  readonly routeVariables: readonly { readonly service: string; readonly name: string; readonly isEmpty: boolean }[];
+  /** The entries of `x-berth-accept`. */
+  readonly accepted: readonly string[];
+  /** The variables without a value that the entry `key` in the `environment` of a container refers to. */
+  readonly valueless: readonly (Record<'key' | 'name' | 'service', string> & { readonly hasDefault: boolean })[];
+  /** The containers that have an `env_file`. */
+  readonly envFileServices: readonly string[];
 }
 
 function variablesIn(value: ComposeValue | undefined): readonly string[] {
@@ -36,39 +38,42 @@ function routeVariablesOf(fields: Fields): readonly string[] {
 
 /** Call it after the conversion, which adds the warnings. */
 export function fileFactsOf({ problems: { warnings }, project }: Conversion): FileFacts {
-  const { services, sources, variables } = project;
-  // With too much indentation, a key becomes a variable or a label.
-  const indented = [...services.values()]
-    .flatMap((fields) => [...fields.pairs('environment'), ...labelsOf(fields)])
-    .flatMap(([name, , at]) => (name.startsWith('x-berth') ? originText(at) : []));
-  const ignored = warnings.flatMap(({ isStrayKey, path, place }) => (isStrayKey ? `${place}: ${path}` : []));
+  const { services, sources, top, variables } = project;
+  const hasDefault = (name: string): boolean => !sources.unsetVariables.has(name);
   return {
-    dangers: warnings.filter(({ isDanger }) => isDanger).map(problemText),
-    strayKeys: [...ignored, ...indented],
-    routeVariables: [...services].flatMap(([service, fields]) =>
-      routeVariablesOf(fields)
-        .filter((name) => sources.usedVariables.has(name) && !variables.get(name))
-        .map((name) => ({
-          service: objectName(service),
-          name,
-          isEmpty: sources.unsetVariables.has(name) || variables.get(name) === '',
-        })),
+    dangers: warnings.flatMap((each) => (each.danger ? { ...each.danger, message: problemText(each) } : [])),
+    accepted: top.texts('x-berth-accept').map(({ text }) => text),
+    valueless: [...services].flatMap(([service, fields]) =>
+      fields
+        .pairs('environment')
+        .flatMap(([key, text, at]) =>
+          (text === undefined ? [key] : (at.variables ?? []))
+            .filter((name) => !variables.get(name))
+            .map((name) => ({ service: objectName(service), key, name, hasDefault: hasDefault(name) })),
+        ),
     ),
+    envFileServices: [...services].flatMap(([name, fields]) => (fields.has('env_file') ? objectName(name) : [])),
   };
 }
 
-/** A value that a part of the stack gets from a file of this machine. */
+/** A value that a part of the stack gets from a file or from the shell of this machine. */
 export interface FileValue {
   /** The container. Absent for a config, a secret or a copied file. */
   readonly service?: string | undefined;
-  /** `$NAME`, `command`, `image`, `hosts` or `ports` of a service, or else an object such as `Secret/key`. */
+  /** `$NAME`, `command`, `image`, `build`, `hosts` or `ports` of a service, or else an object such as `Secret/key`. */
   readonly part: string;
   /** Of the variable or, for a whole file, of the config, the secret or the mounted path. */
   readonly name: string;
-  readonly file: string;
+  /** Absent for the shell. */
+  readonly file?: string | undefined;
+  /** The name of the file in the copy of a directory. */
+  readonly entry?: string;
   /** Absent if the file gives the whole part. */
   readonly value?: string;
 }
+
+/** A directory with more files is sent as an image, whose contents a review cannot compare. */
+const entriesMax = 1_000;
 
 type Part = Pick<FileValue, 'part' | 'service'>;
 
@@ -83,10 +88,21 @@ export function fileValues(conversion: Conversion): readonly FileValue[] {
       const value = variables.get(name);
       // A tool such as direnv exports the values of the file to the shell.
       const { file } = envFiles.findLast(({ values }) => values.get(name) === value) ?? {};
-      return file === undefined || value === undefined ? [] : { ...part, name, file, value };
+      const isOfShell = !project.sources.stored?.variables.has(name);
+      return value === undefined || (file === undefined && !isOfShell) ? [] : { ...part, name, file, value };
     });
   const ofFile = (part: Part, name: string, file: string): readonly FileValue[] =>
     files.isSettings?.(file) || files.kindOf(file) !== 'file' ? [] : [{ ...part, name, file }];
+  const ofMount = ({ path, readOnly, target }: BindMount): readonly FileValue[] => {
+    const [part, local] = [`ConfigMap/${nameFor('files', path, conversion)}`, localPath(path, conversion)];
+    const own = readOnly && files.kindOf(local) === 'directory' ? files.mountedFiles?.(local) : undefined;
+    if (!own?.isInGit) return ofFile({ part }, target, local);
+    const untracked = new Set(files.list(local)).difference(new Set(own.tracked));
+    return [...untracked].slice(0, entriesMax).map((each) => ({
+      ...{ part, entry: entryName(each), name: resolvePath(target, each) },
+      file: resolvePath(local, each),
+    }));
+  };
   const ofService = (name: string, fields: Fields): readonly FileValue[] => {
     const service = objectName(name);
     const environment = new Map<string, readonly FileValue[]>();
@@ -112,6 +128,9 @@ export function fileValues(conversion: Conversion): readonly FileValue[] {
     const parts = {
       command: ['entrypoint', 'command'].flatMap((key) => variablesIn(fields.find(key))),
       image: fields.has('build') ? [] : variablesIn(fields.find('image')),
+      build: (fields.fields('build')?.pairs('args') ?? []).flatMap(([key, text, at]) =>
+        text === undefined ? key : (at.variables ?? []),
+      ),
       hosts: routeVariablesOf(fields),
       ports: variablesIn(fields.find('ports')),
     };
@@ -120,15 +139,7 @@ export function fileValues(conversion: Conversion): readonly FileValue[] {
       ...Object.entries(parts).flatMap(([part, names]) =>
         ofVariables({ service, part }, names).filter(({ value }) => value),
       ),
-      ...declaredMounts({ name, fields }, conversion).flatMap((mount) =>
-        mount.type === 'bind'
-          ? ofFile(
-              { part: `ConfigMap/${nameFor('files', mount.path, conversion)}` },
-              mount.target,
-              localPath(mount.path, conversion),
-            )
-          : [],
-      ),
+      ...declaredMounts({ name, fields }, conversion).flatMap((mount) => (mount.type === 'bind' ? ofMount(mount) : [])),
     ];
   };
   const ofContents = (section: 'configs' | 'secrets', kind: string): readonly FileValue[] =>

@@ -14,14 +14,22 @@ export interface HealthContext {
   readonly isAwaited: boolean;
 }
 
+const restartKey = 'x-berth-restart-unhealthy';
+
+/** The key of a service takes precedence over that of the file. */
+export function restartsUnhealthy(service: Fields, top: Fields): boolean {
+  const ofFile = top.flag(restartKey);
+  return service.flag(restartKey) ?? ofFile ?? true;
+}
+
 /**
  * Converts a health check to three probes. The startup probe runs often until the container is healthy, for as long as
- * `start_period` and the retries allow. After that, a failure marks the replica unready and restarts it. Docker only
- * reports the result of the image's own `HEALTHCHECK`, so that check is used only if the file relies on it.
+ * `start_period` and the retries allow. After that, a failure marks the replica unready, and with `restarts` can restart it.
+ * Docker only reports the result of the image's own `HEALTHCHECK`, so that check is used only if the file relies on it.
  */
 export function probesOf(
   fields: Fields,
-  { image, isAwaited }: HealthContext,
+  { image, isAwaited, restarts }: HealthContext & { readonly restarts: boolean },
 ): Pick<Container, 'startupProbe' | 'readinessProbe' | 'livenessProbe'> {
   const check = fields.fields('healthcheck');
   if (check === undefined && !isAwaited) return {};
@@ -52,7 +60,7 @@ export function probesOf(
       failureThreshold: Math.ceil(startSeconds / startInterval),
     },
     readinessProbe: steady,
-    livenessProbe: steady,
+    ...(restarts && { livenessProbe: steady }),
   };
 }
 

@@ -1,5 +1,7 @@
 // The Compose secrets that `x-berth-host` names. No message has a value of these keys, which may be a password by mistake.
-import { decodeYamlText, YamlError } from '@berth/api';
+
+import { YamlError } from '@berth/api';
+import { decodeYamlText } from '@berth/api/basics';
 import type { Origin } from '../document/compose-value.ts';
 import { Fields } from '../document/fields.ts';
 import { bytesOf } from './contents.ts';

@@ -1,5 +1,12 @@
-import { engineSettingsOf, namespaceImage, podTemplateHash, type Volume, type VolumeSeed } from '@berth/api';
-import { parseImage } from '@berth/api/internal';
+import {
+  engineSettingsOf,
+  namespaceImage,
+  parseImage,
+  podTemplateHash,
+  type Volume,
+  type VolumeSeed,
+} from '@berth/api';
+import { privateFilesName } from '@berth/api/stack';
 import { baseName } from '../syntax/file-path.ts';
 import { type Conversion, objectName } from './object-parts.ts';
 import { localPath, projectPath } from './project-paths.ts';
@@ -25,7 +32,7 @@ export function localFiles(path: string, conversion: Conversion): readonly strin
 }
 
 /** Undefined if the user may not read a file, or a running container has just removed it. */
-export function ifReadable<T>(read: () => T): T | undefined {
+function ifReadable<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch (error) {
@@ -49,7 +56,7 @@ export function nameFor(prefix: string, path: string, conversion: Conversion): s
 }
 
 /** Whether the image of a seed was made from the files that this machine has at the path. */
-export function isSeedOf({ image }: VolumeSeed, path: string, conversion: Conversion): boolean {
+function isSeedOf({ image }: VolumeSeed, path: string, conversion: Conversion): boolean {
   const size = conversion.files.measure?.(localPath(path, conversion));
   const { tag: digest = '' } = parseImage(image);
   return size !== undefined && (size.digest === digest || size.hadDigest?.(digest) === true);
@@ -82,7 +89,10 @@ export function deployedCopy(path: string, conversion: Conversion): DeployedCopy
   for (const { workload } of conversion.cluster?.workloads.values() ?? []) {
     const { metadata = {}, spec } = templateOf(workload);
     const volume = spec?.volumes?.find(
-      (each) => each.name === ownName || `${each.configMap?.name}-`.startsWith(`${name}-`),
+      ({ configMap, name: own, secret }) =>
+        own === ownName ||
+        `${configMap?.name}-`.startsWith(`${name}-`) ||
+        secret?.secretName?.startsWith(privateFilesName(name)),
     );
     for (const container of spec?.containers ?? []) {
       const mount = container.volumeMounts?.find((each) => each.name === volume?.name);
@@ -92,4 +102,9 @@ export function deployedCopy(path: string, conversion: Conversion): DeployedCopy
     }
   }
   return undefined;
+}
+
+/** The key of a file in the copy of a directory, without the number that makes it unique. */
+export function entryName(file: string): string {
+  return baseName(file).replaceAll(/[^-._a-zA-Z0-9]/g, '-');
 }

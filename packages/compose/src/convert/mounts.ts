@@ -1,9 +1,11 @@
-import { nfsOptionsKey, type VolumeMount, type VolumeSeed } from '@berth/api';
+import { type EngineSettings, nfsOptionsKey, type VolumeMount, type VolumeSeed } from '@berth/api';
 import type { Fields } from '../document/fields.ts';
 import { anonymousVolume } from './anonymous-volumes.ts';
 import { bindMount } from './bind-mounts.ts';
 import type { DeclaredMount } from './declared-mounts.ts';
 import { devicesOf } from './devices.ts';
+import { fileDelivery } from './file-deliveries.ts';
+import { copyRoot } from './local-files.ts';
 import { type ComposeService, present } from './object-parts.ts';
 import { bytesText } from './resources.ts';
 import type { ResolvedMount, StackStorage } from './stack-storage.ts';
@@ -16,6 +18,7 @@ export interface Mounts {
   readonly filled: readonly string[];
   /** By volume name. */
   readonly seeds: Readonly<Record<string, VolumeSeed>>;
+  readonly files: NonNullable<EngineSettings['files']>;
   /** Paths of devices. */
   readonly devices: readonly string[];
   /** Annotations for the pod. */
@@ -26,6 +29,7 @@ export interface Mounts {
 export function mountsOf({ fields, name: service }: ComposeService, storage: StackStorage, volumes: VolumeSet): Mounts {
   const filled: string[] = [];
   const seeds: Record<string, VolumeSeed> = {};
+  const files: Record<string, Mounts['files'][string]> = {};
   const annotations: Record<string, string> = {};
   const mounts = storage.mountsOf(service).flatMap((mount): readonly VolumeMount[] => {
     const resolved = resolve(mount, service, storage);
@@ -36,6 +40,14 @@ export function mountsOf({ fields, name: service }: ComposeService, storage: Sta
     const readOnly = mount.readOnly || resolved.readOnly === true || undefined;
     if ('isFilled' in mount && mount.isFilled && !readOnly) filled.push(mountPath);
     if (seed !== undefined) seeds[name] = seed;
+    const delivery = mount.type === 'bind' ? fileDelivery(mount, service, storage) : undefined;
+    if (delivery !== undefined) {
+      const { image, secretName } = delivery;
+      const list = volumes.add('project', { secret: { secretName } });
+      const contents = image && volumes.addOwn('project', secretName, { emptyDir: {} });
+      if (image && contents) seeds[contents] = { image, path: `/${copyRoot}` };
+      files[mountPath] = { list, ...(contents && { contents }) };
+    }
     if (nfsOptions.length > 0) annotations[nfsOptionsKey(name)] = nfsOptions.join(',');
     const isNodePath = mount.type === 'bind' && source.hostPath !== undefined;
     const mountPropagation = isNodePath ? propagationOf(mount.item.fields('bind')) : undefined;
@@ -43,7 +55,7 @@ export function mountsOf({ fields, name: service }: ComposeService, storage: Sta
   });
   const devices = devicesOf(fields, volumes);
   const byPath = new Map([...mounts, ...devices.mounts].map((mount) => [mount.mountPath, mount]));
-  return { mounts: [...byPath.values()], filled, seeds, devices: devices.granted, annotations };
+  return { mounts: [...byPath.values()], filled, seeds, files, devices: devices.granted, annotations };
 }
 
 function resolve(mount: DeclaredMount, service: string, storage: StackStorage): ResolvedMount | undefined {

@@ -1,11 +1,12 @@
 import { checkDnsSubdomain, type HostAlias, type Service } from '@berth/api';
-import { extraHostsAnnotation, isExtraHost } from '@berth/api/internal';
 import {
   containerNameAnnotation,
   dnsAliasesAnnotation,
+  extraHostsAnnotation,
   hostGatewayAnnotation,
   isContainerName,
   isDnsAlias,
+  isExtraHost,
   isOwnService,
   networkNamesAnnotation,
   replicaNumber,

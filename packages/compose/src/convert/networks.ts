@@ -1,16 +1,5 @@
-import type { NetworkPolicy, NetworkPolicyPeer, NetworkPolicyPort } from '@berth/api';
-import { proxyPeer } from '@berth/api/network-policy';
-import {
-  type ComposeService,
-  type Conversion,
-  givenName,
-  isExternal,
-  labelsOf,
-  metadataOf,
-  objectName,
-  serviceLabel,
-} from './object-parts.ts';
-import { publishedTargets } from './ports.ts';
+import { networkModeAnnotation } from '@berth/api/stack';
+import { type ComposeService, type Conversion, givenName, isExternal, objectName } from './object-parts.ts';
 
 interface Network {
   /** Its key in the file. */
@@ -25,7 +14,7 @@ interface Network {
 /** Stands for Docker's default bridge. No key of a network has a colon. */
 const bridgeKey = ':bridge';
 
-function networksOf({ fields }: ComposeService, { project, stack }: Conversion): readonly Network[] {
+export function networksOf({ fields }: ComposeService, { project, stack }: Conversion): readonly Network[] {
   const mode = fields.text('network_mode') ?? '';
   if (mode === 'bridge') return [{ key: bridgeKey, name: undefined, label: undefined, isInternal: false }];
   if (mode !== '' && mode !== 'default') return [];
@@ -57,83 +46,29 @@ export function networkLabels(service: ComposeService, conversion: Conversion): 
   return Object.fromEntries(networksOf(service, conversion).flatMap(({ label }) => (label ? [[label, 'true']] : [])));
 }
 
-/**
- * One policy for each service with a network of its own. It admits the services that share a network with it, the
- * ingress proxy, and every client on its published ports. If all its networks are internal, it also restricts egress.
- */
-export function networkPolicies(
-  groups: readonly { readonly main: ComposeService; readonly members: readonly ComposeService[] }[],
-  conversion: Conversion,
-): readonly NetworkPolicy[] {
-  warnOfPrivateNetworks(conversion);
-  // Services of other profiles may be running.
-  const inactive = [...conversion.project.inactive].map(([name, fields]) => ({ name, fields }));
-  const attached = [...groups.map(({ main }) => main), ...inactive]
-    .map((service) => ({ name: objectName(service.name), keys: networksOf(service, conversion).map(({ key }) => key) }))
-    .filter(({ keys }) => keys.length > 0);
-  return groups.flatMap(({ main, members }) => {
-    const networks = networksOf(main, conversion);
-    if (networks.length === 0) return [];
-    const neighbors = attached
-      .filter(({ keys }) => networks.some(({ key }) => keys.includes(key)))
-      .map(({ name }) => name);
-    const only = { matchExpressions: [{ key: serviceLabel, operator: 'In', values: neighbors.toSorted() }] };
-    const peers: readonly NetworkPolicyPeer[] = [
-      { podSelector: { matchLabels: labelsOf(conversion), ...(neighbors.length < attached.length && only) } },
-      ...Object.keys(networkLabels(main, conversion)).map((label) => ({
-        namespaceSelector: {},
-        podSelector: { matchLabels: { [label]: 'true' } },
-      })),
-    ];
-    const ports = portRanges([main, ...members].flatMap(publishedTargets));
-    const isInternal = hasOnlyInternalNetworks(main, conversion);
-    const spec = {
-      podSelector: { matchLabels: labelsOf(conversion, main.name) },
-      policyTypes: isInternal ? ['Ingress', 'Egress'] : ['Ingress'],
-      ingress: [{ from: [...peers, proxy] }, ...(ports.length > 0 ? [{ ports }] : [])],
-      ...(isInternal && { egress: [{ to: peers }] }),
-    };
-    const metadata = metadataOf(conversion, policyName(objectName(main.name)), { service: main.name });
-    return [{ apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy', metadata, spec }];
-  });
+/** The service that `service:NAME` or `container:NAME` refers to. */
+export function sharedService(text: string, services: readonly ComposeService[]): ComposeService | undefined {
+  const [, kind, name] = /^(service|container):(.+)$/.exec(text) ?? [];
+  const isCalled = ({ fields }: ComposeService): boolean =>
+    kind === 'container' && fields.text('container_name') === name;
+  return services.find((service) => service.name === name) ?? services.find(isCalled);
 }
 
-export function policyName(workload: string): string {
-  return `${workload}-networks`;
+/** The service whose network this one has: itself, or the one that its `network_mode` names. */
+export function networkOwner(service: ComposeService, { project }: Conversion): ComposeService {
+  const mode = service.fields.text('network_mode') ?? '';
+  const all = mode.includes(':') ? [...project.services].map(([name, fields]) => ({ name, fields })) : [];
+  return sharedService(mode, all) ?? service;
 }
 
-const proxy: NetworkPolicyPeer = {
-  namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': proxyPeer.namespace } },
-  podSelector: { matchLabels: proxyPeer.labels },
-};
-
-/** Joins consecutive ports, because a file may publish thousands. */
-export function portRanges(
-  ports: readonly { readonly protocol: string; readonly target: number }[],
-): readonly NetworkPolicyPort[] {
-  return [...Map.groupBy(ports, ({ protocol }) => protocol)].flatMap(([protocol, own]) => {
-    const targets = new Set(own.map(({ target }) => target));
-    return [...targets]
-      .filter((port) => !targets.has(port - 1))
-      .map((port) => {
-        let endPort = port;
-        while (targets.has(endPort + 1)) endPort += 1;
-        return { protocol, port, ...(endPort > port && { endPort }) };
-      });
-  });
+export function lacksNetwork(service: ComposeService, conversion: Conversion): boolean {
+  return networkOwner(service, conversion).fields.text('network_mode') === 'none';
 }
 
-/** In Docker, a project can join the default network of another one without that project's consent. */
-function warnOfPrivateNetworks({ problems, project }: Conversion): void {
-  const networks = project.top.fields('networks');
-  for (const key of networks?.names ?? []) {
-    const definition = networks?.fields(key);
-    if (definition === undefined || !isExternal(definition)) continue;
-    const owner = /^(.+)_default$/.exec(givenName(key, definition))?.[1];
-    if (owner !== undefined)
-      problems.warn(
-        definition.value.at,
-        `the stack ${owner} admits other stacks only if it sets networks.default.attachable: true`,
-      );
-  }
+/** The pod annotation for `network_mode: none`. */
+export function networkAnnotations(service: ComposeService, conversion: Conversion): Readonly<Record<string, string>> {
+  if (!lacksNetwork(service, conversion)) return {};
+  if (conversion.cluster?.lacksNoNetwork)
+    service.fields.error('network_mode', 'none needs Berth 0.7.0 on every node; run "berth upgrade" first');
+  return { [networkModeAnnotation]: 'none' };
 }

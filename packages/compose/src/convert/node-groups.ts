@@ -8,9 +8,9 @@ import {
   wholeAmount,
 } from '@berth/api';
 import { isSystemPath } from '@berth/api/backup';
-import { projectPathsAnnotation, projectPathsOf } from '@berth/api/internal';
+import { projectPathsAnnotation, projectPathsOf } from '@berth/api/stack';
 import { pathBelow } from '../syntax/file-path.ts';
-import { listBackupDirectories } from './backup-directories.ts';
+import { withBackupChoices } from './backup-directories.ts';
 import { isBound } from './cluster-facts.ts';
 import { type ComposeService, present } from './object-parts.ts';
 import { pinName } from './path-places.ts';
@@ -65,11 +65,12 @@ export function placeWithData(given: readonly PlacedService[], storage: StackSto
     for (const name of new Set(group.flatMap(({ claims }) => claims))) annotate(name, together, storage);
   }
   const pods = placed.map(({ each, workload }) => ({
-    spec: templateOf(workload).spec ?? { containers: [] },
+    workload,
     claimName: workload === each.workload ? undefined : pinName(workload.metadata.name ?? '', storage.conversion),
   }));
-  listBackupDirectories(pods, storage);
-  return placed.map(({ workload }, index) => withProjectPaths(workload, pods[index]?.claimName, storage));
+  return withBackupChoices(pods, storage).map((workload, index) =>
+    withProjectPaths(workload, pods[index]?.claimName, storage),
+  );
 }
 
 /**

@@ -3,10 +3,13 @@ import {
   ApiError,
   type ApiObject,
   annotationChanges,
+  annotationsBytesMax,
+  annotationsFit,
   applyObjectDefaults,
   checkAnnotationValues,
   decodeObject,
   deepEqual,
+  dependenciesError,
   FieldErrorList,
   fieldErrorText,
   kindOfObject,
@@ -15,7 +18,6 @@ import {
   validateCreate,
   withLastApplied,
 } from '@berth/api';
-import { annotationsBytesMax, annotationsFit, dependenciesError } from '@berth/api/internal';
 import type { Origin } from '../document/compose-value.ts';
 import { type ComposeService, type Conversion, givenName, objectName, serviceLabel } from './object-parts.ts';
 import { templateOf } from './workload-template.ts';

@@ -1,5 +1,4 @@
-import type { ObjectMeta } from '@berth/api';
-import { checkQualifiedName } from '@berth/api';
+import { checkQualifiedName, type ObjectMeta } from '@berth/api';
 import { stackLabel } from '@berth/api/stack';
 import type { Origin } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
@@ -146,8 +145,16 @@ export function annotationsOf(
     if (!fits) problems.warn(at, `ignored: ${JSON.stringify(key)} is not a valid annotation key`);
     return fits;
   });
-  return Object.fromEntries(fitting.map(([key, value]) => [key, value ?? '']));
+  return Object.fromEntries(
+    fitting.map(([key, value, at]) => [
+      key,
+      at.written === undefined || key.includes('/') ? (value ?? '') : maskedLabel,
+    ]),
+  );
 }
+
+/** Stands for a label's value that has come from a variable. Only a key with a prefix and a slash has an effect. */
+export const maskedLabel = '***';
 
 /** Escapes `$(NAME)` and `$$`, which Kubernetes would otherwise expand. */
 export function literalText(text: string): string {

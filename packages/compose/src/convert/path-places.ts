@@ -1,12 +1,12 @@
-import { podTemplateHash } from '@berth/api';
-import { hostMountsOf, isPinClaim, isSystemPath, isWithin } from '@berth/api/backup';
+import { isWithin, podTemplateHash } from '@berth/api';
+import { hostMountsOf, isPinClaim, isSystemPath } from '@berth/api/backup';
 import {
   type AttachedPath,
   convertedFromAnnotation,
   copiedFilesAnnotation,
   pendingConversion,
   projectPathsOf,
-} from '@berth/api/internal';
+} from '@berth/api/stack';
 import { baseName, dirName, pathBelow, resolvePath } from '../syntax/file-path.ts';
 import { deployedVolumes, isBound } from './cluster-facts.ts';
 import type { BindMount } from './declared-mounts.ts';
@@ -153,7 +153,15 @@ export class PathPlaces {
     const kind = files.kindOf(localPath(path, conversion));
     const isMounted =
       kind === 'socket' || kind === 'other' ? hasLocalNodes : this.#isNodeCheckout && !hasStoredSettings;
-    return isMounted ? this.#onNode(key, { path }) : { type: 'copy' };
+    if (isMounted) return this.#onNode(key, { path });
+    if (kind === 'directory' && attached?.isMounted && attached.place.type === 'node')
+      for (const { at } of this.mounts.filter((each) => each.path === path))
+        conversion.problems.warnOfDanger(
+          at,
+          `node-files:${projectPath(path, conversion)}`,
+          `a copy from this checkout would take the place of ${attached.place.path} on the node, so the services would lose any file that only the node has, such as a key that Git ignores. Add such files to this checkout, or write that path as the source of the mount`,
+        );
+    return { type: 'copy' };
   }
 
   /** The relative paths that any service writes. */

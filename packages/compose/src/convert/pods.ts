@@ -7,7 +7,10 @@ import {
   type PodTemplateSpec,
 } from '@berth/api';
 import { dockerBehaviorAnnotation, ownNamesAnnotation } from '@berth/api/stack';
+import { valueMark } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
+import { Problems } from '../document/problems.ts';
+import { markedVariables } from '../document/yaml-values.ts';
 import { readEnvFile } from '../project/env-reading.ts';
 import { hostPath } from '../syntax/file-path.ts';
 import { type BuildPlan, pullOf } from './build-plan.ts';
@@ -16,10 +19,10 @@ import { checkContainerPath, entryOf, environmentOf, lifecycleOf } from './comma
 import { contentMounts } from './contents.ts';
 import { containersAnnotation } from './docker-containers.ts';
 import { engineAnnotations } from './engine-settings.ts';
-import { calledNames, probesOf } from './health.ts';
+import { calledNames, probesOf, restartsUnhealthy } from './health.ts';
 import { mountsOf } from './mounts.ts';
 import { hostsFileOf, namesOf } from './names.ts';
-import { networkLabels } from './networks.ts';
+import { networkAnnotations, networkLabels, sharedService } from './networks.ts';
 import {
   annotationsOf,
   type ComposeService,
@@ -86,7 +89,11 @@ export function podTemplate({ main, members }: PodGroup, context: PodContext): P
       ports: ports.length === 0 ? undefined : ports,
       resources: resourcesOf(fields),
       volumeMounts: mounts.length === 0 ? undefined : mounts,
-      ...probesOf(fields, { image: imageFactsOf(service, conversion), isAwaited: awaitedHealthy.has(service.name) }),
+      ...probesOf(fields, {
+        image: imageFactsOf(service, conversion),
+        isAwaited: awaitedHealthy.has(service.name),
+        restarts: restartsUnhealthy(fields, conversion.project.top),
+      }),
       lifecycle: lifecycleOf(fields),
       securityContext: securityOf(fields, conversion),
       stdin: fields.flag('stdin_open') === true ? true : undefined,
@@ -116,7 +123,7 @@ export function podTemplate({ main, members }: PodGroup, context: PodContext): P
     // `stopSignal` requires `os.name`.
     os: containers.some(({ lifecycle }) => lifecycle?.stopSignal !== undefined) ? { name: 'linux' } : undefined,
   });
-  Object.assign(annotations, hosts.annotations);
+  Object.assign(annotations, hosts.annotations, networkAnnotations(main, conversion));
   Object.assign(annotations, containersAnnotation(services, sharingIpc(services), storage));
   const called = calledNames(containers, services.flatMap(namesOf));
   if (called.length > 0) annotations[ownNamesAnnotation] = called.join(',');
@@ -139,8 +146,16 @@ export function containerLabels({ fields }: ComposeService, conversion: Conversi
   const { files, problems, project } = conversion;
   const ofFiles = fields.texts('label_file').flatMap(({ at, text }) => {
     const context = { files, problems, variables: project.variables };
-    const labels = readEnvFile({ path: hostPath(at, text, project.variables), at }, context);
-    return [...labels].map(([name, value]) => [name, value, at] as const);
+    const path = hostPath(at, text, project.variables);
+    const labels = readEnvFile({ path, at }, context);
+    const marked = readEnvFile(
+      { path, at },
+      { files, problems: new Problems(), variables: markedVariables(project.variables) },
+    );
+    const isWritten = (name: string): boolean => marked.get(name) === labels.get(name) && !files.isPrivate?.(path);
+    return [...labels].map(
+      ([name, value]) => [name, value, isWritten(name) ? at : { ...at, written: valueMark() }] as const,
+    );
   });
   return [...ofFiles, ...fields.pairs('labels')];
 }
@@ -180,8 +195,8 @@ function hostnameOf(fields: Fields): Pick<PodSpec, 'hostname' | 'hostnameOverrid
 /** The network and IPC namespaces that the pod shares with its node. */
 function namespacesOf(fields: Fields, group: readonly ComposeService[]): Partial<PodSpec> {
   const [network, ipc] = ['network_mode', 'ipc'].map((name) => fields.text(name) ?? '');
-  if (!['', 'bridge', 'default', 'host'].includes(network ?? '')) {
-    fields.error('network_mode', `not supported: ${network}; use host, bridge or service:NAME`);
+  if (!['', 'bridge', 'default', 'host', 'none'].includes(network ?? '')) {
+    fields.error('network_mode', `not supported: ${network}; use host, bridge, none or service:NAME`);
   }
   if (!['', 'host', 'private', 'shareable', 'none'].includes(ipc ?? '') && !sharedService(ipc ?? '', group))
     fields.error('ipc', `not supported: ${ipc}; use host, or service:NAME of a service that shares this network`);
@@ -212,14 +227,6 @@ function processesOf(group: readonly ComposeService[]): Pick<PodSpec, 'hostPID' 
       fields.error('pid', `not supported: ${pid}; use host, or service:NAME of a service that shares this network`);
   }
   return { shareProcessNamespace: true };
-}
-
-/** The service that `service:NAME` or `container:NAME` refers to. */
-export function sharedService(text: string, services: readonly ComposeService[]): ComposeService | undefined {
-  const [, kind, name] = /^(service|container):(.+)$/.exec(text) ?? [];
-  const isCalled = ({ fields }: ComposeService): boolean =>
-    kind === 'container' && fields.text('container_name') === name;
-  return services.find((service) => service.name === name) ?? services.find(isCalled);
 }
 
 function dnsOf(fields: Fields): Pick<PodSpec, 'dnsConfig'> {

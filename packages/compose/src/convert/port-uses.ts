@@ -1,6 +1,6 @@
 import type { ApiObject, Ingress, PodTemplateSpec, Service, ServicePort } from '@berth/api';
 import { recordedPorts } from '@berth/api/rollout';
-import { policyName } from './networks.ts';
+import { policyName } from './network-policies.ts';
 import { serviceLabel } from './object-parts.ts';
 
 /** One way in which clients outside the stack reach a container port. */

@@ -1,6 +1,7 @@
 import { type ContainerPort, podTemplateHash, type Service, type ServicePort } from '@berth/api';
 import type { Fields } from '../document/fields.ts';
 import { isAnyPort, parseRange } from '../syntax/port-mapping.ts';
+import { hasOnlyInternalNetworks, lacksNetwork, networkOwner } from './networks.ts';
 import { type ComposeService, type Conversion, metadataOf, present, serviceObjectName } from './object-parts.ts';
 
 type Protocol = 'TCP' | 'UDP' | 'SCTP';
@@ -26,9 +27,33 @@ const rangePortsMax = 3_000;
 /** One write allocates or frees little more than this. More ports get Services of half this size, which can change all theirs. */
 const nodePortsMax = 100;
 
-const everywhere: ReadonlySet<string> = new Set(['', '0.0.0.0', '::']);
+const everywhere: ReadonlySet<string> = new Set(['', '0.0.0.0']);
 
-function publishedPorts(fields: Fields): readonly PublishedPort[] {
+export const isLoopback = (address: string): boolean => address.startsWith('127.');
+
+/** The ports that are open to the outside. These are the ones that Compose would open. */
+export function publishedPorts(service: ComposeService, conversion: Conversion): readonly PublishedPort[] {
+  const [owner, ports] = [networkOwner(service, conversion), filePorts(service.fields)];
+  const mode = owner.fields.text('network_mode');
+  const only = (open: readonly PublishedPort[], reason: string): readonly PublishedPort[] => {
+    if (open.length < ports.length) service.fields.warn('ports', `ignored: ${reason}`);
+    return open;
+  };
+  if (mode === 'none') return only([], 'with network_mode: none, a service has no network');
+  if (mode === 'host')
+    return only(
+      ports.flatMap((port) => (port.published === port.target ? { ...port, onOneNode: true } : [])),
+      'with network_mode: host, a service listens directly on the ports of its node',
+    );
+  return hasOnlyInternalNetworks(owner, conversion)
+    ? only(
+        [],
+        'as in Compose, a service with only internal networks publishes no port; add another network to open them',
+      )
+    : ports;
+}
+
+function filePorts(fields: Fields): readonly PublishedPort[] {
   const items = fields.items('ports');
   // The ports of one range have the same place in the file.
   const ranges = Map.groupBy(items, ({ value }) => value.at);
@@ -40,9 +65,10 @@ function publishedPorts(fields: Fields): readonly PublishedPort[] {
     const hostIp = port.text('host_ip') ?? '';
     const isEverywhere = everywhere.has(hostIp);
     if (!isEverywhere && hostIp.includes(':')) {
-      if (withIpv4.has(mapping(port)))
+      if (!withIpv4.has(mapping(port)))
+        port.error('host_ip', `not supported: IPv6 addresses such as ${hostIp}; publish the port at an IPv4 address`);
+      else if (hostIp !== '::')
         port.warn('host_ip', `ignored: the port is open at its IPv4 address only, not at ${hostIp}`);
-      else port.error('host_ip', `not supported: IPv6 addresses such as ${hostIp}`);
       return [];
     }
     const range = ranges.get(port.value.at) ?? [];
@@ -54,10 +80,6 @@ function publishedPorts(fields: Fields): readonly PublishedPort[] {
     }
     const published = port.has('published') ? portOf(port, 'published') : undefined;
     const onOneNode = !isEverywhere || port.oneOf('mode', ['host', 'ingress']) === 'host';
-    if (onOneNode && published !== target && fields.text('network_mode') === 'host') {
-      port.warn('target', 'ignored: with network_mode: host, a service listens directly on the ports of its node');
-      return [];
-    }
     return [
       {
         isInLongRange,
@@ -73,7 +95,7 @@ function publishedPorts(fields: Fields): readonly PublishedPort[] {
 }
 
 function declaredPorts(fields: Fields): readonly PublishedPort[] {
-  return publishedPorts(fields).filter(({ isInLongRange }) => !isInLongRange);
+  return filePorts(fields).filter(({ isInLongRange }) => !isInLongRange);
 }
 
 function portOf(port: Fields, name: string): number | undefined {
@@ -94,16 +116,19 @@ function protocolOf(port: Fields): Protocol {
 }
 
 /** The ports of a container, including its host ports. */
-export function containerPorts(
-  { fields, name }: ComposeService,
-  { namespace, stack }: Conversion,
-): readonly ContainerPort[] {
+export function containerPorts(service: ComposeService, conversion: Conversion): readonly ContainerPort[] {
+  const [{ fields, name }, { namespace, stack }] = [service, conversion];
   const ports = new Map<string, ContainerPort>();
   /** The target of each `ADDRESS:PORT/PROTOCOL` of the node. */
   const hostPorts = new Map<string, number>();
-  for (const { protocol, target } of exposedPorts(fields))
+  const open = publishedPorts(service, conversion).filter(({ isInLongRange }) => !isInLongRange);
+  // A copy would wait for a declared port to open.
+  if (lacksNetwork(service, conversion)) return [];
+  const targets = new Set(open.map(({ protocol, target }) => `${target}/${protocol}`));
+  const closed = declaredPorts(fields).filter(({ protocol, target }) => !targets.has(`${target}/${protocol}`));
+  for (const { protocol, target } of [...exposedPorts(fields), ...closed])
     ports.set(`${target}/${protocol}`, { containerPort: target, protocol });
-  for (const port of declaredPorts(fields)) {
+  for (const port of open) {
     const { hostIp, onOneNode, protocol, published, target } = port;
     const key = `${target}/${protocol}`;
     if (!onOneNode) ports.set(key, ports.get(key) ?? { containerPort: target, protocol });
@@ -154,13 +179,6 @@ function exposedPorts(fields: Fields): readonly { readonly target: number; reado
   });
 }
 
-/** The container ports that `ports` opens to the outside. */
-export function publishedTargets({
-  fields,
-}: ComposeService): readonly Pick<PublishedPort, 'hostIp' | 'protocol' | 'published' | 'target'>[] {
-  return publishedPorts(fields);
-}
-
 /** The ports that the service declares in `ports` and `expose`. */
 export function knownPorts(service: ComposeService): readonly ServicePort[] {
   const ports = [...exposedPorts(service.fields), ...declaredPorts(service.fields)];
@@ -177,7 +195,7 @@ export function publishingServices(
   selector: Readonly<Record<string, string>>,
   conversion: Conversion,
 ): readonly Service[] {
-  const shared = publishedPorts(service.fields).filter(({ onOneNode }) => !onOneNode);
+  const shared = publishedPorts(service, conversion).filter(({ onOneNode }) => !onOneNode);
   const portsOf = (ports: readonly PublishedPort[]): readonly ServicePort[] => {
     const unique = new Map<string, PublishedPort>();
     for (const port of ports) {

@@ -3,7 +3,7 @@
 
 import type { ObjectMeta } from '@berth/api';
 import { hostDirectoriesOf, isPinClaim } from '@berth/api/backup';
-import { type AttachedPath, projectPathsOf } from '@berth/api/internal';
+import { type AttachedPath, projectPathsOf } from '@berth/api/stack';
 import { dirName, pathBelow, relativePath, resolvePath } from '../syntax/file-path.ts';
 import { deployedVolumes } from './cluster-facts.ts';
 import type { BindMount } from './declared-mounts.ts';

@@ -2,8 +2,9 @@ import type { ApiObject, Ingress, NetworkPolicy, ServicePort } from '@berth/api'
 import { portIndexLabel, portIndexOf, targetPortsAnnotation } from '@berth/api/rollout';
 import { podOf, valuesAt } from '@berth/client';
 import { appliedTemplate } from './cluster-facts.ts';
-import { policyName, portRanges } from './networks.ts';
+import { policyName, portRanges } from './network-policies.ts';
 import { type PortUse, portUses, predecessors } from './port-uses.ts';
+import { isLoopback } from './ports.ts';
 import { templateOf } from './workload-template.ts';
 import { type Workload, withTemplate } from './workloads.ts';
 
@@ -134,8 +135,10 @@ function withBackendPorts(ingress: Ingress, uses: readonly PortUse[]): Ingress {
 
 /** The service's policy opens the ports of the file. These open an earlier port, only on the pods that publish it. */
 function revisionPolicies(policy: NetworkPolicy, uses: readonly PortUse[]): readonly NetworkPolicy[] {
-  const ports = uses.flatMap(({ protocol, recorded, type }) =>
-    type === 'route' ? [] : recorded.map((target, at) => ({ at: String(at), protocol, target })),
+  const ports = uses.flatMap(({ port, protocol, recorded, type }) =>
+    type === 'route' || isLoopback(port.name ?? '')
+      ? []
+      : recorded.map((target, at) => ({ at: String(at), protocol, target })),
   );
   const byIndex = Map.groupBy(ports, ({ at }) => at);
   return [...byIndex].map(([at, own]) => {

@@ -1,9 +1,9 @@
 // What a workload needs so that its updates fail no request through the ingress.
 import type { ApiObject, Container, Ingress, PodTemplateSpec, Service } from '@berth/api';
 import { holdRequestsAnnotation, holdSecondsMax } from '@berth/api/autoscaling';
-import { routedPortsAnnotation } from '@berth/api/internal';
+import { routedPortsAnnotation } from '@berth/api/stack';
 import { startPeriodOf } from './health.ts';
-import { type Conversion, objectName, serviceLabel } from './object-parts.ts';
+import { objectName, serviceLabel } from './object-parts.ts';
 import type { PodGroup } from './pods.ts';
 import { templateOf } from './workload-template.ts';
 import { type Workload, withContainers, withTemplate } from './workloads.ts';
@@ -43,7 +43,6 @@ export function withHeldRequests(
   workload: Workload,
   { main, members }: PodGroup,
   backends: readonly Backend[],
-  { cluster }: Conversion,
 ): Workload {
   if (backends.length === 0 || workload.kind === 'Job' || workload.kind === 'CronJob') return workload;
   const probed = (container: Container): Container => {
@@ -68,7 +67,7 @@ export function withHeldRequests(
   });
   const acceptsErrors = main.fields.fields('deploy')?.fields('update_config')?.text('failure_action') === 'continue';
   const held = withContainers({ ...workload, metadata: { ...workload.metadata, annotations } }, probed);
-  return withRoutedPorts(held, acceptsErrors || cluster?.lacksServingUpdates ? undefined : checked.join());
+  return withRoutedPorts(held, acceptsErrors ? undefined : checked.join());
 }
 
 export function withRoutedPorts(workload: Workload, ports: string | undefined): Workload {

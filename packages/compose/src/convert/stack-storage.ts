@@ -1,4 +1,5 @@
-import type { ConfigMap, PersistentVolumeClaim, VolumeSeed, VolumeSource } from '@berth/api';
+import type { ConfigMap, PersistentVolumeClaim, Secret, VolumeSeed, VolumeSource } from '@berth/api';
+import type { FileQuestion } from '@berth/api/stack';
 import { type DeclaredMount, declaredMounts } from './declared-mounts.ts';
 import { type ComposeService, type Conversion, isExternal } from './object-parts.ts';
 import { PathPlaces } from './path-places.ts';
@@ -29,6 +30,8 @@ export interface DirectoryCopy {
   readonly origin: string;
   /** The copy gets the same owners and modes from every checkout. */
   readonly isReadOnly?: boolean;
+  /** Only these files of the directory are sent. */
+  readonly names?: readonly string[];
 }
 
 /** Data in a running container that its node has to save as an image when the pod stops, so that the next pod gets it in a claim. */
@@ -53,11 +56,14 @@ export class StackStorage {
   readonly claims: Map<string, PersistentVolumeClaim> = new Map();
   /** By claim name: the node that has its data, although the claim is not bound yet. */
   readonly claimNodes: Map<string, string> = new Map();
-  readonly configMaps: Map<string, ConfigMap> = new Map();
+  readonly contents: Map<string, ConfigMap | Secret> = new Map();
   /** By image name. */
   readonly copies: Map<string, DirectoryCopy> = new Map();
   /** By image name. */
   readonly handovers: Map<string, Handover> = new Map();
+  /** The Secrets with the lists of project files, by name. */
+  readonly fileLists: Map<string, Secret> = new Map();
+  readonly fileQuestions: Map<string, FileQuestion> = new Map();
   readonly conversions: DirectoryConversion[] = [];
   /** Services whose old pod has to stop before the new one starts, because it hands data over. */
   readonly stoppedFirst: Set<string> = new Set();

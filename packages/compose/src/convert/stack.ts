@@ -1,4 +1,5 @@
 import type { ApiObject, PodTemplateSpec } from '@berth/api';
+import type { FileQuestion } from '@berth/api/stack';
 import type { ComposeValue } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
 import { originText } from '../document/problems.ts';
@@ -15,7 +16,8 @@ import { warnOfDifferences } from './difference-warnings.ts';
 import { checkDistinctNames, type ExternalObjects, externalObjects } from './expected-objects.ts';
 import { type FileFacts, fileFactsOf } from './file-facts.ts';
 import { nameServices } from './names.ts';
-import { networkPolicies } from './networks.ts';
+import { networkPolicies } from './network-policies.ts';
+import { sharedService } from './networks.ts';
 import { placeWithData } from './node-groups.ts';
 import { checkObjects } from './object-check.ts';
 import {
@@ -26,10 +28,13 @@ import {
   objectName,
   storedImageName,
 } from './object-parts.ts';
-import { type PodGroup, podTemplate, sharedService } from './pods.ts';
+import { warnOfPlainPasswords } from './plain-passwords.ts';
+import { type PodGroup, podTemplate } from './pods.ts';
 import { publishingServices } from './ports.ts';
+import { withPrivateValues, writtenTexts } from './private-values.ts';
 import { backendsOf, withHeldRequests } from './routed-workloads.ts';
 import { scheduled } from './schedules.ts';
+import { checkSharedDatabases } from './shared-databases.ts';
 import { type DirectoryConversion, type DirectoryCopy, type Handover, StackStorage } from './stack-storage.ts';
 import { warnOfStandbyGaps } from './standby-gaps.ts';
 import {
@@ -46,7 +51,15 @@ import { withTrafficDistribution } from './traffic.ts';
 import { type OrderContext, outageOf, withUpdateOrder } from './update-order.ts';
 import { hostKey, webObjects } from './web-hosts.ts';
 import { templateOf } from './workload-template.ts';
-import { isServer, mayBeServer, type Workload, withPodAnnotations, workloadOf } from './workloads.ts';
+import {
+  isServer,
+  mayBeScript,
+  mayBeServer,
+  runsOnce,
+  type Workload,
+  withPodAnnotations,
+  workloadOf,
+} from './workloads.ts';
 
 /** The image of one container of a service. */
 export interface ServiceImage {
@@ -70,6 +83,10 @@ export interface StackService {
   readonly isServer: boolean;
   /** Its image exposes a port, and nothing in the file says that it is a script. */
   readonly mayBeServer: boolean;
+  /** The file says that it runs once, so a release that starts it waits for its end. */
+  readonly runsOnce?: boolean;
+  /** Other services are always restarted, and this one is not. */
+  readonly mayBeScript?: boolean;
   /** The file turns the return to the last version off. With `continue`, its hosts may also give errors. */
   readonly failureAction?: 'continue' | 'pause';
   /** The workload for a pod template if host names and routes were not taken into account. Absent if it has none. */
@@ -86,6 +103,8 @@ export interface Stack extends ExternalObjects, CopySettings {
   readonly builds: readonly BuildPlan[];
   readonly copies: readonly DirectoryCopy[];
   readonly handovers: readonly Handover[];
+  /** The nodes must answer these, and the stack must be converted again with `ClusterFacts.nodeFiles`. */
+  readonly fileQuestions?: ReadonlyMap<string, FileQuestion>;
   /** They must be carried out before any object is written. */
   readonly conversions?: readonly DirectoryConversion[];
   /** The file turns off the snapshots that a release takes by itself. */
@@ -123,8 +142,9 @@ export function stackOf(given: Conversion): Stack {
   const objects = [
     ...networkPolicies(groups, conversion),
     ...contentObjects(services, conversion),
-    ...storage.configMaps.values(),
+    ...storage.contents.values(),
     ...storage.claims.values(),
+    ...storage.fileLists.values(),
     ...nameServices(services, selectorOf, conversion).map(traefik.withAuthPorts),
     ...services.flatMap((service) => publishingServices(service, selectorOf(service), conversion)),
     ...traefik.objects,
@@ -133,19 +153,31 @@ export function stackOf(given: Conversion): Stack {
   const { autoscalers, converted, outages } = withRequestHandling(unscaled, groups, { builds, objects, storage });
   const shared = [...withTrafficDistribution(objects, services), ...autoscalers];
   const workloads = converted.map(({ workload }) => workload);
+  warnOfPlainPasswords(objects, services, conversion);
+  checkSharedDatabases(services, converted, conversion);
   if (problems.errors.length === 0) checkObjects(conversion, services, shared, workloads);
   if (problems.errors.length === 0) {
     warnOfDifferences(services, workloads, storage);
     warnOfStandbyGaps(services, workloads, storage);
   }
+  // The checks above need the values themselves.
+  const hides = problems.errors.length === 0 && conversion.cluster?.lacksPrivateValues !== true;
+  const finished = converted.map((each) => {
+    const { secrets, workload } = withPrivateValues(withCopyRun(each.workload, copySettings), (container) => {
+      const service = services.find(({ name }) => hides && objectName(name) === container);
+      return service && writtenTexts(service, conversion);
+    });
+    return { secrets, service: { ...each, workload } };
+  });
   return {
-    shared,
-    services: converted.map((each) => ({ ...each, workload: withCopyRun(each.workload, copySettings) })),
+    shared: [...finished.flatMap(({ secrets }) => secrets), ...shared],
+    services: finished.map(({ service }) => service),
     routers: traefik.routers,
     builds,
     copies: [...storage.copies.values()],
     handovers: [...storage.handovers.values()],
     ...(storage.conversions.length > 0 && { conversions: storage.conversions }),
+    ...(storage.fileQuestions.size > 0 && { fileQuestions: storage.fileQuestions }),
     inactive: new Set([...project.inactive.keys()].map(objectName)),
     project: { name: project.top.text('name'), dir: project.dir },
     ...(project.top.flag('x-berth-snapshots') === false && { skipsSnapshots: true }),
@@ -203,6 +235,8 @@ function convertServices(
       images: imagesOf(group, conversion),
       isServer: isServer(fields) && !completing.has(name),
       mayBeServer: mayBeServer(fields, imageFactsOf(group.main, conversion)) && !completing.has(name),
+      mayBeScript: mayBeScript(fields, services),
+      runsOnce: workload.kind === 'Job' && runsOnce(fields, imageFactsOf(group.main, conversion)),
       ...([group.main, ...group.members].some((each) => routed.has(each.name)) && {
         withoutRoutes: (template: PodTemplateSpec) =>
           workloadOf(group, template, conversion, { ...optionsOf(group), routed: new Set() }),
@@ -231,7 +265,7 @@ function withRequestHandling(
       services.find(({ waitsFor }) => waitsFor.some((other) => other.service === service.name))?.name;
     const ordered = withUpdateOrder(each, context);
     const { autoscaler, workload } = autoscaled(group, ordered, { conversion, backends, dependent });
-    return { service: { ...service, workload: withHeldRequests(workload, group, backends, conversion) }, autoscaler };
+    return { service: { ...service, workload: withHeldRequests(workload, group, backends) }, autoscaler };
   });
   return {
     converted: results.map(({ service }) => service),

@@ -1,5 +1,5 @@
 import { standbyRequestOf } from '@berth/api';
-import { protectionName, protectionOf } from '@berth/api/internal';
+import { protectionName, protectionOf } from '@berth/api/stack';
 import { type ComposeService, objectName } from './object-parts.ts';
 import type { StackStorage } from './stack-storage.ts';
 import { type Mount, mountsIn } from './workload-mounts.ts';

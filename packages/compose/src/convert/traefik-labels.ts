@@ -26,6 +26,7 @@ export interface Definition {
 export interface IgnoredLabel {
   /** The Compose service that has it. */
   readonly service: string;
+  readonly key: string;
   readonly at: Origin;
   readonly message: string;
 }
@@ -82,9 +83,14 @@ export function traefikLabels(services: readonly ComposeService[], conversion: C
           at,
         });
       else if (!needlessKey.test(full)) {
-        problems.warn(at, `ignored: ${remedyFor(full)}`, { isStrayKey: /^traefik\.https?\./i.test(full) });
-        ignored.push({ service: owner.name, at, message: `the label ${full} is ignored: ${remedyFor(full)}` });
-        if (/^traefik\.https?\..*(?:middleware|entrypoint|\.rule$)/i.test(full))
+        problems.warn(at, `ignored: ${remedyFor(full)}`);
+        ignored.push({
+          service: owner.name,
+          key: full,
+          at,
+          message: `the label ${full} is ignored: ${remedyFor(full)}`,
+        });
+        if (/middleware|^traefik\.https?\..*(?:entrypoint|\.rule$)/i.test(full))
           faults.set(owner, `the label ${full} is unknown and may be meant to restrict it; correct its name`);
       }
     }

@@ -1,4 +1,4 @@
-import { deepEqual } from '@berth/api';
+import { deepEqual, replacesCredential } from '@berth/api';
 import { middlewareObjectName } from '@berth/api/ingress';
 import { isTree, type MiddlewareObjects, middlewareObjects } from './middleware-objects.ts';
 import { type Conversion, metadataOf, objectName } from './object-parts.ts';
@@ -40,6 +40,15 @@ export function stackMiddlewares(definitions: readonly Definition[], conversion:
       ? first
       : 'it has several definitions that differ; rename one';
     if (typeof result === 'string') conversion.problems.warn(at, `the middleware ${name} is not converted: ${result}`);
+    const labels = same.flatMap(({ options }) => [...options.values()]).filter((each) => each.at.written !== undefined);
+    // The users of a password are in a Secret.
+    for (const { at: place, key, value } of labels.filter((each) => !/^basicauth\./i.test(each.key)))
+      if (replacesCredential([key, ...(place.variables ?? [])].join(), value, ''))
+        conversion.problems.warnOfDanger(
+          place,
+          `readable-value:${name}`,
+          `every reader of the stack would see the value of this label, because a middleware has no secrets`,
+        );
     for (const each of same) byName.set(each.name, result);
   }
   return { byName, reference };

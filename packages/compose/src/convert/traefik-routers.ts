@@ -17,6 +17,8 @@ export interface Router {
   /** Undefined if the entry point decides. */
   readonly tls: boolean | undefined;
   readonly backend: Backend | undefined;
+  /** It may keep some clients from its backend, by a middleware, an option, an entry point or a condition. */
+  readonly restricts: boolean;
   /** Why it cannot be served. Each text here and in `differences` ends in a remedy. */
   readonly refusals: readonly string[];
   readonly differences: readonly string[];
@@ -34,6 +36,9 @@ const optionNames = [
   'tls.options',
 ];
 
+/** These keep no client out. Every other middleware, and one that the stack does not define, may be a protection. */
+const openTypes = /^(?:addPrefix|compress|headers|redirect|replacePath|retry|stripPrefix)/;
+
 export function routerOf(
   definition: Definition,
   labels: TraefikLabels,
@@ -44,6 +49,7 @@ export function routerOf(
   const rule = options.get('rule')?.value ?? '';
   const alternatives = rule === '' ? [] : parseRule(rule);
   const { differences, refusals } = optionProblems(definition);
+  const hasUnknownOption = refusals.length > 0;
   if (rule === '') refusals.push("it has no rule, and Traefik's default rule is not known; add a rule with Host");
   refusals.push(
     ...[labels.faults.get(owner), ...alternatives.map(({ obstacle }) => obstacle)].flatMap((each) => each ?? []),
@@ -68,10 +74,16 @@ export function routerOf(
   if (priority === undefined) refusals.push(`its priority is ${JSON.stringify(written)}; use a whole number`);
   const flag = options.get('tls')?.value;
   const hasTlsOption = [...options.keys()].some((key) => key.startsWith('tls.'));
+  const entryPoints = listOption(definition, 'entrypoints');
   return {
     definition,
     alternatives,
-    entryPoints: listOption(definition, 'entrypoints'),
+    entryPoints,
+    restricts:
+      hasUnknownOption ||
+      hasOwnEntryPoint({ entryPoints }) ||
+      used.some(({ type = '' }) => !openTypes.test(type)) ||
+      alternatives.some(({ headers, obstacle, query }) => (headers ?? obstacle ?? query) !== undefined),
     middlewares: used,
     priority: Math.min(priority ?? Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER),
     tls: flag === undefined ? hasTlsOption || undefined : (traefikFlag(flag) ?? true),
@@ -108,7 +120,7 @@ export function usesHttps({ entryPoints, tls }: Router): boolean {
   return tls === true || entryPoints.some((name) => /(?<!in)secure|https|tls|ssl|443/i.test(name));
 }
 
-export function hasOwnEntryPoint({ entryPoints }: Router): boolean {
+export function hasOwnEntryPoint({ entryPoints }: Pick<Router, 'entryPoints'>): boolean {
   return entryPoints.some((name) => !usualEntryPoint.test(name));
 }
 

@@ -1,7 +1,7 @@
-import type { ApiObject, Service } from '@berth/api';
-import { imageBaseName } from '@berth/api/internal';
+import { type ApiObject, imageBaseName, type Service } from '@berth/api';
 import { dnsAliasesOf } from '@berth/api/stack';
-import { Problems, placeOf } from '../document/problems.ts';
+import { fileDanger, Problems, placeOf } from '../document/problems.ts';
+import { checkBypassedProtections } from './bypassed-protections.ts';
 import { type ComposeService, type Conversion, metadataOf, objectName, serviceLabel } from './object-parts.ts';
 import { isAmbiguousService } from './traefik-backends.ts';
 import { type RouterObjects, routerObjects, webRouteOf } from './traefik-ingresses.ts';
@@ -42,14 +42,17 @@ export interface TraefikStack {
 type SelectorOf = (service: ComposeService) => Readonly<Record<string, string>>;
 type Verdict = Pick<RouterResult, 'differences' | 'outcome' | 'redirectsAll'>;
 
-/** Labels cause only warnings, because files with any labels could be deployed before they had an effect. */
+/** A router that cannot be converted responds with 503. It is an error only if another route would bypass it. */
 export function traefikStack(
   services: readonly ComposeService[],
   selectorOf: SelectorOf,
   conversion: Conversion,
 ): TraefikStack {
   const traefik = services.find(isTraefik);
-  if (traefik !== undefined && !conversion.replacesTraefik) return leftToTraefik(traefik, services, conversion);
+  const isLeft = traefik !== undefined && !conversion.replacesTraefik;
+  const obstacle = conversion.cluster?.middlewareObstacle;
+  checkBypassedProtections(services, conversion, { isApplied: !isLeft && obstacle === undefined });
+  if (isLeft) return leftToTraefik(traefik, services, conversion);
   const labels = traefikLabels(services, conversion);
   const middlewares = stackMiddlewares(labels.definitions, conversion);
   const results: RouterResult[] = [];
@@ -59,7 +62,6 @@ export function traefikStack(
     if (verdict !== undefined) results.push(reported(definition, verdict, [], conversion));
     return verdict === undefined ? router : [];
   });
-  const obstacle = conversion.cluster?.middlewareObstacle;
   const routers = obstacle === undefined ? read : read.map((router) => asPlainRouter(router, read, obstacle));
   const otherHosts = services.flatMap(({ fields }) => declaredRoutes(fields).map(({ host }) => host));
   const made =
@@ -112,6 +114,7 @@ function leftToTraefik(
   if (definitions[0] !== undefined)
     conversion.problems.warnOfDanger(
       definitions[0].at,
+      `own-traefik:${traefik.name}`,
       `the sites of the Traefik labels will be down, because Traefik cannot read labels in Berth, and ${reason}`,
     );
   const routers = definitions.map((each) => reported(each, { outcome: 'refused', differences: [reason] }, [], quiet));
@@ -147,7 +150,7 @@ function reported(
   { problems }: Conversion,
 ): RouterResult {
   const state = verdict.outcome === 'converted' ? '' : ingresses.length > 0 ? ' responds with 503' : ' is not served';
-  const weight = verdict.outcome === 'refused' ? { isDanger: true } : {};
+  const weight = verdict.outcome === 'refused' ? { danger: fileDanger(`router:${name}`) } : {};
   for (const difference of verdict.differences) problems.warn(at, `the router ${name}${state}: ${difference}`, weight);
   return {
     name,

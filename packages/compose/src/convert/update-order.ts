@@ -42,7 +42,6 @@ interface Obstacle {
 export function withUpdateOrder(service: OrderedService, context: OrderContext): Workload {
   const { fields, handsOver, isRouted, workload } = service;
   if (workload.kind !== 'Deployment' || !isRouted || handsOver || choosesUpdateOrder(fields)) return workload;
-  if (context.conversion.cluster?.lacksServingUpdates) return workload;
   const isSafe = obstacleOf(service, context) === undefined && allowsSuccessor(service, context);
   return isSafe ? startingFirst(workload, fields) : workload;
 }

@@ -1,5 +1,10 @@
-import { isNfsOption, type PersistentVolumeClaim, wholeAmount } from '@berth/api';
-import { composeVolumeAnnotation, volumeLabelOf } from '@berth/api/internal';
+import {
+  composeVolumeAnnotation,
+  isNfsOption,
+  type PersistentVolumeClaim,
+  volumeLabelOf,
+  wholeAmount,
+} from '@berth/api';
 import { volumeNameAnnotation } from '@berth/api/stack';
 import type { Fields } from '../document/fields.ts';
 import { parseBytes } from '../document/units.ts';

@@ -18,8 +18,9 @@ import {
   type OwnCertificate,
 } from './host-certificates.ts';
 import { checkOpenRoutes, type Login, loginAnnotations, loginOf, loginSecrets } from './host-passwords.ts';
+import { lacksNetwork } from './networks.ts';
 import { type ComposeService, type Conversion, metadataOf, serviceObjectName } from './object-parts.ts';
-import { knownPorts, publishedTargets } from './ports.ts';
+import { knownPorts, publishedPorts } from './ports.ts';
 
 export const hostKey = 'x-berth-host';
 const longFormKeys = [
@@ -66,6 +67,13 @@ export function webObjects(
   const declared = declaredRoutes(service.fields);
   warnOfProxyPorts(service, conversion);
   if (declared.length === 0) return [];
+  if (lacksNetwork(service, conversion))
+    return (
+      service.fields.error(
+        hostKey,
+        'the proxy cannot reach a service with network_mode: none; remove one of the two',
+      ) ?? []
+    );
   const known = knownPorts(service).flatMap(({ port, protocol }) => (protocol === 'TCP' ? port : []));
   const [defaultPort = 80] = known.includes(80) ? [] : known;
   if (defaultPort !== 80 && known.length > 1 && declared.some(({ port }) => port === undefined)) {
@@ -152,15 +160,16 @@ function warnOfImagePorts(service: ComposeService, conversion: Conversion): void
   );
 }
 
-function warnOfProxyPorts(service: ComposeService, { project }: Conversion): void {
-  if (!project.services.values().some((fields) => fields.has(hostKey))) return;
-  const taken = publishedTargets(service).filter(
+function warnOfProxyPorts(service: ComposeService, conversion: Conversion): void {
+  if (!conversion.project.services.values().some((fields) => fields.has(hostKey))) return;
+  const taken = publishedPorts(service, conversion).filter(
     ({ protocol, published }) => protocol === 'TCP' && (published === 80 || published === 443),
   );
   if (taken.length === 0) return;
   const entries = taken.map(({ published, target }) => `"${published}:${target}"`).join(' and ');
   service.fields.problems.warnOfDanger(
     service.fields.at('ports'),
+    `proxy-ports:${service.name}`,
     `the proxy for ${hostKey} needs the ports 80 and 443 of the nodes; remove ${entries}`,
   );
 }

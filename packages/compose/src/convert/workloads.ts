@@ -9,12 +9,12 @@ import {
   restartAnnotationKey,
   restartOnFailure,
 } from '@berth/api';
-import { optionalSurgeAnnotation, startPeriodAnnotation } from '@berth/api/internal';
 import { autoRollbackAnnotation } from '@berth/api/rollout';
-import { startupWindowMs } from '@berth/api/stack';
+import { optionalSurgeAnnotation, startPeriodAnnotation, startupWindowMs } from '@berth/api/stack';
 import type { Fields } from '../document/fields.ts';
 import { canaryAnnotations, canaryKey } from './canary.ts';
 import type { ImageFacts } from './cluster-facts.ts';
+import { type StoredDatabase, secondInstanceText, storedDatabase, withDatabaseAffinity } from './database-services.ts';
 import { hasEnabledCheck, startPeriodOf } from './health.ts';
 import {
   annotationsOf,
@@ -61,25 +61,25 @@ interface WorkloadOptions {
 /** The Deployment, DaemonSet or Job of a service. */
 export function workloadOf(
   { main: service, members }: PodGroup,
-  template: PodTemplateSpec,
+  converted: PodTemplateSpec,
   conversion: Conversion,
   options: WorkloadOptions,
 ): Workload {
+  const database = checkDatabase(service, converted, conversion);
+  const template = withDatabaseAffinity(converted, database, labelsOf(conversion, service.name));
   const deploy = service.fields.fields('deploy');
   const isRouted = [service, ...members].some(({ name }) => options.routed.has(name));
   const form = workloadKindOf(service.fields, { isAwaited: options.isAwaited, isRouted });
   // The agent checks a service with a port as soon as that is open, which says nothing about a crash just after the start.
   const hasPort = isRouted || template.spec?.containers.some(({ ports = [] }) => ports.length > 0);
   const given = updateOf(service.fields, hasEnabledCheck(service.fields) && !hasPort ? 0 : defaultMonitorSeconds);
-  const update = options.stopsFirst ? { ...given, startsFirst: false } : given;
+  const update = options.stopsFirst || database !== undefined ? { ...given, startsFirst: false } : given;
   const startSeconds = Math.max(...[service, ...members].map(({ fields }) => startPeriodOf(fields)));
   const annotations = {
     ...annotationsOf(deploy?.pairs('labels') ?? [], conversion.problems),
     ...rollbackAnnotation(service.fields, form, update),
     ...canaryAnnotations(service.fields, { kind: form, stopsFirst: options.stopsFirst }),
-    ...(form !== 'Job' &&
-      startSeconds > 0 &&
-      !conversion.cluster?.lacksServingUpdates && { [startPeriodAnnotation]: `${startSeconds}` }),
+    ...(form !== 'Job' && startSeconds > 0 && { [startPeriodAnnotation]: `${startSeconds}` }),
     ...options.annotations,
   };
   const metadata = metadataOf(conversion, objectName(service.name), { service: service.name, annotations });
@@ -137,6 +137,25 @@ export function workloadOf(
       };
     }
   }
+}
+
+/** The database that the service runs on shared files. It must then have one instance at a time. */
+function checkDatabase(
+  { fields, name }: ComposeService,
+  template: PodTemplateSpec,
+  { cluster, problems }: Conversion,
+): StoredDatabase | undefined {
+  const database = storedDatabase(template, cluster?.workloads.get(objectName(name))?.databases);
+  if (database === undefined) return undefined;
+  const why = secondInstanceText(database);
+  const key = [autoscaleKey, 'scale', 'deploy'].find((each) => fields.has(each)) ?? 'deploy';
+  if (replicasOf(fields) > 1)
+    problems.error(fields.at(key), `expected at most 1 replica, got ${replicasOf(fields)}: ${why}`);
+  if (fields.has(canaryKey)) problems.error(fields.at(canaryKey), `a canary needs two replicas of ${name}, but ${why}`);
+  const update = fields.fields('deploy')?.fields('update_config');
+  if (update?.text('order') === 'start-first')
+    update.warn('order', `ignored: the old replica stops first, because ${why}`);
+  return database;
 }
 
 interface Update {
@@ -234,6 +253,18 @@ export function isServer(fields: Fields): boolean {
   return !isJob && ['ports', 'expose', 'healthcheck'].some((key) => fields.has(key));
 }
 
+/** With `restart: on-failure`, a service may as well be a worker. */
+export function runsOnce(fields: Fields, image: ImageFacts | undefined): boolean {
+  const isJob = fields.fields('deploy')?.text('mode') === 'replicated-job';
+  const runsServer = (image?.ports ?? []).length > 0 && !fields.has('command') && !fields.has('entrypoint');
+  return isJob || (restartOf(fields) === 'no' && !runsServer);
+}
+
+/** If the file always restarts other services, but not this one, it is probably meant to end. */
+export function mayBeScript(fields: Fields, services: readonly ComposeService[]): boolean {
+  return restartOf(fields) !== 'always' && services.some((each) => restartOf(each.fields) === 'always');
+}
+
 /** Scripts often use the image of a server, so its ports decide no workload's kind. */
 export function mayBeServer(fields: Fields, image: ImageFacts | undefined): boolean {
   const isJob = fields.fields('deploy')?.text('mode') === 'replicated-job' || restartOf(fields) === 'no';
@@ -274,7 +305,7 @@ export function withPodAnnotations<T extends Workload>(workload: T, added: Reado
 }
 
 /** For an autoscaled service, the most replicas. */
-function replicasOf(fields: Fields): number {
+export function replicasOf(fields: Fields): number {
   if (fields.has(autoscaleKey)) return fields.fields(autoscaleKey)?.whole('max') ?? 1;
   return fields.whole('scale') ?? fields.fields('deploy')?.whole('replicas') ?? 1;
 }

@@ -18,7 +18,12 @@ export interface Origin {
   readonly path: string;
   /** The variables that the text at this location refers to. Absent if it has none. */
   readonly variables?: readonly string[];
+  /** The text with a `valueMark` in place of each variable's value. Absent if the file itself gives the whole text. */
+  readonly written?: string;
 }
+
+/** No text of a file has a NUL character. */
+export const valueMark = (variable = ''): string => `\0${variable}\0`;
 
 /** The YAML tags `!reset` and `!override`, which control how a value is merged. */
 export type Mark = 'reset' | 'override';

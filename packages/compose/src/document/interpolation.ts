@@ -5,6 +5,15 @@ export interface Variables {
   onUnset?(name: string): void;
 }
 
+/** By the name of a service in the file, the values that replace the project's variables in its definition. */
+export type ServiceVariables = (service: string) => Readonly<Record<string, string>> | undefined;
+
+export function withOwnVariables<T extends Variables>(variables: T, own: ReturnType<ServiceVariables>): T {
+  return own
+    ? { ...variables, get: (name) => (Object.hasOwn(own, name) ? own[name] : variables.get(name)) }
+    : variables;
+}
+
 /** Invalid interpolation syntax, or a required variable that is not set. */
 export class InterpolationError extends Error {}
 

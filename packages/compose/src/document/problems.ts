@@ -1,11 +1,18 @@
 import type { Origin } from './compose-value.ts';
 
+/** The finding that a warning becomes in the review, where it stops the deploy until it is accepted. */
+export interface Danger {
+  readonly code: 'file-danger' | 'changed-file';
+  /** Users write it in an acceptance, so it is short, and does not change with the lines of the file. */
+  readonly subject: string;
+}
+
+export const fileDanger = (subject: string): Danger => ({ code: 'file-danger', subject });
+
 /** How prominently a warning is shown. */
 export interface Weight {
-  /** It predicts a broken site or lost data. Its message has one remedy. */
-  readonly isDanger?: boolean;
-  /** It is about a key that looks like one of Berth's or Traefik's, and has no effect. */
-  readonly isStrayKey?: boolean;
+  /** It predicts a broken site, lost data or an undelivered change. Its message has one remedy. */
+  readonly danger?: Danger;
   /** It is a general difference from Compose in this subject, such as `health checks`, and needs no action. */
   readonly topic?: string;
 }
@@ -27,7 +34,7 @@ export interface Problem extends Weight {
  */
 export class Problems {
   readonly #errors = new Map<string, Problem>();
-  /** By message. */
+  /** By message. Dangers are accepted one by one, so each subject keeps its own. */
   readonly #warnings = new Map<string, Problem & { readonly otherPlaces: string[] }>();
   readonly #countMax: number;
 
@@ -50,14 +57,15 @@ export class Problems {
   }
 
   warn(at: Origin, message: string, weight: Weight = {}): void {
-    const [place, first] = [placeOf(at), this.#warnings.get(message)];
+    const key = `${weight.danger?.subject ?? ''}\0${message}`;
+    const [place, first] = [placeOf(at), this.#warnings.get(key)];
     if (first !== undefined) first.otherPlaces.push(place);
-    else if (this.#warnings.size < this.#countMax || weight.isDanger || weight.isStrayKey)
-      this.#warnings.set(message, { place, path: at.path, message, otherPlaces: [], ...weight });
+    else if (this.#warnings.size < this.#countMax || weight.danger)
+      this.#warnings.set(key, { place, path: at.path, message, otherPlaces: [], ...weight });
   }
 
-  warnOfDanger(at: Origin, message: string): void {
-    this.warn(at, message, { isDanger: true });
+  warnOfDanger(at: Origin, subject: string, message: string): void {
+    this.warn(at, message, { danger: fileDanger(subject) });
   }
 }
 

@@ -1,4 +1,4 @@
-import { parseDurationMs } from '@berth/api';
+import { parseDurationMs } from '@berth/api/basics';
 
 /** Parsers for sizes, durations, booleans and numbers. Each returns undefined for invalid input. */
 

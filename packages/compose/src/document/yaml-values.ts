@@ -1,10 +1,18 @@
 import type { YamlNode } from '@berth/api';
-import { below, type ComposeValue, type Mark, type Origin, type SourceFile } from './compose-value.ts';
-import { InterpolationError, interpolate, referencedNames, type Variables } from './interpolation.ts';
+import { below, type ComposeValue, type Mark, type Origin, type SourceFile, valueMark } from './compose-value.ts';
+import {
+  InterpolationError,
+  interpolate,
+  referencedNames,
+  type ServiceVariables,
+  type Variables,
+  withOwnVariables,
+} from './interpolation.ts';
 import type { Problems } from './problems.ts';
 
 interface Reading {
   readonly variables: Variables;
+  readonly serviceVariables?: ServiceVariables | undefined;
   readonly problems: Problems;
 }
 
@@ -46,6 +54,16 @@ function markOf(tag: string | undefined): Mark | undefined {
   return tag === '!reset' ? 'reset' : tag === '!override' ? 'override' : undefined;
 }
 
+/** Gives a `valueMark` in place of each value. The project's name is that of the stack, which is no secret. */
+export function markedVariables(variables: Variables): Variables {
+  return {
+    get(name) {
+      const value = variables.get(name);
+      return value && name !== 'COMPOSE_PROJECT_NAME' ? valueMark(name) : value;
+    },
+  };
+}
+
 function textOf(
   written: string,
   at: Origin,
@@ -55,10 +73,9 @@ function textOf(
     const text = interpolate(written, variables, (name) =>
       problems.warn({ ...at, path: '' }, `the variable ${name} is not set: using an empty string`),
     );
-    return {
-      text,
-      at: written.replaceAll('$$', '').includes('$') ? { ...at, variables: referencedNames(written) } : at,
-    };
+    if (!written.replaceAll('$$', '').includes('$')) return { text, at };
+    const marked = interpolate(written, markedVariables(variables), () => {});
+    return { text, at: { ...at, variables: referencedNames(written), ...(marked !== text && { written: marked }) } };
   } catch (error) {
     if (!(error instanceof InterpolationError)) throw error;
     problems.error(at, error.message);
@@ -79,7 +96,11 @@ function entriesOf({ pairs }: MapNode, at: Origin, reading: Reading): ReadonlyMa
     }
     const place = { ...below(at, name.text), start: key.start };
     if (entries.has(name.text)) reading.problems.error(place, 'duplicate key');
-    entries.set(name.text, composeValue(value, place, reading));
+    const own = at.path === 'services' ? reading.serviceVariables?.(name.text) : undefined;
+    entries.set(
+      name.text,
+      composeValue(value, place, { ...reading, variables: withOwnVariables(reading.variables, own) }),
+    );
   }
   for (const node of merged.map(resolved)) {
     if (node.kind !== 'map') continue;

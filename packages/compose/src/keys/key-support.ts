@@ -50,7 +50,7 @@ export function checkKeys(value: MapValue, table: KeyTable, problems: Problems, 
 
 function checkExtension(name: string, { at }: ComposeValue, problems: Problems, section?: string): void {
   const problem = extensionProblem(name, section);
-  if (problem !== undefined) problems.warn(at, `ignored: ${problem}`, { isStrayKey: true });
+  if (problem !== undefined) problems.warnOfDanger(at, `ignored-key:${name}`, `ignored: ${problem}`);
 }
 
 function checkBelow(member: ComposeValue, table: KeyTable | undefined, problems: Problems): void {

@@ -141,7 +141,7 @@ export const serviceKeys: KeyTable = {
   mem_swappiness: ignored('containers with a limit do not swap'),
   memswap_limit: ignored('containers with a limit do not swap'),
   models: unsupported('language models'),
-  network_mode: supported('`host`, `bridge` or `service:NAME`, which puts both into one pod'),
+  network_mode: supported('`host`, `bridge`, `none` or `service:NAME`, which puts both into one pod'),
   networks: supported(
     'only services with a common network find and reach each other; aliases apply on all networks of the service',
     networkKeysByName(),

@@ -2,7 +2,7 @@ import { type ApiObject, resources } from '@berth/api';
 import { commandOf, environmentOf } from '../convert/commands.ts';
 import { declaredMounts } from '../convert/declared-mounts.ts';
 import type { ComposeService, Conversion } from '../convert/object-parts.ts';
-import { publishedTargets } from '../convert/ports.ts';
+import { publishedPorts } from '../convert/ports.ts';
 import { stackOf } from '../convert/stack.ts';
 import { unknownImagePort } from '../convert/traefik-backends.ts';
 import { traefikLabels } from '../convert/traefik-labels.ts';
@@ -16,7 +16,10 @@ export interface TraefikContainer {
   readonly place: string;
   readonly args: readonly string[];
   readonly environment: Readonly<Record<string, string>>;
-  readonly ports: ReturnType<typeof publishedTargets>;
+  readonly ports: readonly Pick<
+    ReturnType<typeof publishedPorts>[number],
+    'hostIp' | 'protocol' | 'published' | 'target'
+  >[];
   /** `path` is the absolute path on the host. */
   readonly mounts: readonly { readonly path: string; readonly target: string }[];
   /** The middlewares of its own labels, and their Secrets. They would be lost with the service. */
@@ -122,7 +125,7 @@ function containerOf(service: ComposeService, objects: readonly ApiObject[], con
     place: placeOf(fields.value.at),
     args: ['entrypoint', 'command'].flatMap((key) => commandOf(fields, key) ?? []),
     environment: Object.fromEntries(variables.map(({ name, value = '' }) => [name, value.replaceAll('$$', '$')])),
-    ports: publishedTargets(service),
+    ports: publishedPorts(service, conversion),
     mounts: declaredMounts(service, conversion).flatMap((mount) =>
       mount.type === 'bind' ? { path: mount.path, target: mount.target } : [],
     ),

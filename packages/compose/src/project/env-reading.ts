@@ -1,5 +1,7 @@
 // Gives the lines of env files their values, in Compose's order of precedence.
-import { decodeYamlText, YamlError } from '@berth/api';
+
+import { YamlError } from '@berth/api';
+import { decodeYamlText } from '@berth/api/basics';
 import { type Origin, wholeFile } from '../document/compose-value.ts';
 import { type EnvEntry, EnvFileError, envEntries } from '../document/env-file.ts';
 import { InterpolationError, interpolate, referencedNames, type Variables } from '../document/interpolation.ts';

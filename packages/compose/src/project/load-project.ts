@@ -1,6 +1,6 @@
 import { type MapValue, mapValue, type Origin, wholeFile } from '../document/compose-value.ts';
 import { Fields } from '../document/fields.ts';
-import type { Variables } from '../document/interpolation.ts';
+import type { ServiceVariables, Variables } from '../document/interpolation.ts';
 import type { Problems } from '../document/problems.ts';
 import { dirName, hostPath, isAbsolute, resolvePath } from '../syntax/file-path.ts';
 import { withExtensions } from './extending.ts';
@@ -22,6 +22,7 @@ import type { StackSettings } from './stack-settings.ts';
 export interface ProjectRequest extends LocationRequest {
   /** Takes precedence over env files. */
   readonly environment: Variables;
+  readonly serviceVariables?: ServiceVariables | undefined;
   /** Without any, those of the variable COMPOSE_PROFILES apply; `*` is all. */
   readonly profiles?: readonly string[];
 }
@@ -36,6 +37,7 @@ export interface Project {
   /** Services of other profiles. */
   readonly inactive: ReadonlyMap<string, Fields>;
   readonly variables: ProjectVariables;
+  readonly serviceVariables?: ServiceVariables | undefined;
   /** The project directory, absolute or relative to the working directory. */
   readonly dir: string;
   /** False when a file is missing or has a syntax error: whatever else is wrong may only follow from that. */
@@ -74,7 +76,7 @@ export function loadProject(request: ProjectRequest, files: ProjectFiles, proble
     },
     onUnset: (name) => void unsetVariables.add(name),
   };
-  const { directory = '/' } = request;
+  const { directory = '/', serviceVariables } = request;
   const place = { files, directory, dir, roots: projectRoots({ paths, directory, storedRoot: stored?.root }, files) };
   const settingsFor = (uses: () => ProjectUses): StackSettings | undefined =>
     request.settings && { ...request.settings, uses: settingsUses(request.settings, uses(), place) };
@@ -84,7 +86,10 @@ export function loadProject(request: ProjectRequest, files: ProjectFiles, proble
       : files;
   const part: Part = { paths, dir, depth: 0, unread: new Set(), envFiles: [] };
   const unused = settingsFor(() => ({ files: [], named: [], secret: [] }));
-  const top = new Fields(loadWhole(part, { files: filesWith(unused), problems, variables }), problems);
+  const top = new Fields(
+    loadWhole(part, { files: filesWith(unused), problems, variables, serviceVariables }),
+    problems,
+  );
   const bare = bareVariables(top);
   const named = [...usedVariables, ...bare];
   for (const name of bare) if (location.variables.get(name) === undefined) unsetVariables.add(name);
@@ -97,7 +102,7 @@ export function loadProject(request: ProjectRequest, files: ProjectFiles, proble
   const settings = settingsFor(uses);
   if (settings !== undefined) warnOfSharedSecrets(settings, problems);
   return {
-    ...{ top, services, inactive, variables, dir, place, settings, uses },
+    ...{ top, services, inactive, variables, serviceVariables, dir, place, settings, uses },
     isComplete: paths.length > 0 && part.unread.size === 0,
     sources: { paths, envFiles, isChosen, profiles, usedVariables, unsetVariables, ...(stored && { stored }) },
     files: filesWith(settings),

@@ -1,4 +1,5 @@
-import { decodeYamlText, readYaml, type YamlDocument, YamlError } from '@berth/api';
+import { type YamlDocument, YamlError } from '@berth/api';
+import { decodeYamlText, readYaml } from '@berth/api/basics';
 import type { FileAttributes } from '@berth/api/stack';
 import {
   type ComposeValue,
@@ -9,10 +10,11 @@ import {
   type SourceFile,
   wholeFile,
 } from '../document/compose-value.ts';
-import type { Variables } from '../document/interpolation.ts';
+import type { ServiceVariables, Variables } from '../document/interpolation.ts';
 import type { Problems } from '../document/problems.ts';
 import { composeValues } from '../document/yaml-values.ts';
 import { mergedFiles } from './merging.ts';
+import type { MountedFiles } from './mounted-files.ts';
 import { normalService } from './service-form.ts';
 
 export type FileKind = 'file' | 'directory' | 'socket' | 'other';
@@ -29,12 +31,16 @@ export interface ProjectFiles {
   hasLink?(path: string): boolean;
   /** Whether the stack's stored settings stand in for the file. */
   isSettings?(path: string): boolean;
-  /** What they have for it. `read` gives the same as one text. */
+  /** Whether the file, or a file in the directory, is not tracked by Git or is not readable for all users. */
+  isPrivate?(path: string): boolean;
+  /** What the settings have for it. `read` gives the same as one text. */
   storedEnv?(path: string): StoredEnv | undefined;
   /** The owner and mode of a file. Absent where files have none. */
   attributesOf?(path: string): FileAttributes | undefined;
   /** Total size of a file or directory, and a digest of its contents. Absent where large contents cannot be sent to nodes. */
   measure?(path: string): Measurement;
+  /** Undefined unless the path is a file or a directory. Absent where files cannot be sent to nodes. */
+  mountedFiles?(path: string): MountedFiles | undefined;
   /** An absolute path without its symbolic links. Undefined only if the path is known not to exist. */
   realPath?(path: string): string | undefined;
 }
@@ -64,7 +70,7 @@ export interface Measurement {
   readonly files?: readonly MeasuredFile[];
 }
 
-export interface MeasuredFile {
+interface MeasuredFile {
   /** Relative to the directory. */
   readonly name: string;
   readonly bytes: number;
@@ -76,6 +82,7 @@ export interface MeasuredFile {
 export interface ReadingContext {
   readonly files: ProjectFiles;
   readonly variables: ProjectVariables;
+  readonly serviceVariables?: ServiceVariables | undefined;
   readonly problems: Problems;
 }
 
@@ -99,7 +106,7 @@ const bounds = { depth: 100, entries: 100_000 };
 export function readComposeFile(
   path: string,
   dir: string,
-  { files, problems, variables }: ReadingContext,
+  { files, problems, serviceVariables, variables }: ReadingContext,
   asked: Origin = wholeFile(path),
 ): MapValue | undefined {
   const bytes = files.read(path);
@@ -112,7 +119,7 @@ export function readComposeFile(
   if (documents === undefined) return undefined;
   for (const document of documents) {
     const source: SourceFile = { name: path, dir, placeOf: (start) => document.placeOfNode({ start }) };
-    const value = composeValues(document.root, source, { variables, problems });
+    const value = composeValues(document.root, source, { variables, serviceVariables, problems });
     if (value.kind !== 'map') {
       problems.error(value.at, `expected a map with services, got ${describeValue(value)}`);
       return undefined;

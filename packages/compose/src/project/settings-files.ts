@@ -119,7 +119,7 @@ export function warnOfSharedSecrets(settings: StackSettings, problems: Problems)
     if (names.length > 0)
       problems.warn(
         wholeFile(path),
-        `${names.join(', ')} feeds a secret, but is also in the stored ${path}, so its services get the value and the role view can read it. To prevent that, remove it with \`berth stack env unset\`, and store it again with \`berth stack env set\``,
+        `${names.join(', ')} feeds a secret, but is also in the stored ${path}, so its services get the value. To prevent that, remove it with \`berth stack env unset\`, and store it again with \`berth stack env set\``,
       );
   }
 }

@@ -1,5 +1,4 @@
 // The values that stored settings give, without a project.
-import { deepEqual } from '@berth/api';
 import type { Variables } from '../document/interpolation.ts';
 import { Problems } from '../document/problems.ts';
 import { readStoredEnv } from './env-reading.ts';
@@ -51,13 +50,6 @@ const fullShell: Variables = { get: (name) => `\0${name}\0` };
 export function shellReferences(settings: StackSettings): readonly string[] {
   const values = allValues(settingsValues(settings, fullShell)).flatMap((each) => [...each.values()]);
   return [...new Set(values.flatMap((value) => value.split('\0').filter((_, index) => index % 2 === 1)))];
-}
-
-export function dependsOnShell(settings: StackSettings): boolean {
-  const [one, other] = [noShell, fullShell].map((shell) =>
-    allValues(settingsValues(settings, shell)).map((each) => [...each]),
-  );
-  return !deepEqual(one, other);
 }
 
 /** The names of the variables, sorted. */

@@ -24,4 +24,4 @@ export function shellWords(line: string): readonly string[] | undefined {
   return words;
 }
 
-export { shellWord } from '@berth/api/internal';
+export { shellWord } from '@berth/api';

@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
-import { resources } from '@berth/api';
+import { isCopyNamespace, resources } from '@berth/api';
 import type { AcmeSettings } from '@berth/api/ingress';
-import { isCopyNamespace } from '@berth/api/internal';
 import type { CertificateRequest } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
 import { type OrderIdentity, previewHistoryKey } from './order-history.ts';

@@ -7,11 +7,12 @@ import { stateOf } from '../http/request-state.ts';
 import type { HandlerDependencies } from '../rest/handler-dependencies.ts';
 import { Visibility } from '../rest/visibility.ts';
 import { certificateIn } from './certificate-secrets.ts';
+import { httpsOffer } from './https-offer.ts';
 
 const { ingresses } = resources;
 
 /**
- * `GET /berth/v1/network/certificates[?namespace=NAME]`: what every TLS client sees of the certificates of routes, in
+ * `GET /berth/v1/network/certificates[?namespace=NAME][&host=NAME]`: what every TLS client sees of the certificates of routes, in
  * the namespaces whose Ingresses the user may list. A client that reads the Secrets instead would receive the keys.
  */
 export function certificateRoute(app: FastifyInstance, server: HandlerDependencies): void {
@@ -40,6 +41,7 @@ export function certificateRoute(app: FastifyInstance, server: HandlerDependenci
       // Node reports no issuer for a certificate whose issuer name is empty.
       items.push({ namespace, secret, notAfter, issuer: (certificate.issuer ?? '').replaceAll('\n', ', ') });
     }
-    return { items };
+    const host = queryText(request.query as Query, 'host');
+    return { items, ...(host !== undefined && { https: httpsOffer(cache, host) }) };
   });
 }

@@ -123,7 +123,7 @@ export class PendingChallenges {
 
   #nameServerObstacle(values: readonly string[], waitedMs: number): string | undefined {
     if (values.length === 0) return undefined;
-    // A server that has just started lacks some reports, and an agent of an earlier release never sends one.
+    // A server that has just started lacks some reports.
     const expected = readyNameServers(this.#options).filter(
       ({ challenges, problem }) => challenges !== undefined || (problem === undefined && waitedMs < reportRefreshMs),
     );

@@ -5,7 +5,6 @@ import {
   type MutatingAdmissionPolicy,
   mayMatch,
   mutatedByPolicy,
-  policyOutcome,
   policyUses,
   resources,
   type StatusReason,
@@ -13,6 +12,7 @@ import {
 } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 import { AdmissionContext, type AdmissionContextDependencies } from './admission-context.ts';
+import { policyOutcome } from './policy-outcome.ts';
 
 type RequestOperation = Parameters<typeof mayMatch>[1];
 type Versions = Parameters<typeof mayMatch>[2];

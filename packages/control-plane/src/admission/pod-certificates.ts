@@ -5,11 +5,11 @@ import {
   formatTime,
   type PodCertificateRequest,
   type PodCertificateRequestStatus,
-  parseTime,
   pemBlocks,
   podCertificateOutcome,
   resources,
 } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import type { AdmissionStep } from '@berth/registry';
 import type { World } from '@berth/world';
 import type { Authorize } from '../authz/access.ts';

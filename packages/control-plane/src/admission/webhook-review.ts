@@ -2,13 +2,12 @@ import {
   type AdmissionAttributes,
   ApiError,
   admissionRequest,
-  parseExactJson,
   reviewVersions,
   type Status,
   type StatusReason,
-  statusReasons,
   type ValidatingWebhook,
 } from '@berth/api';
+import { parseExactJson, statusReasons } from '@berth/api/basics';
 
 type Fields = Readonly<Record<string, unknown>>;
 

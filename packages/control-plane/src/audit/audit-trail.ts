@@ -7,8 +7,8 @@ import {
   decodeProtobufBody,
   formatMicroTime,
   type Kind,
-  parseExactJson,
 } from '@berth/api';
+import { parseExactJson } from '@berth/api/basics';
 import type { KindDirectory, Requester } from '@berth/registry';
 import type { Clock } from '@berth/world';
 import type { FastifyReply, FastifyRequest } from 'fastify';

@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
-import { readYaml } from '@berth/api';
+import { readYaml } from '@berth/api/basics';
 import { WorkStatus, type World } from '@berth/world';
 import type { CertificateAuthority } from '../pki/certificate-authority.ts';
 import { adminIdentity, type Identity, identityOf, requesterOf } from '../pki/identity.ts';

@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
-import { authenticationConfigurationMessage, type JwtAuthenticator, parseConfiguration, readYaml } from '@berth/api';
+import { authenticationConfigurationMessage, type JwtAuthenticator, parseConfiguration } from '@berth/api';
+import { readYaml } from '@berth/api/basics';
 import { certificatesIn, RetryLoop, type World } from '@berth/world';
 import type { Logger } from 'pino';
 import type { OidcIssuers } from './oidc.ts';

@@ -1,4 +1,5 @@
-import { type Node, type NodeSpec, parseTime, removeAfterAnnotation, removeAfterMs, resources } from '@berth/api';
+import { type Node, type NodeSpec, removeAfterAnnotation, removeAfterMs, resources } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import type { AdmissionStep } from '@berth/registry';
 import type { Clock } from '@berth/world';
 import { groups } from '../pki/identity.ts';

@@ -1,5 +1,12 @@
-import { type Access, type AuthorizeFn, type PolicyRule, resources, ruleAllows, serviceUnavailable } from '@berth/api';
-import { copySourceOf } from '@berth/api/internal';
+import {
+  type Access,
+  type AuthorizeFn,
+  copySourceOf,
+  type PolicyRule,
+  resources,
+  ruleAllows,
+  serviceUnavailable,
+} from '@berth/api';
 import type { ObjectCache, Requester } from '@berth/registry';
 import { groups } from '../pki/identity.ts';
 import type { Authorize, Decision } from './access.ts';

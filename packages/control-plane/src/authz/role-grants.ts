@@ -1,6 +1,7 @@
 import {
   type ClusterRole,
   type ClusterRoleBinding,
+  copySourceOf,
   keysOf,
   type PolicyRule,
   type Role,
@@ -8,7 +9,6 @@ import {
   type RoleRef,
   resources,
 } from '@berth/api';
-import { copySourceOf } from '@berth/api/internal';
 import type { ObjectCache, Requester } from '@berth/registry';
 
 /** A binding that applies to a user. */

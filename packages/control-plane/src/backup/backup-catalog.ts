@@ -1,5 +1,5 @@
 import { type ApiObject, formatTime } from '@berth/api';
-import { clusterBackupNamespace, type StoredBackup } from '@berth/api/backup';
+import { type BackupOmission, clusterBackupNamespace, type StoredBackup } from '@berth/api/backup';
 import type { LoadedImageSpec } from '@berth/api/images';
 import type { CopiedVolume, Repository, Snapshot } from '@berth/restic';
 
@@ -15,6 +15,27 @@ export const contentFiles = {
   objects: (namespace: string): string => `namespaces/${namespace}.json`,
 } as const;
 
+/** A cluster in one of its epochs. */
+export interface Writer {
+  /** Absent in the backups of 0.6.0 and earlier. */
+  readonly clusterId?: string | undefined;
+  /** The first revision of the epoch; 0 before the first recovery. */
+  readonly epoch: number;
+}
+
+/** Only this writer may change the target, until a record with a higher `generation` exists. */
+export interface OwnerRecord extends Writer {
+  readonly generation: number;
+  /** When the last backup began that it has taken over. This is the clock of that backup, so no two clocks are compared. */
+  readonly afterMs: number;
+}
+
+export interface CatalogListing {
+  readonly entries: readonly CatalogEntry[];
+  /** The last one is the owner. */
+  readonly owners: readonly OwnerRecord[];
+}
+
 /** A backup in a target. */
 export interface CatalogEntry extends StoredBackup {
   readonly uid: string;
@@ -25,8 +46,7 @@ export interface CatalogEntry extends StoredBackup {
   readonly superseded: readonly string[];
   /** The backup's last step wrote it, so it is never replaced. */
   readonly isFinal: boolean;
-  /** The start of the epoch that wrote it, and some nodes that were connected. Absent before the first recovery. */
-  readonly epoch?: { readonly revision: number; readonly nodeUids: readonly string[] };
+  readonly writer: Writer;
   /** The snapshots of its images, as in `SavedImage`. Backups share them. */
   readonly images?: readonly string[];
   /** Absent if every copy is consistent. */
@@ -79,6 +99,8 @@ export interface Manifest {
   /** Backups before 0.3.0 have no images. */
   readonly images?: readonly SavedImage[];
   readonly missingImages?: readonly MissingImage[];
+  /** Absent before 0.7.0. */
+  readonly omissions?: readonly BackupOmission[];
 }
 
 /** The content of `contentFiles.objects`. */
@@ -107,18 +129,46 @@ export function tagsOf(entry: Omit<CatalogEntry, 'snapshot' | 'superseded' | 'ta
     `schedule=${entry.schedule}`,
     `started=${entry.timeMs}`,
     `complete=${entry.isComplete}`,
+    ...(entry.hasOnlyOmissions ? ['only-omissions=true'] : []),
     `final=${entry.isFinal}`,
     `volumes=${entry.volumes}`,
     `inconsistent=${entry.inconsistentVolumes ?? 0}`,
     ...[...(entry.inconsistentByNamespace ?? [])].map(([name, count]) => `${inconsistentPrefix}${name}=${count}`),
     `bytes=${entry.bytes}`,
-    ...(entry.epoch ? [`epoch=${[entry.epoch.revision, ...entry.epoch.nodeUids].join('.')}`] : []),
+    ...writerTags(entry.writer),
     ...(entry.images ?? []).map((snapshot) => `${imagePrefix}${snapshot}=`),
   ];
 }
 
+function writerTags({ clusterId, epoch }: Writer): readonly string[] {
+  return [`cluster=${clusterId}`, ...(epoch > 0 ? [`epoch=${epoch}`] : [])];
+}
+
+/** Earlier releases put the UIDs of nodes after the epoch. */
+function writerOf(tags: Snapshot['tags']): Writer {
+  return { clusterId: tags['cluster'], epoch: Number(tags['epoch']?.split('.')[0] ?? 0) };
+}
+
+export function isWrittenBy({ clusterId, epoch }: Writer, writer: Writer): boolean {
+  return epoch === writer.epoch && (clusterId ?? writer.clusterId) === writer.clusterId;
+}
+
+export function ownerTags(record: OwnerRecord): readonly string[] {
+  return [`owner=${record.generation}`, `after=${record.afterMs}`, ...writerTags(record)];
+}
+
+/** If two clusters take the target over at once, both choose the same record. */
+export function ownersOf(snapshots: readonly Snapshot[]): readonly OwnerRecord[] {
+  return snapshots
+    .toSorted((a, b) => a.id.localeCompare(b.id))
+    .map(({ tags }) => ({ ...writerOf(tags), generation: Number(tags['owner']), afterMs: Number(tags['after']) }))
+    .filter(({ generation }) => generation > 0)
+    .toSorted((a, b) => a.generation - b.generation);
+}
+
 /** Oldest first. Snapshots that Berth did not make are left out. */
 export function entriesOf(snapshots: readonly Snapshot[], target: string): readonly CatalogEntry[] {
+  const owners = ownersOf(snapshots);
   const entries = [...Map.groupBy(snapshots, ({ tags }) => tags['uid']).values()].flatMap((alike) => {
     // The clocks of two leaders may differ, but a backup only gains volumes.
     const ordered = alike.toSorted(
@@ -131,13 +181,14 @@ export function entriesOf(snapshots: readonly Snapshot[], target: string): reado
     const timeMs = Number(tags['started']);
     if (name === undefined || uid === undefined || !Number.isFinite(timeMs)) return [];
     const sizes = { volumes: Number(tags['volumes']), bytes: Number(tags['bytes']) };
-    const [revision, ...nodeUids] = tags['epoch']?.split('.') ?? [];
+    const [writer, owner] = [writerOf(tags), owners.findLast(({ afterMs }) => afterMs < timeMs)];
     const identity = { name, uid, namespace, namespaceUid: tags['namespace-uid'] ?? '', snapshot: id, target };
     return [
       {
         ...identity,
         ...sizes,
-        ...(revision && { epoch: { revision: Number(revision), nodeUids } }),
+        writer,
+        ...(owner !== undefined && !isWrittenBy(writer, owner) && { isAbandoned: true }),
         ...(inconsistentVolumes > 0 && { inconsistentVolumes, inconsistentByNamespace: countsByNamespace(tags) }),
         images: Object.keys(tags).flatMap((key) => (key.startsWith(imagePrefix) ? key.slice(imagePrefix.length) : [])),
         superseded: ordered.map((each) => each.id),
@@ -146,6 +197,7 @@ export function entriesOf(snapshots: readonly Snapshot[], target: string): reado
         timeMs,
         time: formatTime(timeMs),
         isComplete: tags['complete'] === 'true',
+        ...(tags['only-omissions'] === 'true' && { hasOnlyOmissions: true }),
         isFinal: isFinal(tags),
       },
     ];

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import {
   type ApiObject,
+  copySourceOf,
   given,
   isNodeReady,
   type Kind,
@@ -19,7 +20,6 @@ import {
   restoreFromAnnotation,
 } from '@berth/api/backup';
 import type { ListObjects } from '@berth/api/health';
-import { copySourceOf } from '@berth/api/internal';
 import { claimsSharingCopies, claimsToBackUp, claimUsers, type SavedGroup, savedGroups } from '@berth/controllers';
 import type { Requester } from '@berth/registry';
 import type { Authorize } from '../authz/access.ts';
@@ -34,6 +34,7 @@ import {
   type SavedVolume,
 } from './backup-catalog.ts';
 import type { BackupContext } from './backup-context.ts';
+import { storedOmissions } from './backup-omissions.ts';
 import { followReferences, savedClaims } from './backup-references.ts';
 import { requireHostAccess } from './host-directory-access.ts';
 import {
@@ -120,6 +121,7 @@ export async function backupContents(request: ContentsRequest): Promise<BackupCo
     failed: Object.fromEntries(
       [...manifest.failed, ...lost].filter(isWanted).map((volume) => [volume.claim, volume.reason]),
     ),
+    omissions: storedOmissions(manifest, namespace, saved.objects),
   };
 }
 

@@ -18,11 +18,8 @@ export interface BackupDependencies {
   /** Resolves once the cache has every write that was acknowledged before. */
   readonly catchUp: () => Promise<void>;
   readonly runOnNode: RunOnNode;
-  /** Only the leader knows the sessions. */
-  readonly nodes?: {
-    readonly epoch: { read(): Promise<{ readonly revision: number } | undefined> };
-    readonly directory: { get(nodeName: string): { readonly connected: boolean } | undefined };
-  };
+  readonly clusterId: string;
+  readonly epoch?: { read(): Promise<{ readonly revision: number } | undefined> };
   readonly outbound: ImageAgents['outbound'];
   /** Saves the whole state to a file. Undefined if the store is etcd. */
   readonly saveState: ((file: string) => Promise<unknown>) | undefined;

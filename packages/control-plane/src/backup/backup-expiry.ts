@@ -1,21 +1,13 @@
-import { resources } from '@berth/api';
-import { type BackupStatus, backupExcludeAnnotation, isBackupFinished } from '@berth/api/backup';
-import {
-  expiredBackups,
-  lastGoodBackups,
-  namespacesInProgress,
-  type RetainedCopy,
-  rotationMargin,
-  rotationOrder,
-  seriesLengthMax,
-} from '@berth/controllers';
+import { isExcludedClaim, isWithin, resources } from '@berth/api';
+import { type BackupStatus, hostDirectoriesOf, isBackupFinished } from '@berth/api/backup';
+import { expiredBackups, lastGoodBackups, namespacesInProgress, type RetainedCopy } from '@berth/controllers';
 import { type CatalogEntry, readManifest } from './backup-catalog.ts';
-import { ownEpoch, ownHistory } from './backup-epochs.ts';
 import { backupsInUse, removeBackups } from './backup-removal.ts';
 import {
   BackupLimitError,
   type BackupWork,
   countedBackups,
+  limitText,
   openCatalog,
   precedesRecovery,
   scheduleOf,
@@ -24,25 +16,19 @@ import {
 import { storedData } from './manifest-volumes.ts';
 import { findTarget } from './opened-target.ts';
 
-/** Earlier removals may have been interrupted, or the limit lowered. A schedule then catches up, or it would never run again. */
+/** Earlier removals may have been interrupted, or the retention lowered. A schedule then catches up, or it would never run again. */
 export async function openWithRoom(work: BackupWork): Promise<void> {
   try {
     await openCatalog(work);
   } catch (error) {
     if (!(error instanceof BackupLimitError) || scheduleOf(work) === undefined) throw error;
-    await expireBackups(work, 'overdue');
+    await expireBackups(work);
     await openCatalog(work);
   }
 }
 
-/**
- * Removes the backups that the schedule of this backup no longer keeps, or that exceed the limit of its namespace.
- * Resolves with a note on the latter.
- */
-export async function expireBackups(
-  work: BackupWork,
-  occasion: 'stored' | 'overdue' = 'stored',
-): Promise<string | undefined> {
+/** Removes the backups that the schedule of this backup no longer keeps. Resolves with a warning if too many remain. */
+export async function expireBackups(work: BackupWork): Promise<string | undefined> {
   const { backup, context, target, writer } = work;
   const { cache } = context.dependencies;
   const series = seriesOf(work);
@@ -54,60 +40,35 @@ export async function expireBackups(
   const scheduled = all.filter((entry) =>
     Object.entries(series).every(([key, value]) => entry[key as keyof CatalogEntry] === value),
   );
-  const own = ownHistory(scheduled, await ownEpoch(context))
+  const own = scheduled
+    .filter(({ isAbandoned }) => isAbandoned !== true)
     .filter(({ uid }) => uid === backup.metadata.uid || !running.has(uid))
-    .map((entry) => ({ ...entry, isComplete: entry.isComplete && !hasFailedVerification(statusOf(work, entry)) }));
-  const expired = await removable(work, own, expiredBackups(own, keep), own.length);
-  const added = own.find(({ uid }) => uid === backup.metadata.uid);
-  const candidates = rotationOrder(own, keep)
-    .filter((entry) => !expired.includes(entry))
-    .filter((entry) => occasion === 'overdue' || (added !== undefined && (added.isComplete || !entry.isComplete)));
-  const excess = countedBackups(work, own).length - expired.length - lengthMax(work, all, occasion);
-  // A catch-up that cannot make room removes nothing early.
-  const found = await removable(work, own, candidates, excess);
-  const rotated = occasion === 'overdue' && found.length < excess ? [] : found;
+    .map((entry) => ({ ...entry, isComplete: countsAsComplete(work, entry) }));
+  const expired = await removable(work, own, expiredBackups(own, keep));
   const busy = () => namespacesInProgress(objects().filter(({ spec }) => spec.target === target.name));
   const inUse = backupsInUse(cache);
-  const removed = [...expired, ...rotated].filter(({ uid }) => !inUse.has(uid));
+  const removed = expired.filter(({ uid }) => !inUse.has(uid));
   await removeBackups(context, writer, target, removed, (namespace) => busy().has(namespace));
-  return rotated.length === 0
-    ? undefined
-    : `removed ${rotated.length} of the schedule's backups early, because of spec.namespaceBackupsMax of the target`;
+  const count = countedBackups(work, all).length - countedBackups(work, removed).length;
+  const limit = findTarget(cache, target.name).spec.namespaceBackupsMax;
+  return series.scope !== 'Cluster' && count > limit ? limitText(count, limit, target.name) : undefined;
 }
 
-/** How many backups the schedule may keep. */
-function lengthMax(work: BackupWork, entries: readonly CatalogEntry[], occasion: 'stored' | 'overdue'): number {
-  const { cache } = work.context.dependencies;
-  const { namespace, schedule, scope } = seriesOf(work);
-  const backupsMax = findTarget(cache, work.target.name).spec.namespaceBackupsMax;
-  // A limit of 0 forbids new backups, so nothing makes room for them.
-  if (scope === 'Cluster' || backupsMax === 0) return Number.POSITIVE_INFINITY;
-  const others = countedBackups(work, entries).filter((entry) => entry.schedule !== schedule);
-  if (occasion === 'overdue') return backupsMax + rotationMargin - 1 - others.length;
-  const rotating = others.filter((entry) => {
-    const spec = cache.of(resources.backupSchedules).get(`${namespace}/${entry.schedule}`)?.spec;
-    return spec?.target === work.target.name && spec.suspend !== true;
-  });
-  const otherSeries = [...Map.groupBy(rotating, (entry) => entry.schedule).values()].map(({ length }) => length);
-  return seriesLengthMax({ backupsMax, fixed: others.length - rotating.length, otherSeries });
+/** An omission may last, so it must not stop the rotation. The last good copy of each host path stays all the same. */
+function countsAsComplete(work: BackupWork, entry: CatalogEntry): boolean {
+  return (entry.isComplete || entry.hasOnlyOmissions === true) && !hasFailedVerification(statusOf(work, entry));
 }
 
-/** The first `count` candidates that no claim waits for, and that have no last good copy. */
+/** The candidates that no claim waits for, and that have no last good copy. */
 async function removable(
   work: BackupWork,
   entries: readonly CatalogEntry[],
   candidates: readonly CatalogEntry[],
-  count: number,
 ): Promise<readonly CatalogEntry[]> {
   const needed = backupsInUse(work.context.dependencies.cache).add(work.backup.metadata.uid);
   const untried = candidates.filter((entry) => !needed.has(entry.uid) && !precedesRecovery(work, entry));
-  const found: CatalogEntry[] = [];
-  while (found.length < count && untried.length > 0) {
-    const next = untried.splice(0, count - found.length);
-    const lastGood = await lastGoodUids(work, entries, next);
-    found.push(...next.filter(({ uid }) => !lastGood.has(uid)));
-  }
-  return found;
+  const lastGood = await lastGoodUids(work, entries, untried);
+  return untried.filter(({ uid }) => !lastGood.has(uid));
 }
 
 async function lastGoodUids(
@@ -115,9 +76,15 @@ async function lastGoodUids(
   entries: readonly CatalogEntry[],
   expired: readonly CatalogEntry[],
 ): Promise<ReadonlySet<string>> {
-  const claims = work.context.dependencies.cache.of(resources.persistentVolumeClaims);
-  const exists = (key: string): boolean =>
-    claims.get(key) !== undefined && claims.get(key)?.metadata.annotations?.[backupExcludeAnnotation] !== 'true';
+  const claims = work.context.dependencies.cache
+    .of(resources.persistentVolumeClaims)
+    .list()
+    .filter((claim) => !isExcludedClaim(claim));
+  const names = new Set(claims.map(({ metadata }) => `${metadata.namespace}/${metadata.name}`));
+  const paths = claims.flatMap((claim) =>
+    hostDirectoriesOf(claim).map((path) => `${claim.metadata.namespace} ${path}`),
+  );
+  const exists = (key: string): boolean => names.has(key) || paths.some((path) => isWithin(path, key));
   const read: (CatalogEntry & { readonly copies: readonly RetainedCopy[] })[] = [];
   const add = async (entry: CatalogEntry): Promise<void> => {
     read.push({ ...entry, copies: await copiesOf(work, entry) });
@@ -151,10 +118,14 @@ async function copiesOf(work: BackupWork, entry: CatalogEntry): Promise<readonly
     ? volumes.filter(({ state }) => state === 'Verified')
     : [];
   const manifest = await context.exclusively(target.catalog.access.url, () => readManifest(target.catalog, entry));
-  return manifest.volumes.map(({ claim, claimUid, isConsistent, namespace, ...copy }) => ({
-    claim: `${namespace}/${claim}`,
-    bytes: storedData([copy]).bytes,
-    isConsistent,
-    hasFailedVerification: hasFailedVerification(status) && !passed.some((each) => each.claimUid === claimUid),
-  }));
+  return manifest.volumes.flatMap((volume) => {
+    const { claim, claimUid, hostDirectories = [], isConsistent, namespace, omittedPaths = [] } = volume;
+    const isFailed = hasFailedVerification(status) && !passed.some((each) => each.claimUid === claimUid);
+    const quality = { isConsistent, hasFailedVerification: isFailed };
+    const ofPaths = hostDirectories.map(({ bytes, path }) => ({
+      ...{ ...quality, claim: `${namespace} ${path}`, bytes },
+      lacksPart: omittedPaths.some((each) => isWithin(path, each.path)),
+    }));
+    return [{ ...quality, claim: `${namespace}/${claim}`, bytes: storedData([volume]).bytes }, ...ofPaths];
+  });
 }

@@ -1,7 +1,5 @@
 import { posix } from 'node:path';
-import { ApiError, badRequest } from '@berth/api';
-import { isWithin } from '@berth/api/backup';
-import type { BackupFile, BackupFileList } from '@berth/api/internal';
+import { ApiError, type BackupFile, type BackupFileList, badRequest, isWithin } from '@berth/api';
 import { type Query, queryText } from '@berth/registry';
 import type { FastifyReply } from 'fastify';
 import { ResponseStream } from '../http/response-stream.ts';

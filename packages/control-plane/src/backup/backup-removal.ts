@@ -1,11 +1,21 @@
-import { resources } from '@berth/api';
-import { isBackupFinished, isRestoreFinished, restoreFromAnnotation, restoreSourceOf } from '@berth/api/backup';
+import { type ApiObject, resources, safeBackupsAnnotation, safeBackupsOf } from '@berth/api';
+import {
+  isBackupFinished,
+  isRestoreFinished,
+  lastBackupAnnotations,
+  lastBackupErrorAnnotation,
+  lastBackupOf,
+  noLastBackup,
+  restoreFromAnnotation,
+  restoreSourceOf,
+} from '@berth/api/backup';
 import type { ObjectCache } from '@berth/registry';
 import type { Snapshot } from '@berth/restic';
-import { type CatalogEntry, readManifest } from './backup-catalog.ts';
+import { type CatalogEntry, isOfCluster, type Manifest, readManifest } from './backup-catalog.ts';
 import type { BackupContext, ObjectWriter } from './backup-context.ts';
-import { requireLiveEpoch } from './backup-epochs.ts';
+import { storedData } from './manifest-volumes.ts';
 import type { OpenedTarget } from './opened-target.ts';
+import { requireOwnership } from './target-owners.ts';
 
 /** Copies without a backup are left by interruptions. Younger ones may belong to a backup that is still running. */
 const abandonedAfterMs = 7 * 86_400_000;
@@ -49,11 +59,14 @@ export async function removeBackups(
     const { images = [], volumes } = await readManifest(target.catalog, entry);
     for (const { namespace } of [...volumes, ...images]) namespaces.add(namespace);
   }
-  const remaining = await context.exclusively(target.catalog.access.url, async () => {
-    await requireLiveEpoch(context, await target.entries());
+  const entries = await context.exclusively(target.catalog.access.url, async () => {
+    await requireOwnership(context, target);
     await target.catalog.remove(removed.flatMap(({ snapshot, superseded }) => [...superseded, snapshot]));
-    return new Set((await target.entries()).map(({ uid }) => uid));
+    return await target.entries();
   });
+  const remaining = new Set(entries.map(({ uid }) => uid));
+  await replaceLastBackups(context, writer, target, { removed, entries });
+  await forgetSafeBackups(context, writer, removed);
   const ended = new Set(removed.map(({ uid }) => uid));
   const running = new Set<string>();
   for (const backup of cache.of(resources.backups).list()) {
@@ -79,6 +92,54 @@ export async function removeBackups(
       .catch((error: unknown) => failures.push(error));
   }
   if (failures.length > 0) throw failures[0];
+}
+
+/** The backups that can have the claim's data. */
+function entriesFor({ metadata }: ApiObject, entries: readonly CatalogEntry[]): readonly CatalogEntry[] {
+  return entries.filter((entry) => isOfCluster(entry) || entry.namespace === metadata.namespace);
+}
+
+/** A claim whose last backup is gone gets the newest one that this target still has for it, or none. */
+async function replaceLastBackups(
+  { dependencies: { cache } }: BackupContext,
+  writer: ObjectWriter,
+  target: OpenedTarget,
+  { entries, removed }: Readonly<Record<'entries' | 'removed', readonly CatalogEntry[]>>,
+): Promise<void> {
+  const manifests = new Map<CatalogEntry, Promise<Manifest | undefined>>();
+  const read = (entry: CatalogEntry) => readManifest(target.catalog, entry).catch(() => undefined);
+  for (const claim of cache.of(resources.persistentVolumeClaims).list()) {
+    const last = lastBackupOf(claim);
+    if (!entriesFor(claim, removed).some((entry) => entry.name === last?.name && entry.time === last.time)) continue;
+    let values: Readonly<Record<string, string | undefined>> = noLastBackup();
+    for (const entry of entriesFor(claim, entries).toSorted((a, b) => b.timeMs - a.timeMs)) {
+      const manifest = await manifests.getOrInsertComputed(entry, read);
+      const saved = manifest?.volumes.find(({ claimUid }) => claimUid === claim.metadata.uid);
+      if (saved === undefined) continue;
+      const { bytes, inconsistency } = saved;
+      const hostPaths = storedData([saved]).paths;
+      values = lastBackupAnnotations({ name: entry.name, time: entry.time, bytes, hostPaths, inconsistency });
+      break;
+    }
+    const { [lastBackupErrorAnnotation]: _laterFailure, ...record } = values;
+    await writer.annotate(resources.persistentVolumeClaims, claim, record).catch(() => undefined);
+  }
+}
+
+/** A backup that is gone protects no data. */
+async function forgetSafeBackups(
+  { dependencies: { cache } }: BackupContext,
+  writer: ObjectWriter,
+  removed: readonly CatalogEntry[],
+): Promise<void> {
+  for (const claim of cache.of(resources.persistentVolumeClaims).list()) {
+    const own = entriesFor(claim, removed);
+    const times = Object.entries(safeBackupsOf(claim) ?? {});
+    const left = times.filter(([, time]) => !own.some((entry) => entry.time === time));
+    if (left.length === times.length) continue;
+    const values = { [safeBackupsAnnotation]: JSON.stringify(Object.fromEntries(left)) };
+    await writer.annotate(resources.persistentVolumeClaims, claim, values).catch(() => undefined);
+  }
 }
 
 /** Backups share the snapshots of images. A running backup may count on one that the catalog does not name yet. */

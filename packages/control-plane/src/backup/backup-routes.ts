@@ -1,13 +1,4 @@
-import {
-  ApiError,
-  badRequest,
-  checkDnsSubdomain,
-  isNodeReady,
-  localVolumeLocation,
-  parseTime,
-  resources,
-  tooManyRequests,
-} from '@berth/api';
+import { ApiError, badRequest, checkDnsSubdomain, resources } from '@berth/api';
 import {
   type BackupTarget,
   hasBackupName,
@@ -15,9 +6,9 @@ import {
   qualifiedBackupName,
   type StoredBackup,
   storedBackups,
-  targetUrlError,
   type VerificationEvent,
 } from '@berth/api/backup';
+import { parseTime } from '@berth/api/basics';
 import { withVerification } from '@berth/controllers';
 import { type Query, queryFlag, queryText, type Requester } from '@berth/registry';
 import { messageOf } from '@berth/world';
@@ -27,15 +18,17 @@ import type { OpenStreams } from '../http/open-streams.ts';
 import { stateOf } from '../http/request-state.ts';
 import { ResponseStream } from '../http/response-stream.ts';
 import { clientPresence } from '../streams/client-presence.ts';
-import { type CatalogEntry, isOfCluster, type Manifest, readManifest } from './backup-catalog.ts';
+import { type CatalogEntry, isOfCluster, isWrittenBy, type Manifest, readManifest } from './backup-catalog.ts';
 import { backupContents } from './backup-contents.ts';
 import type { BackupContext } from './backup-context.ts';
-import { isOfEpoch, ownEpoch } from './backup-epochs.ts';
 import { listFiles, sendFiles } from './backup-files.ts';
 import { backupsInUse, removeBackups } from './backup-removal.ts';
 import { verifyBackup } from './backup-verification.ts';
 import { imagesToRestore, restoreImages } from './image-restore.ts';
-import { findTarget, OpenedTarget } from './opened-target.ts';
+import { findTarget, type OpenedTarget } from './opened-target.ts';
+import { RequestSlots } from './request-slots.ts';
+import { ownWriter, takeOver } from './target-owners.ts';
+import { probeTarget } from './target-probe.ts';
 
 export interface BackupRoutesOptions {
   readonly context: BackupContext;
@@ -58,28 +51,19 @@ interface Call extends BackupRoutesOptions {
 
 export type BackupView = Pick<Call, 'context' | 'isAdministrator' | 'namespace' | 'target'>;
 
-/** Each request runs restic. Further ones get 429, unless they come from an administrator. */
-const requestsPerNamespaceMax = 2;
-const requestsMax = 8;
 const waitingBytesMax = 1024 * 1024;
-const probeTimeoutMs = 30_000;
 
 /** `storedbackups`: lists, verifies, reads and deletes the backups in the target that `?target=` names. */
 export function backupRoutes(app: FastifyInstance, options: BackupRoutesOptions): void {
-  const active: string[] = [];
+  const slots = new RequestSlots();
   const serve =
     (handle: (call: Call, reply: FastifyReply) => Promise<unknown>) =>
     async (request: FastifyRequest, reply: FastifyReply) => {
       using presence = clientPresence({ reply, server: options });
       try {
         const call = await callOf(options, request, presence.signal);
-        const holder = call.namespace ?? '';
-        const isOver =
-          active.length >= requestsMax || active.filter((each) => each === holder).length >= requestsPerNamespaceMax;
         if (call.isAdministrator) return await handle(call, reply);
-        if (isOver) throw tooManyRequests('too many requests for backups are in progress: try again later', 5);
-        active.push(holder);
-        return await handle(call, reply).finally(() => active.splice(active.indexOf(holder), 1));
+        return await slots.run(call.namespace ?? '', call.signal, () => handle(call, reply));
       } catch (error) {
         throw error instanceof ApiError ? error : badRequest(messageOf(error));
       }
@@ -96,7 +80,12 @@ export function backupRoutes(app: FastifyInstance, options: BackupRoutesOptions)
   }
   app.post('/berth/v1/backup-target', async (request, reply) => {
     using presence = clientPresence({ reply, server: options });
-    return await probe(options.context, request.body, presence.signal).catch((error: unknown) => {
+    const { takeOver: name } = (request.body ?? {}) as { readonly takeOver?: unknown };
+    const work =
+      typeof name === 'string'
+        ? takeTarget(options.context, name, presence.signal)
+        : probeTarget(options.context, request.body, presence.signal);
+    return await work.catch((error: unknown) => {
       throw badRequest(messageOf(error));
     });
   });
@@ -152,12 +141,12 @@ export async function visibleEntries({
 
 function described({ isAdministrator, namespace = '' }: Call, entry: CatalogEntry): StoredBackup {
   const {
-    epoch: _epoch,
     isFinal: _isFinal,
     namespaceUid: _namespaceUid,
     superseded: _superseded,
     timeMs: _timeMs,
     uid: _uid,
+    writer: _writer,
     ...rest
   } = entry;
   const { images: _images, inconsistentByNamespace, ...stored } = rest;
@@ -167,10 +156,10 @@ function described({ isAdministrator, namespace = '' }: Call, entry: CatalogEntr
 }
 
 async function findEntry(call: Call): Promise<CatalogEntry> {
-  const epoch = await ownEpoch(call.context);
+  const writer = await ownWriter(call.context);
   const named = (await visibleEntries(call))
     .filter((each) => hasBackupName(each, call.name))
-    .toSorted((a, b) => Number(isOfEpoch(a, epoch)) - Number(isOfEpoch(b, epoch)));
+    .toSorted((a, b) => Number(isWrittenBy(a.writer, writer)) - Number(isWrittenBy(b.writer, writer)));
   const ofCluster = named.findLast(isOfCluster);
   const own = call.namespace === undefined ? undefined : named.findLast((each) => !isOfCluster(each));
   if (own !== undefined && ofCluster !== undefined) {
@@ -274,69 +263,13 @@ async function verify(call: Call, reply: FastifyReply): Promise<FastifyReply> {
   return reply;
 }
 
-/** Opens or creates the repository of a target before it is saved, and tries it on the nodes that have volumes. */
-async function probe(context: BackupContext, body: unknown, signal: AbortSignal): Promise<unknown> {
-  const { runOnNode, world } = context.dependencies;
-  const {
-    credentials = {},
-    namespaces,
-    password,
-    readOnly,
-    repositoryId: knownId,
-    url,
-  } = (body ?? {}) as Readonly<Record<string, unknown>>;
-  if (typeof url !== 'string' || targetUrlError(url) !== undefined)
-    throw new Error(`url: ${targetUrlError('')}, got ${JSON.stringify(url)}`);
-  if (typeof password !== 'string' || password === '') throw new Error('password: must not be empty');
-  if (!Object.values(credentials ?? 0).every((value) => typeof value === 'string'))
-    throw new Error('credentials: must have only strings');
-  const target = new OpenedTarget(
-    '',
-    { url, password, credentials: { ...(credentials as object) } },
-    context.restic,
-    signal,
-  );
-  const repositoryId = await target.open(typeof knownId === 'string' ? knownId : undefined, {
-    mayCreate: readOnly !== true,
+async function takeTarget(context: BackupContext, name: string, signal: AbortSignal): Promise<object> {
+  await context.dependencies.catchUp();
+  const object = findTarget(context.dependencies.cache, name);
+  const target = context.open(object, signal);
+  await context.exclusively(target.catalog.access.url, async () => {
+    await target.open(object.spec.repositoryId, { mayCreate: false });
+    await takeOver(context, target, await target.list());
   });
-  const tooOld = await target.catalog.versionWarning();
-  const own = tooOld === undefined ? [] : [`on the server, ${tooOld}`];
-  const nodes = nodesWithVolumes(context, Array.isArray(namespaces) ? namespaces : []);
-  if (readOnly === true || nodes.length === 0) return { repositoryId, warnings: own };
-  // Nodes never get the password of the repository `cluster`, so they are tried with another one.
-  await target.prepareVolumes(probeNamespace);
-  const repository = target.nodeAccess(probeNamespace);
-  const expected = await target.volumes(probeNamespace).id();
-  const late = new AbortController();
-  using _timeout = world.timers.after(probeTimeoutMs, () => late.abort(new Error('no answer in time')));
-  const warnings = await Promise.all(
-    nodes.map(async (name) => {
-      const found = await runOnNode(name, { kind: 'probe', repository }, AbortSignal.any([signal, late.signal])).catch(
-        (error: unknown) => error,
-      );
-      const why =
-        typeof found === 'string' ? 'it sees another repository' : messageOf(found).replace(`node ${name}: `, '');
-      return found === expected
-        ? []
-        : [`the volumes of node ${name} cannot be backed up: ${why}${target.sharingAdvice}`];
-    }),
-  );
-  return { repositoryId, warnings: [...own, ...warnings.flat()] };
+  return {};
 }
-
-/** The ready nodes with volumes of these namespaces, or of any if none is given. The credentials can delete all backups. */
-function nodesWithVolumes(
-  { dependencies: { cache } }: BackupContext,
-  namespaces: readonly unknown[],
-): readonly string[] {
-  const volumes = cache
-    .of(resources.persistentVolumes)
-    .list()
-    .filter(({ spec }) => namespaces.length === 0 || namespaces.includes(spec?.claimRef?.namespace));
-  const names = new Set(volumes.map((volume) => localVolumeLocation(volume)?.nodeName));
-  const ready = cache.of(resources.nodes).list().filter(isNodeReady);
-  return ready.map(({ metadata }) => metadata.name).filter((name) => names.has(name));
-}
-
-/** No namespace can have this name. */
-const probeNamespace = '_probe';

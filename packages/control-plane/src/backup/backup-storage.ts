@@ -1,24 +1,36 @@
 import { join } from 'node:path';
-import { backupFailureIn, formatBytes, parseTime, resources, type Stored } from '@berth/api';
+import { backupFailureIn, formatBytes, resources, type Stored } from '@berth/api';
 import {
   type Backup,
   type BackupSchedule,
   type BackupVolume,
-  lastBackupAnnotations,
-  lastBackupErrorAnnotation,
-  lastBackupTimeAnnotation,
+  raiseLimitAdvice,
   recoveredAtAnnotation,
   recoveryRetentionDays,
 } from '@berth/api/backup';
-import { nextBatch, rotationMargin, type TargetResult, unfilledReason } from '@berth/controllers';
+import { parseTime } from '@berth/api/basics';
+import { nextBatch, type TargetResult, unfilledReason } from '@berth/controllers';
 import { messageOf } from '@berth/world';
-import { type CatalogEntry, contentFiles, isOfCluster, type Manifest, readManifest, tagsOf } from './backup-catalog.ts';
+import {
+  type CatalogEntry,
+  contentFiles,
+  isOfCluster,
+  isWrittenBy,
+  type Manifest,
+  readManifest,
+  tagsOf,
+} from './backup-catalog.ts';
 import type { BackupContext, ObjectWriter } from './backup-context.ts';
-import { entryEpoch, isOfEpoch, ownEpoch, requireLiveEpoch } from './backup-epochs.ts';
 import { distinctImages, imagesText, lacksImages, missingImages, storeImages } from './backup-images.ts';
+import { omissionsText } from './backup-omissions.ts';
+import { annotateClaim } from './claim-records.ts';
 import { manifestOf, resultsIn, storedData } from './manifest-volumes.ts';
 import { findTarget, type OpenedTarget } from './opened-target.ts';
 import { type ObjectFiles, writeJson } from './saved-objects.ts';
+import { ownWriter, requireOwnership } from './target-owners.ts';
+
+/** Schedules may exceed the limit of their namespace by at least this many backups, for new ones and those that must stay. */
+const scheduleMarginMin = 10;
 
 /** What a task of the leader works with. */
 export interface BackupWork {
@@ -31,7 +43,7 @@ export interface BackupWork {
 
 /** A longer reason is shortened, because it is stored. */
 export const reasonLengthMax = 1_024;
-/** With more host directories, a message gives only their number. */
+/** With more host paths, a message gives only their number. */
 const pathsShownMax = 5;
 
 /** The namespace has as many backups as the target allows. */
@@ -49,7 +61,7 @@ export async function openCatalog(work: BackupWork): Promise<void> {
         spec: { ...now.spec, repositoryId },
       }));
     await target.catalog.check();
-    await checkRoom(work, await target.entries());
+    await checkRoom(work, await requireOwnership(context, target));
     await target.reserve?.fill();
   });
 }
@@ -78,8 +90,7 @@ export function countedBackups(work: BackupWork, entries: readonly CatalogEntry[
 }
 
 async function checkRoom(work: BackupWork, entries: readonly CatalogEntry[]): Promise<void> {
-  await requireLiveEpoch(work.context, entries);
-  const epoch = await ownEpoch(work.context);
+  const writer = await ownWriter(work.context);
   const { metadata, spec } = work.backup;
   const others = entries.filter(({ uid }) => uid !== metadata.uid);
   const own = others.filter((entry) => entry.namespace === metadata.namespace && !isOfCluster(entry));
@@ -87,7 +98,7 @@ async function checkRoom(work: BackupWork, entries: readonly CatalogEntry[]): Pr
   const mayShareName = spec.scope !== 'Cluster' && scheduleOf(work) !== undefined;
   const rival = [...own, ...(mayShareName ? [] : others.filter(isOfCluster))].find(
     // The servers of another epoch may run the same schedule.
-    (entry) => entry.name === metadata.name && (entry.schedule !== spec.schedule || isOfEpoch(entry, epoch)),
+    (entry) => entry.name === metadata.name && (entry.schedule !== spec.schedule || isWrittenBy(entry.writer, writer)),
   );
   if (rival !== undefined) {
     const isEarlier = !isOfCluster(rival) && rival.namespaceUid !== seriesOf(work).namespaceUid;
@@ -95,12 +106,15 @@ async function checkRoom(work: BackupWork, entries: readonly CatalogEntry[]): Pr
     throw new Error(`the target already has a backup named ${metadata.name}${origin}: use another name`);
   }
   const { namespaceBackupsMax } = findTarget(work.context.dependencies.cache, spec.target).spec;
-  const margin = namespaceBackupsMax > 0 && scheduleOf(work) !== undefined ? rotationMargin : 0;
+  // A schedule keeps partial backups beside the complete ones, and must go on while its user makes room.
+  const margin = namespaceBackupsMax > 0 && scheduleOf(work) ? Math.max(scheduleMarginMin, namespaceBackupsMax) : 0;
   const { length } = countedBackups(work, others);
   if (spec.scope !== 'Cluster' && length >= namespaceBackupsMax + margin)
-    throw new BackupLimitError(
-      `the namespace has ${length} backups in the target, and its limit is ${namespaceBackupsMax}: remove some with "berth backup delete"`,
-    );
+    throw new BackupLimitError(limitText(length, namespaceBackupsMax, spec.target));
+}
+
+export function limitText(count: number, limit: number, target: string): string {
+  return `the namespace has ${count} backups in the target, and its limit is ${limit}: remove some with "berth backup delete", or let its schedules keep fewer. ${raiseLimitAdvice(target, 2 * count + 1)}`;
 }
 
 /** Writes the objects and the list of copied volumes to the catalog, in place of this backup's interim entry. */
@@ -216,7 +230,8 @@ async function writeWithImages(work: BackupWork, files: ObjectFiles, manifest: M
   const kept = await writeEntry(work, files, offered);
   const saved = kept ?? offered;
   return {
-    stored: storedText(work, saved) + imagesText(saved),
+    stored: storedText(work, saved) + imagesText(saved) + omissionsText(saved),
+    lacksMounts: Boolean(saved.omissions?.length),
     lacksImages: lacksImages(saved),
     ...(kept && { volumes: resultsIn(kept) }),
   };
@@ -240,14 +255,16 @@ async function writeEntry(
   };
   // The time decides who may read the Secrets, so a status cannot move it into the future.
   const timeMs = Math.min(parseTime(backup.status?.startedAt ?? '') ?? 0, world.clock.wallMs());
-  const isComplete = manifest.failed.length === 0 && !lacksImages(manifest);
+  const isWhole = manifest.failed.length === 0 && !lacksImages(manifest);
+  const isComplete = isWhole && !manifest.omissions?.length;
+  const result = { isComplete, hasOnlyOmissions: isWhole && !isComplete };
   const images = distinctImages(manifest).map(({ snapshot }) => snapshot);
   const isFinal = backup.status?.step === 'Storing';
-  const origin = { ...seriesOf(work), ...(await entryEpoch(context)) };
-  const tags = tagsOf({ ...origin, name, uid, timeMs, isComplete, isFinal, volumes, ...counts, bytes, images });
+  const origin = { ...seriesOf(work), writer: await ownWriter(context) };
+  const tags = tagsOf({ ...origin, name, uid, timeMs, ...result, isFinal, volumes, ...counts, bytes, images });
   await writeJson(join(directory, contentFiles.manifest), manifest);
   return await context.exclusively(target.catalog.access.url, async () => {
-    const entries = await target.entries();
+    const entries = await requireOwnership(context, target);
     const earlier = entries.find((entry) => entry.uid === uid);
     if (earlier?.isFinal) return await readManifest(target.catalog, earlier);
     await checkRoom(work, entries);
@@ -265,39 +282,12 @@ function storedText({ backup, context }: BackupWork, { volumes }: Manifest): str
     context.dependencies.saveState === undefined
       ? 'the keys and namespaces (not the state in etcd)'
       : 'the state, the keys';
-  const named =
-    paths.length > pathsShownMax
-      ? `${paths.length} host directories`
-      : `the ${paths.length === 1 ? 'directory' : 'directories'} ${paths.join(', ')}`;
+  const named = paths.length > pathsShownMax ? `${paths.length} host paths` : paths.join(', ');
   const count = [
     ...(claims > 0 || paths.length === 0 ? [`${claims} ${claims === 1 ? 'volume' : 'volumes'}`] : []),
     ...(paths.length > 0 ? [named] : []),
   ].join(' and ');
   return `stored ${backup.spec.scope === 'Cluster' ? whole : 'the objects'} and ${count} (${formatBytes(bytes)})`;
-}
-
-/** Never rejects: the claim may have been deleted meanwhile, or a webhook may reject the change. */
-async function annotateClaim({ backup, context, writer }: BackupWork, volume: BackupVolume): Promise<void> {
-  const { persistentVolumeClaims } = resources;
-  const { startedAt = '' } = backup.status ?? {};
-  const claim = context.dependencies.cache.of(persistentVolumeClaims).get(`${volume.namespace}/${volume.claim}`);
-  if (claim?.metadata.uid !== volume.claimUid) return;
-  const recordedAt = claim.metadata.annotations?.[lastBackupTimeAnnotation] ?? '';
-  const isOvertaken =
-    recordedAt > startedAt && (parseTime(recordedAt) ?? Number.NaN) <= context.dependencies.world.clock.wallMs();
-  if (isOvertaken) return;
-  const values =
-    volume.state === 'Failed'
-      ? { [lastBackupErrorAnnotation]: volume.message }
-      : lastBackupAnnotations({
-          name: backup.metadata.name,
-          time: startedAt,
-          bytes: volume.bytes ?? 0,
-          hostPaths: storedData([volume]).paths,
-          inconsistency: volume.consistency === 'Inconsistent' ? volume.inconsistency : undefined,
-          pauseWarning: volume.pauseWarning,
-        });
-  await writer.annotate(persistentVolumeClaims, claim, values).catch(() => undefined);
 }
 
 function failureOf({ message = '', reason }: BackupVolume): BackupVolume['reason'] {

@@ -2,7 +2,13 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { formatBytes, isNodeReady, type PersistentVolumeClaim, resources } from '@berth/api';
-import { distinctCopies, isPinClaim, savedHostDirectory, type VerificationEvent } from '@berth/api/backup';
+import {
+  type BackupOmission,
+  distinctCopies,
+  isPinClaim,
+  savedHostDirectory,
+  type VerificationEvent,
+} from '@berth/api/backup';
 import type { VolumeTask } from '@berth/restic';
 import { verifySnapshot } from '@berth/store';
 import { messageOf } from '@berth/world';
@@ -16,6 +22,7 @@ import {
 } from './backup-catalog.ts';
 import type { BackupContext } from './backup-context.ts';
 import { distinctImages, verifyImage } from './backup-images.ts';
+import { storedOmissions } from './backup-omissions.ts';
 import { followReferences, savedClaims } from './backup-references.ts';
 import type { OpenedTarget } from './opened-target.ts';
 import { taskOwner } from './task-owner.ts';
@@ -47,9 +54,13 @@ export async function verifyBackup(verification: Verification): Promise<readonly
   };
   const manifest = await readManifest(target.catalog, entry);
   const claims = new Map<string, readonly PersistentVolumeClaim[]>();
+  const omissions: BackupOmission[] = [];
   const readClaims = async (read: (file: string) => Promise<string>): Promise<void> => {
-    for (const name of namespace === undefined ? Object.keys(manifest.namespaces) : [namespace])
-      claims.set(name, savedClaims(JSON.parse(await read(contentFiles.objects(name))) as SavedObjects));
+    for (const name of namespace === undefined ? Object.keys(manifest.namespaces) : [namespace]) {
+      const saved = JSON.parse(await read(contentFiles.objects(name))) as SavedObjects;
+      claims.set(name, savedClaims(saved));
+      omissions.push(...storedOmissions(manifest, name, saved.objects));
+    }
   };
   if (namespace === undefined)
     await step('the state, the keys and the objects', () => verifyObjects(verification, readClaims));
@@ -63,7 +74,7 @@ export async function verifyBackup(verification: Verification): Promise<readonly
   for (const volume of manifest.volumes.filter(isCovered)) {
     const { bytes, directory: saved, files, snapshot } = volume;
     const claim = claims.get(volume.namespace)?.find(({ metadata }) => metadata.name === volume.claim);
-    const owner = taskOwner(context, volume.namespace, volume.claim, claim);
+    const owner = taskOwner(context, volume.namespace);
     const task = {
       kind: 'verify',
       repository: target.nodeAccess(volume.namespace),
@@ -78,7 +89,7 @@ export async function verifyBackup(verification: Verification): Promise<readonly
       await step(`claim ${volume.namespace}/${volume.claim} (${files} files, ${formatBytes(bytes)})`, onNode(task));
     for (const { path, ...copy } of volume.hostDirectories?.filter((each) => copies.has(each)) ?? [])
       await step(
-        `directory ${path} of ${volume.namespace} (${formatBytes(copy.bytes)})`,
+        `${copy.isFile ? 'file' : 'directory'} ${path} of ${volume.namespace} (${formatBytes(copy.bytes)})`,
         onNode({ kind: 'verify', repository: task.repository, saved: savedHostDirectory, ...copy }),
       );
   }
@@ -94,6 +105,7 @@ export async function verifyBackup(verification: Verification): Promise<readonly
       missing.set(`${name}/${claim}`, reason);
   for (const [claim, reason] of missing)
     await step(`claim ${claim}`, () => Promise.reject(new Error(`it is not in the backup: ${reason}`)));
+  for (const { message } of omissions) await step('a writable mount', () => Promise.reject(new Error(message)));
   return failures;
 }
 

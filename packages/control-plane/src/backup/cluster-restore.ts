@@ -1,6 +1,9 @@
 import {
   type ApiObject,
   directoryCreatedAnnotation,
+  formatTime,
+  isDisposable,
+  isExcludedClaim,
   isFinalPhase,
   localVolumeLocation,
   type PersistentVolume,
@@ -10,15 +13,15 @@ import {
 } from '@berth/api';
 import {
   type BackupTarget,
-  backupExcludeAnnotation,
   distinctCopies,
   isBackupFinished,
   omittedHostPaths,
   restoreFromAnnotation,
+  trialReport,
   withoutVolumeState,
 } from '@berth/api/backup';
+import { clusterSubject } from '@berth/api/health';
 import { imageRecordKey } from '@berth/api/images';
-import { isDisposable } from '@berth/api/internal';
 import { awaitsClone } from '@berth/api/volume-copy';
 import { savedGroups } from '@berth/controllers';
 import { storageRange } from '@berth/registry';
@@ -40,6 +43,8 @@ export interface ClusterRestore {
   readonly manifest: Manifest;
   /** The nodes still exist, with their volumes and containers. */
   readonly keepsNodes: boolean;
+  /** The original cluster still runs. */
+  readonly isTrial?: boolean;
   readonly world: Pick<World, 'clock' | 'random'>;
   /** Receives what the user has to know. */
   readonly note: (text: string) => void;
@@ -58,13 +63,31 @@ export function restoredClusterChanges(
     noteOmittedPaths(state, restore);
   }
   resetImages(state, restore, targetName);
+  if (restore.isTrial) markTrial(state, restore);
   return state.operations;
 }
 
-function noteOmittedPaths(state: StateChanges, { note }: ClusterRestore): void {
+function markTrial(state: StateChanges, { world }: ClusterRestore): void {
+  const time = formatTime(world.clock.wallMs());
+  const { apiVersion, kind } = resources.healthReports;
+  const metadata = { ...trialReport, uid: world.random.uuid(), resourceVersion: '', creationTimestamp: time };
+  const spec = {
+    subject: clusterSubject,
+    state: 'Warning',
+    message:
+      'this cluster is a trial restore, so it starts no services, and runs no deploys, schedules or notifications',
+    action: 'If it replaces the original, switch that off, and run "berth backup target enable".',
+    ...{ ttlSeconds: 2 ** 31 - 1, whenExpired: 'Warn', reportedAt: time, since: time },
+  };
+  state.put(resources.healthReports, { apiVersion, kind, metadata, spec });
+}
+
+function noteOmittedPaths(state: StateChanges, { manifest, note }: ClusterRestore): void {
   const { cronJobs, daemonSets, deployments, jobs, persistentVolumeClaims, pods, statefulSets } = resources;
   const kinds = [persistentVolumeClaims, deployments, statefulSets, daemonSets, jobs, cronJobs, pods];
-  for (const path of omittedHostPaths(kinds.flatMap((kind) => state.list<ApiObject>(kind))))
+  const objects = kinds.flatMap((kind) => state.list<ApiObject>(kind).map((each) => ({ ...each, kind: kind.kind })));
+  const failed = manifest.omissions?.flatMap(({ source }) => (source.startsWith('/') ? source : [])) ?? [];
+  for (const path of new Set([...omittedHostPaths(objects), ...failed]))
     note(`the host path ${path} is not in the backup, so the new nodes will lack its data`);
 }
 
@@ -124,7 +147,7 @@ function unbindClaims(state: StateChanges, restore: ClusterRestore, targetName: 
   const groupId = world.random.uuid();
   for (const { path } of distinctCopies(manifest.volumes))
     note(
-      `the directory ${path} is restored before its first pod starts. If the node has files there, they move to ${path}.before-restore-ID`,
+      `${path} is restored before its first pod starts. If the node has files there, they move to ${path}.before-restore-ID`,
     );
   const claims = new Map(state.list(resources.persistentVolumeClaims).map((claim) => [claim.metadata.uid, claim]));
   for (const volume of state
@@ -195,15 +218,10 @@ function isEphemeral({ metadata }: PersistentVolumeClaim): boolean {
 
 /** Whether the volume was left out on purpose, or had no data of its own. */
 function isDispensable(claim: PersistentVolumeClaim, volume: PersistentVolume): boolean {
-  const { annotations, deletionTimestamp } = claim.metadata;
+  const { deletionTimestamp } = claim.metadata;
   const isEmpty =
     volume.metadata.annotations?.[directoryCreatedAnnotation] === undefined ||
     volumeAccess(volume).restore !== undefined ||
     awaitsClone(volume);
-  return (
-    isEmpty ||
-    isEphemeral(claim) ||
-    deletionTimestamp !== undefined ||
-    annotations?.[backupExcludeAnnotation] === 'true'
-  );
+  return isEmpty || isEphemeral(claim) || deletionTimestamp !== undefined || isExcludedClaim(claim);
 }

@@ -1,54 +1,40 @@
-import { isFinalPhase, type Pod, type PodSpec, podClaims, resources } from '@berth/api';
-import { hostMountsOf } from '@berth/api/backup';
-import { templatePods } from '@berth/controllers';
+import type { ResticTask } from '@berth/api';
+import type { OmittedPath } from '@berth/api/backup';
 import { messageOf } from '@berth/world';
+import { requireHostMounts } from '../authz/host-mounts.ts';
 import { type BackupContext, backupWrites } from './backup-context.ts';
+import { hostPathRules } from './backup-omissions.ts';
 
-const probeName = 'berth-host-directories';
-
-/**
- * Rejects unless a pod of the namespace may mount these paths writable. Admission decides in a dry run, so policies and
- * webhooks apply as well as Pod Security. The pod is one that uses the claim, so that it passes their other rules.
- */
-export async function requireHostAccess(
-  { dependencies: { cache, registry } }: BackupContext,
-  { claim, namespace }: Readonly<Record<'claim' | 'namespace', string>>,
+/** Rejects unless a pod of the namespace may mount these paths writable. */
+export function requireHostAccess(
+  { dependencies }: BackupContext,
+  user: Readonly<Record<'claim' | 'namespace', string>>,
   paths: readonly string[],
 ): Promise<void> {
-  if (paths.length === 0) return;
-  const present = cache
-    .of(resources.pods)
-    .list(namespace)
-    .find((pod) => !isFinalPhase(pod.status?.phase) && podClaims(pod).some(({ name }) => name === claim));
-  const model: Pick<Pod, 'metadata' | 'spec'> = present ??
-    templatePods(namespace, [claim], cache)[0] ?? {
-      metadata: {},
-      spec: { containers: [{ name: probeName, image: probeName }] },
-    };
-  const { annotations, labels } = model.metadata;
-  const metadata = { generateName: `${probeName}-`, annotations, labels };
-  const pod = structuredClone({ apiVersion: 'v1', kind: 'Pod', metadata, spec: withMounts(model.spec, paths) });
-  try {
-    await registry.create(resources.pods, namespace, pod, {
-      ...backupWrites,
-      dryRun: true,
-      replaces: present,
-    });
-  } catch (cause) {
-    throw new Error(`the pods of namespace ${namespace} may not mount ${paths.join(', ')}: ${messageOf(cause)}`, {
-      cause,
-    });
-  }
+  return requireHostMounts(dependencies, backupWrites, user, paths);
 }
 
-function withMounts({ ephemeralContainers: _, ...spec }: PodSpec, paths: readonly string[]): PodSpec {
-  const added = paths
-    .filter((path) => !hostMountsOf(spec).some((mount) => mount.isWritten && mount.path === path))
-    .map((path, index) => ({ name: `${probeName}-${index}`, hostPath: { path } }));
-  const mounts = added.map(({ name }) => ({ name, mountPath: `/${name}` }));
+type BackupTask = Extract<ResticTask, { readonly kind: 'backup' }>;
+
+/** The task without the host paths that its namespace may not mount. The node reports these as omitted. */
+export async function admittedBackup(context: BackupContext, task: BackupTask): Promise<BackupTask> {
+  const { namespace } = task;
+  if (task.volumes.every(({ hostPaths }) => hostPaths === undefined)) return task;
+  const admitted = task.volumes.map(async (volume) => {
+    const { claim, hostPaths } = volume;
+    const refusal = (paths: readonly string[]): Promise<string | undefined> =>
+      requireHostAccess(context, { claim, namespace }, paths).then(() => undefined, messageOf);
+    if (hostPaths === undefined || (await refusal(hostPaths)) === undefined) return volume;
+    const refused: OmittedPath[] = [];
+    for (const path of hostPaths) {
+      const reason = await refusal([path]);
+      if (reason !== undefined) refused.push({ path, reason });
+    }
+    return { ...volume, hostPaths: hostPaths.filter((path) => !refused.some((each) => each.path === path)), refused };
+  });
   return {
-    ...spec,
-    volumes: [...(spec.volumes ?? []), ...added],
-    containers: spec.containers.map((each) => ({ ...each, volumeMounts: [...(each.volumeMounts ?? []), ...mounts] })),
+    ...task,
+    volumes: await Promise.all(admitted),
+    hostRules: hostPathRules(context.dependencies.cache, namespace),
   };
 }

@@ -1,9 +1,17 @@
-import type { ApiObject, PersistentVolumeClaim } from '@berth/api';
+import {
+  type ApiObject,
+  type Container,
+  excludedMountsAnnotation,
+  isWithin,
+  type PersistentVolumeClaim,
+  type PodSpec,
+  parseExcludedMounts,
+} from '@berth/api';
 import {
   awaitsRestore,
   hostDirectoriesAnnotation,
   hostDirectoriesOf,
-  isWithin,
+  mountSource,
   normalHostPath,
   outermostPaths,
   parseHostDirectories,
@@ -11,7 +19,7 @@ import {
   restoreSourceOf,
   savedHostDirectory,
 } from '@berth/api/backup';
-import { copiedPartName } from '@berth/api/internal';
+import { copiedPartName } from '@berth/api/stack';
 import type { SavedVolume } from './backup-catalog.ts';
 
 interface SavedData {
@@ -27,7 +35,7 @@ interface Destination {
 
 /**
  * A copy in another namespace or under another name gets its host directories beside those of the source, and its
- * claims and pods name these. Neither the restore nor the pods of the copy then write to the source's directories.
+ * claims and pods name these. Its other host paths become read-only, so that nothing of it writes to the source's files.
  */
 export function withOwnHostDirectories(saved: SavedData, { claim, into, namespace }: Destination): SavedData {
   const isRenamed = claim?.from !== claim?.to;
@@ -46,6 +54,9 @@ export function withOwnHostDirectories(saved: SavedData, { claim, into, namespac
   const objects = JSON.parse(JSON.stringify(saved.objects), (key, value) => {
     if (key === hostDirectoriesAnnotation && typeof value === 'string')
       return JSON.stringify(parseHostDirectories(value)?.map(moved));
+    if (key === excludedMountsAnnotation && typeof value === 'string')
+      return JSON.stringify(parseExcludedMounts(value)?.map(moved));
+    if (Array.isArray(value?.containers)) return withReadOnlySources(value, roots.map(moved));
     return key === 'hostPath' && typeof value?.path === 'string' ? { ...value, path: moved(value.path) } : value;
   });
   const volumes = saved.volumes.map(({ hostDirectories, ...volume }) => ({
@@ -53,6 +64,21 @@ export function withOwnHostDirectories(saved: SavedData, { claim, into, namespac
     ...(hostDirectories && { hostDirectories: hostDirectories.map((copy) => ({ ...copy, path: moved(copy.path) })) }),
   }));
   return { objects, volumes };
+}
+
+function withReadOnlySources(spec: PodSpec, own: readonly string[]): PodSpec {
+  const withMounts = ({ volumeMounts, ...container }: Container): Container => {
+    const mounts = volumeMounts?.map((mount) => {
+      const volume = spec.volumes?.find(({ name }) => name === mount.name);
+      const path = volume?.hostPath && mountSource(volume, mount.subPath);
+      return path === undefined || own.some((each) => isWithin(each, path)) ? mount : { ...mount, readOnly: true };
+    });
+    return { ...container, ...(mounts && { volumeMounts: mounts }) };
+  };
+  const { containers, initContainers, volumes } = spec;
+  if (!Array.isArray(volumes)) return spec;
+  const init = initContainers && { initContainers: initContainers.map(withMounts) };
+  return { ...spec, containers: containers.map(withMounts), ...init };
 }
 
 /** A StackCopy gets each host directory in a claim, which is erased with it. */

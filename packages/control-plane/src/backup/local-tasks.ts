@@ -4,6 +4,7 @@ import { type CloneTask, cloneRecordOf, snapshotResources } from '@berth/api/vol
 import { snapshotFiles } from '@berth/controllers';
 import { messageOf } from '@berth/world';
 import type { BackupContext } from './backup-context.ts';
+import { hostPathRules, withHostRules } from './backup-omissions.ts';
 import { requireHostAccess } from './host-directory-access.ts';
 import { taskOwner } from './task-owner.ts';
 
@@ -13,9 +14,10 @@ type LocalTask = Exclude<ResticTask, { readonly repository: unknown }>;
 export async function localRestoreTask(
   context: BackupContext,
   restore: Restore,
-  { id, nodeName, task }: AssignedTask<LocalTask>,
+  { id, nodeName, task: assigned }: AssignedTask<LocalTask>,
 ): Promise<LocalTask> {
   const { namespace = '' } = restore.metadata;
+  const task = withHostRules(context.dependencies.cache, namespace, assigned);
   const { name: claim = '' } = restore.status?.claims?.find((each) => restoreTaskOf(restore, each)?.id === id) ?? {};
   const source = restoreSourceOf(restore.spec.claims.find(({ name }) => name === claim)?.source)?.local;
   if (source === undefined) return task;
@@ -23,7 +25,7 @@ export async function localRestoreTask(
   if (source.kind === 'upload' && paths.length > 0) throw new Error('an upload cannot replace a host directory');
   await requireHostAccess(context, { claim, namespace }, paths);
   if (task.kind !== 'stage-local') return task;
-  const owner = taskOwner(context, namespace, claim);
+  const owner = taskOwner(context, namespace);
   if (source.kind === 'upload') return { ...task, owner };
   const saved = snapshotFiles(
     { claim, isCopy: source.isCopy, name: source.name, namespace, nodeName, paths },
@@ -50,5 +52,5 @@ export async function admittedSnapshot(
       await requireHostAccess(context, { claim: part.claim, namespace }, [part.path]).catch((error: unknown) => {
         throw new ApiError('Conflict', messageOf(error));
       });
-  return task;
+  return { ...task, hostRules: hostPathRules(cache, namespace) };
 }

@@ -1,12 +1,19 @@
 import { given } from '@berth/api';
 import { type BackupVolume, distinctCopies } from '@berth/api/backup';
 import type { Manifest, SavedVolume } from './backup-catalog.ts';
+import { omissionsOf } from './backup-omissions.ts';
+import type { ObjectFiles } from './saved-objects.ts';
 
-export function manifestOf({ namespaces }: Pick<Manifest, 'namespaces'>, volumes: readonly BackupVolume[]): Manifest {
+export function manifestOf(
+  { mounts, namespaces }: Pick<ObjectFiles, 'mounts' | 'namespaces'>,
+  volumes: readonly BackupVolume[],
+): Manifest {
+  const stored = volumes.filter(({ state }) => state === 'Stored');
   return {
     version: 1,
     namespaces,
-    volumes: volumes.filter(({ state }) => state === 'Stored').map(savedVolume),
+    volumes: stored.map(savedVolume),
+    omissions: omissionsOf(mounts, stored),
     failed: volumes
       .filter(({ state }) => state !== 'Stored')
       .map(({ claim, claimUid, message = '', namespace, state }) => ({
@@ -25,7 +32,11 @@ function savedVolume(volume: BackupVolume): SavedVolume {
     Inconsistent: { isConsistent: false, inconsistency },
     Unknown: {},
   };
-  const host = given({ hostDirectories: volume.hostDirectories, isPin: volume.isPin });
+  const host = given({
+    hostDirectories: volume.hostDirectories,
+    omittedPaths: volume.omittedPaths,
+    isPin: volume.isPin,
+  });
   return { namespace, claim, claimUid, node, directory, snapshot, files, bytes, ...host, ...verdicts[consistency] };
 }
 

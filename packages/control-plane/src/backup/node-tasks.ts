@@ -29,7 +29,7 @@ export function nodeTasks(openStream: OpenStream, timers: Timers): RunOnNode {
       const body = Readable.from([JSON.stringify(task)]);
       const { message } = await exchange(connection, 'localhost', { ...volumeTaskRequest, headers: {}, body });
       if (message.statusCode !== 200)
-        last = { kind: 'failed', message: 'its agent is too old for backups: upgrade it' };
+        last = { kind: 'failed', message: `its agent responded with ${message.statusCode}` };
       else
         for await (const line of createInterface({ input: message })) {
           silence[Symbol.dispose]();

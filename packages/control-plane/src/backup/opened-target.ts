@@ -1,5 +1,6 @@
 import { createHmac } from 'node:crypto';
 import { existsSync } from 'node:fs';
+import { Readable } from 'node:stream';
 import { resources } from '@berth/api';
 import {
   type Backup,
@@ -7,11 +8,20 @@ import {
   clusterBackupNamespace,
   type RestoreSource,
   targetLocation,
+  targetReadObstacle,
+  targetWriteObstacle,
 } from '@berth/api/backup';
-import { targetReadObstacle, targetWriteObstacle } from '@berth/api/internal';
 import type { ObjectCache } from '@berth/registry';
 import { Repository, type RepositoryAccess, ResticError, type ResticHost, SpaceReserve } from '@berth/restic';
-import { type CatalogEntry, catalogUrl, entriesOf, type SavedVolume, volumesUrl } from './backup-catalog.ts';
+import {
+  type CatalogEntry,
+  type CatalogListing,
+  catalogUrl,
+  entriesOf,
+  ownersOf,
+  type SavedVolume,
+  volumesUrl,
+} from './backup-catalog.ts';
 
 /** A backup target with its password and credentials. Its operations stop when the signal is aborted. */
 export class OpenedTarget {
@@ -72,7 +82,12 @@ export class OpenedTarget {
   }
 
   async entries(): Promise<readonly CatalogEntry[]> {
-    return entriesOf(await this.catalog.snapshots(), this.name);
+    return (await this.list()).entries;
+  }
+
+  async list(): Promise<CatalogListing> {
+    const snapshots = await this.catalog.snapshots();
+    return { entries: entriesOf(snapshots, this.name), owners: ownersOf(snapshots) };
   }
 
   /** The repository of a namespace's volumes, opened with the target's password. */
@@ -85,9 +100,37 @@ export class OpenedTarget {
     );
   }
 
-  /** What a node gets: a second password, which opens the volumes of this namespace and nothing else. */
+  /**
+   * What a node gets: a second password, which opens the volumes of this namespace and nothing else. If the target has
+   * keys for nodes, it gets only those.
+   */
   nodeAccess(namespace: string): RepositoryAccess {
-    return { ...this.volumes(namespace).access, password: this.#digest(['volumes', namespace]) };
+    const { nodeAccessKeyId, nodeSecretAccessKey = '', ...common } = this.access.credentials;
+    const keys = nodeAccessKeyId && { accessKeyId: nodeAccessKeyId, secretAccessKey: nodeSecretAccessKey };
+    const { url } = this.volumes(namespace).access;
+    return { url, password: this.#digest(['volumes', namespace]), credentials: { ...common, ...keys } };
+  }
+
+  /**
+   * Stores a snapshot in this namespace with the nodes' keys, and tries to delete it with them. Rejects if they cannot
+   * store it, or leave their lock behind.
+   */
+  async canNodesDelete(namespace: string): Promise<boolean> {
+    await this.prepareVolumes(namespace);
+    const [own, forNodes] = [
+      this.volumes(namespace),
+      new Repository(this.#host, this.nodeAccess(namespace), this.#signal),
+    ];
+    // Keys that an earlier test has refused may have left one.
+    await own.removeLocks();
+    const snapshot = await forNodes.backupStream(Readable.from(['probe']), 'probe', 'probe');
+    if (await own.removeLocks()) throw new Error('they cannot delete the files below locks/');
+    await forNodes.forget(snapshot).catch((error: unknown) => {
+      if (!isFailure(error, 'denied')) throw error;
+    });
+    const left = (await own.snapshots()).map(({ id }) => id);
+    await own.remove(left);
+    return !left.some((id) => id.startsWith(snapshot));
   }
 
   /** Checks the repository of a namespace's volumes. Creates it, or adds the nodes' password, if necessary. */

@@ -43,7 +43,7 @@ export class ResticTarget implements TargetPort {
       case 'verify':
         return await verify(work);
       case 'expire':
-        return given({ rotation: await expireBackups(work) });
+        return given({ warning: await expireBackups(work) });
       default:
         return unreachable(task);
     }

@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
-import { type ApiObject, type PodSpec, valuesAtFields } from '@berth/api';
-import { isWithin, normalHostPath, savedHostDirectory } from '@berth/api/backup';
+import { type ApiObject, isWithin, type PodSpec, valuesAtFields } from '@berth/api';
+import { normalHostPath, savedFileName, savedHostDirectory } from '@berth/api/backup';
 import { stackLabel } from '@berth/api/stack';
 import type { SavedVolume } from './backup-catalog.ts';
 
@@ -62,9 +62,11 @@ function claimCopy(volumes: readonly SavedVolume[], claim: string | undefined, s
 
 function hostCopy(volumes: readonly SavedVolume[], path: string): MountCopy | undefined {
   for (const volume of volumes)
-    for (const { path: hostPath, snapshot } of volume.hostDirectories ?? [])
-      if (isWithin(hostPath, path))
-        return { volume, snapshot, hostPath, path: `/${savedHostDirectory}${path.slice(hostPath.length)}` };
+    for (const { isFile, path: hostPath, snapshot } of volume.hostDirectories ?? [])
+      if (isWithin(hostPath, path)) {
+        const rest = isFile ? `/${savedFileName}` : path.slice(hostPath.length);
+        return { volume, snapshot, hostPath, path: `/${savedHostDirectory}${rest}` };
+      }
   return undefined;
 }
 

@@ -1,12 +1,13 @@
 import { cp, mkdir, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { type ApiObject, resources } from '@berth/api';
-import type { Backup, BackupVolume } from '@berth/api/backup';
-import { isCopyNamespace, isOwnedByCopy } from '@berth/api/internal';
+import { type ApiObject, isCopyNamespace, resources } from '@berth/api';
+import type { Backup, BackupVolume, WorkloadMount } from '@berth/api/backup';
+import { isOwnedByCopy } from '@berth/api/stack';
 import { expectedVolumes } from '@berth/controllers';
 import { contentDirectory, contentFiles, type Manifest, type SavedObjects } from './backup-catalog.ts';
 import type { BackupContext, BackupDependencies } from './backup-context.ts';
 import { type UsedImage, usedImages } from './backup-images.ts';
+import { presentMounts } from './backup-omissions.ts';
 import { withStatusSignature } from './saved-status.ts';
 
 /** The objects of a running backup, in a temporary directory of the leader. */
@@ -15,6 +16,7 @@ export interface ObjectFiles extends AsyncDisposable {
   readonly namespaces: Manifest['namespaces'];
   /** The claims among the objects whose data belongs in the backup. */
   readonly volumes: readonly BackupVolume[];
+  readonly mounts: readonly WorkloadMount[];
   readonly images: readonly UsedImage[];
 }
 
@@ -26,6 +28,7 @@ export async function saveObjects(context: BackupContext, { metadata, spec }: Ba
   if (spec.scope === 'Cluster') await saveCluster(dependencies, directory);
   const namespaces: Record<string, string> = {};
   const volumes: BackupVolume[] = [];
+  const mounts: WorkloadMount[] = [];
   const images: UsedImage[] = [];
   for (const namespace of dependencies.cache.of(resources.namespaces).list()) {
     const { name, uid } = namespace.metadata;
@@ -37,6 +40,7 @@ export async function saveObjects(context: BackupContext, { metadata, spec }: Ba
       uids.has(each.metadata.uid ?? '') ? withoutDeletion(each) : each,
     );
     volumes.push(...expected);
+    mounts.push(...presentMounts(dependencies.cache, name));
     images.push(...usedImages(context, name, uid));
     await writeJson(
       join(directory, contentFiles.objects(name)),
@@ -44,7 +48,7 @@ export async function saveObjects(context: BackupContext, { metadata, spec }: Ba
     );
   }
   const kept = cleanup.move();
-  return { directory, namespaces, volumes, images, [Symbol.asyncDispose]: () => kept.disposeAsync() };
+  return { directory, namespaces, volumes, mounts, images, [Symbol.asyncDispose]: () => kept.disposeAsync() };
 }
 
 /** A claim whose data is in a backup is restored, also if it was being deleted. */

@@ -7,7 +7,8 @@ import type { FastifyInstance } from 'fastify';
 import type { Authenticate } from '../authz/access.ts';
 import { identityOf } from '../pki/identity.ts';
 import type { BackupContext } from './backup-context.ts';
-import { requireHostAccess } from './host-directory-access.ts';
+import { withHostRules } from './backup-omissions.ts';
+import { admittedBackup, requireHostAccess } from './host-directory-access.ts';
 import { admittedSnapshot, localRestoreTask } from './local-tasks.ts';
 import { findTarget } from './opened-target.ts';
 import { resticTaskSources } from './restic-task-sources.ts';
@@ -29,11 +30,7 @@ export async function taskWithCredentials(context: BackupContext, nodeName: stri
           return await localRestoreTask(context, object as Stored<Restore>, { ...assigned, task });
         const target = context.open(findTarget(cache, task.repository.target), AbortSignal.abort());
         const repository = target.nodeAccess(task.repository.namespace);
-        if (task.kind === 'backup') {
-          for (const { claim, hostPaths = [] } of task.volumes)
-            await requireHostAccess(context, { claim, namespace: task.namespace }, hostPaths);
-          return { ...task, repository };
-        }
+        if (task.kind === 'backup') return { ...(await admittedBackup(context, task)), repository };
         const { claim = '', namespace = '' } = claimOf(object, assigned) ?? {};
         const copies = (task as { readonly host?: HostRestore }).host?.copies ?? [];
         await requireHostAccess(
@@ -41,7 +38,7 @@ export async function taskWithCredentials(context: BackupContext, nodeName: stri
           { claim, namespace },
           copies.map(({ path }) => path),
         );
-        return { ...task, repository, owner: taskOwner(context, namespace, claim) };
+        return { ...withHostRules(cache, namespace, task), repository, owner: taskOwner(context, namespace) };
       } catch (error) {
         throw new ApiError('Conflict', messageOf(error));
       }

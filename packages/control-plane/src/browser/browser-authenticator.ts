@@ -7,13 +7,6 @@ import type { Authenticate, Credentials } from '../authz/access.ts';
 import { parseResourcePath } from '../http/resource-path.ts';
 import type { BrowserSessionStore, OpenSession } from './session-store.ts';
 
-/** Marks a session that is just the user's own bearer token. The server stores nothing for such a session. */
-const tokenPrefix = 'token.';
-
-export function sessionOfToken(token: string): string {
-  return tokenPrefix + token;
-}
-
 export interface BrowserAuthenticator extends Disposable {
   readonly authenticate: Authenticate;
   /** Authenticates by the session only, ignoring other credentials on the connection. */
@@ -77,14 +70,12 @@ export function createBrowserAuthenticator({
   };
 
   const authenticateSession: BrowserAuthenticator['authenticateSession'] = async (session, { path, socket }) => {
-    if (session.startsWith(tokenPrefix)) {
-      const authorization = `Bearer ${session.slice(tokenPrefix.length)}`;
-      return await authenticator.authenticate({ socket, authorization, path });
-    }
     const found = (await sessionStore.find(session, 'local')) ?? (await newest(session, socket));
     if (found === undefined) return undefined;
     if (socket !== undefined) hold(socket, found);
-    return await authenticator.admit(found.certificate, { path, socket });
+    const { credential } = found;
+    if (credential.kind === 'certificate') return await authenticator.admit(credential.der, { path, socket });
+    return await authenticator.authenticate({ socket, authorization: `Bearer ${credential.text}`, path });
   };
 
   return {

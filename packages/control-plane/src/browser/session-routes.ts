@@ -8,9 +8,9 @@ import { isSuperuser } from '../authz/authorization.ts';
 import { HourlyBudget } from '../fairness/hourly-budget.ts';
 import { holderOf } from '../fairness/shared-capacity.ts';
 import { tlsSocket } from '../http/request-state.ts';
-import { isFromOwnPage, ownPageSession, sessionCookie, sessionLengthMax } from '../http/session-cookie.ts';
+import { isFromOwnPage, ownPageSession, sessionCookie } from '../http/session-cookie.ts';
 import { groups } from '../pki/identity.ts';
-import { type BrowserAuthenticator, sessionOfToken } from './browser-authenticator.ts';
+import type { BrowserAuthenticator } from './browser-authenticator.ts';
 import type { Credential } from './encrypted-credential.ts';
 import { type BrowserSessionStore, sessionLifetimeMs } from './session-store.ts';
 
@@ -25,9 +25,11 @@ export interface SessionRoutesOptions {
 }
 
 const path = '/berth/v1/session';
-/** Every link is a write that stays in the history. */
+/** Every link, and every sign-in with a token, is a write that stays in the history. */
 const linksPerHourMax = 2_000;
 const bodyLimit = 16 * 1024;
+/** A session stores its token, so a longer one is rejected. */
+const tokenLengthMax = 8_000;
 /** The token syntax of RFC 6750. All of these characters are valid in a cookie. */
 const tokenPattern = /^[\w.~+/-]+=*$/;
 
@@ -40,12 +42,7 @@ export function sessionRoutes(app: FastifyInstance, options: SessionRoutesOption
   const linkBudget = new HourlyBudget(linksPerHourMax, clock);
   const creating = new Map<string, Promise<unknown>>();
 
-  app.post(`${path}/links`, { bodyLimit }, async (request, reply) => {
-    const { authorization } = request.headers;
-    const socket = tlsSocket(request);
-    const requester = await authenticator.authenticate({ socket, authorization, path: `${path}/links` });
-    if (requester === undefined) throw unauthorized();
-    if (requester.groups.includes(groups.nodes)) throw new ApiError('Forbidden', 'a node cannot open the dashboard');
+  const write = <T>(requester: Requester, work: (holder: string) => Promise<T>): Promise<T> => {
     const holder = holderOf(requester);
     const waitSeconds = isSuperuser(requester) ? 0 : linkBudget.waitSeconds(holder);
     if (waitSeconds > 0)
@@ -54,8 +51,17 @@ export function sessionRoutes(app: FastifyInstance, options: SessionRoutesOption
         waitSeconds,
       );
     linkBudget.spend(holder, 1);
+    return serialized(creating, holder, () => work(holder));
+  };
+
+  app.post(`${path}/links`, { bodyLimit }, async (request, reply) => {
+    const { authorization } = request.headers;
+    const socket = tlsSocket(request);
+    const requester = await authenticator.authenticate({ socket, authorization, path: `${path}/links` });
+    if (requester === undefined) throw unauthorized();
+    if (requester.groups.includes(groups.nodes)) throw new ApiError('Forbidden', 'a node cannot open the dashboard');
     const credential = presentedCredential(socket, authorization);
-    const link = await serialized(creating, holder, () => sessionStore.createLink(credential, holder));
+    const link = await write(requester, (holder) => sessionStore.createLink(credential, holder));
     void reply.code(201);
     return { code: link.code, expiresAt: formatTime(link.endsMs) };
   });
@@ -68,12 +74,20 @@ export function sessionRoutes(app: FastifyInstance, options: SessionRoutesOption
       void reply.header('retry-after', String(Math.ceil(waitMs / 1000)));
       throw new ApiError('TooManyRequests', 'too many failed attempts from this address: try again in a minute');
     }
-    const session = await sessionFromLogin(request, options);
-    const requester = await authenticator.authenticateSession(session, { socket: tlsSocket(request), path });
+    const proof = await proofOf(request, options);
+    const socket = tlsSocket(request);
+    const requester =
+      'session' in proof
+        ? await authenticator.authenticateSession(proof.session, { socket, path })
+        : await authenticator.authenticate({ socket, authorization: `Bearer ${proof.token}`, path });
     if (requester === undefined) {
       limiter.fail(request.ip);
       throw new ApiError('Unauthorized', 'the token is not valid: it has expired or belongs to another cluster');
     }
+    const session =
+      'session' in proof
+        ? proof.session
+        : (await write(requester, (holder) => sessionStore.open({ kind: 'token', text: proof.token }, holder))).text;
     void reply.code(201).header('set-cookie', sessionCookie(session, sessionLifetimeMs));
     return described(requester, options);
   });
@@ -89,9 +103,10 @@ export function sessionRoutes(app: FastifyInstance, options: SessionRoutesOption
 
   app.delete(path, async (request, reply): Promise<FastifyReply> => {
     const session = ownPageSession(request.headers);
+    // The browser must forget the session also when the store cannot answer.
+    void reply.header('set-cookie', sessionCookie(undefined));
     const found = session === undefined ? undefined : await sessionStore.find(session, 'linearizable');
-    void reply.code(204).header('set-cookie', sessionCookie(undefined));
-    await reply.send();
+    await reply.code(204).send();
     // Respond first: ending the session closes its connections.
     if (found !== undefined) await sessionStore.end(found.id);
     return reply;
@@ -120,16 +135,15 @@ function described(requester: Requester, { namespacesOf, serverName }: SessionRo
   return { user: requester.user, groups: requester.groups, servedBy: serverName, namespaces: namespacesOf(requester) };
 }
 
-/** Returns the session for a login code or a token. A token is not verified here. */
-async function sessionFromLogin(
+/** The session for a login code, or else the token, which is not verified here. */
+async function proofOf(
   request: FastifyRequest,
   { sessionStore, limiter }: SessionRoutesOptions,
-): Promise<string> {
+): Promise<{ readonly session: string } | { readonly token: string }> {
   const { code, token } = (request.body ?? {}) as Readonly<Record<string, unknown>>;
   if (typeof code === 'string') {
     const login = await sessionStore.redeemLink(code);
-    if (login?.kind === 'session') return login.text;
-    if (login?.kind === 'token') return sessionOfToken(login.text);
+    if (login !== undefined) return { session: login.text };
     limiter.fail(request.ip);
     throw new ApiError(
       'Unauthorized',
@@ -139,7 +153,7 @@ async function sessionFromLogin(
   if (typeof token !== 'string') throw badRequest('the request body must have a string field "token" or "code"');
   const text = token.trim();
   if (!tokenPattern.test(text)) throw badRequest('token: must be a bearer token without spaces');
-  if (text.length > sessionLengthMax)
-    throw badRequest(`token: must have at most ${sessionLengthMax} characters, got ${text.length}`);
-  return sessionOfToken(text);
+  if (text.length > tokenLengthMax)
+    throw badRequest(`token: must have at most ${tokenLengthMax} characters, got ${text.length}`);
+  return { token: text };
 }

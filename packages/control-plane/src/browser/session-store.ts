@@ -28,23 +28,23 @@ interface StoredLink extends StoredEntry {
   readonly sealed: string;
 }
 
-/** A browser session, with the certificate (base64 DER) that opened it. */
-interface StoredSession extends StoredEntry {
-  readonly secretHash: string;
-  readonly certificate: string;
-  readonly openedMs: number;
-}
+/** A browser session, with the certificate (base64 DER) that opened it, or the token encrypted with the session's secret. */
+type StoredSession = StoredEntry & { readonly secretHash: string; readonly openedMs: number } & (
+    | { readonly certificate: string }
+    | { readonly sealed: string }
+  );
 
 export interface OpenSession {
   readonly id: string;
-  readonly certificate: Buffer;
+  readonly credential: Credential;
   readonly endsMs: number;
 }
 
-/** The result of using a login link: a session, or the token with which the link was created. */
-type LoginResult =
-  | { readonly kind: 'session'; readonly text: string; readonly session: OpenSession }
-  | { readonly kind: 'token'; readonly text: string };
+/** A new session. `text` is the value of its cookie. */
+interface LoginResult {
+  readonly text: string;
+  readonly session: OpenSession;
+}
 
 /** Browser sessions in the replicated store. A session is valid on all servers, and ending it takes effect on all. */
 export interface BrowserSessionStore {
@@ -52,6 +52,8 @@ export interface BrowserSessionStore {
   createLink(credential: Credential, holder: string): Promise<{ readonly code: string; readonly endsMs: number }>;
   /** Resolves to undefined if the link is used, expired or unknown. */
   redeemLink(code: string): Promise<LoginResult | undefined>;
+  /** Opens a session for a credential that the caller has verified. */
+  open(credential: Credential, holder: string): Promise<LoginResult>;
   /** Use `linearizable` to find a session that another server has just created. */
   find(text: string, consistency: 'local' | 'linearizable'): Promise<OpenSession | undefined>;
   end(id: string): Promise<void>;
@@ -59,7 +61,8 @@ export interface BrowserSessionStore {
   onEnd(listener: (id: string) => void): Disposable;
 }
 
-const pattern = /^([0-9a-f]{16})\.([0-9a-f]{32})$/;
+/** The session of a token has a longer secret, because that is also a key. A server of release 0.6.0 ignores such a session. */
+const pattern = /^([0-9a-f]{16})\.([0-9a-f]{32}|[0-9a-f]{64})$/;
 
 /** All methods but `onEnd` reject with a `StoreError` when the store cannot answer. */
 export function browserSessionStore(store: Pick<Store, 'range' | 'txn' | 'watch'>, world: World): BrowserSessionStore {
@@ -76,7 +79,27 @@ export function browserSessionStore(store: Pick<Store, 'range' | 'txn' | 'watch'
     const keys = displaced(kvs, kindPrefix, holder, world.clock.wallMs()).slice(0, requestLimits.operations - 2);
     return keys.map((from) => ({ kind: 'delete', from }));
   };
+  const newSession = async (credential: Credential, holder: string) => {
+    const [id, secret] = [hex(8), hex(credential.kind === 'token' ? 32 : 16)];
+    const openedMs = world.clock.wallMs();
+    const endsMs = openedMs + sessionLifetimeMs;
+    const kept =
+      credential.kind === 'token'
+        ? { sealed: encrypt(credential, secret) }
+        : { certificate: credential.der.toString('base64') };
+    const stored: StoredSession = { secretHash: secretHash(secret), ...kept, openedMs, endsMs, holder };
+    return {
+      login: { text: `${id}.${secret}`, session: { id, credential, endsMs } },
+      evictions: await evictionsFor(sessionPrefix, holder),
+      write: put(sessionPrefix + id, stored),
+    };
+  };
   return {
+    async open(credential, holder) {
+      const { evictions, login, write } = await newSession(credential, holder);
+      await store.txn({ compare: [], success: [...evictions, write], cause: 'browser:enter' });
+      return login;
+    },
     async createLink(credential, holder) {
       const [id, secret] = [hex(8), hex(16)];
       const endsMs = world.clock.wallMs() + linkLifetimeMs;
@@ -89,51 +112,32 @@ export function browserSessionStore(store: Pick<Store, 'range' | 'txn' | 'watch'
       const [, id, secret] = pattern.exec(code) ?? [];
       if (id === undefined || secret === undefined) return undefined;
       const found = await read<StoredLink>(linkPrefix + id, 'linearizable');
-      const openedMs = world.clock.wallMs();
-      if (found === undefined || !secretMatches(secret, found.entry.secretHash) || openedMs >= found.entry.endsMs)
+      const nowMs = world.clock.wallMs();
+      if (found === undefined || !secretMatches(secret, found.entry.secretHash) || nowMs >= found.entry.endsMs)
         return undefined;
       const credential = decrypt(found.entry.sealed, secret);
       const used: Operation = { kind: 'delete', from: found.kv.key };
-      const [sessionId, sessionSecret] = [hex(8), hex(16)];
-      const session: OpenSession = {
-        id: sessionId,
-        certificate: credential.kind === 'certificate' ? credential.der : Buffer.alloc(0),
-        endsMs: openedMs + sessionLifetimeMs,
-      };
-      const { certificate, endsMs } = session;
-      const { holder = '' } = found.entry;
-      const stored: StoredSession = {
-        secretHash: secretHash(sessionSecret),
-        certificate: certificate.toString('base64'),
-        openedMs,
-        endsMs,
-        holder,
-      };
+      const { evictions, login, write } = await newSession(credential, found.entry.holder ?? '');
       const { succeeded } = await store.txn({
         // Only one of two concurrent uses of a link succeeds.
         compare: [{ key: found.kv.key, target: 'mod', is: '=', revision: found.kv.modRevision }],
-        success:
-          credential.kind === 'token'
-            ? [used]
-            : [
-                used,
-                ...(await evictionsFor(sessionPrefix, holder)).filter((other) => other.from !== found.kv.key),
-                put(sessionPrefix + sessionId, stored),
-              ],
+        success: [used, ...evictions.filter((other) => other.from !== found.kv.key), write],
         cause: 'browser:enter',
       });
-      if (!succeeded) return undefined;
-      if (credential.kind === 'token') return credential;
-      return { kind: 'session', text: `${sessionId}.${sessionSecret}`, session };
+      return succeeded ? login : undefined;
     },
     async find(text, consistency) {
       const [, id, secret] = pattern.exec(text) ?? [];
       if (id === undefined || secret === undefined) return undefined;
       const found = await read<StoredSession>(sessionPrefix + id, consistency);
       if (found === undefined || !secretMatches(secret, found.entry.secretHash)) return undefined;
-      const { certificate, endsMs } = found.entry;
-      if (world.clock.wallMs() >= endsMs) return undefined;
-      return { id, certificate: Buffer.from(certificate, 'base64'), endsMs };
+      const { entry } = found;
+      if (world.clock.wallMs() >= entry.endsMs) return undefined;
+      const credential: Credential =
+        'sealed' in entry
+          ? decrypt(entry.sealed, secret)
+          : { kind: 'certificate', der: Buffer.from(entry.certificate, 'base64') };
+      return { id, credential, endsMs: entry.endsMs };
     },
     async end(id) {
       await store.txn({

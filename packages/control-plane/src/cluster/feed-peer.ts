@@ -21,7 +21,7 @@ export function feedPeer(
     awaitApplied: (revision, timeoutMs) =>
       new Promise((resolve) =>
         clients.to(gatewayAddress).awaitApplied({ revision }, new Metadata(), within(timeoutMs), (error, response) =>
-          // A server that is down has no sessions, and one of an earlier release cannot tell.
+          // A server that is down has no sessions.
           resolve(error === null ? response.applied : error.code !== status.DEADLINE_EXCEEDED),
         ),
       ),

@@ -59,7 +59,7 @@ export class LeaderContact implements Disposable {
     return this.#isBehind ? `the server's state is behind that of the leader ${name}` : undefined;
   }
 
-  /** The leader has received a session report. Leaders of earlier versions send no revision. */
+  /** The leader has received a session report. */
   acknowledged(leaderRevision: number | undefined): void {
     this.#unacknowledgedTicks = 0;
     this.#leaderRevision = leaderRevision ?? 0;

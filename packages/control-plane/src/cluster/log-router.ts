@@ -1,5 +1,5 @@
 import { type ChannelEnd, channel } from '@berth/wire';
-import { statusError, unreachable } from '../gateway/tunnel-broker.ts';
+import { statusError, unreachable } from '../gateway/node-errors.ts';
 import type { OpenStream } from '../http/stream-port.ts';
 import type { OpenTunnel } from '../http/tunnel-port.ts';
 

@@ -9,10 +9,7 @@ import type { ClockPeer } from './server-clocks.ts';
 const findRivalsTimeoutMs = 700;
 const readClockTimeoutMs = 2_000;
 
-/**
- * The queries to one other server. They never reject: a server that is down or runs an earlier version yields no
- * result.
- */
+/** The queries to one other server. They never reject: a server that is down yields no result. */
 export function peerQueries(
   clients: Pick<ServerClients, 'to'>,
   { clock }: Pick<World, 'clock'>,

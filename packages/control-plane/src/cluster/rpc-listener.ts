@@ -20,7 +20,7 @@ export interface RpcListenerOptions {
   /** Authenticates every call. */
   readonly authenticator: Pick<RpcAuthenticator, 'stream' | 'unary'>;
   readonly epoch?: Pick<ServerEpoch, 'stating' | 'membersOnly'>;
-  readonly gateway: Pick<AgentGateway, 'session' | 'tunnel'>;
+  readonly gateway: Pick<AgentGateway, 'session'>;
   readonly issuePodToken: handleUnaryCall<agentV1.PodTokenRequest, agentV1.PodToken>;
   readonly requestPodCertificate: handleUnaryCall<agentV1.PodKeyProof, agentV1.RequestedPodCertificate>;
   readonly issueServingCertificate: handleUnaryCall<agentV1.ServingCertificateRequest, agentV1.ServingCertificate>;
@@ -57,7 +57,6 @@ export async function openRpcListener(options: RpcListenerOptions): Promise<RpcL
   const members = options.epoch?.membersOnly(authenticator) ?? authenticator;
   server.addService(sharedAgentGateway(), {
     session: stating.stream(gateway.session),
-    tunnel: authenticator.stream(gateway.tunnel),
     issuePodToken: authenticator.unary(issuePodToken),
     requestPodCertificate: authenticator.unary(requestPodCertificate),
     issueServingCertificate: authenticator.unary(options.issueServingCertificate),
@@ -67,14 +66,12 @@ export async function openRpcListener(options: RpcListenerOptions): Promise<RpcL
     reportSessions: members.stream(servers.reportSessions),
     findRivals: members.unary(servers.findRivals),
     readClock: stating.unary(servers.readClock),
-    locateNode: members.unary(servers.locateNode),
     askNode: members.unary(servers.askNode),
     shareUsage: members.unary(servers.shareUsage),
     readUsageHistory: members.unary(usageHistoryHandler(options)),
     shareReports: members.unary(servers.shareReports),
     awaitApplied: members.unary(servers.awaitApplied),
     checkHealth: authenticator.unary(options.checkHealth),
-    relayTunnel: members.stream(servers.relayTunnel),
   });
   const { promise, resolve, reject } = Promise.withResolvers<number>();
   server.bindAsync(address, credentials, (error, port) => (error === null ? resolve(port) : reject(error)));
@@ -110,19 +107,9 @@ function usageHistoryHandler({
   };
 }
 
-/** The generated service, except that a network table or section that goes to many agents of 0.2.0 is encoded once. */
+/** The generated service, with an encoder that reuses its buffer. */
 function sharedAgentGateway(): typeof agentV1.AgentGatewayService {
-  const encoded = new WeakMap<object, Buffer>();
   const { session } = agentV1.AgentGatewayService;
-  const responseSerialize = (value: agentV1.ServerMessage): Buffer => {
-    const { message } = value;
-    if (message?.$case !== 'network' && message?.$case !== 'section') return Buffer.from(encodeServerMessage(value));
-    let bytes = encoded.get(message.value);
-    if (bytes === undefined) {
-      bytes = session.responseSerialize(value);
-      encoded.set(message.value, bytes);
-    }
-    return bytes;
-  };
+  const responseSerialize = (value: agentV1.ServerMessage): Buffer => Buffer.from(encodeServerMessage(value));
   return { ...agentV1.AgentGatewayService, session: { ...session, responseSerialize } };
 }

@@ -1,3 +1,4 @@
+import { versionRefusal } from '@berth/api/basics';
 import type { Store } from '@berth/store';
 import { agentV1, type serverV1 } from '@berth/wire';
 import { onSharedTick, type World } from '@berth/world';
@@ -11,12 +12,12 @@ import {
 import type { AgentGateway } from '../gateway/agent-gateway.ts';
 import { callerOf, endWithStatus } from '../gateway/rpc-caller.ts';
 import type { UsageDirectory } from '../usage/usage-directory.ts';
+import { readServerRecords } from './server-records.ts';
 import type { SessionDirectory } from './session-directory.ts';
-import { serveRelay } from './tunnel-relay.ts';
 
 export interface ServerServiceOptions {
-  readonly store: Pick<Store, 'onLeadership' | 'status'>;
-  readonly gateway: Pick<AgentGateway, 'hasSession' | 'openTunnel' | 'askAgent' | 'duplicates' | 'feeds'>;
+  readonly store: Pick<Store, 'onLeadership' | 'range' | 'status'>;
+  readonly gateway: Pick<AgentGateway, 'hasSession' | 'askAgent' | 'duplicates' | 'feeds'>;
   readonly directory: SessionDirectory;
   readonly usage: Pick<UsageDirectory, 'put'>;
   readonly world: World;
@@ -25,7 +26,6 @@ export interface ServerServiceOptions {
 }
 
 type ReportCall = ServerDuplexStream<serverV1.SessionReport, serverV1.SessionReportAck>;
-type RelayCall = ServerDuplexStream<serverV1.RelayFrame, serverV1.RelayFrame>;
 
 const tickMs = 200;
 /** Counted in ticks, so that a stall of this server does not count as silence (see AgentSession.tick). */
@@ -70,6 +70,10 @@ export class ServerService implements Disposable {
       return;
     }
     const { directory, store } = this.#options;
+    // The nodes of a server that is too old count as lost, so that they get no pods.
+    void this.#versionRefusal(serverName).then((refusal) => {
+      if (refusal !== undefined) endWithStatus(call, status.FAILED_PRECONDITION, refusal);
+    });
     const report: Report = {
       silentTicks: 0,
       end: () => endWithStatus(call, status.ABORTED, 'the session report stream was closed'),
@@ -92,15 +96,6 @@ export class ServerService implements Disposable {
     call.once('end', () => call.end());
     call.once('error', lost);
     call.once('close', lost);
-  };
-
-  /** The gRPC handler `LocateNode`. */
-  readonly locateNode = (
-    call: ServerUnaryCall<serverV1.LocateNodeRequest, serverV1.LocateNodeResponse>,
-    respond: sendUnaryData<serverV1.LocateNodeResponse>,
-  ): void => {
-    if (serverNameOf(call) === undefined) respond({ code: status.PERMISSION_DENIED, details: 'for servers only' });
-    else respond(null, { found: this.#options.gateway.hasSession(call.request.nodeName) });
   };
 
   /** The gRPC handler `AskNode`. */
@@ -159,12 +154,12 @@ export class ServerService implements Disposable {
     else respond(null, { wallMs: this.#options.world.clock.wallMs() });
   };
 
-  /** The gRPC handler `RelayTunnel`. */
-  readonly relayTunnel = (call: RelayCall): void => {
-    call.on('error', () => undefined);
-    if (serverNameOf(call) === undefined) endWithStatus(call, status.PERMISSION_DENIED, 'for servers only');
-    else serveRelay(call, this.#options.gateway, this.#options.world);
-  };
+  /** A server records its build when it starts. */
+  async #versionRefusal(serverName: string): Promise<string | undefined> {
+    const records = await readServerRecords(this.#options.store).catch(() => []);
+    const record = records.find(({ name }) => name === serverName);
+    return record && versionRefusal(`server ${serverName}`, record.build?.version);
+  }
 
   #closeReports(): void {
     const reports = [...this.#reports.values()];

@@ -1,10 +1,9 @@
-import { ApiError } from '@berth/api';
 import { agentV1, type serverV1 } from '@berth/wire';
 import type { World } from '@berth/world';
 import { Metadata } from '@grpc/grpc-js';
 import type { AgentGateway } from '../gateway/agent-gateway.ts';
+import { unreachable } from '../gateway/node-errors.ts';
 import type { StreamExchange } from '../gateway/stream-exchange.ts';
-import { unreachable } from '../gateway/tunnel-broker.ts';
 import type { OpenStream } from '../http/stream-port.ts';
 import type { ServerClients } from './server-clients.ts';
 
@@ -56,11 +55,7 @@ export function streamRouter(options: StreamRouterOptions): OpenStream {
         response = await find();
       }
       if (response === undefined) throw unreachable(nodeName, 'its agent is not connected to any reachable server');
-      if (!response.asked)
-        throw new ApiError(
-          'NotImplemented',
-          `the agent of node ${nodeName} runs an earlier version that does not support this request`,
-        );
+      if (!response.asked) throw unreachable(nodeName, 'its agent is not reading its messages');
     });
 }
 

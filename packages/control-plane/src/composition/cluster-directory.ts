@@ -37,7 +37,6 @@ export function clusterDirectory(
     commonServerNames: commonServerNames(settings),
     servers: () => serverList(store, self),
     addServer: addMember,
-    hasRevisionGap: () => store.status().gaps !== undefined,
     isPresent: async (kind, name) =>
       kind === 'node' ? await nodeExists(store, name) : store.status().members.some((member) => member.name === name),
   };

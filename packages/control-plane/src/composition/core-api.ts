@@ -14,9 +14,7 @@ import { pageRoutes } from '../browser/page-routes.ts';
 import { sessionRoutes } from '../browser/session-routes.ts';
 import { browserSessionStore } from '../browser/session-store.ts';
 import { serverRoutes } from '../cluster/server-routes.ts';
-import { CopyLoop } from '../copies/copy-loop.ts';
 import { copyObservers } from '../copies/copy-observers.ts';
-import { WatchLoop } from '../copies/watch-loop.ts';
 import { clusterHealthRoutes } from '../health/cluster-health-routes.ts';
 import type { ControlPlaneMonitor } from '../health/control-plane-monitor.ts';
 import { whileLeader } from '../loops/while-leader.ts';
@@ -24,8 +22,6 @@ import { type ModelledNetwork, networkStatusRoute } from '../overlay/network-sta
 import { siteNetworkRoute } from '../overlay/site-network-route.ts';
 import { policyRoutes } from '../policy/policy-routes.ts';
 import { sealRoute } from '../policy/seal-route.ts';
-import { type AuthorScope, authorAccess } from '../releases/author-access.ts';
-import { ReleaseLoop } from '../releases/release-loop.ts';
 import { type ApiServer, createApiServer } from '../rest/api-server.ts';
 import type { ExportedTimings } from '../rest/export/export-format.ts';
 import { exportRoutes, type Planner } from '../rest/export/export-routes.ts';
@@ -39,11 +35,14 @@ import { survivalRoute } from '../rest/survival-route.ts';
 import type { SchedulerConfig } from '../scheduling/placement-engine.ts';
 import { PlacementQuestions } from '../scheduling/placement-questions.ts';
 import type { NodeReports } from '../sections/node-reports.ts';
+import { type AuthorScope, authorAccess } from '../stacks/author-access.ts';
+import { StackRunner } from '../stacks/stack-runner.ts';
 import { CustomMetrics } from '../usage/custom-metrics.ts';
 import type { UsageDirectory } from '../usage/usage-directory.ts';
 import { HistoryQueries } from '../usage-history/history-queries.ts';
 import type { UsageHistory } from '../usage-history/usage-history.ts';
 import type { Core } from './core.ts';
+import { afterTrial } from './trial-hold.ts';
 
 export interface CoreApiPorts
   extends Pick<
@@ -115,13 +114,18 @@ export async function openCoreApi(core: Core, ports: CoreApiPorts): Promise<ApiS
     }),
   );
   // Releases send requests to this API, so they run wherever it is served.
-  const accessFor = (scope: AuthorScope) => authorAccess({ ...core, app: api.app, delegations }, scope);
+  const accessFor = (scope: AuthorScope) => ({
+    ...authorAccess({ ...core, app: api.app, delegations }, scope),
+    // Modelled nodes run no program that could answer.
+    ...(reports === undefined && { requestPod: async () => undefined }),
+  });
+  const reports = ports.feeds?.reports;
+  const nodes = copyObservers({ ...core, ...ports, reports });
   parts.use(
-    whileLeader(store, (fence) => new ReleaseLoop({ ...core, accessFor, reports: ports.feeds?.reports }, fence)),
+    whileLeader(store, (fence) =>
+      afterTrial(core.cache, () => new StackRunner({ ...core, accessFor, nodes, reports }, fence)),
+    ),
   );
-  const nodes = copyObservers({ ...core, ...ports, reports: ports.feeds?.reports });
-  parts.use(whileLeader(store, (fence) => new CopyLoop({ ...core, accessFor, nodes }, fence)));
-  parts.use(whileLeader(store, (fence) => new WatchLoop({ ...core, accessFor }, fence)));
   const open = parts.move();
   return { ...api, [Symbol.asyncDispose]: () => open.disposeAsync() };
 }
@@ -161,7 +165,7 @@ function coreRoutes(app: FastifyInstance, server: HandlerDependencies, core: Cor
   issuerRoutes(app, { tokens, apiAddress: self.apiAddress });
   const questions = new PlacementQuestions({ cache, schedulers, timers, podFailures: core.podFailures });
   placementRoutes(app, server, questions);
-  survivalRoute(app, server, { questions, isSimulated: ports.network !== undefined });
+  survivalRoute(app, server, { questions, monitor, isSimulated: ports.network !== undefined });
   exportRoutes(app, server, { ...ports, settings: core.settings, caBundle: core.signer.trusted }, ports.planner);
   app.get('/metrics', async (_request, reply) => reply.type(metrics.contentType).send(await metrics.metrics()));
 }

@@ -1,4 +1,4 @@
-import type { Feature, Pod, Stored } from '@berth/api';
+import type { Pod, Stored } from '@berth/api';
 import { allControllers, type Controller, type ControllerSettings, defaultTimings } from '@berth/controllers';
 import type { Fence, Retention } from '@berth/store';
 import { ExtensionObjects } from '../aggregation/extension-objects.ts';
@@ -14,13 +14,14 @@ import { whileLeader } from '../loops/while-leader.ts';
 import { type SchedulerConfig, standardSchedulers } from '../scheduling/placement-engine.ts';
 import { type SchedulingEvent, startScheduling } from '../scheduling/scheduling-loop.ts';
 import type { ServerTimings } from '../server-options.ts';
-import { recentEarlierServers } from '../upgrade/server-features.ts';
+import { TimelineRecorder, type TimelineRecorderOptions } from '../timeline/timeline-recorder.ts';
 import { AdapterMetrics } from '../usage/adapter-metrics.ts';
 import { CustomMetrics } from '../usage/custom-metrics.ts';
 import type { UsageDirectory } from '../usage/usage-directory.ts';
 import { usageOfPod } from '../usage/usage-objects.ts';
 import { kubernetesServiceIp } from './cluster-directory.ts';
 import type { Core } from './core.ts';
+import { acrossTrial } from './trial-hold.ts';
 
 export interface CoreLoopPorts {
   readonly sessions: NodeSessions;
@@ -36,8 +37,8 @@ export interface CoreLoopPorts {
   readonly agentsExpectedFromMs?: number;
   /** The endpoints of the Service `kubernetes`. Default: the members of the store. */
   readonly apiServers?: ApiServers;
-  /** The servers that lack a feature. Default: by the records of the members. */
-  earlierServers?(feature: Feature): readonly string[];
+  readonly hasModelledNodes?: boolean;
+  readonly server?: TimelineRecorderOptions['server'];
   /** Default: no node has reported its file system. */
   hasReflinks?(nodeName: string): boolean | undefined;
   /** Replaces the controllers, for tests of the simulation. */
@@ -45,6 +46,9 @@ export interface CoreLoopPorts {
   /** Changes each controller, for a fork that lacks some objects. */
   adapt?(controller: Controller): Controller;
 }
+
+/** The controllers that a trial restore does not run. */
+const schedules: ReadonlySet<string> = new Set(['backup-schedule', 'cron-job', 'scheduled-proof']);
 
 /**
  * Runs the controllers and the scheduler on the leader, with every write fenced by the leadership term. Forks run this
@@ -61,7 +65,7 @@ export function startCoreLoops(core: Core, ports: CoreLoopPorts): AsyncDisposabl
     kubernetesServiceIp: kubernetesServiceIp(core.settings),
     serviceCidr: core.settings.serviceCidr,
   };
-  return whileLeader(store, (fence: Fence) => {
+  const start = (fence: Fence, { isTrial }: { readonly isTrial: boolean }): AsyncDisposable => {
     const loops = new AsyncDisposableStack();
     const common = { registry, cache, fence, world, log };
     const recordEvent = events.record;
@@ -73,7 +77,9 @@ export function startCoreLoops(core: Core, ports: CoreLoopPorts): AsyncDisposabl
     loops.use(
       startControllers({
         ...ports,
-        controllers: (ports.controllers ?? allControllers(settings)).map((each) => ports.adapt?.(each) ?? each),
+        controllers: (ports.controllers ?? allControllers(settings))
+          .filter(({ name }) => !(isTrial && schedules.has(name)))
+          .map((each) => ports.adapt?.(each) ?? each),
         ...common,
         metrics: loopMetrics,
         recordEvent,
@@ -84,7 +90,7 @@ export function startCoreLoops(core: Core, ports: CoreLoopPorts): AsyncDisposabl
         readings,
         proxyDemand: loops.use(usage.traffic.openDemand()),
         canaries: {
-          earlierServers: ports.earlierServers ?? recentEarlierServers(store, self.name, world),
+          hasModelledNodes: ports.hasModelledNodes === true,
           revisionTraffic: (replicaSet) => revisions.of(replicaSet),
           hasReflinks: (nodeName) => ports.hasReflinks?.(nodeName),
         },
@@ -93,20 +99,23 @@ export function startCoreLoops(core: Core, ports: CoreLoopPorts): AsyncDisposabl
         settings,
       }),
     );
-    loops.use(
-      startScheduling({
-        ...common,
-        metrics,
-        schedulers,
-        podFailures: core.podFailures,
-        catchUp: (signal) => catchUp(common, signal),
-        engine,
-        recordEvent: (event) => recordEvent(schedulingReport(event)),
-      }),
-    );
+    if (!isTrial)
+      loops.use(
+        startScheduling({
+          ...common,
+          metrics,
+          schedulers,
+          podFailures: core.podFailures,
+          catchUp: (signal) => catchUp(common, signal),
+          engine,
+          recordEvent: (event) => recordEvent(schedulingReport(event)),
+        }),
+      );
+    loops.use(new TimelineRecorder({ ...common, server: ports.server }));
     loops.use(new ChangeRecorder({ store, fence, world, log, retention: ports.retention }));
     return loops;
-  });
+  };
+  return whileLeader(store, (fence) => acrossTrial(cache, (state) => start(fence, state)));
 }
 
 function schedulingReport({ about, message, reason, type }: SchedulingEvent): EventReport {

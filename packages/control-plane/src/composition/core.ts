@@ -38,7 +38,6 @@ import { createEventRecorder, type EventRecorder } from '../loops/event-recorder
 import { loopMetrics as createLoopMetrics, type LoopMetrics } from '../loops/loop-metrics.ts';
 import { policyAdmission } from '../policy/policy-admission.ts';
 import { PolicyWarnings } from '../policy/policy-warnings.ts';
-import { releaseAdmission } from '../releases/release-admission.ts';
 import { reviewKinds } from '../rest/objects/review-handlers.ts';
 import { nodeCapacity } from '../scheduling/binding-reservations.ts';
 import { deviceTaints } from '../scheduling/device-taints.ts';
@@ -47,7 +46,8 @@ import { podTopologyLabels } from '../scheduling/pod-topology.ts';
 import { predecessorAdmission } from '../scheduling/predecessor-admission.ts';
 import { volumeBinding } from '../scheduling/volume-admission.ts';
 import { settingsAdmission } from '../settings/config-maps.ts';
-import { declaredFeaturesAdmission, featureAdmission } from '../upgrade/server-features.ts';
+import { releaseAdmission } from '../stacks/release-admission.ts';
+import { featureAdmission } from '../upgrade/server-features.ts';
 import type { Signer } from './signer-port.ts';
 
 export interface CorePorts {
@@ -135,8 +135,7 @@ export function openCore(store: Store, world: World, ports: CorePorts): Core & A
       serviceAddressOwners({ cache, newest, authorize, servers: () => serverList(store, self), podCidr, serviceCidr }),
       balancerAdmission(cache, authorize),
       settingsAdmission(clusterDomain),
-      featureAdmission(store, self.name, world, cache),
-      declaredFeaturesAdmission(store, self.name, world),
+      featureAdmission(store, self.name, world),
       podTopologyLabels(cache),
       routeAdmission(cache, world),
       policyAdmission(cache),

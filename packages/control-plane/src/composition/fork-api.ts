@@ -107,7 +107,7 @@ function forkRoutes(app: FastifyInstance, { control, describe, warning }: ForkAp
   // continues without an inspection.
   app.addHook('preHandler', async ({ routeOptions: { url = '' } }) => {
     if (!url.includes(`/${nodeImages.plural}/`)) return;
-    throw url.endsWith('/inspect') ? routeNotFound(noContainers) : badRequest(noContainers);
+    throw /\/(?:files|inspect)$/.test(url) ? routeNotFound(noContainers) : badRequest(noContainers);
   });
   if (warning === undefined) return;
   // A handler's own warnings replace the header that every response starts with.

@@ -1,4 +1,4 @@
-import { fileSystemSection, volumeFileSystemOf } from '@berth/api/internal';
+import { fileSystemSection, volumeFileSystemOf } from '@berth/api';
 import { defaultTimings } from '@berth/controllers';
 import type { Fence } from '@berth/store';
 import { CertificateManager } from '../acme/certificate-manager.ts';
@@ -10,9 +10,9 @@ import { CrashRecord } from '../loops/crash-record.ts';
 import { whileLeader } from '../loops/while-leader.ts';
 import { startNotifications } from '../notifications/notification-loop.ts';
 import { receiverClient } from '../notifications/receiver-client.ts';
-import { reclaimSnapshots } from '../releases/automatic-snapshots.ts';
 import { PlacementQuestions } from '../scheduling/placement-questions.ts';
 import { RebalanceLoop } from '../scheduling/rebalance-loop.ts';
+import { reclaimSnapshots } from '../stacks/snapshot-expiry.ts';
 import { startUpgradeLoop } from '../upgrade/upgrade-loop.ts';
 import type { UpgradeContext } from '../upgrade/upgrade-routes.ts';
 import { startCoreLoops } from './core-loops.ts';
@@ -21,6 +21,7 @@ import type { ServerContext } from './server-context.ts';
 import { startDrills } from './server-drills.ts';
 import type { ServerNodes } from './server-nodes.ts';
 import type { ServerState } from './server-state.ts';
+import { afterTrial } from './trial-hold.ts';
 
 /**
  * After an outage of all servers, such as a reboot of the only one, the first leader extends its grace period by this
@@ -51,11 +52,14 @@ function leaderTasks(
     upgradeState: () => record.state('local'),
   };
   const tasks: LeaderTask[] = [
-    (fence) => new CertificateManager({ ...shared, reports, fence }),
+    (fence) => afterTrial(cache, () => new CertificateManager({ ...shared, reports, fence })),
     (fence) => reclaimSnapshots({ ...shared, reports }, fence),
     (fence) => startTargetTasks(backups, fence),
     (fence) => new ImageCopier({ ...shared, reports, readBackup: imageBackupReader(backups), fence }),
-    (fence) => startNotifications({ ...shared, ...health, store, call: receiverClient(world.timers), fence }),
+    (fence) =>
+      afterTrial(cache, () =>
+        startNotifications({ ...shared, ...health, store, call: receiverClient(world.timers), fence }),
+      ),
     (fence) => startUpgradeLoop({ ...shared, store, reports, machines, fence }),
   ];
   if (everyMs === undefined) return tasks;
@@ -82,6 +86,7 @@ export function startLeaderLoops(
       sessions: nodes.directory,
       apiServers: apiServerAddresses(state.store, state.self, state.group?.members),
       usage: nodes.usage,
+      server: { name: state.self.name, problems: () => nodes.monitor.ownProblems() },
       hasReflinks: (nodeName) =>
         volumeFileSystemOf(nodes.feeds.reports.get(fileSystemSection, nodeName)?.report)?.hasReflinks,
       schedulers: options.schedulers,

@@ -8,6 +8,7 @@ import { sealOpeningProvider } from '../policy/opening-provider.ts';
 import { PolicyProvider } from '../policy/policy-provider.ts';
 import { sealProvider } from '../policy/seal-provider.ts';
 import { publicDnsProvider } from '../public-dns/public-dns-provider.ts';
+import { namespaceProvider } from '../sections/namespace-provider.ts';
 import type { OpenSectionProvider } from '../sections/section-provider.ts';
 import { fileSystemProvider } from '../storage-conversion/conversion-tasks.ts';
 import { directoryProvider } from '../volume-copy/directory-section.ts';
@@ -27,4 +28,5 @@ export const sectionProviders: readonly OpenSectionProvider[] = [
   proxyProvider(routeCompiler),
   publicDnsProvider,
   drillProvider,
+  namespaceProvider,
 ];

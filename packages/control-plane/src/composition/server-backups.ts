@@ -1,4 +1,5 @@
-import { parseTime, resources } from '@berth/api';
+import { resources } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { type Fence, saveSnapshot } from '@berth/store';
 import { Gauge } from 'prom-client';
 import { BackupContext } from '../backup/backup-context.ts';
@@ -18,7 +19,7 @@ export function startTargetTasks(context: BackupContext, fence: Fence): AsyncDis
 /** What the routes and the leader's tasks need for backups. Forks have neither. */
 export function openBackups(
   { dataDirectory, log, metrics, world }: ServerContext,
-  { cache, group, newest, outbound, registry }: ServerState,
+  { cache, group, newest, outbound, registry, store }: ServerState,
   nodes: ServerNodes,
   runOnNode: RunOnNode,
 ): BackupContext {
@@ -41,7 +42,8 @@ export function openBackups(
     registry,
     catchUp: newest,
     runOnNode,
-    nodes,
+    clusterId: store.clusterId,
+    epoch: nodes.epoch,
     outbound,
     saveState: group && ((file) => saveSnapshot(group.snapshot('linearizable'), file)),
     dataDir: dataDirectory.dataDir,

@@ -9,8 +9,6 @@ import type { ServerEpoch } from '../cluster/server-epoch.ts';
 import { hostAndPort, serverList } from '../cluster/server-list.ts';
 import type { SessionDirectory } from '../cluster/session-directory.ts';
 import { streamRouter } from '../cluster/stream-router.ts';
-import { tunnelRouter } from '../cluster/tunnel-router.ts';
-import { withLogTunnel } from '../earlier-releases/log-tunnel.ts';
 import { kubeletReviews, servingCertificates } from '../gateway/kubelet-access.ts';
 import type { NodeFeeds } from '../gateway/node-feeds.ts';
 import { podCertificateHandler } from '../gateway/pod-certificates.ts';
@@ -117,7 +115,7 @@ export async function openNodes(
     exchange,
     monitor,
     epoch,
-    openTunnel: withLogTunnel(logRouter(openStream), tunnelRouter({ gateway, clients, world, otherGateways })),
+    openTunnel: logRouter(openStream),
     openStream,
   };
 }

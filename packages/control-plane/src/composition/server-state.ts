@@ -13,7 +13,7 @@ import type { ServerContext } from './server-context.ts';
 import { openIdentities, type ServerIdentities } from './server-identities.ts';
 import { type ServerReadiness, serverReadiness } from './server-readiness.ts';
 import { openSecrets, type ServerSecrets } from './server-secrets.ts';
-import { type OpenServerStore, type ServerStore, withDeprecatedNames } from './server-store.ts';
+import type { OpenServerStore, ServerStore } from './server-store.ts';
 
 /** The state of a real server: the core on its store, with identities and encryption. */
 export interface ServerState extends ServerStore, Core {
@@ -32,7 +32,7 @@ export async function openState(
   starting: AsyncDisposableStack,
 ): Promise<ServerState> {
   const { addresses, dataDirectory, log, loopMetrics, metrics, trust, world } = context;
-  const opened = await openStore(withDeprecatedNames(context));
+  const opened = await openStore(context);
   starting.use(opened.store);
   const self: MemberAddress = { memberId: opened.memberId, ...addresses };
   const secrets = await openSecrets(context, opened.store, self, starting);

@@ -3,8 +3,6 @@ import type { RestrictedServers, Store } from '@berth/store';
 import type { ConsensusGroup } from '../cluster/member-routes.ts';
 import type { StoreFaults } from '../health/server-checks.ts';
 import type { Membership, ServerAddresses } from '../join/join-messages.ts';
-import type { CertificateAuthority } from '../pki/certificate-authority.ts';
-import type { ClusterTrust } from '../pki/cluster-trust.ts';
 import type { ServerContext } from './server-context.ts';
 
 /** The store of one server, and the cluster operations that its engine supports. */
@@ -29,30 +27,7 @@ export interface ServerStore {
 }
 
 /** Opens the store engine that the options select. The caller closes the store. */
-export type OpenServerStore = (context: StoreContext) => Promise<ServerStore>;
-
-/** The server context, with the member names of earlier releases. */
-interface StoreContext extends ServerContext {
-  /** @deprecated Use `dataDirectory`. */
-  readonly home: ServerContext['dataDirectory'] & {
-    /** @deprecated Use `dataDirectory.markStoreOpened`. */
-    noteStore(): Promise<void>;
-  };
-  readonly trust: ClusterTrust & {
-    /** @deprecated Use `servingCa`. */
-    readonly shown: CertificateAuthority;
-    /** @deprecated Use `trusts`. */
-    vouchesFor(certificate: Buffer | string): boolean;
-  };
-}
-
-export function withDeprecatedNames(context: ServerContext): StoreContext {
-  const { dataDirectory, trust } = context;
-  // `ClusterTrust` has private fields and changes during a CA rotation, so the instance is extended, not copied.
-  Object.defineProperties(trust, { shown: { get: () => trust.servingCa }, vouchesFor: { value: trust.trusts } });
-  const home = { ...dataDirectory, noteStore: dataDirectory.markStoreOpened };
-  return { ...context, home, trust: trust as StoreContext['trust'] };
-}
+export type OpenServerStore = (context: ServerContext) => Promise<ServerStore>;
 
 /** Where the embedded engine keeps its log and state. */
 export function storeFolder(dataDir: string): string {

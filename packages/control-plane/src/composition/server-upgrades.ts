@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { formatTime, parseTime, resources } from '@berth/api';
+import { formatTime, resources } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { clusterHealth } from '@berth/api/health';
 import { lostFeatures } from '@berth/controllers';
 import { saveSnapshot } from '@berth/store';

@@ -1,10 +1,10 @@
 // What a copy needs to know of objects that its author may not read.
 
-import { isNodeReady, localVolumeLocation, resources } from '@berth/api';
-import { acmeObjectNames, acmeSettingsOf } from '@berth/api/ingress';
-import { setAsideDirectory } from '@berth/api/internal';
-import type { ClaimPlace, PreviewCertificates } from '@berth/compose/internal';
+import { isNodeReady, localVolumeLocation, resources, setAsideDirectory } from '@berth/api';
+import { acmeObjectNames } from '@berth/api/ingress';
 import type { ObjectCache } from '@berth/registry';
+import type { ClaimPlace, PreviewCertificates } from '@berth/stack';
+import { hasAcme, hasSharedWildcard } from '../acme/https-offer.ts';
 import { parseHistory, previewHistoryKey, previewLimitEndMs } from '../acme/order-history.ts';
 
 type Cache = Pick<ObjectCache, 'of'>;
@@ -29,20 +29,10 @@ export function claimPlaces(cache: Cache, namespace: string): ReadonlyMap<string
   return new Map(entries);
 }
 
-/** The proxy uses a wildcard certificate of `kube-system` for every namespace, so such a preview needs no order. */
 export function previewCertificates(cache: Cache, host: string, nowMs: number): PreviewCertificates {
-  const system = (name: string | undefined): string => `kube-system/${name}`;
-  const hasWildcard = cache
-    .of(resources.ingresses)
-    .list('kube-system')
-    .flatMap(({ spec }) => spec?.tls ?? [])
-    .some(
-      ({ hosts, secretName }) =>
-        hosts?.includes(host.replace(/^[^.]+/, '*')) && cache.of(resources.secrets).get(system(secretName)),
-    );
-  if (hasWildcard) return { kind: 'wildcard' };
-  const configMap = (name: string) => cache.of(resources.configMaps).get(system(name));
-  if (acmeSettingsOf(configMap(acmeObjectNames.settings)) === undefined) return { kind: 'none' };
-  const history = parseHistory(configMap(acmeObjectNames.orders)?.data?.[previewHistoryKey], nowMs);
+  if (hasSharedWildcard(cache, host)) return { kind: 'wildcard' };
+  if (!hasAcme(cache)) return { kind: 'none' };
+  const orders = cache.of(resources.configMaps).get(`kube-system/${acmeObjectNames.orders}`);
+  const history = parseHistory(orders?.data?.[previewHistoryKey], nowMs);
   return { kind: 'ordered', nextOrderMs: previewLimitEndMs(history) };
 }

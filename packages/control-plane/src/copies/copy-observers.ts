@@ -1,7 +1,8 @@
 // What a copy asks the nodes. The code is loaded with the first question.
 
-import type { CountedDatabase, StackCopy } from '@berth/api/internal';
-import type { BackupPlacement, CopyPorts, RefusalReport } from '@berth/compose/internal';
+import type { CountedDatabase } from '@berth/api';
+import type { StackCopy } from '@berth/api/stack';
+import type { BackupPlacement, CopyPorts, RefusalReport } from '@berth/stack';
 import type { NodeReports } from '../sections/node-reports.ts';
 import type { UsageDirectory } from '../usage/usage-directory.ts';
 import type { CountPorts, CountRequest } from './table-counts.ts';

@@ -2,31 +2,26 @@
 // enforces the same limits.
 
 import {
-  agentLacks,
+  type CopySource,
+  copyMarginBytes,
+  copyMemoryBytesMin,
+  copySourceOf,
+  fileSystemSection,
   formatBytes,
   isFinalPhase,
   isNodeReady,
   localVolumeLocation,
   type Node,
   type Pod,
+  reserveBytes,
   resources,
+  storageCommand,
+  volumeFileSystemOf,
   wholeAmount,
 } from '@berth/api';
-import {
-  type CopySource,
-  copyMarginBytes,
-  copyMemoryBytesMin,
-  copySourceOf,
-  fileSystemSection,
-  reserveBytes,
-  type StackCopy,
-  storageCommand,
-  tooManyPreviews,
-  volumeFileSystemOf,
-} from '@berth/api/internal';
-import { stackLabel } from '@berth/api/stack';
-import type { BackupPlacement } from '@berth/compose/internal';
+import { type StackCopy, stackLabel, tooManyPreviews } from '@berth/api/stack';
 import type { ObjectCache } from '@berth/registry';
+import type { BackupPlacement } from '@berth/stack';
 import type { agentV1 } from '@berth/wire';
 import type { NodeReports } from '../sections/node-reports.ts';
 import type { UsageDirectory } from '../usage/usage-directory.ts';
@@ -168,7 +163,6 @@ function sharesOf({ cache }: RoomPorts, copy: StackCopy, claims: readonly string
 
 function missingSupport(node: Node): string | undefined {
   const { name } = node.metadata;
-  if (agentLacks(node, 'sealedNamespaces')) return `the agent of node ${name} is too old to run a copy. Upgrade it`;
   // The condition has no field for the controllers, and the agent refuses the pods whatever its text is.
   const missing = (node.status?.conditions ?? []).filter(({ type }) => type === 'CgroupControllersMissing');
   if (!missing.some(({ message }) => message?.includes('memory limits'))) return undefined;

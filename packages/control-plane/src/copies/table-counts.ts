@@ -1,12 +1,17 @@
 // Counts the rows of the databases in a copy: with the client in a server's container, or with the agent for SQLite.
-import { localVolumeLocation, type Pod, podClaims, resources } from '@berth/api';
+import { basename } from 'node:path';
 import {
   type CountedDatabase,
-  isDatabaseImage,
+  localVolumeLocation,
+  type Pod,
   parseTableCounts,
-  snapshotPartAnnotation,
+  podClaims,
+  resources,
   sqliteTablesPath,
-} from '@berth/api/internal';
+} from '@berth/api';
+import { savedFileName } from '@berth/api/backup';
+import { isCountedImage } from '@berth/api/databases';
+import { snapshotPartAnnotation } from '@berth/api/stack';
 import type { ObjectCache, Requester } from '@berth/registry';
 import { channel } from '@berth/wire';
 import { messageOf, type World } from '@berth/world';
@@ -84,7 +89,7 @@ function countInContainer(
   container: string,
 ): Promise<readonly CountedDatabase[]> {
   // Such a container is reported even if it has no shell to say that it runs a server.
-  const isExpected = isDatabaseImage(spec.containers.find(({ name }) => name === container)?.image ?? '');
+  const isExpected = isCountedImage(spec.containers.find(({ name }) => name === container)?.image ?? '');
   return counted(ports, request, { place: container, isExpected }, async (output, signal) => {
     const command = ['sh', '-c', countScript, 'sh', String(request.limitSeconds)];
     const streams = { stdin: false, stdout: true, stderr: true, tty: false };
@@ -110,7 +115,7 @@ function countInVolumes(ports: CountPorts, request: CountRequest): readonly Prom
       const location = volume && localVolumeLocation(volume);
       if (location === undefined) return [];
       const place = `volume ${metadata.annotations?.[snapshotPartAnnotation] ?? metadata.name}`;
-      return counted(ports, request, { place, isExpected: true }, async (output, signal) => {
+      const counts = counted(ports, request, { place, isExpected: true }, async (output, signal) => {
         const route = { kind: 'node', nodeName: location.nodeName, podUid: '' } as const;
         const connection = await connectToTarget(openStream, { port: 0, route }, signal);
         signal.addEventListener('abort', () => connection.destroy());
@@ -125,5 +130,8 @@ function countInVolumes(ports: CountPorts, request: CountRequest): readonly Prom
         if (message.statusCode !== 200) throw new Error(body);
         Object.assign(output, JSON.parse(body) as Output);
       });
+      return counts.then((all) =>
+        all.map((each) => (each.name === savedFileName ? { ...each, name: basename(place) } : each)),
+      );
     });
 }

@@ -268,7 +268,7 @@ export class ClusterDriver implements Driver {
   async #awaitAgents(names: readonly string[]): Promise<void> {
     const missing = () => names.find((name) => this.#ports.agentReport(name) === undefined);
     await this.wait(responseLimitMs, () => missing() === undefined);
-    if (missing() !== undefined) throw new Error(`the agent of ${missing()} is not connected, or too old for drills`);
+    if (missing() !== undefined) throw new Error(`the agent of ${missing()} is not connected`);
   }
 
   #fault(type: 'Kill' | 'Silence', node: string, fields: Partial<DrillFault>): DrillFault {

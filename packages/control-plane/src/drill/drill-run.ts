@@ -1,4 +1,5 @@
-import { formatTime, parseTime, type Stored } from '@berth/api';
+import { formatTime, type Stored } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import type { Drill, DrillEffect, DrillStatus } from '@berth/api/drill';
 import {
   type BoundedScenario,

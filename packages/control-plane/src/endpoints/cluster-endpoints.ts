@@ -78,7 +78,7 @@ export const clusterEndpoints: EndpointGroup = {
       id: 'getSnapshot',
       method: 'GET',
       path: '/snapshot',
-      summary: 'Streams a [snapshot](snapshots.md).',
+      summary: 'Streams a [snapshot](cluster-snapshots.md).',
       parameters: {
         consistency: {
           description: "`local` uses this server's state, and works without a quorum.",

@@ -47,7 +47,10 @@ export const networkEndpoints: EndpointGroup = {
       path: '/network/certificates',
       summary:
         'Lists the expiry and issuer of the certificates of routes, in the namespaces whose Ingresses the user may list.',
-      parameters: { namespace: onlyNamespace },
+      parameters: {
+        namespace: onlyNamespace,
+        host: { description: 'Also says whether the cluster gives this host name HTTPS.' },
+      },
       response: json('RouteCertificateList'),
     },
     {

@@ -195,7 +195,7 @@ export const placementEndpoints: EndpointGroup = {
       id: 'listStackSurvival',
       method: 'GET',
       path: '/survival/{namespace}',
-      summary: 'States [what happens to each stack](stack-survival.md) if one machine is lost.',
+      summary: 'States [what happens to each stack](stack-protection.md#what-a-stack-survives) if one machine is lost.',
       callers: { kind: 'objects', permission: '`list` on `pods` and `persistentvolumeclaims`' },
       stability: 'stable',
       parameters: {

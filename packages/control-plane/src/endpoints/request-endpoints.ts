@@ -1,4 +1,4 @@
-import { requestRecordsMax } from '@berth/api/internal';
+import { requestRecordsMax } from '@berth/api/requests';
 import { type Endpoint, type EndpointGroup, json, type Parameter } from './endpoint.ts';
 
 type Parameters = Readonly<Record<string, Parameter>>;
@@ -15,6 +15,7 @@ const times: Parameters = {
 const filters: Parameters = {
   ...times,
   status: { description: 'Statuses and classes, such as `404,5xx`.' },
+  method: { description: 'The method, such as `POST`.' },
   host: { description: 'The host, in which `*` stands for any text.' },
   path: { description: 'The path, in which `*` stands for any text.' },
   client: { description: 'An address or a CIDR.' },

@@ -6,7 +6,6 @@ import type { agentV1, serverV1 } from '@berth/wire';
 import { onSharedTick } from '@berth/world';
 import { status } from '@grpc/grpc-js';
 import type { Registry as MetricsRegistry } from 'prom-client';
-import type { TunnelRequest } from '../http/tunnel-port.ts';
 import type { RecordEvent } from '../loops/event-recorder.ts';
 import { SendWindow } from '../sections/send-window.ts';
 import { AgentReports, type AgentReportsOptions } from './agent-reports.ts';
@@ -21,7 +20,6 @@ import { PodStatusWriter } from './pod-status-writer.ts';
 import { endWithStatus } from './rpc-caller.ts';
 import { ServerRoster } from './server-roster.ts';
 import { admitAgent, isSilenced, type Rejected } from './session-admission.ts';
-import { TunnelBroker, type TunnelCall, unreachable } from './tunnel-broker.ts';
 
 export interface AgentGatewayOptions extends NodeFeedsOptions {
   readonly registry: Registry;
@@ -76,7 +74,6 @@ export class AgentGateway implements AsyncDisposable {
   readonly #listeners = new Set<(change: SessionChange) => void>();
   readonly #roster: ServerRoster;
   readonly #reports: AgentReports;
-  readonly #broker: TunnelBroker;
   readonly #following: Disposable;
   readonly #ticker: Disposable;
   /** Why agents are redirected to other servers, once that has started. */
@@ -102,7 +99,6 @@ export class AgentGateway implements AsyncDisposable {
     });
     const otherServers = (): readonly RivalSource[] => options.otherServers?.() ?? [];
     this.duplicates = new DuplicateAgents({ cache, world, log, sessions: this.#sessions, otherServers });
-    this.#broker = new TunnelBroker(world);
     this.metrics = gatewayMetrics(metrics, {
       sessions: () => this.#sessions.size,
       pendingReports: () => writer.pending,
@@ -139,21 +135,13 @@ export class AgentGateway implements AsyncDisposable {
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
   }
 
-  /** Runs a request on a node whose session is here; see `OpenTunnel` for errors and the stream. */
-  async openTunnel(nodeName: string, request: TunnelRequest, signal: AbortSignal): Promise<AsyncIterable<Uint8Array>> {
-    const session = this.#sessions.get(nodeName);
-    if (session === undefined) throw unreachable(nodeName, 'its agent has no session on this server');
-    return await this.#broker.open(session, request, signal);
-  }
-
   /**
    * Forwards a stream request to the agent if its session is on this server. The agent then connects to the server
    * named in the request.
    */
   askAgent(nodeName: string, message: agentV1.OpenTunnel): serverV1.AskNodeResponse {
     const session = this.#sessions.get(nodeName);
-    const serves = message.request?.$case === 'logs' ? session?.streamsLogs : session?.opensStreams;
-    const asked = session !== undefined && serves === true && session.send({ $case: 'openTunnel', value: message });
+    const asked = session?.send({ $case: 'openTunnel', value: message }) === true;
     return { found: session !== undefined, asked };
   }
 
@@ -165,9 +153,6 @@ export class AgentGateway implements AsyncDisposable {
       endWithStatus(call, status.INTERNAL, "internal server error; see the server's log");
     });
   };
-
-  /** The gRPC handler `Tunnel`. */
-  readonly tunnel = (call: TunnelCall): void => this.#broker.accept(call);
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#ticker[Symbol.dispose]();
@@ -225,7 +210,7 @@ export class AgentGateway implements AsyncDisposable {
     const session: AgentSession = new AgentSession({
       call,
       process: admission.process,
-      ...{ hello, node, cache, world },
+      ...{ hello, cache, world },
       window: this.#window,
       heartbeatFactor: factor,
       tickMs: () => this.feeds.tickMs,
@@ -249,7 +234,7 @@ export class AgentGateway implements AsyncDisposable {
         clusterDomain,
         clusterDns: '',
         confirmsBarriers: true,
-        ...(hello.state && { sendsParts: true }),
+        sendsParts: true,
       },
     });
     session.serversChanged();

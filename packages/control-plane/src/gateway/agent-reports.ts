@@ -106,7 +106,6 @@ export class AgentReports {
       case 'event':
         this.#takeEvent(check.event(message.value), session.nodeName);
         return;
-      case 'networkApplied':
       case 'sectionApplied':
         this.#options.feeds.progressed(session);
         return;

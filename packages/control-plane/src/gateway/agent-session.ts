@@ -1,12 +1,11 @@
-import { type ConfigReference, configKey, type Node } from '@berth/api';
+import { type ConfigReference, configKey } from '@berth/api';
 import type { agentV1, serverV1 } from '@berth/wire';
 import type { World } from '@berth/world';
 import type { ServerDuplexStream, status } from '@grpc/grpc-js';
-import { EarlierAgentSender } from '../earlier-releases/earlier-agents.ts';
 import { coalesceMs } from '../sections/paced-announcer.ts';
 import { PartSender } from '../sections/part-sender.ts';
 import type { SendWindow } from '../sections/send-window.ts';
-import type { AgentPayload, Message, Outgoing, SessionProtocol } from '../sections/session-protocol.ts';
+import type { AgentPayload, Message, Outgoing } from '../sections/session-protocol.ts';
 import type { SessionSections } from '../sections/session-sections.ts';
 import { type AssignmentSource, NodeAssignment, type OnReference } from './node-assignment.ts';
 import { endWithStatus } from './rpc-caller.ts';
@@ -30,8 +29,6 @@ export interface AgentSessionOptions {
   /** Called when the session starts or stops to refer to an object. */
   readonly onReference: OnReference;
   readonly cache: AssignmentSource;
-  /** The Node as the agent's hello describes it. */
-  readonly node?: Node | undefined;
   /** Returns the current server list; called at send time. */
   servers(): agentV1.Servers;
   readonly sections: SessionSections;
@@ -47,11 +44,6 @@ export interface SilenceLimits {
   readonly heartbeatFactor: number;
 }
 
-/**
- * After a goodbye, an older agent may reconnect to the same server, so a session younger than this is not redirected.
- */
-const goodbyeAfterTicks = 10;
-
 /** For each heartbeat factor, this is longer than the interval between heartbeats and shorter than the agent's timeout. */
 const unacknowledgedTicksMax = 2;
 
@@ -59,22 +51,18 @@ const unacknowledgedTicksMax = 2;
 export class AgentSession {
   readonly nodeName: string;
   readonly processId: string;
-  readonly opensStreams: boolean;
-  readonly streamsLogs: boolean;
-  readonly understandsRejection: boolean;
   readonly conditions: SessionConditions;
   readonly sections: SessionSections;
   readonly #call: SessionCall;
   readonly #options: AgentSessionOptions;
   readonly #assignment: NodeAssignment;
   readonly #outbox: SessionOutbox;
-  readonly #protocol: SessionProtocol;
+  readonly #protocol: PartSender;
   readonly #held: Disposable;
   readonly #ended = new AbortController();
   #reportedImpairment: string | undefined;
   #owesSynced = false;
   #messagesHeard = 0;
-  #ageTicks = 0;
   #silentTicks = 0;
   #blockedTicks = 0;
   #writtenAtTick = 0;
@@ -88,19 +76,16 @@ export class AgentSession {
     const { hello, onSynced, sections, world } = options;
     this.nodeName = options.process.nodeName;
     this.processId = options.process.processId;
-    this.understandsRejection = hello.isDuplicate !== undefined;
     this.conditions = new SessionConditions(options.onConditionsChange);
-    this.opensStreams = hello.opensStreams === true;
-    this.streamsLogs = hello.streamsLogs === true;
     this.sections = sections;
     this.#heartbeatFactor = options.heartbeatFactor;
     this.#call = options.call;
     this.#options = options;
-    this.#assignment = new NodeAssignment(this.nodeName, options.cache, options.node, options.onReference);
+    this.#assignment = new NodeAssignment(this.nodeName, options.cache, options.onReference);
     const window = options.window.share(() => this.#outbox.flush());
     const context = { hello, sections, window, world, onSynced, heartbeatFactor: () => this.#heartbeatFactor };
-    this.#protocol = hello.state ? new PartSender(context) : new EarlierAgentSender(context, options.node);
-    const next: SessionProtocol['next'] = (take) => {
+    this.#protocol = new PartSender(context);
+    const next: PartSender['next'] = (take) => {
       const messages = this.ended.aborted ? undefined : this.#protocol.next(take);
       if (messages?.[0]?.$case === 'part') this.#acknowledged();
       return messages;
@@ -195,12 +180,7 @@ export class AgentSession {
   /** Sends only what has changed. `reason` is undefined while the server is healthy. */
   reportImpairment(reason: string | undefined): void {
     if (reason === this.#reportedImpairment) return;
-    const { hello, servers } = this.#options;
-    if (hello.hasSession !== undefined) {
-      if (this.send({ $case: 'impairment', value: { reason: reason ?? '' } })) this.#reportedImpairment = reason;
-    } else if (reason !== undefined && this.#ageTicks >= goodbyeAfterTicks && servers().servers.length > 1) {
-      if (this.send({ $case: 'goodbye', value: { reason } })) this.#reportedImpairment = reason;
-    }
+    if (this.send({ $case: 'impairment', value: { reason: reason ?? '' } })) this.#reportedImpairment = reason;
   }
 
   /** Records a message from the agent as a sign of life, and responds to it if it is a heartbeat. */
@@ -208,18 +188,16 @@ export class AgentSession {
     this.#messagesHeard += 1;
     this.#silentTicks = 0;
     const { written } = this.#outbox;
-    const hasParts = this.#options.hello.state !== undefined;
     const heartbeat = message?.$case === 'heartbeat' ? message.value : undefined;
     if (message !== undefined) this.#protocol.received(message);
-    if (heartbeat !== undefined && (heartbeat.sequence > 0 || !hasParts)) {
+    if (heartbeat !== undefined && heartbeat.sequence > 0) {
       this.#takeTurn();
-      if (!hasParts || this.#outbox.written === written) this.acknowledge(heartbeat);
+      if (this.#outbox.written === written) this.acknowledge(heartbeat);
       return;
     }
     if (heartbeat !== undefined) this.#outbox.flush();
     // On a slow link, heartbeats wait behind the agent's reports.
-    const factor = this.#sentHeartbeatFactor;
-    if ((hasParts || factor > 1) && this.#unacknowledgedTicks > unacknowledgedTicksMax * factor)
+    if (this.#unacknowledgedTicks > unacknowledgedTicksMax * this.#sentHeartbeatFactor)
       this.acknowledge({ sequence: 0 });
   }
 
@@ -240,7 +218,6 @@ export class AgentSession {
    */
   tick(limits: SilenceLimits): string | undefined {
     this.conditions.tick();
-    this.#ageTicks += 1;
     this.#silentTicks += 1;
     this.#unacknowledgedTicks += 1;
     const { isBlocked, written } = this.#outbox;

@@ -1,5 +1,4 @@
-import { type ConfigKind, configKey, type PersistentVolume, type Stored } from '@berth/api';
-import { isSealed } from '@berth/api/internal';
+import { type ConfigKind, configKey, isSealed, type PersistentVolume, type Stored } from '@berth/api';
 import { originalName } from '@berth/api/rollout';
 import type { ObjectChange } from '@berth/registry';
 import type { AgentSession } from './agent-session.ts';

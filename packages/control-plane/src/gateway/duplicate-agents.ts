@@ -25,7 +25,7 @@ export interface DuplicateAgentsOptions {
   otherServers(): readonly RivalSource[];
 }
 
-/** The history fields of `Hello`. Older agents omit them. */
+/** The history fields of `Hello`. */
 interface AgentHistory {
   readonly wasWelcomed?: boolean | undefined;
   readonly isDuplicate?: boolean | undefined;
@@ -75,10 +75,10 @@ export class DuplicateAgents implements Disposable {
    * other servers, because the periodic sweep finds its rivals there.
    */
   async rejectionOf(process: AgentProcess, past: AgentHistory): Promise<Rejected | undefined> {
-    if (past.isDuplicate === true) return this.#reject(process, undefined, true);
+    if (past.isDuplicate === true) return this.#reject(process, undefined);
     const sources = [this.#here, ...(past.wasWelcomed === true ? [] : this.#options.otherServers())];
     const [rival] = (await Promise.all(sources.map((source) => this.#olderLiveRivals(source, [process])))).flat();
-    return rival === undefined ? undefined : this.#reject(process, rival, past.isDuplicate !== undefined);
+    return rival === undefined ? undefined : this.#reject(process, rival);
   }
 
   [Symbol.dispose](): void {
@@ -99,7 +99,7 @@ export class DuplicateAgents implements Disposable {
     for (const rival of found.flat()) {
       const session = sessions.get(rival.nodeName);
       if (session === undefined || session.ended.aborted) continue;
-      const { code, message } = this.#reject(session.process, rival, session.understandsRejection);
+      const { code, message } = this.#reject(session.process, rival);
       this.#options.log.warn({ node: rival.nodeName }, `agent rejected: ${message}`);
       session.end(code, message);
     }
@@ -141,12 +141,12 @@ export class DuplicateAgents implements Disposable {
   }
 
   /** Notifies every server, because the one with the surviving session writes the condition. */
-  #reject(process: AgentProcess, rival: AgentProcess | undefined, understandsRejection: boolean): Rejected {
+  #reject(process: AgentProcess, rival: AgentProcess | undefined): Rejected {
     for (const source of [this.#here, ...this.#options.otherServers()]) void source([{ ...process, rejected: true }]);
     const where = rival === undefined ? '' : ` at ${rival.address}`;
     return {
       kind: 'rejected',
-      code: understandsRejection ? status.ALREADY_EXISTS : status.FAILED_PRECONDITION,
+      code: status.ALREADY_EXISTS,
       message:
         `an older agent${where} has the identity of node ${process.nodeName}. If this machine is a clone, stop its agent, empty its data directory ` +
         'and join with another name. If the other machine is the clone, stop the agent there and restart this one',

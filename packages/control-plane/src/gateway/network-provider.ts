@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import {
   type ApiObject,
-  agentLacks,
   deepEqual,
   type Node,
   networkSettingsKey,
@@ -55,9 +54,7 @@ export class NetworkProvider implements SectionProvider<NetworkEntry> {
   concerns(change: ObjectChange): boolean {
     const { key, resource } = change;
     const keys = affectedServices(change);
-    const changesFormat =
-      resource === nodes.resource && needsAllEndpoints(change.before) !== needsAllEndpoints(change.after);
-    const concernsAll = changesFormat || (resource === configMaps.resource && key === networkSettingsKey);
+    const concernsAll = resource === configMaps.resource && key === networkSettingsKey;
     if (keys.length === 0 && !concernsAll) return false;
     for (const each of keys) this.#stale?.services.add(each);
     if (resource === nodes.resource) this.#stale?.nodes.add(key);
@@ -113,7 +110,6 @@ export class NetworkProvider implements SectionProvider<NetworkEntry> {
       slices: changed.flatMap(({ metadata: { name, namespace = '' } }) =>
         cache.of(endpointSlices).labelled(namespace, { [serviceNameLabel]: name }),
       ),
-      mayShareEndpoints: () => !cache.of(nodes).list().some(needsAllEndpoints),
       keepsHostName: (key: string) => keepsHostName(cache.of(pods).get(key)),
     };
     const built = networkEntries({ services: serviceEntries(state, this.#routes), routes: [] });
@@ -146,10 +142,6 @@ function keepsHostName(object: unknown): boolean {
   const pod = object as Stored<Pod> | undefined;
   if (pod?.spec.subdomain === undefined) return false;
   return isPodReady(pod) || wasReadyWhenDisconnected(pod);
-}
-
-function needsAllEndpoints(node: unknown): boolean {
-  return agentLacks(node as Node | undefined, 'sharedEndpoints');
 }
 
 /** Node objects change often, but their routes rarely do. */

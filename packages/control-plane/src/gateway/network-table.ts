@@ -40,8 +40,6 @@ export interface NetworkState {
   readonly nodes: readonly Node[];
   /** Whether a pod is ready, or unready only because its node has no contact with the servers. Default: no. */
   keepsHostName?(podKey: string): boolean;
-  /** Whether all agents understand ports that share their endpoints. Default: yes. */
-  mayShareEndpoints?(): boolean;
   readonly dnsConfigMap?: ConfigMap | undefined;
 }
 
@@ -72,7 +70,7 @@ export function serviceEntries(
   return state.services.map((service) => {
     const key = objectKey(service);
     const own = slicesOf.get(key) ?? [];
-    const entry = serviceEntry(service, own, routes, state);
+    const entry = serviceEntry(service, own, routes);
     const hasBackends = own.length > 0 || Object.keys(service.spec.selector ?? {}).length > 0;
     return key === clusterDnsKey && !hasBackends ? answeredByNodes(entry, routes) : entry;
   });
@@ -108,10 +106,9 @@ export function serviceEntry(
   service: Service,
   slices: readonly EndpointSlice[],
   routes: readonly agentV1.NodeRoute[],
-  state: Pick<NetworkState, 'mayShareEndpoints'> = {},
 ): agentV1.ServiceEntry {
   const { metadata, spec } = service;
-  const shares = (spec.ports?.length ?? 0) > separatePortsMax && state.mayShareEndpoints?.() !== false;
+  const shares = (spec.ports?.length ?? 0) > separatePortsMax;
   const isExternalName = spec.type === 'ExternalName';
   const competesForAddresses = spec.type === 'LoadBalancer' || (spec.externalIPs ?? []).length > 0;
   const aliases = dnsAliasesOf(metadata).join(',');

@@ -4,6 +4,7 @@ import {
   adoptionOf,
   type ConfigReference,
   configKey,
+  isDisposable,
   localVolumeLocation,
   mayAffectPod,
   type Node,
@@ -17,12 +18,10 @@ import {
   volumeAccess,
   volumeReferences,
 } from '@berth/api';
-import { isDisposable } from '@berth/api/internal';
 import { resolveConfig } from '@berth/api/rollout';
 import { copyLocations, copyStateOf } from '@berth/api/volume-copy';
 import { type ObjectCache, objectKey } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
-import { podForAgent } from '../earlier-releases/unsupported-pods.ts';
 import { configKinds } from './config-kinds.ts';
 import { mustRemove, nodeCopies, nodeVolumes } from './local-volume-reports.ts';
 import { isSelected, selectedReferences } from './selected-references.ts';
@@ -70,16 +69,13 @@ export class NodeAssignment implements Disposable {
   readonly #onReference: OnReference | undefined;
   readonly #nodeName: string;
   readonly #source: AssignmentSource;
-  readonly #described: Node | undefined;
   readonly #pods = new Map<string, SentPod>();
   readonly #configs = new Map<string, ReferredConfig>();
   #node: Stored<Node> | undefined;
   #volumes: readonly agentV1.NodeVolume[] | undefined;
 
-  /** `described` is the Node in the agent's hello. The stored one may still have the version of its predecessor. */
-  constructor(nodeName: string, source: AssignmentSource, described?: Node, onReference?: OnReference) {
+  constructor(nodeName: string, source: AssignmentSource, onReference?: OnReference) {
     this.#onReference = onReference;
-    this.#described = described;
     this.#nodeName = nodeName;
     this.#source = source;
   }
@@ -169,8 +165,7 @@ export class NodeAssignment implements Disposable {
     if (pod === undefined) return messages;
     if (sent?.pod.metadata.uid === pod.metadata.uid && sameButStatus(pod, sent.pod) && sameGates(pod, sent.pod))
       return messages;
-    const namespace = this.#source.of(resources.namespaces).get(pod.metadata.namespace ?? '');
-    const assigned = { ...podForAgent(pod, this.#described, namespace), origin: originOf(pod, this.#source) };
+    const assigned = { ...pod, origin: originOf(pod, this.#source) };
     messages.push(...this.#rememberPod(key, pod), { $case: 'pod', value: { pod: encode(assigned) } });
     return messages;
   }

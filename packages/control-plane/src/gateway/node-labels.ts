@@ -1,13 +1,13 @@
 import {
   agentLabelsAnnotation,
   buildVersionAnnotation,
-  featureMarkers,
   hostnameLabel,
   missingDirectoriesAnnotation,
   type Node,
   offlineStartLabel,
   regionLabel,
   removeAfterAnnotation,
+  retiredNodeAnnotations,
   zoneLabel,
 } from '@berth/api';
 import { proxyNodeLabel, publicDnsLabel } from '@berth/api/ingress';
@@ -66,17 +66,14 @@ export function withLabelsOfAgent(
   );
   const sorted = Object.fromEntries(Object.entries(reported).sort(([left], [right]) => (left < right ? -1 : 1)));
   // These describe the running agent, so they must not outlast a downgrade or the removal of a flag.
-  const ofAgent = [
-    removeAfterAnnotation,
-    buildVersionAnnotation,
-    missingDirectoriesAnnotation,
-    ...Object.keys(featureMarkers('')),
-  ];
+  const ofAgent = [removeAfterAnnotation, buildVersionAnnotation, missingDirectoriesAnnotation];
   const others = Object.entries(metadata.annotations ?? {}).filter(([key]) => !ofAgent.includes(key));
-  const annotations = Object.fromEntries(others);
+  const annotations = Object.fromEntries(
+    [...others, ...Object.entries(reportedAnnotations)].filter(([key]) => !retiredNodeAnnotations.includes(key)),
+  );
   return {
     labels: { ...kept, ...Object.fromEntries(changed) },
-    annotations: { ...annotations, ...reportedAnnotations, [agentLabelsAnnotation]: JSON.stringify(sorted) },
+    annotations: { ...annotations, [agentLabelsAnnotation]: JSON.stringify(sorted) },
   };
 }
 

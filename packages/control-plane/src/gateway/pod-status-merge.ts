@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isFinalPhase, type Pod, type PodCondition, type PodStatus } from '@berth/api';
 import { resumeFailedCondition } from '@berth/api/backup';
-import { healthCheckCondition, repeatedCrashesCondition } from '@berth/api/stack';
+import { healthCheckCondition, repeatedCrashesCondition, unhealthyCondition } from '@berth/api/stack';
 
 /** The conditions that the agent owns. All others belong to servers or controllers and are kept. */
 const agentConditions: ReadonlySet<string> = new Set([
@@ -14,6 +14,7 @@ const agentConditions: ReadonlySet<string> = new Set([
   resumeFailedCondition,
   repeatedCrashesCondition,
   healthCheckCondition,
+  unhealthyCondition,
 ]);
 
 /** `status.reason` of a pod whose node is lost, as the node lifecycle controller writes it. */

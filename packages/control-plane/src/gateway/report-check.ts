@@ -10,12 +10,11 @@ import {
   type PodStatus,
   parseCidr,
   parseIpv4,
-  providerIdError,
   removeAfterAnnotation,
-  removeAfterError,
   resources,
   type Stored,
 } from '@berth/api';
+import { providerIdError, removeAfterError } from '@berth/api/basics';
 import { publicAddressAnnotation } from '@berth/api/overlay';
 import type { ObjectCache } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';

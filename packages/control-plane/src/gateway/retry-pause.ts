@@ -1,4 +1,5 @@
-import { ApiError, backoffDelay, statusReasons } from '@berth/api';
+import { ApiError, backoffDelay } from '@berth/api';
+import { statusReasons } from '@berth/api/basics';
 import type { Timers } from '@berth/world';
 
 const firstPauseMs = 100;

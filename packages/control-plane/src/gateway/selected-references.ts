@@ -2,13 +2,13 @@ import {
   bundleProjections,
   type ConfigKind,
   type ConfigReference,
+  isSealed,
   type Pod,
   resources,
   type Stored,
   selectsBundle,
   wantsCertificate,
 } from '@berth/api';
-import { isSealed } from '@berth/api/internal';
 import type { ObjectCache } from '@berth/registry';
 
 /** Whether pods can select objects of this kind by a rule, and not only by name. */

@@ -1,4 +1,5 @@
-import { type Node, resources } from '@berth/api';
+import { agentVersion, type Node, resources } from '@berth/api';
+import { versionRefusal } from '@berth/api/basics';
 import { activeDrillFaults } from '@berth/api/drill';
 import type { ObjectCache } from '@berth/registry';
 import type { agentV1, serverV1 } from '@berth/wire';
@@ -64,6 +65,9 @@ export async function admitAgent(call: SessionCall, options: AdmissionOptions): 
     return rejected(status.INVALID_ARGUMENT, `hello.process_id must have at most ${processIdLengthMax} characters`);
   const node = parseNode(hello.node);
   if (node === undefined) return rejected(status.INVALID_ARGUMENT, 'hello.node must be a core/v1 Node as JSON');
+  // With this code, an agent of any release keeps its pods running, and tries again.
+  const refusal = versionRefusal(`the agent of node ${nodeName}`, agentVersion(node));
+  if (refusal !== undefined) return rejected(status.FAILED_PRECONDITION, refusal);
   if (!options.cache.synced) return rejected(status.UNAVAILABLE, 'this server is still loading its state');
   const process = {
     nodeName,

@@ -1,5 +1,6 @@
 import type { agentV1 } from '@berth/wire';
-import type { Message, Outgoing, SessionProtocol } from '../sections/session-protocol.ts';
+import type { PartSender } from '../sections/part-sender.ts';
+import type { Message, Outgoing } from '../sections/session-protocol.ts';
 
 /** The writing side of a session's stream. */
 export interface MessageStream {
@@ -19,7 +20,7 @@ const urgentMax = 1_000;
 export class SessionOutbox {
   readonly #stream: MessageStream;
   readonly #render: (mark: string) => readonly Outgoing[];
-  readonly #protocol: Pick<SessionProtocol, 'next'>;
+  readonly #protocol: Pick<PartSender, 'next'>;
   readonly #marks = new Set<string>();
   readonly #urgent: Message[] = [];
   #isBlocked = false;
@@ -30,7 +31,7 @@ export class SessionOutbox {
 
   constructor(
     stream: MessageStream,
-    protocol: Pick<SessionProtocol, 'next'>,
+    protocol: Pick<PartSender, 'next'>,
     render: (mark: string) => readonly Outgoing[],
   ) {
     this.#stream = stream;

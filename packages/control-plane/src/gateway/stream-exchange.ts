@@ -2,7 +2,7 @@ import type { Duplex } from 'node:stream';
 import { type agentV1, type ChannelEnd, ChannelSocket, channel } from '@berth/wire';
 import type { World } from '@berth/world';
 import type { StreamRequest } from '../http/stream-port.ts';
-import { statusError, unreachable } from './tunnel-broker.ts';
+import { statusError, unreachable } from './node-errors.ts';
 
 /** The time that an agent has to connect, counted from the request or from its last connection for another client. */
 const connectMs = 10_000;

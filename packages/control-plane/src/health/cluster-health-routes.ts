@@ -1,4 +1,4 @@
-import { type ApiObject, type Kind, resources } from '@berth/api';
+import { type ApiObject, fileSystemSection, type Kind, resources, type Stored, volumeFileSystemOf } from '@berth/api';
 import {
   type ControlPlaneHealth,
   clusterHealth,
@@ -7,7 +7,7 @@ import {
   type ListObjects,
 } from '@berth/api/health';
 import type { RouteTraffic } from '@berth/api/ingress';
-import { fileSystemSection, type RouteFailures, volumeFileSystemOf } from '@berth/api/internal';
+import type { RouteFailures } from '@berth/api/requests';
 import { type ObjectCache, type Query, queryText, type Requester } from '@berth/registry';
 import type { Clock } from '@berth/world';
 import type { FastifyInstance } from 'fastify';
@@ -43,7 +43,9 @@ export function clusterHealthRoutes(app: FastifyInstance, options: ClusterHealth
     ]);
     const visible = seesServers ? controlPlane : withoutDetails(controlPlane);
     const failures = await visibleFailures(options, requester, namespace);
-    const health = clusterHealth(list, visible, clock.wallMs(), options.traffic(), failures);
+    const health = clusterHealth(list, visible, clock.wallMs(), options.traffic(), failures, (kind) =>
+      cache.of(kind).list(),
+    );
     const nodes = health.nodes.map((node) => {
       const volumeFileSystem = volumeFileSystemOf(options.reports?.get(fileSystemSection, node.name)?.report);
       return volumeFileSystem === undefined ? node : { ...node, volumeFileSystem };
@@ -69,9 +71,18 @@ async function authorizedObjects(
   );
   // The model reads namespaces only to leave out the copies of stacks.
   const allowed = new Map([...decisions, [resources.namespaces.resource, true] as const]);
+  const listed: ListObjects = (kind) => (allowed.get(kind.resource) ? cache.of(kind).list(scopeOf(kind)) : []);
+  // The last line of a migration is part of its log.
+  const releases = await Promise.all(
+    listed(resources.stackReleases).map(async (release) => {
+      const { lastLine, ...status } = release.status ?? {};
+      const isShown = lastLine === undefined || (await mayReadLogs(authorize, requester, release.metadata.namespace));
+      return isShown ? release : { ...release, status };
+    }),
+  );
   return {
     list: <T extends ApiObject>(kind: Kind<T>) =>
-      allowed.get(kind.resource) ? cache.of(kind).list(scopeOf(kind)) : [],
+      kind.resource === resources.stackReleases.resource ? (releases as ApiObject[] as Stored<T>[]) : listed(kind),
     hidden: decisions.filter(([, isAllowed]) => !isAllowed).map(([resource]) => resource),
   };
 }
@@ -85,11 +96,15 @@ async function visibleFailures(
   const selected = (failures?.() ?? []).filter(({ source }) => (only ?? source.namespace) === source.namespace);
   const visible: RouteFailures[] = [];
   for (const [namespace, rows] of Map.groupBy(selected, ({ source }) => source.namespace)) {
-    const resource = { group: '', version: 'v1', plural: 'pods', subresource: 'log', namespace };
-    const { allowed } = await authorize(requester, { verb: 'get', path: '', resource });
+    const allowed = await mayReadLogs(authorize, requester, namespace);
     visible.push(...rows.map((row) => (allowed ? row : { ...row, hidesPaths: true as const })));
   }
   return visible;
+}
+
+async function mayReadLogs(authorize: Authorize, requester: Requester, namespace = ''): Promise<boolean> {
+  const resource = { group: '', version: 'v1', plural: 'pods', subresource: 'log', namespace };
+  return (await authorize(requester, { verb: 'get', path: '', resource })).allowed;
 }
 
 /** Every user learns that writes fail, but names and addresses of servers and webhooks need the permission to list servers. */

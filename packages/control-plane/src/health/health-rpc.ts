@@ -20,7 +20,7 @@ export function checkHealthHandler(
   };
 }
 
-/** Calls `CheckHealth`. A server of an earlier version is reachable but reports no problems. */
+/** Calls `CheckHealth`. A simulated server is reachable but reports no problems. */
 export function fetchServerHealth(
   clients: Pick<ServerClients, 'to'>,
   { gatewayAddress }: MemberAddress,

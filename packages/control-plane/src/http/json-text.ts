@@ -1,4 +1,5 @@
-import { badRequest, endOfString, parseExactJson } from '@berth/api';
+import { badRequest, endOfString } from '@berth/api';
+import { parseExactJson } from '@berth/api/basics';
 
 const utf8 = new TextDecoder('utf-8', { fatal: true });
 

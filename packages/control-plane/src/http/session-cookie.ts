@@ -3,8 +3,6 @@ import type { IncomingHttpHeaders } from 'node:http';
 /** The `__Host-` prefix makes browsers send the cookie only to this host and only over TLS. */
 const name = '__Host-berth-session';
 const attributes = 'Path=/; Secure; HttpOnly; SameSite=Strict';
-/** Browsers drop cookies of more than 4 KiB, with name and attributes. */
-export const sessionLengthMax = 3_800;
 
 /**
  * Returns the session only for requests made by scripts of this server's own pages. Browsers attach cookies to every

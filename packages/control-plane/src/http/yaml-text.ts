@@ -1,4 +1,5 @@
-import { badRequest, decodeYamlText, readYaml, type YamlDocument, YamlError } from '@berth/api';
+import { badRequest, type YamlDocument, YamlError } from '@berth/api';
+import { decodeYamlText, readYaml } from '@berth/api/basics';
 import { bodyBounds } from './json-text.ts';
 
 /** Parses one YAML document. Also returns a message for each duplicate key, of which the last one wins. */

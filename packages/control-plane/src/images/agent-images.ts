@@ -57,7 +57,7 @@ export async function withArchive<T>(
   const nodes = () => imageSources(image, cache.of(resources.nodes).list());
   const { backup } = image.copies ?? {};
   const limitMs = Math.min(2 ** 30, copyMsMin + (image.spec.sizeBytes ?? 0) / bytesPerMsMin);
-  let failure = 'no ready node with an agent of 0.3.0 or later has it';
+  let failure = 'no ready node has it';
   for (const source of [...nodes().slice(0, sourcesMax), ...(backup ? [backup] : [])]) {
     const isNode = typeof source === 'string';
     const ended = new AbortController();

@@ -36,7 +36,7 @@ import {
   reachesAllPorts,
   servicesHeldBy,
 } from '@berth/controllers';
-import { routeServices, sectionEntry } from '@berth/proxy';
+import { routeServices } from '@berth/proxy';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
 import { runInTurns } from '@berth/world';
 import type { OpenSectionProvider, SectionContext } from '../sections/section-provider.ts';
@@ -180,7 +180,7 @@ class ProxyEntries {
       this.requestLog.routeChanged(this.#table.get(key), entry);
       if (entry?.kind === 'frontend') this.#frontends.add(key);
       this.#hasStaleAddresses ||= this.#frontends.has(key);
-      return [key, entry && sectionEntry(entry)];
+      return [key, entry];
     });
     this.#entries = this.#entries.with([
       ...changes,

@@ -1,7 +1,8 @@
-import { base64Decode, deepEqual, type Pod, parseTime, type RouteTableEntry, resources, type Secret } from '@berth/api';
+import { base64Decode, deepEqual, type Pod, type RouteTableEntry, resources, type Secret } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { releaseSecretType } from '@berth/api/images';
 import { defaultEntranceName, type ProxySectionEntry } from '@berth/api/ingress';
-import type { LoggedNamespace, LoggedRelease } from '@berth/api/internal';
+import type { LoggedNamespace, LoggedRelease } from '@berth/api/requests';
 import { stackLabel } from '@berth/api/stack';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
 

@@ -1,5 +1,6 @@
 import { request } from 'node:https';
 import type { PeerCertificate } from 'node:tls';
+import { previousJoinFields } from '@berth/api';
 import { ownBuild } from '@berth/upgrade';
 import { serverIdentityError } from '../authn/grpc-credentials.ts';
 import { certificateHash } from '../pki/certificate-authority.ts';
@@ -58,8 +59,8 @@ export async function joinCluster(options: JoinClusterOptions): Promise<Joined> 
       ? {}
       : {
           server,
-          readsEncryptedSecrets: true,
-          readsRevisionGaps: true,
+          ...previousJoinFields,
+          version: ownBuild().version,
           clusterVersionMax: ownBuild().clusterVersionMax,
         }),
   });

@@ -1,3 +1,4 @@
+import { unstatedJoinVersion } from '@berth/api';
 // The message bodies of proto/join-protocol.md, and parsers for the requests.
 
 import type { ServerEntry } from '@berth/api';
@@ -20,10 +21,8 @@ export interface JoinRequest {
   readonly certificateRequest: string;
   /** Set only by a machine that joins as a server. */
   readonly server?: ServerAddresses;
-  /** Set by a server that can read encrypted Secrets, which earlier versions cannot. */
-  readonly readsEncryptedSecrets?: true;
-  /** Set by a server that can read a history in which a restore has skipped revisions. */
-  readonly readsRevisionGaps?: true;
+  /** The version of a server. */
+  readonly version?: string | undefined;
   /** The highest cluster version that a server supports. Absent means 1. */
   readonly clusterVersionMax?: number;
 }
@@ -77,11 +76,10 @@ export function parseJoinRequest(body: unknown): Parsed<JoinRequest> {
   if (fields['server'] === undefined) return { value: { token, name, certificateRequest } };
   const server = parseServerAddresses(fields['server']);
   if ('error' in server) return server;
-  const reads = fields['readsEncryptedSecrets'] === true ? { readsEncryptedSecrets: true as const } : {};
-  const gaps = fields['readsRevisionGaps'] === true ? { readsRevisionGaps: true as const } : {};
+  const version = typeof fields['version'] === 'string' ? fields['version'] : unstatedJoinVersion(fields);
   const { clusterVersionMax } = fields;
   const versions = typeof clusterVersionMax === 'number' ? { clusterVersionMax } : {};
-  return { value: { token, name, certificateRequest, server: server.value, ...reads, ...gaps, ...versions } };
+  return { value: { token, name, certificateRequest, server: server.value, version, ...versions } };
 }
 
 export function parseRenewRequest(body: unknown): Parsed<string> {

@@ -1,4 +1,5 @@
 import { serverEntries } from '@berth/api';
+import { versionRefusal } from '@berth/api/basics';
 import { type Clock, messageOf } from '@berth/world';
 import type { PresentedCertificate } from '../authn/authentication.ts';
 import type { FailureLimiter } from '../authn/failure-limiter.ts';
@@ -43,8 +44,6 @@ export interface ClusterDirectory {
   servers(): readonly (ServerEntry & { readonly peerAddress: string })[];
   /** Adds a joining server to the Raft group. Resolves to undefined with etcd. */
   addServer(name: string, addresses: ServerAddresses): Promise<Membership | undefined>;
-  /** Whether the retained history has revisions that a restore skipped. */
-  hasRevisionGap?(): boolean;
   /** Whether the name is in use: its Node object exists, or a member of the cluster has it. */
   isPresent(kind: MachineKind, name: string): Promise<boolean>;
 }
@@ -124,28 +123,12 @@ export class JoinService {
     if (verdict.kind === 'rejected') return rejected('Unauthorized', verdict.message);
     const mismatch =
       roleMismatch(verdict.token, request) ??
-      this.#encryptionSupportError(request) ??
-      this.#gapSupportError(request) ??
+      (request.server && versionRefusal(`server ${request.name}`, request.version)) ??
       (await this.#clusterVersionError(request));
     if (mismatch !== undefined) return rejected('Forbidden', mismatch);
     const key = await requestedKey(request.certificateRequest);
     if (typeof key !== 'string') return key;
     return await this.#admit(request, key);
-  }
-
-  /**
-   * A server of an earlier version may join before encryption starts, and then delays encryption while it is a member.
-   */
-  #encryptionSupportError({ readsEncryptedSecrets, server }: JoinRequest): string | undefined {
-    const isEncrypting = this.#options.secretKeys().writing !== undefined;
-    if (server === undefined || readsEncryptedSecrets === true || !isEncrypting) return undefined;
-    return 'the Secrets of this cluster are encrypted, which this version of Berth cannot read: install the version of the other servers ("berth status" shows it)';
-  }
-
-  #gapSupportError({ readsRevisionGaps, server }: JoinRequest): string | undefined {
-    if (server === undefined || readsRevisionGaps === true || this.#options.cluster.hasRevisionGap?.() !== true)
-      return undefined;
-    return 'this cluster was restored or recovered recently, and this version of Berth cannot read its history: install the version of the other servers';
   }
 
   async #clusterVersionError({ clusterVersionMax = 1, server }: JoinRequest): Promise<string | undefined> {

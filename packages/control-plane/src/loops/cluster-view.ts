@@ -11,7 +11,7 @@ export interface ClusterViewOptions {
   readonly readings: View['metrics'];
   readonly proxyDemand?: View['proxyDemand'];
   readonly extensionContent?: View['extensionContent'];
-  readonly canaries?: Pick<View, 'earlierServers' | 'hasReflinks' | 'revisionTraffic'>;
+  readonly canaries?: Pick<View, 'hasModelledNodes' | 'hasReflinks' | 'revisionTraffic'>;
 }
 
 /** The view for the control loops. Reconciliation is synchronous, so everything that it reads is from one revision. */

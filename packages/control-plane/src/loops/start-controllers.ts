@@ -10,8 +10,7 @@ import {
 } from '@berth/controllers';
 import type { ObjectChange } from '@berth/registry';
 import type { Fence } from '@berth/store';
-import type { World } from '@berth/world';
-import { StallDetector } from '@berth/world';
+import { StallDetector, type World } from '@berth/world';
 import type { Logger } from 'pino';
 import { catchUp } from './cache-barrier.ts';
 import { clusterView } from './cluster-view.ts';
@@ -36,7 +35,7 @@ export interface ControllersOptions {
   readonly proxyDemand?: DemandReadings & { onHeld(listener: (serviceKey: string) => void): Disposable };
   /** Default: no extension API servers. */
   readonly extensionContent?: View['extensionContent'];
-  readonly canaries?: Pick<View, 'earlierServers' | 'hasReflinks' | 'revisionTraffic'>;
+  readonly canaries?: Pick<View, 'hasModelledNodes' | 'hasReflinks' | 'revisionTraffic'>;
   /** Default: there are none. */
   readonly extensions?: LoopExtensions;
   /** The fence of the leadership term in which these loops run. Every write carries it. */

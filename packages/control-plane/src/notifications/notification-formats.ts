@@ -1,7 +1,6 @@
 import { hash } from 'node:crypto';
 import { formatTime } from '@berth/api';
-import type { HealthProblem, NotificationSettings } from '@berth/api/health';
-import { actionTest, problemTexts } from '@berth/api/internal';
+import { actionTest, type HealthProblem, type NotificationSettings, problemTexts } from '@berth/api/health';
 
 export interface Alert {
   readonly key: string;

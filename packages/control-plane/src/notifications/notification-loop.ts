@@ -9,7 +9,7 @@ import {
   notificationSettingsOf,
 } from '@berth/api/health';
 import type { RouteTraffic } from '@berth/api/ingress';
-import type { RouteFailures } from '@berth/api/internal';
+import type { RouteFailures } from '@berth/api/requests';
 import type { ObjectCache } from '@berth/registry';
 import { type Fence, prefixRange, type Store } from '@berth/store';
 import { holdsSlot, isUnfinished, type UpgradeState } from '@berth/upgrade';

@@ -1,5 +1,4 @@
-import { type HealthProblem, subjectText } from '@berth/api/health';
-import { actionTest, nodeLossConsequences } from '@berth/api/internal';
+import { actionTest, type HealthProblem, nodeLossConsequences, subjectText } from '@berth/api/health';
 import { type Alert, bySeverity, type Notification, printable } from './notification-formats.ts';
 import type { Observation } from './problem-observation.ts';
 

@@ -85,7 +85,7 @@ async function askAgent({ openStream, world }: NetworkStatusOptions, nodeName: s
       headers: {},
       body: undefined,
     });
-    if (message.statusCode === 404) throw new Error('the agent is too old for the overlay, and uses plain routes');
+    if (message.statusCode !== 200) throw new Error(`the agent responded with ${message.statusCode}`);
     let text = '';
     for await (const chunk of message.setEncoding('utf8')) {
       text += chunk;

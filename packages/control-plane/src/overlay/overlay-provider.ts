@@ -1,6 +1,6 @@
 import { isIPv4 } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
-import { agentVersion, type Node, networkSettings, networkSettingsKey, resources, supports } from '@berth/api';
+import { type Node, networkSettings, networkSettingsKey, previousOverlayFields, resources } from '@berth/api';
 import {
   networkFactsOf,
   type OverlayNode,
@@ -82,7 +82,7 @@ function overlayNode(node: Node): OverlayNode | undefined {
     address: route.nodeIp,
     ...(isIPv4(publicAddress) ? { publicAddress } : {}),
     podCidr: route.podCidr,
-    supportsOverlay: supports(agentVersion(node), 'overlay'),
+    ...previousOverlayFields,
     ...(facts === undefined ? {} : { facts }),
     ...(rotationRequest === undefined ? {} : { rotationRequest: rotationRequest.slice(0, 64) }),
   };

@@ -3,6 +3,7 @@ import {
   cidrContains,
   formatIpv4,
   isIpv4,
+  isSealed,
   type Node,
   type Pod,
   parseCidr,
@@ -10,7 +11,6 @@ import {
   resources,
   type Service,
 } from '@berth/api';
-import { isSealed } from '@berth/api/internal';
 import type { ConnectionEnd, PolicyPod } from '@berth/api/network-policy';
 import { nodesForClients, proxyServices } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';

@@ -1,6 +1,6 @@
-import { deepEqual, isIpv4, resources } from '@berth/api';
-import { copyNamespace, type SealOpenings, type StackCopy, sealOpeningSection } from '@berth/api/internal';
+import { deepEqual, isIpv4, resources, type SealOpenings, sealOpeningSection } from '@berth/api';
 import { proxyPodOf } from '@berth/api/network-policy';
+import { copyNamespace, type StackCopy } from '@berth/api/stack';
 import type { SectionContext, SectionProvider } from '../sections/section-provider.ts';
 
 const { nodes, services, stackCopies } = resources;

@@ -59,7 +59,6 @@ export class PolicyAgents {
       .digest('hex');
     try {
       const answer = await askAgent<NodePolicyState>(this.#server, name, 'GET', '');
-      if (answer === undefined) return { node: { name, state: 'outdated' }, deniedIn: () => [] };
       const { digest, problem } = answer;
       const denied = new Map(Object.entries(answer.denied).filter(([, flows]) => Array.isArray(flows)));
       return {
@@ -82,18 +81,16 @@ export class PolicyAgents {
         throw serviceUnavailable(`cannot try the connection on ${nodeName}: ${messageOf(error)}`);
       },
     );
-    if (answer === undefined) throw serviceUnavailable(`the agent of ${nodeName} is too old to try a connection`);
     return answer.outcome;
   }
 }
 
-/** Undefined if the agent does not know the path. */
 export async function askAgent<T>(
   { openStream, world }: { readonly openStream: OpenStream; readonly world: World },
   nodeName: string,
   method: string,
   path: string,
-): Promise<T | undefined> {
+): Promise<T> {
   const stop = new AbortController();
   using _limit = world.timers.after(timeoutMs, () => stop.abort(new Error(`no response within ${timeoutMs / 1000} s`)));
   const route = { kind: 'node', nodeName, podUid: '' } as const;
@@ -107,7 +104,6 @@ export async function askAgent<T>(
       body += chunk;
       if (body.length > responseBytesMax) throw new Error('the response is too large');
     }
-    if (message.statusCode === 404) return undefined;
     if (message.statusCode !== 200) throw new Error(body.trim());
     return JSON.parse(body) as T;
   } finally {

@@ -1,5 +1,4 @@
-import { resources, unauthorized } from '@berth/api';
-import { isSealed, type RefusedFlow } from '@berth/api/internal';
+import { isSealed, type RefusedFlow, resources, unauthorized } from '@berth/api';
 import { canReachPath, type PolicyStatusReport, policyExcesses, policyStatusPath } from '@berth/api/network-policy';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { stateOf } from '../http/request-state.ts';

@@ -1,5 +1,4 @@
-import { type Namespace, type Pod, resources } from '@berth/api';
-import { isSealed, type SealEntry, sealSection } from '@berth/api/internal';
+import { isSealed, type Namespace, type Pod, resources, type SealEntry, sealSection } from '@berth/api';
 import { policyPodOf } from '@berth/api/network-policy';
 import type { ObjectChange } from '@berth/registry';
 import type { SectionContext, SectionProvider } from '../sections/section-provider.ts';

@@ -1,5 +1,4 @@
-import { agentLacks, isNodeReady, resources } from '@berth/api';
-import type { RefusedConnection, RefusedFlow } from '@berth/api/internal';
+import { isNodeReady, type RefusedConnection, type RefusedFlow, resources } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 import type { HandlerDependencies } from '../rest/handler-dependencies.ts';
 import { askAgent, nodesAtOnce } from './policy-agents.ts';
@@ -37,7 +36,7 @@ export async function refusedFlows(
   const names = cache
     .of(resources.nodes)
     .list()
-    .filter((node) => (used.has(node.metadata.name) || isNodeReady(node)) && !agentLacks(node, 'sealedNamespaces'))
+    .filter((node) => used.has(node.metadata.name) || isNodeReady(node))
     .map(({ metadata }) => metadata.name)
     .sort();
   const path = `/refused?${new URLSearchParams({ namespaceUid })}`;

@@ -1,24 +1,29 @@
-import { agentLacks, conflict, isFinalPhase, notFound, type Pod, resources, unauthorized } from '@berth/api';
 import {
+  conflict,
+  isFinalPhase,
   isolationPolicyName,
   isRestoredDirectory,
   isSealed,
+  notFound,
+  type Pod,
+  resources,
   sealAnnotation,
   sealObstacle,
   sealPath,
-} from '@berth/api/internal';
+  unauthorized,
+} from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 import type { FastifyInstance } from 'fastify';
 import { stateOf } from '../http/request-state.ts';
 import type { HandlerDependencies } from '../rest/handler-dependencies.ts';
 import { userCause } from '../rest/objects/write-context.ts';
 
-const { namespaces, networkPolicies, nodes, pods } = resources;
+const { namespaces, networkPolicies, pods } = resources;
 const subject = { group: '', resource: 'namespaces' };
 /** They cannot be deleted, and only a deletion ends a seal. */
 const permanentNamespace = /^(?:default|kube-node-lease|kube-public|kube-system)$/;
 
-/** Seals a namespace for `berth backup restore --isolate`. `requestTarget` says who may call it. */
+/** Seals a namespace for `berth backup restore --into`. `requestTarget` says who may call it. */
 export function sealRoute(app: FastifyInstance, { cache, registry, store }: HandlerDependencies): void {
   app.post<{ Params: { namespace: string } }>(`${sealPath}/:namespace`, async (request, reply) => {
     const { requester } = stateOf(request);
@@ -53,8 +58,6 @@ export function sealingObstacle(cache: Pick<ObjectCache, 'of'>, namespace: strin
   const isIsolated = cache.of(networkPolicies).get(`${namespace}/${isolationPolicyName}`) !== undefined;
   if (own.length > 0 && !isIsolated) return 'it has pods, which would lose their network';
   const obstacleOf = ({ metadata, spec }: Pod): string | undefined => {
-    if (agentLacks(cache.of(nodes).get(spec.nodeName ?? ''), 'sealedNamespaces'))
-      return `the agent that runs the pod ${metadata.name} cannot seal it. Run "berth upgrade" first`;
     const paths = (spec.volumes ?? []).flatMap(({ hostPath }) => hostPath?.path ?? []);
     const directories = paths.filter((path) => isRestoredDirectory(path, namespace));
     const obstacle = sealObstacle(spec, directories, metadata);

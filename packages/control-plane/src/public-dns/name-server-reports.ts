@@ -47,7 +47,7 @@ export function publicDnsProblems(sources: NameServerSources): readonly HealthPr
   const unlabelled = `no node answers for the zone ${zone}; give nodes the label ${publicDnsLabel}=true`;
   if (nameServers.length === 0) return [healthProblem('PublicDnsDegraded', clusterSubject, unlabelled)];
   const about = (name: string, message: string) => healthProblem('PublicDnsDegraded', { kind: 'Node', name }, message);
-  const silent = 'its name server has not reported yet; if that lasts, upgrade the agent';
+  const silent = 'its name server has not reported yet';
   const hidden = `its name server has no public address, unlike the others; set the annotation ${publicAddressAnnotation}`;
   return [
     ...nameServers.filter(({ addresses }) => addresses.length === 0).map(({ node }) => about(node, hidden)),

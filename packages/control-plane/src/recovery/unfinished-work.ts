@@ -1,4 +1,4 @@
-import { formatTime, isSameLocation, localVolumeLocation, resources } from '@berth/api';
+import { formatTime, isConversionFinished, isSameLocation, localVolumeLocation, resources } from '@berth/api';
 import {
   isBackupFinished,
   isRestoreFinished,
@@ -6,7 +6,8 @@ import {
   recoveryRetentionDays,
   restoreSourceOf,
 } from '@berth/api/backup';
-import { hasVerdict, isConversionFinished, isMoveFinished, isReleaseFinished, releaseTitle } from '@berth/api/internal';
+import { releaseTitle } from '@berth/api/health';
+import { hasVerdict, isMoveFinished, isReleaseFinished } from '@berth/api/stack';
 import {
   awaitsClone,
   cloneRecordOf,
@@ -109,6 +110,8 @@ function* keepBackups(state: StateChanges, nowMs: number): Generator<string> {
     const { metadata } = target;
     const annotations = { ...metadata.annotations, [recoveredAtAnnotation]: formatTime(nowMs) };
     state.put(resources.backupTargets, { ...target, metadata: { ...metadata, annotations } });
+    if (target.spec.readOnly !== true)
+      yield `backups to the target ${metadata.name} fail until this cluster takes it over. Unless this is a trial, run: berth backup target enable --name ${metadata.name}`;
     if (schedules.some(({ spec }) => spec.target === metadata.name))
       yield `schedules skip the times that they have missed, and for ${recoveryRetentionDays} days remove none of the present backups in target ${metadata.name}. To allow removals earlier, run: kubectl annotate backuptarget ${metadata.name} ${recoveredAtAnnotation}-`;
   }

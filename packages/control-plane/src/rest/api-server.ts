@@ -11,6 +11,7 @@ import { createRequestMetrics } from '../http/request-metrics.ts';
 import { routeUpgrades } from '../http/upgrade.ts';
 import { ActiveRequests } from './active-requests.ts';
 import { LargeBodies } from './bodies/large-bodies.ts';
+import { checkCommandVersion } from './command-version.ts';
 import { proxyRoutes } from './connections/proxy-routes.ts';
 import { discoveryRoutes } from './discovery/discovery-routes.ts';
 import { openApiRoutes } from './discovery/openapi-routes.ts';
@@ -82,6 +83,7 @@ export async function createApiServer(options: ApiServerOptions): Promise<ApiSer
 
   routeUpgrades(app);
   app.addHook('onRequest', hooks.begin);
+  app.addHook('onRequest', checkCommandVersion);
   const errorOptions = { bodyBytesMax: limits.bodyBytes, timers: options.world.timers };
   app.setErrorHandler((error, request, reply) => sendError(error, request, reply, errorOptions));
   app.setNotFoundHandler(async (request, reply) => {

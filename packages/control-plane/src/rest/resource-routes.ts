@@ -1,6 +1,5 @@
 import { componentStatus, type Kind, methodNotAllowed, notFound, routeNotFound, type Verb } from '@berth/api';
-import type { Query } from '@berth/registry';
-import { isStorableName } from '@berth/registry';
+import { isStorableName, type Query } from '@berth/registry';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { ApiResponse } from '../http/api-response.ts';
 import { warningHeader } from '../http/header-text.ts';

@@ -1,4 +1,4 @@
-import type { ApiObject, Feature, Kind } from '@berth/api';
+import type { ApiObject, Kind } from '@berth/api';
 import type { ObjectCache, Registry, Requester } from '@berth/registry';
 import type { Store } from '@berth/store';
 import type { World } from '@berth/world';
@@ -51,7 +51,7 @@ export interface ApiServerOptions {
   readonly extend?: RouteExtension;
   readonly limits?: Partial<ServerLimits>;
   /** The features that every server has. If absent, there are no other servers. */
-  readonly commonFeatures?: () => Promise<readonly Feature[]>;
+  readonly commonFeatures?: () => Promise<readonly string[]>;
   /** Rejects unless the user may restore the object with its status. Forks have no backups. */
   readonly savedObject?: (request: SavedObjectRequest) => Promise<ApiObject>;
 }

@@ -1,8 +1,10 @@
 import { ApiError, resources, splitAddress } from '@berth/api';
-import { type StackSurvivalList, survivalPath } from '@berth/api/internal';
-import { affectingNodes, stackSurvival, stacksIn } from '@berth/controllers/internal';
+import { type StackSurvivalList, survivalPath } from '@berth/api/health';
+import { affectingNodes, stackSurvival, stacksIn } from '@berth/controllers';
 import { type Query, queryText } from '@berth/registry';
 import type { FastifyInstance } from 'fastify';
+import type { ControlPlaneMonitor } from '../health/control-plane-monitor.ts';
+import { downServers } from '../health/down-servers.ts';
 import { stateOf } from '../http/request-state.ts';
 import type { PlacementQuestions } from '../scheduling/placement-questions.ts';
 import type { HandlerDependencies } from './handler-dependencies.ts';
@@ -17,6 +19,7 @@ const survivalObjectsMax = 5_000;
 
 interface SurvivalPorts {
   readonly questions: Pick<PlacementQuestions, 'replacements'>;
+  readonly monitor: Pick<ControlPlaneMonitor, 'check'>;
   readonly isSimulated: boolean;
 }
 
@@ -38,14 +41,19 @@ export function survivalRoute(app: FastifyInstance, server: HandlerDependencies,
 
 async function survivalIn(
   { cache, store, world }: HandlerDependencies,
-  { isSimulated, questions }: SurvivalPorts,
+  { isSimulated, monitor, questions }: SurvivalPorts,
   namespace: string,
   name: string | undefined,
 ): Promise<StackSurvivalList> {
+  const down = await downServers(store, monitor);
   const servers = store
     .status()
     .members.filter(({ role }) => role === 'voter')
-    .map((member) => ({ name: member.name, host: splitAddress(member.apiAddress).host }));
+    .map((member) => ({
+      name: member.name,
+      host: splitAddress(member.apiAddress).host,
+      isDown: down.includes(member.name),
+    }));
   const facts = { view: cache, servers, nowMs: world.clock.wallMs() };
   const stacks = stacksIn(cache, namespace)
     .filter(({ stack }) => name === undefined || stack === name)

@@ -1,4 +1,5 @@
-import { type ContainerStatus, type Pod, parseTime, resources } from '@berth/api';
+import { type ContainerStatus, type Pod, resources } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { pacedRestartCount } from '@berth/api/stack';
 import { controllerOf } from '@berth/controllers';
 import type { ObjectCache, ObjectChange } from '@berth/registry';

@@ -1,4 +1,4 @@
-import { readYaml } from '@berth/api';
+import { readYaml } from '@berth/api/basics';
 import { Field } from '@berth/scenario';
 import type { Strategy } from '@berth/scheduler';
 import { type SchedulerConfig, standardSchedulers } from './placement-engine.ts';

@@ -1,27 +1,15 @@
-import {
-  agentVersion,
-  buildVersionAnnotation,
-  type Namespace,
-  type Node,
-  type Pod,
-  resources,
-  shareWeightOf,
-} from '@berth/api';
-import { isSealed, neededFeatures } from '@berth/api/internal';
+import { type Namespace, type Node, type Pod, resources, shareWeightOf } from '@berth/api';
 import { cordonHoldersAnnotation, drainingSince, drainingSinceAnnotation } from '@berth/api/maintenance';
 import type { ObjectCache } from '@berth/registry';
-import { missingFeatures, type SchedulingView, schedulingView } from '@berth/scheduler';
+import { type SchedulingView, schedulingView } from '@berth/scheduler';
 import type { ClusterChange } from './placement-engine.ts';
 
 /** Only what the scheduler reads of a node goes to its thread. */
 export function slimNode(node: Node): Node {
   const { metadata, spec, status } = node;
   const since = drainingSince(node);
-  const read = {
-    ...(missingFeatures(node).length > 0 && { [buildVersionAnnotation]: agentVersion(node) ?? '' }),
-    ...(since !== undefined && { [cordonHoldersAnnotation]: '', [drainingSinceAnnotation]: since }),
-  };
-  const annotations = Object.keys(read).length > 0 ? read : undefined;
+  const annotations =
+    since === undefined ? undefined : { [cordonHoldersAnnotation]: '', [drainingSinceAnnotation]: since };
   const allocatable = status?.allocatable ?? status?.capacity;
   return {
     apiVersion: 'v1',
@@ -32,13 +20,9 @@ export function slimNode(node: Node): Node {
   };
 }
 
-/** What the scheduler reads of a pod, its PodGroup and the seal of its namespace. */
+/** What the scheduler reads of a pod and its PodGroup. */
 export function slimPod(cache: Pick<ObjectCache, 'of'>, pod: Pod): SchedulingView {
-  const own = schedulingView(pod);
-  const namespace = cache.of(resources.namespaces).get(own.namespace);
-  const view = isSealed(namespace)
-    ? { ...own, placing: { ...own.placing, features: neededFeatures(pod.spec, namespace) } }
-    : own;
+  const view = schedulingView(pod);
   const name = pod.spec.schedulingGroup?.podGroupName;
   if (name === undefined) return view;
   const spec = cache.of(resources.podGroups).get(`${view.namespace}/${name}`)?.spec;

@@ -1,11 +1,10 @@
 import { MergedMap, PersistentMap } from '@berth/api';
-import type { sectionV1 } from '@berth/wire';
 
 /** A node's entries as JSON, by key. */
 export type SerializedEntries = ReadonlyMap<string, string>;
 
 export interface EntryDifference {
-  readonly changed: readonly sectionV1.SectionEntry[];
+  readonly changed: readonly SectionEntry[];
   readonly removedKeys: readonly string[];
 }
 
@@ -27,7 +26,7 @@ export function entryDifference(sent: SerializedEntries | undefined, current: Se
   }
   const keys =
     sent instanceof PersistentMap && current instanceof PersistentMap ? current.changedKeys(sent) : undefined;
-  const changed: sectionV1.SectionEntry[] = [];
+  const changed: SectionEntry[] = [];
   for (const [key, json] of keys?.map((each) => [each, current.get(each)] as const) ?? current)
     if (json !== undefined && sent?.get(key) !== json) changed.push({ key, json });
   return { changed, removedKeys: [...(keys ?? sent?.keys() ?? [])].filter((key) => !current.has(key)) };
@@ -40,4 +39,9 @@ function partDifference(before: SerializedEntries, after: SerializedEntries): En
   const difference = known.get(after) ?? entryDifference(before, after);
   partDifferences.set(before, known.set(after, difference));
   return difference;
+}
+
+interface SectionEntry {
+  readonly key: string;
+  readonly json: string;
 }

@@ -1,6 +1,6 @@
 import type { sectionV1 } from '@berth/wire';
 import { framed } from './section-encoder.ts';
-import type { AgentPayload, Message, Outgoing, ProtocolContext, SessionProtocol } from './session-protocol.ts';
+import type { AgentPayload, Message, Outgoing, ProtocolContext } from './session-protocol.ts';
 import type { DueSection } from './session-sections.ts';
 
 /** With its other fields, a part stays within 64 kB. */
@@ -19,7 +19,7 @@ interface Burst {
 }
 
 /** Sends a node's state as a stream of bytes, in parts that are small enough not to delay other messages. */
-export class PartSender implements SessionProtocol {
+export class PartSender {
   readonly #context: ProtocolContext;
   #frames: Iterator<Buffer, undefined> = [].values();
   /** What is left of the current message. */
@@ -46,6 +46,7 @@ export class PartSender implements SessionProtocol {
     this.#startedMs = context.world.clock.monotonicMs();
   }
 
+  /** What to write next; undefined if nothing can be sent now. `take` returns the next queued items, if there are any. */
   next(take: () => readonly Outgoing[] | undefined): readonly Message[] | undefined {
     const { heartbeatFactor, window, world } = this.#context;
     if (
@@ -74,6 +75,7 @@ export class PartSender implements SessionProtocol {
     return [{ $case: 'part', value: { data: Buffer.concat(pieces), wantsReceipt, intervalFactor: heartbeatFactor() } }];
   }
 
+  /** Sees each message of the agent, for its receipts and confirmations. */
   received(message: AgentPayload): void {
     if (message.$case !== 'heartbeat' || message.value.progress === undefined) return;
     const { onSynced, sections, window, world } = this.#context;

@@ -7,14 +7,6 @@ export type Message = NonNullable<agentV1.ServerMessage['message']>;
 export type AgentPayload = NonNullable<agentV1.AgentMessage['message']>;
 export type Outgoing = Message | { readonly $case: 'sections'; readonly value: readonly DueSection[] };
 
-/** How a node's pods and sections travel to an agent of one release. */
-export interface SessionProtocol {
-  /** What to write next; undefined if nothing can be sent now. `take` returns the next queued items, if there are any. */
-  next(take: () => readonly Outgoing[] | undefined): readonly Message[] | undefined;
-  /** Sees each message of the agent, for its receipts and confirmations. */
-  received(message: AgentPayload): void;
-}
-
 export interface ProtocolContext {
   readonly hello: agentV1.Hello;
   readonly sections: SessionSections;

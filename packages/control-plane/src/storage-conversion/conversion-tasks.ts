@@ -1,15 +1,18 @@
-import { type AssignedTask, deepEqual, formatTime, resources, type TaskSource } from '@berth/api';
-import type { TaskReport } from '@berth/api/backup';
 import {
+  type AssignedTask,
   type ConversionPhase,
   type ConversionPlan,
   type ConversionReport,
   type ConversionTask,
+  deepEqual,
   fileSystemSection,
-  isCount,
+  formatTime,
+  resources,
   type StorageConversion,
   type StorageConversionStatus,
-} from '@berth/api/internal';
+  type TaskSource,
+} from '@berth/api';
+import { isCount, type TaskReport } from '@berth/api/backup';
 import type { OpenSectionProvider } from '../sections/section-provider.ts';
 
 const steps: Readonly<Partial<Record<ConversionPhase, ConversionTask['step']>>> = {

@@ -147,8 +147,7 @@ function rebootableNodes(names: unknown, machines: readonly Machine[]): readonly
   for (const name of names) {
     const node = machines.find(({ key }) => key === `node/${name}`);
     if (node === undefined) throw notFound({ group: '', resource: 'nodes' }, name);
-    const obstacle =
-      node.report === undefined ? 'is not connected, or is of an earlier release' : node.report.cannotReboot;
+    const obstacle = node.report === undefined ? 'is not connected' : node.report.cannotReboot;
     if (obstacle !== undefined)
       throw new ApiError('Conflict', `no node is rebooted, because the agent of ${name} ${obstacle}`);
   }

@@ -4,7 +4,7 @@ import { historyPage, mergePage } from './history-pages.ts';
 import { slotAt, slotCount } from './series.ts';
 import type { UsageHistory } from './usage-history.ts';
 
-/** Resolves to undefined if the server is down or runs an earlier release. */
+/** Resolves to undefined if the server is down. */
 export type HistoryPeer = (request: serverV1.UsageHistoryRequest) => Promise<serverV1.UsageHistoryResponse | undefined>;
 
 type CopyOutcome = 'complete' | 'incomplete' | 'no-response';

@@ -1,6 +1,6 @@
 import type { Pod, Stored } from '@berth/api';
 import { judgesBackend, proxySection, type RouteTraffic } from '@berth/api/ingress';
-import { failureMinutesMax, type RouteFailures } from '@berth/api/internal';
+import { failureMinutesMax, type RouteFailures } from '@berth/api/requests';
 import { sumOfRequests } from '@berth/api/rollout';
 import type { PodTraffic } from '@berth/controllers';
 import type { World } from '@berth/world';

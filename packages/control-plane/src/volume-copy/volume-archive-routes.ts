@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { pipeline } from 'node:stream/promises';
-import { ApiError, agentLacks, badRequest, resources, serviceUnavailable, volumeArchivesPath } from '@berth/api';
+import { ApiError, badRequest, resources, serviceUnavailable, volumeArchivesPath } from '@berth/api';
 import { restoreTaskOf } from '@berth/api/backup';
 import { claimSource } from '@berth/controllers';
 import { type Query, queryText } from '@berth/registry';
@@ -61,8 +61,6 @@ export function volumeArchiveRoutes(
       const source = claimSource(namespace, name, cache);
       if (typeof source === 'string') throw new ApiError('Conflict', source);
       const { directory, nodeName, pauseSeconds } = source;
-      if (agentLacks(cache.of(resources.nodes).get(nodeName), 'localRestores'))
-        throw new ApiError('Conflict', `an export needs release 0.4.0 on node ${nodeName}: run "berth upgrade"`);
       const isNested = queryText(request.query as Query, 'nested') === 'true';
       return await relay({ request, reply, server }, nodeName, { kind: 'download', directory, pauseSeconds, isNested });
     });

@@ -21,7 +21,6 @@ import type { Store } from '@berth/store';
 import { KeyedWorkStatus, onSharedTick, type World } from '@berth/world';
 import type { Logger } from 'pino';
 import { resticTaskSources } from '../backup/restic-task-sources.ts';
-import type { DirectTasks } from '../earlier-releases/direct-tasks.ts';
 import { groups } from '../pki/identity.ts';
 import type { NodeReports } from '../sections/node-reports.ts';
 import type { OpenSectionProvider } from '../sections/section-provider.ts';
@@ -79,14 +78,13 @@ export interface VolumeTaskWriterOptions {
   readonly cache: Pick<ObjectCache, 'of' | 'onChange'>;
   readonly registry: Pick<Registry, 'kinds' | 'modify'>;
   readonly store: Pick<Store, 'onLeadership'>;
-  readonly earlier?: DirectTasks;
   readonly world: World;
   readonly log: Logger;
 }
 
 /** While this server is the leader, records the nodes' reports in the objects that their tasks come from. */
 export function recordVolumeTasks(options: VolumeTaskWriterOptions, reports: NodeReports): Disposable {
-  const { cache, earlier, store, world } = options;
+  const { cache, store, world } = options;
   const stack = new DisposableStack();
   const unreportedSinceMs = new Map<string, number>();
   const status = stack.use(new KeyedWorkStatus('nodeReports', { world }));
@@ -99,7 +97,7 @@ export function recordVolumeTasks(options: VolumeTaskWriterOptions, reports: Nod
     const sinceMs = unreportedSinceMs.get(assigned.id) ?? nowMs;
     unreportedSinceMs.set(assigned.id, reported === undefined ? sinceMs : nowMs);
     const isLate = isResticTask(assigned.task) && nowMs - sinceMs >= unreportedMsMax;
-    return earlier?.follow(assigned, reported, nowMs - sinceMs) ?? reported ?? (isLate ? unreported : undefined);
+    return reported ?? (isLate ? unreported : undefined);
   };
   const recordAll = (only?: string): void => {
     const ids = new Set<string>();
@@ -118,7 +116,6 @@ export function recordVolumeTasks(options: VolumeTaskWriterOptions, reports: Nod
     // A write that is still needed has just been started again.
     if (only === undefined) status.keepOnly((key) => writing.has(key));
     for (const id of unreportedSinceMs.keys()) if (!ids.has(id)) unreportedSinceMs.delete(id);
-    earlier?.keepOnly(ids);
   };
   stack.use(
     store.onLeadership(({ kind }) => {
@@ -126,7 +123,6 @@ export function recordVolumeTasks(options: VolumeTaskWriterOptions, reports: Nod
       if (!isLeader) recordAll();
     }),
   );
-  stack.defer(() => earlier?.keepOnly(new Set()));
   stack.defer(() => pending?.[Symbol.dispose]());
   stack.use(
     cache.onChange(

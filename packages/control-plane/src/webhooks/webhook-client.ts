@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { request as httpRequest } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { parseExactJson } from '@berth/api';
+import { parseExactJson } from '@berth/api/basics';
 import type { ObjectCache } from '@berth/registry';
 import type { World } from '@berth/world';
 import type { Outbound } from '../http/outbound-port.ts';

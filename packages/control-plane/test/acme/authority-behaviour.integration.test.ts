@@ -1,5 +1,6 @@
 import { X509Certificate } from 'node:crypto';
-import { type AcmeSettings, resources } from '@berth/api';
+import { resources } from '@berth/api';
+import type { AcmeSettings } from '@berth/api/ingress';
 import { until } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { pino } from 'pino';

@@ -3,15 +3,9 @@
 import { once } from 'node:events';
 import { createConnection, createServer, type Server } from 'node:net';
 import { connect } from 'node:tls';
-import {
-  clusterHealth,
-  type HealthProblem,
-  type Kind,
-  networkSettingsKey,
-  type ProxySectionEntry,
-  proxyStatusAnnotation,
-  resources,
-} from '@berth/api';
+import { type Kind, networkSettingsKey, resources } from '@berth/api';
+import { clusterHealth, type HealthProblem } from '@berth/api/health';
+import { type ProxySectionEntry, proxyStatusAnnotation } from '@berth/api/ingress';
 import { routeTable } from '@berth/controllers';
 import { freePorts, until } from '@berth/testing';
 import { realWorld } from '@berth/world';

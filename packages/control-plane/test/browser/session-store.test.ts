@@ -13,11 +13,11 @@ test('a link is valid for five minutes, and a session for a working day', async 
   const links = [await sessionStore.createLink(certificate, 'ann'), await sessionStore.createLink(certificate, 'ann')];
   await world.advance(5 * minuteMs - 1);
   const entrance = await sessionStore.redeemLink(links[0]?.code ?? '');
-  if (entrance?.kind !== 'session') throw new Error('the login link did not create a session');
+  if (entrance === undefined) throw new Error('the login link did not create a session');
   await world.advance(1);
   expect(await sessionStore.redeemLink(links[1]?.code ?? '')).toBeUndefined();
   await world.advance(sessionLifetimeMs - 2);
-  expect(await sessionStore.find(entrance.text, 'local')).toMatchObject({ certificate: certificate.der });
+  expect(await sessionStore.find(entrance.text, 'local')).toMatchObject({ credential: certificate });
   await world.advance(1);
   expect(await sessionStore.find(entrance.text, 'local')).toBeUndefined();
 });
@@ -41,7 +41,7 @@ test('a listener is notified of each ended session, also after an interrupted wa
   await world.advance(1_000);
   const { code } = await sessionStore.createLink(certificate, 'ann');
   const entrance = await sessionStore.redeemLink(code);
-  if (entrance?.kind !== 'session') throw new Error('the login link did not create a session');
+  if (entrance === undefined) throw new Error('the login link did not create a session');
   await sessionStore.end(entrance.session.id);
   await world.settle();
   expect(new Set(ended)).toEqual(new Set([entrance.session.id]));
@@ -76,5 +76,5 @@ test('when all users together have too many, the user with the most loses one', 
     countOnly: true,
     consistency: { kind: 'local' },
   });
-  expect([stored.count, (await sessionStore.redeemLink(code))?.kind]).toEqual([1_000, 'session']);
+  expect([stored.count, (await sessionStore.redeemLink(code))?.session.credential]).toEqual([1_000, certificate]);
 });

@@ -109,6 +109,24 @@ test('logging out applies on every server and closes open connections', async ()
     await expect.poll(() => browser.ask(urlOf(server), namespaces)).toMatchObject({ code: 401 });
 });
 
+test('the session of a token works on every server, keeps the token out of the cookie, and ends at sign-out', async () => {
+  const accounts = `${namespaces}/default/serviceaccounts`;
+  await admin.send(accounts, { method: 'POST', body: { metadata: { name: 'robot' } } });
+  const made = await admin.send(`${accounts}/robot/token`, { method: 'POST', body: { spec: {} } });
+  const { token } = made.body['status'] as unknown as { readonly token: string };
+  const browser = new PlainBrowser();
+  expect((await browser.ask(urlOf('s1'), session, { method: 'POST', body: { token } })).code).toBe(201);
+  const { cookie } = browser;
+  expect(cookie).not.toContain(token);
+  for (const server of ['s2', 's3'])
+    await expect
+      .poll(() => browser.ask(urlOf(server), session))
+      .toMatchObject({ body: { user: 'system:serviceaccount:default:robot' } });
+  expect((await browser.ask(urlOf('s1'), session, { method: 'DELETE' })).code).toBe(204);
+  browser.cookie = cookie;
+  await expect.poll(() => browser.ask(urlOf('s1'), session)).toMatchObject({ code: 401 });
+});
+
 test('revoking a user ends all their browser sessions', async () => {
   const browser = await entered(await person('bob'));
   const watch = openWatch(urlOf('s3'), browser.cookie);
@@ -125,6 +143,14 @@ test('an unknown token is rejected with a message', async () => {
   expect((await ask('abc.def')).body.message).toContain('the token is not valid');
   expect((await ask('two words')).body.message).toBe('token: must be a bearer token without spaces');
   expect((await ask(7)).body.message).toBe('the request body must have a string field "token" or "code"');
+});
+
+test('without a quorum, signing out reports the failure and still removes the cookie', async () => {
+  const browser = await entered(admin);
+  await cluster.stop('s2');
+  await cluster.stop('s3');
+  expect((await browser.ask(urlOf('s1'), session, { method: 'DELETE' })).code).toBeGreaterThanOrEqual(503);
+  expect(browser.cookie).toBe('');
 });
 
 /** Watches all namespaces as the dashboard does. */

@@ -1,8 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { localVolumeDriver, resources } from '@berth/api';
+import { disposableAnnotation, localVolumeDriver, resources, snapshotOfLabel } from '@berth/api';
 import type { Backup } from '@berth/api/backup';
-import { automaticSnapshotLabel, disposableAnnotation } from '@berth/api/internal';
 import { snapshotResources, withCloneRecord } from '@berth/api/volume-copy';
 import { temporaryDirectory } from '@berth/testing';
 import { VirtualWorld } from '@berth/world';
@@ -12,7 +11,7 @@ import { copyNamespaceObject } from '../../../../test/support/copy-namespace.ts'
 import { contentFiles, type SavedObjects } from '../../src/backup/backup-catalog.ts';
 import type { BackupContext } from '../../src/backup/backup-context.ts';
 import { saveObjects } from '../../src/backup/saved-objects.ts';
-import { reclaimSnapshots } from '../../src/releases/automatic-snapshots.ts';
+import { reclaimSnapshots } from '../../src/stacks/snapshot-expiry.ts';
 
 const { contents, snapshots } = snapshotResources;
 
@@ -56,7 +55,7 @@ test('a node that is short of space keeps the snapshot of a release until its co
     ),
   );
   cluster.create(snapshots, {
-    metadata: { namespace: 'default', name: 'release', labels: { [automaticSnapshotLabel]: 'true' } },
+    metadata: { namespace: 'default', name: 'release', labels: { [snapshotOfLabel]: 'shop' } },
     status: { boundVolumeSnapshotContentName: 'content' },
   });
   cluster.create('pods', { metadata: { namespace: 'copy-1', name: 'db' }, spec: { nodeName: 'n1', containers: [] } });
@@ -67,9 +66,13 @@ test('a node that is short of space keeps the snapshot of a release until its co
   });
   const world = new VirtualWorld({ seed: 1 });
   let deletions = 0;
-  const report = { kind: 'Mount', type: 'xfs', hasReflinks: true, totalBytes: 100, freeBytes: 5 };
+  const report = { kind: 'Mount', type: 'xfs', hasReflinks: true, totalBytes: 100, freeBytes: 1 };
   const options = {
-    ...{ cache: cluster, world, log: { warn: () => undefined } },
+    ...{
+      cache: Object.assign(cluster, { onChange: () => new DisposableStack() }),
+      world,
+      log: { warn: () => undefined },
+    },
     registry: { kinds: { of: () => undefined }, delete: async () => deletions++ },
     reports: { get: () => ({ report }), onChange: () => new DisposableStack() },
   };

@@ -1,7 +1,6 @@
-import { type Kind, localVolumeDriver, resources } from '@berth/api';
-import { copyOfAnnotation, type StackCopy, sealAnnotation } from '@berth/api/internal';
-import { stackLabel } from '@berth/api/stack';
-import type { BackupPlacement } from '@berth/compose/internal';
+import { copyOfAnnotation, type Kind, localVolumeDriver, resources, sealAnnotation } from '@berth/api';
+import { type StackCopy, stackLabel } from '@berth/api/stack';
+import type { BackupPlacement } from '@berth/stack';
 import { expect, test } from 'vitest';
 import { missingRoom, nodeForBackup, type RoomPorts } from '../../src/copies/copy-room.ts';
 

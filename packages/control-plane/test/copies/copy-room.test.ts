@@ -1,6 +1,13 @@
-import { type ApiObject, type Kind, localVolumeDriver, resources } from '@berth/api';
-import { copyOfAnnotation, type StackCopy, sealAnnotation, type VolumeFileSystem } from '@berth/api/internal';
-import { stackLabel } from '@berth/api/stack';
+import {
+  type ApiObject,
+  copyOfAnnotation,
+  type Kind,
+  localVolumeDriver,
+  resources,
+  sealAnnotation,
+  type VolumeFileSystem,
+} from '@berth/api';
+import { type StackCopy, stackLabel } from '@berth/api/stack';
 import { expect, test } from 'vitest';
 import { missingRoom, type RoomPorts } from '../../src/copies/copy-room.ts';
 
@@ -155,7 +162,6 @@ test.each<[Setting, string]>([
   [{ isCordoned: true }, 'node n1 has data of the stack, and is cordoned'],
   [{ nodes: ['n2', 'n1'] }, 'node n2 has data or services'],
   [{ nodes: ['n1', 'n2'] }, 'node n2 has data or services'],
-  [{ version: '0.5.0' }, 'the agent of node n1 is too old'],
   [{ unenforced: 'CPU limits and memory limits are not enforced' }, 'node n1 cannot limit the memory of a copy'],
   [{ copies: ['default', 'default', 'default', 'default'] }, 'already has 3 copies with data (shop-1, shop-2, shop-3)'],
 ])('a copy is refused with %j', (setting, text) => {

@@ -1,4 +1,4 @@
-import { gatewayDefinitions } from '@berth/api';
+import { gatewayDefinitions } from '@berth/api/ingress';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { type DefinitionServer, definitions, openDefinitionServer } from './definition-server.ts';
 

@@ -1,5 +1,4 @@
-import type { Node, Pod } from '@berth/api';
-import { ApiError } from '@berth/api';
+import { ApiError, type Node, type Pod } from '@berth/api';
 import { until } from '@berth/testing';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { objectOf } from '../../../../test/support/control-plane/scripted-agent.ts';

@@ -56,6 +56,7 @@ describe('session start', () => {
       value: {
         clusterId: fixture.store.clusterId,
         serverName: 's1',
+        sendsParts: true,
         heartbeatIntervalMs: 300,
         clusterDomain: 'cluster.local',
         clusterDns: '',
@@ -293,7 +294,7 @@ describe('timeouts', () => {
   });
 });
 
-test('an agent that does not read its messages is disconnected, and until then costs only its marks', async () => {
+test('an agent that does not read its messages is disconnected', async () => {
   await using strict = await openGatewayFixture({ limits: { blockedMs: 400 } });
   const agent = await strict.agent('n1');
   agent.hello();
@@ -301,15 +302,8 @@ test('an agent that does not read its messages is disconnected, and until then c
   const { promise, resolve } = Promise.withResolvers<boolean>();
   strict.gateway.onSession(({ connected }) => resolve(connected));
   agent.pause();
-  const data = { large: 'x'.repeat(512 * 1024) };
-  for (let at = 0; at < 30; at++) {
-    const name = `p${at}`;
-    await strict.registry.put(
-      { resource: 'secrets', namespace: 'default', name },
-      { kind: 'Secret', apiVersion: 'v1', data },
-    );
-    await strict.registry.put({ ...web, name }, pod('n1', { imagePullSecrets: [{ name }] }));
-  }
+  // State waits for receipts, so only the messages ahead of it can fill the connection.
+  for (let at = 0; at < 100; at++) strict.gateway.askAgent('n1', { tunnelId: 'x'.repeat(256 * 1024) });
   expect(await promise).toBe(false);
   agent.resume();
   expect((await agent.end())?.details).toBe('the agent is not reading its messages');

@@ -35,7 +35,7 @@ test('an agent whose heartbeats wait behind its reports still hears from the ser
   const agent = await fixture.agent('n1');
   agent.hello();
   await agent.next('synced');
-  using _reporting = realWorld.timers.every(50, () => agent.send({ $case: 'networkApplied', value: { version: 1 } }));
+  using _reporting = realWorld.timers.every(50, () => agent.send({ $case: 'barrier', value: { revision: 1 } }));
   expect(await agent.next('heartbeatAck')).toEqual({ sequence: 0, intervalFactor: 2 });
 });
 

@@ -1,4 +1,4 @@
-import { agentLacks, featureMarkers, type Node, type NodeStatus } from '@berth/api';
+import type { Node, NodeStatus } from '@berth/api';
 import { expect, test } from 'vitest';
 import { mergedNodeStatus } from '../../src/gateway/node-description.ts';
 import { isOwnLabel, withLabelsOfAgent } from '../../src/gateway/node-labels.ts';
@@ -66,11 +66,11 @@ test.each([
   expect(isOwnLabel(key)).toBe(may);
 });
 
-test.each([{}, { 'berth.dev/version': '0.1.0+e44af5d' }])('a downgrade to an agent with %j leaves no marker', (own) => {
-  const annotations = { ...featureMarkers('0.3.0'), 'berth.dev/version': '0.3.0', team: 'a' };
+test('a node has the annotations of its running agent, and loses those that earlier releases wrote', () => {
+  const own = { 'berth.dev/version': '0.7.0' };
+  const annotations = { 'berth.dev/capture-version': '1', 'berth.dev/version': '0.6.0', team: 'a' };
   const metadata = withLabelsOfAgent({ annotations }, { labels: {}, annotations: own });
   expect(metadata.annotations).toEqual({ ...own, team: 'a', 'berth.dev/labels-of-agent': '{}' });
-  expect(agentLacks({ ...nodeWith({}), metadata }, 'captures')).toBe(true);
 });
 
 test.each([

@@ -57,31 +57,12 @@ test('a section is sent whole once and then as differences, and only to agents t
   expect(old.received.filter(({ $case }) => $case === 'section')).toEqual([]);
 });
 
-test('a section that is larger than a message may be is sent in parts', async () => {
+test('a section that is larger than a message may be arrives whole', async () => {
   await using fixture = await openGatewayFixture({ sections: [configMapSection] });
   for (const name of 'abcdef') await putConfig(fixture, 'configmaps', name, { data: { text: 'x'.repeat(900_000) } });
   const { received } = await connect(fixture, 'n1');
   const parts = received.flatMap((message) => (message.$case === 'section' ? [message.value] : []));
-  expect(parts.map(({ complete, entries, hasMoreParts }) => [complete, entries.length, hasMoreParts])).toEqual([
-    [true, 2, true],
-    [false, 2, true],
-    [false, 2, false],
-  ]);
-});
-
-test('a new agent gets only the Services that changed, and an old agent gets all', async () => {
-  await using fixture = await openGatewayFixture();
-  await putService(fixture, 'a', 80);
-  await putService(fixture, 'b', 80);
-  const old = await fixture.agent('old');
-  old.hello();
-  await old.next('synced');
-  const agent = await connect(fixture, 'n1');
-
-  await putService(fixture, 'b', 81);
-  const changed = { name: 'b', ports: [{ port: 81 }] };
-  expect(await agent.next('network')).toMatchObject({ services: [changed], difference: { keepsRoutes: true } });
-  expect(await old.next('network')).toMatchObject({ services: [{ name: 'a' }, changed], difference: undefined });
+  expect(parts.map(({ entries }) => entries.length)).toEqual([6]);
 });
 
 test('a barrier passes only when the nodes of all servers have applied the table and the section', async () => {
@@ -99,7 +80,7 @@ test('a barrier passes only when the nodes of all servers have applied the table
   await putService(first, 'web', 80);
   const { revision } = first.store.status();
   const applyTable = (agent: ScriptedAgent): void =>
-    agent.send({ $case: 'networkApplied', value: { version: Number.MAX_SAFE_INTEGER } });
+    agent.send({ $case: 'sectionApplied', value: { name: 'network', version: Number.MAX_SAFE_INTEGER } });
   const applySection = async (agent: ScriptedAgent): Promise<void> => {
     const { name, version } = await agent.next('section');
     agent.send({ $case: 'sectionApplied', value: { name, version } });

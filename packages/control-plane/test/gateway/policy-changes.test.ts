@@ -1,4 +1,4 @@
-import { PolicyResolver, policySectionText } from '@berth/api';
+import { PolicyResolver, policySectionText } from '@berth/api/network-policy';
 import type { ObjectChange } from '@berth/registry';
 import { expect, test, vi } from 'vitest';
 import { AgentSession } from '../../src/gateway/agent-session.ts';

@@ -1,11 +1,6 @@
-import {
-  buildVersionAnnotation,
-  type PolicySectionEntry,
-  policySection,
-  proxyPeer,
-  proxyStatusAnnotation,
-  resources,
-} from '@berth/api';
+import { resources } from '@berth/api';
+import { proxyStatusAnnotation } from '@berth/api/ingress';
+import { type PolicySectionEntry, policySection, proxyPeer } from '@berth/api/network-policy';
 import type { AdmissionRequest } from '@berth/registry';
 import { expect, test } from 'vitest';
 import type { ScriptedAgent } from '../../../../test/support/control-plane/scripted-agent.ts';
@@ -105,26 +100,13 @@ test('the ingress proxy is a peer in kube-system while a node runs it', async ()
   await expect.poll(() => peersOf(n1)).toEqual(['10.244.2.254']);
 });
 
-test('the author of a policy is warned of audit mode and of agents that do not enforce it', async () => {
+test('the author of a policy is warned of audit mode', async () => {
   await using fixture = await openFixture('audit');
   const step = new PolicyWarnings(fixture.cache);
-  // A restarted server has no section reports yet.
-  const current = await fixture.agent('n1');
-  current.hello({}, { metadata: { annotations: { [buildVersionAnnotation]: '0.2.0' } } });
-  current.keepAlive();
-  await expect.poll(() => fixture.cache.of(resources.nodes).get('n1')?.status?.conditions).toBeDefined();
-  const old = await fixture.agent('n2');
-  old.hello();
-  old.keepAlive();
   const warnings = () => {
     const texts: string[] = [];
     step.admit({}, { context: { warn: (text: string) => texts.push(text) } } as unknown as AdmissionRequest);
     return texts;
   };
-  await expect
-    .poll(warnings)
-    .toEqual([
-      expect.stringContaining('audit mode'),
-      'network policies are not enforced for pods on n2: upgrade the agent there',
-    ]);
+  await expect.poll(warnings).toEqual([expect.stringContaining('audit mode')]);
 });

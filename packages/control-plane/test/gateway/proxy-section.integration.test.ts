@@ -1,4 +1,6 @@
-import { ingressMetrics, proxyNodeLabel, proxySection, type RouteTable, resources } from '@berth/api';
+import { type RouteTable, resources } from '@berth/api';
+import { ingressMetrics } from '@berth/api/autoscaling';
+import { proxyNodeLabel, proxySection } from '@berth/api/ingress';
 import { expect, test } from 'vitest';
 import type { ScriptedAgent } from '../../../../test/support/control-plane/scripted-agent.ts';
 import { proxyProvider } from '../../src/ingress/proxy-provider.ts';

@@ -1,5 +1,4 @@
-import { resources } from '@berth/api';
-import { sealAnnotation } from '@berth/api/internal';
+import { resources, sealAnnotation } from '@berth/api';
 import { expect, test } from 'vitest';
 import { admin, newest, openTestRegistry, pod } from '../../../../test/support/registry/registry-fixture.ts';
 import { sealProvider } from '../../src/policy/seal-provider.ts';

@@ -175,18 +175,6 @@ test('stalled agents fill the window only briefly, and voluntary moves are refus
   expect(await model.untilSynced(2, 8_000)).toBe(true);
 });
 
-test('agents of 0.2.0 get the window too, although they repeat their last confirmation', async () => {
-  const model = await new VirtualGateway().populate(300);
-  for (let at = 0; at < 20; at++) model.startAgent(`n${at}`, { state: 'none' });
-  await model.untilSynced(20);
-  await model.world.runFor(3_000);
-  model.mbitPerSecond = 30;
-  model.resetCounts();
-  model.cutAll();
-  expect([await model.untilSynced(20, 3_000), model.counts.sessions]).toEqual([true, 20]);
-  expect(model.counts.queuedBytesMax).toBeLessThan(windowBytes);
-});
-
 test('an agent backs off while its sessions end before their state is complete', async () => {
   const model = await new VirtualGateway([
     () => ({ section: { name: 'late' }, concerns: () => false, isReady: () => false, build: () => () => new Map() }),

@@ -1,14 +1,11 @@
+import { directoryCreatedAnnotation, disposableAnnotation, localVolumeDriver, resources } from '@berth/api';
 import {
   backupExcludeAnnotation,
-  directoryCreatedAnnotation,
   hostDirectoriesAnnotation,
-  localVolumeDriver,
-  resources,
   restoreFromAnnotation,
   restoringAnnotation,
-  withCloneRecord,
-} from '@berth/api';
-import { disposableAnnotation } from '@berth/api/internal';
+} from '@berth/api/backup';
+import { withCloneRecord } from '@berth/api/volume-copy';
 import { storageKey, storageRange } from '@berth/registry';
 import type { KeyValue } from '@berth/store';
 import { expect, test } from 'vitest';
@@ -28,12 +25,15 @@ const deleted = { deletionTimestamp: '2026-01-01T00:00:00Z' };
 const ownedBy = (kind: string, controller = true) => ({ ownerReferences: [{ kind: 'Other' }, { kind, controller }] });
 
 /** Objects are named `x` by default. The backup has the data of the claim with the UID `saved`. */
-function restored(state: State, { keepsNodes = false, saved = 'other', images = [] as object[] } = {}) {
+function restored(
+  state: State,
+  { keepsNodes = false, saved = 'other', images = [] as object[], omissions = [] as object[] } = {},
+) {
   const notes: string[] = [];
   const restore = {
     target: { access: { url: '/new' }, named: (name: string) => ({ name, signature: () => 'signed' }) },
     entry: { name: 'x', uid: 'x' },
-    manifest: { volumes: [{ claimUid: saved, snapshot: 'saved-files' }], namespaces: {}, images },
+    manifest: { volumes: [{ claimUid: saved, snapshot: 'saved-files' }], namespaces: {}, images, omissions },
     keepsNodes,
     world: { clock: { wallMs: () => 1 }, random: { uuid: () => 'id' } },
     note: (text: string) => notes.push(text),
@@ -178,7 +178,10 @@ test('a claim that was being deleted is restored if its data is in the backup, a
 const writer = {
   spec: {
     containers: [{ volumeMounts: [{ name: 'data' }] }],
-    volumes: [{ name: 'data', hostPath: { path: '/srv/data' } }],
+    volumes: [
+      { name: 'data', hostPath: { path: '/srv/data' } },
+      { name: 'pin', persistentVolumeClaim: { claimName: 'x' } },
+    ],
   },
 };
 const withWriter = { spec: { template: writer } };
@@ -206,4 +209,9 @@ test('the volume of a copy is removed with its claim, and without a note', () =>
 test('the volume of a copy is also removed after its claim', () => {
   const state = bound({}, { metadata: { annotations: { [disposableAnnotation]: 'x' } } });
   expect(restored({ ...state, persistentVolumeClaims: [] }).result('persistentVolumes')).toBe('deleted');
+});
+
+test('the user learns of the host paths that a node could not save', () => {
+  const { notes } = restored({}, { omissions: [{ source: '/srv/disk' }, { source: 'claim remote' }] });
+  expect(notes.filter((text) => text.includes('host path'))).toEqual([expect.stringContaining('/srv/disk is not in')]);
 });

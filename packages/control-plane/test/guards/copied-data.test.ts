@@ -1,5 +1,6 @@
-import { localVolumeDriver, withCloneRecord } from '@berth/api';
-import { copiedPartName, setAsideKind, snapshotPartAnnotation } from '@berth/api/internal';
+import { localVolumeDriver } from '@berth/api';
+import { copiedPartName, setAsideKind, snapshotPartAnnotation } from '@berth/api/stack';
+import { withCloneRecord } from '@berth/api/volume-copy';
 import { expect, test } from 'vitest';
 import { copiedPart, snapshotFiles } from '../../../controllers/src/snapshot/snapshot-parts.ts';
 import { type GivenObjects, givenCache } from './given-cache.ts';

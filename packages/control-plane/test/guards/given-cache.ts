@@ -1,5 +1,6 @@
-import { type Kind, keysOfSubjects, type ObjectMeta, type RoleBinding, resources, snapshotResources } from '@berth/api';
+import { type Kind, keysOfSubjects, type ObjectMeta, type RoleBinding, resources } from '@berth/api';
 import { gatewayResources } from '@berth/api/ingress';
+import { snapshotResources } from '@berth/api/volume-copy';
 import type { ObjectCache } from '@berth/registry';
 
 interface Given extends Pick<RoleBinding, 'subjects'> {

@@ -1,14 +1,9 @@
-import {
-  hostDirectoriesAnnotation,
-  hostDirectoriesOf,
-  hostMountsOf,
-  type Pod,
-  restoreFromAnnotation,
-} from '@berth/api';
+import { excludedMountsAnnotation, type Pod } from '@berth/api';
+import { hostDirectoriesAnnotation, hostDirectoriesOf, hostMountsOf, restoreFromAnnotation } from '@berth/api/backup';
 import { expect, test } from 'vitest';
 import type { SavedVolume } from '../../src/backup/backup-catalog.ts';
 import type { BackupContext } from '../../src/backup/backup-context.ts';
-import { requireHostAccess } from '../../src/backup/host-directory-access.ts';
+import { admittedBackup, requireHostAccess } from '../../src/backup/host-directory-access.ts';
 import {
   unfinishedGroup,
   withDirectoryClaims,
@@ -59,6 +54,21 @@ test.each<[string, GivenObjects, string]>([
   await expect(requireHostAccess(context, claim, ['/srv/data'])).rejects.toThrow(`${expected}; dry run: true`);
 });
 
+test('a backup keeps the host paths that its namespace may mount, and names the others as refused', async () => {
+  const create = async (_kind: unknown, _namespace: string, { spec }: Pod) => {
+    if (hostMountsOf(spec).some(({ path }) => !path.startsWith('/srv/'))) throw new Error('denied');
+  };
+  const context = { dependencies: { cache: givenCache({}), registry: { create } } } as unknown as BackupContext;
+  const admitted = (...volumes: object[]) => admittedBackup(context, { namespace: 'shop', volumes } as never);
+  const plain = { claim: 'wal' };
+  const refused = ['/etc', '/root'].map((path) => ({ path, reason: expect.stringContaining(`${path}: denied`) }));
+  expect(await admitted(plain)).toEqual({ namespace: 'shop', volumes: [plain] });
+  expect((await admitted(plain, { claim: 'data', hostPaths: ['/etc', '/srv/data', '/root'] })).volumes).toEqual([
+    plain,
+    { claim: 'data', hostPaths: ['/srv/data'], refused },
+  ]);
+});
+
 test.each([
   ['shop', 'data', '/srv/data'],
   ['trial', 'data', '/srv/data.copy-trial'],
@@ -66,14 +76,20 @@ test.each([
 ])('a restore into %s as %s uses %s', (into, to, path) => {
   const other = {
     ...podWith('/srv/database'),
-    data: { hostPath: 'text', nfs: { path: '/srv/data' }, [hostDirectoriesAnnotation]: 1 },
+    data: {
+      hostPath: 'text',
+      nfs: { path: '/srv/data' },
+      [hostDirectoriesAnnotation]: 1,
+      [excludedMountsAnnotation]: 1,
+    },
   };
   const saved = {
     objects: [claimWith('/srv/data'), podWith('/srv/data/a'), other],
     volumes: [volume, {} as SavedVolume],
   };
   const { objects, volumes } = withOwnHostDirectories(saved, { namespace: 'shop', into, claim: { from: 'data', to } });
-  expect([objects.flatMap(hostDirectoriesOf), ...objects.slice(1)]).toEqual([[path], podWith(`${path}/a`), other]);
+  const unsaved = { ...other, ...podWith('/srv/database', path !== '/srv/data') };
+  expect([objects.flatMap(hostDirectoriesOf), ...objects.slice(1)]).toEqual([[path], podWith(`${path}/a`), unsaved]);
   expect(volumes).toMatchObject([{ hostDirectories: [{ path }] }, {}]);
 });
 
@@ -109,6 +125,43 @@ test.each([
   const saved = { objects: [podWith('/srv/data'), ...claims], volumes };
   const { objects } = withOwnHostDirectories(saved, { namespace: 'shop', into: 'trial', claim: undefined });
   expect(objects[0]).toEqual(podWith('/srv/data.copy-trial'));
+});
+
+test('an exclusion inside a copied directory moves with it, and init containers only read the other paths', () => {
+  const { containers, volumes } = podWith('/mnt').spec;
+  const metadata = { annotations: { [excludedMountsAnnotation]: '["/srv/data/cache","/mnt"]' } };
+  const pod = { ...podWith(''), metadata, spec: { containers: [{ name: 'c' }], initContainers: containers, volumes } };
+  const plain = { ...podWith(''), spec: { containers } };
+  const saved = { objects: [pod, plain], volumes: [volume] };
+  expect(withOwnHostDirectories(saved, { namespace: 'shop', into: 'trial', claim: undefined }).objects).toEqual([
+    {
+      ...pod,
+      metadata: { annotations: { [excludedMountsAnnotation]: '["/srv/data.copy-trial/cache","/mnt"]' } },
+      spec: { ...pod.spec, initContainers: podWith('/mnt', true).spec.containers },
+    },
+    plain,
+  ]);
+});
+
+test('a copy writes to its claims and to each of its own directories, and only reads the other host paths', () => {
+  const sources = { data: '/srv/data', media: '/srv/media', other: '/mnt' };
+  const volumes = [
+    ...Object.entries(sources).map(([name, path]) => ({ name, hostPath: { path } })),
+    { name: 'claim', persistentVolumeClaim: { claimName: 'data' } },
+  ];
+  const volumeMounts = volumes.map(({ name }) => ({ name, mountPath: `/${name}` }));
+  const pod = { ...podWith(''), spec: { volumes, containers: [{ name: 'db', volumeMounts }, { name: 'idle' }] } };
+  const custom = { apiVersion: 'example.com/v1', kind: 'Ship', metadata: {}, spec: { containers: ['tea'] } };
+  const saved = { objects: [pod, custom, claimWith('/srv/media')], volumes: [volume] };
+  const { objects } = withOwnHostDirectories(saved, { namespace: 'shop', into: 'trial', claim: undefined });
+  expect((objects[0] as Pod).spec.containers).toStrictEqual([
+    {
+      name: 'db',
+      volumeMounts: volumeMounts.map((each) => (each.name === 'other' ? { ...each, readOnly: true } : each)),
+    },
+    { name: 'idle' },
+  ]);
+  expect(objects[1]).toEqual(custom);
 });
 
 test('a copy keeps each claim, and gets one further claim for a directory that several share', () => {

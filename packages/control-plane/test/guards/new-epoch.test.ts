@@ -1,12 +1,11 @@
+import { localVolumeDriver, resources } from '@berth/api';
 import {
   cloneRecordOf,
-  localVolumeDriver,
-  resources,
   snapshotResources,
   volumeCopiesOf,
   withCloneRecord,
   withVolumeCopies,
-} from '@berth/api';
+} from '@berth/api/volume-copy';
 import { storageKey } from '@berth/registry';
 import { type KeyValue, type Operation, prefixRange } from '@berth/store';
 import { VirtualWorld } from '@berth/world';
@@ -163,10 +162,16 @@ test('only a snapshot with the policy Delete is changed, and the note says how t
   expect(written.map(cloneRecordOf)).toMatchObject([{ task: { kind: 'clone' } }]);
 });
 
-test('only a target with a schedule gets a note', () => {
+test('a writable target gets the command that takes it over', () => {
+  expect(begin({ 'backuptargets.berth.dev far': { spec: {} } }).notes).toContain(
+    'berth backup target enable --name far',
+  );
+});
+
+test('only a target with a schedule gets a note on its retention', () => {
   const { notes } = begin({
-    'backuptargets.berth.dev used': {},
-    'backuptargets.berth.dev idle': {},
+    'backuptargets.berth.dev used': { spec: { readOnly: true } },
+    'backuptargets.berth.dev idle': { spec: { readOnly: true } },
     'backupschedules.berth.dev a': { spec: { target: 'used' } },
     'backupschedules.berth.dev b': { spec: { target: 'other' } },
   });

@@ -1,6 +1,11 @@
 import { PassThrough } from 'node:stream';
-import { ApiError, directoryCreatedAnnotation, localVolumeDriver, localVolumeFinalizer } from '@berth/api';
-import { disposableAnnotation } from '@berth/api/internal';
+import {
+  ApiError,
+  directoryCreatedAnnotation,
+  disposableAnnotation,
+  localVolumeDriver,
+  localVolumeFinalizer,
+} from '@berth/api';
 import { realWorld } from '@berth/world';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
@@ -59,12 +64,17 @@ test.each<[object, Identity | undefined]>([
   if (requester !== undefined) expect(requester.groups).toContain('system:authenticated');
 });
 
+const nodeOf = (version?: string): Buffer =>
+  Buffer.from(JSON.stringify({ metadata: { annotations: { 'berth.dev/version': version } } }));
+
 test.each<[string, { identity?: Identity; hello?: object; $case?: string; synced?: boolean }, status | 'admitted']>([
   ['its own name', {}, 'admitted'],
   ['the certificate of a user', { identity: { kind: 'user', name: 'n1' } }, status.PERMISSION_DENIED],
   ['the name of another node', { hello: { nodeName: 'n2' } }, status.PERMISSION_DENIED],
   ['no hello', { $case: 'heartbeat' }, status.INVALID_ARGUMENT],
   ['another protocol', { hello: { protocolVersion: 0 } }, status.FAILED_PRECONDITION],
+  ['an agent that is too old', { hello: { node: nodeOf('0.5.0') } }, status.FAILED_PRECONDITION],
+  ['an agent without a version', { hello: { node: nodeOf() } }, status.FAILED_PRECONDITION],
   ['a long process ID', { hello: { processId: 'p'.repeat(65) } }, status.INVALID_ARGUMENT],
   ['no Node', { hello: { node: Buffer.from('') } }, status.INVALID_ARGUMENT],
   ['a server that is loading', { synced: false }, status.UNAVAILABLE],
@@ -72,7 +82,7 @@ test.each<[string, { identity?: Identity; hello?: object; $case?: string; synced
   'the answer to a session with %s',
   async (_what, { $case = 'hello', hello, identity = n1, synced = true }, answer) => {
     const stream = new PassThrough({ objectMode: true });
-    const value = { nodeName: 'n1', protocolVersion: 1, processId: 'p'.repeat(64), node: Buffer.from('{}'), ...hello };
+    const value = { nodeName: 'n1', protocolVersion: 1, processId: 'p'.repeat(64), node: nodeOf('0.6.0'), ...hello };
     stream.write({ message: { $case, value } });
     const result = await admitAgent(callBy(identity, stream), {
       cache: { synced },
@@ -85,7 +95,8 @@ test.each<[string, { identity?: Identity; hello?: object; $case?: string; synced
 
 test("the start of an agent's process is dated by the server's clock", async () => {
   const stream = new PassThrough({ objectMode: true });
-  const value = { nodeName: 'n1', protocolVersion: 1, processId: 'p', processAgeMs: 2_000, node: Buffer.from('{}') };
+  const node = nodeOf('0.7.0');
+  const value = { nodeName: 'n1', protocolVersion: 1, processId: 'p', processAgeMs: 2_000, node };
   stream.write({ message: { $case: 'hello', value } });
   const world = { ...realWorld, clock: { ...realWorld.clock, wallMs: () => 5_000 } };
   const result = await admitAgent(callBy(n1, stream), { cache: { synced: true }, world, helloMs: 180_000 });

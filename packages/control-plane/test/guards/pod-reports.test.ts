@@ -1,12 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
-import {
-  ApiError,
-  healthCheckCondition,
-  type Pod,
-  type PodStatus,
-  repeatedCrashesCondition,
-  resumeFailedCondition,
-} from '@berth/api';
+import { ApiError, type Pod, type PodStatus } from '@berth/api';
+import { resumeFailedCondition } from '@berth/api/backup';
+import { healthCheckCondition, repeatedCrashesCondition, unhealthyCondition } from '@berth/api/stack';
 import { realWorld } from '@berth/world';
 import { describe, expect, test } from 'vitest';
 import { mergedPodStatus } from '../../src/gateway/pod-status-merge.ts';
@@ -75,7 +70,7 @@ describe('a reported status', () => {
     const stored = [
       ...conditions('True', 'Initialized', 'Ready', 'ContainersReady', 'PodReadyToStartContainers'),
       ...conditions('True', 'PodResizePending', 'PodResizeInProgress', resumeFailedCondition),
-      ...conditions('True', repeatedCrashesCondition, healthCheckCondition),
+      ...conditions('True', repeatedCrashesCondition, healthCheckCondition, unhealthyCondition),
       ...conditions('True', 'PodScheduled', 'DisruptionTarget'),
     ];
     const reported = conditions('False', 'DisruptionTarget', 'Other');

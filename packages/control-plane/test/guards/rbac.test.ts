@@ -1,5 +1,11 @@
-import { type Access, type PolicyRule, ruleAllows, serviceAccountGroups } from '@berth/api';
-import { copyOfAnnotation, sealAnnotation } from '@berth/api/internal';
+import {
+  type Access,
+  copyOfAnnotation,
+  type PolicyRule,
+  ruleAllows,
+  sealAnnotation,
+  serviceAccountGroups,
+} from '@berth/api';
 import { expect, test } from 'vitest';
 import { boundNamespaces, cachedAuthorizer, rbacAuthorizer, rulesByRoles } from '../../src/authz/authorization.ts';
 import { type GivenObjects, givenCache } from './given-cache.ts';

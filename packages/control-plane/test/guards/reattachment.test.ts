@@ -1,10 +1,5 @@
-import {
-  directoryCreatedAnnotation,
-  localVolumeDriver,
-  restoringAnnotation,
-  volumeHistoryOf,
-  withVolumeHistory,
-} from '@berth/api';
+import { directoryCreatedAnnotation, localVolumeDriver, volumeHistoryOf, withVolumeHistory } from '@berth/api';
+import { restoringAnnotation } from '@berth/api/backup';
 import { expect, test } from 'vitest';
 import { type DeletionEvidence, reattachment } from '../../src/volume-copy/reattachment-rules.ts';
 

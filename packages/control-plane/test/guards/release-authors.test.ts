@@ -1,7 +1,7 @@
 import { resources } from '@berth/api';
 import { expect, test } from 'vitest';
 import { Delegations } from '../../src/authn/delegations.ts';
-import { releaseAdmission, releaseWriteContext } from '../../src/releases/release-admission.ts';
+import { releaseAdmission, releaseWriteContext } from '../../src/stacks/release-admission.ts';
 
 const ann = { user: 'ann', groups: ['shop'] };
 

@@ -1,11 +1,11 @@
+import { resources } from '@berth/api';
 import {
   isRetainedFor,
   originalName,
   resolveConfig,
-  resources,
   restoreRevisionsAnnotation,
   retainedName,
-} from '@berth/api';
+} from '@berth/api/rollout';
 import { afterEach, expect, test } from 'vitest';
 import {
   admin,

@@ -1,5 +1,4 @@
-import { buildVersionAnnotation } from '@berth/api';
-import { isolationPolicyName } from '@berth/api/internal';
+import { buildVersionAnnotation, isolationPolicyName } from '@berth/api';
 import { type ChannelEnd, channel } from '@berth/wire';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
@@ -43,7 +42,7 @@ function agentWith(flows: readonly object[]): ChannelEnd {
 test('the report joins the answers of all ready nodes, and names the nodes that may know more', async () => {
   const cache = givenCache({
     namespaces: [{ metadata: { name: 'copy', uid: 'u' } }],
-    nodes: [node('a'), node('b'), node('lost', 'False'), node('unused', 'False'), node('old', 'True', '0.5.0')],
+    nodes: [node('a'), node('b'), node('lost', 'False'), node('unused', 'False')],
     pods: [pod('lost')],
     services: [inCopy('own-db')],
   });
@@ -70,9 +69,8 @@ test.each([
   [pod('a', { hostNetwork: true }, 'Succeeded'), undefined],
   [pod('a', { volumes: [{ name: 'v', hostPath: { path: '/srv/a.copy-copy', type: 'Socket' } }] }), undefined],
   [pod('a', { hostNetwork: true }), 'a seal cannot confine the hostNetwork of the pod a'],
-  [pod('old'), 'the agent that runs the pod old cannot seal it. Run "berth upgrade" first'],
 ])('an isolated copy of 0.5.0 is sealed only if the seal confines its pod %#', (own, obstacle) => {
-  const nodes = [node('a'), node('old', 'True', '0.5.0')];
+  const nodes = [node('a')];
   const cache = givenCache({ nodes, pods: [own], networkPolicies: [inCopy(isolationPolicyName)] });
   expect(sealingObstacle(cache, 'copy')).toBe(obstacle);
 });

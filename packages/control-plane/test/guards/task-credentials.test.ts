@@ -1,11 +1,6 @@
-import {
-  localRestoreSource,
-  localVolumeDriver,
-  nodeTaskPath,
-  restoringAnnotation,
-  volumeCopiesAnnotation,
-  withCloneRecord,
-} from '@berth/api';
+import { localVolumeDriver, nodeTaskPath } from '@berth/api';
+import { localRestoreSource, restoringAnnotation } from '@berth/api/backup';
+import { volumeCopiesAnnotation, withCloneRecord } from '@berth/api/volume-copy';
 import { snapshotFiles } from '@berth/controllers';
 import { fastify } from 'fastify';
 import { describe, expect, test } from 'vitest';
@@ -14,7 +9,9 @@ import { nodeTaskRoute, taskWithCredentials } from '../../src/backup/task-creden
 import { type GivenObjects, givenCache } from './given-cache.ts';
 
 const named = (name: string) => ({ namespace: 'shop', name, uid: name });
-const target = (spec: object = {}) => ({ backupTargets: [{ metadata: { name: 'default' }, spec }] });
+const target = (spec: object = {}) => ({
+  backupTargets: [{ metadata: { name: 'default' }, spec: { url: '/backups', ...spec } }],
+});
 
 function volume(spec: object = {}, annotations: object = {}): GivenObjects {
   const csi = { driver: localVolumeDriver, volumeHandle: 'pv', volumeAttributes: { node: 'n1' } };
@@ -69,7 +66,6 @@ describe('a backup task', () => {
 
   test.each<[string, GivenObjects, string]>([
     ['the directory of its claim', {}, 'password of shop'],
-    ['a host path that admission denies', backup({ hostPaths: ['/srv/data'] }), 'may not mount /srv/data'],
     ['another directory', backup({ directory: 'other' }), 'was moved, restored or deleted'],
     ['a claim of another namespace', backup({ namespace: 'bank' }), 'has no current task'],
     ['another node', backup({ node: 'n2' }), 'has no current task'],
@@ -80,7 +76,23 @@ describe('a backup task', () => {
     expect(await answer({ ...backup(), ...changes }, 'n1', id)).toContain(expected);
   });
 
-  test('is limited by its claim only if it writes files on the node', async () => {
+  test.each([
+    [['/srv/data', '/etc'], ['/etc']],
+    [['/srv/data'], []],
+  ])('with the host paths %j lacks those that admission denies', async (hostPaths, denied) => {
+    const context = contextWith(backup({ hostPaths }));
+    const create = async (...call: unknown[]) =>
+      JSON.stringify(call[2]).includes('/etc') && Promise.reject(new Error('no'));
+    Object.assign(context.dependencies.registry, { create });
+    const refused = denied.map((path) => ({ path, reason: expect.stringContaining(`may not mount ${path}`) }));
+    const { hostRules, volumes } = (await taskWithCredentials(context, 'n1', id)) as Record<string, unknown>;
+    expect(volumes).toEqual([
+      { claim: 'data', directory: 'pv', hostPaths: ['/srv/data'], ...(denied.length > 0 && { refused }) },
+    ]);
+    expect(hostRules).toHaveProperty('targets', ['/backups']);
+  });
+
+  test('names its owner only if it writes files on the node', async () => {
     const verifying = contextWith(backup({ state: 'Verifying', snapshot: 's' }, 'VerifyingVolumes'));
     expect(await taskWithCredentials(verifying, 'n1', 'b-1-verify-data')).toHaveProperty('owner.namespace', 'shop');
     expect(await taskWithCredentials(contextWith(backup()), 'n1', id)).not.toHaveProperty('owner');
@@ -160,7 +172,7 @@ describe('a restore task', () => {
 describe('a task without a backup', () => {
   const fromSnapshot = { kind: 'snapshot', name: 's' } as const;
   const host = { hostDirectories: [{ path: '/srv/data', snapshot: '0123abcd', bytes: 0 }] };
-  const part = (claim: string) => ({ claim, directory: claim, claimBytes: 1 });
+  const part = (claim: string) => ({ claim, directory: claim });
 
   function snapshot({
     first = 'data',

@@ -1,4 +1,5 @@
-import { formatYaml, kindOfResource } from '@berth/api';
+import { kindOfResource } from '@berth/api';
+import { formatYaml } from '@berth/api/basics';
 import { field, protobufBody } from '../../src/rest/responses/protobuf-writer.ts';
 
 type ContentType = 'application/json' | 'application/yaml' | 'application/vnd.kubernetes.protobuf';

@@ -1,8 +1,6 @@
 import { serviceUnavailable } from '@berth/api';
-import { agentV1 } from '@berth/wire';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { addNode, admin, pod } from '../../../../test/support/registry/registry-fixture.ts';
-import { openTunnelMessage, tunnelRequestOf } from '../../src/gateway/tunnel-broker.ts';
 import type { OpenTunnel, TunnelRequest } from '../../src/http/tunnel-port.ts';
 import { openServer, type ServerFixture } from './server-fixture.ts';
 import { get } from './watch-client.ts';
@@ -79,9 +77,6 @@ describe('the log of a pod', () => {
     const { request } = asked[0] ?? {};
     if (request?.kind !== 'logs') throw new Error('expected a log request');
     expect(request.tailLines).toBe(0);
-    // Another server may hold the node's session, in which case the request is encoded and decoded again.
-    const relayed = agentV1.OpenTunnel.decode(agentV1.OpenTunnel.encode(openTunnelMessage('t', request)).finish());
-    expect(tunnelRequestOf(relayed)).toEqual(request);
   });
 
   test('of the default container, when the pod names one', async () => {

@@ -4,9 +4,8 @@ import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { networkSettingsKey, resources } from '@berth/api';
 import { routeTable } from '@berth/controllers';
-import { sectionEntry } from '@berth/proxy';
 import { freePorts, until } from '@berth/testing';
-import { connectTls } from '@berth/world/internal';
+import { connectTls } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { certificatePem, tlsData } from '../../../../test/support/controllers/test-certificate.ts';
 import { type Entries, ProxyLab } from '../../../../test/support/node-agent/proxy-lab.ts';
@@ -53,7 +52,7 @@ async function serve(specs: Readonly<Record<string, object>>): Promise<void> {
   await server.cache.waitFor(server.store.status().revision);
   const entries = { ...backend };
   for (const [key, entry] of Object.entries(routeTable(server.cache))) {
-    entries[key] = sectionEntry(entry);
+    entries[key] = entry;
     if (entry.kind !== 'frontend') continue;
     const ports = entry.gateway === undefined ? [lab.httpPort, lab.tlsPort] : ownPorts;
     entries[`bind ${key}`] = { kind: 'binding', frontend: key, port: ports[entry.protocol === 'http' ? 0 : 1] ?? 0 };

@@ -2,12 +2,10 @@ import { newClusterNetworkSettings, resources } from '@berth/api';
 import { createRegistry, openObjectCache } from '@berth/registry';
 import { memoryStore } from '@berth/store';
 import { until } from '@berth/testing';
-import { ownBuild } from '@berth/upgrade';
 import { realWorld as world } from '@berth/world';
 import { pino } from 'pino';
 import { expect, test } from 'vitest';
 import { ReportCheck } from '../../src/gateway/report-check.ts';
-import { featureAdmission } from '../../src/upgrade/server-features.ts';
 import { followNetwork } from '../gateway/followed-network.ts';
 
 const { configMaps, nodes, services } = resources;
@@ -17,10 +15,8 @@ const settings = { namespace: 'kube-system', name: 'berth-network' };
 const log = pino({ level: 'silent' });
 
 async function openCluster(stack: AsyncDisposableStack) {
-  const addresses = { apiAddress: '', gatewayAddress: '', peerAddress: '' };
-  const members = ['s1', 's2'].map((name) => ({ ...addresses, name, memberId: name, role: 'voter' as const }));
-  const store = stack.use(memoryStore(world, { members }));
-  const registry = createRegistry({ store, world, admission: [featureAdmission(store, 's1', world)] });
+  const store = stack.use(memoryStore(world));
+  const registry = createRegistry({ store, world, admission: [] });
   const cache = stack.use(openObjectCache({ store, world }));
   await registry.create(resources.namespaces, undefined, { metadata: { name: 'kube-system' } }, context);
   await registry.create(configMaps, 'kube-system', { metadata: settings, data: newClusterNetworkSettings }, context);
@@ -36,19 +32,6 @@ async function openCluster(stack: AsyncDisposableStack) {
   };
   return { store, registry, cache, addNode };
 }
-
-test('public addresses and a zone can only be turned off while a server has an earlier release', async () => {
-  await using stack = new AsyncDisposableStack();
-  const { registry, store } = await openCluster(stack);
-  const set = (data: Record<string, string>) =>
-    registry.modify(configMaps, settings, 'object', (each) => ({ ...each, data: { ...each.data, ...data } }), context);
-  await set({ dnsZone: 'apps.test' });
-  const value = Buffer.from(JSON.stringify({ name: 's2', build: { ...ownBuild(), version: '0.1.0+e44af5d' } }));
-  await store.txn({ compare: [], success: [{ kind: 'put', key: '/berth/servers/s2', value }], cause: 'test' });
-  await set({ publicAddresses: 'off' });
-  await expect(set({ publicAddresses: 'on' })).rejects.toThrow('data[publicAddresses]');
-  await expect(set({ dnsZone: 'other.test' })).rejects.toThrow('a server of an earlier release (s2)');
-});
 
 test('a new node behind a shared public address serves the load balancers, whose status does not change', async () => {
   await using stack = new AsyncDisposableStack();

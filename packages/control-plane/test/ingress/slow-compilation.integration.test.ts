@@ -1,4 +1,4 @@
-import { proxySection } from '@berth/api';
+import { proxySection } from '@berth/api/ingress';
 import { realThread } from '@berth/world';
 import { expect, onTestFinished, test } from 'vitest';
 import { teamObjects } from '../../../../test/bench/route-cost/team-input.ts';

@@ -111,7 +111,6 @@ test.each([
 test.each([
   ['running', 'restarting', 30],
   ['running', 'checking health', 30],
-  ['running', 'rebooting', 2],
   ['done', '', 2],
 ])('a node whose task is %s (%s) is lost after %i s', async (state, message, seconds) => {
   await using flapping = await new FlappingNode().start();

@@ -1,4 +1,5 @@
-import { type Pod, parseTime, resources, type Stored } from '@berth/api';
+import { type Pod, resources, type Stored } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { expect, test } from 'vitest';
 import { admin, LoopCluster, node, webDeployment } from './loop-cluster.ts';
 

@@ -1,11 +1,5 @@
-import {
-  buildVersionAnnotation,
-  formatTime,
-  localVolumeDriver,
-  proxyStatusAnnotation,
-  resources,
-  zoneLabel,
-} from '@berth/api';
+import { buildVersionAnnotation, formatTime, localVolumeDriver, resources, zoneLabel } from '@berth/api';
+import { proxyStatusAnnotation } from '@berth/api/ingress';
 import { allControllers, type Controller, everyKind, type Now, type View } from '@berth/controllers';
 import { afterAll, expect, test } from 'vitest';
 import { settings } from '../../../../test/support/controllers/fixtures.ts';

@@ -1,6 +1,5 @@
 import 'reflect-metadata';
-import type { Kind } from '@berth/api';
-import { FieldErrorList, fieldErrorText, resources } from '@berth/api';
+import { FieldErrorList, fieldErrorText, type Kind, resources } from '@berth/api';
 import type { AdmissionRequest, AdmissionStep, ObjectDraft } from '@berth/registry';
 import { BasicConstraintsExtension, Pkcs10CertificateRequestGenerator, X509CertificateGenerator } from '@peculiar/x509';
 import { beforeEach, expect, test } from 'vitest';

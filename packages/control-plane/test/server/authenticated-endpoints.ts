@@ -1,4 +1,6 @@
 import { request } from 'node:https';
+import { buildVersionAnnotation } from '@berth/api';
+import { releaseVersion } from '@berth/api/basics';
 import { agentV1, channelOptions, consensusV1, serverV1 } from '@berth/wire';
 import {
   type ChannelCredentials,
@@ -32,12 +34,10 @@ export type Endpoint =
   | 'renewal'
   | 'joining with the old key'
   | 'sessions of agents'
-  | 'tunnels of agents'
   | 'streams of agents'
   | 'queries between servers'
   | 'reports between servers'
   | 'requests to agents of other servers'
-  | 'relays between servers'
   | 'the Raft transport';
 
 /** Every endpoint of a server that authenticates by certificate or accepts a key. */
@@ -59,16 +59,12 @@ export const endpoints: Readonly<
   'sessions of agents': async ({ gateway }, caller) => {
     const client = new agentV1.AgentGatewayClient(gateway, tls(caller), named);
     const session = client.session();
-    const node = Buffer.from('{"metadata":{}}');
+    const node = Buffer.from(
+      JSON.stringify({ metadata: { annotations: { [buildVersionAnnotation]: releaseVersion } } }),
+    );
     const hello = { nodeName: caller.name, processId: 'p', protocolVersion: 1, agentVersion: '0', node };
     session.write({ message: { $case: 'hello', value: hello } });
     return await streamAnswer(client, session);
-  },
-  'tunnels of agents': async ({ gateway }, caller) => {
-    const client = new agentV1.AgentGatewayClient(gateway, tls(caller), named);
-    const tunnel = client.tunnel();
-    tunnel.write({ tunnelId: 'unknown', frame: { $case: 'end', value: { status: Buffer.alloc(0) } } });
-    return await streamAnswer(client, tunnel);
   },
   'streams of agents': async ({ apiUrl }, caller) => {
     const answer = await call(apiUrl, caller, 'GET', '/berth/v1/streams/unknown');
@@ -77,7 +73,7 @@ export const endpoints: Readonly<
   },
   'queries between servers': async ({ gateway }, caller) => {
     const client = new serverV1.ServerServiceClient(gateway, tls(caller), named);
-    return await unaryAnswer(client, (done) => client.locateNode({ nodeName: 'n' }, done));
+    return await unaryAnswer(client, (done) => client.readClock({}, done));
   },
   'reports between servers': async ({ gateway }, caller) => {
     const client = new serverV1.ServerServiceClient(gateway, tls(caller), named);
@@ -88,12 +84,6 @@ export const endpoints: Readonly<
   'requests to agents of other servers': async ({ gateway }, caller) => {
     const client = new serverV1.ServerServiceClient(gateway, tls(caller), named);
     return await unaryAnswer(client, (done) => client.askNode({ nodeName: 'n', openTunnel: Buffer.alloc(0) }, done));
-  },
-  'relays between servers': async ({ gateway }, caller) => {
-    const client = new serverV1.ServerServiceClient(gateway, tls(caller), named);
-    const relay = client.relayTunnel();
-    relay.write({ frame: { $case: 'data', value: Buffer.alloc(0) } });
-    return await streamAnswer(client, relay);
   },
   'the Raft transport': async ({ peers }, caller) => {
     const client = new consensusV1.ConsensusServiceClient(peers, tls(caller), named);

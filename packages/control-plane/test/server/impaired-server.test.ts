@@ -9,7 +9,6 @@ import {
 } from '../../../../test/support/control-plane/running-server.ts';
 import { ScriptedAgent } from '../../../../test/support/control-plane/scripted-agent.ts';
 import { joinCluster } from '../../src/join/join-client.ts';
-import { openGatewayFixture, serverAddress } from '../gateway/gateway-fixture.ts';
 
 test('a server without a leader notifies its agents, accepts only agents without a session, and reports its recovery', async () => {
   await using directory = await temporaryDirectory();
@@ -39,16 +38,4 @@ test('a server without a leader notifies its agents, accepts only agents without
 
   store().elect('lead');
   expect(await connected.next('impairment')).toEqual({ reason: '' });
-});
-
-test('an impaired server sends a goodbye message to an agent of an earlier version, and keeps its session', async () => {
-  await using bench = await openGatewayFixture({
-    servers: () => [serverAddress('s1', '10.0.0.1'), serverAddress('s2', '10.0.0.2')],
-    impairment: () => 'the server has no leader',
-  });
-  const agent = await bench.agent('n1');
-  agent.hello();
-  expect(await agent.next('goodbye')).toEqual({ reason: 'the server has no leader' });
-  await agent.roundTrip();
-  agent.leave();
 });

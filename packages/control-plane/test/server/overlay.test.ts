@@ -38,7 +38,7 @@ test("a server publishes the nodes' keys, the relays and the candidates for pool
     const metadata = {
       name,
       labels: { 'topology.kubernetes.io/zone': zone },
-      annotations: { 'berth.dev/version': '0.1.0+e44af5d' },
+      annotations: { 'berth.dev/version': '0.6.0' },
     };
     const status = { addresses: [{ type: 'InternalIP', address }] };
     agent.hello({ features: { sections: ['overlay', 'pool-addresses'] } }, { metadata, status });

@@ -30,14 +30,8 @@ type Kind =
 const ownEndpoints: Readonly<Record<Kind, readonly Endpoint[]>> = {
   'an administrator': ['the API', 'the routes that work without a quorum'],
   'an administrator without a record': ['the API', 'the routes that work without a quorum'],
-  'a node': ['sessions of agents', 'tunnels of agents', 'streams of agents', 'renewal'],
-  'a server': [
-    'the API',
-    'queries between servers',
-    'requests to agents of other servers',
-    'relays between servers',
-    'the Raft transport',
-  ],
+  'a node': ['sessions of agents', 'streams of agents', 'renewal'],
+  'a server': ['the API', 'queries between servers', 'requests to agents of other servers', 'the Raft transport'],
   'a server without a record': ['the API', 'queries between servers', 'reports between servers', 'the Raft transport'],
 };
 const kinds = Object.keys(ownEndpoints) as Kind[];

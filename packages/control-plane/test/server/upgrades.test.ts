@@ -59,9 +59,9 @@ const content = Buffer.alloc(5_000_000, 'package');
 const digest = createHash('sha256').update(content).digest('hex');
 const upload = { method: 'PUT', body: content, headers: { 'content-type': 'application/octet-stream' } };
 
-test('a new cluster has the highest cluster version, and can return to 0.5.0', async () => {
+test('a new cluster has the highest cluster version, and can return to 0.6.0', async () => {
   await expect.poll(() => readServerFile().version).toBe(3);
-  const previous = { ...build, version: '0.5.0+a124d61', clusterVersionMax: 3 };
+  const previous = { ...build, version: '0.6.0+c62af8f', clusterVersionMax: 3 };
   const { body } = await post('/berth/v1/upgrade/plan', { build: previous });
   expect(JSON.stringify(body)).toContain('is older than');
   expect(JSON.stringify(body)).not.toMatch(/cluster version|lacks|apart/);
@@ -114,23 +114,15 @@ test('a node is cordoned and drained before it gets its reboot task, and is unco
   await expect.poll(status).toMatchObject({ reboots: [{ phase: 'done' }], machines: [{}, { isCordoned: false }] });
 });
 
-test('while public addresses are on, a release without them cannot be applied', async () => {
-  const earlier = { build: { ...build, version: '0.1.0+e44af5d' }, digest, force: true };
-  expect((await post('/berth/v1/upgrade/apply', earlier)).body.message).toContain('lacks public addresses');
-});
-
-test('while an Entrance exists, a release that would ignore it cannot be applied', async () => {
-  expect((await post('/apis/berth.dev/v1/entrances', { metadata: { name: 'lan' } })).status).toBe(201);
-  const earlier = { build: { ...build, version: '0.1.0+e44af5d' }, digest, force: true };
-  expect((await post('/berth/v1/upgrade/apply', earlier)).body.message).toContain(
-    'removes a protection: first remove that feature from Entrance lan',
-  );
+test('a release before the previous one cannot be applied', async () => {
+  const earlier = { build: { ...build, version: '0.5.0+a124d61' }, digest, force: true };
+  expect((await post('/berth/v1/upgrade/apply', earlier)).body.message).toContain('more than one minor version apart');
 });
 
 test('finalize raises the version of the data directory, and keeps earlier servers from joining', async () => {
   const addresses = { apiAddress: '127.0.0.1:1', gatewayAddress: '127.0.0.1:1', peerAddress: '127.0.0.1:1' };
   const joining = {
-    ...{ token: await token('server'), name: 's2', certificateRequest: 'invalid', readsEncryptedSecrets: true },
+    ...{ token: await token('server'), name: 's2', certificateRequest: 'invalid', version: '0.6.0' },
     server: { ...addresses, directoryId: '00000000-0000-0000-0000-000000000000' },
   };
   const joinError = async (more = {}) => (await post('/berth/v1/join', { ...joining, ...more })).body.message;
@@ -138,6 +130,7 @@ test('finalize raises the version of the data directory, and keeps earlier serve
   expect((await post('/berth/v1/upgrade/finalize')).body).toMatchObject({ clusterVersion: 3 });
   await expect.poll(() => readServerFile().version).toBe(3);
   expect(await joinError({ clusterVersionMax: 2 })).toContain('created or finalized at cluster version 3');
+  expect(await joinError({ clusterVersionMax: 3, version: '0.5.0' })).toContain('server s2 has the version 0.5.0');
   expect(await joinError({ clusterVersionMax: 3 })).toContain('certificateRequest');
   const earlier = { build: { ...build, clusterVersionMax: 1 }, digest, force: true };
   expect((await post('/berth/v1/upgrade/apply', earlier)).body.message).toContain('supports at most 1');

@@ -1,4 +1,4 @@
-import { canReachPath, policyStatusPath } from '@berth/api';
+import { canReachPath, policyStatusPath } from '@berth/api/network-policy';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ApiClient } from '../../../../test/support/control-plane/running-server.ts';
 import { openTeamCluster, type TeamCluster } from '../../../../test/support/control-plane/team-cluster.ts';

@@ -1,11 +1,6 @@
-import {
-  type Kind,
-  type NetworkPolicySpec,
-  networkSettingsKey,
-  proxyStatusAnnotation,
-  reachResultText,
-  resources,
-} from '@berth/api';
+import { type Kind, type NetworkPolicySpec, networkSettingsKey, resources } from '@berth/api';
+import { proxyStatusAnnotation } from '@berth/api/ingress';
+import { reachResultText } from '@berth/api/network-policy';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
 import { expect, test } from 'vitest';
 import { ObjectIndex } from '../../../registry/src/cache/object-index.ts';

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
-import { canReachPath, policyStatusPath } from '@berth/api';
+import { canReachPath, policyStatusPath } from '@berth/api/network-policy';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Answer } from '../../../../test/support/control-plane/running-server.ts';
 import { openTeamCluster, type TeamCluster } from '../../../../test/support/control-plane/team-cluster.ts';

@@ -19,7 +19,15 @@ test('the role edit learns which nodes there are, but cannot read them or reach 
   const editor = await cluster.user('editor');
   await editor.until(imagesOf('team'), ({ status }) => status === 200);
   expect((await editor.send(imagesOf('team'), {})).body).toEqual({
-    items: [{ name: 'n1', address: expect.any(String), ready: expect.any(Boolean), schedulable: true, version: '' }],
+    items: [
+      {
+        name: 'n1',
+        address: expect.any(String),
+        ready: expect.any(Boolean),
+        schedulable: true,
+        version: expect.stringMatching(/^\d/),
+      },
+    ],
   });
   for (const path of ['/api/v1/nodes', '/api/v1/nodes/n1/proxy/images'])
     expect((await editor.send(path, {})).status).toBe(403);
@@ -32,7 +40,7 @@ test.each([
 ])('%s gets for the images of %s on a node that does not exist: %i', async (user, namespace, status) => {
   const client = await cluster.user(user);
   expect((await client.send(`${imagesOf(namespace)}/none`, {})).status).toBe(status);
-  for (const action of ['load', 'inspect'])
+  for (const action of ['load', 'inspect', 'files'])
     expect((await client.send(`${imagesOf(namespace)}/none/${action}`, { method: 'POST', body: {} })).status).toBe(
       status,
     );
@@ -47,5 +55,16 @@ test('no role in a namespace allows writing the record of an image', async () =>
   expect(await owner.send(path, { method: 'POST', body: { metadata: { name: 'web' }, spec } })).toMatchObject({
     status: 403,
     body: { message: expect.stringContaining('the servers write these records') },
+  });
+});
+
+test('a team gets no digests of a host path that its pods may not mount', async () => {
+  const labels = { 'pod-security.kubernetes.io/enforce': 'baseline' };
+  await cluster.patch('/api/v1/namespaces/team', { metadata: { labels } });
+  const editor = await cluster.user('editor');
+  const body = { hostPath: '/srv/others', names: ['a'] };
+  expect(await editor.send(`${imagesOf('team')}/n1/files`, { method: 'POST', body })).toMatchObject({
+    status: 400,
+    body: { message: expect.stringContaining('the pods of namespace team may not mount /srv/others') },
   });
 });

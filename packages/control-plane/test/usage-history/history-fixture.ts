@@ -1,4 +1,5 @@
-import { kinds, type Pod, type RouteTraffic } from '@berth/api';
+import { kinds, type Pod } from '@berth/api';
+import type { RouteTraffic } from '@berth/api/ingress';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
 import { FakeWorld } from '@berth/testing';
 import type { agentV1 } from '@berth/wire';

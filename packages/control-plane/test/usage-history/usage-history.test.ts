@@ -1,4 +1,4 @@
-import type { UsageColumn } from '@berth/api';
+import type { UsageColumn } from '@berth/api/health';
 import { beforeEach, expect, test } from 'vitest';
 import { seriesKeys } from '../../src/usage-history/series-keys.ts';
 import { HistoryFixture, ownedBy } from './history-fixture.ts';

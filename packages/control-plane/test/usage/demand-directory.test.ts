@@ -1,4 +1,5 @@
-import { ingressMetrics, proxySection } from '@berth/api';
+import { ingressMetrics } from '@berth/api/autoscaling';
+import { proxySection } from '@berth/api/ingress';
 import { FakeWorld } from '@berth/testing';
 import { expect, test } from 'vitest';
 import { NodeReports } from '../../src/sections/node-reports.ts';

@@ -1,4 +1,5 @@
-import type { Pod, RouteTraffic, Stored } from '@berth/api';
+import type { Pod, Stored } from '@berth/api';
+import type { RouteTraffic } from '@berth/api/ingress';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
 import { NodeReports } from '../../src/sections/node-reports.ts';

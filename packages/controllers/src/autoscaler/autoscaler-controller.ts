@@ -3,7 +3,6 @@ import {
   isStopped,
   matchesLabels,
   type Pod,
-  parseTime,
   resources,
   type Stored,
   stoppedAnnotation,
@@ -15,6 +14,7 @@ import {
   wakeFailedReason,
   wakesOnRequest,
 } from '@berth/api/autoscaling';
+import { parseTime } from '@berth/api/basics';
 import { withAnnotationPatch, withWorkloadMarks } from '@berth/api/rollout';
 import { findCondition } from '../conditions.ts';
 import type { AnyObject, Controller, Now, Plan, View, Write } from '../controller.ts';
@@ -121,11 +121,9 @@ interface Sleep {
 function sleepOf(autoscaler: Autoscaler, target: ScaleTarget, view: View, now: Now): Sleep | undefined {
   const wakeable = wakeableOf(view, autoscaler);
   if (wakeable === undefined) return undefined;
-  // The answer is known only while it is asked for regularly.
-  const servers = target.replicas === 0 ? [] : (view.earlierServers?.('scaleToZero') ?? []);
   return {
     need: needOf(wakeable, () => podsOf(target, autoscaler.metadata.namespace, view), view, now),
-    obstacle: () => sleepObstacle(servers, view, now),
+    obstacle: () => sleepObstacle(view, now),
   };
 }
 

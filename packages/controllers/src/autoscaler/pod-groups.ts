@@ -1,4 +1,5 @@
-import { type Pod, parseTime, type Stored } from '@berth/api';
+import type { Pod, Stored } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import type { Now, PodUsage } from '../controller.ts';
 import { readyCondition } from '../pod-state.ts';
 

@@ -5,11 +5,11 @@ import {
   type Node,
   type Pod,
   type PodDependency,
-  parseTime,
   resources,
   type Stored,
 } from '@berth/api';
 import { holdSecondsMax, scaledToZeroCondition, selectsWorkload, wakeFailedReason } from '@berth/api/autoscaling';
+import { parseTime } from '@berth/api/basics';
 import { proxiesWithoutHolding, proxyNodes, proxyStatusOf } from '@berth/api/ingress';
 import { followsConfig } from '@berth/api/rollout';
 import { findCondition } from '../conditions.ts';
@@ -148,19 +148,12 @@ function volumesOf({ workload }: StoredWakeable, view: View): AwakeReason | unde
   return undefined;
 }
 
-/** Why an idle workload must keep its last replica for now. `servers` is the result of `View.earlierServers`. */
-export function sleepObstacle(
-  servers: readonly string[] | 'unknown',
-  view: View,
-  { wallMs }: Now,
-): AwakeReason | undefined {
+/** Why an idle workload must keep its last replica for now. */
+export function sleepObstacle(view: View, { wallMs }: Now): AwakeReason | undefined {
   const nodes = view.of(resources.nodes).list();
-  const outdated = [
-    ...(servers === 'unknown' ? [] : servers.map((name) => `server ${name}`)),
-    ...proxiesWithoutHolding(nodes).map((name) => `node ${name}`),
-  ];
+  const outdated = proxiesWithoutHolding(nodes).map((name) => `node ${name}`);
   if (outdated.length > 0) {
-    const message = `requests would be lost while the workload sleeps, because of ${listed(outdated)}; upgrade Berth there, and use an HAProxy with Lua`;
+    const message = `requests would be lost while the workload sleeps, because of ${listed(outdated)}; use an HAProxy with Lua there`;
     return { reason: 'UpgradeNeeded', message };
   }
   const isSilent = (node: Stored<Node>): boolean => {
@@ -170,10 +163,7 @@ export function sleepObstacle(
     const isReporting = view.nodeSession(name)?.connected === true && view.proxyDemand?.isComplete(name) === true;
     return !isReporting && !isLost && proxyStatusOf(node)?.state === 'ready';
   };
-  const silent = [
-    ...(servers === 'unknown' ? ['the other servers'] : []),
-    ...proxyNodes(nodes).flatMap((node) => (isSilent(node) ? `node ${node.metadata.name}` : [])),
-  ];
+  const silent = proxyNodes(nodes).flatMap((node) => (isSilent(node) ? `node ${node.metadata.name}` : []));
   if (silent.length === 0) return undefined;
   return { reason: 'ReportsMissing', message: `the workload may have requests that ${listed(silent)} did not report` };
 }

@@ -1,5 +1,6 @@
 import {
   directoryCreatedAnnotation,
+  isExcludedClaim,
   isFinalPhase,
   type LocalVolumeLocation,
   localVolumeLocation,
@@ -13,7 +14,6 @@ import {
 } from '@berth/api';
 import {
   type BackupVolume,
-  backupExcludeAnnotation,
   isPinClaim,
   type RestoreSource,
   restoreFromAnnotation,
@@ -37,9 +37,10 @@ function localClaim(view: Objects, claim: Stored<PersistentVolumeClaim>): LocalC
   return location && volume.spec?.claimRef?.uid === claim.metadata.uid ? { ...location, claim, volume } : undefined;
 }
 
-function isCovered({ metadata: { annotations, ownerReferences = [] } }: PersistentVolumeClaim): boolean {
+function isCovered(claim: PersistentVolumeClaim): boolean {
+  const { ownerReferences = [] } = claim.metadata;
   const isEphemeral = ownerReferences.some(({ controller, kind }) => kind === 'Pod' && controller === true);
-  return !isEphemeral && annotations?.[backupExcludeAnnotation] !== 'true';
+  return !isEphemeral && !isExcludedClaim(claim);
 }
 
 /** A claim that was deleted by mistake stays in use for as long as its pod runs. */
@@ -90,7 +91,7 @@ export function unfilledReason(
   const source = found && localClaim(view, found) === undefined ? awaitedSource(found) : undefined;
   return (
     source &&
-    `its data is only in the backup ${source.backup.slice(0, 253)}: start a service that mounts the claim, which restores it. If you no longer need it, run "berth delete pvc/NAME -n NAMESPACE"`
+    `its data is only in the backup ${source.backup.slice(0, 253)}: start a service that mounts the claim, which restores it. If you no longer need it, run "berth delete pvc/${claim} -n ${namespace}"`
   );
 }
 

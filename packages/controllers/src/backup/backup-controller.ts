@@ -1,5 +1,6 @@
-import { formatTime, parseTime, resources } from '@berth/api';
+import { formatTime, resources } from '@berth/api';
 import { type Backup, type BackupStatus, isBackupFinished } from '@berth/api/backup';
+import { parseTime } from '@berth/api/basics';
 import type { Controller, Now, View } from '../controller.ts';
 import { compareAge, objectKey } from '../object-key.ts';
 import { statusWrites } from '../status-write.ts';

@@ -2,6 +2,7 @@ import {
   type AssignedTask,
   given,
   hostDirectoriesIgnored,
+  ownVolume,
   type ResticTask,
   resources,
   sameValue,
@@ -12,12 +13,15 @@ import {
   type BackupVolume,
   distinctCopies,
   isHostDirectoryCopy,
+  type OmittedPath,
   type TaskReport,
 } from '@berth/api/backup';
 import { inState, stepOf, volumesOf, withProgress, withState } from './backup-status.ts';
 
 /** A longer reason from a node is truncated, because it is stored. */
 const reasonLengthMax = 300;
+/** Further omitted paths inside the host paths of a claim are not named. */
+const innerOmissionsMax = 10;
 
 /** What nodes do for a Backup: they copy groups of volumes, and verify the copies. */
 export const backupTaskSource: TaskSource<Backup, ResticTask> = {
@@ -98,12 +102,19 @@ function withReport(group: readonly BackupVolume[], report: TaskReport, task: Re
 }
 
 function uploaded(volume: BackupVolume, result: unknown): BackupVolume | undefined {
-  const { bytes, files, inconsistency, isConsistent, pauseWarning, snapshot } = (result ?? {}) as Readonly<
+  const { bytes, files, inconsistency, isConsistent, onOtherDisk, pauseWarning, snapshot } = (result ?? {}) as Readonly<
     Record<string, unknown>
   >;
   if (typeof snapshot !== 'string' || !/^[\da-f]{8,64}$/.test(snapshot)) return undefined;
   const count = (value: unknown) => (Number.isSafeInteger(value) && Number(value) > 0 ? Number(value) : undefined);
-  const copy = given({ ...withState(volume, 'Uploaded'), snapshot, files: count(files), bytes: count(bytes) });
+  const safe = [ownVolume, ...(volume.hostPaths ?? [])].filter((part) => [onOtherDisk].flat().includes(part));
+  const sizes = { files: count(files), bytes: count(bytes) };
+  const copy = given({
+    ...withState(volume, 'Uploaded'),
+    snapshot,
+    ...sizes,
+    onOtherDisk: safe.length > 0 ? safe : undefined,
+  });
   const warning = typeof pauseWarning === 'string' && { pauseWarning: pauseWarning.slice(0, reasonLengthMax) };
   if (isConsistent !== false)
     return { ...copy, ...warning, consistency: isConsistent === true ? 'Consistent' : 'Unknown' };
@@ -113,12 +124,23 @@ function uploaded(volume: BackupVolume, result: unknown): BackupVolume | undefin
 function withHostCopies(volume: BackupVolume, result: unknown): BackupVolume {
   const { hostPaths, node } = volume;
   if (hostPaths === undefined) return volume;
-  const { hostDirectories: reported } = result as Readonly<Record<string, unknown>>;
+  const { hostDirectories: reported, omittedPaths: failed } = result as Readonly<Record<string, unknown>>;
   const copies = Array.isArray(reported) ? reported.filter(isHostDirectoryCopy) : [];
   const hostDirectories = hostPaths
     .flatMap((path) => copies.find((copy) => copy.path === path) ?? [])
-    .map(({ bytes, path, snapshot }) => ({ path, snapshot, bytes }));
-  return hostDirectories.length < hostPaths.length
-    ? withState(volume, 'Failed', `node ${node}: ${hostDirectoriesIgnored}`)
-    : { ...volume, hostDirectories };
+    .map(({ bytes, isFile, path, snapshot }) => ({ path, snapshot, bytes, ...(isFile === true && { isFile }) }));
+  if (!Array.isArray(failed))
+    return hostDirectories.length < hostPaths.length
+      ? withState(volume, 'Failed', `node ${node}: ${hostDirectoriesIgnored}`)
+      : { ...volume, hostDirectories };
+  // Each listed path comes before the paths inside it, so that it is never cut off.
+  const omittedPaths = (failed as readonly Partial<OmittedPath>[])
+    .map((each) => ({ path: String(each?.path), reason: String(each?.reason).slice(0, 2 * reasonLengthMax) }))
+    .toSorted((a, b) => Number(hostPaths.includes(b.path)) - Number(hostPaths.includes(a.path)))
+    .slice(0, hostPaths.length + innerOmissionsMax);
+  return {
+    ...volume,
+    ...(hostDirectories.length > 0 && { hostDirectories }),
+    ...(omittedPaths.length > 0 && { omittedPaths }),
+  };
 }

@@ -2,12 +2,14 @@ import { formatTime } from '@berth/api';
 import type { BackupRetention } from '@berth/api/backup';
 
 export interface RetainedCopy {
-  /** The key of the claim. A claim that was created again continues the series of its predecessor. */
+  /** The key of the claim or the host path. A claim that was created again continues the series of its predecessor. */
   readonly claim: string;
   readonly bytes: number;
   /** Undefined for a copy of an older agent. */
   readonly isConsistent: boolean | undefined;
   readonly hasFailedVerification: boolean;
+  /** A path inside it was omitted. */
+  readonly lacksPart?: boolean;
 }
 
 const dayMs = 86_400_000;
@@ -43,6 +45,7 @@ const qualities: readonly ((copy: RetainedCopy) => boolean)[] = [
   () => true,
   ({ bytes }) => bytes > 0,
   ({ hasFailedVerification }) => !hasFailedVerification,
+  ({ lacksPart }) => lacksPart !== true,
   ({ isConsistent }) => isConsistent !== false,
   ({ isConsistent }) => isConsistent === true,
 ];

@@ -1,6 +1,14 @@
-import { type Condition, formatTime, given, parseTime, resources, type Stored } from '@berth/api';
-import { type Backup, type BackupSchedule, isBackupFinished, nextBackupTime } from '@berth/api/backup';
-import { isOnlyInconsistent, targetUnusableCondition, targetWriteObstacle } from '@berth/api/internal';
+import { type Condition, formatTime, given, resources, type Stored } from '@berth/api';
+import {
+  type Backup,
+  type BackupSchedule,
+  isBackupFinished,
+  isOnlyInconsistent,
+  nextBackupTime,
+  targetUnusableCondition,
+  targetWriteObstacle,
+} from '@berth/api/backup';
+import { parseTime } from '@berth/api/basics';
 import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
 import type { Controller, Now, Write } from '../controller.ts';
 import { compareAge, keyOf, objectKey } from '../object-key.ts';

@@ -1,5 +1,6 @@
-import { parseTime, resources } from '@berth/api';
+import { resources } from '@berth/api';
 import type { Backup } from '@berth/api/backup';
+import { parseTime } from '@berth/api/basics';
 import type { Now, View } from '../controller.ts';
 import { remainingDelayMs } from '../stored-time.ts';
 

@@ -75,7 +75,8 @@ export function withConsistency(status: BackupStatus, nowMs: number): BackupStat
 export function finished(status: BackupStatus, nowMs: number): BackupStatus {
   const { progress: _progress, step: _step, ...rest } = status;
   const stored = findCondition(status.conditions, 'Stored');
-  const isPartial = stored?.reason === 'ImagesMissing' || status.volumes?.some(inState('Failed'));
+  const isPartial =
+    stored?.reason === 'ImagesMissing' || stored?.reason === 'MountsMissing' || status.volumes?.some(inState('Failed'));
   const isInconsistent = findCondition(status.conditions, 'Consistent')?.status === 'False';
   const phase = stored?.status === 'True' ? (isPartial || isInconsistent ? 'PartiallyFailed' : 'Completed') : 'Failed';
   const reason = phase === 'PartiallyFailed' && !isPartial ? 'Inconsistent' : phase;

@@ -38,8 +38,10 @@ export interface TargetResult {
   readonly stored?: string;
   /** The backup lacks a loaded image of a workload. `stored` names it. */
   readonly lacksImages?: boolean;
-  /** Says that backups were removed earlier than their schedule asks. */
-  readonly rotation?: string;
+  /** The backup lacks writable mounts that nobody has excluded. `stored` names them. */
+  readonly lacksMounts?: boolean;
+  /** Says that the namespace has more backups than its target allows. */
+  readonly warning?: string;
 }
 
 export function targetTasks(backup: Backup): readonly TargetTask[] {
@@ -96,9 +98,8 @@ function statusAfter(backup: Backup, task: TargetTask, result: TargetResult, now
         : finished(withVerification(status, `the objects: ${error}`, nowMs), nowMs);
     }
     case 'expire': {
-      const warning = `expired backups could not be removed: ${error}`;
-      const noted = result.rotation ? { ...status, message: `${status.message}; ${result.rotation}` } : status;
-      return finished(error === undefined ? noted : { warning, ...status }, nowMs);
+      const warning = error === undefined ? result.warning : `expired backups could not be removed: ${error}`;
+      return finished(warning === undefined ? status : { warning, ...status }, nowMs);
     }
     default:
       return unreachable(task);
@@ -117,16 +118,14 @@ function afterInterim(status: BackupStatus, result: TargetResult, nowMs: number)
   return withBackupCondition({ ...next, step }, 'Stored', ['False', 'InterimFailed', result.error], nowMs);
 }
 
-function afterStoring(backup: Backup, { error, lacksImages, stored }: TargetResult, nowMs: number): BackupStatus {
+function afterStoring(backup: Backup, result: TargetResult, nowMs: number): BackupStatus {
+  const { error, lacksImages, lacksMounts, stored } = result;
   const message = [failureText(volumesOf(backup)), error ?? stored].filter(Boolean).join('; ');
   // The retention also runs after a failure, which makes room on a full target once the schedule keeps less.
   const status = { ...backup.status, message, step: 'Expiring' } as const;
   if (stored === undefined) return withBackupCondition(status, 'Stored', ['False', 'Failed', message], nowMs);
-  const reason = volumesOf(backup).some(inState('Failed'))
-    ? 'VolumesMissing'
-    : lacksImages
-      ? 'ImagesMissing'
-      : 'Stored';
+  const lack = lacksImages ? 'ImagesMissing' : lacksMounts ? 'MountsMissing' : 'Stored';
+  const reason = volumesOf(backup).some(inState('Failed')) ? 'VolumesMissing' : lack;
   const next = withConsistency(withBackupCondition(status, 'Stored', ['True', reason, stored], nowMs), nowMs);
   return backup.spec.verify === true ? { ...next, step: 'VerifyingObjects' } : next;
 }

@@ -1,5 +1,6 @@
 import type { PersistentVolumeClaim } from '@berth/api';
-import { hostDirectoriesOf, isWithin, outermostPaths } from '@berth/api/backup';
+import { isWithin } from '@berth/api';
+import { hostDirectoriesOf, outermostPaths } from '@berth/api/backup';
 
 interface PlacedClaim {
   readonly claim: PersistentVolumeClaim;

@@ -1,5 +1,6 @@
-import { conflictOf, formatTime, given, parseTime, switchReason, volumeAccess } from '@berth/api';
+import { conflictOf, formatTime, given, switchReason, volumeAccess } from '@berth/api';
 import type { BackupVolume } from '@berth/api/backup';
+import { parseTime } from '@berth/api/basics';
 import type { Now, View } from '../controller.ts';
 import { remainingDelayMs } from '../stored-time.ts';
 import { presentClaim } from './backup-claims.ts';

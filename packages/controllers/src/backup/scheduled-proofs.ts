@@ -1,7 +1,6 @@
-import { podTemplateHash, resources, type Stored } from '@berth/api';
+import { isSealed, podTemplateHash, resources, type Stored } from '@berth/api';
 import { type Backup, isBackupFinished } from '@berth/api/backup';
-import { hasVerdict, isSealed } from '@berth/api/internal';
-import { stackLabel } from '@berth/api/stack';
+import { hasVerdict, stackLabel } from '@berth/api/stack';
 import type { Controller, View } from '../controller.ts';
 import { compareAge, objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';

@@ -80,7 +80,12 @@ function withNextCopy(view: View, before: readonly BackupVolume[], now: Now): re
     if (local === undefined) return each;
     const paths = shared.filter(({ names }) => names.includes(each.claim)).map(({ path }) => path);
     const place = { node: local.nodeName, directory: local.directory, hostPaths: paths.length > 0 ? paths : undefined };
-    return given({ ...withState(each, 'Copying', each.message), ...place, hostDirectories: undefined });
+    return given({
+      ...withState(each, 'Copying', each.message),
+      ...place,
+      hostDirectories: undefined,
+      omittedPaths: undefined,
+    });
   });
 }
 

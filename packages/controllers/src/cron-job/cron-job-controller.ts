@@ -6,12 +6,12 @@ import {
   latestCronTime,
   nextCronTime,
   parseCronSchedule,
-  parseTime,
   resources,
   type Stored,
   scheduleSinceAnnotation,
   secondsToMs,
 } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import type { AnyObject, Controller, EventDraft, NewObject, Now, ObjectKey, Plan, Write } from '../controller.ts';
 import { failedCreateEvents } from '../failed-create-events.ts';
 import { finishedCondition } from '../job/job-pods.ts';

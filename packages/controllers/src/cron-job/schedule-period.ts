@@ -1,4 +1,5 @@
-import { type CronJob, formatTime, isStopped, parseTime, type Stored, scheduleSinceAnnotation } from '@berth/api';
+import { type CronJob, formatTime, isStopped, type Stored, scheduleSinceAnnotation } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import type { Now } from '../controller.ts';
 import { isInFuture } from '../stored-time.ts';
 

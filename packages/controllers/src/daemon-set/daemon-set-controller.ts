@@ -10,6 +10,7 @@ import {
   templateGenerationAnnotation,
 } from '@berth/api';
 import { revisionLabelOf, revisionTemplate } from '@berth/api/rollout';
+import { withCompletions } from '../completed-containers.ts';
 import type { Controller, NewObject, Write } from '../controller.ts';
 import { compareAge, objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
@@ -208,7 +209,8 @@ function daemonPod(set: Stored<DaemonSet>, nodeName: string, label: string, temp
 }
 
 function creation({ label, template, workload }: Target, nodeName: string): Write {
-  return creationOf(daemonPod(workload, nodeName, label, template), workload, 'Created pod: {name}');
+  const pod = withCompletions(daemonPod(workload, nodeName, label, template), workload, nodeName);
+  return creationOf(pod, workload, 'Created pod: {name}');
 }
 
 function deletion(daemonSet: Stored<DaemonSet>, pod: Stored<Pod>): Write {

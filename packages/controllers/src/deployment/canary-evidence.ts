@@ -1,4 +1,5 @@
-import { parseTime, resources } from '@berth/api';
+import { resources } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { healthReportExpiryMs } from '@berth/api/health';
 import { type CanaryState, canaryStateOf, type PathTraffic, stepElapsedMs, sumOfPaths } from '@berth/api/rollout';
 import type { Now, View } from '../controller.ts';

@@ -3,26 +3,19 @@ import { canaryStateOf, canaryWaitReasons, domainStepOf, stepElapsedMs, trafficS
 import { findCondition } from '../conditions.ts';
 import { keyOf } from '../object-key.ts';
 import type { Wait } from '../rollout/wait-condition.ts';
-import { currentStep, outdatedMachines, stepsOf } from './canary.ts';
-import { type DeploymentRollout, type DeploymentState, guaranteedAvailable, specSize } from './deployment-state.ts';
+import { currentStep, stepsOf } from './canary.ts';
+import type { DeploymentRollout, DeploymentState } from './deployment-state.ts';
 
 /** Further machines are only counted. */
-const namedMachinesMax = 3;
 
 /** A wait that is part of the steps, during which the progress deadline does not run. */
-export function canaryWait({ now, target: state, view }: DeploymentRollout): Wait | undefined {
+export function canaryWait({ now, target: state }: DeploymentRollout): Wait | undefined {
   const { current, deployment } = state;
   const canary = canaryStateOf(current);
   const step = currentStep(state, canary);
   if (canary === undefined || step === undefined || deployment.spec.paused === true) return undefined;
   if (deployment.spec.replicas === 0)
     return { reason: canaryWaitReasons.timed, what: 'for a scale-up from zero replicas' };
-  const outdated = step.percent > 0 && guaranteedAvailable(current) >= specSize(current) ? outdatedMachines(view) : [];
-  if (outdated.length > 0) {
-    const more = outdated.length > namedMachinesMax ? ` and ${outdated.length - namedMachinesMax} more` : '';
-    const names = outdated.slice(0, namedMachinesMax).join(', ') + more;
-    return { reason: 'UpgradeNeeded', what: `for an upgrade of ${names}, whose release would ignore the share` };
-  }
   if (canary.timer?.sinceMs === undefined) return undefined;
   const shortage = trafficShortage(canary.traffic);
   const note = shortage === undefined ? '' : ` (${shortage})`;

@@ -1,4 +1,4 @@
-import { agentLacks, type ReplicaSet, resources, type Stored } from '@berth/api';
+import type { ReplicaSet, Stored } from '@berth/api';
 import {
   atStepStart,
   type CanaryState,
@@ -102,7 +102,7 @@ function started(state: DeploymentState, canary: CanaryState, step: CanaryStep, 
   const { percent } = step;
   const pods = podsFor(percent, state);
   if (guaranteedAvailable(state.current) < pods) return canary;
-  if (percent > 0 && (view.earlierServers?.('canaries') === 'unknown' || isShareIgnored(state, view))) return canary;
+  if (percent > 0 && isShareIgnored(state, view)) return canary;
   // At 100%, the stable revision gets no requests, so its earlier ones remain the baseline.
   const baseline = percent === 100 ? canary.traffic.map((path) => ({ ...path, fresh: noRequests })) : [];
   return { ...canary, percent, pods, timer: { elapsedMs: 0 }, traffic: baseline, countedUntilMs: now.wallMs };
@@ -114,9 +114,7 @@ function weighted(state: DeploymentState, canary: CanaryState, view: View, now: 
   const ready = readyPods(state.current);
   const pods = Math.min(podsFor(percent, state), Math.max(canary.pods, ready));
   const isIgnored = isShareIgnored(state, view);
-  // A new leader must not raise the share before it knows the other servers.
-  const weightMax = view.earlierServers?.('canaries') === 'unknown' ? Math.min(percent, canary.weight ?? 0) : percent;
-  const weight = isIgnored ? 0 : Math.min(weightMax, Math.floor((100 * percent * ready) / Math.max(1, pods)) / 100);
+  const weight = isIgnored ? 0 : Math.min(percent, Math.floor((100 * percent * ready) / Math.max(1, pods)) / 100);
   const next = { ...(isCountDue(canary, now) ? counted(state, canary, view, now) : canary), pods, weight };
   if (timer === undefined) return next;
   if (ready < pods || weight < percent || state.deployment.spec.paused === true)
@@ -131,17 +129,7 @@ function finished(state: DeploymentState, canary: CanaryState): CanaryState {
 }
 
 function isShareIgnored(state: DeploymentState, view: View): boolean {
-  return outdatedMachines(view).length > 0 || missingEndpoint(state, view) !== undefined;
-}
-
-/** The servers and nodes that would divide the traffic by the number of pods. */
-export function outdatedMachines(view: View): readonly string[] {
-  const servers = view.earlierServers?.('canaries') ?? [];
-  const nodes = view.of(resources.nodes).list();
-  return [
-    ...(servers === 'unknown' ? [] : servers.map((name) => `server ${name}`)),
-    ...nodes.filter((node) => agentLacks(node, 'canaries')).map(({ metadata }) => `node ${metadata.name}`),
-  ];
+  return missingEndpoint(state, view) !== undefined;
 }
 
 /**

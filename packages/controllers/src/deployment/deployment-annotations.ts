@@ -1,4 +1,5 @@
 import {
+  completionsAnnotation,
   type Deployment,
   imageDigestsAnnotation,
   type ObjectMeta,
@@ -26,6 +27,7 @@ const notCopied: ReadonlySet<string> = new Set([
   restoreIncompleteAnnotation,
   imageDigestsAnnotation,
   stoppedAnnotation,
+  completionsAnnotation,
   ...Object.keys(workloadMarksPatch({ isSleeping: false, stableHash: '', stableSeen: '', deferred: '' })),
 ]);
 

@@ -1,4 +1,5 @@
-import { type DeploymentStatus, formatTime, parseTime } from '@berth/api';
+import { type DeploymentStatus, formatTime } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { canaryStateOf, marksOf, revisionNumber } from '@berth/api/rollout';
 import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
 import type { Now } from '../controller.ts';

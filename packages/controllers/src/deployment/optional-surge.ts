@@ -1,7 +1,6 @@
 // A rolling update that starts its new pods first, unless the nodes or a quota have no capacity for that.
 import { cpuMillis, type Pod, resources, type Stored, wholeAmount } from '@berth/api';
-import { optionalSurgeAnnotation } from '@berth/api/internal';
-import { podCondition } from '@berth/api/stack';
+import { optionalSurgeAnnotation, podCondition } from '@berth/api/stack';
 import { findCondition } from '../conditions.ts';
 import type { AnyObject, View } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';

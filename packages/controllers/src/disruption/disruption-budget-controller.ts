@@ -7,11 +7,11 @@ import {
   type Pod,
   type PodDisruptionBudget,
   type PodDisruptionBudgetStatus,
-  parseTime,
   resources,
   type Stored,
   scaledValue,
 } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { canaryStateOf, canaryWeight, servingPods } from '@berth/api/rollout';
 import { findCondition, withCondition } from '../conditions.ts';
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write } from '../controller.ts';

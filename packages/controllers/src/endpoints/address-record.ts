@@ -1,16 +1,13 @@
 import {
-  agentVersion,
   cidrOf,
   type Endpoint,
   type EndpointSlice,
   formatCidr,
   isIpv4,
-  type Node,
   type Pod,
   parseIpv4,
   resources,
   type Stored,
-  supports,
 } from '@berth/api';
 import { type AddressRecord, addressRecordAnnotation, addressRecordOf } from '@berth/api/stack';
 import type { Now, View } from '../controller.ts';
@@ -62,16 +59,11 @@ export function recordedAddresses(
   };
 }
 
-/** An earlier agent would give the address to any pod. */
-export function keepsAddresses(node: Node | undefined): boolean {
-  return supports(agentVersion(node), 'dockerNames');
-}
-
 /** Only an address of the node's own range, so that a node cannot divert the traffic for any other. */
 function keptAddress({ spec, status }: Stored<Pod>, view: View): string | undefined {
   const [address, node] = [status?.podIP ?? '', view.of(resources.nodes).get(spec.nodeName ?? '')];
   const isInRange = spec.hostNetwork !== true && isIpv4(address) && node?.spec.podCIDR === blockOf(address);
-  return isInRange && keepsAddresses(node) ? address : undefined;
+  return isInRange ? address : undefined;
 }
 
 /** The range of a removed node passes to a new one, so the node is found by the address. */

@@ -1,18 +1,23 @@
 import {
   type Endpoint,
   type EndpointAddress,
-  type EndpointSlice,
   type EndpointSlicePort,
   type Endpoints,
   resources,
   type Service,
   type Stored,
 } from '@berth/api';
-import type { AnyObject, Controller, ObjectKey, Plan, View } from '../controller.ts';
-import { keyOf, objectKey, splitKey } from '../object-key.ts';
+import type { Controller, Plan } from '../controller.ts';
+import { objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import { addressFamily } from './endpoint-slice-controller.ts';
-import { managedByLabel, managerOf, mirroringController, serviceNameLabel, serviceOf } from './slice-labels.ts';
+import {
+  managedByLabel,
+  managedServiceKeys,
+  managedSlices,
+  mirroringController,
+  serviceNameLabel,
+} from './slice-labels.ts';
 import { groupByPorts, type SliceGroup, sliceResource, sliceWrites } from './slice-writes.ts';
 
 const skipMirrorLabel = 'endpointslice.kubernetes.io/skip-mirror';
@@ -27,11 +32,11 @@ export const endpointMirroringController: Controller = {
   watches: [
     { resource: 'endpoints', keys: (endpoints) => [objectKey(endpoints)] },
     { resource: 'services', keys: (service) => [objectKey(service)] },
-    { resource: sliceResource, keys: endpointsOfSlice },
+    { resource: sliceResource, keys: (slice) => managedServiceKeys(slice, mirroringController) },
   ],
   reconcile(view, key): Plan {
     const endpoints = view.of(resources.endpoints).get(key);
-    const existing = mirroredSlices(view, key);
+    const existing = managedSlices(view, key, mirroringController);
     if (endpoints === undefined || !isMirrored(endpoints, view.of(resources.services).get(key))) {
       return {
         writes: existing.map((slice) => ({
@@ -45,21 +50,6 @@ export const endpointMirroringController: Controller = {
     return { writes: sliceWrites(groupsOf(endpoints), existing, sliceTemplateOf(endpoints)) };
   },
 };
-
-function endpointsOfSlice(slice: AnyObject): readonly ObjectKey[] {
-  const service = serviceOf(slice);
-  return service === undefined || managerOf(slice) !== mirroringController
-    ? []
-    : [keyOf(slice.metadata.namespace, service)];
-}
-
-function mirroredSlices(view: View, key: ObjectKey): readonly Stored<EndpointSlice>[] {
-  const { namespace = '', name } = splitKey(key);
-  return view.of(resources.endpointSlices).labelled(namespace, {
-    [serviceNameLabel]: name,
-    [managedByLabel]: mirroringController,
-  });
-}
 
 function isMirrored(endpoints: Stored<Endpoints>, service: Stored<Service> | undefined): boolean {
   return (

@@ -1,7 +1,6 @@
 import {
   type Endpoint,
   type EndpointHints,
-  type EndpointSlice,
   type Node,
   type Pod,
   resources,
@@ -12,10 +11,10 @@ import {
 import { splitAnnotations } from '@berth/api/rollout';
 import { behavesAsDocker, isOwnService, selectedStackService } from '@berth/api/stack';
 import type { AnyObject, Controller, ObjectKey, Plan, View } from '../controller.ts';
-import { keyOf, objectKey, splitKey } from '../object-key.ts';
+import { objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import { whenChanged } from '../watch-filters.ts';
-import { keepsAddresses, recordedAddresses } from './address-record.ts';
+import { recordedAddresses } from './address-record.ts';
 import {
   type CanaryEndpoint,
   type CanaryEndpoints,
@@ -28,9 +27,9 @@ import { hasSelector, podsBehind, servicesOfPod, servicesOnNode, servingTest } f
 import {
   headlessLabel,
   managedByLabel,
-  managerOf,
+  managedServiceKeys,
+  managedSlices,
   serviceNameLabel,
-  serviceOf,
   sliceController,
 } from './slice-labels.ts';
 import { groupByPorts, type SliceGroup, sliceResource, sliceWrites } from './slice-writes.ts';
@@ -44,13 +43,13 @@ export const endpointSliceController: Controller = {
     { resource: 'pods', keys: (pod, view) => [...servicesOfPod(pod, view), ...servicesWithAddress(pod, view)] },
     {
       resource: 'nodes',
-      keys: whenChanged((node: Node) => [node.metadata.labels?.[zoneLabel], keepsAddresses(node)], servicesOnNode),
+      keys: whenChanged((node: Node) => node.metadata.labels?.[zoneLabel], servicesOnNode),
     },
     { resource: sliceResource, keys: serviceOfSlice },
     ...canaryWatches,
   ],
   reconcile(view, key, now): Plan {
-    const existing = managedSlices(view, key);
+    const existing = managedSlices(view, key, sliceController);
     const service = view.of(resources.services).get(key);
     // Slices of a service that is gone are left to the garbage collector.
     if (service === undefined || isDeleting(service)) return { writes: [] };
@@ -92,18 +91,7 @@ function servicesWithAddress(pod: AnyObject, view: View): readonly ObjectKey[] {
 }
 
 function serviceOfSlice(slice: AnyObject): readonly ObjectKey[] {
-  const service = serviceOf(slice);
-  return service === undefined || managerOf(slice) !== sliceController
-    ? []
-    : [keyOf(slice.metadata.namespace, service)];
-}
-
-function managedSlices(view: View, key: ObjectKey): readonly Stored<EndpointSlice>[] {
-  const { namespace = '', name } = splitKey(key);
-  return view.of(resources.endpointSlices).labelled(namespace, {
-    [serviceNameLabel]: name,
-    [managedByLabel]: sliceController,
-  });
+  return managedServiceKeys(slice, sliceController);
 }
 
 function sliceLabels({ metadata, spec }: Stored<Service>): Readonly<Record<string, string>> {

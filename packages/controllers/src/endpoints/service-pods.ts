@@ -8,6 +8,7 @@ import {
   type Stored,
   selectingServices,
 } from '@berth/api';
+import { podCondition, unhealthyCondition } from '@berth/api/stack';
 import type { AnyObject, Now, ObjectKey, View } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { wasReadyWhenDisconnected } from '../pod-disconnection.ts';
@@ -70,10 +71,15 @@ export function servingInMs(pod: Stored<Pod>, minReadySeconds: number, view: Vie
 
 /**
  * Returns the test for whether a pod serves traffic: normally, whether it is ready. If no pod is ready, pods whose
- * nodes have only lost contact with the servers are used, because trying them is better than rejecting every request.
+ * nodes have only lost contact with the servers are used, and so are the replicas of a stack that have been healthy and
+ * keep running. Trying them is better than rejecting every request.
  */
 export function servingTest(pods: readonly Stored<Pod>[]): (pod: Stored<Pod>) => boolean {
-  return pods.some(isReady) ? isReady : wasReadyWhenDisconnected;
+  return pods.some(isReady) ? isReady : (pod) => wasReadyWhenDisconnected(pod) || isUnhealthy(pod);
+}
+
+function isUnhealthy(pod: Stored<Pod>): boolean {
+  return podCondition(pod, unhealthyCondition)?.status === 'True';
 }
 
 /** A single invalid address would make the API reject the endpoints of the whole Service. */

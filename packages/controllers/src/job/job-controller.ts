@@ -6,10 +6,10 @@ import {
   labelSelectorTerms,
   matchesLabels,
   type Pod,
-  parseTime,
   resources,
   type Stored,
 } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { claimDependents, isUsableSelector } from '../claim.ts';
 import { findCondition, withCondition } from '../conditions.ts';
 import type { AnyObject, Controller, Now, Plan, ReconcileKey, View, Write } from '../controller.ts';

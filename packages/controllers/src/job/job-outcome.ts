@@ -1,4 +1,5 @@
-import { type Job, parseTime, type Stored, secondsToMs } from '@berth/api';
+import { type Job, type Stored, secondsToMs } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { findCondition } from '../conditions.ts';
 import type { Now } from '../controller.ts';
 import { countIndexes } from './completion-indexes.ts';

@@ -1,4 +1,5 @@
-import { type Job, type JobStatus, type Pod, parseTime, type Stored } from '@berth/api';
+import type { Job, JobStatus, Pod, Stored } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { isDeleting } from '../ownership.ts';
 import { isFinished, isReady } from '../pod-state.ts';
 import { formatIndexes, parseIndexes } from './completion-indexes.ts';

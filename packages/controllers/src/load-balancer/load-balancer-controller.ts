@@ -24,7 +24,7 @@ import { whenChanged } from '../watch-filters.ts';
 import { balancerClaimsName, claimState } from './balancer-claims.ts';
 import { type BalancerProblem, balancerWarning } from './balancer-warnings.ts';
 import { balancerOf } from './balancers.ts';
-import { addressesToList, ingressAddresses, type NodeAddresses, nodeAddresses } from './node-addresses.ts';
+import { ingressAddresses, type NodeAddresses, nodeAddresses } from './node-addresses.ts';
 import { allocatePoolAddresses, type PoolAllocation } from './pool-allocation.ts';
 import { poolCandidates } from './pool-candidates.ts';
 import { type ClaimedPorts, isBalanced, nodePortsOf, portClaims, portsError } from './port-claims.ts';
@@ -39,7 +39,6 @@ const settingsKeys = [addressPoolsKey, networkSettingsKey, claimsKey];
 const poolError = 'LoadBalancerPoolError';
 /** The maximum number of addresses in an event. */
 const eventAddressesMax = 5;
-const serverCheckMs = 2000;
 
 type ServiceStatus = NonNullable<Service['status']>;
 
@@ -50,7 +49,7 @@ type ServiceStatus = NonNullable<Service['status']>;
 export const loadBalancerController: Controller = {
   name: 'load-balancer',
   watches: [
-    { resource: 'services', keys: keysOfService },
+    { resource: 'services', keys: (service) => (usesNodePorts(service as Stored<Service>) ? [allBalancers] : []) },
     { resource: 'nodes', keys: whenChanged(nodeInputs, () => [allBalancers]) },
     { resource: 'configmaps', keys: (object) => (settingsKeys.includes(objectKey(object)) ? [allBalancers] : []) },
     { resource: sliceResource, keys: keysOfSlice },
@@ -76,29 +75,8 @@ function targetOf(write: Write): string | undefined {
   return 'object' in write ? write.object.metadata.uid : undefined;
 }
 
-/** A Service whose status may omit nodes gets a key of its own, because no watch reports the release of a server. */
-function keysOfService(object: AnyObject): readonly ReconcileKey[] {
-  const service = object as Stored<Service>;
-  if (!usesNodePorts(service)) return [];
-  return listedCount(service) < addressesToList(service) ? [allBalancers] : [allBalancers, objectKey(service)];
-}
-
-function balancerPlan(view: View, key: ReconcileKey, now: Now): Plan {
-  if (key === allBalancers) return { writes: balancerWrites(view, now) };
-  const service = view.of(resources.services).get(key);
-  if (service === undefined || listedCount(service) < addressesToList(service)) return { writes: [] };
-  const isCurrent = mayOmitNodes(view, service) === (listedCount(service) === addressesToList(service));
-  return { writes: isCurrent ? [] : balancerWrites(view, now), requeueAfterMs: serverCheckMs };
-}
-
-/** A server of an earlier release opens the ports only on the nodes that the status lists. */
-function mayOmitNodes(view: View, service: Stored<Service>): boolean {
-  const earlier = view.earlierServers?.('unlistedNodes') ?? [];
-  return earlier === 'unknown' ? listedCount(service) <= addressesToList(service) : earlier.length === 0;
-}
-
-function listedCount(service: Stored<Service>): number {
-  return isManaged(service) ? (service.status?.loadBalancer?.ingress?.length ?? 0) : 0;
+function balancerPlan(view: View, _key: ReconcileKey, now: Now): Plan {
+  return { writes: balancerWrites(view, now) };
 }
 
 function balancerWrites(view: View, now: Now): readonly Write[] {
@@ -169,7 +147,7 @@ function nodeState(
 ): BalancerState {
   const isServed = ports.some(({ error }) => error === undefined);
   const slices = isLocal(service) ? slicesOf(view, service) : undefined;
-  const ips = isServed ? ingressAddresses(service, nodes, slices, () => mayOmitNodes(view, service)) : [];
+  const ips = isServed ? ingressAddresses(service, nodes, slices) : [];
   return { ips, ports, problems: { [portsError]: problem } };
 }
 

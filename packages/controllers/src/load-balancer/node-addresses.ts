@@ -25,7 +25,7 @@ const listedAddressesMax = 16;
 const listedPortsMax = 16_000;
 
 /** At least two, because a single address can mean that only its node serves. */
-export function addressesToList({ spec }: Service): number {
+function addressesToList({ spec }: Service): number {
   return Math.max(2, Math.min(listedAddressesMax, Math.floor(listedPortsMax / (spec.ports?.length ?? 1))));
 }
 
@@ -69,7 +69,6 @@ export function ingressAddresses(
   service: Service,
   { ofNameServers, serving }: NodeAddresses,
   localTo: readonly EndpointSlice[] | undefined,
-  mayOmit: () => boolean,
 ): readonly string[] {
   const { loadBalancerIP: requested = '', ports = [] } = service.spec;
   const names = localTo === undefined ? [...serving.keys()] : servingNodes(localTo);
@@ -82,7 +81,7 @@ export function ingressAddresses(
   // A Service that asks for a private address must not become public while that node is down.
   const field = isPrivateRange(requested) ? 'internal' : 'ipv4';
   const byAddress = Map.groupBy(nodes, (node) => node[field]);
-  if (byAddress.size <= addressesToList(service) || !mayOmit()) return [...byAddress.keys()].sort(compareText);
+  if (byAddress.size <= addressesToList(service)) return [...byAddress.keys()].sort(compareText);
   const listed = new Set(service.status?.loadBalancer?.ingress?.map(({ ip }) => ip));
   return rankedAddresses(byAddress, listed).slice(0, addressesToList(service)).sort(compareText);
 }

@@ -1,4 +1,5 @@
-import { parseTime, resources, zoneLabel } from '@berth/api';
+import { resources, zoneLabel } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import type { NodeMaintenance } from '@berth/api/maintenance';
 import type { Now, Plan, View, Write } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';

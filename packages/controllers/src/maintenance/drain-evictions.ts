@@ -1,4 +1,5 @@
-import { disruptionBudgetExceeded, isFinalPhase, type Pod, parseTime, resources, type Stored } from '@berth/api';
+import { disruptionBudgetExceeded, isFinalPhase, type Pod, resources, type Stored } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { isPodReady } from '@berth/api/health';
 import { currentMaintenanceStatus, type DrainItem } from '@berth/api/maintenance';
 import type { Now, View, Write } from '../controller.ts';

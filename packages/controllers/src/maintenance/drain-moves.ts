@@ -1,4 +1,4 @@
-import { moveFromAnnotation, movingCondition, resources } from '@berth/api';
+import { departuresOf, moveFromAnnotation, movingCondition, overtakingText, resources } from '@berth/api';
 import { deletionAdvice } from '@berth/api/backup';
 import { currentMaintenanceStatus, type DrainItem } from '@berth/api/maintenance';
 import { findCondition } from '../conditions.ts';
@@ -37,6 +37,13 @@ export function moves(maintenance: Maintenance, view: View, now: Now): Moves {
       item: known.find((each) => isItemOf(each, member.claim)),
     }))
     .filter(({ item, on }) => on === nodeName || item !== undefined);
+  for (const { claim, on, volume } of members) {
+    const left = on === nodeName ? undefined : departuresOf(volume).findLast(({ from }) => from === nodeName);
+    if (left?.request !== undefined && left.request.kind !== 'move') {
+      const message = `the drain was superseded: ${overtakingText(left, `claim ${objectKey(claim)}`)}`;
+      return { kind: 'failed', claims: known, message };
+    }
+  }
   const remaining = members.filter(({ on }) => on === nodeName);
   // The eviction of its pod would complete the deletion.
   const deleted = remaining.find(({ claim }) => isDeleting(claim))?.claim;

@@ -7,7 +7,7 @@ import {
   withCordonHolders,
 } from '@berth/api/maintenance';
 import type { Now, Plan, View } from '../controller.ts';
-import { endWrite, isAdmitted, isOpenDrill, type Maintenance, maintenancesOf } from './maintenance-state.ts';
+import { endWrite, isAdmitted, type Maintenance, maintenancesOf } from './maintenance-state.ts';
 
 const { nodes } = resources;
 
@@ -31,8 +31,7 @@ export function cordonPlan(nodeName: string, view: View, now: Now): Plan {
     ({ metadata, spec }) => !isCordoned && spec.requester === 'User' && before.includes(metadata.uid),
   );
   if (ended.length > 0) return { writes: ended.map((each) => endWrite(each, `node ${nodeName} was uncordoned`)) };
-  // A drill of an earlier release holds its cordon without a maintenance.
-  const kept = before.filter((holder) => holder === userCordonHolder || (isCordoned && isOpenDrill(holder, view)));
+  const kept = before.filter((holder) => holder === userCordonHolder);
   const holders = [...kept, ...active.map(({ metadata }) => metadata.uid)];
   const isDraining = active.some(({ spec }) => spec.action === 'Drain');
   const since = isDraining ? (drainingSince(node) ?? formatTime(now.wallMs)) : undefined;

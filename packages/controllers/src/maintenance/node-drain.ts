@@ -1,4 +1,5 @@
-import { formatTime, parseTime, resources } from '@berth/api';
+import { formatTime, resources } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { awaitedCopy } from '@berth/api/images';
 import { publicDnsTtlSeconds } from '@berth/api/ingress';
 import { currentMaintenanceStatus, type DrainItem, drainingSince } from '@berth/api/maintenance';
@@ -7,7 +8,7 @@ import type { Now, Plan, View, Write, WriteRejection } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { controllerOf } from '../ownership.ts';
 import { isWithdrawn } from '../public-zone.ts';
-import { claimedVolume, isReady, keepsRecords, writersOf } from '../volume-copy/claimed-volume.ts';
+import { claimedVolume, isReady, writersOf } from '../volume-copy/claimed-volume.ts';
 import { standbyGroupOf } from '../volume-copy/standby-group.ts';
 import { lacksLastWrites, refreshObstacle } from '../volume-copy/standby-refresh.ts';
 import { evictions, isItemOf } from './drain-evictions.ts';
@@ -67,7 +68,7 @@ export function drainPlan(maintenance: Maintenance, view: View, now: Now): Plan 
  * would then lose writes without any failure. A copy that fails holds the drain only if a failover will follow.
  */
 function awaitedStandby({ spec: { drain, nodeName } }: Maintenance, view: View): string | undefined {
-  if (!isReady(nodeName, view) || !keepsRecords(nodeName, view)) return undefined;
+  if (!isReady(nodeName, view) || view.hasModelledNodes) return undefined;
   for (const claim of view.of(resources.persistentVolumeClaims).list()) {
     const own = claimedVolume(claim, view);
     if (own?.location.nodeName !== nodeName || own.copies.standby === undefined) continue;

@@ -1,4 +1,4 @@
-import { formatTime, type NamespaceCondition } from '@berth/api';
+import { type BasicCondition, formatTime } from '@berth/api';
 import { withCondition } from '../conditions.ts';
 import type { ExtensionContent, ExtensionRemainder, Now } from '../controller.ts';
 import { compareText } from '../object-key.ts';
@@ -6,7 +6,7 @@ import { isDeleting } from '../ownership.ts';
 import type { Remainder } from './namespace-content.ts';
 
 /** Never fails here; clients wait for all five conditions. */
-const parsed: NamespaceCondition = {
+const parsed: BasicCondition = {
   type: 'NamespaceDeletionGroupVersionParsingFailure',
   status: 'False',
   reason: 'ParsedGroupVersions',
@@ -15,11 +15,11 @@ const parsed: NamespaceCondition = {
 
 /** What a namespace that is being deleted still waits for, in Kubernetes' words. */
 export function deletionConditions(
-  before: readonly NamespaceCondition[] | undefined,
+  before: readonly BasicCondition[] | undefined,
   own: readonly Remainder[],
   elsewhere: ExtensionContent | undefined,
   now: Now,
-): readonly NamespaceCondition[] {
+): readonly BasicCondition[] {
   const { failures = [], remaining = [], unavailable = [] } = elsewhere ?? {};
   const content = [...own.map(counted), ...remaining];
   return [
@@ -28,7 +28,7 @@ export function deletionConditions(
     deletion(failures),
     remainingContent(content),
     remainingFinalizers(content),
-  ].reduce<readonly NamespaceCondition[]>((conditions, next) => {
+  ].reduce<readonly BasicCondition[]>((conditions, next) => {
     const known = conditions.find(({ type }) => type === next.type);
     if (known?.status === next.status && known.reason === next.reason && known.message === next.message) {
       return conditions;
@@ -42,7 +42,7 @@ function counted({ kind, objects }: Remainder): ExtensionRemainder {
   return { resource: kind.resource, count: objects.length, finalizers };
 }
 
-function discovery(unavailable: readonly string[]): NamespaceCondition {
+function discovery(unavailable: readonly string[]): BasicCondition {
   const type = 'NamespaceDeletionDiscoveryFailure';
   if (unavailable.length === 0)
     return { type, status: 'False', reason: 'ResourcesDiscovered', message: 'All resources successfully discovered' };
@@ -51,7 +51,7 @@ function discovery(unavailable: readonly string[]): NamespaceCondition {
   return { type, status: 'True', reason: 'DiscoveryFailed', message };
 }
 
-function deletion(failures: readonly string[]): NamespaceCondition {
+function deletion(failures: readonly string[]): BasicCondition {
   const type = 'NamespaceDeletionContentFailure';
   if (failures.length === 0) {
     const message = 'All content successfully deleted, may be waiting on finalization';
@@ -61,7 +61,7 @@ function deletion(failures: readonly string[]): NamespaceCondition {
   return { type, status: 'True', reason: 'ContentDeletionFailed', message };
 }
 
-function remainingContent(content: readonly ExtensionRemainder[]): NamespaceCondition {
+function remainingContent(content: readonly ExtensionRemainder[]): BasicCondition {
   const type = 'NamespaceContentRemaining';
   if (content.length === 0) {
     return { type, status: 'False', reason: 'ContentRemoved', message: 'All content successfully removed' };
@@ -75,7 +75,7 @@ function remainingContent(content: readonly ExtensionRemainder[]): NamespaceCond
   };
 }
 
-function remainingFinalizers(content: readonly ExtensionRemainder[]): NamespaceCondition {
+function remainingFinalizers(content: readonly ExtensionRemainder[]): BasicCondition {
   const type = 'NamespaceFinalizersRemaining';
   const counts = countFinalizers(content);
   if (counts.size === 0) {

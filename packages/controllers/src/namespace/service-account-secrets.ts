@@ -1,4 +1,5 @@
-import { base64Encode, parseTime, resources, type Secret, type Stored } from '@berth/api';
+import { base64Encode, resources, type Secret, type Stored } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import type { Controller, Plan, View } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';

@@ -1,4 +1,5 @@
-import { type Node, parseTime, resources, type Stored, zoneLabel } from '@berth/api';
+import { type Node, resources, type Stored, zoneLabel } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { findCondition } from '../conditions.ts';
 import type { Now, View } from '../controller.ts';
 import { compareText } from '../object-key.ts';

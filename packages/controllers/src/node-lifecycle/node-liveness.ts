@@ -1,4 +1,5 @@
-import { formatTime, type Node, type NodeCondition, parseTime, resources, type Stored } from '@berth/api';
+import { formatTime, type Node, type NodeCondition, resources, type Stored } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { findCondition, withCondition } from '../conditions.ts';
 import type { Now, View } from '../controller.ts';
 import { serverLossDelayMs } from '../large-clusters.ts';

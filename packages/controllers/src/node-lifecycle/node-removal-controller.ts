@@ -3,13 +3,13 @@ import {
   formatTime,
   type Node,
   type NodeCondition,
-  parseTime,
   removeAfterMs,
   resources,
   type Stored,
   sameValue,
   zoneLabel,
 } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
 import type { Controller, Now, Plan, View, Write } from '../controller.ts';
 import type { NodeLossSettings } from '../settings.ts';

@@ -1,4 +1,5 @@
-import { type Pod, parseTime, type Stored, type Taint } from '@berth/api';
+import type { Pod, Stored, Taint } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import type { Now, Plan, Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { isActive } from '../pod-state.ts';

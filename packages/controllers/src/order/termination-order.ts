@@ -1,12 +1,5 @@
-import {
-  dependencyName,
-  formatTime,
-  type Pod,
-  type PodDependency,
-  parseTime,
-  resources,
-  type Stored,
-} from '@berth/api';
+import { dependencyName, formatTime, type Pod, type PodDependency, resources, type Stored } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { findCondition, withCondition } from '../conditions.ts';
 import type { Now, Plan, View } from '../controller.ts';
 import { keyOf } from '../object-key.ts';

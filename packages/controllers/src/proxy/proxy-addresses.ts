@@ -1,6 +1,4 @@
 import {
-  agentLacks,
-  agentVersion,
   allNodeAddresses,
   balancingAddress,
   isIpv4,
@@ -33,7 +31,6 @@ export function proxyInputs(node: Node): readonly unknown[] {
   return [
     [node.metadata.labels?.[proxyNodeLabel], proxyStatusOf(node), isNodeReady(node), drainingSince(node)],
     [node.spec.podCIDR, node.status?.addresses, publicAddressOf(node), balancingAddress(node)],
-    [agentVersion(node), agentLacks(node, 'routeFilters')],
   ];
 }
 

@@ -1,4 +1,5 @@
-import { backoffDelay, type Pod, parseTime, type Stored } from '@berth/api';
+import { backoffDelay, type Pod, type Stored } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import type { Now } from '../controller.ts';
 import { remainingDelayMs } from '../stored-time.ts';
 

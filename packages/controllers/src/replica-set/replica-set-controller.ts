@@ -9,6 +9,7 @@ import {
 } from '@berth/api';
 import { domainStepOf } from '@berth/api/rollout';
 import { claimDependents } from '../claim.ts';
+import { withCompletions } from '../completed-containers.ts';
 import type { AnyObject, Controller, NewObject, ObjectKey, Plan, View, Write } from '../controller.ts';
 import { desiredReplicas } from '../deployment/deployment-annotations.ts';
 import { exitedPodsOf } from '../endpoints/service-pods.ts';
@@ -57,7 +58,7 @@ export function replicaSetController(settings: NodeLossSettings, owner: ReplicaO
       const scaling =
         isDeleting(replicaSet) || backoffMs > 0
           ? []
-          : scalingWrites(replicaSet, counts, scaleDownDomains(replicaSet, view));
+          : scalingWrites(replicaSet, counts, scaleDownDomains(replicaSet, view), view);
       const recheckInMs = [counts.changesInMs ?? 0, backoffMs].filter((ms) => ms > 0);
       const status = replicaSetStatus(replicaSet, counts, remainingConditions(replicaSet, scaling.length === 0));
       return {
@@ -119,13 +120,14 @@ function scalingWrites(
   replicaSet: Stored<ReplicaSet>,
   counts: PodCounts,
   domainOf: DomainOf | undefined,
+  view: View,
 ): readonly Write[] {
   const wanted = replicaSet.spec.replicas ?? 1;
   const missing = wanted - counts.counted.length;
   if (missing > 0) {
     const active = counts.counted.map(({ pod }) => pod);
     const originals = unreplaced(counts.lost, active);
-    return Array.from({ length: Math.min(missing, burst) }, (_, at) => creation(replicaSet, originals[at]));
+    return Array.from({ length: Math.min(missing, burst) }, (_, at) => creation(replicaSet, originals[at], view));
   }
   const lost = counts.lost.map((pod) => ({ pod, ready: isReady(pod), available: false, disconnected: true }));
   const surplus = firstToDelete(counts.counted, -missing, domainOf);
@@ -140,8 +142,11 @@ function firstToDelete(pods: readonly CountedPod[], count: number, domainOf?: Do
   return count <= 0 ? [] : rankForDeletion(pods, domainOf).slice(0, count);
 }
 
-function creation(replicaSet: Stored<ReplicaSet>, original: string | undefined): Write {
+function creation(replicaSet: Stored<ReplicaSet>, original: string | undefined, view: View): Write {
   const template = podTemplate(replicaSet);
+  const owner = view
+    .of(resources.deployments)
+    .get(keyOf(replicaSet.metadata.namespace, controllerOf(replicaSet)?.name ?? ''));
   const { labels, annotations, finalizers } = template.metadata ?? {};
   const pod: NewObject & { readonly spec: unknown } = {
     apiVersion: 'v1',
@@ -162,7 +167,7 @@ function creation(replicaSet: Stored<ReplicaSet>, original: string | undefined):
   return {
     kind: 'create',
     resource: 'pods',
-    object: pod,
+    object: withCompletions(pod, owner),
     event: { about: replicaSet, type: 'Normal', reason: 'SuccessfulCreate', message: 'Created pod: {name}' },
   };
 }

@@ -1,7 +1,7 @@
 import {
+  type BasicCondition,
   formatTime,
   type ReplicaSet,
-  type ReplicaSetCondition,
   type ReplicaSetStatus,
   type Stored,
   sameValue,
@@ -16,7 +16,7 @@ const failureCondition = 'ReplicaFailure';
 export function replicaSetStatus(
   replicaSet: Stored<ReplicaSet>,
   { counted, terminating }: PodCounts,
-  conditions: readonly ReplicaSetCondition[],
+  conditions: readonly BasicCondition[],
 ): ReplicaSetStatus {
   const wantedLabels = replicaSet.spec.template?.metadata?.labels ?? {};
   return {
@@ -44,10 +44,7 @@ export function statusWrites(
 }
 
 /** The last failure stays visible until the count is right again. */
-export function remainingConditions(
-  replicaSet: Stored<ReplicaSet>,
-  countIsRight: boolean,
-): readonly ReplicaSetCondition[] {
+export function remainingConditions(replicaSet: Stored<ReplicaSet>, countIsRight: boolean): readonly BasicCondition[] {
   const conditions = replicaSet.status?.conditions ?? [];
   return countIsRight ? withoutCondition(conditions, failureCondition) : conditions;
 }
@@ -56,12 +53,12 @@ export function withFailure(
   replicaSet: Stored<ReplicaSet>,
   rejection: WriteRejection,
   now: Now,
-): readonly ReplicaSetCondition[] {
+): readonly BasicCondition[] {
   const conditions = replicaSet.status?.conditions ?? [];
   const reason = rejection.write.kind === 'delete' ? 'FailedDelete' : 'FailedCreate';
   // Each rejection may name a different pod, and each status write would trigger an immediate retry.
   if (findCondition(conditions, failureCondition)?.reason === reason) return conditions;
-  return withCondition<ReplicaSetCondition>(conditions, {
+  return withCondition<BasicCondition>(conditions, {
     type: failureCondition,
     status: 'True',
     reason,

@@ -18,7 +18,7 @@ export function hostDirectoryObstacle(
       .filter((pod) => pod.spec.nodeName === location.nodeName && hasStarted(pod) && !isFinished(pod))
       .find((pod) => !locked.includes(pod) && usesHostDirectory(pod, claim.metadata.namespace ?? '', path));
     if (other !== undefined)
-      return `pod ${other.metadata.namespace}/${other.metadata.name} also mounts the directory ${path}, and has no claim in this restore: stop its workload first, and repeat the restore`;
+      return `pod ${other.metadata.namespace}/${other.metadata.name} also mounts ${path}, and has no claim in this restore: stop its workload first, and repeat the restore`;
   }
   return undefined;
 }

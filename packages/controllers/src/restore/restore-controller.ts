@@ -1,4 +1,4 @@
-import { type Node, type PersistentVolume, parseTime, resources, type Stored, volumeAccess } from '@berth/api';
+import { type Node, type PersistentVolume, resources, type Stored, volumeAccess } from '@berth/api';
 import {
   awaitsRestore,
   isRestoreFinished,
@@ -6,12 +6,14 @@ import {
   isRestoreSwitched,
   type Restore,
 } from '@berth/api/backup';
+import { parseTime } from '@berth/api/basics';
 import type { AnyObject, Controller, Now, Plan, View, Write } from '../controller.ts';
 import { compareText, keyOf, objectKey } from '../object-key.ts';
 import { isDeleting, withFinalizers } from '../ownership.ts';
 import { isUnreachable } from '../volume/claim-wait.ts';
 import { claimedVolume } from '../volume-copy/claimed-volume.ts';
 import { whenChanged } from '../watch-filters.ts';
+import { releaseWait } from './release-wait.ts';
 import { lockOf, membersOf } from './restore-member.ts';
 import { isFromAnnotations, requestWrites } from './restore-requests.ts';
 import { planRestore } from './restore-steps.ts';
@@ -39,6 +41,11 @@ export const restoreController: Controller = {
     },
     {
       resource: pods.resource,
+      whileAny: [restores.resource],
+      keys: ({ metadata }, view) => keysOf(metadata.namespace, {}, view),
+    },
+    {
+      resource: resources.stackReleases.resource,
       whileAny: [restores.resource],
       keys: ({ metadata }, view) => keysOf(metadata.namespace, {}, view),
     },
@@ -104,6 +111,8 @@ function planOpen(restore: Stored<Restore>, earlier: readonly Stored<Restore>[],
   const other = earlier.find(
     (each) => !interrupted.includes(each) && each.spec.claims.some(({ name }) => names.has(name)),
   );
+  const wait = isDeleting(restore) ? undefined : releaseWait(restore, view);
+  if (wait !== undefined) return { writes: restoreStatus(restore, { message: wait }, now) };
   if (other === undefined) {
     const isProtected = finalizers.includes(finalizer) || isDeleting(restore);
     return isProtected ? planRestore(restore, view, now) : finalizerPlan(restore, [...finalizers, finalizer]);

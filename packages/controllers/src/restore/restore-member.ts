@@ -1,4 +1,4 @@
-import { agentLacks, type Pod, resources, type Stored, volumeAccess } from '@berth/api';
+import { type Pod, resources, type Stored, volumeAccess } from '@berth/api';
 import {
   type Restore,
   type RestoreSource,
@@ -69,9 +69,6 @@ export function hasStarted({ status }: Pod): boolean {
 /** Why the present data of the claim has to stay. */
 export function replacementObstacle(member: Member, view: View): string | undefined {
   if (!mayReplace(member)) return 'it already has a volume: use "berth backup restore --replace" to replace its data';
-  const { nodeName } = member.location;
-  if (member.source.local && agentLacks(view.of(resources.nodes).get(nodeName), 'localRestores'))
-    return `snapshots and uploads need release 0.4.0 on node ${nodeName}: run "berth upgrade"`;
   const bare = podsOf([member], view).find(
     (pod) => controllerOf(pod) === undefined && (lockOf(member) === undefined || hasStarted(pod)),
   );

@@ -8,7 +8,6 @@ import {
   companionsOf,
   copiesWrite,
   isConnected,
-  keepsRecords,
   laterUsersOf,
   relocated,
 } from '../volume-copy/claimed-volume.ts';
@@ -16,6 +15,7 @@ import { chooseNode, type NodeChoice } from '../volume-copy/copy-placement.ts';
 import { failoverDecision } from '../volume-copy/failover.ts';
 import { removableCopies } from '../volume-copy/last-copies.ts';
 import { afterMove } from '../volume-copy/move-steps.ts';
+import { supersededMoveWrites } from '../volume-copy/request-results.ts';
 import { standbyGroupOf } from '../volume-copy/standby-group.ts';
 import { isRestored, type Member, podsOf } from './restore-member.ts';
 
@@ -44,7 +44,7 @@ export function placementsOf(
   };
   for (const member of members) {
     const { nodeName } = member.location;
-    if (exists(nodeName) && !isRestored(member) && needsSwitch(restore, member, view)) {
+    if (exists(nodeName) && !isRestored(member) && needsSwitch(restore, member)) {
       const directory = replacementDirectory(restore, member.volume.metadata.name);
       placements.set(member.name, { kind: 'placed', location: { nodeName, directory } });
     }
@@ -73,15 +73,11 @@ export function placementsOf(
   return placements;
 }
 
-/** False after the switch, and if a peer of release 0.2.0 needs the files under the present name. A choice stays. */
-function needsSwitch(restore: Restore, { location, name, volume }: Member, view: View): boolean {
+/** False after the switch, and for a Restore in which 0.2.0 has staged the files under the present name. */
+function needsSwitch(restore: Restore, { location, name, volume }: Member): boolean {
   const staged = restore.status?.claims?.find((each) => each.name === name);
   const next = { ...location, directory: replacementDirectory(restore, volume.metadata.name) };
-  return (
-    !isSameLocation(location, staged) &&
-    !isSameLocation(location, next) &&
-    (isSameLocation(next, staged) || keepsRecords(location.nodeName, view))
-  );
+  return !isSameLocation(location, staged) && !isSameLocation(location, next);
 }
 
 function waitOf(member: Member, view: View, now: Now): string | undefined {
@@ -149,5 +145,8 @@ export function relocation(
       !isSameNode && { move: undefined, obsolete: [...obsolete, ...removableCopies(volume, [move.target], view)] }),
   };
   const cause = isSameNode && source.replaces === claim.metadata.uid ? 'replacement' : 'copy';
-  return [copiesWrite(relocated(volume, node, { directory, cause }, now), changes)];
+  return [
+    ...supersededMoveWrites({ claim, location }, { subject: 'a restore', to: nodeName }, now),
+    copiesWrite(relocated(volume, node, { directory, cause, request: { kind: 'restore' } }, now), changes),
+  ];
 }

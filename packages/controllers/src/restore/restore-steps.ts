@@ -2,7 +2,6 @@ import {
   directoryCreatedAnnotation,
   formatTime,
   isCancellationText,
-  parseTime,
   resources,
   type Stored,
   switchReason,
@@ -22,6 +21,7 @@ import {
   restoreWarnings,
   restoringAnnotation,
 } from '@berth/api/backup';
+import { parseTime } from '@berth/api/basics';
 import { isSameStandby, olderThanRestore } from '@berth/api/volume-copy';
 import type { Now, Plan, View, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
@@ -57,8 +57,6 @@ import { annotateClaim, annotateVolume, endRequest, restoredBackup, restoreStatu
 const retryMs = 10_000;
 /** A Restore whose volumes have yet to switch, or that waits for workloads, is reconciled this often. */
 const recheckMs = 2_000;
-/** A Restore begins when the releases of the servers are known, because they decide where its files go. */
-const versionsRecheckMs = 100;
 /** Further warnings are left out of the status, and longer ones are truncated. */
 const warningsMax = 20;
 const warningLengthMax = 2_000;
@@ -82,8 +80,6 @@ interface Run {
 /** The next step of an unfinished Restore that no other one holds back. */
 export function planRestore(restore: Stored<Restore>, view: View, now: Now): Plan {
   const { phase, claims } = restore.status ?? {};
-  if (phase === undefined && view.earlierServers?.('directoryRecords') === 'unknown')
-    return { writes: [], requeueAfterMs: versionsRecheckMs };
   const provisioning = firstVolumeWrites(restore, view, now);
   if (provisioning !== undefined) return { writes: provisioning, requeueAfterMs: recheckMs };
   const present = membersOf(restore, view)

@@ -1,4 +1,5 @@
-import { formatDuration, type Pod, parseTime, type Stored, sameValue, waitsForWorkloads } from '@berth/api';
+import { formatDuration, type Pod, type Stored, sameValue, waitsForWorkloads } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { marksOf, revisionTemplate } from '@berth/api/rollout';
 import type { Now } from '../controller.ts';
 import { isServing, servingInMs } from '../endpoints/service-pods.ts';

@@ -1,4 +1,5 @@
-import { type Pod, parseTime, podClaims, type Stored, sameValue, waitsForWorkloads } from '@berth/api';
+import { type Pod, podClaims, type Stored, sameValue, waitsForWorkloads } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { isProven } from '@berth/api/rollout';
 import { findCondition } from '../conditions.ts';
 import type { Write } from '../controller.ts';

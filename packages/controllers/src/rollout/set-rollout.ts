@@ -4,7 +4,6 @@ import {
   int64Of,
   type Pod,
   type PodTemplateSpec,
-  parseTime,
   resources,
   type StatefulSet,
   type Stored,
@@ -12,6 +11,7 @@ import {
   unreachable,
   waitsForWorkloads,
 } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import {
   isProven,
   marksOf,

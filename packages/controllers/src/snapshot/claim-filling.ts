@@ -6,7 +6,7 @@ import {
   type StorageClass,
   volumePlacementOf,
 } from '@berth/api';
-import { snapshotPartAnnotation } from '@berth/api/internal';
+import { snapshotPartAnnotation } from '@berth/api/stack';
 import {
   type CloneRecord,
   cloneRecordOf,
@@ -123,7 +123,6 @@ function volumeCreation(claim: Claim, storageClass: StorageClass, view: View): W
   const annotations = { ...metadata.annotations, [directoryCreatedAnnotation]: claim.metadata.creationTimestamp };
   const owner = {
     namespace: claim.metadata.namespace ?? '',
-    claimBytes: resourceAmount('storage', requested),
     ...(belongsToCopy(claim, view) && { isCopy: true }),
   };
   const record = { id: `clone-${name}-${claim.metadata.resourceVersion}`, ...cloneOf(source, name, owner) };

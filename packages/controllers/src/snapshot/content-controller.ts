@@ -1,4 +1,5 @@
-import { int64Of, parseTime, resources } from '@berth/api';
+import { int64Of, resources } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import {
   type CloneRecord,
   cloneRecordOf,
@@ -91,7 +92,6 @@ function start(content: Content, snapshot: Snapshot | undefined, view: View, now
   );
   const owner = {
     namespace: snapshot.metadata.namespace ?? '',
-    claimBytes: source.sizeBytes,
     ...(belongsToCopy(snapshot, view) && { isCopy: true }),
   };
   return writes.length > 0

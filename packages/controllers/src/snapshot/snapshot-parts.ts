@@ -1,18 +1,14 @@
 import {
-  agentLacks,
+  copySourceOf,
   isSameLocation,
   type LocalStageTask,
   localVolumeLocation,
   type PersistentVolumeClaim,
   resources,
-} from '@berth/api';
-import {
-  copiedPartName,
-  copySourceOf,
   setAsideDirectory,
-  setAsideKind,
-  snapshotPartAnnotation,
-} from '@berth/api/internal';
+} from '@berth/api';
+import { backupPauseAnnotation, backupPauseSecondsOf } from '@berth/api/backup';
+import { copiedPartName, setAsideKind, snapshotPartAnnotation } from '@berth/api/stack';
 import {
   type CloneRecord,
   type CloneTask,
@@ -36,8 +32,6 @@ export function groupSource({ metadata }: Snapshot, first: string, view: View): 
   const group = parseSnapshotGroup(text);
   if (group === undefined)
     return `${snapshotGroupAnnotation} must have the form {"CLAIM": ["/HOST/DIRECTORY"]}, found ${text.slice(0, 200)}`;
-  if (agentLacks(view.of(resources.nodes).get(source.nodeName), 'localRestores'))
-    return `${snapshotGroupAnnotation} needs release 0.4.0 on node ${source.nodeName}: run "berth upgrade"`;
   const parts = new Map<string, SnapshotPart>();
   let { pauseSeconds } = source;
   for (const [claim, paths] of Object.entries(group)) {
@@ -46,9 +40,11 @@ export function groupSource({ metadata }: Snapshot, first: string, view: View): 
     if (member.nodeName !== source.nodeName)
       return `claim ${claim} is on node ${member.nodeName}, expected node ${source.nodeName} of claim ${first}`;
     pauseSeconds = Math.min(pauseSeconds, member.pauseSeconds);
-    if (claim !== first) parts.set(claim, { claim, directory: member.directory, claimBytes: member.sizeBytes });
+    if (claim !== first) parts.set(claim, { claim, directory: member.directory });
     for (const path of paths) parts.set(path, { claim, path });
   }
+  // A release gives the limit of the pods that it is about to start.
+  if (metadata.annotations?.[backupPauseAnnotation] !== undefined) pauseSeconds = backupPauseSecondsOf([{ metadata }]);
   return { ...source, pauseSeconds, parts: [...parts.values()] };
 }
 

@@ -4,13 +4,13 @@ import {
   formatTime,
   moveToAnnotation,
   movingCondition,
-  parseTime,
   resources,
   type Stored,
   unreachable,
   volumeAccess,
 } from '@berth/api';
-import { isMoveFinished, type StackMove, type StackMoveStatus, type StackMoveVolume } from '@berth/api/internal';
+import { parseTime } from '@berth/api/basics';
+import { isMoveFinished, type StackMove, type StackMoveStatus, type StackMoveVolume } from '@berth/api/stack';
 import { findCondition } from '../conditions.ts';
 import type { AnyObject, Controller, Now, Plan, View, Write } from '../controller.ts';
 import { compareText, keyOf, objectKey } from '../object-key.ts';
@@ -20,6 +20,7 @@ import { remainingDelayMs } from '../stored-time.ts';
 import { type ClaimedVolume, claimedVolume, requestRemoval } from '../volume-copy/claimed-volume.ts';
 import { copyOf, plannedStatus } from './stack-move-plan.ts';
 import { lostPodWrites, restartWrites, unreadyServices } from './stack-services.ts';
+import { withOutcome } from './volume-outcomes.ts';
 
 const { persistentVolumeClaims, stackMoves } = resources;
 
@@ -102,18 +103,16 @@ function volumeOf({ metadata }: Move, { claim }: StackMoveVolume, view: View): C
   return claimedVolume(view.of(persistentVolumeClaims).get(keyOf(metadata.namespace, claim)), view);
 }
 
-/** The planned volumes that have not left their node. */
-function remaining(move: Move, view: View): readonly (readonly [StackMoveVolume, ClaimedVolume])[] {
-  return (move.status?.volumes ?? []).flatMap((entry) => {
-    const own = volumeOf(move, entry, view);
-    return own === undefined || entry.obstacle !== undefined || hasSwitched(move, entry, own)
-      ? []
-      : [[entry, own] as const];
-  });
+function outcomesOf(move: Move, view: View): readonly StackMoveVolume[] {
+  return (move.status?.volumes ?? []).map((entry) => withOutcome(move, entry, volumeOf(move, entry, view)));
 }
 
-function hasSwitched({ spec }: Move, { from, to }: StackMoveVolume, { location }: ClaimedVolume): boolean {
-  return spec.mode === 'Move' ? location.nodeName === to : location.nodeName !== from;
+/** The planned volumes that the operation can still take from their node. */
+function remaining(move: Move, view: View): readonly (readonly [StackMoveVolume, ClaimedVolume])[] {
+  return outcomesOf(move, view).flatMap((entry) => {
+    const own = volumeOf(move, entry, view);
+    return own === undefined || entry.obstacle !== undefined || entry.switched ? [] : [[entry, own] as const];
+  });
 }
 
 /** Whether a failover would lose no more than the user has confirmed. */
@@ -138,19 +137,25 @@ function requestWrites(move: Move, view: View, now: Now): readonly Write[] {
       ? { [moveToAnnotation]: node }
       : { [failoverFromAnnotation]: node, ...(force && { [failoverForceAnnotation]: node }) };
   // The request of one claim moves all planned volumes as one group.
-  const asked = mode === 'Move' ? volumes.slice(0, 1) : volumes;
+  const asked = mode === 'Failover' ? volumes : isOvertaken(move, view) ? [] : volumes.slice(0, 1);
   const writes = asked.map(([, { claim }]): Write => {
     const metadata = { ...claim.metadata, annotations: { ...claim.metadata.annotations, ...request } };
     return { kind: 'update', resource: persistentVolumeClaims.resource, object: { ...claim, metadata } };
   });
-  return [...writes, ...changed(move, { phase: 'Switching', startedAt: formatTime(now.wallMs) })];
+  const startedAt = formatTime(now.wallMs);
+  return [...writes, ...changed(move, { phase: 'Switching', startedAt, volumes: outcomesOf(move, view) })];
+}
+
+function isOvertaken(move: Move, view: View): boolean {
+  return outcomesOf(move, view).some(({ overtaken }) => overtaken);
 }
 
 function isPending({ spec, status }: Move, { claim, copies, volume }: ClaimedVolume): boolean {
   const { annotations = {} } = claim.metadata;
-  return spec.mode === 'Move'
-    ? annotations[moveToAnnotation] === status?.node || copies.move !== undefined
-    : annotations[failoverFromAnnotation] === status?.node || volumeAccess(volume).state === 'failingOver';
+  // Also a move waits for a failover that has begun, and then reports its loss.
+  if (volumeAccess(volume).state === 'failingOver') return true;
+  if (spec.mode === 'Failover') return annotations[failoverFromAnnotation] === status?.node;
+  return annotations[moveToAnnotation] === status?.node || copies.move?.target.nodeName === status?.node;
 }
 
 function reportOf({ claim }: ClaimedVolume, status: 'True' | 'False'): string | undefined {
@@ -160,8 +165,12 @@ function reportOf({ claim }: ClaimedVolume, status: 'True' | 'False'): string | 
 
 function switchWrites(move: Move, view: View, now: Now): readonly Write[] {
   const left = remaining(move, view).map(([, own]) => own);
-  const requests = left.filter(({ claim }) => claim.metadata.annotations?.[moveToAnnotation] === move.status?.node);
-  if (move.spec.cancelled && requests.length > 0)
+  // The other volumes of a failover still need it. Those of a move would only separate the stack's data.
+  const isSuperseded = move.spec.mode === 'Move' && isOvertaken(move, view);
+  const requests = (move.status?.volumes ?? [])
+    .flatMap((entry) => volumeOf(move, entry, view) ?? [])
+    .filter(({ claim }) => claim.metadata.annotations?.[moveToAnnotation] === move.status?.node);
+  if ((move.spec.cancelled || isSuperseded) && requests.length > 0)
     return requests.map(({ claim }) => requestRemoval(claim, [moveToAnnotation]));
   const pending = left.filter((own) => isPending(move, own));
   if (pending.length > 0) {
@@ -169,29 +178,35 @@ function switchWrites(move: Move, view: View, now: Now): readonly Write[] {
     return changed(move, { message });
   }
   const [cause = 'the request was removed'] = left.flatMap((own) => reportOf(own, 'False') ?? []);
-  const volumes = (move.status?.volumes ?? []).map((entry): StackMoveVolume => {
+  const volumes = outcomesOf(move, view).map((entry): StackMoveVolume => {
     const own = volumeOf(move, entry, view);
-    if (own === undefined) return { ...entry, obstacle: 'it was deleted' };
-    if (!hasSwitched(move, entry, own))
-      return { ...entry, obstacle: entry.obstacle ?? reportOf(own, 'False') ?? cause };
-    const { obstacle: _, ...rest } = entry;
-    return { ...rest, switched: true };
+    return entry.switched ? entry : { ...entry, obstacle: entry.obstacle ?? (own && reportOf(own, 'False')) ?? cause };
   });
   const time = formatTime(now.wallMs);
-  const stayed = volumes.find(({ switched }) => !switched);
-  const restarts = volumes.some(({ switched }) => switched)
+  const restarts = volumes.some(({ lostSince, switched }) => switched || lostSince)
     ? [...lostPodWrites(move, view), ...restartWrites(move, view)]
     : [];
-  if (stayed === undefined) return [...restarts, ...changed(move, { phase: 'Starting', volumes, switchedAt: time })];
-  const end: StackMoveStatus = move.spec.cancelled
+  const end = failureOf(move, volumes);
+  const next: StackMoveStatus = end ? { ...end, finishedAt: time } : { phase: 'Starting', switchedAt: time };
+  return [...restarts, ...changed(move, { ...next, volumes })];
+}
+
+function failureOf({ spec }: Move, volumes: readonly StackMoveVolume[]): StackMoveStatus | undefined {
+  const overtaken = volumes.filter((each) => each.overtaken).map(({ obstacle }) => obstacle);
+  if (overtaken.length > 0) {
+    const message = `the ${spec.mode.toLowerCase()} was superseded: ${overtaken.join('; ')}`;
+    return { phase: 'Failed', reason: 'Superseded', message };
+  }
+  const stayed = volumes.find(({ switched }) => !switched);
+  if (stayed === undefined) return undefined;
+  return spec.cancelled
     ? { phase: 'Cancelled', message: 'the move was cancelled' }
     : { phase: 'Failed', message: `volume ${stayed.name} stays on node ${stayed.from}: ${stayed.obstacle}` };
-  return [...restarts, ...changed(move, { ...end, volumes, finishedAt: time })];
 }
 
 function startWrites(move: Move, view: View, now: Now): readonly Write[] {
   const finishedAt = formatTime(now.wallMs);
-  const unready = unreadyServices(move, view).join(', ');
+  const unready = unreadyServices(move, view, now).join(', ');
   if (unready === '') return changed(move, { phase: 'Succeeded', finishedAt });
   if (remainingDelayMs(parseTime(move.status?.switchedAt ?? '') ?? 0, startMs, now) > 0)
     return changed(move, { message: `waiting for ${unready}` });

@@ -1,13 +1,17 @@
-import { formatTime, type Pod, resources, standbyCondition, volumeAccess, volumeFaultOn } from '@berth/api';
-import { hostDirectoriesOf, isHostDirectory, isPinClaim, lastBackupOf } from '@berth/api/backup';
 import {
-  isMoveFinished,
+  formatTime,
   namedVolumes,
-  type StackMove,
-  type StackMoveStatus,
-  type StackMoveVolume,
-  stacksOfClaim,
-} from '@berth/api/internal';
+  type Pod,
+  resources,
+  setAsideDirectory,
+  standbyCondition,
+  volumeAccess,
+  volumeFaultOn,
+  volumeHistoryOf,
+} from '@berth/api';
+import { hostDirectoriesOf, isHostDirectory, isPinClaim, lastBackupOf } from '@berth/api/backup';
+import { stacksOfClaim } from '@berth/api/health';
+import { isMoveFinished, type StackMove, type StackMoveStatus, type StackMoveVolume } from '@berth/api/stack';
 import { findCondition } from '../conditions.ts';
 import type { View } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';
@@ -126,7 +130,11 @@ export function copyOf(own: ClaimedVolume, move: StackMove, view: View): CopyFac
   if (missing !== undefined || complete === undefined) {
     const backup = lastBackupOf(own.claim)?.name;
     const obstacle = directories.length === 0 && complete === undefined ? undefined : missing;
-    return { obstacle: obstacle ?? 'it has no standby copy', needsRestore: true, ...(backup && { backup }) };
+    return {
+      obstacle: obstacle ?? `it has no standby copy${earlierData(own, view)}`,
+      needsRestore: true,
+      ...(backup && { backup }),
+    };
   }
   const access = volumeAccess(own.volume);
   if (access.state === 'outdated') return { obstacle: `it ${access.reason}` };
@@ -145,6 +153,15 @@ export function copyOf(own: ClaimedVolume, move: StackMove, view: View): CopyFac
   return { to, copyTime: formatTime(complete.asOfMs), ...marks };
 }
 
+/** After a second failure, the node that was lost first may have the only other data. */
+function earlierData({ location, volume }: ClaimedVolume, view: View): string {
+  const { directory, generation = 0, isFailedOver, nodeName = '' } = setAsideDirectory(volume) ?? {};
+  if (!isFailedOver || nodeName === location.nodeName || view.of(nodes).get(nodeName) === undefined) return '';
+  const { name, namespace } = volume.spec?.claimRef ?? {};
+  const adopt = `"berth volume adopt ${directory} --node ${nodeName} --claim ${name} -n ${namespace} --replace"`;
+  return `, but node ${nodeName} may still have its data from before the failover at ${formatTime(generation)}. When that node runs, ${adopt} returns to that data`;
+}
+
 /** A claim that only keeps a service on its node is shown as the directories for which it does so. */
 function entryOf(own: ClaimedVolume, view: View): StackMoveVolume {
   const { claim, location } = own;
@@ -152,7 +169,8 @@ function entryOf(own: ClaimedVolume, view: View): StackMoveVolume {
   const named = namedVolumes(view.of(persistentVolumeClaims).list(namespace));
   const found = named.find(({ storedName }) => storedName === name);
   const directories = pinnedDirectories([own], view).join(', ');
-  return { claim: name, name: directories || (found?.shownName ?? name), from: location.nodeName };
+  const { generation } = volumeHistoryOf(own.volume);
+  return { claim: name, name: directories || (found?.shownName ?? name), from: location.nodeName, generation };
 }
 
 function podsOf(volumes: readonly Pick<ClaimedVolume, 'claim'>[], view: View): readonly Pod[] {

@@ -1,7 +1,13 @@
 import { type Pod, podClaims, resources, type Stored, waitsForWorkloads } from '@berth/api';
-import type { StackMove } from '@berth/api/internal';
-import { podCondition, repeatedCrashesCondition, stackLabel } from '@berth/api/stack';
-import type { View, Write } from '../controller.ts';
+import {
+  podCondition,
+  readySinceMs,
+  repeatedCrashesCondition,
+  type StackMove,
+  stackLabel,
+  worksAgain,
+} from '@berth/api/stack';
+import type { Now, View, Write } from '../controller.ts';
 import { dependenciesReady } from '../order/pod-dependency.ts';
 import { workloadOf } from '../order/pod-workload.ts';
 import { isDeleting } from '../ownership.ts';
@@ -15,12 +21,14 @@ function podsOf({ metadata: { namespace = '' }, spec }: StackMove, view: View): 
   return view.of(pods).labelled(namespace, { [stackLabel]: spec.stack });
 }
 
-/** The services without a ready replica. One replica suffices, because the others may not fit without the lost node. */
-export function unreadyServices(move: StackMove, view: View): readonly string[] {
+/** The services without a working replica. One replica suffices, because the others may not fit without the lost node. */
+export function unreadyServices(move: StackMove, view: View, now: Now): readonly string[] {
   const { namespace = '' } = move.metadata;
   const labels = { [stackLabel]: move.spec.stack };
+  const works = (pod: Stored<Pod>): boolean =>
+    isReady(pod) && worksAgain([pod], { sinceMs: readySinceMs(pod), steadyMs: 0, nowMs: now.wallMs });
   const serving = podsOf(move, view)
-    .filter((pod) => !isDeleting(pod) && (isReady(pod) || pod.status?.phase === 'Succeeded'))
+    .filter((pod) => !isDeleting(pod) && (works(pod) || pod.status?.phase === 'Succeeded'))
     .filter(({ spec }) => isNodeReady(spec.nodeName ?? '', view))
     .map((pod) => workloadOf(pod, view)?.name);
   return [...view.of(deployments).labelled(namespace, labels), ...view.of(statefulSets).labelled(namespace, labels)]

@@ -1,9 +1,11 @@
-import { localVolumeLocation, type Pod, parseTime, podClaims, resources, type Stored } from '@berth/api';
+import { localVolumeLocation, type Pod, podClaims, resources, type Stored } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
+import { readySinceMs, worksAgain } from '@berth/api/stack';
 import type { Now, View } from '../controller.ts';
 import { belongsToCopy } from '../copy-objects.ts';
 import { keyOf } from '../object-key.ts';
 import { workloadOf } from '../order/pod-workload.ts';
-import { isActive, isReady, readyCondition } from '../pod-state.ts';
+import { isActive, isReady } from '../pod-state.ts';
 
 /** A container without a health check is ready as soon as it runs, also if it exits after a few seconds. */
 export const healthyForMs = 30_000;
@@ -18,8 +20,8 @@ export function recoveredServices(nodeName: string, switchedAt: string, view: Vi
   const switchedMs = parseTime(switchedAt) ?? Number.NaN;
   return readyVolumeUsers(nodeName, view)
     .filter((pod) => {
-      const readyMs = parseTime(readyCondition(pod)?.lastTransitionTime ?? '') ?? Number.NaN;
-      return readyMs >= switchedMs && now.wallMs - readyMs >= healthyForMs;
+      const sinceMs = readySinceMs(pod) ?? Number.NaN;
+      return sinceMs >= switchedMs && worksAgain([pod], { sinceMs, steadyMs: healthyForMs, nowMs: now.wallMs });
     })
     .map((pod) => serviceOf(pod, view));
 }

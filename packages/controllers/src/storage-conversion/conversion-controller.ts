@@ -1,12 +1,17 @@
-import { agentLacks, type Condition, formatTime, isNodeReady, parseTime, resources, type Stored } from '@berth/api';
 import {
+  type Condition,
   type ConversionPhase,
   conversionStallMs,
+  formatTime,
   isConversionFinished,
+  isNodeReady,
   oldDataRemedy,
+  resources,
   type StorageConversion,
   type StorageConversionStatus,
-} from '@berth/api/internal';
+  type Stored,
+} from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { withCondition } from '../conditions.ts';
 import type { Controller, Now, Plan, View } from '../controller.ts';
 import { statusWrites } from '../status-write.ts';
@@ -49,8 +54,6 @@ function nextStatus(conversion: Conversion, view: View, now: Now): Status {
   const { name } = metadata;
   const node = view.of(nodes).get(name);
   if (node === undefined) return entered(status, 'Failed', `the cluster has no node ${name}`, now);
-  if (agentLacks(node, 'storageConversions'))
-    return entered(status, 'Failed', `the agent of ${name} needs release 0.6.0: run "berth upgrade"`, now);
   const { phase, report } = status;
   if (phase === undefined) return entered(status, 'Planning', 'the node measures its volumes', now);
   if (phase === 'Planned') return awaitConfirmation(conversion, now);

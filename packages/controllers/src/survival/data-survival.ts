@@ -1,6 +1,6 @@
-import { formatAge, resources, standbyRequestOf, volumeAccess } from '@berth/api';
+import { formatAge, resources, standbyRequestOf, volumeAccess, volumeLabelOf } from '@berth/api';
 import { hostMountsOf, isPinClaim, lastBackupOf, lastHostBackupOf } from '@berth/api/backup';
-import { type LossOutcome, volumeLabelOf } from '@berth/api/internal';
+import type { LossOutcome } from '@berth/api/health';
 import type { View } from '../controller.ts';
 import { type ClaimedVolume, isReady, usersOf } from '../volume-copy/claimed-volume.ts';
 import { failoverObstacle } from '../volume-copy/copy-placement.ts';
@@ -53,10 +53,15 @@ function nameOf({ claim }: ClaimedVolume): string {
   return volumeLabelOf(claim);
 }
 
-function copyFault({ claim, copies: { standby } }: ClaimedVolume, loss: Loss): string | undefined {
+function awaitsCopy({ claim, copies: { standby } }: ClaimedVolume): boolean {
+  return standbyRequestOf(claim) !== undefined && (standby?.complete === undefined || standby.complete.isLost === true);
+}
+
+function copyFault(volume: ClaimedVolume, loss: Loss): string | undefined {
+  const { claim, copies } = volume;
   if (standbyRequestOf(claim) === undefined) return 'has no standby copy';
-  if (standby?.complete === undefined || standby.complete.isLost) return 'has no complete standby copy yet';
-  return loss.nodes.includes(standby.nodeName) ? 'is lost together with its standby copy' : undefined;
+  if (awaitsCopy(volume)) return 'has no complete standby copy yet';
+  return loss.nodes.includes(copies.standby?.nodeName ?? '') ? 'is lost together with its standby copy' : undefined;
 }
 
 /** Asks what `failoverDecision` asks, about the cluster after the loss. */
@@ -66,7 +71,9 @@ function groupFindings(group: StandbyGroup, loss: Loss, view: View, nowMs: numbe
   const uncopied = withData.flatMap((each) => {
     const fault = copyFault(each, loss);
     const cause = `the volume ${nameOf(each)} ${fault}`;
-    return fault === undefined ? [] : needsBackup(nameOf(each), cause, lastBackupOf(each.claim)?.time, nowMs);
+    if (fault === undefined) return [];
+    const finding = needsBackup(nameOf(each), cause, lastBackupOf(each.claim)?.time, nowMs);
+    return awaitsCopy(each) ? { ...finding, awaitsCopy: true } : finding;
   });
   if (uncopied.length > 0) return uncopied;
   if (withData[0] === undefined && missingCopy(group) !== undefined)

@@ -9,6 +9,7 @@ const { nodes, pods } = resources;
 export interface SurvivalServer {
   readonly name: string;
   readonly host?: string;
+  readonly isDown?: boolean;
 }
 
 /** Machines that are lost together. */
@@ -25,11 +26,11 @@ export function nodeOfServer({ host, name }: SurvivalServer, view: View): string
   return (view.of(nodes).get(name) ?? view.of(nodes).list().find(hasHost))?.metadata.name;
 }
 
-/** A server whose node is not ready counts as lost already. */
+/** A server that is down, or whose node is not ready, counts as lost already. */
 export function losesQuorum(loss: Omit<Loss, 'replacements'>, servers: readonly SurvivalServer[], view: View): boolean {
   const left = servers.filter((server) => {
     const node = nodeOfServer(server, view);
-    if (loss.servers?.includes(server.name)) return false;
+    if (server.isDown === true || loss.servers?.includes(server.name)) return false;
     return node === undefined || (!loss.nodes.includes(node) && isReady(node, view));
   });
   return servers.length > 0 && 2 * left.length <= servers.length;

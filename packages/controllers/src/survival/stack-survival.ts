@@ -1,6 +1,6 @@
 import { isNodeReady, resources, startDependencies } from '@berth/api';
+import { type LossOutcome, type StackSurvival, survivalOutcomes } from '@berth/api/health';
 import { proxyNodes } from '@berth/api/ingress';
-import { type LossOutcome, type StackSurvival, survivalOutcomes } from '@berth/api/internal';
 import { stackLabel } from '@berth/api/stack';
 import type { View } from '../controller.ts';
 import { compareText } from '../object-key.ts';

@@ -14,6 +14,7 @@ import {
 } from './claimed-volume.ts';
 import { removableCopies } from './last-copies.ts';
 import { podDeletion } from './pod-stopping.ts';
+import { supersededMoveWrites } from './request-results.ts';
 
 const { nodes, persistentVolumeClaims, persistentVolumes } = resources;
 
@@ -54,8 +55,14 @@ function adoptionWrites(own: ClaimedVolume, view: View, now: Now): readonly Writ
   const cause = adoption.isRestore ? 'reattachment' : 'adoption';
   const message = `switched from ${location.directory} on node ${location.nodeName} to ${adoption.directory} on node ${adoption.nodeName}`;
   return [
+    ...supersededMoveWrites(own, { subject: 'an adoption', to: adoption.nodeName }, now),
     copiesWrite(
-      relocated(withoutRestore(volume), node, { directory: adoption.directory, cause }, now),
+      relocated(
+        withoutRestore(volume),
+        node,
+        { directory: adoption.directory, cause, request: { kind: 'adoption' } },
+        now,
+      ),
       { move: undefined, standby: undefined, obsolete },
       { about: claim, type: 'Normal', reason: 'VolumeAdopted', message },
     ),

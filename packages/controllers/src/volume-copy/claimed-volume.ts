@@ -1,5 +1,4 @@
 import {
-  agentVersion,
   directoryCreatedAnnotation,
   formatTime,
   isNodeReady,
@@ -13,17 +12,17 @@ import {
   type PersistentVolumeClaim,
   type PersistentVolumeClaimCondition,
   type Pod,
-  parseTime,
   podClaims,
   resources,
   type Stored,
+  type SwitchRequest,
   standbyRequestOf,
-  supports,
   volumeAccess,
   volumeHistoryOf,
   volumePlacementOf,
   withVolumeHistory,
 } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { type CopyAttempt, type CopyState, copyStateOf, withCopyState } from '@berth/api/volume-copy';
 import { withCondition, withoutCondition } from '../conditions.ts';
 import type { EventDraft, Now, View, Write } from '../controller.ts';
@@ -217,15 +216,6 @@ export function copiesWrite(volume: Volume, changes: CopyState, event?: EventDra
   return { kind: 'update', resource: persistentVolumes.resource, object, ...(event && { event }) };
 }
 
-/** Whether the node and all servers work with the records of directories. Servers of an unknown release count as current. */
-export function keepsRecords(nodeName: string, view: View): boolean {
-  const earlier = view.earlierServers?.('directoryRecords') ?? [];
-  return (
-    supports(agentVersion(view.of(nodes).get(nodeName)), 'directoryRecords') &&
-    (earlier === 'unknown' || earlier.length === 0)
-  );
-}
-
 /** A node that misses more switches than this keeps its directory as an ordinary orphan. */
 const formerMax = 8;
 
@@ -233,16 +223,19 @@ interface VolumeSwitch {
   readonly directory: string;
   /** After a `replacement` or the `reattachment` of deleted data, the previous directory expires. */
   readonly cause: 'adoption' | 'copy' | 'failover' | 'reattachment' | 'replacement';
+  readonly request: SwitchRequest;
 }
 
 /** The volume with another valid copy. Every switch begins a generation, by which nodes recognize an outdated state. */
-export function relocated(before: Volume, node: Stored<Node>, { cause, directory }: VolumeSwitch, now: Now): Volume {
+export function relocated(before: Volume, node: Stored<Node>, change: VolumeSwitch, now: Now): Volume {
+  const { cause, directory, request } = change;
   const { conflict, former: earlier = [], generation: last, settled = 0 } = volumeHistoryOf(before);
   const generation = Math.max(Math.floor(now.wallMs), last + 1, (conflict?.generation ?? 0) + 1);
   const left = localVolumeLocation(before);
   const marks = {
     isReplaced: cause === 'replacement' || cause === 'reattachment',
     ...(cause === 'failover' && { isFailedOver: true }),
+    ...(left?.nodeName !== node.metadata.name && { request }),
   };
   const all = [...earlier, ...(left ? [{ ...left, generation, ...marks }] : [])];
   const former = all

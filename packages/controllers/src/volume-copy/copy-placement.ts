@@ -1,5 +1,4 @@
 import {
-  agentVersion,
   hostPorts,
   isNodeReady,
   labelSelectorTerms,
@@ -14,7 +13,6 @@ import {
   resources,
   type Stored,
   selectsNode,
-  supports,
   tolerates,
   zoneOfNode,
 } from '@berth/api';
@@ -173,10 +171,6 @@ function capacityObstacle(
 
 export type NodeChoice = { readonly nodeName: string } | { readonly obstacle: string };
 
-export function supportsCaptures(node: Node): boolean {
-  return supports(agentVersion(node), 'captures');
-}
-
 interface ChoiceOptions {
   readonly preferredZone?: string | undefined;
   /** The data can stay where it is. Otherwise a node on which only the later pods cannot run is better than none. */
@@ -207,7 +201,6 @@ export function chooseNode(
     (a, b) =>
       Number(withReplica.has(a.metadata.name)) - Number(withReplica.has(b.metadata.name)) ||
       Number(zoneOfNode(b) === preferredZone) - Number(zoneOfNode(a) === preferredZone) ||
-      Number(supportsCaptures(b)) - Number(supportsCaptures(a)) ||
       (load.get(a.metadata.name) ?? 0) - (load.get(b.metadata.name) ?? 0) ||
       compareText(a.metadata.name, b.metadata.name),
   );

@@ -8,7 +8,6 @@ import {
   copiesWrite,
   isConnected,
   isReady,
-  keepsRecords,
   relocated,
   uniqueSuffix,
   usersOf,
@@ -17,6 +16,7 @@ import { stoppedJobs } from './completed-jobs.ts';
 import { failoverObstacle } from './copy-placement.ts';
 import { isFailoverForced, isFailoverRequested, isNodeGivenUp, mayGiveUpWrites } from './failover-consent.ts';
 import { podDeletion } from './pod-stopping.ts';
+import { supersededMoveWrites } from './request-results.ts';
 import {
   automaticSeconds,
   claimNameOf,
@@ -65,7 +65,7 @@ export function isFailingOver({ copies }: ClaimedVolume): boolean {
 export function failoverDecision(group: StandbyGroup, view: View, now: Now): FailoverDecision {
   const decision = storedDecision(group, view, now);
   const target = targetOf(group);
-  if (decision.kind !== 'start' || !keepsRecords(target, view)) return decision;
+  if (decision.kind !== 'start' || view.hasModelledNodes) return decision;
   const checks = recentChecks(group, now, 'targetCheck');
   const [fault] = checks.flatMap((check) => check.fault ?? check.error ?? []);
   if (fault !== undefined) return reject(`node ${target} cannot use the standby copy: ${fault}`);
@@ -131,7 +131,7 @@ function connectedDecision(group: StandbyGroup, view: View, now: Now): FailoverD
   if (checks.length < volumes.length) return wait(`waiting for node ${nodeName} to check the volume`);
   if (checks.some(({ error }) => error !== undefined))
     return reject(
-      `the agent of node ${nodeName} is connected, but did not check the volume, and may be of an earlier release. If the volume is intact, move it. Otherwise upgrade the agent or switch the node off, and try again`,
+      `the agent of node ${nodeName} is connected, but did not check the volume. If the volume is intact, move it. Otherwise switch the node off, and try again`,
     );
   if (isReady(nodeName, view)) return reject(movable(nodeName));
   return wait(
@@ -163,11 +163,9 @@ function failoverStart({ nodeName, volumes }: StandbyGroup, view: View, now: Now
 export function failoverWrites(group: StandbyGroup, view: View, now: Now): readonly Write[] {
   const locked = group.volumes.filter(isFailingOver);
   const target = locked[0]?.copies.standby?.nodeName ?? '';
-  if (view.of(nodes).get(target) === undefined) return locked.flatMap((each) => endWrites(each, view, now));
+  if (view.of(nodes).get(target) === undefined) return locked.flatMap(unlockWrites);
   if (locked.some(({ copies }) => copies.standby?.complete?.isLost) && !hasSwitched(group))
-    return locked.map(({ copies: { standby }, volume }) =>
-      copiesWrite(volume, { standby: standby && withoutFailover(standby) }),
-    );
+    return locked.flatMap(unlockWrites);
   const locks = failoverStart(group, view, now);
   if (locks.length > 0) return locks;
   const users = usersOf(locked, view).filter(({ spec }) => spec.nodeName === group.nodeName);
@@ -188,7 +186,12 @@ export function failoverWrites(group: StandbyGroup, view: View, now: Now): reado
     );
   const remaining = [...new Set([...users, ...terminating])];
   if (remaining.length > 0) return remaining.map((pod) => ({ ...stop(pod), gracePeriodSeconds: 0 }));
-  return [...locked.flatMap((each) => endWrites(each, view, now)), ...stoppedJobs(locked, view)];
+  const isAutomatic = !isFailoverRequested(group);
+  return [
+    ...locked.flatMap((each) => supersededMoveWrites(each, { subject: 'a failover', to: target }, now)),
+    ...locked.flatMap((each) => endWrites(each, { isAutomatic }, view, now)),
+    ...stoppedJobs(locked, view),
+  ];
 }
 
 /** Whether a volume has already left the group, so that the others have to follow it. */
@@ -196,8 +199,17 @@ function hasSwitched({ members, volumes }: StandbyGroup): boolean {
   return Math.max(...members.map(({ standby }) => standby.group?.length ?? 1)) > volumes.length;
 }
 
+function unlockWrites({ copies: { standby }, volume }: ClaimedVolume): readonly Write[] {
+  return [copiesWrite(volume, { standby: standby && withoutFailover(standby) })];
+}
+
 /** Switches to the standby copy, or unlocks the volume if that is gone. The old directory is kept: it has newer data. */
-function endWrites({ claim, copies, location, volume }: ClaimedVolume, view: View, now: Now): readonly Write[] {
+function endWrites(
+  { claim, copies, location, volume }: ClaimedVolume,
+  { isAutomatic }: { readonly isAutomatic: boolean },
+  view: View,
+  now: Now,
+): readonly Write[] {
   if (copies.standby === undefined) return [];
   const standby = withoutFailover(copies.standby);
   const { complete, nodeName } = standby;
@@ -209,9 +221,12 @@ function endWrites({ claim, copies, location, volume }: ClaimedVolume, view: Vie
   const event = { about: claim, type: 'Warning', reason: 'VolumeFailedOver', message } as const;
   // The data on the old node still counts if the copy is lost, or if a recovered state repeats the failover.
   const cause = complete.isLost || standby.inventory ? 'copy' : 'failover';
+  // Otherwise only the user has said that the node is off. If it is cut off, its pods still accept writes.
+  const hadStopped = (copies.standby.release ?? standby.fence)?.isConfirmed === true;
+  const request = { kind: 'failover', isAutomatic, copyMs: complete.asOfMs, hadStopped } as const;
   return [
     copiesWrite(
-      relocated(volume, node, { directory: complete.directory, cause }, now),
+      relocated(volume, node, { directory: complete.directory, cause, request }, now),
       { standby: undefined, obsolete },
       event,
     ),

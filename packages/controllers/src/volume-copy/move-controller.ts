@@ -4,13 +4,13 @@ import {
   moveToAnnotation,
   movingCondition,
   type Pod,
-  parseTime,
   podClaims,
   resources,
   type Stored,
   volumeAccess,
   zoneOfNode,
 } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { copyStateOf } from '@berth/api/volume-copy';
 import { findCondition } from '../conditions.ts';
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write } from '../controller.ts';
@@ -26,7 +26,6 @@ import {
   isReady,
   newAttempt,
   newDirectory,
-  requestRemoval,
   resultConditionWrites,
   type Volume,
 } from './claimed-volume.ts';
@@ -34,6 +33,7 @@ import { chooseNode, type NodeChoice } from './copy-placement.ts';
 import { removableCopies } from './last-copies.ts';
 import { moveGroupOf } from './move-group.ts';
 import { commitWrites, type MoveStep, type MovingVolume, moveStep, moveWrite, waiting, write } from './move-steps.ts';
+import { moveRequests, requestEndWrites } from './request-results.ts';
 
 const { nodes, persistentVolumeClaims, persistentVolumes, podDisruptionBudgets, pods } = resources;
 
@@ -132,14 +132,9 @@ function finishCommit(moving: readonly MovingVolume[], view: View, now: Now): re
 }
 
 function requestedPlan(claim: Claim, moving: readonly MovingVolume[], view: View, now: Now): Plan {
-  const end = (reason: string, message: string): Plan => {
-    const event =
-      reason === 'Moved'
-        ? undefined
-        : ({ about: claim, type: 'Warning', reason: 'VolumeMoveFailed', message } as const);
-    const condition = resultConditionWrites(claim, reason, message, now);
-    const removal = requestRemoval(claim, [moveToAnnotation, moveFromAnnotation], event);
-    return { writes: [...cancellations(moving, view), ...condition, removal] };
+  const end = (reason: 'Moved' | 'Failed' | 'Rejected', message: string): Plan => {
+    const result = { reason, message, warning: reason === 'Moved' ? undefined : 'VolumeMoveFailed' };
+    return { writes: [...cancellations(moving, view), ...requestEndWrites(claim, moveRequests, result, now)] };
   };
   const own = claimedVolume(claim, view);
   if (own === undefined) return end('Rejected', 'only a claim that is bound to a local volume can be moved');

@@ -1,5 +1,5 @@
 import { resources } from '@berth/api';
-import { isMoveFinished } from '@berth/api/internal';
+import { isMoveFinished } from '@berth/api/stack';
 import type { View } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';

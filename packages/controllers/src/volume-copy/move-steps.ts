@@ -114,7 +114,7 @@ export function commitWrites(members: readonly MovingVolume[], view: View, now: 
     if (node === undefined) return [];
     const message = `moved from node ${location.nodeName} to node ${move.target.nodeName}`;
     return copiesWrite(
-      relocated(volume, node, { directory: move.target.directory, cause: 'copy' }, now),
+      relocated(volume, node, { directory: move.target.directory, cause: 'copy', request: { kind: 'move' } }, now),
       {
         move: undefined,
         standby: copies.standby && afterMove(copies.standby),

@@ -1,17 +1,16 @@
-import { deepEqual, resources } from '@berth/api';
+import { deepEqual, isSealed, resources } from '@berth/api';
 import { isPinClaim } from '@berth/api/backup';
 import {
   type ClaimProtection,
   convertedFromAnnotation,
   isLeftUnprotected,
-  isSealed,
   pendingConversion,
   protectedAnnotations,
   protectionLabel,
   protectionName,
   protectionOf,
-} from '@berth/api/internal';
-import { stackLabel } from '@berth/api/stack';
+  stackLabel,
+} from '@berth/api/stack';
 import type { AnyObject, View, Write } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';

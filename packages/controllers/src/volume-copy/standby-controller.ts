@@ -1,8 +1,10 @@
 import {
+  departuresOf,
   failoverBlockedCondition,
   failoverForceAnnotation,
   failoverFromAnnotation,
   movingCondition,
+  overtakingText,
   resources,
   standbyCondition,
   standbyGroupCondition,
@@ -22,8 +24,6 @@ import {
   conditionWrites,
   failoverCompanions,
   isReady,
-  requestRemoval,
-  resultConditionWrites,
   servesVolumes,
   uniqueSuffix,
   type Volume,
@@ -31,6 +31,7 @@ import {
 import { failoverDecision, failoverStep, failoverWrites, isFailingOver } from './failover.ts';
 import { removedNodeOf } from './failover-consent.ts';
 import { hasProtectedStack, protectedClaimKeys, protectionWrites } from './protected-claims.ts';
+import { requestEndWrites } from './request-results.ts';
 import { blockedState, type ConditionState, groupState, standbyState, unavailable } from './standby-conditions.ts';
 import {
   activityOf,
@@ -188,14 +189,17 @@ function adjustmentWrites(group: StandbyGroup, view: View, now: Now): readonly W
 function requestWrites(claim: Claim, own: ClaimedVolume | undefined, view: View, now: Now): readonly Write[] {
   const from = claim.metadata.annotations?.[failoverFromAnnotation];
   if (from === undefined) return [];
-  const end = (reason: string, message: string): readonly Write[] => [
-    ...resultConditionWrites(claim, reason, message, now),
-    requestRemoval(claim, [failoverFromAnnotation, failoverForceAnnotation]),
-  ];
+  const end = (reason: 'Moved' | 'Rejected' | 'Superseded', message: string): readonly Write[] =>
+    requestEndWrites(claim, [failoverFromAnnotation, failoverForceAnnotation], { reason, message }, now);
   const show = (reason: string, message: string) =>
     conditionWrites(claim, movingCondition, { status: 'True', reason, message }, now);
-  if (own !== undefined && own.location.nodeName !== from)
-    return end('Moved', `the volume is on node ${own.location.nodeName}`);
+  if (own !== undefined && own.location.nodeName !== from) {
+    const place = `the volume is on node ${own.location.nodeName}`;
+    const left = departuresOf(own.volume).findLast((each) => each.from === from);
+    if (left === undefined) return end('Rejected', `${place}, not on node ${from}`);
+    if (left.request?.kind === 'failover' && !left.request.isAutomatic) return end('Moved', place);
+    return end('Superseded', `the failover was superseded: ${overtakingText(left, 'the volume')}`);
+  }
   if (own?.copies.standby?.complete === undefined) return end('Rejected', 'the claim has no complete standby copy');
   if (isFailingOver(own))
     return show(

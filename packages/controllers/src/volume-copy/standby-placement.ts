@@ -10,7 +10,7 @@ import {
   isReady,
   newDirectory,
 } from './claimed-volume.ts';
-import { chooseNode, type NodeChoice, supportsCaptures } from './copy-placement.ts';
+import { chooseNode, type NodeChoice } from './copy-placement.ts';
 import { removableCopies } from './last-copies.ts';
 import type { StandbyGroup } from './standby-group.ts';
 
@@ -38,14 +38,11 @@ export function standbyNode({ members, nodeName, requesters, volumes }: StandbyG
     .filter(({ metadata }) => isAllowed(metadata.name));
   const used = stackStandbyNodes(volumes, view);
   const shared = chooseNode(
-    candidates.filter((node) => used.includes(node.metadata.name) && supportsCaptures(node)),
+    candidates.filter((node) => used.includes(node.metadata.name)),
     volumes,
     view,
   );
   if ('nodeName' in shared) return shared;
-  // An earlier agent cannot receive a consistent copy of several claims.
-  const capable = chooseNode(candidates.filter(supportsCaptures), volumes, view);
-  if ('nodeName' in capable) return capable;
   if (candidates.length > 0) return chooseNode(candidates, volumes, view);
   return {
     obstacle: `no node is in ${zone === undefined ? `another zone than node ${nodeName}` : `the zone ${zone}`}`,

@@ -1,6 +1,7 @@
 import {
   type CopyLocation,
   directoryCreatedAnnotation,
+  failoverCommand,
   formatTime,
   localVolumeLocation,
   type Node,
@@ -14,7 +15,6 @@ import {
   volumeFaultOn,
   volumeHistoryOf,
 } from '@berth/api';
-import { failoverCommand } from '@berth/api/internal';
 import { awaitsClone, copyStateOf } from '@berth/api/volume-copy';
 import { findCondition, withoutCondition } from '../conditions.ts';
 import type { Now, View } from '../controller.ts';

@@ -1,14 +1,16 @@
 import {
+  disposableAnnotation,
+  isCopyNamespace,
+  isDisposable,
   localVolumeFinalizer,
   localVolumeLocation,
   type PersistentVolume,
   type PersistentVolumeClaim,
-  parseTime,
   resources,
   type Stored,
   volumeFinalizer,
 } from '@berth/api';
-import { disposableAnnotation, isCopyNamespace, isDisposable } from '@berth/api/internal';
+import { parseTime } from '@berth/api/basics';
 import { awaitsClone, cloneRecordOf, withCloneRecord, withCopyState } from '@berth/api/volume-copy';
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';

@@ -1,18 +1,8 @@
-import {
-  canaryPromotedAnnotation,
-  clusterHealth,
-  type Deployment,
-  formatTime,
-  healthProblem,
-  ingressMetrics,
-  localVolumeDriver,
-  provenAnnotation,
-  proxyStatusAnnotation,
-  resources,
-  rolloutStatusOf,
-  type ServiceDemand,
-  withConfigHash,
-} from '@berth/api';
+import { type Deployment, formatTime, localVolumeDriver, resources } from '@berth/api';
+import { ingressMetrics } from '@berth/api/autoscaling';
+import { clusterHealth, healthProblem } from '@berth/api/health';
+import { proxyStatusAnnotation, type ServiceDemand } from '@berth/api/ingress';
+import { canaryPromotedAnnotation, provenAnnotation, rolloutStatusOf, withConfigHash } from '@berth/api/rollout';
 import { describe, expect, test } from 'vitest';
 import { condition, node, pod } from '../../../../test/support/controllers/fixtures.ts';
 import { Loops } from '../../../../test/support/controllers/loops.ts';
@@ -37,7 +27,6 @@ const objectMetric = (name: string) => ({
 class Sleeper extends RunningWorkloads {
   demand: readonly ServiceDemand[] = [];
   isReporting = true;
-  earlier: readonly string[] = [];
   readonly #scaling = new Loops(this.cluster, [
     autoscalerController,
     sleepingWorkloadController,
@@ -48,7 +37,7 @@ class Sleeper extends RunningWorkloads {
     super(kind);
     const { cluster } = this;
     const proxyDemand = { inNamespace: () => this.demand, isComplete: () => this.isReporting };
-    Object.assign(cluster, { proxyDemand, earlierServers: () => this.earlier });
+    Object.assign(cluster, { proxyDemand });
     cluster.connect('n1');
     this.setProxy({ holds: true });
     for (const name of [ingressMetrics.requestRate, 'jobs']) cluster.metricValues.set(`Service/web ${name}`, 0);
@@ -206,7 +195,6 @@ test('the load decides the other replicas, and the usage of a pod does not keep 
 
 test.each<[string, string, (sleeper: Sleeper) => void]>([
   ['UpgradeNeeded', 'node n1', (sleeper) => sleeper.setProxy({})],
-  ['UpgradeNeeded', 'server old', (sleeper) => Object.assign(sleeper, { earlier: ['old'] })],
   ['ReportsMissing', 'node n1', (sleeper) => Object.assign(sleeper, { isReporting: false })],
   ['ReportsMissing', 'node n1', (sleeper) => sleeper.cluster.disconnect('n1')],
 ])('%s keeps the last replica because of %s', (reason, machine, provoke) => {
@@ -214,7 +202,7 @@ test.each<[string, string, (sleeper: Sleeper) => void]>([
   provoke(sleeper);
   sleeper.pass(60);
   expect([sleeper.state, sleeper.sleep?.message]).toEqual([`1 ${reason}`, expect.stringContaining(machine)]);
-  Object.assign(sleeper, { earlier: [], isReporting: true });
+  Object.assign(sleeper, { isReporting: true });
   sleeper.setProxy({ holds: true });
   sleeper.cluster.connect('n1');
   sleeper.pass(6);

@@ -1,7 +1,6 @@
-import type { BackupRetention } from '@berth/api';
+import type { BackupRetention } from '@berth/api/backup';
 import { expect, test } from 'vitest';
 import { expiredBackups } from '../../src/backup/backup-retention.ts';
-import { rotationOrder, seriesLengthMax } from '../../src/backup/backup-rotation.ts';
 
 /** A time that ends in `!` is a partial backup. */
 function kept(times: readonly string[], keep: BackupRetention): readonly string[] {
@@ -34,23 +33,4 @@ test.each([{ daily: 2 }, { weekly: 2 }])('for %j, a backup at midnight belongs t
 test('partial backups never displace a complete one', () => {
   const partial = ['2026-03-04T03!', '2026-03-05T03!', '2026-03-06T03!'];
   expect(kept([...times, ...partial], { daily: 1 })).toEqual(['2026-03-03T15', '2026-03-06T03!']);
-});
-
-test('at the limit, partial backups go first, and those of a period last', () => {
-  const entries = times.map((time, index) => ({
-    index,
-    timeMs: Date.parse(`${time}:00Z`),
-    isComplete: ![3, 5].includes(index),
-  }));
-  expect(rotationOrder(entries, { last: 9, monthly: 3 }).map(({ index }) => index)).toEqual([3, 2, 0, 1]);
-});
-
-test.each([
-  [10, [], 40],
-  [0, [4], 46],
-  [10, [22], 20],
-  [9, [22], 20],
-  [0, [49], 6],
-])('of 50 backups, with %i fixed ones and other schedules of %j, a schedule keeps %i', (fixed, otherSeries, length) => {
-  expect(seriesLengthMax({ backupsMax: 50, fixed, otherSeries })).toBe(length);
 });

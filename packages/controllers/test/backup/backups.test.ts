@@ -1,4 +1,6 @@
-import { type Backup, type BackupVolume, resources, type Stored, type TaskReport, withVolumeCopies } from '@berth/api';
+import { resources, type Stored } from '@berth/api';
+import type { Backup, BackupVolume, TaskReport } from '@berth/api/backup';
+import { withVolumeCopies } from '@berth/api/volume-copy';
 import { beforeEach, expect, test } from 'vitest';
 import { FakeCluster } from '../../../../test/support/controllers/fake-cluster.ts';
 import { Loops } from '../../../../test/support/controllers/loops.ts';

@@ -1,4 +1,5 @@
-import { formatTime, parseTime } from '@berth/api';
+import { formatTime } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { beforeEach, expect, test } from 'vitest';
 import { FakeCluster } from '../../../../test/support/controllers/fake-cluster.ts';
 import { Loops } from '../../../../test/support/controllers/loops.ts';

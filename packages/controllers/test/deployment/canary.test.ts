@@ -1,5 +1,5 @@
+import { resources, type Service, type Stored } from '@berth/api';
 import {
-  agentLabelsAnnotation,
   type CanaryState,
   canaryPreviewAnnotation,
   canaryPromotedAnnotation,
@@ -7,11 +7,8 @@ import {
   canaryWeight,
   noRequests,
   provenAnnotation,
-  resources,
   rolledBackAnnotation,
-  type Service,
-  type Stored,
-} from '@berth/api';
+} from '@berth/api/rollout';
 import { describe, expect, test } from 'vitest';
 import { deployment, readyStatus, replicaSet } from '../../../../test/support/controllers/fixtures.ts';
 import { canarySizes, currentStep, nextCanary } from '../../src/deployment/canary.ts';
@@ -35,7 +32,6 @@ interface Given {
   readonly stable?: Revision;
   readonly older?: Revision;
   readonly isSuspect?: boolean;
-  readonly servers?: readonly string[] | 'unknown';
 }
 
 const nowMs = 1_700_000_000_000;
@@ -43,7 +39,7 @@ const running = (ms: number) => ({ timer: { elapsedMs: 0, sinceMs: nowMs - ms } 
 
 /** Ten replicas, one second into a step of 20% that has its two pods. */
 function rollout(given: Given) {
-  const cluster = Object.assign(new GivenCluster(), { earlierServers: () => given.servers ?? [] });
+  const cluster = new GivenCluster();
   const annotations = {
     'berth.dev/canary': given.steps ?? '20%:1m, 50%:manual',
     [canaryPreviewAnnotation]: given.preview ?? 'x=1',
@@ -140,9 +136,6 @@ test.each<[string, Given, Partial<CanaryState>]>([
   ['a restored step then has its share', { canary: { weight: undefined } }, { weight: 20 }],
   ['a lost stable pod stops no step', { ...over, stable: { ready: 9 } }, { step: 2 }],
   ['a step waits for its last pod', { ...waiting, fresh: { ready: 1 } }, { percent: 0, weight: 0 }],
-  ['a step waits for an earlier server', { ...waiting, servers: ['s1'] }, { percent: 0 }],
-  ['a step waits until the servers are known', { ...waiting, servers: 'unknown' }, { percent: 0 }],
-  ['a step of 0% starts despite an earlier server', { ...waiting, steps: '0%:1m', servers: ['s1'] }, running(0)],
   ['a step lasts for its time', { canary: running(59_999) }, { step: 1, weight: 20, ...running(59_999) }],
   ['a step ends after its time', over, { phase: 'steps', step: 2, weight: 20, timer: undefined }],
   ['a suspect revision passes no step', { ...over, isSuspect: true }, { step: 1 }],
@@ -158,8 +151,6 @@ test.each<[string, Given, Partial<CanaryState>]>([
   ],
   ['a lost pod reduces the share and stops the timer', { fresh: { ready: 1 } }, { weight: 10, ...stopped }],
   ['a lost pod stops the timer of a step of 0%', { ...preview, fresh: { ready: 0 } }, stopped],
-  ['an earlier server removes the share and stops the timer', { servers: ['s1'] }, { weight: 0, ...stopped }],
-  ['a new leader does not raise the share', { canary: { weight: 10 }, servers: 'unknown' }, { weight: 10 }],
   ['the last step starts again if the current one is removed', { canary: { step: 3 } }, { step: 2, timer: undefined }],
   [
     'a lowered share applies at once',
@@ -175,17 +166,30 @@ test.each<[string, Given, Partial<CanaryState>]>([
   expect(rollout(given).next()).toMatchObject(expected);
 });
 
+test.each<[string, Given, Partial<CanaryState>]>([
+  ['a step does not start', waiting, { percent: 0, timer: undefined }],
+  ['a step of 0% starts', { ...waiting, steps: '0%:1m' }, running(0)],
+  ['a running step loses its share, and its timer stops', {}, { weight: 0, ...stopped }],
+])('while the Service does not select the new pods, %s', (_rule, given, expected) => {
+  const { cluster, next } = rollout(given);
+  cluster.create('services', {
+    metadata: { namespace: 'default', name: 'web' },
+    spec: { selector: { app: 'stable' } },
+  });
+  for (const name of ['stable', 'fresh']) {
+    const uid = cluster.of(resources.replicaSets).get(`default/${name}`)?.metadata.uid;
+    const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'ReplicaSet', name, uid, controller: true }];
+    cluster.addPod(name, { metadata: { labels: { app: name }, ownerReferences } });
+  }
+  const result = next();
+  expect(result).toEqual({ ...result, ...expected });
+});
+
 test('only a step of 100% keeps the stable revision’s earlier requests as its baseline', () => {
   const old = { ...noRequests, requests: 5 };
   const given = { canary: { timer: undefined, traffic: [{ path: '', fresh: old, old }] }, fresh: { size: 10 } };
   expect(rollout({ ...given, steps: '100%:1m' }).next()?.traffic).toEqual([{ path: '', fresh: noRequests, old }]);
   expect(rollout({ ...given, steps: '99%:1m' }).next()?.traffic).toEqual([]);
-});
-
-test('an agent that would ignore the share removes it', () => {
-  const { cluster, next } = rollout({});
-  cluster.create('nodes', { metadata: { name: 'earlier', annotations: { [agentLabelsAnnotation]: '' } } });
-  expect(next()?.weight).toBe(0);
 });
 
 test.each([

@@ -1,4 +1,5 @@
-import { podTemplateHash, resources, servingRevisions } from '@berth/api';
+import { podTemplateHash, resources } from '@berth/api';
+import { servingRevisions } from '@berth/api/rollout';
 import { expect, test } from 'vitest';
 import { condition, replicaSet, settings } from '../../../../test/support/controllers/fixtures.ts';
 import { runTwice } from '../../../../test/support/controllers/loops.ts';

@@ -1,4 +1,5 @@
-import { addressRecordAnnotation, addressRecordOf, type EndpointSlice, formatTime, type Stored } from '@berth/api';
+import { type EndpointSlice, formatTime, type Stored } from '@berth/api';
+import { addressRecordAnnotation, addressRecordOf } from '@berth/api/stack';
 import { beforeEach, expect, test } from 'vitest';
 import { FakeCluster } from '../../../../test/support/controllers/fake-cluster.ts';
 import { node, pod, readyStatus, replicaSet } from '../../../../test/support/controllers/fixtures.ts';
@@ -72,14 +73,10 @@ test('an address leaves the record when another pod has it, also on a node that 
   expect(recorded()).toEqual([b]);
 });
 
-test("only addresses from the range of an agent that keeps them are recorded, also a running pod's after an upgrade", () => {
-  addNode('n3', 3, '0.3.0');
-  addPod('earlier', '10.244.3.2');
+test("only addresses from the range of a pod's node are recorded", () => {
   addPod('on-host', a, { spec: { hostNetwork: true } });
   addPod('elsewhere', c, { spec: { nodeName: 'n1' } });
   expect(recorded()).toEqual([]);
-  cluster.edit('nodes', 'n3', ({ metadata }) => ({ metadata: { ...metadata, ...version('0.4.0') } }));
-  expect(recorded()).toEqual(['10.244.3.2']);
 });
 
 test('a service keeps the last 256 former addresses, whichever of its slices are deleted', () => {
@@ -114,7 +111,7 @@ test('a replica without a health check is starting until it is available', () =>
   expect(addressRecordOf(slicesOf('web')).starting).toEqual([]);
 });
 
-test('a published port uses the running replicas while none is ready, and a host name does not', () => {
+test('a published port uses the running replicas while none is ready, and a host name only those that were healthy', () => {
   const ports = [{ name: 'tcp-80', port: 80, targetPort: 80, protocol: 'TCP' }];
   const types = { 'web-published': 'LoadBalancer', 'web-anywhere': 'NodePort', 'web-ingress': 'ClusterIP' };
   for (const [name, type] of Object.entries(types)) addService(name, { type, ports });
@@ -132,6 +129,9 @@ test('a published port uses the running replicas while none is ready, and a host
   addPod('leaving', '10.244.1.8', { metadata, status: unready({ running: {} }) });
   cluster.delete('pods', 'default/leaving', { gracePeriodSeconds: 30 });
   expect(used()).toEqual([['unhealthy'], ['unhealthy'], []]);
+  const conditions = [{ type: 'docker.berth.dev/Unhealthy', status: 'True' }];
+  addPod('slow', '10.244.1.10', { metadata, status: { ...unready({ running: {} }), conditions } });
+  expect(used()).toEqual([['slow'], ['slow'], ['slow']]);
   addPod('healthy', '10.244.1.9', { metadata });
   expect(used()).toEqual([['healthy'], ['healthy'], ['healthy']]);
 });

@@ -1,4 +1,5 @@
-import { gatewayResources, type Service, type Stored } from '@berth/api';
+import type { Service, Stored } from '@berth/api';
+import { gatewayResources } from '@berth/api/ingress';
 import { beforeEach, expect, test } from 'vitest';
 import { FakeCluster } from '../../../../test/support/controllers/fake-cluster.ts';
 import { Loops } from '../../../../test/support/controllers/loops.ts';

@@ -1,4 +1,5 @@
-import { cordonHoldersAnnotation, drainingSinceAnnotation, type Service, type Stored } from '@berth/api';
+import type { Service, Stored } from '@berth/api';
+import { cordonHoldersAnnotation, drainingSinceAnnotation } from '@berth/api/maintenance';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { FakeCluster } from '../../../../test/support/controllers/fake-cluster.ts';
 import { node } from '../../../../test/support/controllers/fixtures.ts';
@@ -205,15 +206,5 @@ describe('with more than 16 nodes', () => {
     const annotations = { [cordonHoldersAnnotation]: 'x', [drainingSinceAnnotation]: '2026-01-01T00:00:00Z' };
     cluster.edit('nodes', '10.0.1.20', ({ metadata }) => ({ metadata: { ...metadata, annotations } }));
     expect(settled()).not.toContain('10.0.1.20');
-  });
-
-  test('the status lists all nodes for as long as a server has an earlier release', () => {
-    const countWith = (earlier: readonly string[] | 'unknown'): number => {
-      Object.assign(cluster, { earlierServers: () => earlier });
-      cluster.advance(2000);
-      loops.wakeDue();
-      return settled().length;
-    };
-    expect((['unknown', ['s2'], 'unknown', []] as const).map(countWith)).toEqual([16, 42, 42, 16]);
   });
 });

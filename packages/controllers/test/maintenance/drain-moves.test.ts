@@ -1,8 +1,10 @@
-import { claimFinalizer, resources } from '@berth/api';
+import { claimFinalizer, resources, withVolumeHistory } from '@berth/api';
 import { expect, test } from 'vitest';
 import { Loops } from '../../../../test/support/controllers/loops.ts';
 import { nodeMaintenanceController } from '../../src/index.ts';
+import { moves } from '../../src/maintenance/drain-moves.ts';
 import { CopyingCluster } from '../support/copying-cluster.ts';
+import { GivenCluster } from '../support/given-cluster.ts';
 
 const { nodeMaintenances } = resources;
 
@@ -76,4 +78,52 @@ test('a deleted claim that a pod still uses fails the drain before that pod is e
   run(30);
   expect(status()).toMatchObject({ phase: 'Failed', message: expect.stringContaining('berth restore pvc/wal') });
   expect(cluster.at('pods', 'default/db')).toEqual(pod);
+});
+
+test.each<[string, string, readonly (readonly [string, string])[], string]>([
+  ['was restored on another node', 'b', [['a', 'restore']], 'failed'],
+  [
+    'has returned after an earlier restore',
+    'a',
+    [
+      ['a', 'restore'],
+      ['b', 'move'],
+    ],
+    'moving',
+  ],
+  [
+    'has moved after an earlier restore',
+    'b',
+    [
+      ['a', 'restore'],
+      ['b', 'move'],
+      ['a', 'move'],
+    ],
+    'done',
+  ],
+  [
+    'has moved, and was then restored elsewhere',
+    'c',
+    [
+      ['a', 'move'],
+      ['b', 'restore'],
+    ],
+    'done',
+  ],
+])('only the last departure from the drained node counts: a volume that %s', (_title, nodeName, departures, kind) => {
+  const cluster = new GivenCluster();
+  cluster.addVolume('data', { nodeName });
+  const former = departures.map(([from, cause], generation) => ({
+    nodeName: from,
+    directory: 'old',
+    generation,
+    request: { kind: cause },
+  }));
+  cluster.edit('persistentvolumes', 'data', (volume) => withVolumeHistory(volume, { generation: 9, former } as never));
+  const maintenance = {
+    metadata: { name: 'drain' },
+    spec: { nodeName: 'a', action: 'Drain', drain: { moveVolumes: true } },
+    status: { phase: 'Draining', claims: [{ namespace: 'default', name: 'data', state: 'Pending' }] },
+  };
+  expect(moves(maintenance as never, cluster, cluster.now).kind).toBe(kind);
 });

@@ -1,4 +1,5 @@
-import { cordonHoldersAnnotation, drainingSinceAnnotation, moveFromAnnotation, resources } from '@berth/api';
+import { moveFromAnnotation, resources } from '@berth/api';
+import { cordonHoldersAnnotation, drainingSinceAnnotation } from '@berth/api/maintenance';
 import { describe, expect, test } from 'vitest';
 import { readyStatus } from '../../../../test/support/controllers/fixtures.ts';
 import { copyNamespaceObject } from '../../../../test/support/copy-namespace.ts';

@@ -205,16 +205,6 @@ test('a drain does not wait for the copy of a volume on another drained node', (
   expect([earlier?.phase, cluster.status?.phase]).toEqual(['Draining', 'Drained']);
 });
 
-test('a drain does not wait for an agent of 0.2.0', () => {
-  const cluster = new DrainedDatabase(automatic);
-  const annotations = { 'berth.dev/version': '0.2.0' };
-  cluster.edit('nodes', 'a1', ({ metadata }) => ({ metadata: { ...metadata, annotations } }));
-  cluster.switchOff('b1');
-  cluster.beginDrain();
-  cluster.pass(20);
-  expect(cluster.status?.phase).toBe('Drained');
-});
-
 test('a drain suggests no remedy while the last copy runs', () => {
   const cluster = new DrainedDatabase(automatic);
   cluster.beginDrain();
@@ -281,4 +271,15 @@ describe('a pod of a DaemonSet that mounts the claim', () => {
     cluster.pass(20);
     cluster.expectFailoverWithoutLoss();
   });
+});
+
+test('a drain in a fork does not wait for a standby copy, because its nodes have no disks', () => {
+  const phases = [false, true].map((hasModelledNodes) => {
+    const cluster = Object.assign(new DrainedDatabase(automatic), { hasModelledNodes });
+    cluster.forcedReports.set('copy', { state: 'running' });
+    cluster.beginDrain();
+    cluster.pass(20);
+    return cluster.status?.phase;
+  });
+  expect(phases).toEqual(['Draining', 'Drained']);
 });

@@ -1,5 +1,4 @@
-import type { ConfigMap, Stored } from '@berth/api';
-import { kinds } from '@berth/api';
+import { type ConfigMap, kinds, type Stored } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
 import { FakeCluster } from '../../../../test/support/controllers/fake-cluster.ts';
 import { condition, namesOf, namespace, pod, settings } from '../../../../test/support/controllers/fixtures.ts';

@@ -1,4 +1,5 @@
-import { formatTime, resources, snapshotResources, withCloneRecord, withVolumeCopies, zoneLabel } from '@berth/api';
+import { formatTime, resources, zoneLabel } from '@berth/api';
+import { snapshotResources, withCloneRecord, withVolumeCopies } from '@berth/api/volume-copy';
 import { expect, test } from 'vitest';
 import { FakeCluster } from '../../../../test/support/controllers/fake-cluster.ts';
 import { Loops } from '../../../../test/support/controllers/loops.ts';

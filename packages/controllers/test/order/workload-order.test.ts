@@ -1,4 +1,5 @@
-import { type Pod, type PodTemplateSpec, waitsForWorkloads, withConfigHash } from '@berth/api';
+import { type Pod, type PodTemplateSpec, waitsForWorkloads } from '@berth/api';
+import { withConfigHash } from '@berth/api/rollout';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { condition, namespace, pod } from '../../../../test/support/controllers/fixtures.ts';
 import { Loops } from '../../../../test/support/controllers/loops.ts';

@@ -1,4 +1,5 @@
-import type { ProxyFrontend, ProxyStatus } from '@berth/api';
+import type { ProxyFrontend } from '@berth/api';
+import type { ProxyStatus } from '@berth/api/ingress';
 import { expect, test } from 'vitest';
 import { FakeCluster } from '../../../../test/support/controllers/fake-cluster.ts';
 import { loadBalancerController } from '../../src/load-balancer/load-balancer-controller.ts';

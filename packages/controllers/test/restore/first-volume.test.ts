@@ -1,14 +1,13 @@
 import {
   directoryCreatedAnnotation,
-  localRestoreSource,
   localVolumeDriver,
   localVolumeLocation,
   type PersistentVolume,
-  type Restore,
   resources,
   type Stored,
   volumePlacementAnnotation,
 } from '@berth/api';
+import { localRestoreSource, type Restore } from '@berth/api/backup';
 import { expect, test } from 'vitest';
 import { node } from '../../../../test/support/controllers/fixtures.ts';
 import { planRestore } from '../../src/restore/restore-steps.ts';
@@ -27,17 +26,14 @@ test.each<[string, object, object, RegExp]>([
   ['whose pod needs a label', {}, { needs: needs('ssd') }, /^c$/],
   ['that fits no node', needs('tape'), {}, /no node has the labels/],
   ['that was created again', {}, { replaces: 'earlier' }, /no data was changed/],
-  ['whose agent is too old', {}, { name: 'old', replaces: 'old' }, /need release 0.4.0 on node old/],
 ])('an upload into a claim %s', (_what, placement, fields: { name?: string }, expected) => {
   const cluster = new GivenCluster();
   cluster.create('nodes', { ...node('c'), metadata: { name: 'c', labels: { disk: 'ssd' } } });
-  cluster.create('nodes', { metadata: { name: 'old', annotations: { 'berth.dev/version': '0.3.0' } } });
   cluster.create(
     resources.storageClasses.resource,
     storageClass('local', { provisioner: localVolumeDriver, volumeBindingMode: 'WaitForFirstConsumer' }),
   );
   cluster.addVolume('wal', { nodeName: 'b', claim: { metadata: placed({ group: 'db' }) } });
-  cluster.addVolume('old', { nodeName: 'old' });
   const { uid } = cluster.create(
     'persistentvolumeclaims',
     claim('data', { storageClassName: 'local' }, placed(placement)),

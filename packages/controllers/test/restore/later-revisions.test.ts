@@ -1,11 +1,6 @@
-import {
-  marksOf,
-  oneOffLabel,
-  type RestoreWorkload,
-  revisionTemplate,
-  stoppedAnnotation,
-  withWorkloadMarks,
-} from '@berth/api';
+import { oneOffLabel, stoppedAnnotation } from '@berth/api';
+import type { RestoreWorkload } from '@berth/api/backup';
+import { marksOf, revisionTemplate, withWorkloadMarks } from '@berth/api/rollout';
 import { describe, expect, test } from 'vitest';
 import { FakeCluster } from '../../../../test/support/controllers/fake-cluster.ts';
 import {

@@ -1,4 +1,5 @@
-import { objectsWrittenAnnotation, oneOffLabel } from '@berth/api';
+import { oneOffLabel } from '@berth/api';
+import { objectsWrittenAnnotation } from '@berth/api/backup';
 import { expect, test } from 'vitest';
 import { restoreHold } from '../../src/restore/restore-hold.ts';
 import { GivenCluster } from '../support/given-cluster.ts';

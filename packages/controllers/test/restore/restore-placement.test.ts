@@ -1,11 +1,12 @@
 import {
   localVolumeDriver,
   localVolumeLocation,
-  type Restore,
-  restoredAnnotation,
+  moveToAnnotation,
+  resources,
   volumeHistoryOf,
   volumePlacementAnnotation,
 } from '@berth/api';
+import { type Restore, restoredAnnotation } from '@berth/api/backup';
 import { expect, test } from 'vitest';
 import { node } from '../../../../test/support/controllers/fixtures.ts';
 import { membersOf } from '../../src/restore/restore-member.ts';
@@ -22,10 +23,10 @@ type Given = Readonly<Record<string, GivenMember>>;
 
 const texts = { target: '', backup: '', backupUid: '', namespace: '', snapshot: '', directory: '', signature: '' };
 
-/** A Restore of the given claims. Node `c` has the newest agent, and the removed node `connected` has a session. */
+/** A Restore of the given claims. The removed node `connected` has a session. */
 function restoring(given: Given) {
   const cluster = new GivenCluster();
-  cluster.create('nodes', { ...node('c'), metadata: { name: 'c', annotations: { 'berth.dev/version': '0.3.0' } } });
+  cluster.create('nodes', node('c'));
   cluster.connect('connected');
   const claims = Object.entries(given).map(([name, own]) => {
     cluster.addVolume(name, own);
@@ -55,8 +56,7 @@ const grouped = { ...lost, claim: { metadata: { annotations: { [volumePlacementA
 const standby = { nodeName: 'b', spare: 'spare' };
 
 test.each<[string, GivenMember, string | undefined]>([
-  ['on a node with records', { nodeName: 'c' }, 'c'],
-  ['on a node without records', {}, undefined],
+  ['on its node', { nodeName: 'c' }, 'c'],
   ['that is staged in a new directory', stagedOn('a'), 'a'],
   [
     'that is staged for its present directory',
@@ -66,26 +66,26 @@ test.each<[string, GivenMember, string | undefined]>([
   ['that has switched', switched, undefined],
   ['that is restored', { nodeName: 'c', ...restored }, undefined],
   ['that lost its node after the restore', { ...lost, ...restored }, undefined],
-  ['whose node was removed', lost, 'c'],
+  ['whose node was removed', lost, 'a'],
   ['whose removed node is connected', { nodeName: 'connected' }, 'waiting'],
   ['that is staged on another node', { ...lost, ...stagedOn('b') }, 'b'],
-  ['that was staged on the removed node', { ...lost, ...stagedOn('gone') }, 'c'],
-  ['that was staged before a move', { ...lost, staged: { nodeName: 'b', directory: 'old' } }, 'c'],
+  ['that was staged on the removed node', { ...lost, ...stagedOn('gone') }, 'a'],
+  ['that was staged before a move', { ...lost, staged: { nodeName: 'b', directory: 'old' } }, 'a'],
   ['with a standby node', { ...lost, copies: { standby } }, 'b'],
 ])('the new directory of a volume %s', (_title, data, expected) => {
-  expect(restoring({ first: {}, data }).places()).toEqual([undefined, expected]);
+  expect(restoring({ first: {}, data }).places()).toEqual(['a', expected]);
 });
 
 test.each<[string, Given, readonly unknown[]]>([
-  ['separate claims are spread', { data: lost, wal: lost }, ['c', 'a']],
-  ['claims of one pod stay together', { first: {}, data: usedWith('wal'), wal: lost }, [undefined, 'c', 'c']],
-  ['claims of one placement group stay together', { data: grouped, wal: grouped }, ['c', 'c']],
+  ['separate claims are spread', { data: lost, wal: lost }, ['a', 'b']],
+  ['claims of one pod stay together', { first: {}, data: usedWith('wal'), wal: lost }, ['a', 'a', 'a']],
+  ['claims of one placement group stay together', { data: grouped, wal: grouped }, ['a', 'a']],
   [
     'a claim prefers its direct companion',
     { data: usedWith('wal'), wal: { ...usedWith('log'), nodeName: 'b' }, log: {} },
-    ['b', undefined, undefined],
+    ['b', 'b', 'a'],
   ],
-  ['a claim joins its companion', { data: usedWith('wal'), wal: { nodeName: 'b' } }, ['b', undefined]],
+  ['a claim joins its companion', { data: usedWith('wal'), wal: { nodeName: 'b' } }, ['b', 'b']],
   [
     'a staged claim does not wait',
     { data: { ...lost, ...stagedOn('b') }, wal: { ...usedWith('data'), nodeName: 'connected' } },
@@ -103,7 +103,7 @@ test.each<[string, Given, readonly unknown[]]>([
 test('a claim joins the other claim of its pod', () => {
   const { cluster, places } = restoring({ data: lost, wal: { nodeName: 'b' } });
   cluster.addPod('db', { spec: { nodeName: undefined } }, ['data', 'wal']);
-  expect(places()).toEqual(['b', undefined]);
+  expect(places()).toEqual(['b', 'b']);
 });
 
 test('claims share the only usable node, and cannot be placed without one', () => {
@@ -139,4 +139,13 @@ test('a switch to another node ends a move, and keeps the standby copy', () => {
     obsolete: [left, { nodeName: 'b', directory: 'moved' }],
   });
   expect(relocated({ ...lost, copies }, 'c').copies).toEqual({ standby, obsolete: [left] });
+});
+
+test('a restore on another node ends the request for a move', () => {
+  const metadata = { annotations: { [moveToAnnotation]: 'b' } };
+  const { cluster, members } = restoring({ data: { ...lost, claim: { metadata } } });
+  const [member = expect.unreachable()] = members;
+  cluster.apply({ writes: relocation(member, { nodeName: 'b', directory }, cluster, cluster.now) });
+  const claim = cluster.of(resources.persistentVolumeClaims).get('default/data');
+  expect(claim?.status?.conditions).toMatchObject([{ reason: 'Superseded' }]);
 });

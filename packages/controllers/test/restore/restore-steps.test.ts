@@ -1,12 +1,11 @@
+import { formatTime, resources } from '@berth/api';
 import {
-  formatTime,
   lastBackupOf,
-  resources,
   restoredAnnotation,
   restoreErrorAnnotation,
   restoreFromAnnotation,
   restoringAnnotation,
-} from '@berth/api';
+} from '@berth/api/backup';
 import { describe, expect, test } from 'vitest';
 import { planRestore } from '../../src/restore/restore-steps.ts';
 import { deleted, GivenCluster, type GivenVolume, moveIn, type Parts, unowned } from '../support/given-cluster.ts';
@@ -105,7 +104,7 @@ describe('a new restore', () => {
     claim: { metadata: { annotations: { 'berth.dev/standby-interval': '1m' } } },
   };
   rules(undefined, [
-    ['stages its files first', {}, { phase: 'Staging', requeueAfterMs: undefined }],
+    ['stages its files first', {}, { phase: 'Staging' }],
     ['keeps data that it was not asked to replace', { data: { replaces: '' } }, aborts('it already has a volume')],
     ['rejects a source that cannot be read', { data: { source: '{}' } }, aborts('claim data cannot be restored')],
     ['ends if it is deleted', { metadata: deleted }, aborts('cancelled')],
@@ -122,6 +121,7 @@ describe('a new restore', () => {
       aborts('has no controller'),
     ],
     ['cannot be cancelled if all volumes wait for it', { ...bothLocked, metadata: deleted }, { phase: 'Committing' }],
+    ['waits for the failover of a later claim', { wal: failingOver }, { steps: undefined }],
     ['waits for a failover', { data: failingOver }, { steps: undefined, requeueAfterMs: 2_000 }],
     [
       'does not wait for a failover that nobody has requested',
@@ -329,4 +329,9 @@ describe('a restore of a volume with an adopted directory', () => {
     ],
     ['completes if the adoption was earlier', { data: { ...wal, annotations: adopted }, wal }, { phase: 'Completed' }],
   ]);
+});
+
+test('files that were staged for another directory of the same node are staged again', () => {
+  const { claims } = planned('Staging', { data: { state: { directory: 'earlier' } } });
+  expect(claims?.[0]).toMatchObject({ step: 'Staging', attempt: 2 });
 });

@@ -1,12 +1,7 @@
-import {
-  inspectStandbys,
-  type Kind,
-  type RestoreStatus,
-  resources,
-  restoreTaskSource,
-  type TaskReport,
-  volumeCopiesOf,
-} from '@berth/api';
+import { type Kind, resources, switchReason, volumeAccess } from '@berth/api';
+import { type RestoreStatus, restoreTaskSource, type TaskReport } from '@berth/api/backup';
+import { inspectStandbys } from '@berth/api/health';
+import { volumeCopiesOf } from '@berth/api/volume-copy';
 import { describe, expect, test } from 'vitest';
 import { Loops } from '../../../../test/support/controllers/loops.ts';
 import { restoreController } from '../../src/restore/restore-controller.ts';
@@ -160,7 +155,14 @@ test('a failover that begins just after the commits does not undo the restore', 
     cluster.afterCommit = () => undefined;
     cluster.switchOff('a1');
     cluster.advance(40_000);
-    cluster.reconcileStandby(1);
+    cluster.annotate({ 'failover-from': 'a1' });
+    const hasBegun = () => switchReason(volumeAccess(cluster.volume())) !== undefined;
+    for (let round = 0; round < 10 && !hasBegun(); round += 1) {
+      cluster.runAgent('b1');
+      cluster.recordReports('b1');
+      cluster.reconcileStandby(1);
+    }
+    expect([hasBegun(), cluster.places]).toEqual([true, 'a1,a1']);
     cluster.restoring.settle();
   };
   cluster.restore();

@@ -1,13 +1,6 @@
-import {
-  directoryRoles,
-  type PersistentVolume,
-  resources,
-  restoredAnnotation,
-  restoreFromAnnotation,
-  restoringAnnotation,
-  withVolumeCopies,
-  withVolumeHistory,
-} from '@berth/api';
+import { directoryRoles, type PersistentVolume, resources, withVolumeHistory } from '@berth/api';
+import { restoredAnnotation, restoreFromAnnotation, restoringAnnotation } from '@berth/api/backup';
+import { withVolumeCopies } from '@berth/api/volume-copy';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { restoreController } from '../../src/restore/restore-controller.ts';
 import { newLocalVolume } from '../../src/volume/local-provisioning.ts';
@@ -22,7 +15,7 @@ beforeEach(() => {
   cluster = new RestoringCluster();
 });
 
-const contents = (): string => [...cluster.disk.values()].join(' ');
+const contents = (): string => cluster.contents();
 
 function setMoving(name: string, isMoving: boolean): void {
   const move = {
@@ -132,7 +125,7 @@ describe('a Restore', () => {
     cluster.relocate('log', 'moved');
     setMoving('log', false);
     cluster.run();
-    expect(Object.fromEntries(cluster.disk)).toEqual({ data: 'saved', log: 'present', moved: 'saved' });
+    expect([contents(), cluster.disk.get('log')]).toEqual(['saved saved', 'present']);
   });
 
   test('waits for an earlier one of the same claims', () => {
@@ -156,7 +149,7 @@ describe('after one of two commits has failed', () => {
   });
 
   test('both volumes stay locked until a retry succeeds', () => {
-    expect([contents(), cluster.locked()]).toEqual(['saved present', ['data', 'log']]);
+    expect([contents(), cluster.locked()]).toEqual(['saved missing', ['data', 'log']]);
     expect(cluster.status()?.message).toContain('log: the restore failed and will be tried again');
     cluster.failing.clear();
     cluster.run();
@@ -189,7 +182,7 @@ describe('after one of two commits has failed', () => {
     for (const name of ['data', 'log']) {
       const done = { [restoringAnnotation]: undefined, [restoredAnnotation]: `${name}-saved` };
       cluster.annotate('persistentvolumes', name, done);
-      cluster.disk.set(name, 'later');
+      cluster.disk.set(cluster.directoryOf(name), 'later');
     }
     cluster.failing.clear();
     cluster.run();
@@ -219,20 +212,16 @@ test('a pod does not start with a new claim before its other claim is replaced',
   expect(cluster.starts).toEqual(replaced);
 });
 
-describe('on a node that keeps records', () => {
+describe('the directories of a volume', () => {
   const roles = () =>
     directoryRoles(cluster.at('persistentvolumes', 'data') as PersistentVolume).map(({ directory, role }) =>
       [cluster.disk.get(directory), role.kind === 'former' && role.isReplaced ? 'expiring' : role.kind].join(' '),
     );
-  const setServers = (earlier: unknown) => Object.assign(cluster, { earlierServers: () => earlier });
-
-  beforeEach(() => cluster.annotate('nodes', 'a', { 'berth.dev/version': '0.3.0' }));
 
   test('a restore switches to a new directory, and the replaced one expires only after the commit', () => {
     cluster.start();
     for (let seconds = 0; seconds < 60 && roles().length === 1; seconds += 1) cluster.run(1);
     expect(roles()[0]).toBe('present former');
-    setServers('unknown');
     cluster.run();
     expect([roles(), cluster.status()?.phase]).toEqual([['present expiring', 'saved valid'], 'Completed']);
   });
@@ -243,15 +232,6 @@ describe('on a node that keeps records', () => {
     });
     cluster.run();
     expect(roles()).toEqual(['present former', 'saved valid']);
-  });
-
-  test('a restore waits for the releases of the servers, and keeps the name for an earlier one', () => {
-    setServers('unknown');
-    cluster.start();
-    cluster.run();
-    setServers(['old']);
-    cluster.run();
-    expect(roles()).toEqual(['saved valid']);
   });
 });
 

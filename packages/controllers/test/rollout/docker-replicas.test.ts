@@ -1,11 +1,11 @@
+import { formatTime } from '@berth/api';
 import {
   dockerBehaviorAnnotation,
-  formatTime,
   healthCheckCondition,
   repeatedCrashesCondition,
   restartRequestAnnotation,
   startLimitReason,
-} from '@berth/api';
+} from '@berth/api/stack';
 import { expect, test } from 'vitest';
 import { condition } from '../../../../test/support/controllers/fixtures.ts';
 import { imageOf, RunningWorkloads } from '../../../../test/support/controllers/running-workloads.ts';

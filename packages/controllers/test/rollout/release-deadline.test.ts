@@ -1,4 +1,5 @@
-import { dependencyGate, formatTime, marksOf, type Pod, type Stored } from '@berth/api';
+import { dependencyGate, formatTime, type Pod, type Stored } from '@berth/api';
+import { marksOf } from '@berth/api/rollout';
 import { describe, expect, test } from 'vitest';
 import { condition } from '../../../../test/support/controllers/fixtures.ts';
 import { large, monitored, recreate } from '../../../../test/support/controllers/monitored-workload.ts';

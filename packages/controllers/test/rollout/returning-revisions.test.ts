@@ -1,4 +1,5 @@
-import { provenAnnotation, resources, revisionNumber, rolloutStatusOf } from '@berth/api';
+import { resources } from '@berth/api';
+import { provenAnnotation, revisionNumber, rolloutStatusOf } from '@berth/api/rollout';
 import { describe, expect, test } from 'vitest';
 import { condition } from '../../../../test/support/controllers/fixtures.ts';
 import {

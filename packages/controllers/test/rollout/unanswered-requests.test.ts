@@ -1,4 +1,4 @@
-import { noRequests, type RequestCounts } from '@berth/api';
+import { noRequests, type RequestCounts } from '@berth/api/rollout';
 import { expect, test } from 'vitest';
 import { condition } from '../../../../test/support/controllers/fixtures.ts';
 import {

@@ -1,12 +1,5 @@
-import {
-  configHashAnnotation,
-  formatTime,
-  isLastProven,
-  isProven,
-  resources,
-  retainedName,
-  rolledBackAnnotation,
-} from '@berth/api';
+import { formatTime, resources } from '@berth/api';
+import { configHashAnnotation, isLastProven, isProven, retainedName, rolledBackAnnotation } from '@berth/api/rollout';
 import { describe, expect, test } from 'vitest';
 import { FakeCluster } from '../../../../test/support/controllers/fake-cluster.ts';
 import { deployment, pod as podNamed, replicaSet } from '../../../../test/support/controllers/fixtures.ts';

@@ -1,4 +1,5 @@
-import { clusterHealth, resources } from '@berth/api';
+import { resources } from '@berth/api';
+import { clusterHealth } from '@berth/api/health';
 import { expect, test } from 'vitest';
 import { certificatePem, tlsData } from '../../../../test/support/controllers/test-certificate.ts';
 import { RouteCluster } from './route-cluster.ts';

@@ -1,4 +1,4 @@
-import { gatewayResources } from '@berth/api';
+import { gatewayResources } from '@berth/api/ingress';
 import { expect, test } from 'vitest';
 import { certificateRequests } from '../../src/routes/table/route-compiler.ts';
 import { RouteCluster } from './route-cluster.ts';

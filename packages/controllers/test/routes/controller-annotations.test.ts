@@ -1,4 +1,3 @@
-import { needsNewAgent } from '@berth/proxy';
 import { describe, expect, test } from 'vitest';
 import { controllerAnnotations } from '../../src/routes/annotations/controller-annotations.ts';
 import { ingressOptions } from '../../src/routes/ingress/ingress-annotations.ts';
@@ -174,9 +173,9 @@ test.each<Annotations>([
     'x-forwarded-prefix': '/b',
   },
   { 'auth-url': 'http://auth.shop.svc', 'whitelist-source-range': '10.0.0.0/8', satisfy: 'any' },
-])('what earlier releases ignored does not stop a route, also on their agents: %j', (annotations) => {
+])('what earlier releases ignored does not stop a route: %j', (annotations) => {
   const cluster = site(nginx(annotations));
-  expect([cluster.outcomes('/'), Object.values(routeTable(cluster)).filter(needsNewAgent)]).toEqual([['shop/web'], []]);
+  expect(cluster.outcomes('/')).toEqual(['shop/web']);
 });
 
 test.each([

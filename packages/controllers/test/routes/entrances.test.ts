@@ -1,12 +1,5 @@
-import {
-  type Entrance,
-  type Gateway,
-  gatewayResources,
-  type Ingress,
-  type Kind,
-  resources,
-  type Stored,
-} from '@berth/api';
+import { type Ingress, type Kind, resources, type Stored } from '@berth/api';
+import { type Entrance, type Gateway, gatewayResources } from '@berth/api/ingress';
 import { describe, expect, test } from 'vitest';
 import { Loops } from '../../../../test/support/controllers/loops.ts';
 import type { AnyObject } from '../../src/controller.ts';

@@ -1,4 +1,5 @@
-import { type Condition, type Gateway, type GatewayRoute, gatewayResources, type Stored } from '@berth/api';
+import type { Condition, Stored } from '@berth/api';
+import { type Gateway, type GatewayRoute, gatewayResources } from '@berth/api/ingress';
 import { expect, test } from 'vitest';
 import { certificateRequests, routeTable } from '../../src/routes/table/route-compiler.ts';
 import { RouteCluster } from './route-cluster.ts';

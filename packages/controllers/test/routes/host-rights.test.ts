@@ -1,4 +1,5 @@
-import { gatewayResources, resources } from '@berth/api';
+import { resources } from '@berth/api';
+import { gatewayResources } from '@berth/api/ingress';
 import { randomCases } from '@berth/testing';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';

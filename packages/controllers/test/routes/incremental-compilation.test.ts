@@ -1,4 +1,5 @@
-import { buildVersionAnnotation, gatewayResources, type Kind, PersistentMap } from '@berth/api';
+import { buildVersionAnnotation, type Kind, PersistentMap } from '@berth/api';
+import { gatewayResources } from '@berth/api/ingress';
 import { FakeWorld, randomCases } from '@berth/testing';
 import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';

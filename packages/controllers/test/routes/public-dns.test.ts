@@ -1,4 +1,5 @@
-import { type ConfigMap, gatewayResources, ingressStatusOf, resources } from '@berth/api';
+import { type ConfigMap, resources } from '@berth/api';
+import { gatewayResources, ingressStatusOf } from '@berth/api/ingress';
 import { beforeEach, expect, test } from 'vitest';
 import { certificateRequests, publicHosts } from '../../src/routes/table/route-compiler.ts';
 import { RouteCluster } from './route-cluster.ts';

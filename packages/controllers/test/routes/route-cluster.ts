@@ -2,7 +2,6 @@ import { X509Certificate } from 'node:crypto';
 import {
   type ApiObject,
   customKinds,
-  gatewayDefinitions,
   type Kind,
   kinds,
   type ProxyHost,
@@ -10,6 +9,7 @@ import {
   type ProxyRule,
   type ProxyTlsHost,
 } from '@berth/api';
+import { gatewayDefinitions } from '@berth/api/ingress';
 import { FakeCluster } from '../../../../test/support/controllers/fake-cluster.ts';
 import { Loops } from '../../../../test/support/controllers/loops.ts';
 import {

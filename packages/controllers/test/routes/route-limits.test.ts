@@ -1,4 +1,4 @@
-import { gatewayResources } from '@berth/api';
+import { gatewayResources } from '@berth/api/ingress';
 import { proxyPlan } from '@berth/proxy';
 import { expect, test } from 'vitest';
 import { literalStart } from '../../src/routes/inputs/path-patterns.ts';

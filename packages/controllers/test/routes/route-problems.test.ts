@@ -1,14 +1,13 @@
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';
+import { pemText, resources } from '@berth/api';
+import { ingressMetrics } from '@berth/api/autoscaling';
+import { clusterHealth } from '@berth/api/health';
 import {
-  clusterHealth,
   type GatewayRoute,
   gatewayResources,
-  ingressMetrics,
   ingressStatusAnnotation,
-  pemText,
   proxyStatusAnnotation,
-  resources,
-} from '@berth/api';
+} from '@berth/api/ingress';
 import { describe, expect, test } from 'vitest';
 import {
   type CertificateDetails,
@@ -191,20 +190,6 @@ test('a target port that the pods do not declare is only a warning', () => {
   change(cluster, slices, 'a/web', { ports: [{ name: 'web', port: 81 }] });
   expect(stateOf(cluster)).toMatch(/^Served\nService a\/web has the targetPort 81/);
   expect([conditionsOf(cluster)?.at(-1), healthOf(cluster)]).toEqual(['berth.dev/Degraded=Unknown', {}]);
-});
-
-test('an old agent is a problem only for the routes that it refuses', () => {
-  const cluster = site();
-  setProxy(cluster, {}, '0.1.0+e44af5d');
-  expect(stateOf(cluster)).toBe('Served');
-  cluster.add('Secret', 'a/users', { data: { auth: btoa('ada:{SHA}qUqP5cyxm6YcTAhz05Hph5gvu9M=') } });
-  annotate(cluster, ingresses, 'a/web', {
-    'nginx.ingress.kubernetes.io/auth-type': 'basic',
-    'nginx.ingress.kubernetes.io/auth-secret': 'users',
-  });
-  expect(stateOf(cluster)).toMatch(/^ServedWithErrors\n.*upgrade/);
-  setProxy(cluster, { faults: {} });
-  expect(stateOf(cluster)).toBe('Served');
 });
 
 test('a rollout writes no status, and neither it nor a new Ingress has other routes judged', () => {

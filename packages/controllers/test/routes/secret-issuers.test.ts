@@ -1,4 +1,5 @@
-import { gatewayResources, ingressStatusOf, resources } from '@berth/api';
+import { resources } from '@berth/api';
+import { gatewayResources, ingressStatusOf } from '@berth/api/ingress';
 import { expect, test } from 'vitest';
 import { certificateRequests } from '../../src/routes/table/route-compiler.ts';
 import { RouteCluster } from './route-cluster.ts';

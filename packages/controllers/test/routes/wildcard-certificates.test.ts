@@ -1,4 +1,5 @@
-import { type ConfigMap, clusterHealth, type Kind, type ListObjects } from '@berth/api';
+import type { ConfigMap, Kind } from '@berth/api';
+import { clusterHealth, type ListObjects } from '@berth/api/health';
 import { describe, expect, test } from 'vitest';
 import { RouteCluster } from './route-cluster.ts';
 

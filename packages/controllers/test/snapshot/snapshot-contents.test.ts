@@ -1,12 +1,6 @@
-import {
-  type CloneRecord,
-  cloneRecordOf,
-  directoryCreatedAnnotation,
-  localVolumeDriver,
-  restoringAnnotation,
-  snapshotResources,
-  withCloneRecord,
-} from '@berth/api';
+import { directoryCreatedAnnotation, localVolumeDriver } from '@berth/api';
+import { restoringAnnotation } from '@berth/api/backup';
+import { type CloneRecord, cloneRecordOf, snapshotResources, withCloneRecord } from '@berth/api/volume-copy';
 import { expect, test } from 'vitest';
 import { directoryReadBy } from '../../src/snapshot/clone-source.ts';
 import { snapshotContentController } from '../../src/snapshot/content-controller.ts';

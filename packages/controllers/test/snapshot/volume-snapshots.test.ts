@@ -1,13 +1,6 @@
-import {
-  cloneRecordOf,
-  localVolumeDriver as driver,
-  snapshotGroup,
-  snapshotResources,
-  snapshotRoles,
-  type TaskReport,
-  volumeTasks,
-  withSnapshotFinding,
-} from '@berth/api';
+import { localVolumeDriver as driver, snapshotRoles, volumeTasks, withSnapshotFinding } from '@berth/api';
+import type { TaskReport } from '@berth/api/backup';
+import { cloneRecordOf, snapshotGroup, snapshotResources } from '@berth/api/volume-copy';
 import { beforeEach, expect, test } from 'vitest';
 import { Loops } from '../../../../test/support/controllers/loops.ts';
 import { objectKey } from '../../src/object-key.ts';

@@ -1,4 +1,5 @@
-import { type ComparedObject, plainRestoration, type RestoreClient } from '@berth/api';
+import type { ComparedObject } from '@berth/api/backup';
+import { plainRestoration, type RestoreClient } from '@berth/client';
 import { expect, test } from 'vitest';
 import { namesOf } from '../../../../test/support/controllers/fixtures.ts';
 import { SimulatedNodes, webSelector, webTemplate } from '../support/simulated-nodes.ts';

@@ -1,5 +1,10 @@
-import { buildVersionAnnotation, formatTime, localVolumeDriver, resources } from '@berth/api';
-import type { StorageConversionStatus } from '@berth/api/internal';
+import {
+  buildVersionAnnotation,
+  formatTime,
+  localVolumeDriver,
+  resources,
+  type StorageConversionStatus,
+} from '@berth/api';
 import { expect, test } from 'vitest';
 import { FakeCluster } from '../../../../test/support/controllers/fake-cluster.ts';
 import { Loops } from '../../../../test/support/controllers/loops.ts';
@@ -98,11 +103,7 @@ test.each([
   expect(switchOver().message).toContain(end);
 });
 
-test('a node that is missing or too old fails the conversion', () => {
-  expect(converting(undefined, '0.5.0').wait()).toMatchObject({
-    phase: 'Failed',
-    message: expect.stringContaining('berth upgrade'),
-  });
+test('a node that is missing fails the conversion', () => {
   const { cluster, wait } = converting();
   wait();
   cluster.delete('nodes', 'n1');

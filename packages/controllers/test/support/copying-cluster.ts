@@ -1,20 +1,19 @@
 import {
   type CopyTask,
-  copyLocations,
   localVolumeLocation,
   type PersistentVolumeClaim,
   podClaims,
   resources,
   type Stored,
-  type TaskReport,
+  switchReason,
   type VolumeTask,
-  volumeCopiesOf,
-  volumeLock,
+  volumeAccess,
   volumeTasks,
   withRemovedNode,
   withTaskReports,
-  withVolumeCopies,
 } from '@berth/api';
+import type { TaskReport } from '@berth/api/backup';
+import { copyLocations, volumeCopiesOf, withVolumeCopies } from '@berth/api/volume-copy';
 import { FakeCluster } from '../../../../test/support/controllers/fake-cluster.ts';
 import { Loops } from '../../../../test/support/controllers/loops.ts';
 import { disruptionBudgetController } from '../../src/disruption/disruption-budget-controller.ts';
@@ -204,7 +203,8 @@ export class CopyingCluster extends FakeCluster {
       });
     } else if (pod.spec.nodeName === undefined) {
       const isUsable = volumes.every(
-        (volume) => volumeLock(volume) === undefined && localVolumeLocation(volume)?.nodeName === nodeName,
+        (volume) =>
+          switchReason(volumeAccess(volume)) === undefined && localVolumeLocation(volume)?.nodeName === nodeName,
       );
       if (!isUsable || this.#node(nodeName).lostSinceMs !== undefined) return;
       this.edit('pods', 'default/db', ({ spec }) => ({ spec: { ...spec, nodeName } }));

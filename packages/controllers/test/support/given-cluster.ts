@@ -1,4 +1,5 @@
-import { localVolumeDriver, resources, type VolumeCopies, volumeCopiesAnnotation, volumeCopiesOf } from '@berth/api';
+import { localVolumeDriver, resources } from '@berth/api';
+import { type VolumeCopies, volumeCopiesAnnotation, volumeCopiesOf } from '@berth/api/volume-copy';
 import { FakeCluster } from '../../../../test/support/controllers/fake-cluster.ts';
 import { node, pod } from '../../../../test/support/controllers/fixtures.ts';
 import type { Volume } from '../../src/volume-copy/claimed-volume.ts';

@@ -1,13 +1,5 @@
-import {
-  awaitsRestore,
-  type PersistentVolumeClaim,
-  type ResticTask,
-  type RestoreStatus,
-  resources,
-  restoreTaskSource,
-  type Stored,
-  type TaskReport,
-} from '@berth/api';
+import { type PersistentVolumeClaim, type ResticTask, resources, type Stored } from '@berth/api';
+import { awaitsRestore, type RestoreStatus, restoreTaskSource, type TaskReport } from '@berth/api/backup';
 import { FakeCluster } from '../../../../test/support/controllers/fake-cluster.ts';
 import { Loops } from '../../../../test/support/controllers/loops.ts';
 import { restoreController } from '../../src/restore/restore-controller.ts';
@@ -19,10 +11,10 @@ const names = ['data', 'log'];
 /** The restore controller, with a model of one node and of a StatefulSet's pod that mounts the claims data and log. */
 export class RestoringCluster extends FakeCluster {
   readonly loops: Loops = new Loops(this, [restoreController]);
-  /** The content of each directory, which is named after its claim. */
+  /** The content of each directory. The first one of a claim is named after it. */
   readonly disk: Map<string, string> = new Map(names.map((name) => [name, 'present']));
   readonly staged: Map<string, string> = new Map();
-  /** Tasks as `KIND DIRECTORY`. */
+  /** Tasks as `KIND CLAIM`. */
   readonly failing: Set<string> = new Set();
   readonly stalled: Set<string> = new Set();
   /** What the pod found in its volumes at each start. */
@@ -69,6 +61,15 @@ export class RestoringCluster extends FakeCluster {
     }));
   }
 
+  directoryOf(name: string): string {
+    return this.of(resources.persistentVolumes).get(name)?.spec?.csi?.volumeHandle ?? '';
+  }
+
+  /** Of the present directories of the claims. */
+  contents(): string {
+    return names.map((name) => this.disk.get(this.directoryOf(name)) ?? 'missing').join(' ');
+  }
+
   locked(): readonly string[] {
     return names.filter((name) => awaitsRestore(this.at('persistentvolumes', name)));
   }
@@ -98,15 +99,16 @@ export class RestoringCluster extends FakeCluster {
     } else if (pod.metadata.deletionTimestamp !== undefined) {
       if (this.podsStop) this.finishDeletion('default/db');
     } else if (pod.status === undefined && this.locked().length === 0) {
-      this.starts.push(names.map((name) => this.disk.get(name)).join(' '));
+      this.starts.push(this.contents());
       this.editStatus('pods', 'default/db', { phase: 'Running', containerStatuses: [{ containerID: 'c' }] });
     }
   }
 
   #runTask(task: ResticTask): TaskReport {
     const directory = 'directory' in task ? task.directory : '';
-    if (this.stalled.has(`${task.kind} ${directory}`)) return { state: 'running' };
-    if (this.failing.has(`${task.kind} ${directory}`)) return { state: 'failed', error: 'the disk is full' };
+    const key = `${task.kind} ${directory.replace(/-restored-.*/, '')}`;
+    if (this.stalled.has(key)) return { state: 'running' };
+    if (this.failing.has(key)) return { state: 'failed', error: 'the disk is full' };
     if (task.kind === 'commit') {
       if (this.of(resources.pods).get('default/db')?.status !== undefined) throw new Error('a pod uses the volume');
       this.disk.set(directory, this.staged.get(directory) ?? 'nothing');

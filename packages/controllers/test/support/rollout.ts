@@ -1,4 +1,4 @@
-import { parseTime } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { FakeCluster, type Loose } from '../../../../test/support/controllers/fake-cluster.ts';
 import { condition, deployment, makeReady, settings } from '../../../../test/support/controllers/fixtures.ts';
 import { Loops } from '../../../../test/support/controllers/loops.ts';

@@ -1,4 +1,4 @@
-import { localVolumeLocation, volumeHistoryOf, withVolumeHistory } from '@berth/api';
+import { localVolumeLocation, moveToAnnotation, resources, volumeHistoryOf, withVolumeHistory } from '@berth/api';
 import { expect, test } from 'vitest';
 import { adoptionController } from '../../src/volume-copy/adoption-controller.ts';
 import { deleted, GivenCluster, type GivenVolume, type Parts } from '../support/given-cluster.ts';
@@ -22,6 +22,7 @@ function planned(history: object, pod?: Parts, given: GivenVolume = {}) {
     location: localVolumeLocation(volume),
     history: volumeHistoryOf(volume),
     copies: cluster.copies(),
+    claim: cluster.of(resources.persistentVolumeClaims).get('default/data'),
   };
 }
 
@@ -64,4 +65,10 @@ test('the complete standby copy stays as an orphan, because it may be the only o
 test.each([true, false])('the previous directory expires only after the adoption of a restore: %s', (isRestore) => {
   const { history } = planned({ adoption: { ...adoption, isRestore } });
   expect(history).toMatchObject({ isCopy: false, former: [{ ...present, isReplaced: isRestore }] });
+});
+
+test('an adoption on another node ends the request for a move', () => {
+  const metadata = { annotations: { [moveToAnnotation]: 'b' } };
+  const { claim } = planned({ adoption }, undefined, { claim: { metadata } });
+  expect(claim?.status?.conditions).toMatchObject([{ reason: 'Superseded' }]);
 });

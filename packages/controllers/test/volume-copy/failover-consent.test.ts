@@ -1,11 +1,6 @@
-import {
-  inspectStandbys,
-  type Kind,
-  resources,
-  volumeCopiesAnnotation,
-  volumeCopiesOf,
-  withStandbyInventory,
-} from '@berth/api';
+import { type Kind, resources } from '@berth/api';
+import { inspectStandbys } from '@berth/api/health';
+import { volumeCopiesAnnotation, volumeCopiesOf, withStandbyInventory } from '@berth/api/volume-copy';
 import { describe, expect, test } from 'vitest';
 import { waitForNode } from '../../src/volume/claim-wait.ts';
 import { CopyingCluster } from '../support/copying-cluster.ts';
@@ -206,6 +201,7 @@ describe('an obstacle of placement', () => {
     expect(places(cluster)).toBe('b1,b1');
     expect(Object.keys(cluster.at('persistentvolumeclaims', 'default/data').metadata.annotations ?? {})).toEqual([
       'berth.dev/standby-interval',
+      'berth.dev/switched-by',
     ]);
   });
 

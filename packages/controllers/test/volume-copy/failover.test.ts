@@ -1,4 +1,4 @@
-import { failoverFromAnnotation, resources } from '@berth/api';
+import { departuresOf, failoverFromAnnotation, moveToAnnotation, resources } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { claimedVolume } from '../../src/volume-copy/claimed-volume.ts';
 import { failoverDecision, failoverWrites } from '../../src/volume-copy/failover.ts';
@@ -27,7 +27,8 @@ function failing(given: Given) {
     ...(given.isRequested && { [failoverFromAnnotation]: 'a' }),
   };
   for (const name of ['data', 'wal'] as const) {
-    const standby = { nodeName: 'b', spare: 'spare', complete, fence, ...given[name] };
+    const targetCheck = { startedMs: 0, endedMs: cluster.now.wallMs + (given.silenceMs ?? 20_000) };
+    const standby = { nodeName: 'b', spare: 'spare', complete, fence, targetCheck, ...given[name] };
     const copies = { standby, ...(name === 'wal' && given.walCopies) };
     cluster.addVolume(name, { copies, claim: { metadata: { annotations } } });
   }
@@ -52,6 +53,7 @@ const outdated = { complete: { ...complete, predatesRestore: true } };
 
 test.each<[string, string, Given]>([
   ['the fences have just expired', 'start', {}],
+  ['the standby node has not checked a copy', 'wait', { wal: { targetCheck: undefined } }],
   ['the fences are about to expire', 'wait', { silenceMs: 19_999 }],
   ['the fence of one volume is not confirmed', 'reject', { wal: { fence: undefined } }],
   [
@@ -83,6 +85,12 @@ test.each<[string, string, Given]>([
   expect(failing(given).decision().kind).toBe(kind);
 });
 
+test('a fork does not wait for checks, because its nodes have no disks', () => {
+  const { cluster, decision } = failing({ wal: { targetCheck: undefined } });
+  Object.assign(cluster, { hasModelledNodes: true });
+  expect(decision().kind).toBe('start');
+});
+
 test('a single claim without a copy is rejected without the advice to delete a claim', () => {
   const { cluster, decision } = failing({ data: { complete: undefined } });
   cluster.delete('persistentvolumeclaims', 'default/wal');
@@ -102,6 +110,38 @@ describe('a failover that has begun', () => {
     expect(cluster.copies('wal').obsolete).toEqual([...obsolete, { nodeName: 'b', directory: 'spare' }]);
   });
 
+  test('asks for no release if it has begun without one', () => {
+    const { cluster, step } = failing({ data: locked });
+    step();
+    expect(cluster.copies('wal').standby).toMatchObject(locked);
+    expect(cluster.copies('wal').standby?.release).toBeUndefined();
+  });
+
+  test.each<[string, object, boolean, object]>([
+    ['by itself after its fence', locked, false, { isAutomatic: true, hadStopped: true }],
+    ['on request without a fence', { ...locked, fence: undefined }, true, { isAutomatic: false, hadStopped: false }],
+  ])(
+    'records who asked, and whether the loss has a known end, if it switches %s',
+    (_how, own, isRequested, request) => {
+      const { cluster, step } = failing({ data: own, wal: own, isRequested });
+      step();
+      expect(departuresOf(cluster.volume('data') ?? expect.unreachable())).toMatchObject([{ to: 'b', request }]);
+    },
+  );
+
+  test('ends the request for a move, which would take the switch for its own', () => {
+    const { cluster, step } = failing({ data: locked, wal: locked });
+    cluster.edit('persistentvolumeclaims', 'default/data', ({ metadata }) => ({
+      metadata: { ...metadata, annotations: { ...metadata.annotations, [moveToAnnotation]: 'b' } },
+    }));
+    step();
+    const { metadata, status } = cluster.of(resources.persistentVolumeClaims).get('default/data') ?? {};
+    expect([metadata?.annotations?.[moveToAnnotation], status?.conditions]).toMatchObject([
+      undefined,
+      [{ reason: 'Superseded' }],
+    ]);
+  });
+
   test('ends a move and keeps its target, even if the status of the node shows no fault yet', () => {
     const { cluster, step } = failing({ data: locked, walCopies: moveIn('Copying'), isReady: true, isConnected: true });
     step();
@@ -111,6 +151,7 @@ describe('a failover that has begun', () => {
   test.each<[string, Given, readonly string[]]>([
     ['leaves out a volume without a complete copy', { data: locked, wal: { complete: undefined } }, ['b', 'a']],
     ['leaves out a volume whose copy is on another node', { data: locked, wal: { nodeName: 'c' } }, ['b', 'a']],
+    ['never switches to a removed node', { data: locked, wal: { ...locked, nodeName: 'gone' } }, ['b', 'a']],
     ['never switches to an incomplete copy', { data: locked, wal: { ...locked, complete: undefined } }, ['b', 'a']],
     [
       'waits for every release of a connected node',

@@ -1,4 +1,6 @@
-import { provenAnnotation, resources, rolledBackAnnotation, volumeCopiesOf } from '@berth/api';
+import { resources } from '@berth/api';
+import { provenAnnotation, rolledBackAnnotation } from '@berth/api/rollout';
+import { volumeCopiesOf } from '@berth/api/volume-copy';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Loops } from '../../../../test/support/controllers/loops.ts';

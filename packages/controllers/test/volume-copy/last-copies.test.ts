@@ -1,4 +1,5 @@
-import { copyLocations, volumeCopiesOf, withVolumeHistory } from '@berth/api';
+import { withVolumeHistory } from '@berth/api';
+import { copyLocations, volumeCopiesOf } from '@berth/api/volume-copy';
 import { expect, test } from 'vitest';
 import type { Volume } from '../../src/volume-copy/claimed-volume.ts';
 import { removableCopies, withKeptStandby } from '../../src/volume-copy/last-copies.ts';

@@ -1,5 +1,4 @@
 import {
-  clusterHealth,
   type Kind,
   localVolumeDriver,
   missingDirectoriesAnnotation,
@@ -8,6 +7,7 @@ import {
   resources,
   volumeFaultOn,
 } from '@berth/api';
+import { clusterHealth } from '@berth/api/health';
 import { expect, test } from 'vitest';
 import { claim, VolumeCluster, volume } from '../support/claims.ts';
 

@@ -1,5 +1,6 @@
-import { resources, standbyRequestOf, standbyTimeMs, volumeCopiesOf, volumeTasks } from '@berth/api';
-import { expectedAgeSeconds, protectionObject, type StackProtection, sealAnnotation } from '@berth/api/internal';
+import { resources, sealAnnotation, standbyRequestOf, standbyTimeMs, volumeTasks } from '@berth/api';
+import { expectedAgeSeconds, protectionObject, type StackProtection } from '@berth/api/stack';
+import { volumeCopiesOf } from '@berth/api/volume-copy';
 import { expect, test } from 'vitest';
 import type { Claim } from '../../src/volume-copy/claimed-volume.ts';
 import { CopyingCluster } from '../support/copying-cluster.ts';

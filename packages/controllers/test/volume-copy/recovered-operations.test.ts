@@ -1,4 +1,5 @@
-import { localVolumeLocation, resources, volumeCopiesOf, withStandbyInventory, withVolumeHistory } from '@berth/api';
+import { localVolumeLocation, resources, withVolumeHistory } from '@berth/api';
+import { volumeCopiesOf, withStandbyInventory } from '@berth/api/volume-copy';
 import { expect, test } from 'vitest';
 import { adoptionController } from '../../src/volume-copy/adoption-controller.ts';
 import { CopyingCluster } from '../support/copying-cluster.ts';

@@ -1,11 +1,5 @@
-import {
-  type VolumeStandby,
-  volumeCopiesOf,
-  volumeTasks,
-  withDirectoryFinding,
-  withStandbyInventory,
-  withVolumeCopies,
-} from '@berth/api';
+import { volumeTasks, withDirectoryFinding } from '@berth/api';
+import { type VolumeStandby, volumeCopiesOf, withStandbyInventory, withVolumeCopies } from '@berth/api/volume-copy';
 import { expect, test } from 'vitest';
 import { CopyingCluster } from '../support/copying-cluster.ts';
 

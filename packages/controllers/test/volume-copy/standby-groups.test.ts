@@ -1,4 +1,7 @@
-import { inspectStandbys, type Kind, restoringAnnotation, volumeCopiesOf, volumeLock } from '@berth/api';
+import { type Kind, switchReason, volumeAccess } from '@berth/api';
+import { restoringAnnotation } from '@berth/api/backup';
+import { inspectStandbys } from '@berth/api/health';
+import { volumeCopiesOf } from '@berth/api/volume-copy';
 import { describe, expect, test } from 'vitest';
 import { CopyingCluster } from '../support/copying-cluster.ts';
 
@@ -24,15 +27,24 @@ function database(data: Annotations, wal = data, resultOf: CopyingCluster['resul
   return cluster;
 }
 
+/** Node b1 checks its copies, which a failover to it waits for. */
+function checkCopies(cluster: CopyingCluster): void {
+  cluster.runAgent('b1');
+  cluster.recordReports('b1');
+  cluster.loops.settle();
+}
+
 /** Returns the contents of the volumes before the new pod has written. */
 function failOver(cluster: CopyingCluster, claim = 'data'): readonly unknown[] {
   cluster.switchOff('a1');
   cluster.advance(1_000);
   cluster.annotate({ 'failover-from': 'a1' }, claim);
   cluster.loops.settle();
+  checkCopies(cluster);
   cluster.advance(1_000);
   cluster.loops.wakeDue();
   cluster.loops.settle();
+  checkCopies(cluster);
   return cluster.contents();
 }
 
@@ -126,6 +138,7 @@ describe('the claims of a pod', () => {
       for (let count = 0; count < writes; count += 1) cluster.reconcileStandby(1);
       cluster.loops.restart();
       cluster.loops.settle();
+      checkCopies(cluster);
       expect([places(cluster), new Set(cluster.contents()).size]).toEqual(['b1,b1', 1]);
     },
   );
@@ -236,7 +249,7 @@ describe('with a connected agent', () => {
     const cluster = database(manual);
     cluster.setFault('a1', 'engine');
     cluster.annotate({ 'failover-from': 'a1' });
-    cluster.run(2);
+    cluster.run(3);
     cluster.editStatus('pods', 'default/db', { phase: 'Failed', reason: 'Evicted' });
     cluster.runAgent('a1');
     cluster.recordReports('a1');
@@ -285,8 +298,8 @@ describe('with a connected agent', () => {
       cluster.setFault('a1', 'disk');
       cluster.annotate({ 'failover-from': 'a1' });
       cluster.run(80);
-      expect(cluster.condition('Moving')).toMatch(/^Rejected: .* upgrade the agent or switch the node off/);
-      expect(volumeLock(cluster.volume())).toBeUndefined();
+      expect(cluster.condition('Moving')).toMatch(/^Rejected: .* Otherwise switch the node off/);
+      expect(switchReason(volumeAccess(cluster.volume()))).toBeUndefined();
     },
   );
 
@@ -305,15 +318,6 @@ test('a request that waits for the fence says so', () => {
   const cluster = database(automatic);
   failOver(cluster);
   expect(cluster.condition('Moving')).toBe('Waiting: waiting until node a1 has had no contact to the leader for 30s');
-});
-
-test('a standby goes to a node that supports captures, and otherwise to one of an earlier release', () => {
-  const cluster = new CopyingCluster();
-  const annotations = { 'berth.dev/version': '0.2.0+bcc77c2' };
-  cluster.edit('nodes', 'c1', ({ metadata }) => ({ metadata: { ...metadata, annotations } }));
-  cluster.annotate(manual);
-  cluster.run(6);
-  expect([standby(cluster)?.nodeName, standby(database(manual))?.nodeName]).toEqual(['c1', 'b1']);
 });
 
 test('the result of a move is removed after a minute, and a rejection after an hour', () => {

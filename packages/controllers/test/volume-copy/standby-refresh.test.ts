@@ -1,4 +1,5 @@
-import { directoryCreatedAnnotation, resources, restoringAnnotation } from '@berth/api';
+import { directoryCreatedAnnotation, resources } from '@berth/api';
+import { restoringAnnotation } from '@berth/api/backup';
 import { expect, test } from 'vitest';
 import { claimedVolume } from '../../src/volume-copy/claimed-volume.ts';
 import { standbyGroupOf } from '../../src/volume-copy/standby-group.ts';

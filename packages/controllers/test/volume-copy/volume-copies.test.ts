@@ -1,12 +1,6 @@
-import {
-  inspectStandbys,
-  type Kind,
-  resources,
-  volumeCopiesOf,
-  volumeLock,
-  volumeTasks,
-  withTaskReports,
-} from '@berth/api';
+import { type Kind, resources, switchReason, volumeAccess, volumeTasks, withTaskReports } from '@berth/api';
+import { inspectStandbys } from '@berth/api/health';
+import { volumeCopiesOf } from '@berth/api/volume-copy';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CopyingCluster, nodeNames } from '../support/copying-cluster.ts';
@@ -50,7 +44,7 @@ describe('moving a volume', () => {
     expect(cluster.condition('Moving')).toBe(
       'Waiting: the disruption budget db allows 0 disruptions, and the move needs 1',
     );
-    expect([podNode(cluster), volumeLock(cluster.volume())]).toEqual(['a1', undefined]);
+    expect([podNode(cluster), switchReason(volumeAccess(cluster.volume()))]).toEqual(['a1', undefined]);
     cluster.edit(budgets, 'default/db', ({ spec }) => ({ spec: { ...spec, minAvailable: 0 } }));
     cluster.run(10);
     expect(podNode(cluster)).toBe('b1');

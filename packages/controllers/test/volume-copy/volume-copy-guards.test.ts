@@ -1,10 +1,11 @@
-import { resources, volumeCopiesOf, volumeLock } from '@berth/api';
+import { resources, switchReason, volumeAccess } from '@berth/api';
+import { volumeCopiesOf } from '@berth/api/volume-copy';
 import { describe, expect, test } from 'vitest';
 import { CopyingCluster } from '../support/copying-cluster.ts';
 
 const copies = (cluster: CopyingCluster, name = 'data') => volumeCopiesOf(cluster.volume(name));
 const pod = (cluster: CopyingCluster) => cluster.of(resources.pods).get('default/db');
-const state = (cluster: CopyingCluster) => volumeLock(cluster.volume()) ?? `is on ${cluster.nodeOf()}`;
+const state = (cluster: CopyingCluster) => switchReason(volumeAccess(cluster.volume())) ?? `is on ${cluster.nodeOf()}`;
 
 function withStandby(annotations: Readonly<Record<string, string>> = {}): CopyingCluster {
   const cluster = new CopyingCluster();

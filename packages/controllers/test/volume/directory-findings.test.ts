@@ -2,15 +2,14 @@ import {
   directoryFindingsOf,
   localVolumeLocation,
   resources,
-  volumeCopiesOf,
+  switchReason,
+  volumeAccess,
   volumeHistoryOf,
-  volumeLock,
   withDirectoryFinding,
-  withImage,
-  withStandbyInventory,
-  withVolumeCopies,
   withVolumeHistory,
 } from '@berth/api';
+import { withImage } from '@berth/api/images';
+import { volumeCopiesOf, withStandbyInventory, withVolumeCopies } from '@berth/api/volume-copy';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { waitForNode } from '../../src/volume/claim-wait.ts';
 import { CopyingCluster, nodeNames } from '../support/copying-cluster.ts';
@@ -64,7 +63,7 @@ describe('a lost standby copy', () => {
   });
 
   test.each([
-    ['ends a failover that has switched no volume', () => volumeLock(cluster.volume('wal')), 'a1'],
+    ['ends a failover that has switched no volume', () => switchReason(volumeAccess(cluster.volume('wal'))), 'a1'],
     ['does not divide a group', () => cluster.nodeOf() === 'b1', 'b1'],
   ])('%s', (_title, isReached, expected) => {
     start(['data', 'wal']);
@@ -79,13 +78,13 @@ describe('a lost standby copy', () => {
     loseCopy('wal');
     cluster.run(5);
     expect(copy('wal')?.isLost ?? false).toBe(expected === 'a1');
-    expect([cluster.nodeOf(), cluster.nodeOf('wal'), volumeLock(cluster.volume('wal'))]).toEqual([
+    expect([cluster.nodeOf(), cluster.nodeOf('wal'), switchReason(volumeAccess(cluster.volume('wal')))]).toEqual([
       expected,
       expected,
       undefined,
     ]);
     report('a1', { state: 'used', directory: 'other', generation: 1 }, 'wal');
-    expect(volumeLock(cluster.volume('wal'))).toContain('latest data');
+    expect(switchReason(volumeAccess(cluster.volume('wal')))).toContain('latest data');
   });
 });
 
@@ -102,7 +101,7 @@ test.each<[string, () => unknown, () => unknown]>([
   cluster.switchOff('a1');
   disturb();
   cluster.run(60);
-  expect([cluster.nodeOf(), volumeLock(cluster.volume())]).toEqual(['a1', undefined]);
+  expect([cluster.nodeOf(), switchReason(volumeAccess(cluster.volume()))]).toEqual(['a1', undefined]);
   repair();
   cluster.run(20);
   expect(podNode()).toBe('b1');
@@ -182,7 +181,7 @@ describe('a record from a switch that the stored volume does not know', () => {
     cluster.switchOff('a1');
     cluster.run(60);
     expect([podNode(), cluster.nodeOf(), history().conflict?.newer]).toEqual([undefined, 'a1', newer]);
-    expect(volumeLock(cluster.volume())).toContain('may not have its latest data');
+    expect(switchReason(volumeAccess(cluster.volume()))).toContain('may not have its latest data');
     cluster.annotate({ 'move-to': undefined });
     cluster.setReachable('a1', true);
     cluster.nodes.get('b1')?.disk.set(newer.directory, 500);
@@ -192,7 +191,11 @@ describe('a record from a switch that the stored volume does not know', () => {
     );
     cluster.run(10);
     report('a1', { state: 'abandoned', directory: older, generation });
-    expect([podNode(), cluster.orphans(), volumeLock(cluster.volume())]).toEqual(['b1', [`a1/${older}`], undefined]);
+    expect([podNode(), cluster.orphans(), switchReason(volumeAccess(cluster.volume()))]).toEqual([
+      'b1',
+      [`a1/${older}`],
+      undefined,
+    ]);
   });
 
   test('is also a conflict after later switches, unlike the records of those', () => {
@@ -283,7 +286,7 @@ test.each([
   const [state, nodeName, directory, generation, isConflict] = row;
   const finding = { state, directory, volume: 'earlier', generation: 0 };
   const after = withDirectoryFinding(withVolumeHistory(original, { generation }), nodeName, finding);
-  expect(volumeLock(after) !== undefined).toBe(isConflict);
+  expect(switchReason(volumeAccess(after)) !== undefined).toBe(isConflict);
 });
 
 test('the lost standby copy of an earlier volume does not count', () => {

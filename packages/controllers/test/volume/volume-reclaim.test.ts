@@ -1,5 +1,5 @@
-import { type CloneRecord, cloneRecordOf, resources, volumeFinalizer, withCloneRecord } from '@berth/api';
-import { isDisposable } from '@berth/api/internal';
+import { isDisposable, resources, volumeFinalizer } from '@berth/api';
+import { type CloneRecord, cloneRecordOf, withCloneRecord } from '@berth/api/volume-copy';
 import { describe, expect, test } from 'vitest';
 import { copyNamespaceObject } from '../../../../test/support/copy-namespace.ts';
 import { provisionedBy } from '../../src/volume/local-provisioning.ts';

@@ -1,7 +1,9 @@
+import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { savedHostDirectory } from '@berth/api/backup';
 import { isSnapshotDirectory } from '@berth/api/volume-copy';
 import type { HostCommands } from '../host/host-commands.ts';
+import { bindRealDirectory, copyArguments, requireWithoutLinks } from '../volume/file-system/tree-commands.ts';
 import type { PodDirectories } from '../volume/pod-directories.ts';
 import { hostOutput } from './host-output.ts';
 
@@ -13,15 +15,12 @@ interface SnapshotPorts {
 /** A pod that mounts a parent can put links into the target, so the copy goes through a mount that follows none. */
 const untrustedCopy = `
 set -eu
-target=$(dirname "$1")/target
-[ -d "$target" ] || mkdir "$target"
-cd -P "$2"
-[ "$(pwd -P)" = "$2" ] || { echo "$2 leads through a symbolic link" >&2; exit 1; }
-mount -n --no-canonicalize --bind . "$target"
-mount -n -o remount,bind,nodev,nosymfollow "$target"
-findmnt -n -o VFS-OPTIONS "$target" | grep -q nosymfollow ||
-  { echo 'the restore of a host directory needs Linux 5.10 and util-linux 2.37' >&2; exit 1; }
-exec cp -a --reflink=auto -T "$1" "$target/${savedHostDirectory}"
+target=$1
+shift
+mkdir -p "$target"
+${bindRealDirectory('"$2"', '"$target"')}
+${requireWithoutLinks('"$target"', 'the restore of a host directory')}
+exec cp ${copyArguments.join(' ')} "$1" "$target/${savedHostDirectory}"
 `;
 
 /** Reads snapshots for restores. No pod can change one, so it needs no capture. A `place` is relative to `volumes`. */
@@ -38,12 +37,14 @@ export class SnapshotFiles {
 
   /** Creates `target` in a directory that no pod can reach. */
   async copy(place: string, target: string, signal: AbortSignal): Promise<void> {
-    await this.#copy(['cp', '-a', '--reflink=auto', '-T'], place, target, signal);
+    await this.#copy(['cp', ...copyArguments], place, target, signal);
   }
 
   /** Creates the saved host directory inside `staging`. */
   async copyUntrusted(place: string, staging: string, signal: AbortSignal): Promise<void> {
-    await this.#copy(['unshare', '--mount', 'sh', '-c', untrustedCopy, 'sh'], place, staging, signal);
+    // Among the volumes, the mount point would count as an orphan.
+    const mountPoint = join(dirname(this.#ports.directories.persistent), 'restore-mount');
+    await this.#copy(['unshare', '--mount', 'sh', '-c', untrustedCopy, 'sh', mountPoint], place, staging, signal);
   }
 
   async #copy(command: readonly string[], place: string, target: string, signal: AbortSignal): Promise<void> {

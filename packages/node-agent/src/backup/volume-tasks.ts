@@ -1,36 +1,34 @@
 import { existsSync } from 'node:fs';
 import { mkdir, rename, writeFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
-import { checkDnsSubdomain, formatBytes, type HostRestore, type Pod, podClaims, unreachable } from '@berth/api';
-import { backupPauseSecondsOf, type HostDirectoryCopy, savedHostDirectory, usesHostDirectory } from '@berth/api/backup';
-import { type CopiedVolume, Repository, type ResticHost, type VolumeTask } from '@berth/restic';
+import { checkDnsSubdomain, formatBytes, type HostRestore, type Pod, unreachable } from '@berth/api';
+import { type HostDirectoryCopy, type HostPathRules, type OmittedPath, savedHostDirectory } from '@berth/api/backup';
+import { Repository, type ResticHost, type VolumeTask } from '@berth/restic';
 import { KeyedMutex } from '@berth/world';
-import { displaceDirectory } from '../earlier-releases/restore-exchange.ts';
-import type { HostCommands } from '../host/host-commands.ts';
-import { type Capture, capturablePath, type VolumeCaptures } from '../volume/capture/volume-captures.ts';
+import { displaceDirectory } from '../migrations/restore-exchange.ts';
+import type { HostSource } from '../volume/capture/host-view.ts';
+import { recordRestore } from '../volume/delivery-records.ts';
 import { listNames } from '../volume/files/agent-files.ts';
 import { unpackVolume } from '../volume/files/unpack-volume.ts';
-import type { PodDirectories } from '../volume/pod-directories.ts';
 import { removeStagedFiles, removeVolumeData } from '../volume/records/data-removal.ts';
-import type { VolumeSpace } from '../volume/space/volume-space.ts';
+import { type SpaceGrant, SpaceRefusal, type VolumeSpace } from '../volume/space/volume-space.ts';
 import type { VolumeDisk } from '../volume/volume-disk.ts';
-import { HostDirectories, type HostDirectoryPorts } from './host-directories.ts';
+import { HostDirectories } from './host-directories.ts';
+import { HostSources } from './host-sources.ts';
 import { SnapshotFiles } from './snapshot-files.ts';
 import { VolumeArchives } from './volume-archives.ts';
+import { usesClaim, VolumeBackup, type VolumeBackupPorts } from './volume-backup.ts';
 
 /** A pod of this node with running containers. */
 export interface RunningPod {
   readonly pod: Pod;
 }
 
-export interface VolumeTasksOptions extends Pick<HostDirectoryPorts, 'mountsBelow'> {
-  readonly captures: Pick<VolumeCaptures, 'take'>;
-  readonly space: Pick<VolumeSpace, 'write'>;
+export interface VolumeTasksOptions extends VolumeBackupPorts {
+  readonly space: Pick<VolumeSpace, 'usableBytes' | 'write'>;
   readonly runningPods: () => readonly RunningPod[];
-  readonly directories: PodDirectories;
   readonly disk: Pick<VolumeDisk, 'mark' | 'require'>;
   readonly restic: ResticHost;
-  readonly commands: Pick<HostCommands, 'startOnHost'>;
   /** Removes a directory that pods have written to, if it exists. */
   readonly removeTree: (path: string) => Promise<unknown>;
   /** Writes the file system of a path to disk. */
@@ -84,6 +82,8 @@ export class VolumeTasks {
   async run(task: VolumeTask, context: TaskContext): Promise<unknown> {
     await this.#recovered;
     if (task.kind === 'probe') return await this.#repository(task, context).id();
+    if (task.kind === 'compare-disks')
+      return await this.#options.isOnOtherDisk?.(task.directory, this.#options.directories.persistent);
     await this.#options.disk.require();
     switch (task.kind) {
       case 'backup':
@@ -102,9 +102,12 @@ export class VolumeTasks {
       case 'stage-local':
         await this.#mutex.run(volumeOf(task), () => this.#stage(task, context));
         return task.host && (await this.#stageHostSnapshots(task.host, task, context));
-      case 'commit':
+      case 'commit': {
         await this.#mutex.run(volumeOf(task), () => this.#commit(task));
-        return task.host && (await this.#host.commit(task.host, task.namespace));
+        const restored = task.host && (await this.#host.commit(task.host, task.namespace));
+        await recordRestore(this.#options.directories, task, restored);
+        return restored;
+      }
       case 'discard':
         await this.#mutex.run(volumeOf(task), () => this.#discard(task));
         return task.host && (await this.#host.discard(task.host));
@@ -113,92 +116,39 @@ export class VolumeTasks {
     }
   }
 
-  /** Rejects unless a capture would get all files of the host directory. */
-  requireReadable(path: string): Promise<void> {
-    return this.#host.requireReadable(path);
+  /** Rejects unless a snapshot would get all data of these host paths. */
+  async snapshotSources(
+    paths: readonly string[],
+    rules: HostPathRules | undefined,
+    options: { readonly mayBeMissing?: boolean } = {},
+  ): Promise<readonly HostSource[]> {
+    const refuse = ({ path, reason }: OmittedPath): never => {
+      throw new Error(`${path} cannot be saved: ${reason}`);
+    };
+    const sources = new HostSources(this.#options, rules);
+    const inspected = paths.map(async (path) => {
+      const source = await sources
+        .forCapture(path, { ...options, beside: paths })
+        .catch(({ message }: Error) => refuse({ path, reason: message }));
+      return source.omitted[0] === undefined ? source : refuse(source.omitted[0]);
+    });
+    return await Promise.all(inspected);
   }
 
   /** Backups of a namespace to different targets run at the same time, if there is space for all their captures. */
   #trackedBackup(task: Task<'backup'>, context: TaskContext): Promise<unknown> {
     const earlier = [...this.#backups].flatMap(([done, namespace]) => (namespace === task.namespace ? [done] : []));
-    const running = this.#backup(task, context, earlier.length === 0 ? undefined : Promise.allSettled(earlier));
+    const repository = (signal: AbortSignal) => this.#repository(task, { ...context, signal });
+    const backup = new VolumeBackup(this.#options, task, { ...context, repository });
+    const running = backup.run(earlier.length === 0 ? undefined : Promise.allSettled(earlier));
     this.#backups.set(running, task.namespace);
     return running.finally(() => this.#backups.delete(running));
-  }
-
-  async #backup(
-    task: Task<'backup'>,
-    context: TaskContext,
-    otherCaptures: Promise<unknown> | undefined,
-  ): Promise<readonly CopiedVolume[]> {
-    const { captures, directories, runningPods } = this.#options;
-    const claims = task.volumes.map(({ claim }) => claim);
-    const paths = hostPathsOf(task);
-    for (const path of paths) await this.#host.requireReadable(path);
-    const isUser = (pod: Pod): boolean => paths.some((path) => usesHostDirectory(pod, task.namespace, path));
-    const users = runningPods().filter((running) => usesClaim(running, task.namespace, claims) || isUser(running.pod));
-    let direct: readonly CopiedVolume[] | undefined;
-    await using capture = await captures.take({
-      ...context,
-      directories: task.volumes.map(({ directory }) => directory),
-      host: { paths, isUser },
-      pauseSeconds: backupPauseSecondsOf(users.map(({ pod }) => pod)),
-      hooks: true,
-      otherCaptures,
-      directReader: {
-        prepare: () => this.#repository(task, context).untilWritable(context.progress),
-        read: async (signal) => {
-          const pathOf = (directory: string): string =>
-            paths.includes(directory) ? directory : capturablePath(directories, directory);
-          direct = await this.#upload(task, { ...context, signal }, { pathOf, isUrgent: true });
-        },
-      },
-    });
-    const { consistency, pauseWarning } = capture;
-    const verdict = consistency.isConsistent
-      ? { ...consistency, ...(pauseWarning !== undefined && { pauseWarning }) }
-      : { isConsistent: false, inconsistency: consistency.reason };
-    const copies = direct ?? (await this.#upload(task, context, capture));
-    context.progress('removing the temporary copy on the node');
-    return copies.map((copy) => ({ ...copy, ...verdict }));
-  }
-
-  async #upload(
-    task: Task<'backup'>,
-    context: TaskContext,
-    source: Pick<Capture, 'pathOf'> & { readonly isUrgent?: boolean },
-  ): Promise<readonly CopiedVolume[]> {
-    const repository = this.#repository(task, context);
-    const copied: CopiedVolume[] = [];
-    const options = { isUntrusted: true, isUrgent: source.isUrgent === true, onProgress: context.progress } as const;
-    const hostCopies: HostDirectoryCopy[] = [];
-    for (const path of hostPathsOf(task)) {
-      context.progress(`copying ${path}`);
-      const { bytes, snapshot } = await repository.backup(source.pathOf(path), {
-        ...options,
-        // restic splits a tag at each comma.
-        tags: [...task.tags, `path=${path.replaceAll(',', '%2C')}`],
-        ...(source.pathOf(path) === path && { untrustedAs: savedHostDirectory }),
-      });
-      hostCopies.push({ path, snapshot, bytes });
-    }
-    for (const { claim, directory, hostPaths } of task.volumes) {
-      context.progress('copying');
-      const copy = await repository.backup(source.pathOf(directory), {
-        tags: [...task.tags, `claim=${claim}`],
-        ...options,
-      });
-      const host = hostPaths && { hostDirectories: hostCopies.filter(({ path }) => hostPaths.includes(path)) };
-      copied.push({ ...copy, claim, directory, ...host });
-    }
-    return copied;
   }
 
   async #verify(task: Task<'verify'>, context: TaskContext): Promise<readonly HostDirectoryCopy[] | undefined> {
     const path = this.#options.directories.persistentVolume(verificationName);
     await this.#restoreInto(path, task, context);
     const { hostDirectories, kind, repository } = task;
-    // The size of the claim does not limit a host directory.
     for (const { bytes, snapshot } of hostDirectories ?? [])
       await this.#restoreInto(path, { kind, repository, snapshot, bytes, saved: savedHostDirectory }, context);
     await this.#remove(path);
@@ -227,9 +177,8 @@ export class VolumeTasks {
     const target = join(path, 'new');
     await this.#remove(path);
     const write = (title: string, bytes: number, fill: (granted: AbortSignal) => Promise<void>) => {
-      const files = { path, claimBytes: owner?.claimBytes };
       const turn = { namespace: owner?.namespace, kind: 'restore' } as const;
-      const request = { title, ...(bytes > 0 && { bytes }), files, turn, discard: () => this.#remove(path), signal };
+      const request = { title, ...(bytes > 0 && { bytes }), path, turn, discard: () => this.#remove(path), signal };
       return space.write(request, async (grant) => {
         await mkdir(directories.own(path), { recursive: true, mode: 0o700 });
         await fill(grant.signal);
@@ -270,7 +219,7 @@ export class VolumeTasks {
     const own = (name: string): string => directories.own(join(staging, name));
     if (!isCommitted && !existsSync(own(`complete-${checked(id)}`)))
       throw new Error('the restored files are not complete');
-    const user = runningPods().find((running) => usesClaim(running, namespace, [claim]));
+    const user = runningPods().find(({ pod }) => usesClaim(pod, namespace, [claim]));
     if (user !== undefined && !isCommitted) throw new Error(`pod ${user.pod.metadata.name} still uses the volume`);
     const volume = directories.persistentVolume(directory);
     if (existsSync(own('new')) && !isCommitted) {
@@ -293,14 +242,10 @@ export class VolumeTasks {
   async #restoreInto(path: string, task: Task<'stage' | 'verify'>, context: TaskContext): Promise<void> {
     const own = this.#options.directories.own(path);
     await this.#remove(path);
-    const { claimBytes, namespace } = task.owner ?? {};
-    // `task.bytes` includes the holes of sparse files.
-    const mayBeSmaller =
-      claimBytes !== undefined && task.bytes > claimBytes && (await this.#repository(task, context).restoresHoles());
+    const { namespace } = task.owner ?? {};
     const request = {
       title: task.kind === 'verify' ? 'the verification' : 'the restore',
-      bytes: mayBeSmaller ? claimBytes : task.bytes,
-      files: { path, claimBytes },
+      path,
       // A node runs only one verification at a time.
       ...(task.kind === 'stage' && { turn: { namespace, kind: 'restore' } as const }),
       retryKey: task.snapshot,
@@ -308,13 +253,23 @@ export class VolumeTasks {
       discard: () => this.#remove(path),
       signal: context.signal,
     };
-    await this.#options.space.write(request, async ({ signal }) => {
+    let hasBegun = false;
+    const restore = async ({ signal }: SpaceGrant): Promise<void> => {
+      hasBegun = true;
       await mkdir(own, { recursive: true, mode: 0o700 });
       await this.#repository(task, { ...context, signal }).restore(task.snapshot, join(path, 'files'), (bytes) =>
         context.progress(`${formatBytes(Math.min(bytes, task.bytes))} of ${formatBytes(task.bytes)}`),
       );
       if (!existsSync(join(own, 'files', checked(task.saved))))
         throw new Error(`the snapshot has no directory ${task.saved}`);
+    };
+    const { space } = this.#options;
+    await space.write({ ...request, bytes: task.bytes }, restore).catch(async (error: unknown) => {
+      // The size includes the holes of sparse files, so only an attempt shows whether such files fit.
+      const mayFit =
+        error instanceof SpaceRefusal && !hasBegun && (await this.#repository(task, context).restoresHoles());
+      if (!mayFit) throw error;
+      await space.write(request, restore);
     });
   }
 
@@ -336,14 +291,6 @@ export class VolumeTasks {
 /** The part of a directory's name that all restores of its volume share. */
 function volumeOf({ directory }: { readonly directory: string }): string {
   return directory.replace(/-restored-[\da-f-]+$/, '');
-}
-
-function hostPathsOf({ volumes }: Task<'backup'>): readonly string[] {
-  return [...new Set(volumes.flatMap(({ hostPaths = [] }) => hostPaths))];
-}
-
-function usesClaim({ pod }: RunningPod, namespace: string, claims: readonly string[]): boolean {
-  return pod.metadata.namespace === namespace && podClaims(pod).some(({ name }) => claims.includes(name));
 }
 
 function checked(name: string): string {

@@ -1,9 +1,16 @@
 import { join } from 'node:path';
 
 /** A cgroup controller. */
-export type CgroupController = 'cpu' | 'cpuacct' | 'memory' | 'blkio' | 'pids';
+export type CgroupController = 'cpu' | 'cpuacct' | 'memory' | 'blkio' | 'pids' | 'freezer';
 
-const counted: readonly string[] = ['cpu', 'cpuacct', 'memory', 'blkio', 'pids'] satisfies readonly CgroupController[];
+const counted: readonly string[] = [
+  'cpu',
+  'cpuacct',
+  'memory',
+  'blkio',
+  'pids',
+  'freezer',
+] satisfies readonly CgroupController[];
 
 /** A cgroup hierarchy from `/proc/PID/mountinfo`. */
 export interface CgroupMount {

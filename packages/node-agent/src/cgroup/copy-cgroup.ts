@@ -1,6 +1,6 @@
 import { constants, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { copyMarginBytes, copyMemoryBytesMin } from '@berth/api/internal';
+import { copyMarginBytes, copyMemoryBytesMin } from '@berth/api';
 import type { EngineInfo } from '../engine/engine.ts';
 import type { HostCommands } from '../host/host-commands.ts';
 import { readKernelFile } from '../host/kernel-files.ts';

@@ -38,6 +38,7 @@ import { expandVariables } from '../pod-spec/variable-expansion.ts';
 import { hostNetworkArguments } from '../sandbox/sandbox-program.ts';
 import { plainSandbox } from '../sandbox/sandbox-spec.ts';
 import type { VolumeTools } from '../volume/bind-mount.ts';
+import { deliverFiles } from '../volume/file-delivery.ts';
 import { podHostname } from '../volume/identity-files.ts';
 import { fillFromImage } from '../volume/image-files.ts';
 import { type ImageVolumes, imageVolumesOf } from '../volume/image-volumes.ts';
@@ -153,6 +154,7 @@ export class ContainerSpecBuilder implements ContainerComposer {
       await this.#options.imageVolumes.prepare(pod.metadata.uid ?? '', name, reference);
     const request = { engine, access, directories, image, labels: scopeLabels(scope) };
     await seedVolumes({ ...request, config, owner: ownerOfPod(pod, config) }, pod, seeds);
+    await deliverFiles(this.#options, pod, spec, settings.files ?? {});
     const allMounts = [...(await containerMounts(this.#options, pod, spec, attempt, environment))];
     for (const mount of allMounts)
       if (fill.includes(mount.target) && !mount.readOnly) await fillFromImage(request, mount);

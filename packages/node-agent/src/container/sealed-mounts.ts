@@ -1,6 +1,5 @@
 import { join } from 'node:path';
-import type { Container, Pod } from '@berth/api';
-import { isRestoredDirectory, isSealed } from '@berth/api/internal';
+import { type Container, isRestoredDirectory, isSealed, type Pod } from '@berth/api';
 import { PodStepError } from '../pod-model/pod-ports.ts';
 import type { ConfigView } from '../pod-spec/config-store.ts';
 import type { VolumeTools } from '../volume/bind-mount.ts';

@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import { imageNamespace, isNamespaceImage, type Pod, type VolumeSeed, volumeHandoversOf } from '@berth/api';
-import { copyWritersOf } from '@berth/api/internal';
+import { copyWritersOf } from '@berth/api/stack';
 import type { Engine } from '../engine/engine.ts';
 import { filesImage } from '../image/image-endpoints.ts';
 import { findImageFor, type ImageOwner, markOwner } from '../image/image-ownership.ts';

@@ -1,3 +1,4 @@
+import { isVersionAtLeast } from '@berth/api';
 import type Docker from 'dockerode';
 import { Dockerode } from './docker-library.ts';
 
@@ -43,14 +44,6 @@ export async function negotiateVersion({ queries, work, streams }: DockerConnect
 
 /** The newest version that both sides support, or the engine's oldest if it has dropped ours. */
 export function commonVersion(newest: string, oldest: string = newest): string {
-  if (minorOf(newest) <= minorOf(newestVersion)) return newest;
-  return minorOf(oldest) > minorOf(newestVersion) ? oldest : newestVersion;
-}
-
-export function isAtLeast(version: string, least: string): boolean {
-  return minorOf(version) >= minorOf(least);
-}
-
-function minorOf(version: string): number {
-  return Number(version.split('.')[1]);
+  if (isVersionAtLeast(newestVersion, newest)) return newest;
+  return isVersionAtLeast(newestVersion, oldest) ? newestVersion : oldest;
 }

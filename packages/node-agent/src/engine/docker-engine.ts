@@ -154,20 +154,13 @@ export class DockerEngine implements Engine {
     }
   }
 
-  async setPaused(containerId: string, state: 'paused' | 'running'): Promise<boolean> {
-    const container = this.#docker.work.getContainer(containerId);
-    try {
-      await this.#call(`setting a container ${state}`, () =>
-        state === 'paused' ? container.pause() : container.unpause(),
-      );
-      return true;
-    } catch (error) {
-      const isMoot =
-        error instanceof EngineError &&
-        (['conflict', 'not-found'].includes(error.code) || /not paused/.test(error.message));
-      if (!isMoot) throw error;
-      return false;
-    }
+  async isPaused(containerId: string): Promise<boolean> {
+    const inspect = () => this.#docker.queries.getContainer(containerId).inspect();
+    return (await this.#call('inspecting a container', inspect)).State.Paused;
+  }
+
+  async unpause(containerId: string): Promise<void> {
+    await this.#call('resuming a container', () => this.#docker.work.getContainer(containerId).unpause());
   }
 
   async remove(containerId: string): Promise<void> {
@@ -277,6 +270,14 @@ export class DockerEngine implements Engine {
     labels: Readonly<Record<string, string>>,
   ): Promise<AsyncIterable<Uint8Array> | undefined> {
     return this.#call(`reading ${path} of image ${reference}`, () => this.#imageFiles.open(reference, path, labels));
+  }
+
+  imageHasFile(
+    reference: string,
+    paths: readonly string[],
+    labels: Readonly<Record<string, string>>,
+  ): Promise<boolean> {
+    return this.#call(`searching image ${reference}`, () => this.#imageFiles.hasAny(reference, paths, labels));
   }
 
   async saveImage(imageId: string): Promise<Readable> {

@@ -1,18 +1,19 @@
 import type { Duplex } from 'node:stream';
 import type { World } from '@berth/world';
 import type Docker from 'dockerode';
-import { belongsToContainer } from '../host/process-owner.ts';
+import { endCommand } from '../host/command-ending.ts';
+import { startPollMs, untilStarted } from './docker-exec-start.ts';
 import { demultiplex } from './docker-output.ts';
 import type { ExecRequest, ExecResult } from './engine.ts';
 
-const pollIntervalMs = 200;
-const killTimeoutMs = 30_000;
+/** The result of a command that has timed out waits this long for its processes to end. */
+const endWaitMs = 5_000;
 /** The time that a busy engine may need to start a command. */
 const startTimeoutMs = 60_000;
 
 /**
  * Runs a command in a container. The timeout counts from the start of the process, so that a busy host does not fail
- * probes. Docker cannot stop an exec, so after the timeout the agent kills the process by its PID. That works because
+ * probes. Docker cannot stop an exec, so after the timeout the agent ends its processes by their PIDs. That works because
  * the agent shares the host's PID namespace.
  */
 export async function runDockerExec(
@@ -30,68 +31,48 @@ export async function runDockerExec(
   });
   const stream = await exec.start({ hijack: true, stdin: false });
   const over = new AbortController();
-  let timedOut = false;
-  void waitForTimeout(exec, world, request.timeoutMs, over.signal).then(
-    () => {
-      timedOut = true;
-      const ended = killExec(exec, world, containerId);
-      // Wait for the kill, so that the next command does not overlap this one, but not indefinitely.
-      void Promise.race([ended, world.timers.sleep(killTimeoutMs)]).finally(() => stream.destroy());
-    },
-    () => undefined,
-  );
-  const output = await readOutput(stream, request.outputBytesMax).finally(() => over.abort());
-  if (timedOut) return { kind: 'timed-out', output };
-  const { ExitCode: exitCode } = await exec.inspect();
-  return { kind: 'exited', exitCode: exitCode ?? -1, output };
-}
-
-/** Resolves when the command times out. Rejects if it finishes first. */
-async function waitForTimeout(exec: Docker.Exec, world: World, timeoutMs: number, over: AbortSignal): Promise<void> {
-  await world.timers.sleep(timeoutMs, over);
-  if (await hasStarted(exec)) return;
-  const untilMs = world.clock.monotonicMs() + startTimeoutMs;
-  do await world.timers.sleep(pollIntervalMs, over);
-  while (!(await hasStarted(exec)) && world.clock.monotonicMs() < untilMs);
-  await world.timers.sleep(timeoutMs, over);
-}
-
-/** Also true if the engine cannot be queried. */
-function hasStarted(exec: Docker.Exec): Promise<boolean> {
-  return exec.inspect().then(
-    ({ ExitCode: exitCode, Pid: pid }) => pid > 0 || exitCode !== null,
-    () => true,
-  );
-}
-
-/** Kills a command and its children. In a CPU-starved container it may not have started yet, so wait until it has. */
-async function killExec(exec: Docker.Exec, world: World, containerId: string): Promise<void> {
-  try {
-    for (;;) {
-      const { Pid: pid, Running: isRunning, ExitCode: exitCode } = await exec.inspect();
-      if (!isRunning && exitCode !== null) return;
-      if (isRunning && pid > 0) {
-        if (await belongsToContainer(pid, containerId)) killGroup(pid);
-        return;
-      }
-      await world.timers.sleep(pollIntervalMs);
-    }
-  } catch {
-    // The command exited, or the container or the engine is gone, so there is nothing to kill.
-  }
-}
-
-/** Each command is the leader of its own process group. */
-function killGroup(pid: number): void {
-  try {
-    process.kill(-pid, 'SIGKILL');
-  } catch {
-    process.kill(pid, 'SIGKILL');
-  }
-}
-
-async function readOutput(stream: Duplex, bytesMax: number): Promise<string> {
+  const started = untilStarted(exec, world, over.signal);
+  void started.then(request.onStart);
   const kept: Uint8Array[] = [];
+  const output = (): string => Buffer.concat(kept).toString('utf8');
+  const reading = readOutput(stream, request.outputBytesMax, kept);
+  const timeout = untilTimeout(started, world, request.timeoutMs, over.signal);
+  const [first] = await Promise.allSettled([Promise.race([reading, timeout.then(() => 'timed-out')])]);
+  if (first.status === 'fulfilled' && first.value === 'timed-out') {
+    const ending = started.then((pid) => (pid === undefined ? undefined : endCommand(pid, containerId, 'kill')));
+    // If the agent cannot end it, only the end of its output shows that it is gone.
+    const ended = ending
+      .catch(() => reading.catch(() => undefined))
+      .finally(() => {
+        over.abort();
+        stream.destroy();
+      });
+    const late = Promise.withResolvers<'late'>();
+    using _timer = world.timers.after(endWaitMs, () => late.resolve('late'));
+    const isLate = (await Promise.race([ended, late.promise])) === 'late';
+    return { kind: 'timed-out', output: output(), ...(isLate && { ended }) };
+  }
+  over.abort();
+  if (first.status === 'rejected') throw first.reason;
+  const { ExitCode: exitCode } = await exec.inspect();
+  return { kind: 'exited', exitCode: exitCode ?? -1, output: output() };
+}
+
+/** Rejects if the command finishes first. */
+async function untilTimeout(
+  started: Promise<unknown>,
+  { clock, timers }: World,
+  timeoutMs: number,
+  over: AbortSignal,
+): Promise<void> {
+  const requestedMs = clock.monotonicMs();
+  await Promise.race([started, timers.sleep(startTimeoutMs, over)]);
+  // A command that the first question finds running may have started at once.
+  const waitedMs = clock.monotonicMs() - requestedMs;
+  await timers.sleep(waitedMs < 2 * startPollMs ? Math.max(0, timeoutMs - waitedMs) : timeoutMs, over);
+}
+
+async function readOutput(stream: Duplex, bytesMax: number, kept: Uint8Array[]): Promise<void> {
   let bytesKept = 0;
   try {
     for await (const { bytes } of demultiplex(stream, false)) {
@@ -102,8 +83,7 @@ async function readOutput(stream: Duplex, bytesMax: number): Promise<string> {
       bytesKept += part.length;
     }
   } catch (error) {
-    // The timeout destroyed the stream. Return the output received so far.
+    // The timeout destroyed the stream.
     if (!stream.destroyed) throw error;
   }
-  return Buffer.concat(kept).toString('utf8');
 }

@@ -23,31 +23,38 @@ export class DockerImageFiles {
   }
 
   async open(reference: string, path: string, labels: Labels): Promise<AsyncIterable<Uint8Array> | undefined> {
+    await using stack = new AsyncDisposableStack();
+    const container = await this.#create(stack, reference, labels);
+    const archive = await directoryArchive(container, path).catch(undefinedIfMissing);
+    if (archive === undefined) return undefined;
+    const kept = stack.move();
+    return untilEnd(archive, () => kept.disposeAsync());
+  }
+
+  async hasAny(reference: string, paths: readonly string[], labels: Labels): Promise<boolean> {
+    await using stack = new AsyncDisposableStack();
+    const container = await this.#create(stack, reference, labels);
+    for (const path of paths) {
+      const response = (await container.infoArchive({ path }).catch(undefinedIfMissing)) as IncomingMessage | undefined;
+      response?.destroy();
+      if (response !== undefined) return true;
+    }
+    return false;
+  }
+
+  async #create(stack: AsyncDisposableStack, reference: string, labels: Labels): Promise<Docker.Container> {
     await this.#removeLeftovers(labels);
     const reading = this.#world.random.uuid();
     this.#readings.add(reading);
-    let container: Docker.Container | undefined;
-    const finish = async (): Promise<void> => {
-      this.#readings.delete(reading);
-      if (container !== undefined) await remove(container);
-    };
-    try {
-      container = await this.#docker.work.createContainer({
-        Image: reference,
-        // Some images define no command.
-        Cmd: ['-'],
-        Labels: { ...labels, [readingLabel]: reading },
-        HostConfig: { NetworkMode: 'none' },
-      });
-      const archive = await directoryArchive(container, path);
-      if (archive !== undefined) return untilEnd(archive, finish);
-      await finish();
-      return undefined;
-    } catch (thrown) {
-      await finish();
-      if (container !== undefined && isNotFound(engineErrorOf(thrown, `reading ${path}`))) return undefined;
-      throw thrown;
-    }
+    stack.defer(() => void this.#readings.delete(reading));
+    const container = await this.#docker.work.createContainer({
+      Image: reference,
+      // Some images define no command.
+      Cmd: ['-'],
+      Labels: { ...labels, [readingLabel]: reading },
+      HostConfig: { NetworkMode: 'none' },
+    });
+    return stack.adopt(container, remove);
   }
 
   /** Removes containers left by a lost response or a killed agent. They would prevent the removal of their images. */
@@ -59,6 +66,10 @@ export class DockerImageFiles {
         await remove(this.#docker.work.getContainer(Id)).catch(() => undefined);
     }
   }
+}
+
+function undefinedIfMissing(thrown: unknown): undefined {
+  if (!isNotFound(engineErrorOf(thrown, 'reading a file of an image'))) throw thrown;
 }
 
 /** The bits of Go's `os.FileMode` in which Docker reports the kind of a file. */

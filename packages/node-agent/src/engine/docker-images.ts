@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { Readable } from 'node:stream';
-import { imageContent, imageDeclarations } from '@berth/api';
-import { imageOrigin, parseImage, repositoryOf, withDefaultTag } from '@berth/api/internal';
+import { imageContent, imageDeclarations, imageOrigin, parseImage, repositoryOf, withDefaultTag } from '@berth/api';
 import type Docker from 'dockerode';
 import { engineErrorOf } from './docker-error.ts';
 import type { ImageContent, ImageRecord, PullWatcher, RegistryCredentials } from './engine.ts';

@@ -1,4 +1,4 @@
-import { isAtLeast } from './docker-connection.ts';
+import { isVersionAtLeast } from '@berth/api';
 import type { CgroupFeature, EngineInfo } from './engine.ts';
 
 /** The fields of `GET /info` that the agent reads. */
@@ -57,7 +57,7 @@ export function engineInfoOf(info: DockerInfo, apiVersion: string): EngineInfo {
     runtimes: Object.keys(info.Runtimes ?? {}),
     recursiveReadOnlyRuntimes: recursiveReadOnlyRuntimes(info),
     hasCdi: (info.CDISpecDirs ?? []).length > 0,
-    cdiDevices: isAtLeast(apiVersion, deviceListVersion)
+    cdiDevices: isVersionAtLeast(apiVersion, deviceListVersion)
       ? (info.DiscoveredDevices ?? []).flatMap(({ ID, Source }) => (Source === 'cdi' ? [ID] : []))
       : undefined,
     securityFeatures: securityFeaturesOf(info.SecurityOptions ?? []),

@@ -3,34 +3,34 @@ import { nextBackoffDelay } from '@berth/api';
 import { drained } from '@berth/wire';
 import type { World } from '@berth/world';
 import type Docker from 'dockerode';
-import { belongsToContainer } from '../host/process-owner.ts';
+import { endCommand } from '../host/command-ending.ts';
+import { untilStarted } from './docker-exec-start.ts';
 import type { AttachRequest, LiveProcess, LogChunk, OpenExecRequest, TerminalSize } from './engine.ts';
 import { finishedProcess } from './finished-process.ts';
 
 /** The bounds of the polling interval for a command's exit, after its output has closed. */
 const pollMsMin = 5;
 const pollMsMax = 500;
-/**
- * The longest polling interval for an abandoned command that has not started. A busy host can have many for minutes.
- */
-const beginMsMax = 5_000;
-/** How long to wait for the engine to report the command as running. */
-const startMs = 60_000;
-/** The grace period between SIGHUP and SIGKILL. */
-const hangUpMs = 5_000;
+/** The connection of an abandoned command is closed after this time, even if some of its processes are left. */
+const hangUpWaitMs = 30_000;
 /** A terminal exists a moment after its program was started. */
 const resizeAttempts = 20;
 const resizeRetryMs = 50;
 
-/** Starts a command in its own process group, so that all of its processes can be killed when it is abandoned. */
+/**
+ * Starts a command that gets a hangup when it is abandoned, as in a terminal. Docker would let it run forever. The
+ * background processes of a command that has already exited are left alone.
+ */
 export async function openDockerExec(
   docker: Docker,
   world: World,
   containerId: string,
-  { command, settings, stdin, stdout, stderr, tty }: OpenExecRequest,
+  { command, onStart, settings, stdin, stdout, stderr, tty }: OpenExecRequest,
+  end: typeof endCommand = endCommand,
 ): Promise<LiveProcess> {
   if (settings?.listsProcesses) {
     const { Processes: rows, Titles: titles } = await docker.getContainer(containerId).top();
+    onStart?.();
     return finishedProcess(JSON.stringify([titles, ...(rows ?? [])]), 0);
   }
   const exec = await docker.getContainer(containerId).exec({
@@ -43,9 +43,11 @@ export async function openDockerExec(
   });
   if (settings?.isDetached) {
     (await exec.start({ Detach: true })).resume();
+    void untilStarted(exec, world).then(onStart);
     return finishedProcess('', 0);
   }
   const stream = await exec.start({ hijack: true, stdin, Tty: tty });
+  void untilStarted(exec, world).then(onStart);
   return {
     ...streamsOf(stream, tty),
     // A shell in a terminal does not exit at the end of its input.
@@ -54,7 +56,11 @@ export async function openDockerExec(
     exitCode: () => exitCodeOf(exec, world),
     async abandon() {
       stream.end();
-      await hangUp(exec, world, containerId);
+      const pid = await untilStarted(exec, world);
+      const closed = Promise.withResolvers<void>();
+      using _timer = world.timers.after(hangUpWaitMs, closed.resolve);
+      if (pid !== undefined)
+        await Promise.race([end(pid, containerId, 'hangUp').catch(() => undefined), closed.promise]);
       stream.destroy();
     },
   };
@@ -162,43 +168,4 @@ async function exitCodeOf(exec: Docker.Exec, world: World): Promise<number> {
     if (!running && exitCode !== null) return exitCode;
     await world.timers.sleep(pauseMs);
   }
-}
-
-/**
- * Acts like a terminal hangup: sends SIGHUP to the command's process group, then SIGKILL. Docker would let the command
- * run forever. Background processes of a command that has already exited are left alone.
- */
-async function hangUp(exec: Docker.Exec, world: World, containerId: string): Promise<void> {
-  const startedMs = world.clock.monotonicMs();
-  let hungUpMs: number | undefined;
-  try {
-    for (
-      let pauseMs = pollMsMin;
-      ;
-      pauseMs = nextBackoffDelay(pauseMs, hungUpMs === undefined ? beginMsMax : pollMsMax)
-    ) {
-      const { ExitCode: exitCode, Pid: pid, Running: running } = await exec.inspect();
-      const nowMs = world.clock.monotonicMs();
-      if (exitCode !== null && !running) return;
-      if (hungUpMs === undefined) {
-        // A command that is running without a PID is still starting, however long that takes.
-        if (!running && nowMs > startedMs + startMs) return;
-        if (pid > 0 && (await signalGroup(pid, containerId, 'SIGHUP'))) hungUpMs = nowMs;
-      } else if (nowMs > hungUpMs + hangUpMs) {
-        await signalGroup(pid, containerId, 'SIGKILL');
-        return;
-      }
-      await world.timers.sleep(pauseMs);
-    }
-  } catch {
-    // The command exited or the engine is gone, so there is nothing to kill.
-  }
-}
-
-/** Returns false if the PID does not belong to the container in this PID namespace. */
-async function signalGroup(pid: number, containerId: string, signal: NodeJS.Signals): Promise<boolean> {
-  if (!(await belongsToContainer(pid, containerId))) return false;
-  // The engine makes every command the leader of a session of its own.
-  process.kill(-pid, signal);
-  return true;
 }

@@ -18,6 +18,7 @@ interface DockerEvent {
 
 const kinds: Readonly<Record<string, EngineEvent['kind']>> = {
   start: 'started',
+  kill: 'signalled',
   die: 'died',
   stop: 'stopped',
   destroy: 'removed',
@@ -49,12 +50,13 @@ export async function watchDocker(
 }
 
 function engineEvent(event: DockerEvent): EngineEvent {
-  const { exitCode, ...labels } = event.Actor.Attributes;
+  const { exitCode, signal, ...labels } = event.Actor.Attributes;
   return {
     kind: kinds[event.Action] ?? 'died',
     containerId: event.Actor.ID,
     labels,
     ...(exitCode === undefined ? {} : { exitCode: Number(exitCode) }),
+    ...(signal === undefined ? {} : { signal: Number(signal) }),
     atMs: event.timeNano / 1e6,
   };
 }

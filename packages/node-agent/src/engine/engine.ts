@@ -30,11 +30,13 @@ export interface Engine {
   writtenBytes(containerId: string): Promise<number>;
   /** Sends a signal, e.g. `SIGTERM`; nothing happens when the container does not run (any more). */
   signal(containerId: string, signal: string): Promise<void>;
-  /** Freezes or thaws a container's processes. Resolves with false if it is in that state already or does not run. */
-  setPaused(containerId: string, state: 'paused' | 'running'): Promise<boolean>;
+  /** Whether the engine itself has paused the container. It does not know of Berth's pauses. */
+  isPaused(containerId: string): Promise<boolean>;
+  /** Ends a pause of the engine. Rejects unless the container's cgroup is frozen. */
+  unpause(containerId: string): Promise<void>;
   /** Kills and removes a container. Does nothing if it does not exist. */
   remove(containerId: string): Promise<void>;
-  /** Runs a command in the container and waits for it to exit, or kills it after `timeoutMs`. */
+  /** Runs a command in the container and waits for it to exit, or ends it after `timeoutMs`. */
   exec(containerId: string, request: ExecRequest): Promise<ExecResult>;
   /** Starts a command in the container with its streams attached. */
   openExec(containerId: string, request: OpenExecRequest): Promise<LiveProcess>;
@@ -65,6 +67,8 @@ export interface Engine {
     path: string,
     labels: Readonly<Record<string, string>>,
   ): Promise<AsyncIterable<Uint8Array> | undefined>;
+  /** Whether one of the paths exists in the image. `labels` are those of `imageFiles`. */
+  imageHasFile(reference: string, paths: readonly string[], labels: Readonly<Record<string, string>>): Promise<boolean>;
   /** Loads images and their tags from a `docker save` archive. */
   loadImages(archive: Readable): Promise<void>;
   /** The output of `docker save`, without the image's names. */
@@ -106,9 +110,11 @@ export interface EngineWatcher {
 /** A hint that a container has changed. Call `inspect` for its current state. */
 export interface EngineEvent {
   /** `stopped` follows `died` if a client stopped the container, possibly as part of a restart. */
-  readonly kind: 'started' | 'died' | 'stopped' | 'removed';
+  readonly kind: 'started' | 'signalled' | 'died' | 'stopped' | 'removed';
   readonly containerId: string;
   readonly labels: Readonly<Record<string, string>>;
+  /** Set for `signalled`, which precedes `died`. */
+  readonly signal?: number;
   /** Set for `died`. */
   readonly exitCode?: number;
   readonly atMs: number;
@@ -156,8 +162,13 @@ export interface EngineInfo {
   readonly hindrances: readonly string[];
 }
 
-export interface ExecRequest {
+export interface CommandRequest {
   readonly command: readonly string[];
+  /** Called when the engine reports that the command has started or never will, unless the request rejects before. */
+  readonly onStart?: () => void;
+}
+
+export interface ExecRequest extends CommandRequest {
   readonly timeoutMs: number;
   /** Further output is discarded. */
   readonly outputBytesMax: number;
@@ -165,7 +176,8 @@ export interface ExecRequest {
 
 export type ExecResult =
   | { readonly kind: 'exited'; readonly exitCode: number; readonly output: string }
-  | { readonly kind: 'timed-out'; readonly output: string };
+  /** `ended` is present if some of its processes cannot be ended safely yet, and resolves when they are gone. */
+  | { readonly kind: 'timed-out'; readonly output: string; readonly ended?: Promise<void> };
 
 /** The streams to attach. */
 export interface AttachRequest {
@@ -174,8 +186,7 @@ export interface AttachRequest {
   readonly stderr: boolean;
 }
 
-export interface OpenExecRequest extends AttachRequest {
-  readonly command: readonly string[];
+export interface OpenExecRequest extends AttachRequest, CommandRequest {
   readonly tty: boolean;
   readonly settings?: agentV1.ExecSettings | undefined;
 }

@@ -226,13 +226,18 @@ export class FakeEngine implements Engine {
     const container = this.#containers.get(containerId);
     if (container?.record.state.kind !== 'running') return;
     this.#logCall(`signal ${signal}`, container.record);
+    this.#emit(container, 'signalled');
     const program = this.#images.get(container.record.image) ?? {};
     if (signal === 'SIGKILL') this.end(containerId, 137);
     else if (program.ignoresSignals !== true) this.end(containerId, 143);
   }
 
-  async setPaused(): Promise<boolean> {
+  async isPaused(): Promise<boolean> {
     return false;
+  }
+
+  async unpause(): Promise<void> {
+    throw new EngineError('conflict', 'the container is not paused');
   }
 
   async remove(containerId: string): Promise<void> {
@@ -247,12 +252,13 @@ export class FakeEngine implements Engine {
 
   async exec(containerId: string, request: ExecRequest): Promise<ExecResult> {
     await this.#begin('exec');
+    request.onStart?.();
     const { image } = this.#container(containerId).record;
     return this.#images.get(image)?.exec?.(request.command) ?? { kind: 'exited', exitCode: 0, output: '' };
   }
 
-  async openExec(containerId: string, { command }: OpenExecRequest): Promise<LiveProcess> {
-    const result = await this.exec(containerId, { command, timeoutMs: 0, outputBytesMax: 0 });
+  async openExec(containerId: string, request: OpenExecRequest): Promise<LiveProcess> {
+    const result = await this.exec(containerId, { ...request, timeoutMs: 0, outputBytesMax: 0 });
     return finishedProcess(result.output, result.kind === 'exited' ? result.exitCode : 137);
   }
 
@@ -272,7 +278,8 @@ export class FakeEngine implements Engine {
 
   async inspectImage(reference: string): Promise<ImageRecord | undefined> {
     await this.#begin('inspectImage');
-    return this.#images.has(reference) ? imageRecord(reference) : undefined;
+    const name = this.#nameOf(reference);
+    return name === undefined ? undefined : imageRecord(name);
   }
 
   async pullImage(reference: string, _credentials: RegistryCredentials | undefined): Promise<void> {
@@ -291,7 +298,7 @@ export class FakeEngine implements Engine {
 
   async removeImage(imageId: string): Promise<'removed' | 'in-use' | 'missing'> {
     await this.#begin('removeImage');
-    const reference = [...this.#images.keys()].find((known) => imageIdOf(known) === imageId);
+    const reference = this.#nameOf(imageId);
     if (reference === undefined) return 'missing';
     if ([...this.#containers.values()].some(({ record }) => record.imageId === imageId)) return 'in-use';
     this.#images.delete(reference);
@@ -302,6 +309,15 @@ export class FakeEngine implements Engine {
   async imageFiles(): Promise<AsyncIterable<Uint8Array> | undefined> {
     await this.#begin('imageFiles');
     return undefined;
+  }
+
+  async imageHasFile(reference: string, paths: readonly string[]): Promise<boolean> {
+    await this.#begin('imageHasFile');
+    return paths.some((path) => this.#images.get(this.#nameOf(reference) ?? '')?.files?.includes(path));
+  }
+
+  #nameOf(reference: string): string | undefined {
+    return this.#images.has(reference) ? reference : this.#images.keys().find((name) => imageIdOf(name) === reference);
   }
 
   /** Reads only the first name of each image in the archive's manifest. */

@@ -10,5 +10,7 @@ export interface FakeProgram {
   /** Ignores all signals but SIGKILL, like `sleep` as PID 1. */
   readonly ignoresSignals?: boolean;
   readonly output?: string;
+  /** The paths that its image has. */
+  readonly files?: readonly string[];
   exec?(command: readonly string[]): ExecResult;
 }

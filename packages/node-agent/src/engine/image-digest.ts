@@ -1,5 +1,4 @@
-import { BoundedMap } from '@berth/api';
-import { hasDigest, isSameRepository, parseImage, repositoryOf } from '@berth/api/internal';
+import { BoundedMap, hasDigest, isSameRepository, parseImage, repositoryOf } from '@berth/api';
 import type { ContainerRecord } from './container-record.ts';
 import type { Engine, ImageRecord } from './engine.ts';
 

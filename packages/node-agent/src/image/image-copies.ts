@@ -1,6 +1,5 @@
 import { addAbortSignal, type Readable } from 'node:stream';
-import { ownerTagPrefix } from '@berth/api';
-import { hasDigest, isSameRepository } from '@berth/api/internal';
+import { hasDigest, isSameRepository, ownerTagPrefix } from '@berth/api';
 import type { Engine } from '../engine/engine.ts';
 import type { VolumeSpace } from '../volume/space/volume-space.ts';
 import { ArchiveError, confinedArchive } from './image-archive.ts';

@@ -1,13 +1,15 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { pipeline, Readable } from 'node:stream';
-import { type ImageInspection, type InspectedImage, imageNamespace, isNamespaceImage } from '@berth/api';
-import { digestsOf } from '@berth/api/internal';
-import type { Engine, ImageRecord } from '../engine/engine.ts';
+import { json } from 'node:stream/consumers';
+import { digestsOf, type ImageInspection, type InspectedImage, imageNamespace, isNamespaceImage } from '@berth/api';
+import { declaredDataDirectory } from '@berth/api/databases';
+import type { Engine } from '../engine/engine.ts';
 import { EngineError, messageOf } from '../engine/engine-error.ts';
 import type { ImageAllowance } from './image-allowance.ts';
 import { ArchiveError, bounded, confinedArchive } from './image-archive.ts';
 import { type ImageCopyOptions, receiveCopy, sendCopy, storeArchive } from './image-copies.ts';
 import { findImageFor, type ImageOwner, markOwner } from './image-ownership.ts';
+import type { ProvidedImage } from './image-provider.ts';
 import { findLayerBlobs, hasLayerChain, listedImages, nameKnownImage, openBaseImage } from './listed-images.ts';
 
 export interface ImageEndpointsOptions extends ImageCopyOptions {
@@ -19,12 +21,14 @@ export interface ImageEndpointsOptions extends ImageCopyOptions {
   readonly onInspected?: (imageId: string) => void;
   /** The namespace is undefined for the images of an administrator. */
   readonly onLoaded: (namespace: string | undefined) => void;
+  /** Answers a server's question about the project files of a service. */
+  readonly fileVersions?: (question: never) => Promise<object>;
   /** Finds a shared image as a pod with these pull secrets would, and pulls it if the request says so. */
   readonly provide: (
     request: ImageInspection,
     owner: ImageOwner,
     signal: AbortSignal,
-  ) => Promise<ImageRecord | undefined>;
+  ) => Promise<ProvidedImage | undefined>;
 }
 
 type Reply = readonly [code: number, body: string | object];
@@ -41,6 +45,7 @@ const inspectionBytesMax = 1024 * 1024;
  * - `/images/NAMESPACE?uid=UID` lists the images of a namespace. POST to `…/load` stores one, and POST to `…/inspect` describes one.
  * - With `content=partial`, a loaded archive has one image, and may lack layers of a listed one.
  * - With `content=known`, the body is the content ID of a listed image, which gets the name.
+ * - POST to `…/files` gives the versions of project files.
  * - `…/copy` is for the leader. GET reads a recorded image, and POST stores one.
  */
 export async function serveImages(
@@ -136,6 +141,8 @@ async function handleNamespaceImages(
       );
       options.onLoaded(namespace);
       return [200, 'loaded'];
+    case 'POST files':
+      return [200, (await options.fileVersions?.((await json(call.upload)) as never)) ?? {}];
     case 'POST inspect': {
       const request = await inspectionOf(call.upload);
       const isShared = imageNamespace(request.name) === undefined;
@@ -208,7 +215,23 @@ function fieldsOf(text: string): Readonly<Record<string, unknown>> {
   }
 }
 
-function inspected({ healthcheck, id, names, ports, volumes = [] }: ImageRecord): InspectedImage {
+function inspected({
+  environment = [],
+  healthcheck,
+  id,
+  isPassed,
+  names,
+  ports,
+  volumes = [],
+}: ProvidedImage): InspectedImage {
   const digests = digestsOf(names);
-  return { id, digests, volumes, ...(healthcheck && { healthcheck }), ...(ports && { ports }) };
+  return {
+    id,
+    digests,
+    volumes,
+    ...(healthcheck && { healthcheck }),
+    ...(ports && { ports }),
+    ...declaredDataDirectory(environment),
+    ...(isPassed && { isPassed }),
+  };
 }

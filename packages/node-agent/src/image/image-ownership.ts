@@ -1,5 +1,4 @@
-import { imageNamespace, ownerTagPrefix, type Pod } from '@berth/api';
-import { copySourceOf } from '@berth/api/internal';
+import { copySourceOf, imageNamespace, ownerTagPrefix, type Pod } from '@berth/api';
 import type { Engine, ImageRecord } from '../engine/engine.ts';
 import type { ConfigView } from '../pod-spec/config-store.ts';
 

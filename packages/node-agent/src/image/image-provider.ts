@@ -1,6 +1,14 @@
-import { type Container, type ImageInspection, imageNamespace, type Pod, shortImageName } from '@berth/api';
-import { deployedDigests, repositoryOf, withDigest } from '@berth/api/internal';
-import { behavesAsDocker } from '@berth/api/stack';
+import {
+  type Container,
+  hasDigest,
+  type ImageInspection,
+  imageNamespace,
+  type Pod,
+  repositoryOf,
+  shortImageName,
+  withDigest,
+} from '@berth/api';
+import { behavesAsDocker, deployedDigests } from '@berth/api/stack';
 import type { World } from '@berth/world';
 import type { Engine, ImageRecord, RegistryCredentials } from '../engine/engine.ts';
 import { EngineError } from '../engine/engine-error.ts';
@@ -8,10 +16,10 @@ import { registryNames } from '../engine/image-digest.ts';
 import { type EventSink, type ImageProvider, PodStepError, type PreviousRuns } from '../pod-model/pod-ports.ts';
 import type { SpecifiedContainer } from '../pod-model/pod-situation.ts';
 import type { ConfigView } from '../pod-spec/config-store.ts';
-import { isCopyPod } from '../pod-spec/copy-pods.ts';
 import { imageVolumesOf } from '../volume/image-volumes.ts';
 import { findImageFor, type ImageOwner, ownerOfPod } from './image-ownership.ts';
 import { ImagePulls } from './image-pulls.ts';
+import type { PassedTags } from './passed-tags.ts';
 import type { PrivateImages } from './private-images.ts';
 import type { RecordedImages } from './recorded-images.ts';
 import { credentialsIn, missingPullSecrets, registryCredentials } from './registry-credentials.ts';
@@ -26,6 +34,7 @@ export interface EngineImageProviderOptions {
   readonly events: EventSink;
   readonly world: World;
   readonly privateImages?: PrivateImages;
+  readonly passedTags?: Pick<PassedTags, 'has' | 'set'>;
   readonly recorded?: Pick<RecordedImages, 'entryOf' | 'refresh'>;
   /** A pod may use a private image that is on the node only if it has credentials for it. */
   readonly verifiesCredentials?: boolean;
@@ -33,6 +42,9 @@ export interface EngineImageProviderOptions {
   /** Called for each image that a pod is going to use. */
   readonly onUse?: (imageId: string) => void;
 }
+
+/** `isPassed` is as in `InspectedImage`. */
+export type ProvidedImage = ImageRecord & { readonly isPassed?: true };
 
 interface WantedImage {
   readonly reference: string;
@@ -126,9 +138,7 @@ export class EngineImageProvider implements ImageProvider {
     for (const reference of present === undefined ? missing : [present.reference])
       try {
         await this.#ensureImage(pod, container, { reference, pullPolicy: 'IfNotPresent' }, signal);
-        // The next deploy reads the tag, and must not take an older image for a new one, or the image of a copy.
-        if (present === undefined && !isCopyPod(pod, this.#options.config))
-          await this.#options.engine.tagImage(reference, shortImageName(image));
+        if (present === undefined) await this.#notePull(image, reference);
         return true;
       } catch (error) {
         if (!(error instanceof PodStepError)) throw error;
@@ -181,7 +191,7 @@ export class EngineImageProvider implements ImageProvider {
     emit('Normal', 'Pulling', `Pulling image "${image}"`);
     const sinceMs = this.#options.world.clock.monotonicMs();
     try {
-      await this.#pulls.pull(image, credentials, signal);
+      await this.#pull(image, credentials, signal);
     } catch (error) {
       if (error instanceof EngineError && error.code === 'registry') {
         emit('Warning', 'Failed', `Failed to pull image "${image}": ${error.message}`);
@@ -205,22 +215,53 @@ export class EngineImageProvider implements ImageProvider {
     { name, pull, pullSecrets }: ImageInspection,
     owner: ImageOwner,
     signal: AbortSignal,
-  ): Promise<ImageRecord | undefined> {
-    const { defaultRegistry, engine, onUse } = this.#options;
+  ): Promise<ProvidedImage | undefined> {
+    const { defaultRegistry, engine, onUse, passedTags, recorded } = this.#options;
     const credentials = credentialsIn(pullSecrets, name, defaultRegistry);
     if (pull === 'resolve') return await this.#resolve(name, credentials);
-    if (pull === 'tag') {
-      const image = await this.provide({ name, pull: 'missing', pullSecrets }, owner, signal);
-      if (image !== undefined) await engine.tagImage(image.id, shortImageName(withDigest(name, undefined)));
-      return image;
+    // A loaded image follows its name, so only a pull of the name replaces it.
+    const isTag = !hasDigest(name) && recorded?.entryOf(name) === undefined;
+    if (pull === 'tag' || (pull === 'always' && isTag)) {
+      const [reference = name] =
+        pull === 'tag'
+          ? []
+          : await this.#resolve(name, credentials).then(
+              ({ names }) => names,
+              () => [],
+            );
+      if (reference !== name || pull === 'tag') {
+        const image = await this.provide({ name: reference, pull: 'missing', pullSecrets }, owner, signal);
+        await this.#notePull(withDigest(name, undefined), reference);
+        return image;
+      }
     }
     const found = pull === 'always' ? undefined : await findImageFor(engine, name, owner);
-    if (found !== undefined && (await this.#hasCredentialsFor(found, credentials))) return found;
-    if (pull === 'never') return undefined;
-    await this.#pulls.pull(name, credentials, signal);
-    const pulled = await findImageFor(engine, name, owner);
-    onUse?.(pulled?.id ?? '');
-    return pulled;
+    const isUsable = found !== undefined && (await this.#hasCredentialsFor(found, credentials));
+    if (!isUsable && pull === 'never') return undefined;
+    if (!isUsable) await this.#pull(name, credentials, signal);
+    const image = isUsable ? found : await findImageFor(engine, name, owner);
+    if (!isUsable) onUse?.(image?.id ?? '');
+    const isPassed = image !== undefined && isTag && pull !== 'always' && (await passedTags?.has(name, image.id));
+    return isPassed ? { ...image, isPassed } : image;
+  }
+
+  /** The pull of a tag moves it, which is no request of a user. */
+  async #pull(image: string, credentials: readonly RegistryCredentials[], signal: AbortSignal): Promise<void> {
+    const { engine, passedTags } = this.#options;
+    const idOfTag = async () => (passedTags && !hasDigest(image) ? (await engine.inspectImage(image))?.id : undefined);
+    const before = await idOfTag();
+    await this.#pulls.pull(image, credentials, signal);
+    const after = await idOfTag();
+    if (after !== before) await passedTags?.set(image, after);
+  }
+
+  /** After a pull by digest. All stacks share the tag, so it is set only if the node lacks it. */
+  async #notePull(tag: string, reference: string): Promise<void> {
+    const { engine, passedTags } = this.#options;
+    const [named, pulled] = [await engine.inspectImage(tag), await engine.inspectImage(reference)];
+    if (pulled === undefined || named?.id === pulled.id) return;
+    await passedTags?.set(tag, (named ?? pulled).id);
+    if (named === undefined) await engine.tagImage(reference, shortImageName(tag));
   }
 
   /** The record has only a name with the digest. */

@@ -1,6 +1,5 @@
 import type { Readable } from 'node:stream';
-import { isNamespaceImage, type ListedImage } from '@berth/api';
-import { hasDigest, isOwnerTag } from '@berth/api/internal';
+import { hasDigest, isNamespaceImage, isOwnerTag, type ListedImage } from '@berth/api';
 import type { Engine } from '../engine/engine.ts';
 import type { StoredBlob } from '../engine/layer-blobs.ts';
 import { ArchiveError } from './image-archive.ts';

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { imageOrigin } from '@berth/api/internal';
+import { imageOrigin } from '@berth/api';
 import { KeyedMutex, writeFileAtomically } from '@berth/world';
 import type { Engine, RegistryCredentials } from '../engine/engine.ts';
 import { EngineError, messageOf } from '../engine/engine-error.ts';

@@ -1,13 +1,15 @@
 import {
+  hasDigest,
   imageNamespace,
+  imageOrigin,
   isNamespaceImage,
+  isOwnerTag,
   isSharedImage,
   ownerTagPrefix,
   recordedName,
   type SectionEntries,
 } from '@berth/api';
 import { type ImageEntry, imageReportLengthMax, type ReportedImage } from '@berth/api/images';
-import { hasDigest, imageOrigin, isOwnerTag } from '@berth/api/internal';
 import { RetryLoop, type World } from '@berth/world';
 import type { Engine, ImageRecord } from '../engine/engine.ts';
 import { isUnreachable } from '../engine/engine-error.ts';

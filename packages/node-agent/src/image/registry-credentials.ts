@@ -1,5 +1,4 @@
-import type { Pod } from '@berth/api';
-import { formatImage, parseImage, repositoryOf as withoutVersion } from '@berth/api/internal';
+import { formatImage, type Pod, parseImage, repositoryOf as withoutVersion } from '@berth/api';
 import type { RegistryCredentials } from '../engine/engine.ts';
 import type { ConfigView } from '../pod-spec/config-store.ts';
 

@@ -13,7 +13,6 @@ import {
   TrafficCounter,
 } from '@berth/proxy';
 import { failureText, onSharedTick, RetryLoop, type World } from '@berth/world';
-import { heldTraffic } from '../earlier-releases/held-traffic.ts';
 import type { Log } from '../logging/log.ts';
 import type { ReachSource } from '../network/node-reach.ts';
 import type { RequestLog } from '../request-log/request-log.ts';
@@ -252,7 +251,7 @@ export class IngressProxy implements AsyncDisposable {
     const failures = this.#options.requestLog?.failures ?? [];
     const report = {
       status,
-      traffic: [...this.#meter.recent(), ...heldTraffic(demand)],
+      traffic: this.#meter.recent(),
       ...(revisions.length > 0 && { revisions }),
       ...(failures.length > 0 && { failures }),
       ...(status?.state === 'ready' && status.holds && { demand }),

@@ -1,11 +1,11 @@
 import { isUtf8 } from 'node:buffer';
 import { hash, timingSafeEqual } from 'node:crypto';
 import { parentPort } from 'node:worker_threads';
+import { shaCrypt } from '@berth/world';
 import md5Module from 'apache-md5';
 import { hashSync } from 'bcryptjs';
-import { encrypt } from 'unixcrypt';
+import { verifyLegacy } from 'unixcrypt';
 import type { PasswordQuestion } from './password-queue.ts';
-import { shaCrypt } from './sha-crypt.ts';
 
 /** The package declares a default export, but exports the function itself. */
 const apacheMd5 = md5Module as unknown as typeof md5Module.default;
@@ -17,23 +17,20 @@ if (port === null) throw new Error('password-worker.ts must run in a worker thre
 function hashLike(password: Buffer, known: string): string {
   if (known.startsWith('{SHA}')) return `{SHA}${hash('sha1', password, 'base64')}`;
   if (/^\$(?:apr)?1\$/.test(known)) return apacheMd5(password.toString('latin1'), known);
-  if (!known.startsWith('$2')) return shaCrypt(password, settingsOf(known));
+  if (!known.startsWith('$2')) return shaCrypt(password, known.slice(0, known.lastIndexOf('$')));
   // The library takes text, in which different invalid bytes would become the same character.
   return isUtf8(password) ? hashSync(password.toString(), known.slice(0, 29)) : '';
 }
 
-/** A stack's deploy writes the library's hash, because agents up to 0.5.0 accept no other at these lengths. */
-function deployedHashLike(password: Buffer, known: string): string {
-  const differs = known.startsWith('$6$') && password.length % 64 === 0 && isUtf8(password);
-  return differs ? encrypt(password.toString(), settingsOf(known)) : '';
-}
-
-function settingsOf(known: string): string {
-  return known.slice(0, known.lastIndexOf('$'));
+/** Deploys up to 0.5.0 have stored hashes that deviate from SHA-crypt at these lengths. Their releases still have them. */
+function matchesLegacyHash(password: Buffer, known: string): boolean {
+  const mayDeviate = known.startsWith('$6$') && password.length % 64 === 0 && isUtf8(password);
+  return mayDeviate && verifyLegacy(password.toString(), known);
 }
 
 port.on('message', ({ hash: known, passwordHex }: PasswordQuestion) => {
-  const isKnown = (computed: string): boolean =>
-    computed.length === known.length && timingSafeEqual(Buffer.from(computed), Buffer.from(known));
-  port.postMessage([hashLike, deployedHashLike].some((each) => isKnown(each(Buffer.from(passwordHex, 'hex'), known))));
+  const password = Buffer.from(passwordHex, 'hex');
+  const computed = hashLike(password, known);
+  const isEqual = computed.length === known.length && timingSafeEqual(Buffer.from(computed), Buffer.from(known));
+  port.postMessage(isEqual || matchesLegacyHash(password, known));
 });

@@ -1,6 +1,7 @@
 import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { nodeRequestsPath, sqliteTablesPath } from '@berth/api/internal';
+import { sqliteTablesPath } from '@berth/api';
+import { nodeRequestsPath } from '@berth/api/requests';
 import { archiveRequest, volumeTaskRequest } from '@berth/restic';
 import type { Registry } from 'prom-client';
 import { type ImageEndpointsOptions, serveImages } from '../image/image-endpoints.ts';

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { agentV1, entryKey, withBalancerIps } from '@berth/wire';
+import { agentV1, entryKey } from '@berth/wire';
 import { failureText, RetryLoop, runInTurns, WorkStatus, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';
@@ -86,7 +86,7 @@ export class ClusterNetwork implements Disposable {
   /** The ports of this machine that the current rules depend on. */
   #checkedPorts: CheckedPort[] = [];
   readonly #loop: RetryLoop;
-  /** On a follower: the failures that the owner reports, and its delay if it is frozen or too old to report them. */
+  /** On a follower: the failures that the owner reports, and its delay if it is frozen. */
   readonly #ownerFailure: WorkStatus;
   readonly #ownerDelay: WorkStatus;
   #ownerVersion = 0;
@@ -151,10 +151,7 @@ export class ClusterNetwork implements Disposable {
     if (this.#ownership.isOwner) return;
     this.#handOver?.[Symbol.dispose]();
     this.#handOver = this.#options.world.timers.after(handOverMs, () => {
-      const table = wholeTable(update);
-      // The owner may have an earlier release.
-      const services = table.services.map((service) => withBalancerIps(service, table.routes));
-      const bytes = agentV1.NetworkTable.encode({ ...table, services }).finish();
+      const bytes = agentV1.NetworkTable.encode(wholeTable(update)).finish();
       this.#ownership.offerTable(Buffer.from(bytes).toString('base64'));
     });
   }

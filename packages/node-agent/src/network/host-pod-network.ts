@@ -1,6 +1,5 @@
-import type { Pod } from '@berth/api';
-import { type Cidr, formatCidr } from '@berth/api';
-import { hasDockerResolver } from '@berth/api/stack';
+import { type Cidr, formatCidr, type Pod } from '@berth/api';
+import { hasDockerResolver, hasNoNetwork } from '@berth/api/stack';
 import { RetryLoop, type World } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
 import type { HostCommands } from '../host/host-commands.ts';
@@ -24,7 +23,7 @@ import { markUnmanagedInNetworkd } from './networkd.ts';
 import type { KernelTables, NftTool } from './nft-tool.ts';
 import { ensureBridge, setBridgeSysctls } from './node-bridge.ts';
 import { NodeTable } from './node-table.ts';
-import { createPodInterface } from './pod-interface.ts';
+import { createLoopback, createPodInterface } from './pod-interface.ts';
 import { dnsRelaysOf, openPodResolver } from './pod-resolver.ts';
 import type { StaticRoute } from './stack-addresses.ts';
 
@@ -163,6 +162,8 @@ export class HostPodNetwork implements PodNetwork, Disposable {
     const { commands, log, world } = this.#options;
     const name = vethName(sandbox.id);
     if (sandbox.podIp !== '') await this.#takeAddress(sandbox.podIp, name);
+    if (hasNoNetwork(pod.metadata))
+      return await createLoopback(commands, world, { ...sandbox, sandboxId: sandbox.id, sysctls: networkSysctls(pod) });
     // An agent of an earlier release has set up no resolver.
     if (this.#attached.has(name))
       return await this.#openResolver(pod, sandbox).catch((error: unknown) => {

@@ -76,7 +76,6 @@ export class NetworkOwnership implements Disposable {
     for (const follower of this.#followers.keys()) send(follower, { applied: version });
   }
 
-  /** Followers of release 0.2.0 ignore this. */
   notifyFailed(error: string): void {
     const failed = `in the agent of ${this.#options.nodeName}: ${error}`;
     for (const follower of this.#followers.keys()) send(follower, { failed });

@@ -23,11 +23,24 @@ const pollIntervalMs = 1;
 
 /** Connects a sandbox to the node's bridge with a veth pair. Runs two short-lived processes and takes about 5 ms. */
 export async function createPodInterface(commands: HostCommands, world: World, veth: PodInterface): Promise<void> {
-  if (!(await belongsToContainer(veth.pid, veth.sandboxId))) {
-    throw new Error(`process ${veth.pid} is not the sandbox: the agent must run in the host's PID namespace`);
-  }
-  await leftHostNetwork(world, veth.pid);
+  await ownNamespace(world, veth);
   await connectNamespace(commands, veth);
+}
+
+/** Sets up a sandbox that has no other interface. It may be repeated. */
+export async function createLoopback(
+  commands: HostCommands,
+  world: World,
+  sandbox: Pick<PodInterface, 'pid' | 'sandboxId' | 'sysctls'>,
+): Promise<void> {
+  await ownNamespace(world, sandbox);
+  await runInside(commands, sandbox, 'link set dev lo up\n');
+}
+
+async function ownNamespace(world: World, { pid, sandboxId }: Pick<PodInterface, 'pid' | 'sandboxId'>): Promise<void> {
+  if (!(await belongsToContainer(pid, sandboxId)))
+    throw new Error(`process ${pid} is not the sandbox: the agent must run in the host's PID namespace`);
+  await leftHostNetwork(world, pid);
 }
 
 /** Connects the network namespace of the process, which must not be that of the host. */
@@ -53,7 +66,15 @@ export async function connectNamespace(commands: HostCommands, veth: PodInterfac
     `route add default via ${gateway} dev eth0`,
     '',
   ].join('\n');
-  await commands.run('nsenter', [`--net=/proc/${pid}/ns/net`, '--', 'sh', '-c', insideScript(veth.sysctls)], inside);
+  await runInside(commands, veth, inside);
+}
+
+async function runInside(
+  commands: HostCommands,
+  { pid, sysctls }: Pick<PodInterface, 'pid' | 'sysctls'>,
+  batch: string,
+): Promise<void> {
+  await commands.run('nsenter', [`--net=/proc/${pid}/ns/net`, '--', 'sh', '-c', insideScript(sysctls)], batch);
 }
 
 /** Runs `ip` by its full path, because a BusyBox shell would use its own applet, which lacks `-batch`. */

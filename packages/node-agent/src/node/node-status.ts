@@ -1,4 +1,5 @@
 import {
+  hasDigest,
   hostnameLabel,
   missingDirectoriesAnnotation,
   missingDirectoriesValue,
@@ -10,7 +11,6 @@ import {
 } from '@berth/api';
 import { agentWorkReasons } from '@berth/api/health';
 import { statusImagesMax } from '@berth/api/images';
-import { hasDigest } from '@berth/api/internal';
 import type { ImageRecord } from '../engine/engine.ts';
 import type { ResourceList } from './node-resources.ts';
 

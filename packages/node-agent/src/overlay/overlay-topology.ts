@@ -123,8 +123,7 @@ function validNodes(nodes: readonly OverlayNode[], clusterCidr: Cidr, problems: 
   });
 }
 
-function unmanagedReasonOf({ name, supportsOverlay, facts }: OverlayNode): string | undefined {
-  if (!supportsOverlay) return `the agent of ${name} is too old for the overlay`;
+function unmanagedReasonOf({ name, facts }: OverlayNode): string | undefined {
   return facts?.sharesNetwork === true ? `${name} shares its network namespace with other nodes` : undefined;
 }
 

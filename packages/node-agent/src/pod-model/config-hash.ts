@@ -1,6 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { Container } from '@berth/api';
-import { parseImage, withDigest } from '@berth/api/internal';
+import { type Container, parseImage, withDigest } from '@berth/api';
 import type { ObservedMember } from './observed-container.ts';
 
 /**

@@ -25,6 +25,8 @@ export const label = {
   user: 'berth.dev/user',
   /** Whether the mounts that ask for it are recursively read-only. */
   recursiveReadOnly: 'berth.dev/recursive-read-only',
+  /** A JSON list of the data directories of other containers' databases that it can only read. */
+  readOnlyPlaces: 'berth.dev/read-only-places',
 } as const;
 
 /** The role of a sandbox that was started in advance. It keeps this label when a pod gets it. */

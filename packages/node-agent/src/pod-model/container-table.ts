@@ -7,6 +7,9 @@ import type { Log } from '../logging/log.ts';
 import { type NodeScope, scopeLabels } from './container-identity.ts';
 import { type ObservedContainer, observe, vanished } from './observed-container.ts';
 
+/** SIGHUP, SIGUSR1 and SIGUSR2 ask a program to reload, not to stop. */
+const reloadSignals: readonly number[] = [1, 10, 12];
+
 /** The relist interval, in case an event was lost. */
 const relistMs = 60_000;
 /** A start event arrives at most this long after the container's recorded start time. */
@@ -168,8 +171,9 @@ export class ContainerTable implements AsyncDisposable {
     const { uid } = container.identity;
     const known = this.#byId.get(container.id);
     if (known !== undefined) this.#noteUnstarted(known, container.state);
+    const signalled = known?.isSignalled === true && isSameRun(known, container) && { isSignalled: true };
     const isStopped = known?.isStopped === true && container.state.kind === 'exited' && isSameRun(known, container);
-    this.#byId.set(container.id, { ...container, state: this.#withOomKill(container), isStopped });
+    this.#byId.set(container.id, { ...container, state: this.#withOomKill(container), isStopped, ...signalled });
     const siblings = this.#byUid.get(uid) ?? new Set();
     this.#byUid.set(uid, siblings.add(container.id));
     if (known === undefined) this.#forgetReplaced(container);
@@ -257,6 +261,10 @@ export class ContainerTable implements AsyncDisposable {
       case 'died':
         if (event.exitCode !== undefined) this.#exitCodes.set(event.containerId, event.exitCode);
         await this.refresh(event.containerId).finally(() => this.#exitCodes.delete(event.containerId));
+        return;
+      case 'signalled':
+        if (known?.state.kind === 'running' && !reloadSignals.includes(event.signal ?? 0))
+          this.#byId.set(event.containerId, { ...known, isSignalled: true });
         return;
       case 'stopped':
         if (known !== undefined) this.#byId.set(event.containerId, { ...known, isStopped: true });

@@ -18,6 +18,8 @@ export type ObservedContainer = ContainerRecord & {
   readonly removed: boolean;
   /** It was stopped externally. */
   readonly isStopped: boolean;
+  /** The engine has sent its run a signal to stop. Unlike `isStopped`, that is known before its exit. */
+  readonly isSignalled?: boolean;
 };
 
 export type ObservedSandbox = ObservedContainer & { readonly identity: SandboxIdentity };

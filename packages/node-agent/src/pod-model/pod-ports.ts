@@ -1,4 +1,5 @@
 import type { Container, LifecycleHandler, Pod } from '@berth/api';
+import type { RunningDatabase } from '@berth/api/databases';
 import type { World } from '@berth/world';
 import type { StartLimiter } from '../concurrency/start-limiter.ts';
 import type { ContainerLimits, ContainerSpec } from '../engine/container-spec.ts';
@@ -7,6 +8,7 @@ import type { Log } from '../logging/log.ts';
 import type { NodeScope, SandboxIdentity } from './container-identity.ts';
 import type { ContainerTable } from './container-table.ts';
 import type { SpecifiedContainer } from './pod-situation.ts';
+import type { ResumeFailure } from './pod-worker-state-view.ts';
 
 /** The dependencies of a pod worker. The simulation uses the fake engine and no-op versions of the rest. */
 export interface PodPorts {
@@ -32,7 +34,13 @@ export interface PodPorts {
   readonly composer: ContainerComposer;
   readonly events: EventSink;
   /** Why a pod may still be suspended. Absent where nothing suspends pods. */
-  readonly resumeFailureOf?: (uid: string) => string | undefined;
+  readonly resumeFailureOf?: (uid: string) => ResumeFailure | undefined;
+  /** One small file for each container of a pod, which is removed with the pod. Absent where no agent is replaced. */
+  readonly stopCauses?: {
+    write(uid: string, container: string, text: string): Promise<void>;
+    /** Rejects if there is none. */
+    read(uid: string, container: string): Promise<string>;
+  };
   /** Resolves when the container can be removed without a loss to its log file. Absent without log files. */
   readonly holdLog?: ((containerId: string) => Promise<void>) | undefined;
   /** Absent without `--offline-start`. */
@@ -40,8 +48,21 @@ export interface PodPorts {
   /** Counts a container restart. */
   readonly countRestart: () => void;
   readonly starts: StartLimiter;
+  /** Absent where containers have no real processes. */
+  readonly databases?: DatabaseView | undefined;
   readonly world: World;
   readonly log: Log;
+}
+
+/** The databases in running containers, as they are now. */
+export interface DatabaseView {
+  serversOf(containerId: string): Promise<readonly Omit<RunningDatabase, 'container'>[]>;
+  /** Whether the container of this process has the program of a server, and its mount the files of such a server. */
+  tracesOf(
+    pid: number,
+    mountPath?: string,
+    markers?: readonly string[],
+  ): Promise<{ readonly hasProgram: boolean; readonly hasFiles: boolean }>;
 }
 
 /** What a node with `--offline-start` remembers of its pods, also across a boot. */

@@ -1,3 +1,5 @@
+import type { StopCause } from '@berth/api';
+import type { RunningDatabase } from '@berth/api/databases';
 import type { ContainerLimits } from '../engine/container-spec.ts';
 import type { CgroupFeature } from '../engine/engine.ts';
 import type { ResizeRejection } from './resize-admission.ts';
@@ -24,8 +26,7 @@ export interface PodWorkerStateView {
   readonly unservedLimitMs?: number | undefined;
   /** The pod-level limits that were applied to the cgroup of this sandbox. */
   readonly podCgroupLimits: { readonly sandboxId: string; readonly limits: ContainerLimits } | undefined;
-  /** Why the pod may still be suspended after a capture of its volumes. */
-  readonly resumeFailure?: string | undefined;
+  readonly resumeFailure?: ResumeFailure | undefined;
   /** What the node's engine cannot enforce. */
   readonly unenforced?: readonly CgroupFeature[] | undefined;
   /** Why the last in-place resize failed. */
@@ -39,6 +40,9 @@ export interface PodWorkerStateView {
   /** The keys of the actions in progress. See `actionKey`. */
   readonly busy: ReadonlySet<string>;
 }
+
+/** Why a pod is frozen, or may still be suspended after a capture of its volumes. */
+export type ResumeFailure = Pick<Failure, 'reason' | 'message'>;
 
 export type Preparation =
   | { readonly kind: 'pending' }
@@ -85,15 +89,26 @@ export interface RunState {
   /** Undefined until the probe has a result, and always without a probe. */
   readonly startup: boolean | undefined;
   readonly readiness: boolean | undefined;
-  /** The output of the last failed startup probe, in a pod that behaves as in Docker. */
+  /** The output of the last failed check, in a pod of a stack. */
   readonly checkOutput: string | undefined;
+  /** The database servers that were last found in it. */
+  readonly databases?: readonly Omit<RunningDatabase, 'container'>[];
+  /** Set once it must be killed for the database of another container. Completes `StopCause.because`. */
+  readonly intrusion?: string;
+  /** Why its failing check does not restart it. */
+  readonly restartObstacle?: RestartObstacle | undefined;
   /** Set to the event message once the container must be restarted. */
   readonly unhealthy: string | undefined;
+  /** Set once Berth has begun to stop it of its own accord. */
+  readonly stopCause?: StopCause | undefined;
   /** When it exited, on the agent's monotonic clock. Undefined while it runs. */
   readonly endedAtMs: number | undefined;
   /** Undefined until it has been read. */
   readonly terminationMessage: string | undefined;
 }
+
+/** The message completes "Berth does not restart it, because". */
+export type RestartObstacle = Pick<Failure, 'reason' | 'message'>;
 
 export interface StopProgress {
   readonly sinceMs: number;

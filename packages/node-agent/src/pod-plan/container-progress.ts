@@ -1,4 +1,4 @@
-import type { Pod } from '@berth/api';
+import { isMarkedComplete, type Pod } from '@berth/api';
 import {
   type ExitedMember,
   isExitedMember,
@@ -26,6 +26,8 @@ const startedAgainWithinMs = 1000;
 /** The lifecycle state of one container of the pod spec. */
 export type ContainerProgress =
   | { readonly kind: 'absent' }
+  /** It has completed in an earlier pod, or the engine has lost its completed run. */
+  | { readonly kind: 'skipped' }
   | { readonly kind: 'created'; readonly member: ObservedMember }
   | {
       readonly kind: 'running';
@@ -71,8 +73,10 @@ export function containerProgress(
     };
   }
   if (isExitedMember(member)) return endedProgress(situation, pod, container, member, restarts);
-  if (member === undefined || member.removed) return { kind: 'absent' };
-  return { kind: 'created', member };
+  if (member !== undefined && !member.removed) return { kind: 'created', member };
+  const { name } = container.spec;
+  const isComplete = isMarkedComplete(pod, name, situation.workerState.containers.get(name)?.attempt ?? 0);
+  return { kind: isComplete && !isRestartRequested(situation, pod, container) ? 'skipped' : 'absent' };
 }
 
 function endedProgress(
@@ -132,6 +136,7 @@ function hasStarted({ spec }: SpecifiedContainer, run: RunState): boolean {
  * A request for a restart makes it unready, so that it leaves its services before it is stopped.
  */
 export function isReady(pod: Pod, container: SpecifiedContainer, progress: ContainerProgress): boolean {
+  if (progress.kind === 'skipped') return true;
   if (progress.kind === 'finished' && restartPolicyOf(pod, container.spec) === 'Always')
     return container.role === 'container';
   if (progress.kind !== 'running' || !progress.started || progress.isRequested) return false;

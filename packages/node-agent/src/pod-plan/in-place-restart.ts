@@ -1,4 +1,4 @@
-import type { Pod } from '@berth/api';
+import { isMarkedComplete, type Pod } from '@berth/api';
 import { behavesAsDocker, requestedRestartCount } from '@berth/api/stack';
 import { matchesSpec } from '../pod-model/config-hash.ts';
 import type { ExitedMember, ObservedSandbox } from '../pod-model/observed-container.ts';
@@ -35,7 +35,8 @@ export function reusableSandbox({ sandboxes: [newest] }: PodSituation, pod: Pod)
 /** The restart count of the container's next run. A request is met by one restart, however high its count is. */
 export function nextRestartCount({ workerState }: PodSituation, pod: Pod, { spec }: SpecifiedContainer): number {
   const attempt = workerState.containers.get(spec.name)?.attempt ?? -1;
-  return attempt < 0 ? 0 : Math.max(attempt + 1, requestedRestartCount(pod, spec.name));
+  const isFirst = attempt < 0 && !isMarkedComplete(pod, spec.name, 0);
+  return isFirst ? 0 : Math.max(attempt + 1, requestedRestartCount(pod, spec.name));
 }
 
 export function isRestartRequested({ workerState }: PodSituation, pod: Pod, container: SpecifiedContainer): boolean {

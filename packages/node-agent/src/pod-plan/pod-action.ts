@@ -1,4 +1,4 @@
-import type { LifecycleHandler } from '@berth/api';
+import type { LifecycleHandler, StopCause } from '@berth/api';
 import type { ContainerLimits } from '../engine/container-spec.ts';
 import type { SpecifiedContainer } from '../pod-model/pod-situation.ts';
 import type { RestartRecord } from '../pod-model/restart-record.ts';
@@ -41,6 +41,7 @@ export type PodAction =
       readonly graceMs: number;
       /** The message of the `Killing` event. */
       readonly reason: string;
+      readonly cause?: StopCause;
       readonly preStop: LifecycleHandler | undefined;
     }
   | { readonly kind: 'signal'; readonly containerId: string; readonly signal: string; readonly final: boolean }

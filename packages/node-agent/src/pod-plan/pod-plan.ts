@@ -25,7 +25,7 @@ export function planPod(situation: PodSituation): PodPlan {
     planRun(draft, situation, goal.pod, progress);
   } else if (!behavesAsDocker(goal.pod.metadata) || unreadTerminationMessages(situation).length === 0) {
     // A stack's Job counts as interrupted if it loses its sandbox before its end is reported.
-    planTeardown(draft, situation, { pod: goal.pod, erase: false });
+    planTeardown(draft, situation, { pod: goal.pod, erase: false, outcome: progress.outcome });
   }
   return draft.finish(situation.workerState.busy);
 }

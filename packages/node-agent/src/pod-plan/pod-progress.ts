@@ -1,5 +1,5 @@
-import type { Pod } from '@berth/api';
-import { isSafeSysctl, parseTime } from '@berth/api';
+import { isSafeSysctl, type Pod } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import {
   currentMember,
   type PodSituation,

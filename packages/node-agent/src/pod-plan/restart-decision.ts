@@ -1,4 +1,4 @@
-import { type Container, isDoneOnSuccess, isFinalPhase, type Pod } from '@berth/api';
+import { type Container, isDoneOnSuccess, isFinalPhase, isMarkedComplete, type Pod } from '@berth/api';
 import { behavesAsDocker } from '@berth/api/stack';
 import { label } from '../pod-model/container-identity.ts';
 import { type ExitedMember, isExitedMember, type ObservedMember } from '../pod-model/observed-container.ts';
@@ -41,14 +41,24 @@ export function restartDecision(
   if (sidecar || !hasSucceeded(member)) return 'container';
   if (role === 'init') return 'nothing';
   if (policy === 'OnFailure') return isInterruptedJob(situation, pod, member) ? 'container' : 'nothing';
-  const isDone = isDoneOnSuccess(pod, spec.name) && !member.isStopped && !isOfFormerSandbox(situation, member);
-  return isDone ? 'nothing' : 'container';
+  if (!isDoneOnSuccess(pod, spec.name) || wasStopped(member)) return 'container';
+  const run = situation.workerState.containers.get(spec.name)?.attempt ?? 0;
+  return isMarkedComplete(pod, spec.name, run) || !hasLostSandbox(situation, member) ? 'nothing' : 'container';
+}
+
+function wasStopped({ isSignalled, isStopped }: ExitedMember): boolean {
+  return isStopped || isSignalled === true;
+}
+
+/** An agent that has not seen the exit cannot tell whether a shutdown has caused it. */
+function hasLostSandbox(situation: PodSituation, member: ExitedMember): boolean {
+  return liveSandbox(situation) === undefined || isOfFormerSandbox(situation, member);
 }
 
 /** A stack's service with `restart: on-failure` is a Job, but may be a server that a shutdown has stopped. */
 function isInterruptedJob(situation: PodSituation, pod: Pod, member: ExitedMember): boolean {
   if (!behavesAsDocker(pod.metadata) || isFinalPhase(pod.status?.phase) || isBeingDeleted(pod)) return false;
-  return member.isStopped || liveSandbox(situation) === undefined || isOfFormerSandbox(situation, member);
+  return wasStopped(member) || hasLostSandbox(situation, member);
 }
 
 /** The state of `RestartAllContainers`. It follows from the engine's containers alone, so a new agent continues it. */

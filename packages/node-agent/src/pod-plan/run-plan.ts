@@ -1,4 +1,13 @@
-import { awaitsAttach, backoffDelay, type Pod, secondsToMs } from '@berth/api';
+import {
+  awaitsAttach,
+  backoffDelay,
+  killedReason,
+  type Pod,
+  type StopCause,
+  secondsToMs,
+  stoppedReason,
+} from '@berth/api';
+import { isStackPod } from '@berth/api/stack';
 import { matchesSpec } from '../pod-model/config-hash.ts';
 import type { ObservedMember } from '../pod-model/observed-container.ts';
 import { isRunningMember, type ObservedSandbox } from '../pod-model/observed-container.ts';
@@ -8,7 +17,7 @@ import {
   type PodSituation,
   unreadTerminationMessages,
 } from '../pod-model/pod-situation.ts';
-import { freshContainer } from '../pod-model/pod-worker-state-view.ts';
+import { freshContainer, type RunState } from '../pod-model/pod-worker-state-view.ts';
 import { podCgroupLimits } from '../pod-spec/resource-settings.ts';
 import type { WaitingProgress } from './container-progress.ts';
 import { restartsForSize } from './container-size.ts';
@@ -18,11 +27,16 @@ import type { PodProgress, TrackedContainer } from './pod-progress.ts';
 import { planResize } from './resize-plan.ts';
 import { precedesRestart } from './restart-decision.ts';
 import { retryDelayMs } from './restart-delay.ts';
+import { databaseInUse } from './second-instance.ts';
+import type { StopRequest } from './stop-plan.ts';
 import { isStarting, isStillServed, planStopOf, podGraceMs } from './teardown-plan.ts';
 
 /** How long a new failure is reported as `ErrImagePull` before it becomes `ImagePullBackOff`. */
 export const freshFailureMs = 2000;
 const createRetryMs = 10_000;
+/** Short, because the database is down from the end of its other instance until then. */
+const databaseRetryMs = 1_000;
+const hookOutputLengthMax = 400;
 const failedPostStartHook = 'FailedPostStartHook';
 
 /** Plans the steps that start a pod or keep it running. */
@@ -50,8 +64,8 @@ function planPodRestart(draft: PlanDraft, situation: PodSituation, pod: Pod, { r
     .flat()
     .filter((member) => precedesRestart(member, restarts) && member.state.kind !== 'exited' && !member.removed);
   for (const member of left) {
-    const reason = `Stopping container ${member.identity.container}: a rule restarts all containers`;
-    if (member.state.kind === 'running') planStopOf(draft, situation, pod, member, { graceMs: 0, reason });
+    const stop = stopBecause(member, 'a rule restarts all containers');
+    if (member.state.kind === 'running') planStopOf(draft, situation, pod, member, { graceMs: 0, ...stop });
     else if (!isStarting(situation, member)) draft.add({ kind: 'remove', containerId: member.id });
   }
   return left.length > 0;
@@ -69,10 +83,11 @@ function isAboutToStart({ workerState, nowMs }: PodSituation, { spec, progress }
     case 'waiting':
       return image.kind !== 'failed' && failure === undefined && nowMs >= progress.dueMs;
     case 'created':
-      return true;
+      return failure?.reason !== databaseInUse;
     case 'running':
       return spec.lifecycle?.postStart !== undefined && ['none', 'running'].includes(String(progress.run.postStart));
     case 'finished':
+    case 'skipped':
       return false;
   }
 }
@@ -82,8 +97,8 @@ function planUnexpectedRuns(draft: PlanDraft, situation: PodSituation, pod: Pod,
   const wanted = new Set(due.flatMap(({ progress }) => (progress.kind === 'running' ? [progress.member.id] : [])));
   for (const member of [...situation.members.values()].flat().filter(isRunningMember)) {
     if (wanted.has(member.id)) continue;
-    const reason = `Stopping container ${member.identity.container}: an exited run was restarted externally`;
-    planStopOf(draft, situation, pod, member, { graceMs: podGraceMs(pod), reason });
+    const stop = stopBecause(member, 'an exited run was restarted externally');
+    planStopOf(draft, situation, pod, member, { graceMs: podGraceMs(pod), ...stop });
   }
 }
 
@@ -125,8 +140,8 @@ function planNewSandbox(draft: PlanDraft, situation: PodSituation, pod: Pod): vo
   const { workerState, nowMs } = situation;
   const running = [...situation.members.values()].flat().filter(isRunningMember);
   for (const member of running) {
-    const reason = `Stopping container ${member.identity.container}: the pod's sandbox is gone`;
-    planStopOf(draft, situation, pod, member, { graceMs: podGraceMs(pod), reason });
+    const stop = stopBecause(member, "the pod's sandbox is gone");
+    planStopOf(draft, situation, pod, member, { graceMs: podGraceMs(pod), ...stop });
   }
   if (running.length > 0) return;
   const kept = reusableSandbox(situation, pod);
@@ -176,6 +191,7 @@ function planContainer(
       planRunning(draft, situation, pod, usable, container);
       return;
     case 'finished':
+    case 'skipped':
   }
 }
 
@@ -216,7 +232,8 @@ function planCreate(
 /** Whether the volumes are there, and the delay after a failure to prepare the container has passed. */
 function mayCompose(draft: PlanDraft, { workerState, nowMs }: PodSituation, { spec }: TrackedContainer): boolean {
   const { failure } = workerState.containers.get(spec.name) ?? freshContainer;
-  const retryMs = failure === undefined ? nowMs : failure.atMs + createRetryMs;
+  const retryMs =
+    failure === undefined ? nowMs : failure.atMs + (failure.reason === databaseInUse ? databaseRetryMs : createRetryMs);
   if (nowMs < retryMs) draft.wakeAt(retryMs);
   return nowMs >= retryMs && (workerState.files.kind === 'ready' || workerState.files.kind === 'outdated');
 }
@@ -246,6 +263,8 @@ function planStart(
   member: ObservedMember,
 ): void {
   if (usable === undefined || isStarting(situation, member)) return;
+  const isHeld = situation.workerState.containers.get(container.spec.name)?.failure?.reason === databaseInUse;
+  if (isHeld && !mayCompose(draft, situation, container)) return;
   const isCurrent = member.identity.sandboxId === usable.sandbox.id && matchesSpec(member, container.spec);
   if (!isCurrent) draft.add({ kind: 'remove', containerId: member.id });
   else if (usable.isOpen && !awaitsAttach(situation.goal.pod))
@@ -263,35 +282,75 @@ function planRunning(
   if (progress.kind !== 'running' || usable === undefined) return;
   const { member, run } = progress;
   const graceMs = podGraceMs(pod);
+  if (run.intrusion !== undefined) {
+    // A second server would write a checkpoint during an orderly stop.
+    const cause = { reason: killedReason, because: run.intrusion } as const;
+    planStopOf(draft, situation, pod, member, { ...stopBecause(member, run.intrusion), graceMs: 0, cause });
+    return;
+  }
   if (member.identity.sandboxId !== usable.sandbox.id) {
-    const reason = `Stopping container ${spec.name}: the pod's sandbox has changed`;
-    planStopOf(draft, situation, pod, member, { graceMs, reason });
+    planStopOf(draft, situation, pod, member, { graceMs, ...stopBecause(member, "the pod's sandbox has changed") });
     return;
   }
   if (!matchesSpec(member, spec)) {
     const reason = `Container ${spec.name} definition changed, will be restarted`;
-    planStopOf(draft, situation, pod, member, { graceMs, reason });
+    planStopOf(draft, situation, pod, member, {
+      graceMs,
+      ...stopBecause(member, 'its definition has changed'),
+      reason,
+    });
     return;
   }
   if (restartsForSize(situation, pod, spec, member)) {
     const reason = `Container ${spec.name} resize requires restart`;
-    planStopOf(draft, situation, pod, member, { graceMs, reason });
+    planStopOf(draft, situation, pod, member, {
+      graceMs,
+      ...stopBecause(member, 'its resize needs a restart'),
+      reason,
+    });
     return;
   }
   if (progress.isRequested) {
     const reason = `Container ${spec.name} is restarted on request`;
     if (situation.workerState.stops.has(member.id) || !isStillServed(draft, situation))
-      planStopOf(draft, situation, pod, member, { graceMs, reason });
+      planStopOf(draft, situation, pod, member, { graceMs, reason, cause: undefined });
     return;
   }
   if (run.unhealthy !== undefined) {
     const own = run.unhealthy.startsWith(failedPostStartHook) ? undefined : probeGraceMs(spec, run.startup === true);
-    planStopOf(draft, situation, pod, member, { graceMs: own ?? graceMs, reason: run.unhealthy });
+    planStopOf(draft, situation, pod, member, {
+      graceMs: own ?? graceMs,
+      reason: run.unhealthy,
+      cause: unhealthyCause(pod, spec, run),
+    });
     return;
   }
   if (spec.lifecycle?.postStart !== undefined && run.postStart === 'none') {
     draft.add({ kind: 'run-post-start', containerId: member.id, container: { spec, role, sidecar } });
   }
+}
+
+function stopBecause({ identity }: ObservedMember, because: string): Pick<StopRequest, 'cause' | 'reason'> {
+  return { reason: `Stopping container ${identity.container}: ${because}`, cause: { reason: stoppedReason, because } };
+}
+
+function unhealthyCause(
+  pod: Pod,
+  spec: TrackedContainer['spec'],
+  { checkOutput = 'no output', postStart, startup }: RunState,
+): StopCause {
+  if (typeof postStart === 'object') {
+    const hook = isStackPod(pod) ? 'post_start' : 'postStart';
+    return {
+      reason: killedReason,
+      because: `its ${hook} hook failed: ${postStart.failed.slice(-hookOutputLengthMax).toWellFormed()}`,
+    };
+  }
+  const probe = spec.startupProbe !== undefined && startup !== true ? 'startup probe' : 'liveness probe';
+  return {
+    reason: killedReason,
+    because: `its ${isStackPod(pod) ? 'health check' : probe} kept failing: ${checkOutput}`,
+  };
 }
 
 /** A probe can override the pod's termination grace period. */

@@ -1,4 +1,4 @@
-import type { LifecycleHandler } from '@berth/api';
+import type { LifecycleHandler, StopCause } from '@berth/api';
 import type { ObservedContainer } from '../pod-model/observed-container.ts';
 import type { PodWorkerStateView, StopProgress } from '../pod-model/pod-worker-state-view.ts';
 import type { PlanDraft } from './pod-action.ts';
@@ -15,6 +15,8 @@ export interface StopRequest {
   /** The time from the start of the stop until SIGKILL. 0 kills at once, without the hook. */
   readonly graceMs: number;
   readonly reason: string;
+  /** Undefined if a user or a controller has asked for the stop. */
+  readonly cause: StopCause | undefined;
   readonly preStop: LifecycleHandler | undefined;
   readonly stopSignal: string | undefined;
 }
@@ -30,9 +32,9 @@ export function planStop(
   const containerId = container.id;
   const stop = workerState.stops.get(containerId);
   if (stop === undefined) {
-    const { name, graceMs, reason } = request;
+    const { cause, name, graceMs, reason } = request;
     const preStop = graceMs === 0 ? undefined : request.preStop;
-    draft.add({ kind: 'begin-stop', containerId, name, graceMs, reason, preStop });
+    draft.add({ kind: 'begin-stop', containerId, name, graceMs, reason, preStop, ...(cause && { cause }) });
     return;
   }
   const endMs = deadlineOf(stop, request.graceMs);

@@ -1,4 +1,4 @@
-import { barrierTimeoutMs, type Pod, secondsToMs } from '@berth/api';
+import { barrierTimeoutMs, killedReason, type Pod, type StopCause, secondsToMs, stoppedReason } from '@berth/api';
 import { behavesAsDocker } from '@berth/api/stack';
 import { isRunningMember, type ObservedMember, type RunningMember } from '../pod-model/observed-container.ts';
 import {
@@ -11,7 +11,8 @@ import {
 import { isMounted } from '../volume/volume-mounter.ts';
 import { reusableSandbox } from './in-place-restart.ts';
 import type { PlanDraft } from './pod-action.ts';
-import { graceMsMin, planStop } from './stop-plan.ts';
+import type { PodOutcome } from './pod-progress.ts';
+import { graceMsMin, planStop, type StopRequest } from './stop-plan.ts';
 
 /** The short grace period for containers whose pod object no longer exists. */
 const goneGraceMs = 1000;
@@ -36,7 +37,7 @@ export function planStopOf(
   situation: PodSituation,
   pod: Pod | undefined,
   member: ObservedMember,
-  { graceMs, reason }: { readonly graceMs: number; readonly reason: string },
+  { cause, graceMs, reason }: Pick<StopRequest, 'cause' | 'graceMs' | 'reason'>,
 ): void {
   const { container: name } = member.identity;
   const lifecycle =
@@ -45,6 +46,7 @@ export function planStopOf(
     name,
     graceMs,
     reason,
+    cause,
     preStop: lifecycle?.preStop,
     stopSignal: lifecycle?.stopSignal,
   });
@@ -67,7 +69,7 @@ export function outlastsShutdown({ metadata, spec }: Pod): boolean {
 export function planTeardown(
   draft: PlanDraft,
   situation: PodSituation,
-  options: { readonly pod: Pod | undefined; readonly erase: boolean },
+  options: { readonly pod: Pod | undefined; readonly erase: boolean; readonly outcome?: PodOutcome },
 ): void {
   const { pod, erase } = options;
   const running = [...situation.members.values()].flat().filter(isRunningMember);
@@ -77,7 +79,7 @@ export function planTeardown(
     for (const member of nextToStop(running, pod)) {
       const leftMs = isSidecar(pod, member) ? leftGraceMs(situation, member, graceMs) : graceMs;
       const reason = `Stopping container ${member.identity.container}`;
-      planStopOf(draft, situation, pod, member, { graceMs: leftMs, reason });
+      planStopOf(draft, situation, pod, member, { graceMs: leftMs, reason, cause: teardownCause(options.outcome) });
     }
     return;
   }
@@ -95,6 +97,14 @@ export function planTeardown(
   if (erase) draft.add({ kind: 'release' });
   else if (situation.workerState.files.kind !== 'unmounted' && pod?.spec.volumes?.some(isMounted) === true)
     draft.add({ kind: 'unmount' });
+}
+
+/** A pod that has failed without a message has done so by itself. */
+function teardownCause(outcome: PodOutcome | undefined): StopCause | undefined {
+  if (outcome?.kind !== 'failed' || outcome.message === undefined) return undefined;
+  const { message, reason } = outcome;
+  const because = `its pod ${reason === evicted ? 'was evicted' : 'had to stop'}: ${message}`;
+  return { reason: reason === terminated ? stoppedReason : killedReason, because };
 }
 
 /** Sidecars stop last, and get what remains of the deletion's grace period. */

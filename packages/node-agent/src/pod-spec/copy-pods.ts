@@ -1,5 +1,4 @@
-import type { Pod } from '@berth/api';
-import { isCopyNamespace } from '@berth/api/internal';
+import { isCopyNamespace, type Pod } from '@berth/api';
 import type { ConfigView } from './config-store.ts';
 
 /** Whether the pod belongs to a copy of a stack. Servers send the Namespace of such a pod before the pod. */

@@ -1,6 +1,14 @@
 // Keeps the secret values of a stack out of the statuses and events in which the agent quotes its programs.
-import { type ContainerStatus, type Pod, type PodStatus, podReferences } from '@berth/api';
-import { configSecrets, masked, podSecrets, secretContents } from '@berth/api/internal';
+import {
+  type ContainerStatus,
+  configSecrets,
+  masked,
+  type Pod,
+  type PodStatus,
+  podReferences,
+  podSecrets,
+  secretContents,
+} from '@berth/api';
 import { stackLabel } from '@berth/api/stack';
 import type { ConfigView } from './config-store.ts';
 

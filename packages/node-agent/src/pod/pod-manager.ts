@@ -1,8 +1,10 @@
-import { type ConfigKind, isFinalPhase, mayAffectPod, type Pod, type PodStatus } from '@berth/api';
+import { type ConfigKind, isFinalPhase, mayAffectPod, type Pod, type PodStatus, type StopCause } from '@berth/api';
 import { hostPortsOf, takenHostPort } from '../network/host-ports.ts';
 import type { PodPorts } from '../pod-model/pod-ports.ts';
 import type { PodSituation } from '../pod-model/pod-situation.ts';
+import type { RunState } from '../pod-model/pod-worker-state-view.ts';
 import { resizeRejection } from '../pod-model/resize-admission.ts';
+import { DatabaseGuard } from './database-guard.ts';
 import type { ShutdownStep } from './pod-shutdown.ts';
 import { PodWorker } from './pod-worker.ts';
 
@@ -22,6 +24,8 @@ export interface PodManagerOptions {
 /** Manages one worker for each pod that is assigned to the node or still has resources on it. */
 export class PodManager implements Disposable {
   readonly #options: PodManagerOptions;
+  readonly #guard: DatabaseGuard;
+  readonly #endListeners = new Set<() => void>();
   readonly #workers = new Map<string, PodWorker>();
   /** Set once a server has sent the full pod list. From then on, containers without a worker are orphans. */
   #hasFullList = false;
@@ -31,6 +35,11 @@ export class PodManager implements Disposable {
 
   constructor(options: PodManagerOptions) {
     this.#options = options;
+    this.#guard = new DatabaseGuard(
+      options.ports,
+      (uid) => this.#workers.get(uid)?.pod,
+      ({ because, member }) => this.probed(member.identity.uid, member.id, { intrusion: because }),
+    );
   }
 
   /** Leaves the pods running for the next agent. Later engine events and server messages start no steps. */
@@ -87,6 +96,11 @@ export class PodManager implements Disposable {
   /** Evicts the pod from this node. */
   evict(uid: string, message: string): void {
     this.#workers.get(uid)?.evict(message);
+  }
+
+  /** Call before a container is killed without its pod's worker, so that its status has the cause. */
+  expectKill(uid: string, containerId: string, cause: StopCause): void {
+    this.#workers.get(uid)?.expectKill(containerId, cause);
   }
 
   /** The pod object was deleted, so its containers are terminated. */
@@ -148,6 +162,16 @@ export class PodManager implements Disposable {
     this.#workers.get(uid)?.probed(containerId, verdict);
   }
 
+  /** Records the servers of a container, and kills the containers that could run a second one on their files. */
+  async foundDatabases(uid: string, containerId: string, databases: NonNullable<RunState['databases']>): Promise<void> {
+    this.probed(uid, containerId, { databases });
+    await this.#guard.protect(containerId);
+  }
+
+  rivalsOf(containerId: string): Promise<readonly string[]> {
+    return this.#guard.directories.rivalsOf(containerId);
+  }
+
   /** The last reported status of each pod, for a server that may not have it. */
   reported(): readonly { readonly pod: Pod; readonly status: PodStatus }[] {
     return [...this.#workers.values()].flatMap(({ pod, status, assigned }) =>
@@ -157,6 +181,12 @@ export class PodManager implements Disposable {
 
   find(uid: string): { readonly pod: Pod | undefined; readonly status: PodStatus } | undefined {
     return this.#workers.get(uid);
+  }
+
+  /** Calls the listener when a pod has failed, and when the node has removed the last of a pod. */
+  onPodEnd(listener: () => void): Disposable {
+    this.#endListeners.add(listener);
+    return { [Symbol.dispose]: () => this.#endListeners.delete(listener) };
   }
 
   /** The specification of every pod that is assigned. */
@@ -191,9 +221,11 @@ export class PodManager implements Disposable {
       uid,
       ports,
       hostIps,
+      guard: this.#guard,
       admitResize: (pod, granted) => resizeRejection(pod, granted, this.#othersThan(uid), allocatable),
       onStatus: (pod, status) => {
         onStatus(pod, status);
+        if (status.phase === 'Failed') for (const listener of this.#endListeners) listener();
         this.#retryDeferredResizes();
       },
       onPass,
@@ -209,6 +241,7 @@ export class PodManager implements Disposable {
     worker[Symbol.dispose]();
     this.#workers.delete(uid);
     this.#options.onGone(uid, worker.pod);
+    for (const listener of this.#endListeners) listener();
     this.#retryDeferredResizes();
   }
 

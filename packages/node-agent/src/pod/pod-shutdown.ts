@@ -1,4 +1,5 @@
 import { formatTime, type Pod, type PodStatus } from '@berth/api';
+import { unhealthyCondition } from '@berth/api/stack';
 import type { PodPorts } from '../pod-model/pod-ports.ts';
 import { outlastsShutdown, terminated } from '../pod-plan/teardown-plan.ts';
 
@@ -29,8 +30,8 @@ export function failsOnShutdown(pod: Pod, { previous }: Pick<PodPorts, 'previous
 }
 
 /** The pod as the planner must see it to stop its containers. */
-export function podInShutdown(pod: Pod, step: ShutdownStep): Pod {
-  const failed = { ...pod, status: { ...pod.status, phase: 'Failed', reason: terminated, message: shutdownMessage } };
+export function podInShutdown(pod: Pod, step: ShutdownStep, message: string = shutdownMessage): Pod {
+  const failed = { ...pod, status: { ...pod.status, phase: 'Failed', reason: terminated, message } };
   if (step === 'stop') return failed;
   const metadata = { ...pod.metadata, deletionGracePeriodSeconds: 0 };
   return { ...failed, metadata, spec: { ...pod.spec, terminationGracePeriodSeconds: 0 } };
@@ -43,7 +44,7 @@ export function stoppingStatus(
   cause: StopCause = { reason: 'NodeShutdown', message: shutdownMessage },
 ): PodStatus {
   const conditions = (last.conditions ?? []).map((condition) =>
-    condition.status === 'True' && (condition.type === 'Ready' || condition.type === 'ContainersReady')
+    condition.status === 'True' && ['Ready', 'ContainersReady', unhealthyCondition].includes(condition.type)
       ? {
           ...condition,
           status: 'False',

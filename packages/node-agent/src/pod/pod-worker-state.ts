@@ -20,7 +20,7 @@ export class PodWorkerState implements PodWorkerStateView {
   unservedLimitMs: number | undefined;
   lastServedMs: number | undefined;
   podCgroupLimits: PodWorkerStateView['podCgroupLimits'];
-  resumeFailure: string | undefined;
+  resumeFailure: PodWorkerStateView['resumeFailure'];
   unenforced: PodWorkerStateView['unenforced'];
   resizeFailure: Failure | undefined;
   resizeRejection: PodWorkerStateView['resizeRejection'];

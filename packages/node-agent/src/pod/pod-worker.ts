@@ -1,4 +1,5 @@
-import { isFinalPhase, type Pod, type PodStatus, parseTime } from '@berth/api';
+import { isFinalPhase, type Pod, type PodStatus, type StopCause } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { behavesAsDocker } from '@berth/api/stack';
 import { isMember, isRunningMember } from '../pod-model/observed-container.ts';
 import type { PodPorts } from '../pod-model/pod-ports.ts';
@@ -21,6 +22,7 @@ import { dockerConditions } from '../status/docker-conditions.ts';
 import { memoryKillEvents } from '../status/memory-kills.ts';
 import { podStatus } from '../status/pod-status.ts';
 import { adoptPod } from './adoption.ts';
+import type { DatabaseGuard } from './database-guard.ts';
 import {
   failsOnShutdown,
   holdCause,
@@ -33,6 +35,7 @@ import { type AdmitResize, PodSizing } from './pod-sizing.ts';
 import { PodWorkerState } from './pod-worker-state.ts';
 import { recordRuns } from './run-tracking.ts';
 import { runStep } from './steps/run-step.ts';
+import { recordStopCause } from './stop-cause-records.ts';
 
 /** The delay after a step failed with an unexpected error. */
 const errorRetryMs = 1000;
@@ -42,6 +45,7 @@ export interface PodWorkerOptions {
   readonly ports: PodPorts;
   readonly hostIps: () => readonly string[];
   readonly admitResize: AdmitResize;
+  readonly guard: DatabaseGuard;
   /** Called on every change of the status, and only then. */
   readonly onStatus: (pod: Pod, status: PodStatus) => void;
   /** Called with the situation after each pass. Drives the probes. */
@@ -125,6 +129,11 @@ export class PodWorker implements Disposable {
     const status = { ...pod.status, phase: 'Failed', reason: evicted, message };
     this.#goal = { kind: 'assigned', pod: { ...pod, status } };
     this.wake();
+  }
+
+  /** Call before another part of the agent kills a container. */
+  expectKill(containerId: string, cause: StopCause): void {
+    recordStopCause({ ...this.#options, workerState: this.#workerState }, containerId, cause, 0);
   }
 
   /** Whether a container other than the sandbox runs. */
@@ -224,7 +233,7 @@ export class PodWorker implements Disposable {
       this.#goal = { kind: 'assigned', pod: podInShutdown(this.#goal.pod, this.#shutdown) };
     const { kind, pod } = this.#goal;
     const isHeld = kind === 'assigned' && this.#isStoppedByHold(pod);
-    const goal: PodGoal = isHeld ? { kind, pod: podInShutdown(pod, 'stop') } : this.#goal;
+    const goal: PodGoal = isHeld ? { kind, pod: podInShutdown(pod, 'stop', holdCause.message) } : this.#goal;
     const situation = podSituation(uid, goal, containers, this.#workerState, time);
     this.#trackServiceTraffic(situation);
     const plan = planPod(situation);
@@ -250,13 +259,13 @@ export class PodWorker implements Disposable {
   }
 
   #begin(action: PodAction): void {
-    const { uid, ports, onReleased, onStartStep } = this.#options;
+    const { uid, ports, guard, onReleased, onStartStep } = this.#options;
     const key = actionKey(action);
     this.#workerState.busy.add(key);
     const context = { uid, pod: this.#goal.pod, workerState: this.#workerState, ports, ending: this.#ending.signal };
     const isStarting = this.#status.phase === 'Pending' && !context.ending.aborted;
     const beganMs = ports.world.clock.monotonicMs();
-    runStep(context, action)
+    runStep({ ...context, guard }, action)
       .then(() => {
         if (isStarting) onStartStep?.((ports.world.clock.monotonicMs() - beganMs) / 1000);
         if (action.kind === 'release' && !this.#closed) onReleased(uid);

@@ -1,7 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { fileURLToPath } from 'node:url';
-import { isIpv4 } from '@berth/api';
-import type { RefusedFlow } from '@berth/api/internal';
+import { isIpv4, type RefusedFlow } from '@berth/api';
 import { messageOf } from '../engine/engine-error.ts';
 import type { HostCommands } from '../host/host-commands.ts';
 import { isSandbox, type ObservedContainer } from '../pod-model/observed-container.ts';

@@ -1,14 +1,20 @@
-import { routedPort } from '@berth/api/internal';
+import { isStackPod, routedPort } from '@berth/api/stack';
 import { StallDetector, type World } from '@berth/world';
+import type { RestartObstacle } from '../pod-model/pod-worker-state-view.ts';
+import type { DatabaseServer } from './database-servers.ts';
 import { EarlyStartup, earlyPauseMs } from './early-probes.ts';
 import type { CheckTarget, HealthChecker, HealthResult } from './health-check.ts';
 import type { ProbeKind, ProbeSettings } from './probe-settings.ts';
+import { type RestartEvidence, watchForObstacle } from './restart-guard.ts';
 
 export interface ProbeReport {
   readonly startup?: boolean;
   readonly readiness?: boolean;
-  /** The output of a failed startup probe, with `awaitsStartup`. */
+  /** The end of the output of a failed probe. */
   readonly checkOutput?: string;
+  readonly restartObstacle?: RestartObstacle | undefined;
+  readonly databases?: readonly DatabaseServer[];
+  readonly intrusion?: string;
   /** The container has to be restarted, and why. */
   readonly unhealthy?: string;
 }
@@ -21,6 +27,8 @@ export interface ContainerProberOptions {
   readonly known: { readonly startup: boolean | undefined; readonly readiness: boolean | undefined };
   /** As in Docker, a failing startup probe does not restart the container, and continues. */
   readonly awaitsStartup?: boolean;
+  /** For the container of a stack. A failure then counts towards a restart only if this shows no obstacle. */
+  readonly evidence?: RestartEvidence | undefined;
   readonly world: World;
   readonly checker: HealthChecker;
   readonly onReport: (report: ProbeReport) => void;
@@ -67,6 +75,7 @@ export class ContainerProber implements Disposable {
   #dueMs = Number.NEGATIVE_INFINITY;
   readonly #startup: EarlyStartup;
   #outputReportedMs = Number.NEGATIVE_INFINITY;
+  #hasObstacle = false;
   #started: boolean;
   #terminating = false;
   #closed = false;
@@ -115,6 +124,7 @@ export class ContainerProber implements Disposable {
   async #runProbe(probe: ProbeSettings): Promise<void> {
     const { clock } = this.#options.world;
     if (probe.kind !== 'readiness' && this.#terminating) return;
+    const obstacleOf = this.#watchForObstacle(probe);
     const beganMs = clock.monotonicMs();
     const isEarly = probe.kind === 'startup' && this.#startup.isEarly(beganMs);
     const verdict = isEarly && !(await this.#startup.mayPass(probe)) ? undefined : await this.#check(probe, beganMs);
@@ -131,13 +141,31 @@ export class ContainerProber implements Disposable {
       if (this.#timings.length > timingsKept) this.#timings.shift();
     }
     const isIgnored = !verdict.ok && probe.kind === 'readiness' && beganMs < this.#dueMs;
-    if (!isIgnored && !this.#take(probe, verdict)) return;
+    const isExcused = obstacleOf !== undefined && this.#isExcused(verdict.ok ? undefined : await obstacleOf(), verdict);
+    if (this.#closed || (!isIgnored && !isExcused && !this.#take(probe, verdict))) return;
     const pauseMs = this.#pauseMs(probe, verdict, beganMs);
     this.#scheduleFrom(
       beganMs,
       probe,
       probe.kind === 'startup' ? this.#startup.pauseMs(probe, beganMs, pauseMs) : pauseMs,
     );
+  }
+
+  /** Undefined if the probe restarts nothing, or restarts as in Kubernetes. */
+  #watchForObstacle({ kind }: ProbeSettings): ReturnType<typeof watchForObstacle> | undefined {
+    const { awaitsStartup, evidence, target, world } = this.#options;
+    const restarts = kind === 'liveness' || (kind === 'startup' && awaitsStartup !== true);
+    return restarts && evidence !== undefined ? watchForObstacle(evidence, target.containerId, world) : undefined;
+  }
+
+  /** An excused failure neither continues nor ends a series. Its obstacle is reported until the check passes. */
+  #isExcused(restartObstacle: RestartObstacle | undefined, { ok }: HealthResult): boolean {
+    const hasChanged = restartObstacle !== undefined || (ok && this.#hasObstacle);
+    if (hasChanged && !this.#closed) {
+      this.#hasObstacle = !ok;
+      this.#options.onReport({ restartObstacle });
+    }
+    return restartObstacle !== undefined;
   }
 
   #scheduleFrom(beganMs: number, probe: ProbeSettings, pauseMs: number): void {
@@ -166,7 +194,7 @@ export class ContainerProber implements Disposable {
   #pauseMs({ failureThreshold, kind, periodMs, probe }: ProbeSettings, { ok }: HealthResult, beganMs: number): number {
     // After its start period, a check runs at its normal interval.
     if (kind === 'startup' && (this.#streaks.get(kind)?.count ?? 0) >= failureThreshold)
-      return this.#options.probes.find((each) => each.kind === 'liveness')?.periodMs ?? periodMs;
+      return this.#options.probes.find((each) => each.kind !== 'startup')?.periodMs ?? periodMs;
     if (kind !== 'readiness' || this.#eagerMs === undefined) return periodMs;
     if (ok) {
       this.#eagerMs = undefined;
@@ -190,20 +218,20 @@ export class ContainerProber implements Disposable {
     this.#streaks.set(kind, { ok: verdict.ok, count });
     if (!verdict.ok) this.#options.onFailure(kind, verdict.message);
     if (!verdict.ok && kind === 'startup' && this.#options.awaitsStartup === true) {
-      this.#reportOutput(verdict.message);
+      const report = this.#outputReport(verdict.message);
+      if (report !== undefined) this.#options.onReport(report);
       return true;
     }
     if (count < (verdict.ok ? successThreshold : failureThreshold)) return true;
-    return verdict.ok ? this.#succeeded(kind) : this.#failed(kind);
+    return verdict.ok ? this.#succeeded(kind) : this.#failed(probe, verdict.message, count);
   }
 
-  #reportOutput(output: string): void {
+  /** Undefined if the last report is too recent. */
+  #outputReport(output: string): ProbeReport | undefined {
     const nowMs = this.#options.world.clock.monotonicMs();
-    if (nowMs - this.#outputReportedMs < checkOutput.everyMs) return;
+    if (nowMs - this.#outputReportedMs < checkOutput.everyMs) return undefined;
     this.#outputReportedMs = nowMs;
-    const line = output.replaceAll(/[\s\p{Cc}]+/gu, ' ').trim();
-    const end = line.length > checkOutput.lengthMax ? `…${line.slice(-checkOutput.lengthMax).toWellFormed()}` : line;
-    this.#options.onReport({ checkOutput: end || 'no output' });
+    return { checkOutput: endOf(output) };
   }
 
   #succeeded(kind: ProbeKind): boolean {
@@ -215,15 +243,24 @@ export class ContainerProber implements Disposable {
     return false;
   }
 
-  #failed(kind: ProbeKind): boolean {
+  #failed({ failureThreshold, kind }: ProbeSettings, output: string, count: number): boolean {
     if (kind === 'readiness') {
-      this.#options.onReport({ readiness: false });
+      if (count === failureThreshold) this.#outputReportedMs = Number.NEGATIVE_INFINITY;
+      const report = isStackPod(this.#options.target.pod) ? this.#outputReport(output) : undefined;
+      this.#options.onReport({ readiness: false, ...report });
       return true;
     }
     if (this.#terminating) return false;
     this.#options.onReport({
       unhealthy: `Container ${this.#options.target.container} failed ${kind} probe, will be restarted`,
+      checkOutput: endOf(output),
     });
     return false;
   }
+}
+
+function endOf(output: string): string {
+  const line = output.replaceAll(/[\s\p{Cc}]+/gu, ' ').trim();
+  const end = line.length > checkOutput.lengthMax ? `…${line.slice(-checkOutput.lengthMax).toWellFormed()}` : line;
+  return end || 'no output';
 }

@@ -1,7 +1,6 @@
 // A request may be waiting for a pod, so further probes run between those of its schedule. Their failures are ignored.
 
-import { routedPort } from '@berth/api/internal';
-import { stackLabel } from '@berth/api/stack';
+import { routedPort, stackLabel } from '@berth/api/stack';
 import type { World } from '@berth/world';
 import type { CheckTarget, HealthChecker } from './health-check.ts';
 import type { ProbeSettings } from './probe-settings.ts';

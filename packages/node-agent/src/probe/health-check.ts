@@ -3,6 +3,7 @@ import { stackLabel } from '@berth/api/stack';
 import type { World } from '@berth/world';
 import type { Engine } from '../engine/engine.ts';
 import { isUnreachable, messageOf } from '../engine/engine-error.ts';
+import type { CommandResolver } from '../pod-spec/private-commands.ts';
 import { checkGrpc } from './grpc-check.ts';
 import { checkHttp } from './http-check.ts';
 import { portNumber } from './probe-settings.ts';
@@ -10,6 +11,7 @@ import { checkTcp } from './tcp-check.ts';
 
 /** Kubernetes' limit for the output of an exec probe. */
 const outputBytesMax = 10 * 1024;
+const lingeringMessage = 'an earlier run of the command has timed out, and has processes that cannot be ended safely';
 
 export type HealthResult =
   | { readonly ok: true }
@@ -46,11 +48,27 @@ export function maskingChecker(checker: HealthChecker, mask: (pod: Pod, text: st
   };
 }
 
-export class HostHealthChecker implements HealthChecker {
-  readonly #engine: Engine;
-  readonly #world: World;
+/** A command whose values are not known yet does not run, which says nothing about the container. */
+export function resolvingChecker(checker: HealthChecker, resolve: CommandResolver): HealthChecker {
+  return {
+    check(handler, target, timeoutMs) {
+      try {
+        const command = handler.exec?.command && resolve(target.pod, target.container, handler.exec.command);
+        return checker.check(command ? { exec: { command } } : handler, target, timeoutMs);
+      } catch (error) {
+        return Promise.resolve({ ok: false, message: messageOf(error), isInconclusive: true });
+      }
+    },
+  };
+}
 
-  constructor(engine: Engine, world: World) {
+export class HostHealthChecker implements HealthChecker {
+  readonly #engine: Pick<Engine, 'exec'>;
+  readonly #world: World;
+  /** The commands that have timed out and still have processes, each with its container. */
+  readonly #lingering = new Set<{ readonly key: string }>();
+
+  constructor(engine: Pick<Engine, 'exec'>, world: World) {
     this.#engine = engine;
     this.#world = world;
   }
@@ -81,8 +99,12 @@ export class HostHealthChecker implements HealthChecker {
   }
 
   async #exec(command: readonly string[], { containerId, pod }: CheckTarget, timeoutMs: number): Promise<HealthResult> {
+    const entry = { key: JSON.stringify([containerId, command]) };
+    if (this.#lingering.values().some(({ key }) => key === entry.key)) return { ok: false, message: lingeringMessage };
     const result = await this.#engine.exec(containerId, { command, timeoutMs, outputBytesMax });
     if (result.kind === 'timed-out') {
+      if (result.ended !== undefined) this.#lingering.add(entry);
+      void result.ended?.then(() => this.#lingering.delete(entry));
       // The command of a stack may have a substituted password.
       const isStack = pod.metadata.labels?.[stackLabel] !== undefined;
       const quoted = isStack ? '' : `: ${JSON.stringify(command.join(' '))} timed out`;

@@ -1,5 +1,5 @@
 import type { Pod } from '@berth/api';
-import { behavesAsDocker } from '@berth/api/stack';
+import { behavesAsDocker, isStackPod } from '@berth/api/stack';
 import type { World } from '@berth/world';
 import type { EventSink } from '../pod-model/pod-ports.ts';
 import {
@@ -13,10 +13,12 @@ import { ContainerProber, type ProbeReport, type ProbeSample } from './container
 import type { HealthChecker } from './health-check.ts';
 import type { ProbeOutcome } from './probe-metrics.ts';
 import { probesOf } from './probe-settings.ts';
+import type { RestartEvidence } from './restart-guard.ts';
 
 export interface NodeProberOptions {
   readonly world: World;
   readonly checker: HealthChecker;
+  readonly evidence?: RestartEvidence | undefined;
   readonly events: EventSink;
   readonly hostIps: () => readonly string[];
   readonly onReport: (uid: string, containerId: string, report: ProbeReport) => void;
@@ -94,6 +96,7 @@ export class NodeProber implements Disposable {
       startedAtMs,
       known: { startup: run?.startup, readiness: run?.readiness },
       awaitsStartup: behavesAsDocker(pod.metadata),
+      evidence: isStackPod(pod) ? this.#options.evidence : undefined,
       world,
       checker,
       onReport: (report) => onReport(uid, id, report),

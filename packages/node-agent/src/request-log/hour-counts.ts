@@ -1,4 +1,4 @@
-import { type MissingRecords, noTotals, type RequestTotals } from '@berth/api/internal';
+import { type MissingRecords, noTotals, type RequestTotals } from '@berth/api/requests';
 import { type CountedRequest, countRequest, RequestTally, type TallyTables } from './request-tally.ts';
 
 export const minuteMs = 60_000;

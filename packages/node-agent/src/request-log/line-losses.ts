@@ -1,5 +1,5 @@
-import { detached, type MissingRecords, requestRetentionMs } from '@berth/api/internal';
-import type { LineNumber } from '@berth/proxy/internal';
+import { detached, type MissingRecords, requestRetentionMs } from '@berth/api/requests';
+import type { LineNumber } from '@berth/proxy';
 
 /** Beyond this number, the two oldest are joined. */
 const lossesMax = 200;

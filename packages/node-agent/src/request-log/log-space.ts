@@ -1,4 +1,4 @@
-import { reserveBytes } from '@berth/api/internal';
+import { reserveBytes } from '@berth/api';
 import type { DiskSpace } from '../node/host-facts.ts';
 import { lacksInodes } from '../volume/space/space-limits.ts';
 

@@ -1,7 +1,7 @@
-import { detached, type UsualPage } from '@berth/api/internal';
-import type { LoggedRequest } from '@berth/proxy/internal';
+import { detached, type UsualPage } from '@berth/api/requests';
+import type { LoggedRequest } from '@berth/proxy';
 import { hashText } from '@berth/world';
-import { hasToken, pathGroup } from './path-groups.ts';
+import { maskedPath, pathGroup } from './path-groups.ts';
 
 /** A site keeps this many hosts, and each host this many paths. Those with the least weight leave first. */
 const hostsMax = 20;
@@ -10,9 +10,7 @@ const pagesMax = 100;
 const similarPagesMax = 3;
 /** Of the paths with too few requests, a site remembers this many of the latest. */
 const candidatesMax = 2000;
-/** A mail scanner and the recipient both request a secret link, so a path that looks like one needs more requests. */
 const requestsMin = 2;
-const tokenRequestsMin = 10;
 /** Each day with requests multiplies the weights of its host by this. Below `weightMin`, a path is forgotten. */
 const dailyFactor = 0.8;
 const weightMin = 0.01;
@@ -51,7 +49,9 @@ export class PageCounts {
   #lastId: number;
 
   constructor(stored: StoredPages | undefined) {
-    this.#hosts = new Map(stored?.hosts.map(([host, day, pages]) => [host, { day, pages: new Map(pages) }]));
+    // 0.6.0 stored the paths with tokens that were requested often.
+    const readable = (pages: StoredPages['hosts'][number][2]) => pages.filter(([path]) => maskedPath(path) === path);
+    this.#hosts = new Map(stored?.hosts.map(([host, day, pages]) => [host, { day, pages: new Map(readable(pages)) }]));
     this.#candidates = new Map(stored?.candidates);
     this.#lastId = stored?.lastId ?? 0;
   }
@@ -78,7 +78,7 @@ export class PageCounts {
     const hash = hashText(host + path);
     const requests = (this.#candidates.get(hash) ?? 0) + 1;
     this.#candidates.delete(hash);
-    if (requests >= requestsMin && (requests >= tokenRequestsMin || !hasToken(path))) return requests;
+    if (requests >= requestsMin) return requests;
     this.#candidates.set(hash, requests);
     if (this.#candidates.size > 2 * candidatesMax)
       this.#candidates = new Map([...this.#candidates].slice(-candidatesMax));

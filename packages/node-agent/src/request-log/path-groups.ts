@@ -27,7 +27,28 @@ function segmentGroup(segment: string): string {
     .replaceAll(longWord, (word) => (isToken(word) ? '*' : word));
 }
 
-/** Whether the path has a part that may be a secret. */
-export function hasToken(path: string): boolean {
-  return path.search(uuid) >= 0 || (path.match(longWord)?.some(isToken) ?? false);
+/** Code and fonts, whose names have a fingerprint. Any other file may be an upload behind a secret link. */
+const codeName = /^[\w.~@-]+\.(?:[cm]?js|css|map|wasm|woff2?|[ot]tf|eot)$/;
+
+/** The path with `*` for each segment that may be a secret. Such a segment keeps its extension. */
+export function maskedPath(path: string): string {
+  if (!/[\w+=%-]{16}/.test(path)) return path;
+  const segments = path.split('/');
+  const masked = segments.map((segment, index) => {
+    const isCode = index === segments.length - 1 && codeName.test(segment);
+    return isCode || !hasToken(segment) ? segment : `*${/\.[a-z][a-z\d]{1,4}$/.exec(segment)?.[0] ?? ''}`;
+  });
+  return masked.join('/');
+}
+
+function hasToken(segment: string): boolean {
+  const words = segment.replaceAll(/%(?:2B|2F|3D)|[+=]/gi, '_').match(longWord) ?? [];
+  return segment.search(uuid) >= 0 || words.some((word) => /[a-z]/i.test(word) && (isToken(word) || isMixed(word)));
+}
+
+/** A slug may have capitals and digits, but not both among the lower-case letters of one long word. */
+function isMixed(word: string): boolean {
+  return word
+    .split(/[_-]/)
+    .some((part) => part.length >= 10 && [/[a-z]/, /[A-Z].*[A-Z]/, /\d/].every((each) => each.test(part)));
 }

@@ -1,6 +1,6 @@
 import { type RouteSource, sectionReportBytesMax } from '@berth/api';
-import { detached, type FailureMinute, failureMinutesMax, type RouteFailures } from '@berth/api/internal';
-import type { LoggedRequest } from '@berth/proxy/internal';
+import { detached, type FailureMinute, failureMinutesMax, type RouteFailures } from '@berth/api/requests';
+import type { LoggedRequest } from '@berth/proxy';
 import { minuteMs } from './hour-counts.ts';
 import { knownGroup } from './request-tally.ts';
 

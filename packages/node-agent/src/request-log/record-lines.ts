@@ -1,6 +1,7 @@
 // The lines of a segment. They are JSON with a fixed order of fields and no escapes, which one expression can read.
-import type { RequestRecord } from '@berth/api/internal';
-import type { LoggedRequest } from '@berth/proxy/internal';
+import type { RequestRecord } from '@berth/api/requests';
+import type { LoggedRequest } from '@berth/proxy';
+import { maskedPath } from './path-groups.ts';
 
 let second = { startMs: Number.NaN, text: '' };
 
@@ -44,7 +45,8 @@ export function readRecords(text: string, visit: (record: RequestRecord) => bool
       client: found[3],
       method: found[4],
       host: found[5],
-      path: found[6],
+      // 0.6.0 stored the tokens too.
+      path: maskedPath(found[6] ?? ''),
       status: Number(found[7]),
       bytes: Number(found[8]),
       durationMs: Number(found[9]),

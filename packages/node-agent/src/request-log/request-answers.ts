@@ -7,7 +7,7 @@ import {
   type RequestRecord,
   requestTests,
   TotalsTable,
-} from '@berth/api/internal';
+} from '@berth/api/requests';
 import { hourMs, minuteMs, type StoredHour } from './hour-counts.ts';
 import { readRecords, timeText } from './record-lines.ts';
 import type { RequestRecorder } from './request-recorder.ts';

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { json } from 'node:stream/consumers';
-import type { NodeAnswer, NodeQuestion } from '@berth/api/internal';
+import type { NodeAnswer, NodeQuestion } from '@berth/api/requests';
 import { messageOf } from '@berth/world';
 import type { RequestLog } from './request-log.ts';
 

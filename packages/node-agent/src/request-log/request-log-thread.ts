@@ -1,5 +1,5 @@
 import type { Worker } from 'node:worker_threads';
-import type { NodeAnswer, NodeQuestion } from '@berth/api/internal';
+import type { NodeAnswer, NodeQuestion } from '@berth/api/requests';
 import { workerOnDemand } from '@berth/world';
 import type { RecorderInput, RecorderOptions, RecorderState } from './request-recorder.ts';
 

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { ProxySectionEntry } from '@berth/api/ingress';
-import type { NodeAnswer, NodeQuestion, RouteFailures } from '@berth/api/internal';
+import type { NodeAnswer, NodeQuestion, RouteFailures } from '@berth/api/requests';
 import { KeyedMutex, messageOf, onSharedTick, RetryLoop, WorkStatus, type World } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { Log } from '../logging/log.ts';

@@ -5,7 +5,7 @@ import {
   type LoggedRelease,
   type RequestLogSettings,
   requestRetentionMs,
-} from '@berth/api/internal';
+} from '@berth/api/requests';
 
 /** What the log needs of the ingress section. */
 export interface OwnerTable {
@@ -48,6 +48,8 @@ const marksMax = 500;
 interface KnownNamespace extends Omit<LoggedNamespace, 'stacks'> {
   /** Also has the releases whose records the stack no longer keeps. */
   readonly marks: readonly LoggedRelease[];
+  /** By `keyOf`: when this node learned that a release has served. Without an entry, it had served before. */
+  readonly servedMs?: Readonly<Record<string, number>>;
 }
 
 /** `goneMs` is the time of the first table that lacked the value. */
@@ -109,9 +111,10 @@ export class RequestOwners {
     return table.namespaces.map(({ kind, name, releases, uid }) => {
       const before = this.#namespaces.get(name)?.value;
       const all = [...(before?.uid === uid ? before.marks : []), ...releases];
-      const distinct = new Map(all.map((each) => [`${each.stack} ${each.release} ${each.beganMs}`, each]));
+      const distinct = new Map(all.map((each) => [keyOf(each), each]));
       const marks = [...distinct.values()].filter(({ beganMs }) => beganMs > nowMs - requestRetentionMs);
-      return [name, { kind, name, uid, releases, marks: marks.slice(-marksMax) }];
+      const servedMs = before?.uid === uid ? servedTimes(before, releases, nowMs) : {};
+      return [name, { kind, name, uid, releases, marks: marks.slice(-marksMax), servedMs }];
     });
   }
 
@@ -127,15 +130,21 @@ export class RequestOwners {
   }
 
   /**
-   * A replica belongs to the latest release that has served, unless a later one has created its revision. So old
-   * replicas keep their release during a rollout and after its failure. The proxy's own answers belong to the latest.
+   * A replica belongs to the latest release that had served when the request began, unless a later one has created its
+   * revision. So old replicas keep their release during a rollout, after its failure, and for their last long requests.
+   * The proxy's own answers belong to the latest.
    */
-  releaseOf({ namespace, stack }: RequestOwner, replica: string): number | undefined {
+  releaseOf({ namespace, stack }: RequestOwner, replica: string, requestMs: number): number | undefined {
     const revisionMs = this.#revisions.get(`${namespace.name}/${replica}`)?.value ?? Number.POSITIVE_INFINITY;
-    return this.#namespaces
-      .get(namespace.name)
-      ?.value.releases.findLast((each) => each.stack === stack && (each.hasServed || each.beganMs <= revisionMs))
+    const { releases = [], servedMs = {} } = this.#namespaces.get(namespace.name)?.value ?? {};
+    const hadServed = (each: LoggedRelease) => each.hasServed && (servedMs[keyOf(each)] ?? 0) <= requestMs;
+    return releases.findLast((each) => each.stack === stack && (each.beganMs <= revisionMs || hadServed(each)))
       ?.release;
+  }
+
+  /** All requests to a replica that began from this time on have the same release. */
+  settledMs({ namespace }: RequestOwner): number {
+    return Math.max(0, ...Object.values(this.#namespaces.get(namespace.name)?.value.servedMs ?? {}));
   }
 
   /** The releases of the last days, and those that are recorded now. */
@@ -154,4 +163,18 @@ function stacksOf({ namespaces }: OwnerTable): readonly (readonly [string, strin
   return namespaces.flatMap(({ stacks, uid }) =>
     Object.entries(stacks).map(([route, stack]) => [`${uid}/${route}`, stack] as const),
   );
+}
+
+function keyOf({ beganMs, release, stack }: LoggedRelease): string {
+  return `${stack} ${release} ${beganMs}`;
+}
+
+function servedTimes(
+  before: KnownNamespace,
+  releases: readonly LoggedRelease[],
+  nowMs: number,
+): Record<string, number> {
+  const known = new Set(before.releases.filter(({ hasServed }) => hasServed).map(keyOf));
+  const keys = releases.filter(({ hasServed }) => hasServed).map(keyOf);
+  return Object.fromEntries(keys.map((key) => [key, known.has(key) ? (before.servedMs?.[key] ?? 0) : nowMs]));
 }

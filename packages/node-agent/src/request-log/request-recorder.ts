@@ -1,12 +1,13 @@
 import { existsSync, fstatSync, readSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { ipNumberText, parseNetwork } from '@berth/api';
-import { detached, type RouteFailures } from '@berth/api/internal';
-import { type LoggedRequest, parseRequestLine } from '@berth/proxy/internal';
+import { detached, type RouteFailures } from '@berth/api/requests';
+import { type LoggedRequest, parseRequestLine } from '@berth/proxy';
 import { type Clock, writeFileAtomicallySync } from '@berth/world';
 import type { DiskSpace } from '../node/host-facts.ts';
 import { LineLosses, type StoredLosses } from './line-losses.ts';
 import { logBudgetBytes } from './log-space.ts';
+import { maskedPath } from './path-groups.ts';
 import { RecentFailures, routeKey } from './recent-failures.ts';
 import { type OwnerTable, type RequestOwner, RequestOwners, type StoredOwners } from './request-owners.ts';
 import { spoolBytesMax } from './request-spool.ts';
@@ -48,6 +49,8 @@ interface Checkpoint {
 
 /** The requests of one backend. */
 interface Target {
+  /** `releases` applies to the requests that began from this time on. */
+  readonly settledMs: number;
   readonly owner: RequestOwner | undefined;
   readonly site: Site;
   readonly failures: Parameters<RecentFailures['count']>[1] | undefined;
@@ -172,14 +175,19 @@ export class RequestRecorder {
     return readBytes > 0;
   }
 
-  #take(request: LoggedRequest, id: number): void {
+  #take(logged: LoggedRequest, id: number): void {
+    const path = maskedPath(logged.path);
+    // Nobody can repeat a request without its token, so it is no usual page.
+    const request = path === logged.path ? logged : { ...logged, path, isPlain: false };
     if (request.timeMs > this.#latestMs || request.timeMs < this.#latestMs - disorderMsMax)
       this.#latestMs = request.timeMs;
     const { isOff, shortensClients } = this.owners.settings ?? {};
     if (isOff) return;
     const target = this.#targets.get(request.target) ?? this.#targetOf(detached(request.target));
     const { route = '', service = '' } = target.owner ?? {};
-    const [release, key] = target.releases.get(request.replica) ?? this.#releaseOf(target, detached(request.replica));
+    const beganMs = request.timeMs - request.durationMs;
+    const known = beganMs < target.settledMs ? undefined : target.releases.get(request.replica);
+    const [release, key] = known ?? this.#releaseOf(target, detached(request.replica), beganMs);
     const client = shortensClients ? shortened(request.client) : request.client;
     target.site.files.add(request, { id, timeMs: this.#latestMs, client, route, service, release }, key);
     if (target.failures !== undefined) this.#failures.count(request, target.failures);
@@ -188,15 +196,20 @@ export class RequestRecorder {
   #targetOf(name: string): Target {
     const owner = this.owners.ownerOf(name);
     const failures = owner && { key: routeKey(owner.source), source: owner.source };
-    const target = { owner, site: this.store.siteOf(owner), failures, releases: new Map() };
+    const settledMs = owner === undefined ? 0 : this.owners.settledMs(owner);
+    const target = { owner, site: this.store.siteOf(owner), failures, releases: new Map(), settledMs };
     this.#targets.set(name, target);
     return target;
   }
 
-  #releaseOf({ owner, releases }: Target, replica: string): readonly [number, string] | readonly [] {
-    const number = owner && this.owners.releaseOf(owner, replica);
+  #releaseOf(
+    { owner, releases, settledMs }: Target,
+    replica: string,
+    beganMs: number,
+  ): readonly [number, string] | readonly [] {
+    const number = owner && this.owners.releaseOf(owner, replica, beganMs);
     const release = number === undefined ? ([] as const) : ([number, `${owner?.stack} ${number}`] as const);
-    releases.set(replica, release);
+    if (beganMs >= settledMs) releases.set(replica, release);
     return release;
   }
 

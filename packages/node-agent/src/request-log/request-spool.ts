@@ -3,7 +3,7 @@ import { fstatSync } from 'node:fs';
 import { type FileHandle, mkdtemp, open, readlink, rm, rmdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { requestLogDescriptor } from '@berth/proxy/internal';
+import { requestLogDescriptor } from '@berth/proxy';
 import type { HostCommands } from '../host/host-commands.ts';
 
 /** The lines that wait for the agent. Beyond this, HAProxy's writes fail at once, and the records are lost. */

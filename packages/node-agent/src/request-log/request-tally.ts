@@ -7,7 +7,7 @@ import {
   type RequestTotals,
   statusClass,
   TotalsTable,
-} from '@berth/api/internal';
+} from '@berth/api/requests';
 import { pathGroup } from './path-groups.ts';
 
 export type CountedRequest = Pick<RequestRecord, 'bytes' | 'host' | 'latencyMs' | 'method' | 'path' | 'status'> & {

@@ -9,8 +9,8 @@ import {
   truncateSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { type MissingRecords, requestRetentionMs, type UsualPage } from '@berth/api/internal';
-import type { LoggedRequest } from '@berth/proxy/internal';
+import { type MissingRecords, requestRetentionMs, type UsualPage } from '@berth/api/requests';
+import type { LoggedRequest } from '@berth/proxy';
 import { unfinishedSuffix, writeFileAtomicallySync } from '@berth/world';
 import { HourCounts, hourMs, type StoredHour } from './hour-counts.ts';
 import { isUsual, PageCounts, type StoredPages } from './page-counts.ts';

@@ -4,7 +4,7 @@ export interface LogRetention {
   readonly bytesMax: number;
 }
 
-export const logRetentionDefault: LogRetention = { retentionMs: 86_400_000, bytesMax: 2 ** 30 };
+export const logRetentionDefault: LogRetention = { retentionMs: 7 * 86_400_000, bytesMax: 2 ** 30 };
 /** Beyond this number on one node, the namespace with the most logs loses its oldest. */
 export const retainedLogsMax = 5_000;
 

@@ -1,6 +1,5 @@
 import { stat } from 'node:fs/promises';
-import { type AssignedPod, deepEqual, defaultContainerName } from '@berth/api';
-import { reserveBytes } from '@berth/api/internal';
+import { type AssignedPod, deepEqual, defaultContainerName, reserveBytes } from '@berth/api';
 import { KeyedMutex, messageOf, RetryLoop, type World } from '@berth/world';
 import type { Engine, LogChunk, LogRequest } from '../engine/engine.ts';
 import { jsonLog } from '../engine/json-log.ts';

@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
-import { given, matchesLabels, parseLabelQuery, parseTime } from '@berth/api';
+import { given, matchesLabels, parseLabelQuery } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { messageOf } from '@berth/world';
 import { firstBytes } from '../engine/log-lines.ts';
 import type { NodeRun } from './retained-files.ts';

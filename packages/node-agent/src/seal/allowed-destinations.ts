@@ -1,5 +1,4 @@
-import { type Cidr, cidrContains, isIpv4, parseCidr, parseIpv4 } from '@berth/api';
-import type { SealOpenings } from '@berth/api/internal';
+import { type Cidr, cidrContains, isIpv4, parseCidr, parseIpv4, type SealOpenings } from '@berth/api';
 import type { SealedSandbox } from './sealed-sandboxes.ts';
 
 /** A sandbox may open TCP connections to this address and port. */

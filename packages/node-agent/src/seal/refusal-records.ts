@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import type { RefusedFlow } from '@berth/api/internal';
+import type { RefusedFlow } from '@berth/api';
 import type { DeniedFlow } from '@berth/api/network-policy';
 import { type World, writeFileAtomically } from '@berth/world';
 import { deniedFlowSeconds } from '../policy/policy-ruleset.ts';

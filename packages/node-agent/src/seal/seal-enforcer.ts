@@ -1,7 +1,14 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Cidr, Namespace, Pod } from '@berth/api';
-import { isSealed, type RefusedFlow, type SealEntry, type SealOpenings } from '@berth/api/internal';
+import {
+  type Cidr,
+  isSealed,
+  type Namespace,
+  type Pod,
+  type RefusedFlow,
+  type SealEntry,
+  type SealOpenings,
+} from '@berth/api';
 import { RetryLoop, writeFileAtomically } from '@berth/world';
 import { bridgeName, sealTableName } from '../network/interface-names.ts';
 import type { KernelTables } from '../network/nft-tool.ts';

@@ -1,6 +1,5 @@
 import { createHash } from 'node:crypto';
-import { type Cidr, cidrContains, formatCidr, isIpv4, parseIpv4 } from '@berth/api';
-import type { SealEntry } from '@berth/api/internal';
+import { type Cidr, cidrContains, formatCidr, isIpv4, parseIpv4, type SealEntry } from '@berth/api';
 import { gatewayOf } from '../network/address-pool.ts';
 import { vethName } from '../network/interface-names.ts';
 import { macOf } from '../network/node-bridge.ts';

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { SealEntry } from '@berth/api/internal';
+import type { SealEntry } from '@berth/api';
 
 /** The sandbox of a pod of a sealed namespace. It stays sealed until it ends, also if its pod or namespace is deleted. */
 export interface SealedSandbox {

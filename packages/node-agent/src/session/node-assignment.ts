@@ -1,6 +1,5 @@
 import type { Node, Pod, SectionContent } from '@berth/api';
 import { type agentV1, networkSection } from '@berth/wire';
-import { EarlierServerState } from '../earlier-releases/earlier-servers.ts';
 import { messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';
 import type { NetworkUpdate } from '../network/network-update.ts';
@@ -24,11 +23,9 @@ export type AssignmentMessage = Extract<
       | 'config'
       | 'configGone'
       | 'node'
-      | 'network'
       | 'synced'
       | 'removeFolder'
       | 'volumes'
-      | 'section'
       | 'sectionChange'
       | 'stateComplete';
   }
@@ -59,7 +56,6 @@ const restoreOrder = ['node', 'sections', 'bases', 'network', 'config', 'pods'] 
 export class NodeAssignment implements Disposable {
   readonly #options: NodeAssignmentOptions;
   readonly received: ReceivedState = new ReceivedState();
-  readonly #earlier = new EarlierServerState((name, content) => this.#section(name, content));
   readonly #networkUpdate = networkUpdates();
   readonly #saved: SectionCheckpoint;
   /** Received since the session began. */
@@ -193,12 +189,6 @@ export class NodeAssignment implements Disposable {
         return;
       case 'stateComplete':
         for (const [name, content] of this.received.takeComplete()) this.#section(name, content);
-        return;
-      case 'network':
-        this.#earlier.takeTable(payload.value);
-        return;
-      case 'section':
-        this.#earlier.takeSection(payload.value);
         return;
       case 'synced':
         this.#takeHeld();

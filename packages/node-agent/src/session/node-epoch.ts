@@ -1,7 +1,5 @@
 import { abandonmentMessage, type agentV1, isAbandoned, parseEpoch } from '@berth/wire';
 import { type Clock, KeyedMutex, messageOf } from '@berth/world';
-import { unstatedEpochRefusal } from '../earlier-releases/unstated-epoch.ts';
-import type { KnownServer } from '../identity/node-identity.ts';
 
 /** Older refusals are no longer reported. */
 const refusalsMax = 16;
@@ -11,8 +9,6 @@ export interface NodeEpochOptions {
   readonly saved: agentV1.Epoch | undefined;
   /** Resolves when the epoch is on the disk. */
   save(epoch: agentV1.Epoch): Promise<void>;
-  /** The list that an accepted server sent last. */
-  members(): readonly KnownServer[];
   readonly clock: Clock;
 }
 
@@ -20,9 +16,8 @@ export interface NodeEpochOptions {
 interface Evidence {
   /** `host:port`. */
   readonly address: string;
-  /** Its epoch header. Servers up to 0.2.0 send none. */
+  /** Its epoch header. A server that is still loading its state sends none. */
   readonly header: string | undefined;
-  readonly syncedRevision?: number | undefined;
 }
 
 type Verdict =
@@ -48,12 +43,12 @@ export class NodeEpoch {
   }
 
   /** In the first epoch of a cluster, no history has been abandoned. */
-  get isFirst(): boolean {
+  get #isFirst(): boolean {
     return this.#current.revision === 0;
   }
 
   report(): Pick<agentV1.Hello, 'epoch' | 'refused'> {
-    if (this.isFirst) return {};
+    if (this.#isFirst) return {};
     const nowMs = this.#options.clock.monotonicMs();
     const ages = [...this.#refusedMs].map(([address, atMs]) => [address, Math.round(nowMs - atMs)]);
     return { epoch: this.#current, refused: { ageMs: Object.fromEntries(ages) } };
@@ -86,13 +81,10 @@ export class NodeEpoch {
     if (verdict.kind === 'later') await this.enter(verdict.epoch).then(() => this.admit(address, header));
   };
 
-  #verdictOf({ address, header, syncedRevision }: Evidence): Verdict {
+  #verdictOf({ header }: Evidence): Verdict {
     const seen = this.#current;
-    if (header === undefined) {
-      const isMember = this.#options.members().some((each) => [each.apiAddress, each.gatewayAddress].includes(address));
-      const reason = this.isFirst ? undefined : unstatedEpochRefusal(seen, { isMember, syncedRevision });
-      return reason === undefined ? { kind: 'current' } : { kind: 'refused', reason };
-    }
+    if (header === undefined)
+      return this.#isFirst ? { kind: 'current' } : { kind: 'refused', reason: 'the server states no epoch' };
     const epoch = parseEpoch(header);
     if (epoch === undefined) return { kind: 'refused', reason: `the server states an invalid epoch: ${header}` };
     if (isAbandoned(epoch, seen)) return { kind: 'refused', reason: abandonmentMessage(epoch, seen) };

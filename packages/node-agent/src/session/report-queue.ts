@@ -28,7 +28,6 @@ export class ReportQueue {
   #driversSent: Message | undefined;
   #usage: Message | undefined;
   #barrierRevision = 0;
-  #dropped = 0;
   readonly #wake: () => void;
   readonly #gate: StatusGate | undefined;
 
@@ -39,10 +38,6 @@ export class ReportQueue {
 
   get depth(): number {
     return this.#waiting.size + this.#latestWaiting.size + this.#events.length;
-  }
-
-  get droppedEvents(): number {
-    return this.#dropped;
   }
 
   podStatus(value: agentV1.PodStatus): void {
@@ -105,10 +100,7 @@ export class ReportQueue {
   }
 
   event(value: agentV1.AgentEvent): void {
-    if (this.#events.length >= eventsMax) {
-      this.#events.shift();
-      this.#dropped += 1;
-    }
+    if (this.#events.length >= eventsMax) this.#events.shift();
     this.#events.push({ $case: 'event', value });
     this.#wake();
   }

@@ -2,7 +2,7 @@ import { crc32 } from 'node:zlib';
 import { changedEntryKeys, type SectionContent } from '@berth/api';
 import { policySection } from '@berth/api/network-policy';
 import { networkSection } from '@berth/wire';
-import { TableFormat } from '../earlier-releases/table-format.ts';
+import { TableFormat } from '../migrations/table-format.ts';
 import type { CheckpointKind, CheckpointStore, StoredEntry } from './checkpoint.ts';
 
 /** The kinds of a checkpoint's entries that hold sections. */

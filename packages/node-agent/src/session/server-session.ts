@@ -1,3 +1,4 @@
+import { versionRefusal } from '@berth/api/basics';
 import { agentV1, channelOptions, epochHeader, grpcNetwork, type RpcNetwork, type sectionV1 } from '@berth/wire';
 import { messageOf, responseTimeout, type World } from '@berth/world';
 import {
@@ -8,7 +9,6 @@ import {
   type ServiceError,
   status,
 } from '@grpc/grpc-js';
-import { earlierConfirmation } from '../earlier-releases/earlier-servers.ts';
 import type { NodeIdentity } from '../identity/node-identity.ts';
 import { checkServerCertificate } from '../identity/server-certificate.ts';
 import type { NodeEpoch } from './node-epoch.ts';
@@ -18,8 +18,6 @@ import { messageBytesMax, PartReceiver } from './part-receiver.ts';
 const welcomeMs = 3000;
 /** The reason of a session that has ended at this timeout. */
 export const noWelcome = 'no welcome';
-/** The timeout from `welcome` to `synced`, if the messages are held until then. */
-const heldMs = 30_000;
 /** The session is closed after this long without a message. The server acknowledges every heartbeat. */
 const heartbeatTimeoutMs = 1200;
 
@@ -70,10 +68,7 @@ export class ServerSession {
   #epochHeader: string | undefined;
   /** The node's epoch when the server was accepted. */
   #acceptedIn: agentV1.Epoch | undefined;
-  /** What a server that states no epoch has sent before `synced`, whose revision shows its history. */
-  #held: { readonly welcome: agentV1.Welcome; readonly messages: ServerPayload[] } | undefined;
-  /** Undefined with a server up to 0.2.0. */
-  #parts: PartReceiver | undefined;
+  readonly #parts = new PartReceiver();
   #heartbeatMs = 0;
   #intervalMs = 0;
   #full = false;
@@ -134,7 +129,6 @@ export class ServerSession {
 
   send(message: AgentPayload): void {
     if (message.$case !== 'sectionApplied') this.#write(message);
-    else if (this.#parts === undefined) this.#write(earlierConfirmation(message.value));
     else if (this.#parts.confirm(message.value)) this.#sendHeartbeat(0);
   }
 
@@ -173,18 +167,13 @@ export class ServerSession {
     else if (!this.#welcomed) this.#takeFirst(message);
     else if (message.$case === 'heartbeatAck') this.#intervalFactor = message.value.intervalFactor || 1;
     else if (message.$case === 'part') this.#takePart(message.value);
-    else if (this.#held === undefined) this.#options.onMessage(message, this);
-    else if (message.$case === 'impairment') this.#giveUp(`the server is impaired: ${message.value.reason}`);
-    else {
-      this.#held.messages.push(message);
-      if (message.$case === 'synced') this.#accept(this.#held.welcome, this.#held.messages, message.value.revision);
-    }
+    else this.#options.onMessage(message, this);
   }
 
   #takePart({ data, intervalFactor, wantsReceipt }: sectionV1.Part): void {
     this.#intervalFactor = intervalFactor || 1;
     try {
-      const messages = this.#parts?.take(data) ?? [];
+      const messages = this.#parts.take(data);
       if (wantsReceipt) this.#sendHeartbeat(0);
       for (const message of messages) if (!this.#over) this.#receive({ message });
     } catch (error) {
@@ -198,7 +187,7 @@ export class ServerSession {
     // After a response, the server's next changes come before the next regular heartbeat is due.
     this.#heartbeatMs = clock.monotonicMs() + (sequence === 0 ? this.#intervalMs / 2 : 0);
     const wallMs = Math.max(0, Math.round(clock.wallMs()));
-    this.#write({ $case: 'heartbeat', value: { sequence, wallMs, progress: this.#parts?.progress() } });
+    this.#write({ $case: 'heartbeat', value: { sequence, wallMs, progress: this.#parts.progress() } });
   }
 
   #takeFirst(message: ServerPayload): void {
@@ -206,34 +195,22 @@ export class ServerSession {
       this.#giveUp(`the server's first message was ${message.$case}, not welcome`);
       return;
     }
-    this.#welcomed = true;
-    this.#stopTimers();
-    this.#beat(message.value.heartbeatIntervalMs || 300);
-    if (message.value.sendsParts === true) {
-      this.#parts = new PartReceiver();
-      this.#sendHeartbeat(0);
-    }
-    const { epoch, world } = this.#options;
-    if (this.#epochHeader !== undefined || epoch.isFirst) this.#accept(message.value, []);
-    else {
-      this.#held = { welcome: message.value, messages: [] };
-      this.#timers.push(
-        world.timers.after(heldMs, () => this.#held && this.#giveUp('the server has not confirmed its state')),
-      );
-    }
+    const refusal = this.#refusal();
+    // Without parts, the node would get no policies.
+    const outdated = message.value.sendsParts ? undefined : versionRefusal('the server', undefined);
+    if (refusal !== undefined) this.#end(refusal);
+    else if (outdated !== undefined) this.#giveUp(outdated);
+    else this.#accept(message.value);
   }
 
-  #accept(welcome: agentV1.Welcome, held: readonly ServerPayload[], syncedRevision?: number): void {
-    const refusal = this.#refusal(syncedRevision);
-    if (refusal !== undefined) {
-      this.#end(refusal);
-      return;
-    }
-    this.#held = undefined;
+  #accept(welcome: agentV1.Welcome): void {
+    this.#welcomed = true;
+    this.#stopTimers();
+    this.#beat(welcome.heartbeatIntervalMs || 300);
+    this.#sendHeartbeat(0);
     this.#acceptedIn = this.#options.epoch.current;
     this.#options.onWelcome(welcome, this);
     this.#welcome.resolve(welcome);
-    for (const message of held) this.#options.onMessage(message, this);
   }
 
   /** A rejection can stop the node's pods, so it counts only if it comes from the node's epoch. */
@@ -243,8 +220,8 @@ export class ServerSession {
     this.#end((needsCheck ? this.#refusal() : undefined) ?? end);
   }
 
-  #refusal(syncedRevision?: number): SessionEnd | undefined {
-    const verdict = this.#options.epoch.check({ address: this.address, header: this.#epochHeader, syncedRevision });
+  #refusal(): SessionEnd | undefined {
+    const verdict = this.#options.epoch.check({ address: this.address, header: this.#epochHeader });
     if (verdict.kind === 'later')
       return { kind: 'lost', reason: 'the server has a later epoch', laterEpoch: verdict.epoch };
     return verdict.kind === 'refused' ? { kind: 'lost', reason: verdict.reason, isRefused: true } : undefined;
@@ -269,7 +246,7 @@ export class ServerSession {
       }
       if (factor === 1 || nowMs - this.#heartbeatMs >= (factor - 0.5) * intervalMs)
         this.#sendHeartbeat(++this.#sequence);
-      else if (this.#parts?.hasProgress === true) this.#sendHeartbeat(0);
+      else if (this.#parts.hasProgress) this.#sendHeartbeat(0);
     };
     this.#timers.push(timers.every(intervalMs, beat));
   }

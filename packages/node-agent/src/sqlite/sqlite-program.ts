@@ -5,7 +5,8 @@ import { execFileSync } from 'node:child_process';
 import { closeSync, constants, existsSync, lstatSync, opendirSync, openSync, readSync, writeSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { pathToFileURL } from 'node:url';
-import { tableLine } from '@berth/api/internal';
+import { tableLine } from '@berth/api';
+import { countedKinds } from '@berth/api/databases';
 
 interface Found {
   /** Relative to the directory. */
@@ -19,6 +20,7 @@ const databasesMax = 50;
 const header = 'SQLite format 3\0';
 const nobody = 65_534;
 const root = '/files';
+const serverMarkers = countedKinds().flatMap(({ markers }) => markers);
 
 /** The machine's files end up below a directory that only root can enter. */
 const confinement = `exec 3<"$0"; mount -t tmpfs -o mode=755,size=1m tmpfs /mnt; cd /mnt
@@ -44,7 +46,7 @@ function findDatabases(): readonly Found[] {
   for (const directory of directories)
     try {
       // The files of these servers are many, and none is of SQLite.
-      if (['PG_VERSION', 'ibdata1'].some((name) => existsSync(`${root}/${directory}${name}`))) continue;
+      if (serverMarkers.some((name) => existsSync(`${root}/${directory}${name}`))) continue;
       using entries = opendirSync(`${root}/${directory}`);
       for (let entry = entries.readSync(); entry !== null && left-- > 0; entry = entries.readSync()) {
         const name = directory + entry.name;

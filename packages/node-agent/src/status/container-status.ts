@@ -6,6 +6,7 @@ import {
   isFinalPhase,
   type Pod,
   type ResourceRequirements,
+  withStopCause,
 } from '@berth/api';
 import { memoryKillReason } from '@berth/api/health';
 import { restartRequestedReason } from '@berth/api/stack';
@@ -35,7 +36,7 @@ export function containerStatus(
   outcome: PodOutcome,
 ): ContainerStatus {
   const { spec, progress } = container;
-  if (progress.kind === 'absent' && container.isPassed)
+  if (progress.kind === 'skipped' || (progress.kind === 'absent' && container.isPassed))
     return completedWithoutRecord(situation, pod, container, previous);
   const isOver = isEnding(pod) || (container.role === 'init' && !container.sidecar);
   if (progress.kind === 'absent' && previous?.state?.terminated !== undefined && isOver) return previous;
@@ -205,8 +206,9 @@ function delayText(seconds: number): string {
 
 function terminatedState(member: ExitedMember, runs: ReadonlyMap<string, RunState>): ContainerStateTerminated {
   const { state } = member;
-  const message = state.startError === '' ? runs.get(member.id)?.terminationMessage : state.startError;
-  return {
+  const { stopCause, terminationMessage } = runs.get(member.id) ?? {};
+  const message = state.startError === '' ? terminationMessage : state.startError;
+  const ended = {
     exitCode: state.exitCode,
     reason: terminationReason(state),
     ...(message === undefined || message === '' ? {} : { message }),
@@ -214,6 +216,7 @@ function terminatedState(member: ExitedMember, runs: ReadonlyMap<string, RunStat
     finishedAt: formatTime(state.finishedAtMs),
     containerID: engineId(member.id),
   };
+  return stopCause === undefined || state.oomKilled ? ended : withStopCause(ended, stopCause);
 }
 
 function terminationReason(state: ExitedMember['state']): string {

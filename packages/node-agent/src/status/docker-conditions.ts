@@ -1,4 +1,5 @@
-import { formatTime, type Pod, type PodCondition, type PodStatus, parseTime } from '@berth/api';
+import { formatTime, type Pod, type PodCondition, type PodStatus } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import {
   behavesAsDocker,
   healthCheckCondition,

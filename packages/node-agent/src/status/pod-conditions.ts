@@ -7,8 +7,11 @@ import {
   volumesUnmountedCondition,
 } from '@berth/api';
 import { resumeFailedCondition } from '@berth/api/backup';
+import { databaseCondition, runningDatabases } from '@berth/api/databases';
+import { isStackPod, restartPendingReason, unhealthyCondition } from '@berth/api/stack';
 import type { CgroupFeature } from '../engine/engine.ts';
 import { missingControllersText } from '../node/missing-controllers.ts';
+import { isBeingDeleted } from '../pod-model/pod-situation.ts';
 import type { PodWorkerStateView } from '../pod-model/pod-worker-state-view.ts';
 import type { PodProgress } from '../pod-plan/pod-progress.ts';
 import { evicted, terminated } from '../pod-plan/teardown-plan.ts';
@@ -21,6 +24,8 @@ interface Verdict {
   readonly reason?: string;
   readonly message?: string;
 }
+
+const restartsDisabled = { reason: 'RestartsDisabled', message: 'x-berth-restart-unhealthy is false' };
 
 export interface ConditionFacts {
   readonly pod: Pod;
@@ -35,7 +40,7 @@ export interface ConditionFacts {
   readonly isSized: boolean;
   readonly workerState: Pick<
     PodWorkerStateView,
-    'files' | 'resizeFailure' | 'resizeRejection' | 'resumeFailure' | 'unenforced'
+    'files' | 'resizeFailure' | 'resizeRejection' | 'resumeFailure' | 'stops' | 'unenforced'
   >;
 }
 
@@ -56,6 +61,8 @@ export function podConditions(facts: ConditionFacts): readonly PodCondition[] {
     ...unmountVerdicts(facts),
     ...resumeVerdicts(facts),
     ...enforcementVerdicts(facts),
+    ...databaseVerdicts(facts),
+    ...unhealthyVerdicts(facts),
   ];
   const { generation } = facts.pod.metadata;
   const observed = generation === undefined ? {} : { observedGeneration: generation };
@@ -105,7 +112,7 @@ function unmountVerdicts({ workerState, previous }: ConditionFacts): readonly Ve
 /** Turns false instead of disappearing, because a server of an earlier release keeps conditions that it does not know. */
 function resumeVerdicts({ workerState: { resumeFailure }, previous }: ConditionFacts): readonly Verdict[] {
   const type = resumeFailedCondition;
-  if (resumeFailure !== undefined) return [{ type, status: 'True', reason: 'Retrying', message: resumeFailure }];
+  if (resumeFailure !== undefined) return [{ type, status: 'True', ...resumeFailure }];
   return previous.some((known) => known.type === type) ? [{ type, status: 'False' }] : [];
 }
 
@@ -121,6 +128,37 @@ function enforcementVerdicts({ pod, previous, workerState }: ConditionFacts): re
   const message = unenforcedMessage(pod, workerState.unenforced);
   if (message !== undefined) return [{ type, status: 'True', reason: 'CgroupControllersMissing', message }];
   return previous.some((known) => known.type === type) ? [{ type, status: 'False' }] : [];
+}
+
+/** The first container that has been healthy, fails its check and is not being stopped. */
+function unhealthyVerdicts({ pod, previous, progress: { due }, workerState }: ConditionFacts): readonly Verdict[] {
+  const type = unhealthyCondition;
+  const before = previous.find((known) => known.type === type);
+  for (const { progress, spec } of isStackPod(pod) && !isBeingDeleted(pod) ? due : []) {
+    if (progress.kind !== 'running' || spec.readinessProbe === undefined || progress.isRequested) continue;
+    const { checkOutput, readiness, restartObstacle, startup, unhealthy } = progress.run;
+    if (startup !== true || readiness === true || unhealthy !== undefined || workerState.stops.has(progress.member.id))
+      continue;
+    // A restarted agent keeps the condition until it has run the check itself.
+    if (readiness === undefined) {
+      if (before?.status === 'True') return [{ ...before, status: 'True' }];
+      continue;
+    }
+    const obstacle = spec.livenessProbe === undefined ? restartsDisabled : restartObstacle;
+    const consequence = obstacle === undefined ? '' : `; Berth does not restart it, because ${obstacle.message}`;
+    const message = `the health check of ${spec.name} fails (${checkOutput})${consequence}`;
+    return [{ type, status: 'True', reason: obstacle?.reason ?? restartPendingReason, message }];
+  }
+  return before === undefined ? [] : [{ type, status: 'False' }];
+}
+
+/** A finding outlasts its run, because the files are still those of a database. */
+function databaseVerdicts({ previous, progress }: ConditionFacts): readonly Verdict[] {
+  const found = progress.containers.flatMap(({ progress: own, spec: { name: container } }) =>
+    own.kind === 'running' ? (own.run.databases ?? []).map((server) => ({ ...server, container })) : [],
+  );
+  const all = [...runningDatabases({ status: { conditions: previous } }), ...found].map(databaseCondition);
+  return [...new Map(all.map((condition) => [condition.type, condition])).values()];
 }
 
 function initializedVerdict({ progress, initStatuses, phase }: ConditionFacts): Verdict {

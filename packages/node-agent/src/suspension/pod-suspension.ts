@@ -1,21 +1,26 @@
-import { join } from 'node:path';
 import type { Pod } from '@berth/api';
 import { backupHooksOf } from '@berth/api/backup';
 import { KeyedMutex, messageOf, type World } from '@berth/world';
 import type { Engine } from '../engine/engine.ts';
 import { hostRecordFiles, type RecordFiles } from '../host/record-files.ts';
 import type { Log } from '../logging/log.ts';
+import type { ResumeFailure } from '../pod-model/pod-worker-state-view.ts';
+import type { CommandResolver } from '../pod-spec/private-commands.ts';
+import { ContainerPauses, type Pause } from './container-pauses.ts';
 import { type HookCall, PostHookRecords, runHook } from './hook-calls.ts';
+import type { FreezerProcess, NodeFreezer } from './host-freezer.ts';
 import { PauseGate } from './pause-gate.ts';
 import type { Watchdog } from './watchdog.ts';
 
 export interface PodSuspensionOptions {
-  readonly engine: Pick<Engine, 'exec' | 'setPaused'>;
+  readonly engine: Pick<Engine, 'exec' | 'isPaused' | 'unpause'>;
+  readonly freezer: NodeFreezer;
   podOf(uid: string): Pod | undefined;
   /** The engine's IDs of a pod's running containers, by name. */
   containersOf(uid: string): ReadonlyMap<string, string>;
   /** The UID of a container's pod. Undefined unless the container runs. */
   ownerOf(containerId: string): string | undefined;
+  readonly resolveCommand?: CommandResolver;
   /** Holds the post hooks that have to run. */
   readonly hookDirectory: string;
   /** Has a file for each container that may be paused. */
@@ -25,6 +30,8 @@ export interface PodSuspensionOptions {
   startWatchdog(): Promise<Watchdog>;
   /** Called when `failureOf` changes. */
   onChange(uid: string): void;
+  /** Called for each pod after a pause. */
+  onPause?(uid: string, pausedMs: number): void;
   readonly world: Pick<World, 'clock' | 'timers'>;
   readonly log: Pick<Log, 'warn'>;
 }
@@ -35,12 +42,6 @@ export interface SuspensionRequest {
   readonly hooks: boolean;
   readonly signal: AbortSignal;
   progress(text: string): void;
-}
-
-export interface Pause {
-  readonly pausedMs: number;
-  /** Only with `held` were all containers paused from the start of the work to its end. */
-  readonly outcome: 'held' | 'expired' | 'interrupted';
 }
 
 /** Pods whose pre hooks have run. */
@@ -55,7 +56,6 @@ type Hook = Omit<HookCall, 'command'> & Record<'pre' | 'post', readonly string[]
 
 const retryMs = 10_000;
 /** The time that the agent has to meet a deadline before the watchdog acts. */
-const resumeGraceMs = 1_000;
 const hookGraceMs = 10_000;
 /** The work between the hooks is aborted after this time, or after the hooks' timeout if that is longer. */
 const betweenHooksMs = 300_000;
@@ -63,8 +63,9 @@ const betweenHooksMs = 300_000;
 /** The only component that runs backup hooks and pauses containers. It suspends a pod for one caller at a time. */
 export class PodSuspension implements Disposable {
   readonly gate: PauseGate;
+  readonly pauses: ContainerPauses;
   readonly #options: PodSuspensionOptions;
-  readonly #files: RecordFiles;
+  readonly #engine: Pick<Engine, 'exec'>;
   readonly #records: PostHookRecords;
   readonly #mutex = new KeyedMutex();
   readonly #failures = new Map<string, string>();
@@ -73,9 +74,11 @@ export class PodSuspension implements Disposable {
 
   constructor(options: PodSuspensionOptions) {
     this.#options = options;
-    this.#files = options.files ?? hostRecordFiles;
-    this.#records = new PostHookRecords(options.hookDirectory, this.#files);
+    const { files = hostRecordFiles } = options;
+    this.#records = new PostHookRecords(options.hookDirectory, files);
     this.gate = new PauseGate(options.world);
+    this.pauses = new ContainerPauses({ ...options, files, gate: this.gate });
+    this.#engine = this.gate.around(options.engine);
   }
 
   [Symbol.dispose](): void {
@@ -84,8 +87,9 @@ export class PodSuspension implements Disposable {
   }
 
   /** Why the pod may still be suspended. The agent keeps trying to resume it. */
-  failureOf(uid: string): string | undefined {
-    return this.#failures.get(uid);
+  failureOf(uid: string): ResumeFailure | undefined {
+    const message = this.#failures.get(uid);
+    return message === undefined ? undefined : { reason: 'Retrying', message };
   }
 
   hasHooks(uids: readonly string[]): boolean {
@@ -100,7 +104,7 @@ export class PodSuspension implements Disposable {
   async recover(): Promise<void> {
     const { log, ownerOf } = this.#options;
     try {
-      const ids = [...(await this.#pausedIds()), ...(await this.#records.list()).map((call) => call.containerId)];
+      const ids = [...(await this.pauses.recorded()), ...(await this.#records.list()).map((call) => call.containerId)];
       await Promise.all([...new Set(ids.map((id) => ownerOf(id) ?? ''))].map((uid) => this.#retry(uid)));
     } catch (error) {
       log.warn({ error: messageOf(error) }, 'cannot read which pods are suspended');
@@ -118,15 +122,16 @@ export class PodSuspension implements Disposable {
   async #suspend<T>(request: SuspensionRequest, work: (suspension: Suspension) => Promise<T>): Promise<T> {
     const { uids } = request;
     request.signal.throwIfAborted();
-    using watchdog = await this.#options.startWatchdog();
+    using freezer = await this.#options.freezer.start();
+    using watchdog = request.hooks ? await this.#options.startWatchdog() : undefined;
     using _suspended = this.gate.suspend(this.#containerIds(uids));
     const due: HookCall[] = [];
-    const [outcome] = await Promise.allSettled([this.#prepareAndRun(request, watchdog, due, work)]);
+    const [outcome] = await Promise.allSettled([this.#prepareAndRun(request, { freezer, watchdog }, due, work)]);
     const failures = outcome.status === 'rejected' ? [messageOf(outcome.reason)] : [];
     if (due.length > 0) {
       request.progress('running the post-backup hooks');
       const afterMs = due.reduce((sum, { timeoutMs }) => sum + timeoutMs, hookGraceMs);
-      await watchdog.order({ kind: 'hooks', calls: due, afterMs, isPreHookRunning: false }).catch(() => undefined);
+      await watchdog?.order({ calls: due, afterMs, isPreHookRunning: false }).catch(() => undefined);
     }
     for (const uid of this.#byName(uids).toReversed()) {
       const failure = await this.#release(uid);
@@ -138,15 +143,19 @@ export class PodSuspension implements Disposable {
 
   async #prepareAndRun<T>(
     request: SuspensionRequest,
-    watchdog: Watchdog,
+    { freezer, watchdog }: { readonly freezer: FreezerProcess; readonly watchdog: Watchdog | undefined },
     due: HookCall[],
     work: (suspension: Suspension) => Promise<T>,
   ): Promise<T> {
-    const { engine, world } = this.#options;
+    const { world } = this.#options;
     const { signal, uids } = request;
-    const pause: Suspension['pause'] = (limitMs, paused) => this.#pause(uids, watchdog, limitMs, paused);
+    const pause: Suspension['pause'] = async (limitMs, paused) => {
+      const result = await this.pauses.pause(freezer, this.#containerIds(uids), limitMs, paused);
+      for (const uid of uids) this.#options.onPause?.(uid, result.pausedMs);
+      return result;
+    };
     const hooks = request.hooks ? this.#hooksOf(uids) : [];
-    if (hooks.length === 0) return await work({ signal, pause });
+    if (watchdog === undefined || hooks.length === 0) return await work({ signal, pause });
     request.progress('running the pre-backup hooks');
     for (const { post, pre, ...target } of hooks) {
       signal.throwIfAborted();
@@ -156,11 +165,11 @@ export class PodSuspension implements Disposable {
         due.unshift(call);
       }
       const afterMs = target.timeoutMs + hookGraceMs;
-      await watchdog.order({ kind: 'hooks', calls: due, afterMs, isPreHookRunning: true });
-      if (pre !== undefined) await runHook(engine, 'pre', { ...target, command: pre });
+      await watchdog.order({ calls: due, afterMs, isPreHookRunning: true });
+      if (pre !== undefined) await runHook(this.#engine, 'pre', { ...target, command: pre });
     }
     const limitMs = Math.max(betweenHooksMs, ...hooks.map(({ timeoutMs }) => timeoutMs));
-    await watchdog.order({ kind: 'hooks', calls: due, afterMs: limitMs + hookGraceMs, isPreHookRunning: false });
+    await watchdog.order({ calls: due, afterMs: limitMs + hookGraceMs, isPreHookRunning: false });
     const limit = new AbortController();
     const late = `the copy between the backup hooks took more than ${limitMs / 1000} s: raise the pod's annotation berth.dev/backup-hook-timeout-seconds`;
     using _timer = world.timers.after(limitMs, () => limit.abort(new Error(late)));
@@ -171,66 +180,31 @@ export class PodSuspension implements Disposable {
     return value;
   }
 
-  async #pause(
-    uids: readonly string[],
-    watchdog: Watchdog,
-    limitMs: number,
-    work: () => Promise<void>,
-  ): Promise<Pause> {
-    const { engine, pausedDirectory, world } = this.#options;
-    const containerIds = this.#containerIds(uids);
-    await this.#files.makeDirectory(pausedDirectory);
-    for (const id of containerIds) await this.#files.createEmpty(join(pausedDirectory, id));
-    using held = new DisposableStack();
-    held.use(await this.gate.close(containerIds));
-    await watchdog.order({ kind: 'resume', containerIds, afterMs: limitMs + resumeGraceMs });
-    const startedMs = world.clock.monotonicMs();
-    const expiry = new Promise<boolean>((resolve) => held.use(world.timers.after(limitMs, () => resolve(true))));
-    const pausing = containerIds.map((id) => engine.setPaused(id, 'paused'));
-    const working = Promise.all(pausing).then(work);
-    const hasExpired = await Promise.race([expiry, Promise.allSettled([working]).then(() => false)]);
-    // A request to resume must not overtake the request to pause.
-    const resumed = await Promise.allSettled(
-      containerIds.map((id, at) => Promise.allSettled([pausing[at]]).then(() => this.#resume(id))),
-    );
-    const pausedMs = world.clock.monotonicMs() - startedMs;
-    held.dispose();
-    const left = containerIds.filter((_, at) => resumed[at]?.status === 'rejected');
-    await watchdog.order({ kind: 'resume', containerIds: left, afterMs: 0 }).catch(() => undefined);
-    await working;
-    const wasHeld = resumed.every((each) => each.status === 'fulfilled' && each.value);
-    return { pausedMs, outcome: hasExpired ? 'expired' : wasHeld ? 'held' : 'interrupted' };
-  }
-
-  /** Resolves with whether the container was still paused. */
-  async #resume(containerId: string): Promise<boolean> {
-    const wasPaused = await this.#options.engine.setPaused(containerId, 'running');
-    await this.#files.remove(join(this.#options.pausedDirectory, containerId));
-    return wasPaused;
-  }
-
   #retry(uid: string): Promise<unknown> {
     return this.#mutex.run(uid, () => this.#release(uid));
   }
 
   /** Undoes what is recorded for the pod, and drops the records of stopped containers. Resolves with what has failed. */
   async #release(uid: string): Promise<string | undefined> {
-    const { engine, ownerOf } = this.#options;
+    const { ownerOf } = this.#options;
     const failures: string[] = [];
     const note = (prefix: string) => (error: unknown) => void failures.push(prefix + messageOf(error));
     try {
-      for (const id of await this.#pausedIds())
-        if ((ownerOf(id) ?? uid) === uid) await this.#resume(id).catch(note('a paused container cannot be resumed: '));
+      for (const id of await this.pauses.recorded())
+        if ((ownerOf(id) ?? uid) === uid)
+          await this.pauses
+            .resume(id, { isRunning: ownerOf(id) === uid })
+            .catch(note('a paused container cannot be resumed: '));
       for (const call of (await this.#records.list()).toSorted((a, b) => (a.place < b.place ? 1 : -1))) {
         const owner = ownerOf(call.containerId);
         if (owner === undefined) await this.#records.remove(call);
-        else if (owner === uid) await this.#records.complete(engine, call).catch(note(''));
+        else if (owner === uid) await this.#records.complete(this.#engine, call).catch(note(''));
       }
     } catch (error) {
       note('')(error);
     }
     this.#setFailure(uid, failures.length === 0 ? undefined : failures.join('; '));
-    return this.failureOf(uid);
+    return this.#failures.get(uid);
   }
 
   #setFailure(uid: string, failure: string | undefined): void {
@@ -246,10 +220,6 @@ export class PodSuspension implements Disposable {
     if (hasChanged) log.warn({ uid, error: failure }, 'a pod may still be suspended; retrying');
     const timer = world.timers.after(retryMs, () => void this.#retry(uid));
     this.#retries.set(uid, timer);
-  }
-
-  async #pausedIds(): Promise<readonly string[]> {
-    return await this.#files.list(this.#options.pausedDirectory);
   }
 
   #containerIds(uids: readonly string[]): readonly string[] {
@@ -274,7 +244,10 @@ export class PodSuspension implements Disposable {
         const containerId = containers.get(container);
         if (containerId === undefined)
           throw new Error(`the backup hook of ${place} cannot run: no such container is running`);
-        return { ...hook, place, containerId };
+        const [pre, post] = [hook.pre, hook.post].map(
+          (command) => command && (this.#options.resolveCommand?.(pod, container, command) ?? command),
+        );
+        return { ...hook, pre, post, place, containerId };
       });
     });
   }

@@ -2,18 +2,15 @@ import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { HookCall } from './hook-calls.ts';
 
-/** Replaces the previous order of the same kind. The watchdog carries it out after `afterMs`, or when the agent dies. */
-export type WatchdogOrder =
-  | { readonly kind: 'resume'; readonly afterMs: number; readonly containerIds: readonly string[] }
-  | {
-      readonly kind: 'hooks';
-      readonly afterMs: number;
-      readonly calls: readonly HookCall[];
-      /** The post hooks must not overtake it, so they wait for `afterMs` even if the agent dies. */
-      readonly isPreHookRunning: boolean;
-    };
+/** Replaces the previous order. The watchdog runs the post hooks after `afterMs`, or when the agent dies. */
+export interface WatchdogOrder {
+  readonly afterMs: number;
+  readonly calls: readonly HookCall[];
+  /** The post hooks must not overtake it, so they wait for `afterMs` even if the agent dies. */
+  readonly isPreHookRunning: boolean;
+}
 
-/** Ends one suspension if the agent does not. Disposing of it cancels its orders. */
+/** Runs the post hooks of one suspension if the agent does not. Disposing of it cancels its order. */
 export interface Watchdog extends Disposable {
   /** Resolves when the watchdog has confirmed the order. Await it before the next call. */
   order(order: WatchdogOrder): Promise<void>;
@@ -32,7 +29,8 @@ export async function startWatchdog(engineSocket: string, hookDirectory: string)
   });
   const kill = (): void => void child.kill('SIGKILL');
   const ended = new Promise<never>((_, reject) => {
-    const fail = (cause: unknown): void => reject(new Error('the watchdog process for pauses has stopped', { cause }));
+    const fail = (cause: unknown): void =>
+      reject(new Error('the watchdog process for backup hooks has stopped', { cause }));
     child.once('exit', fail).on('error', fail);
   });
   const response = async (): Promise<void> => {

@@ -7,6 +7,7 @@ import type { LogChunk } from '../engine/engine.ts';
 import { messageOf } from '../engine/engine-error.ts';
 import type { NodeIdentity } from '../identity/node-identity.ts';
 import { isRunningMember } from '../pod-model/observed-container.ts';
+import type { PauseGate } from '../suspension/pause-gate.ts';
 import { serveConnection } from './connection-stream.ts';
 import { statusBytes } from './log-source.ts';
 import { type LogTunnelOptions, openLog } from './log-tunnel.ts';
@@ -19,14 +20,14 @@ const keepaliveMs = 5_000;
 /** The host's network namespace, reached through PID 1. */
 const machineNetwork: PodNetwork = { containerId: '', pid: 1 };
 
-export type StreamRequest = NonNullable<agentV1.OpenTunnel['request']>;
+type StreamRequest = NonNullable<agentV1.OpenTunnel['request']>;
 
 export interface StreamRequestOptions extends LogTunnelOptions {
   readonly servers: Pick<ServerStreams, 'open'>;
   readonly dialer: Pick<NetworkDialer, 'dial'>;
   readonly pages: Server;
-  /** Resolves when the container is not paused. */
-  readonly untilResumed?: (containerId: string) => Promise<void>;
+  /** Absent on a node that pauses no containers. */
+  readonly pauses?: Pick<PauseGate, 'admit'>;
   readonly sendVolume?: (client: ChannelSocket, request: agentV1.VolumeRequest) => Promise<void>;
   readonly identity: () => NodeIdentity;
   readonly world: World;
@@ -38,7 +39,7 @@ export interface StreamRequestOptions extends LogTunnelOptions {
 export async function serveStream(
   options: StreamRequestOptions,
   { tunnelId, serverAddress }: Pick<agentV1.OpenTunnel, 'tunnelId' | 'serverAddress'>,
-  request: StreamRequest,
+  request: StreamRequest | undefined,
   rejection?: ApiError,
 ): Promise<void> {
   const { identity, log, servers, world } = options;
@@ -56,9 +57,10 @@ export async function serveStream(
   using _keepalive = world.timers.every(keepaliveMs, () => void client.send(channel.output, Buffer.alloc(0)));
   try {
     if (rejection !== undefined) throw rejection;
+    if (request === undefined) throw badRequest('the agent of this node does not support this request');
     await dispatch(options, client, request);
   } catch (error) {
-    log.debug({ error: messageOf(error), request: request.$case }, 'a stream ended early');
+    log.debug({ error: messageOf(error), request: request?.$case }, 'a stream ended early');
     void client.send(channel.status, statusBytes(error));
     client.end();
   }
@@ -67,15 +69,16 @@ export async function serveStream(
 async function dispatch(options: StreamRequestOptions, client: ChannelSocket, request: StreamRequest): Promise<void> {
   const { dialer, engine } = options;
   switch (request.$case) {
-    case 'exec':
-      await options.untilResumed?.(runningId(options, request.value));
-      return serveProcess(client, engine.openExec(runningId(options, request.value), request.value));
+    case 'exec': {
+      const id = runningId(options, request.value);
+      const admitted = options.pauses?.admit(id, (onStart) => engine.openExec(id, { ...request.value, onStart }));
+      return serveProcess(client, admitted ?? engine.openExec(id, request.value));
+    }
     case 'attach': {
       const { container, podUid } = request.value;
       const [newest] = options.members(podUid, container);
       if (newest?.state.kind === 'created' && awaitsAttach(options.find(podUid)?.pod))
         return serveProcess(client, engine.attach(newest.id, request.value));
-      await options.untilResumed?.(runningId(options, request.value));
       return serveProcess(client, engine.attach(runningId(options, request.value), request.value));
     }
     case 'connect': {

@@ -1,5 +1,4 @@
-import { formatBytes } from '@berth/api';
-import { copyMarginBytes, reserveBytes } from '@berth/api/internal';
+import { copyMarginBytes, formatBytes, reserveBytes } from '@berth/api';
 import { messageOf, onSharedTick, RetryLoop, type World } from '@berth/world';
 import type { DiskSpace } from '../node/host-facts.ts';
 import { lacksInodes } from '../volume/space/space-limits.ts';

@@ -1,4 +1,5 @@
 import { formatBytes, isFinalPhase, type Pod, type PodStatus, podAmounts, qosClass } from '@berth/api';
+import { runningDatabases } from '@berth/api/databases';
 import { onSharedTick, RetryLoop, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
 
@@ -98,6 +99,8 @@ export class MemoryGuard implements Disposable {
       pods()
         .filter(({ pod, status }) => !isFinalPhase(status.phase) && isRunning(pod.metadata.uid ?? ''))
         .filter(({ pod }) => (pod.spec.priority ?? 0) < criticalPriority)
+        // The kernel kills a database only when the memory is really used up.
+        .filter(({ pod, status }) => runningDatabases({ status }).length === 0 || isCopy?.(pod) === true)
         .map(async ({ pod }) => ({
           pod,
           isCopy: isCopy?.(pod) === true,

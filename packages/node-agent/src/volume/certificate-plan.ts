@@ -1,4 +1,5 @@
-import { type PodCertificateRequest, parseTime, pemBlocks, pemText, podCertificateOutcome } from '@berth/api';
+import { type PodCertificateRequest, pemBlocks, pemText, podCertificateOutcome } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 
 /** A private key and its certificate chain, in PEM. */
 export interface IssuedCertificate {

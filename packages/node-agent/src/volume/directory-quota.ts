@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { messageOf } from '../engine/engine-error.ts';
 import type { HostCommands } from '../host/host-commands.ts';
+import { mountOf, parseMountTable } from './mount-table.ts';
 
 interface FileSystem {
   readonly mountPoint: string;
@@ -55,19 +56,9 @@ export class DirectoryQuota {
     ]);
   }
 
-  /** A path is on the last mount at the deepest mount point above it (proc(5)). */
   async #fileSystemOf(path: string): Promise<FileSystem> {
-    const table = await this.#commands.readMountTable();
-    let found: FileSystem = { mountPoint: '/', hasQuotas: false };
-    for (const line of table.split('\n')) {
-      const [left = '', right = ''] = line.split(' - ');
-      const mountPoint = left.split(' ')[4] ?? '';
-      const isAbove = mountPoint === '/' || path === mountPoint || path.startsWith(`${mountPoint}/`);
-      if (mountPoint === '' || !isAbove || mountPoint.length < found.mountPoint.length) continue;
-      const options = right.split(' ')[2]?.split(',') ?? [];
-      found = { mountPoint, hasQuotas: options.includes('prjquota') || options.includes('pquota') };
-    }
-    return found;
+    const { options = '', point = '/' } = mountOf(parseMountTable(await this.#commands.readMountTable()), path) ?? {};
+    return { mountPoint: point, hasQuotas: /(?:^|,)p(?:rj)?quota(?:,|$)/.test(options) };
   }
 }
 

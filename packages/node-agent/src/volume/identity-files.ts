@@ -1,6 +1,5 @@
 import type { Pod } from '@berth/api';
-import { extraHostsOf } from '@berth/api/internal';
-import { defaultHostname, hostGatewayNamesOf, ownNamesOf } from '@berth/api/stack';
+import { defaultHostname, extraHostsOf, hostGatewayNamesOf, ownNamesOf } from '@berth/api/stack';
 
 /** What `hostname` prints in the pod's containers: at most 64 characters, the kernel's limit. */
 export function podHostname(pod: Pod, clusterDomain: string): string {

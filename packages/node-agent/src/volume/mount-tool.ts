@@ -2,6 +2,7 @@ import type { NFSVolumeSource } from '@berth/api';
 import type { BindMount } from '../engine/container-spec.ts';
 import { messageOf } from '../engine/engine-error.ts';
 import type { HostCommands } from '../host/host-commands.ts';
+import { parseMountTable } from './mount-table.ts';
 
 /** Mounts file systems in the engine's mount namespace. */
 export class MountTool {
@@ -66,13 +67,7 @@ export class MountTool {
     if (left !== undefined) throw new Error(`${left} is still mounted`);
   }
 
-  /** `/proc/PID/mountinfo`, fifth field, with its octal escapes undone (proc(5)). */
   async #points(): Promise<readonly string[]> {
-    const table = await this.#commands.readMountTable();
-    return table.split('\n').map((line) =>
-      (line.split(' ')[4] ?? '').replace(/\\([0-7]{3})/g, (_, octal: string) => {
-        return String.fromCharCode(Number.parseInt(octal, 8));
-      }),
-    );
+    return parseMountTable(await this.#commands.readMountTable()).map(({ point }) => point);
   }
 }

@@ -46,6 +46,11 @@ export class PodDirectories {
     return join(this.#dataDir, 'host-restores');
   }
 
+  /** By namespace: the records of delivered project files, and the copies of the files that they have replaced. */
+  get projectFiles(): string {
+    return join(this.#dataDir, 'project-files');
+  }
+
   /** The unpacked images of image volumes. */
   get imageVolumes(): string {
     return join(this.#dataDir, 'image-volumes');
@@ -116,6 +121,10 @@ export class PodDirectories {
 
   identityFile(uid: string, file: 'hosts' | 'hostname' | 'resolv.conf'): string {
     return join(this.podOnDisk(uid), 'etc', file);
+  }
+
+  stopCauseFile(uid: string, container: string): string {
+    return join(this.podOnDisk(uid), `stop-cause-${container}.json`);
   }
 
   terminationFile(uid: string, container: string, attempt: number): string {

@@ -1,5 +1,4 @@
-import type { Pod, Volume } from '@berth/api';
-import { isSealed } from '@berth/api/internal';
+import { isSealed, type Pod, type Volume } from '@berth/api';
 import { formatResolverSettings, podResolverSettings, type ResolverSettings } from '../dns/resolver-settings.ts';
 import { messageOf } from '../engine/engine-error.ts';
 import { type PodFiles, PodStepError } from '../pod-model/pod-ports.ts';

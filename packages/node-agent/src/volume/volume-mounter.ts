@@ -9,12 +9,16 @@ import {
   podClaims,
   type Volume,
 } from '@berth/api';
+import { savedFileName } from '@berth/api/backup';
+import { snapshotPartAnnotation } from '@berth/api/stack';
 import type { EventSink } from '../pod-model/pod-ports.ts';
 import type { ConfigView } from '../pod-spec/config-store.ts';
 import { bindMount } from './bind-mount.ts';
 import type { Claimed, DriverMounter, VolumeUse } from './csi/driver-mounter.ts';
 import { makeDirectory } from './files/agent-files.ts';
+import { savedKindOf } from './files/host-directory.ts';
 import { newVolumeMode } from './files/open-directory.ts';
+import { OpenPath } from './files/open-path.ts';
 import type { VolumeAccess } from './files/volume-operations.ts';
 import { prepareHostPath } from './host-path.ts';
 import type { LocalVolumes } from './local-volumes.ts';
@@ -86,7 +90,16 @@ export class VolumeMounter {
         group: fsGroup,
         onlyIfRootDiffers: fsGroupChangePolicy === 'OnRootMismatch',
       });
-    await bindMount(this.#options, { root: origin.path, subPath: '', create: 'nothing' }, target, 'rslave');
+    const subPath = (await this.#holdsHostFile(origin.path, claimed)) ? savedFileName : '';
+    await bindMount(this.#options, { root: origin.path, subPath, create: 'nothing' }, target, 'rslave');
+  }
+
+  /** In the copy of a stack, a claim takes the place of each host path. Only its contents show that this was a file. */
+  async #holdsHostFile(path: string, claimed: Claimed | undefined): Promise<boolean> {
+    if (claimed?.claim.metadata.annotations?.[snapshotPartAnnotation]?.startsWith('/') !== true) return false;
+    if (localVolumeLocation(claimed.volume) === undefined) return false;
+    await using files = await OpenPath.trusted(this.#options.directories.own(path));
+    return (await savedKindOf(files)) === 'file';
   }
 
   #claimed({ metadata }: Pod, { isEphemeral, name }: PodClaim): Claimed {

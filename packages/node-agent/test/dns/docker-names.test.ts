@@ -1,4 +1,5 @@
-import { dockerBehaviorAnnotation, hostGatewayAnnotation, type Pod } from '@berth/api';
+import type { Pod } from '@berth/api';
+import { dockerBehaviorAnnotation, hostGatewayAnnotation } from '@berth/api/stack';
 import type { Question } from 'dns-packet';
 import { expect, test } from 'vitest';
 import { ClusterZone } from '../../src/dns/cluster-zone.ts';

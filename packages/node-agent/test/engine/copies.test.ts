@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
-import { copyMarginBytes } from '@berth/api/internal';
+import { copyMarginBytes } from '@berth/api';
 import { expect, test } from 'vitest';
 import { copyNamespaceObject } from '../../../../test/support/copy-namespace.ts';
 import { cgroupDirectory, cgroupMounts } from '../../src/cgroup/cgroups.ts';

@@ -1,28 +1,24 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
 import { FakeWorld } from '@berth/testing';
 import type Docker from 'dockerode';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { openDockerExec } from '../../src/engine/docker-process.ts';
 
-test('a command that starts minutes after its client disconnected still gets SIGHUP', async () => {
+test('a command that starts minutes after its client disconnected still gets a hangup', async () => {
   const world = new FakeWorld();
   const state = { Pid: 0, ExitCode: null as number | null, Running: true };
   const exec = { start: async () => new PassThrough(), inspect: async () => state };
   const docker = { getContainer: () => ({ exec: async () => exec }) } as unknown as Docker;
   const request = { command: ['sh'], stdin: true, stdout: true, stderr: false, tty: true };
-  // This matches the cgroup path of every process.
-  const command = await openDockerExec(docker, world, '/', request);
+  const end = vi.fn(() => new Promise<void>(() => undefined));
+  const command = await openDockerExec(docker, world, 'c1', request, end);
   const abandoned = command.abandon();
   await world.advance(600_000);
-  const program = spawn('sleep', ['1000'], { detached: true });
-  const ended = once(program, 'exit');
-  state.Pid = program.pid ?? 0;
+  state.Pid = 7;
   await world.advance(5_000);
-  expect(await ended).toEqual([null, 'SIGHUP']);
-  Object.assign(state, { Running: false, ExitCode: 129 });
-  await world.advance(5_000);
+  expect(end.mock.calls).toEqual([[7, 'c1', 'hangUp']]);
+  // The connection is closed even if a process is left.
+  await world.advance(30_000);
   await abandoned;
 });
 

@@ -2,9 +2,10 @@
 import type { ChildProcess } from 'node:child_process';
 import { subscribe } from 'node:diagnostics_channel';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { proxySection } from '@berth/api';
+import { proxySection } from '@berth/api/ingress';
 import { timersOver, VirtualWorld } from '@berth/world';
 import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
+import { sectionMessages } from '../../../../test/support/node-agent/section-messages.ts';
 import { serveCalls } from '../overlay/lab-calls.ts';
 import { EngineNode, untilTerminated } from '../support/engine-node.ts';
 
@@ -58,15 +59,13 @@ serveCalls({
     const ports = [port([endpoint('10.251.9.9')], { nodePort: block.port(0) })];
     const services = [service(ports, { clusterIp: block.serviceIp(1) })];
     const routes = [{ nodeName: name, nodeIp: '127.0.0.1', podCidr, zone: '' }];
-    server.send({ $case: 'network', value: { version: 1, routes, services } });
+    server.table({ version: 1, routes, services });
     const entries = Object.entries({
       http: { kind: 'frontend', port: 80, protocol: 'http' },
       binding: { kind: 'binding', frontend: 'http', port: 10_080 },
-    }).map(([key, entry]) => ({ key, json: JSON.stringify(entry) }));
-    server.send({
-      $case: 'section',
-      value: { name: proxySection.name, version: 1, complete: true, entries, removedKeys: [] },
     });
+    for (const message of sectionMessages(proxySection.name, { version: 1, entries: new Map(entries) }))
+      server.send(message);
     server.synced();
     // The sandbox of another pod would start outside this namespace.
     await node.run(node.pod('idle', { command: untilTerminated() }, { hostNetwork: true }));

@@ -80,7 +80,7 @@ async function route(...services: agentV1.ServiceEntry[]): Promise<void> {
 async function routeBeside(others: agentV1.NodeRoute[], ...services: agentV1.ServiceEntry[]): Promise<void> {
   version += 1;
   const routes = [{ nodeName: node.name, nodeIp: '127.0.0.1', podCidr: node.podCidr, zone: 'here' }, ...others];
-  node.server.send({ $case: 'network', value: { version, services, routes } });
+  node.server.table({ version, services, routes });
   await node.server.until('the kernel has the table', () => node.server.networkApplied >= version);
 }
 
@@ -386,14 +386,14 @@ test('agents on one host share one table, and another takes over when its owner 
   });
   version += 1;
   const everywhere = service({}, { endpoints: [endpoint(server)] });
-  for (const each of [node, other]) each.server.send({ $case: 'network', value: table(version, [everywhere]) });
+  for (const each of [node, other]) each.server.table(table(version, [everywhere]));
   await other.server.until('the follower reports the table', () => other.server.networkApplied === version);
   const guest = await other.run(other.pod('guest', { command: untilTerminated() }));
   expect(await runInNetwork(uid(guest), ask(`http://${node.block.serviceIp(10)}${whoPath}`))).toMatch(/^server /);
   await node.stop();
   version += 1;
   const moved = service({ clusterIp: node.block.serviceIp(12) }, { endpoints: [endpoint(server)] });
-  other.server.send({ $case: 'network', value: table(version, [moved]) });
+  other.server.table(table(version, [moved]));
   await other.server.until('it has taken over', () => other.server.networkApplied === version);
   expect(await runInNetwork(uid(guest), ask(`http://${node.block.serviceIp(12)}${whoPath}`))).toMatch(/^server /);
   expect(await runInNetwork(uid(guest), ask(`http://${node.block.serviceIp(10)}${whoPath}`))).toBe('ECONNREFUSED');

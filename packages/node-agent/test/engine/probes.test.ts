@@ -2,8 +2,10 @@
 
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { untilResult } from '@berth/testing';
+import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { EngineNode, testImage, untilTerminated } from '../support/engine-node.ts';
+import { HostHealthChecker } from '../../src/probe/health-check.ts';
+import { EngineNode, engine, testImage, untilTerminated } from '../support/engine-node.ts';
 import { whoServer } from '../support/pod-program.ts';
 
 let node: EngineNode;
@@ -130,4 +132,65 @@ test.concurrent('postStart and preStop hooks run, and the stop signal follows', 
   // Long enough for a hook on a busy host. A container that handles the signal exits at once.
   await node.delete(pod, 30);
   expect(readFileSync(`${node.directory}/story/story`, 'utf8')).toBe('started\nstopping\nasked\n');
+});
+
+/** Process 1 of this container reaps nothing, so whatever it inherits stays as a zombie with its exit status. */
+async function containerWithoutReaper(name: string) {
+  const pod = await node.run(node.pod(name, { command: ['sleep', '86400'] }, { terminationGracePeriodSeconds: 0 }));
+  const containerId = node.containerId(name);
+  async function leftovers(): Promise<readonly string[]> {
+    const stats = await node.exec(name, ['sh', '-c', 'exec cat /proc/[0-9]*/stat']);
+    const others = stats.split('\n').filter((line) => line !== '' && !/^1 |\(cat\)/.test(line));
+    return others.map((line) => line.replace(/^\d+ \((.*)\) (\S) .* (\d+)$/, '$1 $2 $3'));
+  }
+  return { containerId, leftovers, pod, [Symbol.asyncDispose]: () => node.delete(pod, 0) };
+}
+
+test.concurrent('a command that times out leaves process 1 no child', async () => {
+  await using container = await containerWithoutReaper('timeouts');
+  for (const script of [
+    'sleep 1000; sleep 1000; true',
+    'sleep 1000 | cat | cat',
+    'sleep 1000 & sleep 1000 & wait',
+    'sleep 1000 & (sleep 1000; true); true',
+    'echo "$(sleep 1000; true)"',
+    'until false; do sleep 1000; done',
+    'while :; do /bin/false; done',
+    'trap "" TERM HUP INT; sh -c "sleep 1000; true"; true',
+  ]) {
+    const request = { command: ['sh', '-c', script], timeoutMs: 300, outputBytesMax: 100 };
+    const result = await engine.exec(container.containerId, request);
+    await (result.kind === 'timed-out' ? result.ended : expect.unreachable(script));
+    expect(await container.leftovers(), script).toEqual([]);
+  }
+});
+
+test.concurrent.for([
+  ['an orphan', '(sh -c "$0" &); sleep 1000'],
+  ['the child of a process that never reaps', 'sh -c "$0" & exec nc -l -p 9 -e true'],
+])('%s ends by itself, and no further check starts until then', async ([what = '', script = '']) => {
+  const name = what.replaceAll(' ', '-');
+  await using container = await containerWithoutReaper(name);
+  const checker = new HostHealthChecker(engine, realWorld);
+  await node.exec(name, ['busybox', 'mkfifo', '/tmp/go']);
+  const command = ['sh', '-c', `test -e /tmp/ran && exit; touch /tmp/ran; ${script}`, 'read line </tmp/go'];
+  const target = { pod: container.pod, container: 'web', containerId: container.containerId, address: '' };
+  const check = () => checker.check({ exec: { command } }, target, 1_000);
+  expect(await check()).toMatchObject({ message: expect.stringContaining('timed out after') });
+  expect(await check()).toMatchObject({ message: expect.stringContaining('cannot be ended safely') });
+  await node.exec(name, ['sh', '-c', 'echo >/tmp/go; nc 127.0.0.1 9 </dev/null; true']);
+  await untilResult(check, ({ ok }) => ok, 200);
+  expect(await container.leftovers()).toEqual(['sh Z 0']);
+});
+
+test.concurrent('the command of a lost client gets SIGHUP, and leaves process 1 no child', async () => {
+  await using container = await containerWithoutReaper('hangups');
+  const script = `sh -c 'trap "touch /tmp/hup; exit" HUP; echo; read line </tmp/never'; sleep 1000 | cat`;
+  await node.exec('hangups', ['busybox', 'mkfifo', '/tmp/never']);
+  const streams = { stdin: false, stdout: true, stderr: true, tty: false };
+  const command = await engine.openExec(container.containerId, { command: ['sh', '-c', script], ...streams });
+  await command.output[Symbol.asyncIterator]().next();
+  await command.abandon();
+  await untilResult(container.leftovers, (left) => left.length === 0, 200);
+  expect(await node.exec('hangups', ['ls', '/tmp'])).toContain('hup');
 });

@@ -2,7 +2,8 @@
 
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Container, dockerBehaviorAnnotation, type Pod, type PodSpec } from '@berth/api';
+import type { Container, Pod, PodSpec } from '@berth/api';
+import { dockerBehaviorAnnotation } from '@berth/api/stack';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { AgentOptions } from '../../src/agent-options.ts';
 import { parentCgroupName } from '../../src/cgroup/pod-cgroups.ts';

@@ -1,6 +1,6 @@
 import type { Pod } from '@berth/api';
 import { realWorld } from '@berth/world';
-import { testSuspension } from '../../../../test/support/node-agent/capture-fixture.ts';
+import { machineFreezer, testSuspension } from '../../../../test/support/node-agent/capture-fixture.ts';
 import { DockerEngine } from '../../src/engine/docker-engine.ts';
 import { startWatchdog } from '../../src/suspension/watchdog.ts';
 
@@ -11,6 +11,7 @@ const annotations = { 'post-backup.berth.dev/web': JSON.stringify(['sh', '-c', `
 const pod = { metadata: { name: 'db', annotations } } as unknown as Pod;
 using suspension = testSuspension(directory, () => [{ pod, containers: new Map([['web', containerId]]) }], {
   engine: new DockerEngine({ socketPath, world: realWorld }),
+  freezer: machineFreezer(),
   startWatchdog: () => startWatchdog(socketPath, `${directory}/backup-hooks`),
 });
 const request = { uids: ['db'], hooks: true, signal: new AbortController().signal, progress: () => undefined };

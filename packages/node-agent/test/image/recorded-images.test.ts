@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import type { ImageEntry, ReportedImage } from '@berth/api';
+import type { ImageEntry, ReportedImage } from '@berth/api/images';
 import { FakeWorld, temporaryDirectory } from '@berth/testing';
 import { expect, test } from 'vitest';
 import { archiveOf, digestOf, ImageStore, savedImage } from '../../../../test/support/node-agent/image-store.ts';

@@ -29,6 +29,8 @@ const users = [
 ].map((user, at) => ({ ...user, name: `user${at}` }));
 const basic: BasicAuthFilter = { type: 'basicAuth', realm: 'The "shop"', users };
 
+const tlsOnly = ['plain.test', 'notlocalhost', 'localhost.test', 'localhost', 'app.localhost'];
+
 let lab: ProxyLab;
 let entries: Entries;
 
@@ -42,6 +44,7 @@ beforeAll(async () => {
     ...filtered('named.test', { ...basic, userHeader: 'X-User', removeHeader: true, exempt: ['127.0.0.2'] }),
     ...filtered('twice.test', basic, { ...basic, users: users.slice(1) }),
     ...filtered('costly.test', { ...basic, users: [{ name: 'ada', hash: `$2y$14$${'.'.repeat(53)}` }] }),
+    ...Object.assign({}, ...tlsOnly.map((host) => filtered(host, { ...basic, needsTls: true }))),
     ...filteredInBlog('blog.test', basic),
   };
   await lab.serve(entries);
@@ -107,4 +110,10 @@ test('while the agent is stopped, only passwords that were checked before are ad
   ]);
   await lab.serve(entries);
   expect(await statusOf('blog.test', `user3:${short}`)).toBe(200);
+});
+
+test('a password that needs TLS is neither asked nor accepted over HTTP, except on localhost', async () => {
+  const challenges = tlsOnly.map(async (host) => 'www-authenticate' in (await lab.get(host, '/')).headers);
+  expect(await Promise.all(challenges)).toEqual([false, false, false, true, true]);
+  expect(await Promise.all(tlsOnly.map((host) => statusOf(host, `user0:${short}`)))).toEqual([403, 403, 403, 200, 200]);
 });

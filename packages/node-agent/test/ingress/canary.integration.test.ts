@@ -2,7 +2,8 @@
 
 import { once } from 'node:events';
 import { Agent, createServer, type RequestOptions, request } from 'node:http';
-import { type ProxyRoute, sumOfRequests } from '@berth/api';
+import type { ProxyRoute } from '@berth/api';
+import { sumOfRequests } from '@berth/api/rollout';
 import { expect, test } from 'vitest';
 import {
   type Entries,

@@ -5,9 +5,8 @@ import { createServer } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import type { RouteAffinity } from '@berth/api';
-import { sectionEntry } from '@berth/proxy';
 import { freePorts } from '@berth/testing';
-import { connectTls } from '@berth/world/internal';
+import { connectTls } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
   type Entries,
@@ -41,8 +40,8 @@ beforeAll(async () => {
   );
   entries = {
     ...(await lab.service('a')),
-    http: sectionEntry({ ...settings, port: 80, protocol: 'http' }),
-    tls: sectionEntry({ ...settings, port: 443, protocol: 'tls', defaultCertificate: 'fallback' }),
+    http: { ...settings, port: 80, protocol: 'http' },
+    tls: { ...settings, port: 443, protocol: 'tls', defaultCertificate: 'fallback' },
     fallback,
     ec: await lab.certificate('own.test'),
     rsa: await lab.certificate('own.test', 'rsa:2048'),

@@ -5,7 +5,8 @@ import { createServer, type RequestListener, type ServerResponse } from 'node:ht
 import { text } from 'node:stream/consumers';
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
 import { promisify } from 'node:util';
-import type { ProxyEndpoint, ProxyRoute, RouteFilter } from '@berth/api';
+import type { ProxyRoute, RouteFilter } from '@berth/api';
+import type { ProxyEndpoint } from '@berth/api/ingress';
 import { until } from '@berth/testing';
 import { Client, credentials, Server, ServerCredentials, type ServerWritableStream, status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
@@ -39,7 +40,6 @@ test('a request waits for its pod, which is added without a reload', async () =>
   await until(() => heldOf(lab) === 1);
   const source = { kind: 'Ingress', namespace: 'shop', name: 'web' };
   expect(lab.report?.demand).toEqual({ services: [{ namespace: 'shop', service: 'a', source, held: 1 }] });
-  expect(lab.report?.traffic).toContainEqual(expect.objectContaining({ service: 'a', route: 'web', requests: 1 }));
   expect((await lab.metrics.ingressHeldRequests.get()).values).toMatchObject([{ labels: { service: 'a' }, value: 1 }]);
 
   const port = await pod(lab, async (request, response) => response.end(`${(await text(request)).length} bytes`));

@@ -2,7 +2,8 @@
 
 import { createServer } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
-import { type ProxyCertificate, type ProxyReport, parseCidr, proxyAddressOf } from '@berth/api';
+import { type ProxyCertificate, parseCidr } from '@berth/api';
+import { type ProxyReport, proxyAddressOf } from '@berth/api/ingress';
 import type { agentV1 } from '@berth/wire';
 import { realWorld as world } from '@berth/world';
 import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';

@@ -1,7 +1,7 @@
 // Requires: root, ip, nft, iptables, haproxy, openssl, curl, socat
 
-import { parseCidr, proxyAddressOf } from '@berth/api';
-import { sectionEntry } from '@berth/proxy';
+import { parseCidr } from '@berth/api';
+import { proxyAddressOf } from '@berth/api/ingress';
 import { eventually, temporaryDirectory } from '@berth/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
@@ -159,7 +159,7 @@ test.each([
     for (const url of ['http://web.test', 'https://web.test', 'https://db.test'])
       expect(await admitted(url), url).toEqual(matched);
     expect(await admitted('http://deny.test')).toEqual(everyone.filter((each) => !matched.includes(each)));
-    const tls = sectionEntry({ kind: 'frontend', port: 443, protocol: 'tls', allowSources: ranges });
+    const tls = { kind: 'frontend', port: 443, protocol: 'tls', allowSources: ranges } as const;
     await node.serve({ ...entries, tls, stream, 'route-db': route('db') });
     for (const url of ['https://web.test', 'https://db.test']) expect(await admitted(url), url).toEqual(matched);
   },
@@ -168,13 +168,13 @@ test.each([
 test('proxies are trusted by IPv6 range, and a rate limit counts a /64 as one client', async () => {
   await node.serve({
     ...entries,
-    http: sectionEntry({
+    http: {
       kind: 'frontend',
       port: 80,
       protocol: 'http',
       trustedProxies: ['2001:db8:b::/64', '10.0.0.0/8'],
-    }),
-    tls: sectionEntry({ kind: 'frontend', port: 443, protocol: 'tls', proxyProtocolSources: [stranger] }),
+    },
+    tls: { kind: 'frontend', port: 443, protocol: 'tls', proxyProtocolSources: [stranger] },
     ...filtered('rate.test', { type: 'rateLimit', requests: 1, burst: 1, periodMs: 3_600_000 }),
   });
   for (const from of clients) {

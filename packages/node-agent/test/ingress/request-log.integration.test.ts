@@ -6,7 +6,7 @@ import { Agent, createServer, type ServerResponse } from 'node:http';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import type { ProxyRoute, RouteFilter } from '@berth/api';
-import type { RequestRecord } from '@berth/api/internal';
+import type { RequestRecord } from '@berth/api/requests';
 import { freePorts, until } from '@berth/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { LoggingLab } from '../../../../test/support/node-agent/logging-lab.ts';

@@ -3,7 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
-import { type OverlayNode, type OverlaySettings, parseCidr } from '@berth/api';
+import { parseCidr } from '@berth/api';
+import type { OverlayNode, OverlaySettings } from '@berth/api/overlay';
 import { FakeWorld, until } from '@berth/testing';
 import type { ChannelEnd } from '@berth/wire';
 import { withFailureRegistry } from '@berth/world';
@@ -162,7 +163,7 @@ const works = {
         subnets: [],
       };
       const addresses = { address: `10.213.0.${at + 1}`, podCidr: `127.213.${at}.0/24` };
-      entries.set(`node/${name}`, { name, zone, family: 'IPv4', ...addresses, supportsOverlay: true, facts });
+      entries.set(`node/${name}`, { name, zone, family: 'IPv4', ...addresses, facts });
     }
     overlay.configure(entries);
     commands.stack.use(world.timers.every(5_000, () => overlay.verifyAll(new Set())));

@@ -1,4 +1,5 @@
-import type { Pod, PodSpec, PolicySectionEntry } from '@berth/api';
+import type { Pod, PodSpec } from '@berth/api';
+import type { PolicySectionEntry } from '@berth/api/network-policy';
 import { expect, test } from 'vitest';
 import { decodeGeneration, encodeGeneration, type Generation, type PodRecord } from '../../src/offline/generation.ts';
 import { decideStart, mayBeStricter, type Omission } from '../../src/offline/start-decision.ts';

@@ -1,7 +1,8 @@
 // Requires: root, ip, nft, socat
 
 import { mkdir, writeFile } from 'node:fs/promises';
-import { type OverlayNode, parseCidr } from '@berth/api';
+import { parseCidr } from '@berth/api';
+import type { OverlayNode } from '@berth/api/overlay';
 import { temporaryDirectory } from '@berth/testing';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { NftTool } from '../../src/network/nft-tool.ts';
@@ -25,7 +26,6 @@ const nodes = [1, 2].map(
     address: `100.64.0.${n}`,
     podCidr: `10.244.${n}.0/24`,
     zone: 'a',
-    supportsOverlay: true,
   }),
 );
 const plan = kernelPlan({

@@ -1,12 +1,7 @@
 // The network parts of an agent, for one node of the namespace lab. The test takes the place of the servers.
-import {
-  type AgentNetworkStatus,
-  type NodeNetworkFacts,
-  type OverlayNode,
-  type OverlaySettings,
-  type PoolAddress,
-  parseCidr,
-} from '@berth/api';
+
+import { type PoolAddress, parseCidr } from '@berth/api';
+import type { AgentNetworkStatus, NodeNetworkFacts, OverlayNode, OverlaySettings } from '@berth/api/overlay';
 import type { agentV1 } from '@berth/wire';
 import { realWorld as world } from '@berth/world';
 import { HostCommands } from '../../src/host/host-commands.ts';

@@ -2,7 +2,8 @@ import { execFile } from 'node:child_process';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import type { OverlayNode, OverlaySettings, PeerStatus, PoolAddress } from '@berth/api';
+import type { PoolAddress } from '@berth/api';
+import type { OverlayNode, OverlaySettings, PeerStatus } from '@berth/api/overlay';
 import { type TemporaryDirectory, temporaryDirectory } from '@berth/testing';
 import type { agentV1 } from '@berth/wire';
 import { bridgeName } from '../../src/network/interface-names.ts';
@@ -210,7 +211,7 @@ export class NamespaceLab implements AsyncDisposable {
     }
     const dataDir = join(this.#directory?.path ?? '', name);
     await mkdir(dataDir);
-    const entry: OverlayNode = { name, zone: `site-${site}`, family: 'IPv4', address, podCidr, supportsOverlay: true };
+    const entry: OverlayNode = { name, zone: `site-${site}`, family: 'IPv4', address, podCidr };
     const pod = await this.startProgram(`${name}-pod`);
     const names = overlayNames(scope);
     this.nodes.set(name, {

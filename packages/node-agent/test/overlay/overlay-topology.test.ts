@@ -1,4 +1,5 @@
-import { type OverlayNode, parseCidr } from '@berth/api';
+import { parseCidr } from '@berth/api';
+import type { OverlayNode } from '@berth/api/overlay';
 import { expect, test } from 'vitest';
 import { type RotationInput, reportedKeys, rotatedKeys } from '../../src/overlay/key-rotation.ts';
 import { newKeyPair, newOverlayState } from '../../src/overlay/overlay-state.ts';
@@ -13,7 +14,6 @@ function node(number: number, zone: string, address: string, more: Partial<Overl
     family: 'IPv4',
     address,
     podCidr: `10.244.${number}.0/24`,
-    supportsOverlay: true,
     facts,
     ...more,
   };

@@ -130,12 +130,12 @@ describe('a cluster with plain routes between sites', () => {
     await lab.serve([serviceOf(lab.node('b1'))]);
     await until(() => [...lab.nodes.values()].every(({ entry }) => entry.facts !== undefined));
     await lab.killAgent('old');
-    const { facts: _facts, ...entry } = lab.node('old').entry;
-    lab.node('old').entry = { ...entry, supportsOverlay: false };
+    const { facts, ...entry } = lab.node('old').entry;
+    lab.node('old').entry = { ...entry, facts: { ...facts, sharesNetwork: true } as NonNullable<typeof facts> };
   });
   afterAll(() => lab[Symbol.asyncDispose]());
 
-  test('switching the overlay on keeps the connections to pods, node ports, node addresses and an old agent', async () => {
+  test('switching the overlay on keeps the connections to pods, node ports, node addresses and a node outside the overlay', async () => {
     const [a1, b1, old] = [lab.node('a1'), lab.node('b1'), lab.node('old')];
     const client = await lab.addClient('client', 1, 200);
     await lab.startProgram('b1');
@@ -151,13 +151,14 @@ describe('a cluster with plain routes between sites', () => {
     for (const [owner, stream] of streams) expect(await owner.stopStream(stream)).toMatchObject({ error: undefined });
     expect(await lab.peerStatus('a1', 'old')).toMatchObject({
       path: 'plain',
-      note: 'the agent of old is too old for the overlay',
+      note: 'old shares its network namespace with other nodes',
     });
   });
 
-  test('an upgraded agent without wg says so once, and keeps its plain routes', async () => {
+  test('an agent without wg says so once, and keeps its plain routes', async () => {
     const old = lab.node('old');
-    old.entry = { ...old.entry, supportsOverlay: true };
+    const { facts: _facts, ...entry } = old.entry;
+    old.entry = entry;
     await lab.startAgent('old', { LAB_MISSING_PROGRAM: 'wg' });
     await expect
       .poll(async () => (await old.agent?.calls.status())?.problems)

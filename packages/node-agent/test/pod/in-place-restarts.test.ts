@@ -1,14 +1,12 @@
+import { type Pod, type PodSpec, restartAnnotationKey } from '@berth/api';
 import {
   dockerBehaviorAnnotation,
   healthCheckCondition,
-  type Pod,
-  type PodSpec,
   pacedRestartCount,
   podCondition,
   repeatedCrashesCondition,
-  restartAnnotationKey,
   restartRequestAnnotation,
-} from '@berth/api';
+} from '@berth/api/stack';
 import { expect, test } from 'vitest';
 import { EngineError } from '../../src/engine/engine-error.ts';
 import { isMember } from '../../src/pod-model/observed-container.ts';

@@ -1,4 +1,5 @@
-import { dockerBehaviorAnnotation, localVolumeDriver, type Pod, type PodSpec, podCondition } from '@berth/api';
+import { localVolumeDriver, type Pod, type PodSpec } from '@berth/api';
+import { dockerBehaviorAnnotation, podCondition } from '@berth/api/stack';
 import { expect, test } from 'vitest';
 import type { ConfigView } from '../../src/pod-spec/config-store.ts';
 import { VolumeUsers } from '../../src/volume/file-system/volume-users.ts';

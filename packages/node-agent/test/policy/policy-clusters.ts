@@ -6,10 +6,8 @@ import type {
   NetworkPolicyPeer,
   NetworkPolicyPort,
   NetworkPolicySpec,
-  PolicyCluster,
-  PolicyMode,
-  PolicyPod,
 } from '@berth/api';
+import type { PolicyCluster, PolicyMode, PolicyPod } from '@berth/api/network-policy';
 import type { Dice } from '@berth/testing';
 import { labPods } from './policy-lab.ts';
 

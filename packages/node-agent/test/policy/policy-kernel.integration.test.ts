@@ -1,13 +1,13 @@
 // Requires: root, ip, nft, conntrack
 
+import type { NetworkPolicy } from '@berth/api';
 import {
   type ConnectionEnd,
-  type NetworkPolicy,
   type PolicyConnection,
   PolicyResolver,
   policyDirections,
   policyVerdict,
-} from '@berth/api';
+} from '@berth/api/network-policy';
 import { dice, FakeWorld, until } from '@berth/testing';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { policyTableName } from '../../src/network/interface-names.ts';

@@ -1,4 +1,5 @@
-import { type NetworkPolicyPeer, PolicyResolver, policySectionText } from '@berth/api';
+import type { NetworkPolicyPeer } from '@berth/api';
+import { PolicyResolver, policySectionText } from '@berth/api/network-policy';
 import { expect, test } from 'vitest';
 import { policyRuleset } from '../../src/policy/policy-ruleset.ts';
 import { aPolicy, LabCluster } from './policy-clusters.ts';

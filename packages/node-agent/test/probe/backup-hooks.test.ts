@@ -1,9 +1,10 @@
 import { cp } from 'node:fs/promises';
-import { backupPauseSecondsOf, type Pod } from '@berth/api';
+import type { Pod } from '@berth/api';
+import { backupPauseSecondsOf } from '@berth/api/backup';
 import { temporaryDirectory } from '@berth/testing';
 import { VirtualWorld } from '@berth/world';
 import { expect, test } from 'vitest';
-import { testSuspension } from '../../../../test/support/node-agent/capture-fixture.ts';
+import { localEngine, testFreezer, testSuspension } from '../../../../test/support/node-agent/capture-fixture.ts';
 import type { CheckTarget } from '../../src/probe/health-check.ts';
 import { pauseAwareChecker } from '../../src/probe/pause-aware-checker.ts';
 
@@ -24,13 +25,14 @@ function hooksIn(directory: string, failing: readonly string[] = []) {
   const world = new VirtualWorld({ seed: 1 });
   const hooks = testSuspension(directory, () => [{ pod, containers }], {
     world,
+    freezer: testFreezer((id, state) => {
+      ran.push(`${id} ${state}`);
+      if (failing.includes(state)) throw new Error('no response');
+    }, world),
     engine: {
-      async setPaused(id, state) {
-        ran.push(`${id} ${state}`);
-        if (failing.includes(state)) throw new Error('no response');
-        return true;
-      },
-      async exec(_id, { command: [name = ''] }) {
+      ...localEngine,
+      async exec(_id, { command: [name = ''], onStart }) {
+        onStart?.();
         ran.push(name);
         return { kind: 'exited', exitCode: Number(failing.includes(name)), output: 'locked\n' };
       },
@@ -100,7 +102,7 @@ test.each(['post a', 'running'])('a failure of "%s" is reported and retried unti
   const { copy, hooks, ran, world } = hooksIn(directory.path, failing);
   const message = /hook of pod db, container a exited|cannot be resumed: no response/;
   await expect(hooks.during(backup, ({ pause }) => pause(5_000, copy))).rejects.toThrow(message);
-  expect(hooks.failureOf('db')).toMatch(message);
+  expect(hooks.failureOf('db')?.message).toMatch(message);
   failing.pop();
   ran.length = 0;
   await world.runFor(10_000);
@@ -119,9 +121,10 @@ test('a failing post hook is given up when its container has stopped', async () 
 
 test('a probe waits during a pause, and its failure counts only outside of a suspension', async () => {
   await using directory = await temporaryDirectory('hooks');
-  const { hooks, ran } = hooksIn(directory.path);
-  const checker = pauseAwareChecker({ check: async () => ({ ok: false, message: ran.at(-1) ?? '' }) }, hooks.gate);
-  const probe = () => checker.check({}, { containerId: 'id-a' } as CheckTarget, 1_000);
+  const { hooks, ran, world } = hooksIn(directory.path);
+  const exec = async () => ({ kind: 'exited', exitCode: 1, output: ran.at(-1) ?? '' }) as const;
+  const checker = pauseAwareChecker({ exec }, hooks.gate, world);
+  const probe = () => checker.check({ exec: {} }, { containerId: 'id-a' } as CheckTarget, 1_000);
   const results: unknown[] = [];
   await hooks.during(backup, ({ pause }) => pause(5_000, async () => void results.push(probe())));
   expect(await Promise.all([...results, probe()])).toEqual([

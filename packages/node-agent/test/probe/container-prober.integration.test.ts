@@ -67,7 +67,12 @@ test.each(['readinessProbe', 'livenessProbe'])(
 
 test.each([
   { code: 'unreachable', expected: [] },
-  { code: 'conflict', expected: [{ unhealthy: 'Container web failed liveness probe, will be restarted' }] },
+  {
+    code: 'conflict',
+    expected: [
+      { unhealthy: 'Container web failed liveness probe, will be restarted', checkOutput: 'the command was not run' },
+    ],
+  },
 ] as const)('a liveness command is a failure only if the engine responds: $code', async ({ code, expected }) => {
   const { world, reports, checks, set } = proberOf({ livenessProbe: { ...any, periodSeconds: 1 } });
   const engine = new FakeEngine({ world });
@@ -177,7 +182,9 @@ test.each(['startup', 'liveness'] as const)(
     await world.advance(1 * second);
     expect(reports).toEqual([]);
     await world.advance(60 * second);
-    expect(reports).toEqual([{ unhealthy: `Container web failed ${kind} probe, will be restarted` }]);
+    expect(reports).toEqual([
+      { unhealthy: `Container web failed ${kind} probe, will be restarted`, checkOutput: 'no' },
+    ]);
   },
 );
 

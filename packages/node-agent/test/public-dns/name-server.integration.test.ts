@@ -3,7 +3,7 @@ import { Resolver } from 'node:dns/promises';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import type { Worker } from 'node:worker_threads';
-import type { PublicDnsReport } from '@berth/api';
+import type { PublicDnsReport } from '@berth/api/ingress';
 import { freePorts, until } from '@berth/testing';
 import type { agentV1 } from '@berth/wire';
 import { decode, encode } from 'dns-packet';

@@ -1,6 +1,7 @@
 import { clusterHealth, type HealthProblem } from '@berth/api/health';
 import type { RouteTraffic } from '@berth/api/ingress';
-import type { RouteFailures, StackReleaseStatus } from '@berth/api/internal';
+import type { RouteFailures } from '@berth/api/requests';
+import type { StackReleaseStatus } from '@berth/api/stack';
 import { expect, test } from 'vitest';
 import { RecordingNode, type SentRequest } from '../../../../test/support/node-agent/recording-node.ts';
 

@@ -1,6 +1,6 @@
 import { appendFileSync, globSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
-import { figuresOf, type LoggedRelease, type NodeQuestion, requestsOf, type TotalsByKey } from '@berth/api/internal';
+import { figuresOf, type LoggedRelease, type NodeQuestion, requestsOf, type TotalsByKey } from '@berth/api/requests';
 import { describe, expect, test } from 'vitest';
 import {
   loggedNamespace,
@@ -9,7 +9,8 @@ import {
   type SentRequest,
 } from '../../../../test/support/node-agent/recording-node.ts';
 import { logBudgetBytes } from '../../src/request-log/log-space.ts';
-import { pathGroup } from '../../src/request-log/path-groups.ts';
+import { maskedPath, pathGroup } from '../../src/request-log/path-groups.ts';
+import { readRecords } from '../../src/request-log/record-lines.ts';
 import { answerQuestion } from '../../src/request-log/request-answers.ts';
 import { RequestRecorder } from '../../src/request-log/request-recorder.ts';
 
@@ -144,27 +145,6 @@ test('a question sees only its namespace, stack and route, and nothing of an ear
   expect(await paths(node, { namespaceUid: 'new' })).toEqual(['/new']);
 });
 
-test('a request has the release of its replica, also during a rollout, after a failure and after the pod has gone', async () => {
-  const first = { release: 1, beganMs: 100, hasServed: true };
-  const second = { release: 2, beganMs: 200 };
-  using node = new RecordingNode();
-  const releasesAfter = async (table: Parameters<RecordingNode['assign']>[0]) => {
-    node.assign(table);
-    const afterId = (await node.ask()).endId;
-    node.restart();
-    node.send({ pod: 'old' }, { pod: 'new' }, { reason: 'no-replica', status: 503 });
-    return (await node.records({ afterId })).map(({ release }) => release);
-  };
-  const revisions = { 'shop/old': 100, 'shop/new': 200 };
-  expect(await releasesAfter({ namespaces: [stack(first, second)], revisions })).toEqual([1, 2, 2]);
-  node.nowMs += dayMs;
-  expect(await releasesAfter({ namespaces: [stack(first, second)], revisions: {} })).toEqual([1, 2, 2]);
-  expect(await releasesAfter({ namespaces: [stack(first, { ...second, hasServed: true })], revisions })).toEqual([
-    2, 2, 2,
-  ]);
-  expect(counts((await node.ask({ view: 'summary' })).byRelease)).toEqual({ 'shop 1': 2, 'shop 2': 7 });
-});
-
 test('two stacks of a namespace keep their releases apart', async () => {
   const releases = ['shop', 'blog'].map((name, at) => ({ stack: name, release: at + 1, beganMs: 1, hasServed: true }));
   using node = new RecordingNode([loggedNamespace('shop', { stacks: { 'Ingress/web': 'shop' }, releases })]);
@@ -290,7 +270,44 @@ describe('a summary', () => {
   ])('counts %s as %s, which as a filter finds it', async (path, group) => {
     using node = new RecordingNode();
     node.send({ path }, { path: '/other' });
-    expect([pathGroup(path), await paths(node, { filter: { path: group } })]).toEqual([group, [path]]);
+    expect([pathGroup(path), await paths(node, { filter: { path: group } })]).toEqual([group, [maskedPath(path)]]);
+  });
+});
+
+describe('tokens', () => {
+  const token = 'Zk3_pQ9xWm2LrT7vYb4NcD8e';
+
+  test.each([
+    [`/reset/${token}`, '/reset/*'],
+    ['/reset/MQ/c1a2b3-8be07d12aa34bb56cc78dd90ee12ff34/', '/reset/MQ/*/'],
+    ['/share/3f2a91c0-1b2c-4d5e-8f90-123456789abc.pdf', '/share/*.pdf'],
+    ['/login/eyJhbGciOiJIUzI1NiJ9.eyJzdWIiOjF9.dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk', '/login/*'],
+    ['/confirm/abcXYZ12defGHI34', '/confirm/*'],
+    [`/${token}/app.js`, '/*/app.js'],
+    ...[
+      '/assets/main.8be07d12aa34bb56cc78.js',
+      '/posts/1234567890123456789',
+      '/blog/iPhone-15-Pro-Max-review-2026',
+      '/docs/internationalization',
+    ].map((path) => [path, path]),
+  ])('%s is stored as %s', async (path, stored) => {
+    using node = new RecordingNode();
+    node.send({ path });
+    expect(await paths(node, {})).toEqual([stored]);
+    expect(JSON.parse(readFileSync(files(node, '*/*/*.jsonl')[0] ?? '', 'utf8')).path).toBe(stored);
+  });
+
+  test('make no usual page, however often they are requested', async () => {
+    using node = new RecordingNode();
+    node.send(...many(20, () => ({ path: `/calendar/${token}` })));
+    expect((await node.ask({ view: 'pages' })).pages).toEqual([]);
+  });
+
+  test('of 0.6.0 are masked when they are read', () => {
+    const line = `{"time":"2026-03-04T02:11:40.000Z","id":1,"client":"","method":"GET","host":"a","path":"/reset/${token}","status":200,"bytes":1,"durationMs":1,"latencyMs":1}\n`;
+    const read: string[] = [];
+    readRecords(line, ({ path }) => void read.push(path));
+    expect(read).toEqual(['/reset/*']);
   });
 });
 

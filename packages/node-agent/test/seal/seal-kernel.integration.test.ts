@@ -3,8 +3,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { type PolicyMode, PolicyResolver, parseCidr } from '@berth/api';
-import { sealAnnotation } from '@berth/api/internal';
+import { parseCidr, sealAnnotation } from '@berth/api';
+import { type PolicyMode, PolicyResolver } from '@berth/api/network-policy';
 import { temporaryDirectory } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';

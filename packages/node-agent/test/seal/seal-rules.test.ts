@@ -1,5 +1,4 @@
-import { parseCidr } from '@berth/api';
-import { sealAnnotation } from '@berth/api/internal';
+import { parseCidr, sealAnnotation } from '@berth/api';
 import { FakeWorld, temporaryDirectory } from '@berth/testing';
 import { expect, test } from 'vitest';
 import type { HostCommands } from '../../src/host/host-commands.ts';

@@ -1,4 +1,4 @@
-import type { DrillFault } from '@berth/api';
+import type { DrillFault } from '@berth/api/drill';
 import { VirtualWorld } from '@berth/world';
 import { expect, test } from 'vitest';
 import { silentLog as log } from '../../src/logging/log.ts';

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { Node, Pod } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { tableMessages } from '../../../../test/support/node-agent/section-messages.ts';
 import { silentLog } from '../../src/logging/log.ts';
 import { wholeTable } from '../../src/network/network-update.ts';
 import { ConfigStore } from '../../src/pod-spec/config-store.ts';
@@ -140,7 +141,7 @@ test('the checkpoint serves an agent that starts offline, is private, and drops 
   });
   online.take(say.config('settings', 'one'));
   for (const pod of [first, second]) online.take(say.pod(pod));
-  online.take({ $case: 'network', value: table });
+  for (const message of tableMessages(table)) online.take(message);
   online.take(say.synced);
   online.take(say.gone('u2'));
   const kept = join(directory, 'assigned');

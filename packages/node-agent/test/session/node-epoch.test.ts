@@ -7,7 +7,6 @@ import { IdentityFiles } from '../../src/identity/node-identity.ts';
 
 const saved = { id: 'b', revision: 200, ancestors: ['a', ''] };
 const later = { id: 'c', revision: 201, ancestors: [''] };
-const members = () => [{ name: 's1', apiAddress: 'member:6443', gatewayAddress: 'member:6444' }];
 
 test.each([
   ['its own epoch', saved, /current/],
@@ -17,19 +16,13 @@ test.each([
   ['a sibling with the same start', { ...later, revision: 200 }, /refused/],
   ['an invalid epoch', { ...later, revision: '300' }, /refused.*invalid/],
 ])('a node meets a server of %s', (_name, stated, verdict) => {
-  const found = memoryEpoch({ saved, members }).check({ address: 'member:6444', header: JSON.stringify(stated) });
+  const found = memoryEpoch({ saved }).check({ address: 'member:6444', header: JSON.stringify(stated) });
   expect(JSON.stringify(found)).toMatch(verdict);
 });
 
-test.each([
-  ['other:6444', 200, 'current'],
-  ['member:6444', 199, 'is at revision 199'],
-  ['member:6443', undefined, 'current'],
-  ['member:6444', undefined, 'current'],
-  ['other:6443', undefined, 'not a known member'],
-])('a server of 0.2.0 at %s with the revision %s: %s', (address, syncedRevision, verdict) => {
-  const evidence = { address, header: undefined, syncedRevision };
-  expect(JSON.stringify(memoryEpoch({ saved, members }).check(evidence))).toContain(verdict);
+test('a server that states no epoch is obeyed only in the first one', () => {
+  const evidence = { address: 'member:6444', header: undefined };
+  expect(memoryEpoch({ saved }).check(evidence).kind).toBe('refused');
   expect(memoryEpoch().check(evidence).kind).toBe('current');
 });
 

@@ -1,10 +1,10 @@
 import type { Section } from '@berth/api';
 import { FakeWorld } from '@berth/testing';
-import { agentV1, type sectionV1 } from '@berth/wire';
+import { agentV1 } from '@berth/wire';
 import { expect, test } from 'vitest';
 import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
-import { completeTable, EarlierServerState } from '../../src/earlier-releases/earlier-servers.ts';
 import { silentLog } from '../../src/logging/log.ts';
+import { completeTable } from '../../src/migrations/table-differences.ts';
 import { wholeUpdate } from '../../src/network/network-update.ts';
 import { EndpointDrain } from '../../src/session/endpoint-drain.ts';
 import { NodeSections } from '../../src/session/node-sections.ts';
@@ -12,25 +12,24 @@ import { ReportQueue } from '../../src/session/report-queue.ts';
 
 const section: Section<number> = { name: 'test' };
 
-function update(version: number, entries: Record<string, number>, rest: Partial<sectionV1.SectionUpdate> = {}) {
-  const list = Object.entries(entries).map(([key, value]) => ({ key, json: String(value) }));
-  return { name: section.name, version, complete: false, entries: list, removedKeys: [], ...rest };
+function content(version: number, entries: Record<string, number>) {
+  return { version, entries: new Map(Object.entries(entries)) };
 }
 
 function open() {
   const [world, reports] = [new FakeWorld(), new ReportQueue(() => undefined)];
   const sections = new NodeSections({ world, reports, log: silentLog });
-  return { world, reports, sections, earlier: new EarlierServerState((name, content) => sections.set(name, content)) };
+  return { world, reports, sections };
 }
 
 test('a section is confirmed only after it was applied, and a failure is retried with the newest entries', async () => {
-  const { reports, earlier, sections, world } = open();
+  const { reports, sections, world } = open();
   const seen: object[] = [];
   sections.subscribe(section, (entries) => {
     if (seen.push(Object.fromEntries(entries)) === 1) throw new Error('nft was killed');
   });
-  earlier.takeSection(update(5, { a: 1, b: 2 }, { complete: true }));
-  earlier.takeSection(update(6, { c: 3 }, { removedKeys: ['a'] }));
+  sections.set(section.name, content(5, { a: 1, b: 2 }));
+  sections.set(section.name, content(6, { b: 2, c: 3 }));
   await world.advance(0);
   expect(reports.next()).toBeUndefined();
   await world.advance(1000);
@@ -42,7 +41,7 @@ test('a section is confirmed only after it was applied, and a failure is retried
 });
 
 test('a pending effect delays the confirmation of its version and of later ones, but no change', async () => {
-  const { reports, earlier, sections, world } = open();
+  const { reports, sections, world } = open();
   const seen: number[] = [];
   const effects = [world.timers.sleep(1000)];
   sections.subscribe(
@@ -51,23 +50,12 @@ test('a pending effect delays the confirmation of its version and of later ones,
     () => effects.pop(),
   );
   for (const version of [5, 6]) {
-    earlier.takeSection(update(version, { a: version }));
+    sections.set(section.name, content(version, { a: version }));
     await world.advance(100);
   }
   expect([seen, reports.next()]).toEqual([[5, 6], undefined]);
   await world.advance(1000);
   expect(reports.next()).toEqual({ $case: 'sectionApplied', value: { name: 'test', version: 6 } });
-});
-
-test('an update in several parts is applied as a whole', async () => {
-  const { earlier, sections, world } = open();
-  const seen: object[] = [];
-  sections.subscribe(section, (entries) => void seen.push(Object.fromEntries(entries)));
-  earlier.takeSection(update(5, { a: 1 }, { complete: true, hasMoreParts: true }));
-  await world.advance(0);
-  earlier.takeSection(update(5, { b: 2 }));
-  await world.advance(0);
-  expect(seen).toEqual([{ a: 1, b: 2 }]);
 });
 
 test('a restarted agent restores a section, and keeps it beside a server that does not send it', async () => {

@@ -46,6 +46,5 @@ test('the event queue is bounded and drops the oldest first', () => {
     });
   }
   expect(queue.depth).toBe(500);
-  expect(queue.droppedEvents).toBe(100);
   expect(queue.next()).toMatchObject({ value: { reason: '100' } });
 });

@@ -2,7 +2,7 @@ import { PersistentMap } from '@berth/api';
 import { networkEntries } from '@berth/wire';
 import { expect, test } from 'vitest';
 import { port, service } from '../../../../test/support/node-agent/network-table.ts';
-import { TableFormat } from '../../src/earlier-releases/table-format.ts';
+import { TableFormat } from '../../src/migrations/table-format.ts';
 import type { CheckpointKind, CheckpointStore, StoredEntry } from '../../src/session/checkpoint.ts';
 import { SectionCheckpoint, savedSection } from '../../src/session/section-checkpoint.ts';
 

@@ -33,7 +33,7 @@ function sessionWith(server: ScriptedServer) {
 
 test.each([
   ['an abandoned server', first, 500, 'has replaced its state'],
-  ['an abandoned server of 0.2.0', undefined, 99, 'is at revision 99'],
+  ['a server that states no epoch', undefined, 500, 'states no epoch'],
   ['a server whose epoch is not saved yet', later, 200, 'a later epoch'],
 ])('no message of %s is obeyed', async (_name, epoch, revision, reason) => {
   await using server = await ScriptedServer.open(ca);
@@ -44,11 +44,13 @@ test.each([
   expect(obeyed).toEqual([]);
 });
 
-test('a downgraded server of the present history is obeyed until the node enters a later epoch', async () => {
+test('a server of the present history is obeyed until the node enters a later epoch', async () => {
   await using server = await ScriptedServer.open(ca);
+  server.epoch = saved;
   server.opening = [{ $case: 'synced', value: { revision: 100 } }];
   const { epoch, obeyed, session } = sessionWith(server);
   await session.welcome;
+  await expect.poll(() => obeyed).toContain('synced');
   await epoch.enter(later);
   server.send({ $case: 'podGone', value: { uid: 'a' } });
   await session.ended;

@@ -4,7 +4,9 @@ import { join } from 'node:path';
 import { agentV1 } from '@berth/wire';
 import { expect, test } from 'vitest';
 import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
+import { tableMessages } from '../../../../test/support/node-agent/section-messages.ts';
 import { silentLog } from '../../src/logging/log.ts';
+import { completeTable } from '../../src/migrations/table-differences.ts';
 import { wholeTable } from '../../src/network/network-update.ts';
 import { Checkpoint, loadEntries } from '../../src/session/checkpoint.ts';
 import { NodeAssignment, type NodeAssignmentOptions } from '../../src/session/node-assignment.ts';
@@ -26,12 +28,14 @@ function agentIn(directory: string) {
   const assignment = new NodeAssignment(options as NodeAssignmentOptions);
   const entry = (at: number, version: number) =>
     service([port([endpoint(`10.244.0.${version}`, { hostname: 'h'.repeat(12_000) })])], { name: `s${100 + at}` });
+  let sent: agentV1.NetworkTable | undefined;
   const send = (version: number, { changed = 1, isComplete = false } = {}): void => {
     const services = Array.from({ length: isComplete ? 100 : changed }, (_, at) =>
       entry((at + version) % 100, version),
     );
     const difference = isComplete ? undefined : { removedServices: [], keepsRoutes: true };
-    assignment.take({ $case: 'network', value: { version, services, routes: [], difference } });
+    sent = completeTable(sent, { version, services, routes: [], difference });
+    for (const message of tableMessages(sent)) assignment.take(message);
   };
   return { assignment, checkpoint, send, table: () => table };
 }

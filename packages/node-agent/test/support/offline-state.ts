@@ -1,4 +1,5 @@
-import type { PersistentVolumeSpec, Pod, PodSpec, PolicySectionEntry } from '@berth/api';
+import type { PersistentVolumeSpec, Pod, PodSpec } from '@berth/api';
+import type { PolicySectionEntry } from '@berth/api/network-policy';
 import type { CheckpointKind, StoredEntry } from '../../src/session/checkpoint.ts';
 import { aPod } from './fake-node.ts';
 

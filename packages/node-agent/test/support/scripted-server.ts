@@ -1,12 +1,15 @@
 import { once } from 'node:events';
+import { createServer, type Server as HttpsServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import type { Duplex } from 'node:stream';
 import type { ApiObject, ConfigKind, ConfigMap, Node, Pod, PodStatus, Secret } from '@berth/api';
-import { agentV1, epochHeader } from '@berth/wire';
+import { agentV1, ChannelSocket, channel, epochHeader, networkSection } from '@berth/wire';
 import { Metadata, Server, ServerCredentials, type ServerDuplexStream, type StatusObject } from '@grpc/grpc-js';
+import { tableMessages } from '../../../../test/support/node-agent/section-messages.ts';
 import type { ClusterSettings, KnownServer, NodeIdentity } from '../../src/identity/node-identity.ts';
 import { type Issued, keyOf, type TestCa } from './test-authority.ts';
 
 type Session = ServerDuplexStream<agentV1.AgentMessage, agentV1.ServerMessage>;
-type Tunnel = ServerDuplexStream<agentV1.TunnelFrame, agentV1.TunnelFrame>;
 type Payload = NonNullable<agentV1.ServerMessage['message']>;
 
 export interface SeenStatus {
@@ -25,7 +28,7 @@ export class ScriptedServer implements AsyncDisposable {
   readonly history: { readonly name: string; readonly status: PodStatus }[] = [];
   readonly events: agentV1.AgentEvent[] = [];
   readonly nodeStatuses: unknown[] = [];
-  /** Without one, it is a server of 0.2.0. */
+  /** Without one, it states none. */
   epoch: agentV1.Epoch | undefined;
   heartbeats = 0;
   heartbeatIntervalMs = 100;
@@ -50,11 +53,14 @@ export class ScriptedServer implements AsyncDisposable {
   cluster: readonly ScriptedServer[] = [];
   readonly #server = new Server();
   readonly #watchers = new Set<() => void>();
-  readonly #tunnels = new Map<string, (call: Tunnel, first: agentV1.TunnelFrame) => void>();
+  readonly #tunnels = new Map<string, (agent: ChannelSocket) => void>();
+  readonly #sockets = new Set<Duplex>();
+  readonly #api: HttpsServer;
   #port = 0;
 
-  private constructor(name: string) {
+  private constructor(name: string, { certificate: cert, privateKey: key }: Issued) {
     this.name = name;
+    this.#api = createServer({ cert, key }).on('upgrade', ({ url = '' }, socket) => this.#accept(url, socket));
   }
 
   static async open(
@@ -62,10 +68,10 @@ export class ScriptedServer implements AsyncDisposable {
     name = 's1',
     issued: Issued = ca.issue('system:servers', `system:server:${name}`),
   ): Promise<ScriptedServer> {
-    const server = new ScriptedServer(name);
+    const server = new ScriptedServer(name, issued);
+    await once(server.#api.listen(0, '127.0.0.1').unref(), 'listening');
     const service: agentV1.AgentGatewayServer = {
       session: (call) => server.#serve(call),
-      tunnel: (call) => server.#accept(call),
       requestPodCertificate: ({ request }, answer) => {
         server.proofs.push(request);
         answer(null, { name: `req-${server.proofs.length}` });
@@ -99,10 +105,16 @@ export class ScriptedServer implements AsyncDisposable {
   /** Drops all connections, as if the server was killed. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#server.forceShutdown();
+    this.#api.close();
+    for (const socket of this.#sockets) socket.destroy();
   }
 
   send(payload: Payload): void {
     for (const session of this.sessions) session.write({ message: payload });
+  }
+
+  table(table: agentV1.NetworkTable): void {
+    for (const message of tableMessages(table)) this.send(message);
   }
 
   assign(pod: Pod): void {
@@ -142,25 +154,26 @@ export class ScriptedServer implements AsyncDisposable {
     return this.ask({ $case: 'logs', value: logs });
   }
 
-  /** Sends any request over a tunnel, like `logs`. */
-  ask(request: agentV1.OpenTunnel['request']): Promise<string> {
+  /** Sends any request for a stream, like `logs`. */
+  async ask(request: agentV1.OpenTunnel['request']): Promise<string> {
     const tunnelId = `t${this.#tunnels.size + 1}`;
-    const { promise, resolve, reject } = Promise.withResolvers<string>();
-    this.#tunnels.set(tunnelId, (call, first) => {
-      const chunks: Buffer[] = [];
-      const take = ({ frame }: agentV1.TunnelFrame) => {
-        if (frame?.$case === 'data') chunks.push(frame.value.bytes);
-        if (frame?.$case !== 'end') return;
-        const status = frame.value.status;
-        if (status.length > 0) reject(JSON.parse(status.toString()));
-        else resolve(Buffer.concat(chunks).toString());
-        call.end();
-      };
-      take(first);
-      call.on('data', take);
-    });
-    this.send({ $case: 'openTunnel', value: { tunnelId, request } });
-    return promise;
+    const { promise, resolve } = Promise.withResolvers<ChannelSocket>();
+    this.#tunnels.set(tunnelId, resolve);
+    const serverAddress = `127.0.0.1:${(this.#api.address() as AddressInfo).port}`;
+    this.send({ $case: 'openTunnel', value: { tunnelId, request, serverAddress } });
+    const agent = await promise;
+    const chunks: Buffer[] = [];
+    let statuses = 0;
+    try {
+      for await (const { bytes, channel: number } of agent.messages) {
+        if (number !== channel.status) chunks.push(bytes);
+        else if (JSON.parse(bytes.toString()).status !== 'Success') throw JSON.parse(bytes.toString());
+        else if (++statuses === 2) return Buffer.concat(chunks).toString();
+      }
+      throw new Error('the agent closed the stream without a result');
+    } finally {
+      agent.destroy();
+    }
   }
 
   /** Resolves as soon as `condition` holds. It is checked again after every message from an agent. */
@@ -218,11 +231,17 @@ export class ScriptedServer implements AsyncDisposable {
         if (this.welcoming === undefined) this.#greet(call);
         else void this.welcoming.then(() => this.#greet(call));
         return;
-      case 'heartbeat':
+      case 'heartbeat': {
+        const { progress, sequence } = message.value;
+        for (const { name, version } of progress?.applied ?? []) {
+          if (name === networkSection.name) this.networkApplied = version;
+          else this.sectionsApplied.add(name);
+        }
+        if (sequence === 0) return;
         this.heartbeats += 1;
-        if (!this.mute)
-          call.write({ message: { $case: 'heartbeatAck', value: { ...message.value, ...this.heartbeatAck } } });
+        if (!this.mute) call.write({ message: { $case: 'heartbeatAck', value: { sequence, ...this.heartbeatAck } } });
         return;
+      }
       case 'podStatus': {
         const { name, status: bytes, gone } = message.value;
         const status: PodStatus = bytes.length === 0 ? (this.statusOf(name) ?? {}) : JSON.parse(bytes.toString());
@@ -235,12 +254,6 @@ export class ScriptedServer implements AsyncDisposable {
         return;
       case 'nodeStatus':
         this.nodeStatuses.push(JSON.parse(message.value.status.toString()));
-        return;
-      case 'sectionApplied':
-        this.sectionsApplied.add(message.value.name);
-        return;
-      case 'networkApplied':
-        this.networkApplied = message.value.version;
     }
   }
 
@@ -262,15 +275,14 @@ export class ScriptedServer implements AsyncDisposable {
       heartbeatIntervalMs: this.heartbeatIntervalMs,
       clusterDomain: 'cluster.local',
       clusterDns: '',
+      sendsParts: true,
     };
   }
 
-  #accept(call: Tunnel): void {
-    call.on('error', () => undefined);
-    void once(call, 'data').then(([first]: agentV1.TunnelFrame[]) => {
-      const taker = first === undefined ? undefined : this.#tunnels.get(first.tunnelId);
-      if (first !== undefined) taker?.(call, first);
-    });
+  #accept(url: string, socket: Duplex): void {
+    this.#sockets.add(socket);
+    socket.write('HTTP/1.1 101 Switching Protocols\r\nconnection: Upgrade\r\nupgrade: berth-stream\r\n\r\n');
+    this.#tunnels.get(url.split('/').at(-1) ?? '')?.(new ChannelSocket(socket));
   }
 }
 

@@ -51,8 +51,8 @@ async function openHandler() {
     connectMs: 10_000,
     world: realWorld,
     onWelcome: () => undefined,
-    onMessage: (payload, { client }) => {
-      if (payload.$case === 'openTunnel') handler.open(payload.value, client);
+    onMessage: (payload) => {
+      if (payload.$case === 'openTunnel') handler.open(payload.value);
     },
     onDrain: () => undefined,
   });

@@ -1,4 +1,5 @@
 import type { Container, Pod } from '@berth/api';
+import { databaseKindOfImage } from '@berth/api/databases';
 import { expect, test } from 'vitest';
 import { parseAgentOptions } from '../../src/agent-flags.ts';
 import { silentLog } from '../../src/logging/log.ts';
@@ -58,6 +59,20 @@ test('pods are evicted by use above requests, priority and QoS class, and critic
   expect(evicted).toEqual(['best-effort', 'large', 'small', 'important', 'within']);
   const message = expect.stringContaining('low on resource: memory');
   expect(node.status('large')).toMatchObject({ phase: 'Failed', reason: 'Evicted', message });
+});
+
+test("a stack's database is evicted only if it belongs to a copy", async () => {
+  await using node = new FakeNode();
+  const pods = ['large', 'copy', 'web'].map((name) => podOf(name, 0));
+  const evicted = await start(node, pods);
+  const databases = [{ kind: databaseKindOfImage('postgres') ?? expect.unreachable(), directory: '/data' }];
+  for (const pod of pods.slice(0, 2)) {
+    const { name = '' } = pod.metadata;
+    node.podManager.probed(name, node.idOf(pod, name), { databases });
+  }
+  using _guard = guardOf(node, evicted, { isCopy: ({ metadata }) => metadata.name === 'copy' });
+  await node.world.advance(60_000);
+  expect(evicted).toEqual(['copy', 'web']);
 });
 
 test('of the agents that share a machine, only one evicts if that frees enough memory', async () => {

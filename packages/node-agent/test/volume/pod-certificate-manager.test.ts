@@ -1,6 +1,5 @@
 import { createPrivateKey, createPublicKey, verify } from 'node:crypto';
-import type { Pod, PodCertificateRequest, Volume } from '@berth/api';
-import { formatTime } from '@berth/api';
+import { formatTime, type Pod, type PodCertificateRequest, type Volume } from '@berth/api';
 import { FakeWorld } from '@berth/testing';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { newPodKey, podKeyProof } from '../../src/identity/pod-key.ts';

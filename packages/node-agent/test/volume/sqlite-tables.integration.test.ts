@@ -3,7 +3,7 @@
 import { chmodSync, chownSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { parseTableCounts } from '@berth/api/internal';
+import { parseTableCounts } from '@berth/api';
 import { temporaryDirectory } from '@berth/testing';
 import { expect, test } from 'vitest';
 import { sqliteTables } from '../../src/sqlite/sqlite-endpoint.ts';

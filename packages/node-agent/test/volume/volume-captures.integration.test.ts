@@ -8,11 +8,12 @@ import type { Pod } from '@berth/api';
 import { temporaryDirectory } from '@berth/testing';
 import { describe, expect, test } from 'vitest';
 import {
-  localEngine,
   type TestPod,
   testCaptures,
+  testFreezer,
   testSpace,
 } from '../../../../test/support/node-agent/capture-fixture.ts';
+import { hostDirectory } from '../../../../test/support/node-agent/host-directory.ts';
 import { mountLoopDisk } from '../../../../test/support/node-agent/loop-disk.ts';
 import { HostCommands } from '../../src/host/host-commands.ts';
 import type { CaptureRequest } from '../../src/volume/capture/capture-run.ts';
@@ -37,16 +38,16 @@ async function openNode(type: 'ext4' | 'xfs', files = 'echo 1 >data/rows', sizeM
   const pods: TestPod[] = [{ pod: { metadata: { name: 'db', annotations } } as unknown as Pod, containers }];
   const on = { paused: (): unknown => undefined, running: (): unknown => undefined };
   const states: string[] = [];
-  const setPaused = async (_id: string, state: 'paused' | 'running'): Promise<boolean> => {
+  const freezer = testFreezer((_id, state) => {
     states.push(state);
-    return (await on[state]()) !== false;
-  };
+    return on[state]();
+  });
   let isIdle = false;
-  const captures = testCaptures(path, () => pods, { engine: { ...localEngine, setPaused } });
+  const captures = testCaptures(path, () => pods, { freezer });
   stack.use(setInterval(() => isIdle || states.at(-1) === 'paused' || utimesSync(join(volumes, 'wal'), 1, 1), 1));
   const { signal } = new AbortController();
   return Object.assign(stack.move(), {
-    ...{ containers, on, pods, states, volumes },
+    ...{ containers, freezer, on, pods, states, volumes },
     idle() {
       isIdle = true;
     },
@@ -220,7 +221,7 @@ test('a volume is cloned although a host directory is copied with it', async () 
   await using node = await openNode('xfs', 'fallocate -l 150M data/rows; mkdir ../host; echo 1 >../host/f');
   const host = join(node.volumes, '../host');
   node.on.paused = () => sh(node.volumes, 'echo 2 | tee data/new ../host/f');
-  await using capture = await node.take({ host: { paths: [host], isUser: () => true } });
+  await using capture = await node.take({ host: { sources: [hostDirectory(host)], isUser: () => true } });
   expect(capture.consistency).toEqual(consistent);
   expect(sh('/', `cat ${capture.pathOf('data')}/new ${capture.pathOf(host)}/f`)).toBe('2\n2\n');
 });
@@ -245,8 +246,9 @@ test('hooks that stop all writes give a consistent capture even if the pause is 
 test('a container or pod that starts during the pause, or an early resume, makes the capture inconsistent', async () => {
   await using node = await openNode('ext4');
   const other = { pod: { metadata: { name: 'other' } } as Pod, containers: new Map() };
-  for (const event of [() => false, () => node.pods.push(other), () => node.containers.set('sidecar', 'new')]) {
-    node.on.running = event;
+  const resume = () => setImmediate(() => node.freezer.frozen.clear());
+  for (const event of [resume, () => node.pods.push(other), () => node.containers.set('sidecar', 'new')]) {
+    node.on.paused = event;
     expect((await node.take()).consistency).toEqual(inconsistent('started, stopped or was resumed'));
   }
 });
@@ -299,7 +301,7 @@ test('the snapshots of a namespace are taken in turn', async () => {
     directories: new PodDirectories({ root: '', dataDir, runtimeDir: dataDir }),
     space: testSpace(dataDir),
   });
-  const task = { source: { directory: 'data', pauseSeconds: 0 }, owner: { namespace: 'shop', claimBytes: 2 ** 20 } };
+  const task = { source: { directory: 'data', pauseSeconds: 0 }, owner: { namespace: 'shop' } };
   const { signal } = new AbortController();
   await Promise.all(
     ['.snapshot-a', '.snapshot-b'].map((directory) => clones.run({ ...task, kind: 'clone', directory }, signal)),

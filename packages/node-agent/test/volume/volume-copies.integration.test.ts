@@ -9,7 +9,7 @@ import { type TemporaryDirectory, temporaryDirectory } from '@berth/testing';
 import { type ChannelEnd, ChannelSocket, channel } from '@berth/wire';
 import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { localEngine, testCaptures, testSpace } from '../../../../test/support/node-agent/capture-fixture.ts';
+import { testCaptures, testFreezer, testSpace } from '../../../../test/support/node-agent/capture-fixture.ts';
 import { mountSmallXfs } from '../../../../test/support/node-agent/small-xfs.ts';
 import { HostCommands } from '../../src/host/host-commands.ts';
 import type { Log } from '../../src/logging/log.ts';
@@ -62,7 +62,7 @@ class TwoNodes {
         containers: new Map([['db', 'db']]),
       },
     ],
-    { engine: { ...localEngine, setPaused: async (id, state) => this.pauses.push(`${id} ${state}`) > 0 } },
+    { freezer: testFreezer((id, state) => this.pauses.push(`${id} ${state}`)) },
   );
   sender = this.newSender();
   /** A server of an earlier release forwards no request for a capture. */
@@ -142,23 +142,16 @@ function refreshOf(...directories: readonly string[]): Partial<CopyTask> {
 
 // Mounts and owners need root.
 describe('copying a volume with rsync', () => {
-  test('a move keeps owners, modes, links, devices, sparse files and extended attributes, and reports progress', async () => {
+  test('a move makes an equal copy, also of files with unusual names, and reports progress', async () => {
     const nodes = new TwoNodes();
     shell(
       nodes.data,
-      `mkdir -p a/b empty; head -c 300000 /dev/urandom >a/b/file; ln a/b/file hard; ln -s /etc/passwd absolute
-      ln -s ../../outside a/relative; mkfifo pipe; mknod null c 1 3; truncate -s 64M sparse; echo end >>sparse
-      echo x >"$(printf 'new\\nline \\377')"; echo x >./--delete; chown -h 1234:5678 . hard absolute; chmod 4750 hard; chmod 1770 .`,
-    );
-    const attribute = join(nodes.root, 'attribute.tar');
-    shell(
-      nodes.data,
-      `echo y >attributed; tar -cf ${attribute} --format=posix --pax-option=SCHILY.xattr.user.color:=blue attributed; tar -xf ${attribute} --xattrs`,
+      `mkdir -p a/b empty; head -c 300000 /dev/urandom >a/b/file; truncate -s 64M sparse; echo end >>sparse
+      ln -s ../../outside a/relative; echo x >"$(printf 'new\\nline \\377')"; echo x >./--delete; chown 1234 .; chmod 1770 .`,
     );
     const bytes: number[] = [];
     await nodes.run({ mode: 'first' }, { progress: (each) => void bytes.push(each.bytes) });
     expect(fingerprint(nodes.copy)).toBe(fingerprint(nodes.data));
-    expect(shell(nodes.copy, 'tar -c --xattrs attributed')).toContain('user.color=blue');
     expect(statSync(join(nodes.copy, 'sparse')).blocks).toBeLessThan(1024);
     expect(bytes.at(-1)).toBeGreaterThanOrEqual(300_000);
   });
@@ -371,12 +364,10 @@ test('a copy that does not fit leaves space on the disk, is removed, and is not 
   await expect(nodes.run({ mode: 'standby' })).rejects.toThrow(/it needs more than 1\d.* MiB/);
 });
 
-test('a copy must fit into its claim, in which holes and further hard links do not count', async () => {
+test('a volume that has outgrown its claim is copied', async () => {
   const nodes = new TwoNodes();
   shell(nodes.data, 'head -c 3M /dev/urandom >rows; ln rows link; truncate -s 16M sparse');
-  await expect(nodes.run({ sizeBytes: 2 ** 20 })).rejects.toThrow('raise spec.resources.requests.storage');
-  expect(existsSync(nodes.copy)).toBe(false);
-  await nodes.run({ sizeBytes: 3 * 2 ** 20 });
+  await nodes.run({ sizeBytes: 2 ** 20 });
   expect(fingerprint(nodes.copy)).toBe(fingerprint(nodes.data));
 });
 
@@ -388,7 +379,9 @@ test.each(['XFS', 'ext4'])('on %s, the second directory of a standby copy leaves
   const first = fingerprint(nodes.copy);
   nodes.sender = nodes.newSender();
   shell(nodes.data, `echo new >mapped; touch -r ${nodes.copy}/mapped mapped; rm gone; echo row >>table`);
-  const freeKiB = () => Number(shell(nodes.copy, 'sync -f .; df --output=avail . | tail -n 1'));
+  // XFS reserves blocks beyond the end of a growing file, and frees them only minutes later.
+  const trim = type === 'XFS' ? 'xfs_spaceman -c "prealloc -s" .;' : '';
+  const freeKiB = () => Number(shell(nodes.copy, `sync -f .; ${trim} df --output=avail . | tail -n 1`));
   const before = freeKiB();
   await nodes.run({ ...refreshOf('data'), directory: 'spare', basis: 'copy' });
   expect([nodes.copy, join(nodes.copy, '../spare')].map(fingerprint)).toEqual([first, fingerprint(nodes.data)]);

@@ -1,4 +1,4 @@
-import { reserveBytes } from '@berth/api/internal';
+import { reserveBytes } from '@berth/api';
 import { messageOf, VirtualWorld } from '@berth/world';
 import { beforeEach, expect, test } from 'vitest';
 import { lacksInodes } from '../../src/volume/space/space-limits.ts';
@@ -37,7 +37,7 @@ beforeEach(() => {
 function start(path: string, sizeMiB: number, more: Partial<SpaceRequest> = {}, failure?: string): Promise<string> {
   const request = {
     title: 'the copy',
-    files: { path, claimBytes: undefined },
+    path,
     retryKey: path,
     discard: async () => files.delete(path),
     signal: new AbortController().signal,
@@ -109,14 +109,6 @@ test('work that uses up the inodes is stopped, and is not repeated', async () =>
 test('a copy of unknown size does not stop work that was promised its space', async () => {
   const both = [start('restore', 300, { bytes: 300 * MiB }), start('standby', 900)];
   expect(await world.run(Promise.all(both))).toEqual(['done', refused]);
-});
-
-test.each([50, 350])('%i MiB do not fit into a smaller claim, until it is expanded', async (size) => {
-  const claim = (sizeMiB: number) => ({ files: { path: 'a', claimBytes: sizeMiB * MiB } });
-  for (const _attempt of [1, 2])
-    expect(await write('a', size, claim(20))).toMatch(/the claim has 20.* raise spec.resources.requests.storage/);
-  expect([started, usedMiB(), leastFreeMiB > 350]).toEqual([['a'], 500, true]);
-  expect(await write('a', size, claim(size))).toBe('done');
 });
 
 test('after another failure, only resumable work keeps its files', async () => {

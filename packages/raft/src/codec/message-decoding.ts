@@ -1,4 +1,4 @@
-import type { Message, MessageKind } from '../contract/message.ts';
+import type { Envelope, Message, MessageKind } from '../contract/message.ts';
 import type { Entry, Proposal, ProposalId } from '../types/entry.ts';
 import { type Checksum, entryFrameOverheadBytes, parseEntryFrame } from '../types/entry-frame.ts';
 import { type LogIndex, logIndex } from '../types/log-index.ts';
@@ -43,13 +43,6 @@ export function decodeMessage(bytes: Uint8Array, checksum: Checksum): DecodedMes
 interface Source {
   readonly bytes: Uint8Array;
   readonly checksum: Checksum;
-}
-
-interface Envelope {
-  readonly from: MemberId;
-  readonly to: MemberId;
-  readonly incarnation: number;
-  readonly term: Term;
 }
 
 type Readers = {

@@ -5,7 +5,7 @@ import type { SnapshotMeta } from '../types/snapshot.ts';
 import type { Term } from '../types/term.ts';
 
 /** The fields of every message. */
-interface Envelope {
+export interface Envelope {
   readonly from: MemberId;
   readonly to: MemberId;
   /**

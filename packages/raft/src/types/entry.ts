@@ -16,8 +16,6 @@ export const entryKinds = {
   featureLevel: 4,
 } as const;
 
-export type EntryKind = (typeof entryKinds)[keyof typeof entryKinds];
-
 /**
  * One log entry. The core knows only its position and size. The leader frames the bytes once, and they are stored and
  * sent unchanged. `frame` is immutable; see `entry-frame.ts` for its layout.

@@ -12,9 +12,9 @@ import {
 import {
   autoRollbackAnnotation,
   canaryAnnotation,
-  copyOfAnnotation,
   hasAutoRollback,
   originalName,
+  retainedCopyAnnotation,
   retainedFor,
   retainedName,
   revisionNeeds,
@@ -62,7 +62,7 @@ export function configRetention({ clock, random }: World): AdmissionStep {
         ...place,
         uid: earlier?.metadata.uid ?? random.uuid(),
         creationTimestamp: earlier?.metadata.creationTimestamp ?? formatTime(clock.wallMs()),
-        annotations: { [copyOfAnnotation]: name, ...(mountable && { [mountableAnnotation]: mountable }) },
+        annotations: { [retainedCopyAnnotation]: name, ...(mountable && { [mountableAnnotation]: mountable }) },
       };
       additionalOps.addCondition(
         { key: namespaceKey, target: 'mod', is: '=', revision: home.modRevision },

@@ -1,14 +1,20 @@
-import { deepEqual, forbidden, type Kind, type Namespace, type PodSpec, resources, type Service } from '@berth/api';
-import { normalHostPath } from '@berth/api/backup';
 import {
   copyOfAnnotation,
   copySourceOf,
+  deepEqual,
+  forbidden,
   isContainedKind,
   isRestoredDirectory,
   isSealed,
+  type Kind,
+  type Namespace,
+  type PodSpec,
+  resources,
+  type Service,
   sealAnnotation,
   sealObstacle,
-} from '@berth/api/internal';
+} from '@berth/api';
+import { normalHostPath } from '@berth/api/backup';
 import { decodeStored } from '../contract/stored-object.ts';
 import { storageKey } from '../stored/resource-key.ts';
 import type { ObjectDraft } from '../transaction/object-draft.ts';

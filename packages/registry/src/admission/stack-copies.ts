@@ -1,5 +1,5 @@
-import { type Namespace, resources } from '@berth/api';
-import { copyNamespacePrefix, isCopyNamespace, standbyAnnotations } from '@berth/api/internal';
+import { isCopyNamespace, type Namespace, resources, standbyAnnotations } from '@berth/api';
+import { copyNamespacePrefix } from '@berth/api/stack';
 import { decodeStored } from '../contract/stored-object.ts';
 import { storageKey } from '../stored/resource-key.ts';
 import type { AdmissionRequest, AdmissionStep } from './admission-step.ts';

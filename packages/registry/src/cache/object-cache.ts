@@ -1,4 +1,4 @@
-import type { ApiObject, Kind } from '@berth/api';
+import { type ApiObject, hasScript, type Kind, resources, scriptPods } from '@berth/api';
 import {
   type Consistency,
   type KeyValue,
@@ -78,12 +78,15 @@ interface Waiter {
 class StoreObjectCache implements ObjectCache {
   readonly #options: ObjectCacheOptions;
   readonly #indexes = new Map<string, ObjectIndex>();
-  readonly #listeners = new ChangeListeners<ObjectChange>((resource) => (this.#indexes.get(resource)?.size ?? 0) > 0);
+  readonly #listeners = new ChangeListeners<ObjectChange>((resource) =>
+    resource === scriptPods ? this.#hasSeenScript : (this.#indexes.get(resource)?.size ?? 0) > 0,
+  );
   readonly #waiters = new Set<Waiter>();
   readonly #closing = new AbortController();
   readonly #running: Promise<void>;
   #revision = 0 as Revision;
   #synced = false;
+  #hasSeenScript = false;
 
   constructor(options: ObjectCacheOptions) {
     this.#options = options;
@@ -222,6 +225,10 @@ class StoreObjectCache implements ObjectCache {
     if (after === undefined) index.delete(key);
     else index.put(key, after);
     if (index.size === (before === undefined ? 1 : 0)) this.#listeners.refresh();
+    if (!this.#hasSeenScript && resource === resources.pods.resource && after && hasScript(after)) {
+      this.#hasSeenScript = true;
+      this.#listeners.refresh();
+    }
     if (before !== undefined && after !== undefined) return { resource, key, revision, before, after };
     return { resource, key, revision, ...(before && { before }), ...(after && { after }) };
   }

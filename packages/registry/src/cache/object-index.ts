@@ -10,7 +10,6 @@ import {
   type PersistentVolume,
   type Pod,
   type PodCertificateRequest,
-  parseTime,
   podClaims,
   type RoleBinding,
   resources,
@@ -18,8 +17,9 @@ import {
   type Stored,
   serviceSelectorKeys,
 } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import type { NodeMaintenance } from '@berth/api/maintenance';
-import { addressRecordOf } from '@berth/api/stack';
+import { addressRecordOf, isTimelineEvent } from '@berth/api/stack';
 import type { StoredObject } from '../contract/stored-object.ts';
 import { LabelIndex } from './label-index.ts';
 import { OrderedObjects } from './ordered-objects.ts';
@@ -28,10 +28,12 @@ import { OrderedObjects } from './ordered-objects.ts';
  * Indexes besides namespace, owner and label. `node`: pods, local volumes and maintenances by node name. `claim`: pods by the claims that they use, as
  * `NAMESPACE/NAME`. `pod`: PodCertificateRequests by pod UID. `dependent`: pods that depend on workloads, by their
  * `dependentKeys`. `selector`: Services by their `serviceSelectorKeys`. `subject`: role bindings by subject, as `NAMESPACE/SUBJECT` for namespaced ones.
- * `time`: Events by the second of their last occurrence, and finished pods by the minute of their creation, in milliseconds.
+ * `time`: Events other than those of timelines by the second of their last occurrence, and finished pods by the minute of their creation, in milliseconds.
+ * `timeline`: the Events of timelines by their namespace.
  * `address`: nodes by their pod CIDR, and EndpointSlices by the addresses that they record for a stack's service.
  */
-export type IndexName = 'address' | 'claim' | 'dependent' | 'node' | 'pod' | 'selector' | 'subject' | 'time';
+export type IndexName =
+  'address' | 'claim' | 'dependent' | 'node' | 'pod' | 'selector' | 'subject' | 'time' | 'timeline';
 
 /** For each resource, the function that returns an object's index values. */
 type FieldIndex = Readonly<Record<string, (object: ApiObject) => readonly string[]>>;
@@ -51,10 +53,14 @@ export const fieldIndexes: Readonly<Record<IndexName, FieldIndex>> = {
   },
   time: {
     [resources.events.resource]: (event) => {
+      if (isTimelineEvent(event as Event)) return [];
       const { eventTime, lastTimestamp, series } = event as Event;
       return timeValues(event, 1_000, series?.lastObservedTime || lastTimestamp || eventTime);
     },
     [resources.pods.resource]: (pod) => (isFinalPhase((pod as Pod).status?.phase) ? timeValues(pod, 60_000) : []),
+  },
+  timeline: {
+    [resources.events.resource]: (event) => (isTimelineEvent(event as Event) ? [event.metadata.namespace ?? ''] : []),
   },
   claim: {
     [resources.pods.resource]: (pod) => {

@@ -1,4 +1,5 @@
-import { type ApiObject, parseExactJson, type Stored } from '@berth/api';
+import type { ApiObject, Stored } from '@berth/api';
+import { parseExactJson } from '@berth/api/basics';
 import type { KeyValue, Revision } from '@berth/store';
 
 /** An encoded object in the store. GET, LIST and WATCH send these bytes without parsing them. */

@@ -1,4 +1,4 @@
-import type { ContainerStatus, Node, Pod } from '@berth/api';
+import { type ContainerStatus, type Node, type Pod, stopCauseText } from '@berth/api';
 import { restartRequestedReason } from '@berth/api/stack';
 import { type Revision, revision, type Store, StoreError, type StoreEvent, type Transaction } from '@berth/store';
 import type { CauseChain, HistoryChange, Origin } from '../contract/history.ts';
@@ -119,7 +119,11 @@ function podFailure(before: Pod, { metadata, spec, status }: Pod): string | unde
     const ended = newlyTerminated(earlier.get(container.name), container);
     if (ended === undefined || ended.reason === restartRequestedReason) continue;
     if (ended.exitCode === 0 && ended.reason === 'Completed') continue;
-    return `container ${container.name} of pod ${metadata.name} terminated${place}: ${ended.reason ?? 'Error'}, exit code ${ended.exitCode}`;
+    const cause = stopCauseText(`${container.name} of pod ${metadata.name}${place}`, ended);
+    return (
+      cause ??
+      `container ${container.name} of pod ${metadata.name} terminated${place}: ${ended.reason ?? 'Error'}, exit code ${ended.exitCode}`
+    );
   }
   if (status?.phase !== 'Failed' || before.status?.phase === 'Failed') return undefined;
   const why = [status.reason, status.message].filter((text) => text !== undefined && text !== '').join(', ');

@@ -1,4 +1,5 @@
-import { ApiError, badRequest, parseTime } from '@berth/api';
+import { ApiError, badRequest } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { type Consistency, type Revision, revision, type Store, StoreError } from '@berth/store';
 import type { Moment } from '../contract/history.ts';
 

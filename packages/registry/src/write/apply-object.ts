@@ -16,7 +16,7 @@ import {
 } from '@berth/api';
 import type { AppliedObject, ApplyPatch, ChangedPart, WriteContext } from '../contract/registry.ts';
 import type { ObjectName, StoredObject } from '../contract/stored-object.ts';
-import { autoscaledReplicas } from '../earlier-releases/unrecorded-fields.ts';
+import { autoscaledReplicas } from '../migrations/unrecorded-fields.ts';
 import { changeObject } from './change-object.ts';
 import { createObject } from './create-object.ts';
 import { withDerivedManagers } from './derived-managers.ts';

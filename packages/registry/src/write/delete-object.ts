@@ -5,10 +5,10 @@ import {
   type Int64,
   type Kind,
   notFound,
-  parseTime,
   preconditionFailed,
   secondsToMs,
 } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import type { DeleteRequest, Outcome, WriteContext } from '../contract/registry.ts';
 import type { ObjectName, StoredObject } from '../contract/stored-object.ts';
 import { decodeStored } from '../contract/stored-object.ts';

@@ -1,6 +1,6 @@
 import { ignoredFields, type Kind, type ManagedFieldsEntry, unknownManager, withOwnFields } from '@berth/api';
 import type { StoredObject } from '../contract/stored-object.ts';
-import { owns, unrecordedBinding, unrecordedPart } from '../earlier-releases/unrecorded-fields.ts';
+import { owns, unrecordedBinding, unrecordedPart } from '../migrations/unrecorded-fields.ts';
 
 const createdKinds = new Set([
   'Pod',

@@ -1,4 +1,4 @@
-import { agentLacks, type Feature, features, type Node, type Taint } from '@berth/api';
+import type { Node, Taint } from '@berth/api';
 import { drainingSince } from '@berth/api/maintenance';
 
 /** The properties of a node that do not depend on its pods. */
@@ -9,7 +9,6 @@ export interface NodeFacts {
   readonly unschedulable: boolean;
   /** A maintenance drains the node, or has drained it. */
   readonly isDrained?: boolean;
-  readonly missingFeatures?: readonly Feature[];
 }
 
 const noLabels: Readonly<Record<string, string>> = {};
@@ -22,14 +21,7 @@ export function nodeFacts(node: Node): NodeFacts {
     taints: node.spec?.taints ?? noTaints,
     unschedulable: node.spec?.unschedulable === true,
     isDrained: drainingSince(node) !== undefined,
-    missingFeatures: missingFeatures(node),
   };
-}
-
-/** The features of pods that the node's agent would ignore. */
-export function missingFeatures(node: Node): readonly Feature[] {
-  const isForPods = (feature: Feature) => features[feature].podField !== undefined || feature === 'sealedNamespaces';
-  return (Object.keys(features) as Feature[]).filter((each) => isForPods(each) && agentLacks(node, each));
 }
 
 /** The value of a label; label keys may be names that every object inherits, such as `constructor`. */
@@ -42,7 +34,6 @@ export function sameFacts(left: NodeFacts, right: NodeFacts): boolean {
   return (
     left.unschedulable === right.unschedulable &&
     left.isDrained === right.isDrained &&
-    left.missingFeatures?.join() === right.missingFeatures?.join() &&
     sameLabels(left.labels, right.labels) &&
     left.taints.length === right.taints.length &&
     left.taints.every((taint, at) => sameTaint(taint, right.taints[at]))

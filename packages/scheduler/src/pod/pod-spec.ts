@@ -1,6 +1,5 @@
 import {
   deepEqual,
-  type Feature,
   type HostPort,
   hostPorts,
   type PodAffinity,
@@ -30,7 +29,6 @@ export interface SpecFacts {
   readonly nodeLabels: Readonly<Record<string, string>>;
   readonly preferences: readonly NodePreference[];
   readonly tolerations: readonly Toleration[];
-  readonly features: readonly Feature[];
   readonly spread: readonly TopologySpreadConstraint[];
   readonly affinity: PodAffinity;
   readonly antiAffinity: PodAffinity;
@@ -134,7 +132,6 @@ function specFacts(id: number, spec: PlacementSpec, requests: PodRequests): Omit
     nodeLabels: spec.nodeSelector ?? {},
     preferences: nodePreferences(spec.affinity?.nodeAffinity),
     tolerations: spec.tolerations ?? [],
-    features: spec.features ?? [],
     spread: spec.topologySpreadConstraints ?? [],
     affinity,
     antiAffinity,

@@ -2,14 +2,12 @@ import {
   type Affinity,
   type Container,
   countedSpec,
-  type Feature,
   isFinalPhase,
   type NodeSelectorTerm,
   type Pod,
   type PodGroup,
   type PodSpec,
   podClaims,
-  podFeatures,
   startDomainAnnotation,
 } from '@berth/api';
 import { devicesAnnotation } from './device-demand.ts';
@@ -47,7 +45,6 @@ const specFields = [
 export interface PlacementSpec extends Pick<PodSpec, (typeof specFields)[number]> {
   readonly containers: readonly PlacementContainer[];
   readonly initContainers?: readonly PlacementContainer[];
-  readonly features?: readonly Feature[];
   /** Names of volume claims, in the pod's own namespace. */
   readonly claims?: readonly string[];
   /** It tolerates a cordon, but not a drain. */
@@ -184,8 +181,6 @@ function placementSpec(pod: Pod, isPinned: boolean): PlacementSpec {
   if (spec.initContainers !== undefined) placing.initContainers = spec.initContainers.map(placementContainer);
   const claims = podClaims(pod);
   if (claims.length > 0) placing.claims = claims.map(({ name }) => name);
-  const features = podFeatures(spec);
-  if (features.length > 0) placing.features = features;
   for (const name of specFields) if (spec[name] !== undefined) Object.assign(placing, { [name]: spec[name] });
   if (isPinned && spec.affinity !== undefined) placing.affinity = withoutPin(spec.affinity);
   return placing;

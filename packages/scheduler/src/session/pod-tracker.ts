@@ -1,4 +1,4 @@
-import { parseTime } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import type { Cluster } from '../cluster/cluster.ts';
 import { devicesAnnotation } from '../pod/device-demand.ts';
 import { type GangSpec, gangSpecOf } from '../pod/gang-spec.ts';

@@ -1,7 +1,8 @@
 import type { Node, Pod } from '@berth/api';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { createSession, devicesAnnotation, NodeRoom, type Room } from '../../src/index.ts';
+import type { Room } from '../../src/capacity/node-fit.ts';
+import { createSession, devicesAnnotation, NodeRoom } from '../../src/index.ts';
 import { node, type PodSketch, pod } from '../objects.ts';
 
 const largeNode = node('n1', {

@@ -1,6 +1,5 @@
 import { once } from 'node:events';
-import { ApiError, type ApiObject, type Kind, moveFromAnnotation, resources } from '@berth/api';
-import { isConversionFinished } from '@berth/api/internal';
+import { ApiError, type ApiObject, isConversionFinished, type Kind, moveFromAnnotation, resources } from '@berth/api';
 import { cordonHoldersAnnotation } from '@berth/api/maintenance';
 import { marksOf, revisionMarksPatch } from '@berth/api/rollout';
 import type { Registry, WriteContext } from '@berth/registry';

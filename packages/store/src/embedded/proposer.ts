@@ -1,5 +1,4 @@
-import type { Entry, Proposal, ProposalId, ProposalRejection } from '@berth/raft';
-import { entryOrigin } from '@berth/raft';
+import { type Entry, entryOrigin, type Proposal, type ProposalId, type ProposalRejection } from '@berth/raft';
 import type { World } from '@berth/world';
 import { type Command, encodeCommand } from '../state/command.ts';
 import type { StoredResult } from '../state/session-table.ts';

@@ -1,17 +1,18 @@
 import { untilResult } from '@berth/testing';
 import { expect } from 'vitest';
-import type {
-  KeyValue,
-  Operation,
-  Revision,
-  Store,
-  StoreErrorCode,
-  StoreEvent,
-  TxnResponse,
-  WatchEnd,
-  WatchRequest,
+import {
+  type KeyValue,
+  type Operation,
+  prefixRange,
+  type Revision,
+  type Store,
+  StoreError,
+  type StoreErrorCode,
+  type StoreEvent,
+  type TxnResponse,
+  type WatchEnd,
 } from '../../src/index.ts';
-import { prefixRange, StoreError } from '../../src/index.ts';
+import type { WatchRequest } from '../../src/store.ts';
 
 /** An engine under test. `stores` has one store for each server of the cluster. */
 export interface Subject {

@@ -3,7 +3,8 @@
 import { eventually, until } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
-import { type EtcdStoreOptions, openEtcdStore, prefixRange, type Store } from '../../src/index.ts';
+import type { EtcdStoreOptions } from '../../src/etcd/etcd-store.ts';
+import { openEtcdStore, prefixRange, type Store } from '../../src/index.ts';
 import { Recorder } from '../contract/subject.ts';
 import { startEtcdCluster } from '../etcd-cluster.ts';
 import { startEtcd } from '../etcd-server.ts';

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { chooseSurvivor, type MemberInspection, revision, type Survivor } from '../../src/index.ts';
+import { chooseSurvivor, revision, type Survivor } from '../../src/index.ts';
+import type { MemberInspection } from '../../src/recovery/stopped-member.ts';
 
 test('the survivor with the latest entry is recommended: its term counts before its index', () => {
   const choice = chooseSurvivor([survivor('long', 3, 900), survivor('late', 4, 20), survivor('early', 4, 10)]);

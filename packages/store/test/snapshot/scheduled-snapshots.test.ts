@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { until } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, expect, test } from 'vitest';
-import { type ScheduledSnapshotsOptions, scheduledSnapshots, verifySnapshot } from '../../src/index.ts';
+import type { ScheduledSnapshotsOptions } from '../../src/embedded/scheduled-snapshots.ts';
+import { scheduledSnapshots, verifySnapshot } from '../../src/index.ts';
 import { EmbeddedCluster } from '../embedded-cluster.ts';
 import { testDirectory } from '../test-directory.ts';
 

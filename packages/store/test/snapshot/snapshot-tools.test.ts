@@ -11,13 +11,13 @@ import {
   prefixRange,
   type Revision,
   recoverMember,
-  recoveryPrefix,
   restoreSnapshot,
-  SnapshotError,
   type Store,
   saveSnapshot,
   verifySnapshot,
 } from '../../src/index.ts';
+import { recoveryPrefix } from '../../src/recovery/stored-epoch.ts';
+import { SnapshotError } from '../../src/snapshot/snapshot-format.ts';
 import { EmbeddedCluster, leadershipOf } from '../embedded-cluster.ts';
 import { testDirectory } from '../test-directory.ts';
 

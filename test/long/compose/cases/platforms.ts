@@ -182,7 +182,7 @@ const dify = comparisonCase({
     service_with_empty_profile_runs: 'yes',
     folded_command_with_quotes: '-c a=1 2|-c b=3|',
     sandbox_reaches_proxy: 'yes',
-    port_of_internal_service_published: differs('internal-ports', 'no', 'yes'),
+    port_of_internal_service_published: 'no',
   },
   async life(app) {
     app.compose(`

@@ -68,7 +68,7 @@ const update = comparisonCase({
     starts_after_config_and_bound_file_change: differs(
       'versioned-files',
       'web 0, proxy 0, site 0',
-      'web 0, proxy 0, site 1',
+      'web 0, proxy 1, site 1',
     ),
     new_config: 'two',
     failed_pull_fails_up: 'yes',

@@ -43,7 +43,6 @@ export const mutatingAdmissionPolicyBinding: Kind<MutatingAdmissionPolicyBinding
   kind: 'MutatingAdmissionPolicyBinding',
   plural: 'mutatingadmissionpolicybindings',
   singular: 'mutatingadmissionpolicybinding',
-  shortNames: [],
   categories: ['api-extensions'],
   namespaced: false,
   message: mutatingAdmissionPolicyBindingMessage,
@@ -60,5 +59,4 @@ export const mutatingAdmissionPolicyBinding: Kind<MutatingAdmissionPolicyBinding
     textColumn('ParamRef', 'The parameter object of the policy.', ({ spec }) => paramRefText(spec?.paramRef)),
     ageColumn,
   ],
-  selectableFields: {},
 });

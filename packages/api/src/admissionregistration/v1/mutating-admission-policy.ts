@@ -118,7 +118,6 @@ export const mutatingAdmissionPolicy: Kind<MutatingAdmissionPolicy> = kind({
   kind: 'MutatingAdmissionPolicy',
   plural: 'mutatingadmissionpolicies',
   singular: 'mutatingadmissionpolicy',
-  shortNames: [],
   categories: ['api-extensions'],
   namespaced: false,
   message: mutatingAdmissionPolicyMessage,
@@ -135,5 +134,4 @@ export const mutatingAdmissionPolicy: Kind<MutatingAdmissionPolicy> = kind({
     textColumn('ParamKind', 'The kind of the parameter objects.', ({ spec }) => paramKindText(spec?.paramKind)),
     ageColumn,
   ],
-  selectableFields: {},
 });

@@ -27,7 +27,6 @@ export const mutatingWebhookConfiguration: Kind<MutatingWebhookConfiguration> = 
   kind: 'MutatingWebhookConfiguration',
   plural: 'mutatingwebhookconfigurations',
   singular: 'mutatingwebhookconfiguration',
-  shortNames: [],
   categories: ['api-extensions'],
   namespaced: false,
   message: mutatingWebhookConfigurationMessage,
@@ -40,5 +39,4 @@ export const mutatingWebhookConfiguration: Kind<MutatingWebhookConfiguration> = 
     numberColumn('Webhooks', 'The number of webhooks.', ({ webhooks = [] }) => webhooks.length),
     ageColumn,
   ],
-  selectableFields: {},
 });

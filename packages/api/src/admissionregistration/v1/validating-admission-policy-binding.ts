@@ -59,7 +59,6 @@ export const validatingAdmissionPolicyBinding: Kind<ValidatingAdmissionPolicyBin
   kind: 'ValidatingAdmissionPolicyBinding',
   plural: 'validatingadmissionpolicybindings',
   singular: 'validatingadmissionpolicybinding',
-  shortNames: [],
   categories: ['api-extensions'],
   namespaced: false,
   message: validatingAdmissionPolicyBindingMessage,
@@ -79,5 +78,4 @@ export const validatingAdmissionPolicyBinding: Kind<ValidatingAdmissionPolicyBin
     textColumn('ParamRef', 'The parameter object of the policy.', ({ spec }) => paramRefText(spec?.paramRef)),
     ageColumn,
   ],
-  selectableFields: {},
 });

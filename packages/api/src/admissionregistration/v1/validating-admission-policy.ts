@@ -168,7 +168,6 @@ export const validatingAdmissionPolicy: Kind<ValidatingAdmissionPolicy> = kind({
   kind: 'ValidatingAdmissionPolicy',
   plural: 'validatingadmissionpolicies',
   singular: 'validatingadmissionpolicy',
-  shortNames: [],
   categories: ['api-extensions'],
   namespaced: false,
   message: validatingAdmissionPolicyMessage,
@@ -188,5 +187,4 @@ export const validatingAdmissionPolicy: Kind<ValidatingAdmissionPolicy> = kind({
     textColumn('ParamKind', 'The kind of the parameter objects.', ({ spec }) => paramKindText(spec?.paramKind)),
     ageColumn,
   ],
-  selectableFields: {},
 });

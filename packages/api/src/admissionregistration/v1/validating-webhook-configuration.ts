@@ -27,7 +27,6 @@ export const validatingWebhookConfiguration: Kind<ValidatingWebhookConfiguration
   kind: 'ValidatingWebhookConfiguration',
   plural: 'validatingwebhookconfigurations',
   singular: 'validatingwebhookconfiguration',
-  shortNames: [],
   categories: ['api-extensions'],
   namespaced: false,
   message: validatingWebhookConfigurationMessage,
@@ -40,5 +39,4 @@ export const validatingWebhookConfiguration: Kind<ValidatingWebhookConfiguration
     numberColumn('Webhooks', 'The number of webhooks.', ({ webhooks = [] }) => webhooks.length),
     ageColumn,
   ],
-  selectableFields: {},
 });

@@ -2,6 +2,7 @@ import { schemaWarnings } from '../../custom/schema-check.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { createdColumn, nameColumn } from '../../kind/table-column.ts';
+import type { BasicCondition } from '../../meta/v1/basic-condition.ts';
 import { filled, required } from '../../schema/field.ts';
 import { flag, int64, list, nested, text, texts, time } from '../../schema/field-builder.ts';
 import { atomicList, mergedBy } from '../../schema/field-options.ts';
@@ -69,12 +70,7 @@ const customResourceDefinitionSpec: Message<CustomResourceDefinitionSpec> = mess
   },
 });
 
-export interface CustomResourceDefinitionCondition {
-  readonly type: string;
-  readonly status: string;
-  readonly lastTransitionTime?: string;
-  readonly reason?: string;
-  readonly message?: string;
+export interface CustomResourceDefinitionCondition extends BasicCondition {
   readonly observedGeneration?: Int64;
 }
 
@@ -175,7 +171,6 @@ export const customResourceDefinition: Kind<CustomResourceDefinition> = kind({
     },
   },
   columns: [nameColumn, createdColumn],
-  selectableFields: {},
 });
 
 export function isTerminating(status: CustomResourceDefinitionStatus | undefined): boolean {

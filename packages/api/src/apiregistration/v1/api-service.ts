@@ -2,6 +2,7 @@ import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
+import type { BasicCondition } from '../../meta/v1/basic-condition.ts';
 import { required } from '../../schema/field.ts';
 import { bytes, flag, int32, list, nested, text, time } from '../../schema/field-builder.ts';
 import { mergedBy } from '../../schema/field-options.ts';
@@ -59,15 +60,7 @@ const apiServiceSpec: Message<APIServiceSpec> = message({
   },
 });
 
-export interface APIServiceCondition {
-  readonly type: string;
-  readonly status: string;
-  readonly lastTransitionTime?: string;
-  readonly reason?: string;
-  readonly message?: string;
-}
-
-const apiServiceCondition: Message<APIServiceCondition> = message({
+const apiServiceCondition: Message<BasicCondition> = message({
   name: 'apiregistration.v1.APIServiceCondition',
   description: 'A condition of an APIService.',
   fields: {
@@ -80,7 +73,7 @@ const apiServiceCondition: Message<APIServiceCondition> = message({
 });
 
 export interface APIServiceStatus {
-  readonly conditions?: readonly APIServiceCondition[];
+  readonly conditions?: readonly BasicCondition[];
 }
 
 const apiServiceStatus: Message<APIServiceStatus> = message({
@@ -130,7 +123,6 @@ export const apiService: Kind<APIService> = kind({
   kind: 'APIService',
   plural: 'apiservices',
   singular: 'apiservice',
-  shortNames: [],
   categories: ['api-extensions'],
   namespaced: false,
   message: apiServiceMessage,
@@ -156,5 +148,4 @@ export const apiService: Kind<APIService> = kind({
     }),
     ageColumn,
   ],
-  selectableFields: {},
 });

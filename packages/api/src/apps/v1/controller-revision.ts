@@ -28,8 +28,6 @@ export const controllerRevision: Kind<ControllerRevision> = kind({
   kind: 'ControllerRevision',
   plural: 'controllerrevisions',
   singular: 'controllerrevision',
-  shortNames: [],
-  categories: [],
   namespaced: true,
   message: controllerRevisionMessage,
   verbs: allVerbs,
@@ -47,5 +45,4 @@ export const controllerRevision: Kind<ControllerRevision> = kind({
     numberColumn('Revision', 'The revision number.', ({ revision }) => revision),
     ageColumn,
   ],
-  selectableFields: {},
 });

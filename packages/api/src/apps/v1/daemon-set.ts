@@ -5,11 +5,12 @@ import { checkCollisionCount } from '../../core/v1/workload-status.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, numberColumn, orNone, textColumn } from '../../kind/table-column.ts';
+import { type BasicCondition, workloadCondition } from '../../meta/v1/basic-condition.ts';
 import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.ts';
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 import { deepEqual } from '../../schema/deep-equal.ts';
 import { filled, required } from '../../schema/field.ts';
-import { int32, int64, intOrString, list, nested, text, time } from '../../schema/field-builder.ts';
+import { int32, int64, intOrString, list, nested, text } from '../../schema/field-builder.ts';
 import { mergedBy } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
@@ -91,25 +92,7 @@ const daemonSetSpec: Message<DaemonSetSpec> = message({
   check: checkDaemonSetSpec,
 });
 
-export interface DaemonSetCondition {
-  readonly type: string;
-  readonly status: string;
-  readonly lastTransitionTime?: string;
-  readonly reason?: string;
-  readonly message?: string;
-}
-
-const daemonSetCondition: Message<DaemonSetCondition> = message({
-  name: 'apps.v1.DaemonSetCondition',
-  description: 'A condition of a DaemonSet.',
-  fields: {
-    type: filled(text(1, 'The type of the condition.')),
-    status: filled(text(2, 'The status of the condition: True, False or Unknown.')),
-    lastTransitionTime: time(3, 'The time at which the status last changed.'),
-    reason: text(4, 'A machine-readable reason in CamelCase.'),
-    message: text(5, 'A human-readable explanation.'),
-  },
-});
+const daemonSetCondition = workloadCondition('apps.v1', 'DaemonSet');
 
 export interface DaemonSetStatus {
   readonly currentNumberScheduled: number;
@@ -121,7 +104,7 @@ export interface DaemonSetStatus {
   readonly numberAvailable?: number;
   readonly numberUnavailable?: number;
   readonly collisionCount?: number;
-  readonly conditions?: readonly DaemonSetCondition[];
+  readonly conditions?: readonly BasicCondition[];
 }
 
 const daemonSetStatus: Message<DaemonSetStatus> = message({
@@ -227,5 +210,4 @@ export const daemonSet: Kind<DaemonSet> = kind({
     ageColumn,
     ...templateColumns,
   ],
-  selectableFields: {},
 });

@@ -4,6 +4,7 @@ import { checkCollisionCount, checkReplicaCounts } from '../../core/v1/workload-
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, scaleSubresource, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, numberColumn, textColumn } from '../../kind/table-column.ts';
+import type { BasicCondition } from '../../meta/v1/basic-condition.ts';
 import { deepEqual } from '../../schema/deep-equal.ts';
 import { filled } from '../../schema/field.ts';
 import { int32, int64, list, nested, text, time } from '../../schema/field-builder.ts';
@@ -14,13 +15,8 @@ import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { type DeploymentSpec, deploymentSpec } from './deployment-spec.ts';
 import { checkRolloutAnnotations } from './rollout-annotations.ts';
 
-export interface DeploymentCondition {
-  readonly type: string;
-  readonly status: string;
-  readonly reason?: string;
-  readonly message?: string;
+export interface DeploymentCondition extends BasicCondition {
   readonly lastUpdateTime?: string;
-  readonly lastTransitionTime?: string;
 }
 
 const deploymentCondition: Message<DeploymentCondition> = message({
@@ -120,7 +116,6 @@ export const deployment: Kind<Deployment> = kind({
     ageColumn,
     ...templateColumns,
   ],
-  selectableFields: {},
 });
 
 function readyText({ spec, status }: Deployment): string {

@@ -5,34 +5,17 @@ import { checkReplicaCounts } from '../../core/v1/workload-status.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, scaleSubresource, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, numberColumn } from '../../kind/table-column.ts';
+import { type BasicCondition, workloadCondition } from '../../meta/v1/basic-condition.ts';
 import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.ts';
 import { filled, required } from '../../schema/field.ts';
-import { int32, int64, list, nested, text, time } from '../../schema/field-builder.ts';
+import { int32, int64, list, nested } from '../../schema/field-builder.ts';
 import { mergedBy } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { checkReplicaSetSpec } from './workload-validation.ts';
 
-export interface ReplicaSetCondition {
-  readonly type: string;
-  readonly status: string;
-  readonly lastTransitionTime?: string;
-  readonly reason?: string;
-  readonly message?: string;
-}
-
-const replicaSetCondition: Message<ReplicaSetCondition> = message({
-  name: 'apps.v1.ReplicaSetCondition',
-  description: 'A condition of a ReplicaSet.',
-  fields: {
-    type: filled(text(1, 'The type of the condition, e.g. ReplicaFailure.')),
-    status: filled(text(2, 'The status of the condition: True, False or Unknown.')),
-    lastTransitionTime: time(3, 'The time at which the status last changed.'),
-    reason: text(4, 'A machine-readable reason in CamelCase.'),
-    message: text(5, 'A human-readable explanation.'),
-  },
-});
+const replicaSetCondition = workloadCondition('apps.v1', 'ReplicaSet', 'ReplicaFailure');
 
 export interface ReplicaSetSpec {
   readonly replicas?: number;
@@ -61,7 +44,7 @@ export interface ReplicaSetStatus {
   readonly observedGeneration?: Int64;
   readonly readyReplicas?: number;
   readonly availableReplicas?: number;
-  readonly conditions?: readonly ReplicaSetCondition[];
+  readonly conditions?: readonly BasicCondition[];
   readonly terminatingReplicas?: number;
 }
 

@@ -4,9 +4,10 @@ import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, scaleSubresource, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
+import { type BasicCondition, workloadCondition } from '../../meta/v1/basic-condition.ts';
 import { deepEqual } from '../../schema/deep-equal.ts';
 import { filled, required } from '../../schema/field.ts';
-import { int32, int64, list, nested, text, time } from '../../schema/field-builder.ts';
+import { int32, int64, list, nested, text } from '../../schema/field-builder.ts';
 import { mergedBy } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
@@ -14,25 +15,7 @@ import { checkDnsLabel } from '../../text/name-format.ts';
 import { checkRolloutAnnotations } from './rollout-annotations.ts';
 import { type StatefulSetSpec, statefulSetSpec } from './stateful-set-spec.ts';
 
-export interface StatefulSetCondition {
-  readonly type: string;
-  readonly status: string;
-  readonly lastTransitionTime?: string;
-  readonly reason?: string;
-  readonly message?: string;
-}
-
-const statefulSetCondition: Message<StatefulSetCondition> = message({
-  name: 'apps.v1.StatefulSetCondition',
-  description: 'A condition of a StatefulSet.',
-  fields: {
-    type: filled(text(1, 'The type of the condition.')),
-    status: filled(text(2, 'The status of the condition: True, False or Unknown.')),
-    lastTransitionTime: time(3, 'The time at which the status last changed.'),
-    reason: text(4, 'A machine-readable reason in CamelCase.'),
-    message: text(5, 'A human-readable explanation.'),
-  },
-});
+const statefulSetCondition = workloadCondition('apps.v1', 'StatefulSet');
 
 export interface StatefulSetStatus {
   readonly observedGeneration?: Int64;
@@ -43,7 +26,7 @@ export interface StatefulSetStatus {
   readonly currentRevision?: string;
   readonly updateRevision?: string;
   readonly collisionCount?: number;
-  readonly conditions?: readonly StatefulSetCondition[];
+  readonly conditions?: readonly BasicCondition[];
   readonly availableReplicas: number;
 }
 
@@ -118,7 +101,6 @@ export const statefulSet: Kind<StatefulSet> = kind({
     ageColumn,
     ...templateColumns.filter(({ name }) => name !== 'Selector'),
   ],
-  selectableFields: {},
 });
 
 const mutableFields = [

@@ -34,13 +34,10 @@ export const selfSubjectReview: Kind<SelfSubjectReview> = kind({
   kind: 'SelfSubjectReview',
   plural: 'selfsubjectreviews',
   singular: 'selfsubjectreview',
-  shortNames: [],
-  categories: [],
   namespaced: false,
   message: selfSubjectReviewMessage,
   verbs: ['create'],
   subresources: [],
   nameError: () => undefined,
   columns: [],
-  selectableFields: {},
 });

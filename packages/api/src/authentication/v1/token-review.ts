@@ -60,13 +60,10 @@ export const tokenReview: Kind<TokenReview> = kind({
   kind: 'TokenReview',
   plural: 'tokenreviews',
   singular: 'tokenreview',
-  shortNames: [],
-  categories: [],
   namespaced: false,
   message: tokenReviewMessage,
   verbs: ['create'],
   subresources: [],
   nameError: () => undefined,
   columns: [],
-  selectableFields: {},
 });

@@ -80,8 +80,6 @@ export const selfSubjectRulesReview: Kind<SelfSubjectRulesReview> = kind({
   kind: 'SelfSubjectRulesReview',
   plural: 'selfsubjectrulesreviews',
   singular: 'selfsubjectrulesreview',
-  shortNames: [],
-  categories: [],
   namespaced: false,
   message: message({
     name: 'authorization.v1.SelfSubjectRulesReview',
@@ -96,5 +94,4 @@ export const selfSubjectRulesReview: Kind<SelfSubjectRulesReview> = kind({
   subresources: [],
   nameError: () => undefined,
   columns: [],
-  selectableFields: {},
 });

@@ -96,7 +96,6 @@ export const horizontalPodAutoscaler: Kind<HorizontalPodAutoscaler> = kind({
     numberColumn('Replicas', 'The current number of replicas.', ({ status }) => status?.currentReplicas ?? 0),
     ageColumn,
   ],
-  selectableFields: {},
 });
 
 function targetText({ spec, status }: HorizontalPodAutoscaler): string {

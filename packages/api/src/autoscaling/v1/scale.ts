@@ -68,8 +68,6 @@ export const scaleResource: Kind<Scale> = kind({
   kind: 'Scale',
   plural: 'scales',
   singular: 'scale',
-  shortNames: [],
-  categories: [],
   namespaced: true,
   message: scaleMessage,
   verbs: [],
@@ -81,5 +79,4 @@ export const scaleResource: Kind<Scale> = kind({
     numberColumn('Available', 'The observed number of replicas.', ({ status }) => status?.replicas ?? 0),
     ageColumn,
   ],
-  selectableFields: {},
 });

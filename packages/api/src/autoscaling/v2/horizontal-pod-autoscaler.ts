@@ -1,6 +1,7 @@
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, numberColumn, textColumn } from '../../kind/table-column.ts';
+import type { BasicCondition } from '../../meta/v1/basic-condition.ts';
 import { filled, required } from '../../schema/field.ts';
 import { int32, int64, list, nested, text, time } from '../../schema/field-builder.ts';
 import { atomicList, mergedBy } from '../../schema/field-options.ts';
@@ -41,12 +42,7 @@ const horizontalPodAutoscalerSpec: Message<HorizontalPodAutoscalerSpec> = messag
   warn: warnOfAutoscaler,
 });
 
-export interface HorizontalPodAutoscalerCondition {
-  readonly type: string;
-  readonly status: string;
-  readonly lastTransitionTime?: string;
-  readonly reason?: string;
-  readonly message?: string;
+export interface HorizontalPodAutoscalerCondition extends BasicCondition {
   readonly observedGeneration?: Int64;
 }
 
@@ -132,5 +128,4 @@ export const horizontalPodAutoscaler: Kind<HorizontalPodAutoscaler> = kind({
     numberColumn('Replicas', 'The current number of replicas.', ({ status }) => status?.currentReplicas ?? 0),
     ageColumn,
   ],
-  selectableFields: {},
 });

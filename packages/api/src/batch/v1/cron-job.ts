@@ -132,5 +132,4 @@ export const cronJob: Kind<CronJob> = kind({
       cell: ({ spec }: CronJob, nowMs: number) => column.cell({ spec: spec.jobTemplate.spec }, nowMs),
     })),
   ],
-  selectableFields: {},
 });

@@ -3,6 +3,7 @@ import { templateColumns } from '../../core/v1/template-columns.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
+import type { BasicCondition } from '../../meta/v1/basic-condition.ts';
 import { filled } from '../../schema/field.ts';
 import { int32, list, nested, text, texts, time } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
@@ -20,13 +21,8 @@ import {
 import { type JobSpec, jobSpec } from './job-spec.ts';
 import { checkJobStatus } from './job-status-rules.ts';
 
-export interface JobCondition {
-  readonly type: string;
-  readonly status: string;
+export interface JobCondition extends BasicCondition {
   readonly lastProbeTime?: string;
-  readonly lastTransitionTime?: string;
-  readonly reason?: string;
-  readonly message?: string;
 }
 
 const jobCondition: Message<JobCondition> = message({
@@ -120,7 +116,6 @@ export const job: Kind<Job> = kind({
   kind: 'Job',
   plural: 'jobs',
   singular: 'job',
-  shortNames: [],
   categories: ['all'],
   namespaced: true,
   message: jobMessage,
@@ -150,7 +145,7 @@ export const job: Kind<Job> = kind({
   selectableFields: { 'status.successful': ({ status }) => String(status?.succeeded ?? 0) },
 });
 
-export function hasJobCondition({ status }: Pick<Job, 'status'>, type: string): boolean {
+function hasJobCondition({ status }: Pick<Job, 'status'>, type: string): boolean {
   return status?.conditions?.some((found) => found.type === type && found.status === 'True') === true;
 }
 

@@ -121,8 +121,6 @@ export const backupSchedule: Kind<BackupSchedule> = kind({
   kind: 'BackupSchedule',
   plural: 'backupschedules',
   singular: 'backupschedule',
-  shortNames: [],
-  categories: [],
   namespaced: true,
   message: backupScheduleMessage,
   verbs: allVerbs,
@@ -148,5 +146,4 @@ export const backupSchedule: Kind<BackupSchedule> = kind({
     ),
     ageColumn,
   ],
-  selectableFields: {},
 });

@@ -93,14 +93,16 @@ export function targetWriteObstacle(
   return targetReadObstacle(target, name, namespace) ?? (target?.spec.readOnly === true ? readOnly : undefined);
 }
 
+export function raiseLimitAdvice(name: string, limit: number): string {
+  return `An administrator can raise the limit with "berth backup target limit ${limit} --name ${name}"`;
+}
+
 export const backupTarget: Kind<BackupTarget> = kind({
   group: 'berth.dev',
   version: 'v1',
   kind: 'BackupTarget',
   plural: 'backuptargets',
   singular: 'backuptarget',
-  shortNames: [],
-  categories: [],
   namespaced: false,
   message: backupTargetMessage,
   verbs: allVerbs,
@@ -116,7 +118,6 @@ export const backupTarget: Kind<BackupTarget> = kind({
     textColumn('Mode', 'Whether backups may be written.', ({ spec }) => (spec.readOnly ? 'read-only' : 'read-write')),
     ageColumn,
   ],
-  selectableFields: {},
 });
 
 function checkTarget({ spec: { secretName, url } }: BackupTarget, errors: FieldErrorList): void {

@@ -1,7 +1,7 @@
-import type { HostDirectoryCopy } from '../../core/v1/host-directories.ts';
 import { required } from '../../schema/field.ts';
 import { choice, flag, int32, int64, list, text, texts, time } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
+import type { HostDirectoryCopy, OmittedPath } from '../../volume/host-directories.ts';
 import type { TaskFailure } from './task-report.ts';
 
 /** In the order in which a volume passes them. */
@@ -44,15 +44,27 @@ export interface BackupVolume {
   readonly isPin?: boolean;
   readonly hostPaths?: readonly string[];
   readonly hostDirectories?: readonly HostDirectoryCopy[];
+  readonly omittedPaths?: readonly OmittedPath[];
+  readonly onOtherDisk?: readonly string[];
 }
 
 const hostDirectory: Message<HostDirectoryCopy> = message({
   name: 'berth.v1.HostDirectoryCopy',
-  description: 'The copy of a directory of a node.',
+  description: 'The copy of a directory or a file of a node.',
   fields: {
     path: required(text(1, 'The path on the node.')),
     snapshot: required(text(2, 'The ID of the restic snapshot.')),
     bytes: required(int64<number>(3, 'The size of its files.', { min: 0 })),
+    isFile: flag(4, 'The path is a single file.'),
+  },
+});
+
+const omittedPath: Message<OmittedPath> = message({
+  name: 'berth.v1.OmittedPath',
+  description: 'A path of a node that could not be copied.',
+  fields: {
+    path: required(text(1, 'The path on the node.')),
+    reason: required(text(2, 'Why it could not be copied.')),
   },
 });
 
@@ -81,8 +93,10 @@ export const backupVolume: Message<BackupVolume> = message({
       values: ['NoRepository', 'TargetFull'],
     }),
     isPin: flag(17, 'The claim only keeps a service on its node, so its own volume does not count as data.'),
-    hostPaths: texts(18, 'The directories of the node that are to be copied with the claim.'),
-    hostDirectories: list(19, 'The copies of those directories.', hostDirectory),
+    hostPaths: texts(18, 'The directories and files of the node that are to be copied with the claim.'),
+    hostDirectories: list(19, 'The copies of those that hold data.', hostDirectory),
     pauseWarning: text(20, 'Present if the pause of the pods has sufficed, but was near its limit.'),
+    omittedPaths: list(21, 'Those paths, or paths inside them, that could not be copied.', omittedPath),
+    onOtherDisk: texts(22, 'The paths that are on another disk than a target directory. A dot stands for the volume.'),
   },
 });

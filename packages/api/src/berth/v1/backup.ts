@@ -1,6 +1,6 @@
 import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
-import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
+import { type Kind, kind, specDiffers } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
 import { type Condition, condition } from '../../meta/v1/condition.ts';
 import { filled, required } from '../../schema/field.ts';
@@ -9,6 +9,7 @@ import { type FieldsOf, type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { clusterBackupNamespace } from './backup-target.ts';
 import { type BackupVolume, backupVolume } from './backup-volume.ts';
+import { operationRules } from './operation-rules.ts';
 
 /** What a Backup and a BackupSchedule have in common. */
 export interface BackupContent {
@@ -142,23 +143,12 @@ export function isBackupFinished({ status }: Backup): boolean {
 }
 
 export const backup: Kind<Backup> = kind({
-  group: 'berth.dev',
-  version: 'v1',
+  ...operationRules,
   kind: 'Backup',
   plural: 'backups',
   singular: 'backup',
-  shortNames: [],
-  categories: [],
   namespaced: true,
   message: backupMessage,
-  verbs: allVerbs,
-  subresources: [statusSubresource],
-  jsonOnly: true,
-  nameError: checkDnsSubdomain,
-  runsOnce: true,
-  prepareForCreate: (object) => {
-    object.status = {};
-  },
   checkCreate(object, errors) {
     checkScope(object, errors);
     const { schedule } = object.spec;
@@ -175,5 +165,4 @@ export const backup: Kind<Backup> = kind({
     textColumn('Message', 'Its progress or result.', ({ status }) => status?.progress ?? status?.message ?? ''),
     ageColumn,
   ],
-  selectableFields: {},
 });

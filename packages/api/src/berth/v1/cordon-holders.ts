@@ -1,5 +1,4 @@
 import type { Node } from '../../core/v1/node.ts';
-import { drillCordonAnnotation, withDrillCordon } from '../../earlier-releases/node-annotations.ts';
 
 /** Lists the holders of a node's cordon. It is written together with the cordon, so that neither can be lost alone. */
 export const cordonHoldersAnnotation = 'berth.dev/cordoned-by';
@@ -8,13 +7,13 @@ export const userCordonHolder = 'user';
 
 /** The UIDs of the maintenances for which the node was cordoned, and `userCordonHolder`. */
 export function cordonHoldersOf({ metadata: { annotations }, spec }: Node): readonly string[] {
-  const listed = annotations?.[cordonHoldersAnnotation] ?? annotations?.[drillCordonAnnotation] ?? userCordonHolder;
+  const listed = annotations?.[cordonHoldersAnnotation] ?? userCordonHolder;
   return listed.split(',').filter((holder) => holder !== userCordonHolder || spec.unschedulable === true);
 }
 
 /** The node is cordoned if there is a holder. */
 export function withCordonHolders<T extends Node>(node: T, holders: readonly string[]): T {
-  const { [cordonHoldersAnnotation]: _, ...annotations } = withDrillCordon(node.metadata.annotations ?? {}, holders);
+  const { [cordonHoldersAnnotation]: _, ...annotations }: Record<string, string> = node.metadata.annotations ?? {};
   if (holders.some((holder) => holder !== userCordonHolder)) annotations[cordonHoldersAnnotation] = holders.join(',');
   const { unschedulable: _unschedulable, ...spec } = node.spec;
   return {

@@ -1,12 +1,12 @@
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
-import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
+import { type Kind, kind, specDiffers } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
 import { required } from '../../schema/field.ts';
 import { choice, int32, json, list, nested, text, texts, time } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import type { Section } from '../../section/section.ts';
-import { checkDnsSubdomain } from '../../text/name-format.ts';
+import { operationRules } from './operation-rules.ts';
 
 /** A fault that an agent carries out. */
 export interface DrillFault {
@@ -122,23 +122,12 @@ export function activeDrillFaults(drills: readonly Drill[]): readonly DrillFault
 }
 
 export const drill: Kind<Drill> = kind({
-  group: 'berth.dev',
-  version: 'v1',
+  ...operationRules,
   kind: 'Drill',
   plural: 'drills',
   singular: 'drill',
-  shortNames: [],
-  categories: [],
   namespaced: false,
   message: drillMessage,
-  verbs: allVerbs,
-  subresources: [statusSubresource],
-  jsonOnly: true,
-  nameError: checkDnsSubdomain,
-  runsOnce: true,
-  prepareForCreate: (object) => {
-    object.status = {};
-  },
   checkUpdate(object, old, errors) {
     if (specDiffers(object, old)) errors.forbidden('spec', 'cannot be changed: create another Drill');
   },
@@ -153,5 +142,4 @@ export const drill: Kind<Drill> = kind({
     ),
     ageColumn,
   ],
-  selectableFields: {},
 });

@@ -169,8 +169,6 @@ export const entrance: Kind<Entrance> = kind({
   kind: 'Entrance',
   plural: 'entrances',
   singular: 'entrance',
-  shortNames: [],
-  categories: [],
   namespaced: false,
   message: entranceMessage,
   verbs: allVerbs,
@@ -197,7 +195,6 @@ export const entrance: Kind<Entrance> = kind({
     textColumn('Status', 'Its state.', ({ status }) => status?.conditions?.[0]?.reason ?? 'Pending'),
     ageColumn,
   ],
-  selectableFields: {},
 });
 
 /** They determine where a message ends, or apply only to one connection. */

@@ -80,8 +80,6 @@ export const healthReport: Kind<HealthReport> = kind({
   kind: 'HealthReport',
   plural: 'healthreports',
   singular: 'healthreport',
-  shortNames: [],
-  categories: [],
   namespaced: true,
   message: healthReportMessage,
   verbs: allVerbs,
@@ -99,5 +97,4 @@ export const healthReport: Kind<HealthReport> = kind({
     textColumn('Message', 'What the check found.', ({ spec }) => spec.message ?? ''),
     ageColumn,
   ],
-  selectableFields: {},
 });

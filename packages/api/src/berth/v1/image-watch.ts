@@ -144,8 +144,6 @@ export const imageWatch: Kind<ImageWatch> = kind({
   kind: 'ImageWatch',
   plural: 'imagewatches',
   singular: 'imagewatch',
-  shortNames: [],
-  categories: [],
   namespaced: true,
   message: watchMessage,
   verbs: allVerbs,
@@ -168,5 +166,4 @@ export const imageWatch: Kind<ImageWatch> = kind({
     ),
     ageColumn,
   ],
-  selectableFields: {},
 });

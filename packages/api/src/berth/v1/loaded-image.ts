@@ -118,8 +118,6 @@ export const loadedImage: Kind<LoadedImage> = kind({
   kind: 'LoadedImage',
   plural: 'loadedimages',
   singular: 'loadedimage',
-  shortNames: [],
-  categories: [],
   namespaced: true,
   message: loadedImageMessage,
   verbs: allVerbs,
@@ -133,5 +131,4 @@ export const loadedImage: Kind<LoadedImage> = kind({
     textColumn('Nodes', 'The nodes that have it.', ({ copies }) => copies?.nodes?.join(',') ?? ''),
     ageColumn,
   ],
-  selectableFields: {},
 });

@@ -1,5 +1,5 @@
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
-import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
+import { type Kind, kind, specDiffers } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
 import { type Condition, condition } from '../../meta/v1/condition.ts';
 import { filled, required } from '../../schema/field.ts';
@@ -7,7 +7,7 @@ import { choice, flag, int32, int64, list, nested, text, texts, time } from '../
 import { atomicList } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
-import { checkDnsSubdomain } from '../../text/name-format.ts';
+import { operationRules } from './operation-rules.ts';
 
 export interface DrainOptions {
   readonly unmanagedPods?: string;
@@ -165,23 +165,12 @@ export function maintenanceName(prefix: string, nodeName: string): string {
 }
 
 export const nodeMaintenance: Kind<NodeMaintenance> = kind({
-  group: 'berth.dev',
-  version: 'v1',
+  ...operationRules,
   kind: 'NodeMaintenance',
   plural: 'nodemaintenances',
   singular: 'nodemaintenance',
-  shortNames: [],
-  categories: [],
   namespaced: false,
   message: maintenanceMessage,
-  verbs: allVerbs,
-  subresources: [statusSubresource],
-  jsonOnly: true,
-  nameError: checkDnsSubdomain,
-  runsOnce: true,
-  prepareForCreate: (object) => {
-    object.status = {};
-  },
   specChanged: specDiffers,
   checkUpdate(object, old, errors) {
     for (const field of ['nodeName', 'requester'] as const)
@@ -196,5 +185,4 @@ export const nodeMaintenance: Kind<NodeMaintenance> = kind({
     textColumn('Message', 'What it waits for, or why it has failed.', ({ status }) => status?.message ?? ''),
     ageColumn,
   ],
-  selectableFields: {},
 });

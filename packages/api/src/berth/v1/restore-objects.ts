@@ -49,7 +49,8 @@ export function restoreCommandOf(objects: RestoreObjects, into: string): string 
   if (objects.stack) return `berth stack rollback ${objects.stack} -n ${into} --data`;
   const { backup, includeSourceReferences, namespace, skipMissing, target } = objects;
   const flags = [
-    into !== namespace && `--into ${into}`,
+    // The first attempt has sealed the namespace if it was meant to, and a seal stays.
+    into !== namespace && `--into ${into} --no-isolate`,
     target !== 'default' && `--target ${target}`,
     skipMissing && '--skip-missing',
     includeSourceReferences && '--include-source-references',

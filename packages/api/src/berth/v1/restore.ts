@@ -1,7 +1,5 @@
-import { objectsWrittenAnnotation, restoreSourceOf } from '../../core/v1/backup-annotations.ts';
-import type { RestoredHostDirectory } from '../../core/v1/host-directories.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
-import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
+import { type Kind, kind, specDiffers } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
 import { type Condition, condition } from '../../meta/v1/condition.ts';
 import { required } from '../../schema/field.ts';
@@ -9,6 +7,9 @@ import { choice, flag, int32, list, nested, text, texts, time } from '../../sche
 import { mergedBy } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
+import { objectsWrittenAnnotation, restoreSourceOf } from '../../volume/backup-annotations.ts';
+import type { RestoredHostDirectory } from '../../volume/host-directories.ts';
+import { operationRules } from './operation-rules.ts';
 import { type RestoreObjects, restoreObjects } from './restore-objects.ts';
 
 export interface RestoreClaim {
@@ -161,23 +162,12 @@ export function hasUnwrittenObjects({ metadata, spec }: Restore): boolean {
 }
 
 export const restore: Kind<Restore> = kind({
-  group: 'berth.dev',
-  version: 'v1',
+  ...operationRules,
   kind: 'Restore',
   plural: 'restores',
   singular: 'restore',
-  shortNames: [],
-  categories: [],
   namespaced: true,
   message: restoreMessage,
-  verbs: allVerbs,
-  subresources: [statusSubresource],
-  jsonOnly: true,
-  nameError: checkDnsSubdomain,
-  runsOnce: true,
-  prepareForCreate: (object) => {
-    object.status = {};
-  },
   checkCreate({ spec: { claims, objects } }, errors) {
     if (objects === undefined && claims.length === 0) errors.required('spec.claims');
     for (const field of ['backup', 'target', 'namespace', 'stack'] as const) {
@@ -213,5 +203,4 @@ export const restore: Kind<Restore> = kind({
     ),
     ageColumn,
   ],
-  selectableFields: {},
 });

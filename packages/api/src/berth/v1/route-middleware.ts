@@ -27,8 +27,6 @@ export const routeMiddleware: Kind<RouteMiddleware> = kind({
   kind: 'RouteMiddleware',
   plural: 'routemiddlewares',
   singular: 'routemiddleware',
-  shortNames: [],
-  categories: [],
   namespaced: true,
   message: routeMiddlewareMessage,
   verbs: allVerbs,
@@ -38,5 +36,4 @@ export const routeMiddleware: Kind<RouteMiddleware> = kind({
   checkCreate: ({ spec }, errors) => checkMiddlewareSpec(spec, errors),
   checkUpdate: ({ spec }, _old, errors) => checkMiddlewareSpec(spec, errors),
   columns: [nameColumn, textColumn('Type', 'What it does.', ({ spec }) => Object.keys(spec).join(',')), ageColumn],
-  selectableFields: {},
 });

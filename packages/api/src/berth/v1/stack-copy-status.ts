@@ -65,6 +65,7 @@ export interface StackCopyStatus {
   readonly backup?: CopiedBackup;
   readonly preview?: PreviewStatus;
   readonly release?: string;
+  readonly templates?: string;
 }
 
 const preview: Message<PreviewStatus> = message({
@@ -123,5 +124,6 @@ export const stackCopyStatus: Message<StackCopyStatus> = message({
     backup: nested(8, 'The backup, if the data is from one.', backup),
     preview: nested(9, 'The state of a preview.', preview),
     release: text(10, 'The StackRelease that replaces the data of the refilled stack.'),
+    templates: text(11, 'A hash of the pod templates that a rehearsal tries. Its verdict holds only for these.'),
   },
 });

@@ -1,7 +1,7 @@
 import { podTemplateHash } from '../../apps/pod-template-hash.ts';
 import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
-import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
+import { type Kind, kind, specDiffers } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
 import { required } from '../../schema/field.ts';
 import { choice, flag, int32, nested, text, texts } from '../../schema/field-builder.ts';
@@ -9,6 +9,7 @@ import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsLabel, checkDnsSubdomain } from '../../text/name-format.ts';
 import { parseTime } from '../../text/time.ts';
+import { operationRules } from './operation-rules.ts';
 import { copyVerdicts, type StackCopyStatus, stackCopyStatus } from './stack-copy-status.ts';
 import { checkPlanSecrets, type ReleaseAuthor, releaseAuthor } from './stack-release.ts';
 
@@ -27,6 +28,7 @@ export interface PreviewSpec {
   readonly host: string;
   readonly lifetimeSeconds: number;
   readonly dataId: string;
+  readonly realData?: boolean;
 }
 
 export interface StackCopySpec {
@@ -79,6 +81,7 @@ const preview: Message<PreviewSpec> = message({
     host: required(text(1, 'The name for the first host of the stack. Further hosts get a suffix in its first label.')),
     lifetimeSeconds: required(int32(2, 'How long it stays after its last plan.', { min: 1, max: 30 * 86_400 })),
     dataId: required(text(3, 'With another value, the next plan gets fresh data.', { bytesMax: 64 })),
+    realData: flag(4, 'Serves the data of the stack although no service prepares it.'),
   },
 });
 
@@ -217,23 +220,12 @@ function checkCopy({ metadata, spec: own }: StackCopy, errors: FieldErrorList): 
 }
 
 export const stackCopy: Kind<StackCopy> = kind({
-  group: 'berth.dev',
-  version: 'v1',
+  ...operationRules,
   kind: 'StackCopy',
   plural: 'stackcopies',
   singular: 'stackcopy',
-  shortNames: [],
-  categories: [],
   namespaced: true,
   message: copyMessage,
-  verbs: allVerbs,
-  subresources: [statusSubresource],
-  jsonOnly: true,
-  nameError: checkDnsSubdomain,
-  runsOnce: true,
-  prepareForCreate: (object) => {
-    object.status = {};
-  },
   specChanged: specDiffers,
   checkCreate: checkCopy,
   checkUpdate(object, old, errors) {
@@ -251,5 +243,4 @@ export const stackCopy: Kind<StackCopy> = kind({
     textColumn('Message', 'Why it has not passed.', ({ status }) => status?.message ?? ''),
     ageColumn,
   ],
-  selectableFields: {},
 });

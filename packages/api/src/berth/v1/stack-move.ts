@@ -1,11 +1,12 @@
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
-import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
+import { type Kind, kind, specDiffers } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
 import { required } from '../../schema/field.ts';
-import { choice, flag, list, nested, text, texts, time } from '../../schema/field-builder.ts';
+import { choice, flag, int64, list, nested, text, texts, time } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsLabel, checkDnsSubdomain } from '../../text/name-format.ts';
+import { operationRules } from './operation-rules.ts';
 import { type ReleaseAuthor, releaseAuthor } from './stack-release.ts';
 
 const modes = ['Failover', 'Move'] as const;
@@ -34,10 +35,16 @@ export interface StackMoveVolume {
   readonly needsRestore?: boolean;
   readonly backup?: string;
   readonly switched?: boolean;
+  readonly generation?: number;
+  readonly overtaken?: boolean;
+  readonly lostSince?: string;
+  readonly lostUntil?: string;
+  readonly hadStopped?: boolean;
 }
 
 export interface StackMoveStatus {
   readonly phase?: (typeof activePhases | typeof endPhases)[number];
+  readonly reason?: 'Superseded';
   readonly message?: string;
   readonly node?: string;
   readonly addresses?: readonly string[];
@@ -80,7 +87,12 @@ const volume: Message<StackMoveVolume> = message({
     obstacle: text(8, 'Why it stays on its node.'),
     needsRestore: flag(9, 'It has no usable standby copy.'),
     backup: text(10, 'Its last backup, if it needs a restore.'),
-    switched: flag(11, 'It has left its node.'),
+    switched: flag(11, 'This operation has taken it to another node.'),
+    generation: int64(12, 'Its generation at the time of the plan. Later switches may be those of other operations.'),
+    overtaken: flag(13, 'Another operation has taken it to another node, or is doing so.'),
+    lostSince: time(14, 'A failover, also that of another operation, has lost the writes from this time on.'),
+    lostUntil: time(15, 'When that failover switched the volume.'),
+    hadStopped: flag(16, 'The old node is known to have accepted no write after lostUntil.'),
   },
 });
 
@@ -98,6 +110,7 @@ const status: Message<StackMoveStatus> = message({
     startedAt: time(6, 'When the volumes were asked to switch.'),
     switchedAt: time(7, 'When the last volume had switched.'),
     finishedAt: time(8, 'When it ended.'),
+    reason: choice(9, 'It has failed because another operation has overtaken it.', { values: ['Superseded'] }),
   },
 });
 
@@ -116,23 +129,12 @@ export function isMoveFinished({ status }: Pick<StackMove, 'status'>): boolean {
 }
 
 export const stackMove: Kind<StackMove> = kind({
-  group: 'berth.dev',
-  version: 'v1',
+  ...operationRules,
   kind: 'StackMove',
   plural: 'stackmoves',
   singular: 'stackmove',
-  shortNames: [],
-  categories: [],
   namespaced: true,
   message: moveMessage,
-  verbs: allVerbs,
-  subresources: [statusSubresource],
-  jsonOnly: true,
-  nameError: checkDnsSubdomain,
-  runsOnce: true,
-  prepareForCreate: (object) => {
-    object.status = {};
-  },
   specChanged: specDiffers,
   checkCreate({ spec: { cancelled, mode, node, stack } }, errors) {
     errors.invalidIf('spec.stack', stack, checkDnsLabel(stack));
@@ -156,5 +158,4 @@ export const stackMove: Kind<StackMove> = kind({
     textColumn('Message', 'What it waits for, or why it has failed.', (each) => each.status?.message ?? ''),
     ageColumn,
   ],
-  selectableFields: {},
 });

@@ -68,6 +68,7 @@ export interface StackReleaseStatus {
   readonly outcome?: ReleaseEnd;
   readonly message?: string;
   readonly error?: string;
+  readonly lastLine?: string;
   readonly release?: number;
   readonly replaceable?: boolean;
   readonly migration?: string;
@@ -77,6 +78,7 @@ export interface StackReleaseStatus {
   readonly snapshots?: Readonly<Record<string, string>>;
   readonly restore?: string;
   readonly backup?: string;
+  readonly importedClaim?: string;
   readonly workingHosts?: readonly string[];
   readonly judgedHosts?: readonly string[];
   readonly pageHosts?: readonly string[];
@@ -135,6 +137,7 @@ export const stackReleaseStatus: Message<StackReleaseStatus> = message({
     outcome: choice(2, 'The final phase, once it is known.', { values: releaseEnds }),
     message: text(3, 'What the release waits for, or why it has not succeeded.'),
     error: text(4, 'Why the release could not continue.'),
+    lastLine: text(27, 'The last line in the log of the Job that has failed. Known secret values are masked.'),
     release: int32(5, 'Its number in the history of the stack.'),
     replaceable: flag(6, 'It is failing or waits for approval, so another release may replace it.'),
     migration: text(7, 'The service whose migration is running.'),
@@ -144,6 +147,7 @@ export const stackReleaseStatus: Message<StackReleaseStatus> = message({
     snapshots: textMap(11, 'By claim, the VolumeSnapshots that were taken before the first change.'),
     restore: text(12, 'The Restore that replaces the data.'),
     backup: text(25, 'The backup that the release restores. Such a release does not judge the services.'),
+    importedClaim: text(26, 'The claim into which the release imports data. It does not judge the services either.'),
     workingHosts: texts(13, 'The hosts and paths that answered before the first change.', atomicList),
     judgedHosts: texts(14, 'Those that must answer afterwards.', atomicList),
     failedHosts: texts(15, 'Those that have given only errors since the rollout.', atomicList),

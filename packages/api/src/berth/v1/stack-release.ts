@@ -1,12 +1,13 @@
 import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
-import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
+import { type Kind, kind, specDiffers } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
 import { required } from '../../schema/field.ts';
 import { flag, int32, nested, text, textListMap, texts } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsLabel, checkDnsSubdomain } from '../../text/name-format.ts';
+import { operationRules } from './operation-rules.ts';
 import { releaseEnds, type StackReleaseStatus, stackReleaseStatus } from './stack-release-status.ts';
 
 export interface ReleaseAuthor {
@@ -88,32 +89,25 @@ export function isReleaseFinished({ status }: Pick<StackRelease, 'status'>): boo
   return releaseEnds.some((phase) => phase === status?.phase);
 }
 
-/** Of the releases of one stack, the one that describes its state. An outdated release has changed nothing. */
+/**
+ * Of the releases of one stack, the one that describes its state. An outdated release has changed nothing,
+ * and an import changes no service.
+ */
 export function currentRelease<T extends StackRelease>(releases: readonly T[]): T | undefined {
   const all = releases
     .filter(({ status }) => status?.phase !== 'Outdated')
+    .filter((each) => each.status?.importedClaim === undefined || !isReleaseFinished(each))
     .toSorted((one, other) => one.spec.sequence - other.spec.sequence);
   return all.at(-1);
 }
 
 export const stackRelease: Kind<StackRelease> = kind({
-  group: 'berth.dev',
-  version: 'v1',
+  ...operationRules,
   kind: 'StackRelease',
   plural: 'stackreleases',
   singular: 'stackrelease',
-  shortNames: [],
-  categories: [],
   namespaced: true,
   message: releaseMessage,
-  verbs: allVerbs,
-  subresources: [statusSubresource],
-  jsonOnly: true,
-  nameError: checkDnsSubdomain,
-  runsOnce: true,
-  prepareForCreate: (object) => {
-    object.status = {};
-  },
   specChanged: specDiffers,
   checkCreate({ metadata, spec: { planSecrets, sequence, stack } }, errors) {
     errors.invalidIf('spec.stack', stack, checkDnsLabel(stack));
@@ -134,5 +128,4 @@ export const stackRelease: Kind<StackRelease> = kind({
     textColumn('Message', 'What it waits for, or why it has failed.', ({ status }) => status?.message ?? ''),
     ageColumn,
   ],
-  selectableFields: {},
 });

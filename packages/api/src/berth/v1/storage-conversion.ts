@@ -1,12 +1,12 @@
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
-import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
+import { type Kind, kind, specDiffers } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
 import { type Condition, condition } from '../../meta/v1/condition.ts';
 import { required } from '../../schema/field.ts';
 import { choice, flag, int64, list, nested, text, texts, time } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
-import { checkDnsSubdomain } from '../../text/name-format.ts';
+import { operationRules } from './operation-rules.ts';
 
 const actions = ['UseLoopFile', 'UseDisk', 'Return', 'RemoveOldData'] as const;
 const phases = [
@@ -139,13 +139,10 @@ export function isConversionFinished({ status }: { readonly status?: StorageConv
 }
 
 export const storageConversion: Kind<StorageConversion> = kind({
-  group: 'berth.dev',
-  version: 'v1',
+  ...operationRules,
   kind: 'StorageConversion',
   plural: 'storageconversions',
   singular: 'storageconversion',
-  shortNames: [],
-  categories: [],
   namespaced: false,
   message: message<StorageConversion>({
     name: 'berth.v1.StorageConversion',
@@ -157,14 +154,6 @@ export const storageConversion: Kind<StorageConversion> = kind({
       status: nested(3, 'The progress.', status),
     },
   }),
-  verbs: allVerbs,
-  subresources: [statusSubresource],
-  jsonOnly: true,
-  nameError: checkDnsSubdomain,
-  runsOnce: true,
-  prepareForCreate: (object) => {
-    object.status = {};
-  },
   specChanged: specDiffers,
   checkUpdate(object, old, errors) {
     for (const field of ['action', 'disk'] as const)
@@ -180,5 +169,4 @@ export const storageConversion: Kind<StorageConversion> = kind({
     textColumn('Message', 'What it does, or why it has failed.', ({ status }) => status?.message ?? ''),
     ageColumn,
   ],
-  selectableFields: {},
 });

@@ -1,5 +1,5 @@
-import type { CopyCaveats } from '../../core/v1/backup-annotations.ts';
 import type { ApiObject } from '../../kind/api-object.ts';
+import type { CopyCaveats } from '../../volume/backup-annotations.ts';
 import { type BackupStatus, inconsistencyOf } from './backup.ts';
 
 /**
@@ -17,8 +17,12 @@ export interface StoredBackup {
   readonly target: string;
   /** When it began, in RFC 3339. */
   readonly time: string;
-  /** False if some volumes failed. */
+  /** False if some volumes failed, or some mounts were omitted. */
   readonly isComplete: boolean;
+  /** It is incomplete only because of omitted mounts, which later backups may lack too. */
+  readonly hasOnlyOmissions?: boolean;
+  /** A cluster has written it after another had taken the target over, so it is never `latest`. */
+  readonly isAbandoned?: boolean;
   readonly volumes: number;
   /** How many of them are known not to show one instant. A team gets the number for its namespace, and 0 `volumes`. */
   readonly inconsistentVolumes?: number;
@@ -38,13 +42,26 @@ export function storedBackupPhase(
 
 /** What lists say about a stored backup. `status` is that of its Backup object, if that still exists. */
 export function storedBackupNote(
-  { inconsistentVolumes = 0, isComplete, volumes }: StoredBackup,
+  { inconsistentVolumes = 0, isAbandoned, isComplete, volumes }: StoredBackup,
   status: BackupStatus = {},
 ): string | undefined {
   const total = volumes === 0 ? "the namespace's" : volumes;
   const counted = inconsistentVolumes > 0 ? `not consistent: ${inconsistentVolumes} of ${total} volumes` : undefined;
   const notes = [status.warning ?? (isComplete ? undefined : status.message), inconsistencyOf(status) ?? counted];
-  return status.progress ?? (notes.filter(Boolean).join('; ') || undefined);
+  return (
+    status.progress ??
+    ([isAbandoned && 'written by a replaced cluster', ...notes].filter(Boolean).join('; ') || undefined)
+  );
+}
+
+/** A writable mount that a backup lacks, although its owner has not excluded it. */
+export interface BackupOmission {
+  readonly namespace: string;
+  readonly stack?: string;
+  /** As in `mountCoverage`. */
+  readonly source: string;
+  /** With the remedies. */
+  readonly message: string;
 }
 
 /** The response of `storedbackups/restore`. The client creates the objects, so that its own permissions apply. */
@@ -70,6 +87,8 @@ export interface BackupContents {
   readonly replacedImages?: readonly string[];
   /** By claim: why its data is not in the backup. */
   readonly failed: Readonly<Record<string, string>>;
+  /** Servers before 0.7.0 omit it. */
+  readonly omissions?: readonly BackupOmission[];
 }
 
 /** One line of the response of `storedbackups/verify`. The last one is `finished`. */

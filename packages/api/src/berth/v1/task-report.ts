@@ -1,4 +1,4 @@
-import { isFields } from '../../core/v1/json-annotation.ts';
+import { isFields } from '../../meta/json-annotation.ts';
 
 export interface TaskProgress {
   /** The bytes that were processed so far. */

@@ -108,7 +108,7 @@ function clauseText(verb: Verb, precision: number, value: CelValue): string | un
     case 'x':
     case 'X': {
       const bytes = typeof value === 'string' ? new TextEncoder().encode(value) : value;
-      const hex = bytes instanceof Uint8Array ? hexText(bytes) : whole?.toString(16);
+      const hex = bytes instanceof Uint8Array ? bytes.toHex() : whole?.toString(16);
       return verb === 'X' ? hex?.toUpperCase() : hex;
     }
     default: {
@@ -125,10 +125,6 @@ const infinities: ReadonlyMap<string, number> = new Map([
   ['Infinity', Infinity],
   ['-Infinity', -Infinity],
 ]);
-
-function hexText(bytes: Uint8Array): string {
-  return [...bytes].map((byte) => byte.toString(16).padStart(2, '0')).join('');
-}
 
 /** Formats with commas as thousands separators (en-US). */
 function fixedText(value: number, precision: number): string {

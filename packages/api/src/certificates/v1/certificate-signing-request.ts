@@ -2,6 +2,7 @@ import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, none, orNone, textColumn } from '../../kind/table-column.ts';
+import type { BasicCondition } from '../../meta/v1/basic-condition.ts';
 import { filled, required } from '../../schema/field.ts';
 import { bytes, int32, list, nested, text, textListMap, texts, time } from '../../schema/field-builder.ts';
 import { atomicList, mergedBy } from '../../schema/field-options.ts';
@@ -38,13 +39,8 @@ const certificateSigningRequestSpec: Message<CertificateSigningRequestSpec> = me
   },
 });
 
-export interface CertificateSigningRequestCondition {
-  readonly type: string;
-  readonly status: string;
-  readonly reason?: string;
-  readonly message?: string;
+export interface CertificateSigningRequestCondition extends BasicCondition {
   readonly lastUpdateTime?: string;
-  readonly lastTransitionTime?: string;
 }
 
 const certificateSigningRequestCondition: Message<CertificateSigningRequestCondition> = message({
@@ -122,7 +118,6 @@ export const certificateSigningRequest: Kind<CertificateSigningRequest> = kind({
   plural: 'certificatesigningrequests',
   singular: 'certificatesigningrequest',
   shortNames: ['csr'],
-  categories: [],
   namespaced: false,
   message: certificateSigningRequestMessage,
   verbs: allVerbs,

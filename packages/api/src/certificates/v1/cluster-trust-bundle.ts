@@ -74,8 +74,6 @@ export const clusterTrustBundle: Kind<ClusterTrustBundle> = kind({
   kind: 'ClusterTrustBundle',
   plural: 'clustertrustbundles',
   singular: 'clustertrustbundle',
-  shortNames: [],
-  categories: [],
   namespaced: false,
   message: clusterTrustBundleMessage,
   verbs: allVerbs,

@@ -136,8 +136,6 @@ export const podCertificateRequest: Kind<PodCertificateRequest> = kind({
   kind: 'PodCertificateRequest',
   plural: 'podcertificaterequests',
   singular: 'podcertificaterequest',
-  shortNames: [],
-  categories: [],
   namespaced: true,
   message: podCertificateRequestMessage,
   verbs: allVerbs,

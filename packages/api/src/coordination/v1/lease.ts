@@ -55,8 +55,6 @@ export const lease: Kind<Lease> = kind({
   kind: 'Lease',
   plural: 'leases',
   singular: 'lease',
-  shortNames: [],
-  categories: [],
   namespaced: true,
   message: leaseMessage,
   verbs: allVerbs,
@@ -68,5 +66,4 @@ export const lease: Kind<Lease> = kind({
     textColumn('Holder', 'The identity of the current holder.', ({ spec }) => spec.holderIdentity ?? ''),
     ageColumn,
   ],
-  selectableFields: {},
 });

@@ -27,13 +27,10 @@ export const bindingResource: Kind<Binding> = kind({
   kind: 'Binding',
   plural: 'bindings',
   singular: 'binding',
-  shortNames: [],
-  categories: [],
   namespaced: true,
   message: bindingMessage,
   verbs: ['create'],
   subresources: [],
   nameError: () => undefined,
   columns: [],
-  selectableFields: {},
 });

@@ -45,7 +45,6 @@ export const componentStatus: Kind<ComponentStatus> = kind({
   plural: 'componentstatuses',
   singular: 'componentstatus',
   shortNames: ['cs'],
-  categories: [],
   namespaced: false,
   message: componentStatusMessage,
   verbs: ['get', 'list'],
@@ -60,5 +59,4 @@ export const componentStatus: Kind<ComponentStatus> = kind({
     textColumn('Message', 'The result of the health check.', ({ conditions }) => conditions?.[0]?.message ?? ''),
     textColumn('Error', 'Why the health check failed.', ({ conditions }) => conditions?.[0]?.error ?? ''),
   ],
-  selectableFields: {},
 });

@@ -32,7 +32,6 @@ export const configMap: Kind<ConfigMap> = kind({
   plural: 'configmaps',
   singular: 'configmap',
   shortNames: ['cm'],
-  categories: [],
   namespaced: true,
   message: configMapMessage,
   verbs: allVerbs,
@@ -49,5 +48,4 @@ export const configMap: Kind<ConfigMap> = kind({
     ),
     ageColumn,
   ],
-  selectableFields: {},
 });

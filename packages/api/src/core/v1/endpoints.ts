@@ -118,7 +118,6 @@ export const endpoints: Kind<Endpoints> = kind({
   plural: 'endpoints',
   singular: 'endpoints',
   shortNames: ['ep'],
-  categories: [],
   namespaced: true,
   message: endpointsMessage,
   verbs: allVerbs,
@@ -127,5 +126,4 @@ export const endpoints: Kind<Endpoints> = kind({
   deprecated: 'v1 Endpoints is deprecated in v1.33+; use discovery.k8s.io/v1 EndpointSlice',
   nameError: checkDnsSubdomain,
   columns: [nameColumn, textColumn('Endpoints', 'Addresses and ports that are ready.', endpointsText), ageColumn],
-  selectableFields: {},
 });

@@ -55,7 +55,8 @@ export interface Event extends ApiObject {
 
 const eventMessage: Message<Event> = message({
   name: 'core.v1.Event',
-  description: 'A report of something that happened to an object. Events are kept for one hour.',
+  description:
+    'A report of something that happened to an object. Events are kept for one hour, and those of the timeline of a stack for a week.',
   fields: {
     ...apiObjectFields,
     involvedObject: required(nested(2, 'The object that the event is about.', objectReference)),
@@ -83,7 +84,6 @@ export const event: Kind<Event> = kind({
   plural: 'events',
   singular: 'event',
   shortNames: ['ev'],
-  categories: [],
   namespaced: true,
   message: eventMessage,
   verbs: allVerbs,

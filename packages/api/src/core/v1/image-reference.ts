@@ -102,10 +102,3 @@ export function isSameImage(one: string, other: string): boolean {
 export function isSameRepository(one: string, other: string): boolean {
   return isSameImage(repositoryOf(one), repositoryOf(other));
 }
-
-const databaseImage = /^(?:postgres(?:ql)?|postgis|timescaledb|pgvector|mysql|mariadb|percona[\w-]*)$/;
-
-/** Whether the name is that of a PostgreSQL, MySQL or MariaDB server. */
-export function isDatabaseImage(image: string): boolean {
-  return databaseImage.test(imageBaseName(image));
-}

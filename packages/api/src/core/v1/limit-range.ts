@@ -138,7 +138,6 @@ export const limitRange: Kind<LimitRange> = kind({
   plural: 'limitranges',
   singular: 'limitrange',
   shortNames: ['limits'],
-  categories: [],
   namespaced: true,
   message: limitRangeMessage,
   verbs: allVerbs,
@@ -153,5 +152,4 @@ export const limitRange: Kind<LimitRange> = kind({
     for (const item of spec?.limits ?? []) if (item.type === 'Container') fillDefaults(item);
   },
   columns: [nameColumn, createdColumn],
-  selectableFields: {},
 });

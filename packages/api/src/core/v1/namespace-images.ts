@@ -130,8 +130,8 @@ export interface ListedImage {
 export interface ImageInspection {
   readonly name: string;
   /**
-   * `resolve` pulls nothing, and gives only the digest that the tag has in the registry. `tag` is like `missing`, and
-   * gives the image of a name with a digest the tag of that name. Agents before 0.6.0 refuse both.
+   * `resolve` pulls nothing, and gives only the digest that the tag has in the registry. `tag` is like `missing` for
+   * `TAG@DIGEST`, and notes that a stack runs this image for the tag. Neither it nor `always` moves a tag that exists.
    */
   readonly pull: 'always' | 'missing' | 'never' | 'resolve' | 'tag';
   /** The `data` of pull secrets. */
@@ -153,15 +153,20 @@ export interface InspectedImage {
   readonly id: string;
   /** The digests that the engine lists for it, as `sha256:…`. A registry may lack them. */
   readonly digests: readonly string[];
+  /** No user has moved the tag since Berth has set it, or has pulled another image for it. */
+  readonly isPassed?: true;
   /** Paths of its `VOLUME` instructions. */
   readonly volumes: readonly string[];
   readonly healthcheck?: ImageHealthcheck;
   /** The TCP ports of its `EXPOSE` instructions. */
   readonly ports?: readonly number[];
+  /** Where its own variables, such as `PGDATA`, put the data of a database. */
+  readonly dataDirectory?: string;
 }
 
 /** The part of an OCI image configuration that a stack needs. Durations are in nanoseconds. */
 export interface ImageConfiguration {
+  readonly Env?: readonly string[] | null | undefined;
   readonly ExposedPorts?: object | null | undefined;
   readonly Volumes?: object | null | undefined;
   readonly Healthcheck?:

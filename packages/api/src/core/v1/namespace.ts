@@ -2,6 +2,7 @@ import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
+import type { BasicCondition } from '../../meta/v1/basic-condition.ts';
 import { checkFinalizerDomains } from '../../meta/v1/object-meta-validation.ts';
 import { filled } from '../../schema/field.ts';
 import { list, nested, text, texts, time } from '../../schema/field-builder.ts';
@@ -10,15 +11,7 @@ import { type Draft, type Message, message } from '../../schema/message.ts';
 import { qualifiedName } from '../../schema/text-formats.ts';
 import { checkDnsLabel } from '../../text/name-format.ts';
 
-export interface NamespaceCondition {
-  readonly type: string;
-  readonly status: string;
-  readonly lastTransitionTime?: string;
-  readonly reason?: string;
-  readonly message?: string;
-}
-
-const namespaceCondition: Message<NamespaceCondition> = message({
+const namespaceCondition: Message<BasicCondition> = message({
   name: 'core.v1.NamespaceCondition',
   description: 'A condition of a Namespace, such as a reason why its deletion is blocked.',
   fields: {
@@ -48,7 +41,7 @@ const namespaceSpec: Message<NamespaceSpec> = message({
 
 export interface NamespaceStatus {
   readonly phase?: string;
-  readonly conditions?: readonly NamespaceCondition[];
+  readonly conditions?: readonly BasicCondition[];
 }
 
 const namespaceStatus: Message<NamespaceStatus> = message({
@@ -82,7 +75,7 @@ const namespaceMessage: Message<Namespace> = message({
 const nameLabel = 'kubernetes.io/metadata.name';
 
 /** Removed once all objects in the namespace have been deleted. */
-export const namespaceFinalizer = 'kubernetes';
+const namespaceFinalizer = 'kubernetes';
 
 function setNameLabel({ metadata }: Draft<Namespace>): void {
   if (metadata.name !== undefined) metadata.labels = { ...metadata.labels, [nameLabel]: metadata.name };
@@ -112,7 +105,6 @@ export const namespace: Kind<Namespace> = kind({
   plural: 'namespaces',
   singular: 'namespace',
   shortNames: ['ns'],
-  categories: [],
   namespaced: false,
   message: namespaceMessage,
   verbs: allVerbs.filter((verb) => verb !== 'deletecollection'),

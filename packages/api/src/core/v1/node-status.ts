@@ -1,3 +1,4 @@
+import type { BasicCondition } from '../../meta/v1/basic-condition.ts';
 import { filled, required } from '../../schema/field.ts';
 import { flag, int32, int64, list, nested, quantityMap, text, texts, time } from '../../schema/field-builder.ts';
 import { atomicList, mergedBy } from '../../schema/field-options.ts';
@@ -5,13 +6,8 @@ import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { fillNodeStatus } from './node-defaults.ts';
 
-export interface NodeCondition {
-  readonly type: string;
-  readonly status: string;
+export interface NodeCondition extends BasicCondition {
   readonly lastHeartbeatTime?: string;
-  readonly lastTransitionTime?: string;
-  readonly reason?: string;
-  readonly message?: string;
 }
 
 const nodeCondition: Message<NodeCondition> = message({

@@ -83,7 +83,6 @@ export const node: Kind<Node> = kind({
   plural: 'nodes',
   singular: 'node',
   shortNames: ['no'],
-  categories: [],
   namespaced: false,
   message: nodeMessage,
   verbs: allVerbs,

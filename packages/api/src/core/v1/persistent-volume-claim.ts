@@ -1,6 +1,7 @@
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn, wide } from '../../kind/table-column.ts';
+import type { BasicCondition } from '../../meta/v1/basic-condition.ts';
 import { filled } from '../../schema/field.ts';
 import { list, nested, quantityMap, text, textMap, texts, time } from '../../schema/field-builder.ts';
 import { atomicList, mergedBy } from '../../schema/field-options.ts';
@@ -18,13 +19,8 @@ import { namedStorageClass } from './class-choice.ts';
 import { shortAccessModes, withFinalizer } from './persistent-volume.ts';
 import { type PersistentVolumeClaimSpec, persistentVolumeClaimSpec } from './volume-claim.ts';
 
-export interface PersistentVolumeClaimCondition {
-  readonly type: string;
-  readonly status: string;
+export interface PersistentVolumeClaimCondition extends BasicCondition {
   readonly lastProbeTime?: string;
-  readonly lastTransitionTime?: string;
-  readonly reason?: string;
-  readonly message?: string;
 }
 
 const persistentVolumeClaimCondition: Message<PersistentVolumeClaimCondition> = message({
@@ -105,7 +101,6 @@ export const persistentVolumeClaim: Kind<PersistentVolumeClaim> = kind({
   plural: 'persistentvolumeclaims',
   singular: 'persistentvolumeclaim',
   shortNames: ['pvc'],
-  categories: [],
   namespaced: true,
   message: persistentVolumeClaimMessage,
   verbs: allVerbs,
@@ -165,5 +160,4 @@ export const persistentVolumeClaim: Kind<PersistentVolumeClaim> = kind({
       ),
     ),
   ],
-  selectableFields: {},
 });

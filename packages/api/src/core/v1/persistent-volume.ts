@@ -9,7 +9,6 @@ import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { checkAccessAndClass, checkStorageSize, warnOfClassAnnotation } from './claim-validation.ts';
 import { namedStorageClass } from './class-choice.ts';
 import { type PersistentVolumeSpec, persistentVolumeSpec, volumeSourceOf } from './persistent-volume-spec.ts';
-import { successorCopy, volumeAccess } from './volume-access.ts';
 
 const shortNames: Readonly<Record<string, string>> = {
   ReadWriteOnce: 'RWO',
@@ -68,7 +67,6 @@ export const persistentVolume: Kind<PersistentVolume> = kind({
   plural: 'persistentvolumes',
   singular: 'persistentvolume',
   shortNames: ['pv'],
-  categories: [],
   namespaced: false,
   message: persistentVolumeMessage,
   verbs: allVerbs,
@@ -87,8 +85,7 @@ export const persistentVolume: Kind<PersistentVolume> = kind({
       lastPhaseTransitionTime: isSamePhase ? (sent ?? stored) : sent === undefined || sent === stored ? now : sent,
     });
   },
-  checkUpdate: ({ spec = {} }, stored, errors) => {
-    const before = withSuccessor(stored, spec);
+  checkUpdate: ({ spec = {} }, { spec: before = {} }, errors) => {
     // The Secret for expansion can be added later, for example after the driver gains support for it.
     const secret = before.csi?.controllerExpandSecretRef ?? spec.csi?.controllerExpandSecretRef;
     const old = {
@@ -127,26 +124,7 @@ export const persistentVolume: Kind<PersistentVolume> = kind({
       ),
     ),
   ],
-  selectableFields: {},
 });
-
-/**
- * The stored spec to compare an update with. A local volume may switch to the copy that a move or failover has made
- * ready. While it is locked for a restore, it may switch to any directory, which the restore then fills.
- */
-function withSuccessor(stored: PersistentVolume, { csi, nodeAffinity }: PersistentVolumeSpec): PersistentVolumeSpec {
-  const { spec = {} } = stored;
-  const restored = { directory: csi?.volumeHandle, nodeName: csi?.volumeAttributes?.['node'] };
-  const access = volumeAccess(stored);
-  const { directory, nodeName = '' } = successorCopy(access) ?? (access.restore === undefined ? {} : restored);
-  if (directory === undefined || spec.csi === undefined || csi?.volumeHandle !== directory) return spec;
-  const volumeAttributes = { ...spec.csi.volumeAttributes, node: nodeName };
-  return {
-    ...spec,
-    csi: { ...spec.csi, volumeHandle: directory, volumeAttributes },
-    ...(nodeAffinity && { nodeAffinity }),
-  };
-}
 
 function checkPersistentVolume({ spec = {} }: PersistentVolume, errors: FieldErrorList): void {
   checkAccessAndClass(spec, errors);

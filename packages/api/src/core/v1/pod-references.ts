@@ -63,8 +63,8 @@ export function podReferences(
     if (name !== undefined) addClusterScoped(found, 'ClusterTrustBundle', name);
   for (const { csi } of spec.volumes ?? []) if (csi !== undefined) addClusterScoped(found, 'CSIDriver', csi.driver);
   if ((spec.runtimeClassName ?? '') !== '') addClusterScoped(found, 'RuntimeClass', spec.runtimeClassName ?? '');
-  // The agent uses the UID to distinguish this namespace's images from those of an earlier one with the same name.
-  if (usesNamespaceImages(pod)) addClusterScoped(found, 'Namespace', namespace);
+  // The agent uses the UID to distinguish this namespace's images and files from those of an earlier one with the same name.
+  if (usesNamespaceImages(pod) || hasProjectFiles(pod)) addClusterScoped(found, 'Namespace', namespace);
   return [...found.values()];
 }
 
@@ -76,6 +76,12 @@ function usesNamespaceImages(pod: Pod): boolean {
     containersOf(pod).some(({ image }) => isLocal(image)) ||
     pod.spec.volumes?.some(({ image }) => isLocal(image?.reference)) ||
     annotations.some((text) => text.includes('"berth.local/'))
+  );
+}
+
+function hasProjectFiles({ metadata }: Pod): boolean {
+  return Object.entries(metadata.annotations ?? {}).some(
+    ([key, text]) => key.startsWith('engine.berth.dev/') && text.includes('"files"'),
   );
 }
 

@@ -4,6 +4,7 @@ import { credentialsIn, isSecretName, secretsOf } from '../../text/secret-maskin
 import type { ConfigMap } from './config-map.ts';
 import type { Container } from './container.ts';
 import type { PodSpec } from './pod-spec.ts';
+import { isVariablesSecret, withParts } from './private-values.ts';
 import type { Secret } from './secret.ts';
 
 /** `text` is the value as the pod's spec has it. */
@@ -15,6 +16,7 @@ const publicName =
 /** A pod does not say which values are written in the Compose file, so only names and addresses are taken for such. */
 const seemsPublic: IsPublic = (name, text) =>
   /^[a-z]+:\/\/[\w.-]+(?::\d+)?\/?$/.test(text) ||
+  (/^(?:[a-z\d-]+\.)+[a-z]{2,24}$/.test(text) && !isSecretName(name)) ||
   (publicName.test(name) && /^[\w./:-]*$/.test(text) && (!isSecretName(name) || text.startsWith('/')));
 
 /** The values of the variables, and the credentials that have been substituted into commands. */
@@ -24,7 +26,9 @@ export function podSecrets(spec: PodSpec | undefined, isPublic: IsPublic = seems
     ...(container.env ?? []).flatMap(({ name, value = '' }) =>
       isPublic(name, value) ? [] : secretsOf(plain(value), { isCredential: isSecretName(name) }),
     ),
-    ...commandsOf(container).map(plain).flatMap(commandSecrets),
+    ...commandsOf(container)
+      .map((each) => plain(withParts(each, () => '')))
+      .flatMap(commandSecrets),
   ]);
 }
 
@@ -41,7 +45,12 @@ function commandSecrets(command: string): readonly string[] {
   return [...credentialsIn(command), ...words, ...options];
 }
 
-export function secretContents({ data = {} }: Secret): readonly string[] {
+/** The variables of a container are not all credentials, unlike the secrets of a Compose file. */
+export function secretContents({ data = {}, metadata }: Secret): readonly string[] {
+  if (isVariablesSecret(metadata.name))
+    return Object.entries(data).flatMap(([name, each]) =>
+      seemsPublic(name, textOf(each)) ? [] : secretsOf(textOf(each), { isCredential: isSecretName(name) }),
+    );
   return Object.values(data).flatMap((each) => secretsOf(textOf(each), { isCredential: true }));
 }
 

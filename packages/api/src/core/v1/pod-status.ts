@@ -1,3 +1,4 @@
+import type { BasicCondition } from '../../meta/v1/basic-condition.ts';
 import { filled, required } from '../../schema/field.ts';
 import { int64, list, nested, quantityMap, text, time } from '../../schema/field-builder.ts';
 import { atomicList, mergedBy } from '../../schema/field-options.ts';
@@ -8,13 +9,8 @@ import { type ResourceRequirements, resourceRequirements } from './container-res
 import { type ContainerStatus, containerStatus } from './container-status.ts';
 import { fillPodStatus } from './pod-defaults.ts';
 
-export interface PodCondition {
-  readonly type: string;
-  readonly status: string;
+export interface PodCondition extends BasicCondition {
   readonly lastProbeTime?: string;
-  readonly lastTransitionTime?: string;
-  readonly reason?: string;
-  readonly message?: string;
   readonly observedGeneration?: Int64;
 }
 

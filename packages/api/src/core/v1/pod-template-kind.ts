@@ -25,8 +25,6 @@ export const podTemplate: Kind<PodTemplate> = kind({
   kind: 'PodTemplate',
   plural: 'podtemplates',
   singular: 'podtemplate',
-  shortNames: [],
-  categories: [],
   namespaced: true,
   message: podTemplateMessage,
   verbs: allVerbs,
@@ -50,5 +48,4 @@ export const podTemplate: Kind<PodTemplate> = kind({
       ),
     ),
   ],
-  selectableFields: {},
 });

@@ -1,8 +1,9 @@
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, scaleSubresource, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, numberColumn } from '../../kind/table-column.ts';
+import { type BasicCondition, workloadCondition } from '../../meta/v1/basic-condition.ts';
 import { filled, required } from '../../schema/field.ts';
-import { int32, int64, list, nested, text, textMap, time } from '../../schema/field-builder.ts';
+import { int32, int64, list, nested, textMap } from '../../schema/field-builder.ts';
 import { mergedBy } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
@@ -13,25 +14,7 @@ import { templateColumns } from './template-columns.ts';
 import { checkTemplate, checkTemplateLabels } from './template-validation.ts';
 import { checkReplicaCounts } from './workload-status.ts';
 
-export interface ReplicationControllerCondition {
-  readonly type: string;
-  readonly status: string;
-  readonly lastTransitionTime?: string;
-  readonly reason?: string;
-  readonly message?: string;
-}
-
-const replicationControllerCondition: Message<ReplicationControllerCondition> = message({
-  name: 'core.v1.ReplicationControllerCondition',
-  description: 'A condition of a ReplicationController.',
-  fields: {
-    type: filled(text(1, 'The type of the condition, e.g. ReplicaFailure.')),
-    status: filled(text(2, 'The status of the condition: True, False or Unknown.')),
-    lastTransitionTime: time(3, 'The time at which the status last changed.'),
-    reason: text(4, 'A machine-readable reason in CamelCase.'),
-    message: text(5, 'A human-readable explanation.'),
-  },
-});
+const replicationControllerCondition = workloadCondition('core.v1', 'ReplicationController', 'ReplicaFailure');
 
 export interface ReplicationControllerSpec {
   readonly replicas?: number;
@@ -64,7 +47,7 @@ export interface ReplicationControllerStatus {
   readonly observedGeneration?: Int64;
   readonly readyReplicas?: number;
   readonly availableReplicas?: number;
-  readonly conditions?: readonly ReplicationControllerCondition[];
+  readonly conditions?: readonly BasicCondition[];
 }
 
 const replicationControllerStatus: Message<ReplicationControllerStatus> = message({

@@ -99,7 +99,6 @@ export const resourceQuota: Kind<ResourceQuota> = kind({
   plural: 'resourcequotas',
   singular: 'resourcequota',
   shortNames: ['quota'],
-  categories: [],
   namespaced: true,
   message: resourceQuotaMessage,
   verbs: allVerbs,
@@ -124,7 +123,6 @@ export const resourceQuota: Kind<ResourceQuota> = kind({
     textColumn('Limit', 'Usage and quota for limits.', (quota) => usage(quota, true)),
     ageColumn,
   ],
-  selectableFields: {},
 });
 
 function usage({ status = {} }: ResourceQuota, isLimit: boolean): string {

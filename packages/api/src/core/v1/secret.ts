@@ -36,8 +36,6 @@ export const secret: Kind<Secret> = kind({
   kind: 'Secret',
   plural: 'secrets',
   singular: 'secret',
-  shortNames: [],
-  categories: [],
   namespaced: true,
   message: secretMessage,
   verbs: allVerbs,

@@ -41,7 +41,6 @@ export const serviceAccount: Kind<ServiceAccount> = kind({
   plural: 'serviceaccounts',
   singular: 'serviceaccount',
   shortNames: ['sa'],
-  categories: [],
   namespaced: true,
   message: serviceAccountMessage,
   verbs: allVerbs,
@@ -63,5 +62,4 @@ export const serviceAccount: Kind<ServiceAccount> = kind({
     ),
     ageColumn,
   ],
-  selectableFields: {},
 });

@@ -164,8 +164,6 @@ export const endpointSlice: Kind<EndpointSlice> = kind({
   kind: 'EndpointSlice',
   plural: 'endpointslices',
   singular: 'endpointslice',
-  shortNames: [],
-  categories: [],
   namespaced: true,
   message: endpointSliceMessage,
   verbs: allVerbs,
@@ -173,5 +171,4 @@ export const endpointSlice: Kind<EndpointSlice> = kind({
   nameError: checkDnsSubdomain,
   specChanged: specDiffers,
   columns: endpointSliceColumns,
-  selectableFields: {},
 });

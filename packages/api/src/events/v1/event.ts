@@ -122,7 +122,6 @@ export const event: Kind<Event> = kind({
   plural: 'events',
   singular: 'event',
   shortNames: ['ev'],
-  categories: [],
   namespaced: true,
   message: eventMessage,
   verbs: allVerbs,

@@ -92,8 +92,6 @@ export const flowSchema: Kind<FlowSchema> = kind({
   kind: 'FlowSchema',
   plural: 'flowschemas',
   singular: 'flowschema',
-  shortNames: [],
-  categories: [],
   namespaced: false,
   message: flowSchemaMessage,
   verbs: allVerbs,
@@ -127,5 +125,4 @@ export const flowSchema: Kind<FlowSchema> = kind({
       ({ status }) => status?.conditions?.find(({ type }) => type === 'Dangling')?.status ?? '?',
     ),
   ],
-  selectableFields: {},
 });

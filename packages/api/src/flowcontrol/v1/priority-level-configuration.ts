@@ -165,8 +165,6 @@ export const priorityLevelConfiguration: Kind<PriorityLevelConfiguration> = kind
   kind: 'PriorityLevelConfiguration',
   plural: 'prioritylevelconfigurations',
   singular: 'prioritylevelconfiguration',
-  shortNames: [],
-  categories: [],
   namespaced: false,
   message: priorityLevelConfigurationMessage,
   verbs: allVerbs,
@@ -191,5 +189,4 @@ export const priorityLevelConfiguration: Kind<PriorityLevelConfiguration> = kind
     queuingColumn('QueueLengthLimit', 'The maximum number of requests in one queue.', 'queueLengthLimit'),
     ageColumn,
   ],
-  selectableFields: {},
 });

@@ -1,4 +1,3 @@
-import type { ListMeta } from './list-meta.ts';
 import type { ObjectMeta } from './object-meta.ts';
 
 /** Only the metadata of an object, for clients that request `as=PartialObjectMetadata`. */
@@ -6,13 +5,6 @@ export interface PartialObjectMetadata {
   readonly kind?: string;
   readonly apiVersion?: string;
   readonly metadata?: ObjectMeta;
-}
-
-export interface PartialObjectMetadataList {
-  readonly kind: 'PartialObjectMetadataList';
-  readonly apiVersion: 'meta.k8s.io/v1';
-  readonly metadata: ListMeta;
-  readonly items: readonly PartialObjectMetadata[];
 }
 
 export function partialObjectMetadata(metadata: ObjectMeta): PartialObjectMetadata {

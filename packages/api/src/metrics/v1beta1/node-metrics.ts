@@ -30,8 +30,6 @@ export const nodeMetrics: Kind<NodeMetrics> = kind({
   kind: 'NodeMetrics',
   plural: 'nodes',
   singular: '',
-  shortNames: [],
-  categories: [],
   namespaced: false,
   message: nodeMetricsMessage,
   verbs: ['get', 'list'],
@@ -43,5 +41,4 @@ export const nodeMetrics: Kind<NodeMetrics> = kind({
     textColumn('Memory', 'Memory usage.', ({ usage }) => usage['memory'] ?? ''),
     textColumn('Window', 'The CPU measurement interval.', ({ window }) => window),
   ],
-  selectableFields: {},
 });

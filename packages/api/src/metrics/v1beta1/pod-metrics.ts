@@ -47,8 +47,6 @@ export const podMetrics: Kind<PodMetrics> = kind({
   kind: 'PodMetrics',
   plural: 'pods',
   singular: '',
-  shortNames: [],
-  categories: [],
   namespaced: true,
   message: podMetricsMessage,
   verbs: ['get', 'list'],
@@ -60,7 +58,6 @@ export const podMetrics: Kind<PodMetrics> = kind({
     textColumn('Memory', 'Memory usage per container.', ({ containers }) => usageText(containers, 'memory')),
     textColumn('Window', 'The CPU measurement interval.', ({ window }) => window),
   ],
-  selectableFields: {},
 });
 
 /** Both kinds in both versions, which have the same fields. */

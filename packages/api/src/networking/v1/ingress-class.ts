@@ -80,8 +80,6 @@ export const ingressClass: Kind<IngressClass> = kind({
   kind: 'IngressClass',
   plural: 'ingressclasses',
   singular: 'ingressclass',
-  shortNames: [],
-  categories: [],
   namespaced: false,
   message: ingressClassMessage,
   verbs: allVerbs,
@@ -98,5 +96,4 @@ export const ingressClass: Kind<IngressClass> = kind({
     }),
     ageColumn,
   ],
-  selectableFields: {},
 });

@@ -206,7 +206,6 @@ export const ingress: Kind<Ingress> = kind({
   plural: 'ingresses',
   singular: 'ingress',
   shortNames: ['ing'],
-  categories: [],
   namespaced: true,
   message: ingressMessage,
   verbs: allVerbs,
@@ -241,7 +240,6 @@ export const ingress: Kind<Ingress> = kind({
     ),
     ageColumn,
   ],
-  selectableFields: {},
 });
 
 function hostsOf(rules: readonly IngressRule[]): string {

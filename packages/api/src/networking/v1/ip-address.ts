@@ -58,7 +58,6 @@ export const ipAddressKind: Kind<IPAddress> = kind({
   plural: 'ipaddresses',
   singular: 'ipaddress',
   shortNames: ['ip'],
-  categories: [],
   namespaced: false,
   message: ipAddressMessage,
   verbs: allVerbs,

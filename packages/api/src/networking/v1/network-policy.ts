@@ -169,7 +169,6 @@ export const networkPolicy: Kind<NetworkPolicy> = kind({
   plural: 'networkpolicies',
   singular: 'networkpolicy',
   shortNames: ['netpol'],
-  categories: [],
   namespaced: true,
   message: networkPolicyMessage,
   verbs: allVerbs,
@@ -183,5 +182,4 @@ export const networkPolicy: Kind<NetworkPolicy> = kind({
     ),
     ageColumn,
   ],
-  selectableFields: {},
 });

@@ -58,8 +58,6 @@ export const serviceCidr: Kind<ServiceCIDR> = kind({
   kind: 'ServiceCIDR',
   plural: 'servicecidrs',
   singular: 'servicecidr',
-  shortNames: [],
-  categories: [],
   namespaced: false,
   message: serviceCIDRMessage,
   verbs: allVerbs,
@@ -74,5 +72,4 @@ export const serviceCidr: Kind<ServiceCIDR> = kind({
     textColumn('CIDRs', 'The IP ranges in CIDR notation.', ({ spec }) => (spec?.cidrs ?? []).join(',')),
     ageColumn,
   ],
-  selectableFields: {},
 });

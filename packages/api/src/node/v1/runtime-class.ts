@@ -69,8 +69,6 @@ export const runtimeClass: Kind<RuntimeClass> = kind({
   kind: 'RuntimeClass',
   plural: 'runtimeclasses',
   singular: 'runtimeclass',
-  shortNames: [],
-  categories: [],
   namespaced: false,
   message: runtimeClassMessage,
   verbs: allVerbs,
@@ -82,7 +80,6 @@ export const runtimeClass: Kind<RuntimeClass> = kind({
     textColumn('Handler', 'The name of the runtime on the nodes.', ({ handler }) => handler),
     ageColumn,
   ],
-  selectableFields: {},
 });
 
 /** The fields of a pod that change when it gets the scheduling rules of its RuntimeClass. */

@@ -99,7 +99,6 @@ export const podDisruptionBudget: Kind<PodDisruptionBudget> = kind({
   plural: 'poddisruptionbudgets',
   singular: 'poddisruptionbudget',
   shortNames: ['pdb'],
-  categories: [],
   namespaced: true,
   message: podDisruptionBudgetMessage,
   verbs: allVerbs,
@@ -124,5 +123,4 @@ export const podDisruptionBudget: Kind<PodDisruptionBudget> = kind({
     ),
     ageColumn,
   ],
-  selectableFields: {},
 });

@@ -38,8 +38,6 @@ export const clusterRoleBinding: Kind<ClusterRoleBinding> = kind({
   kind: 'ClusterRoleBinding',
   plural: 'clusterrolebindings',
   singular: 'clusterrolebinding',
-  shortNames: [],
-  categories: [],
   namespaced: false,
   message: clusterRoleBindingMessage,
   verbs: allVerbs,
@@ -50,5 +48,4 @@ export const clusterRoleBinding: Kind<ClusterRoleBinding> = kind({
     if (roleRef.kind === 'Role') errors.unsupported('roleRef.kind', roleRef.kind, ['ClusterRole']);
   },
   columns: bindingColumns,
-  selectableFields: {},
 });

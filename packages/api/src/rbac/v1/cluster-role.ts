@@ -56,8 +56,6 @@ export const clusterRole: Kind<ClusterRole> = kind({
   kind: 'ClusterRole',
   plural: 'clusterroles',
   singular: 'clusterrole',
-  shortNames: [],
-  categories: [],
   namespaced: false,
   message: clusterRoleMessage,
   verbs: allVerbs,
@@ -65,5 +63,4 @@ export const clusterRole: Kind<ClusterRole> = kind({
   subresources: [],
   nameError: checkPathSegment,
   columns: [nameColumn, createdColumn],
-  selectableFields: {},
 });

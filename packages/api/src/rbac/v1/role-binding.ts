@@ -29,8 +29,6 @@ export const roleBinding: Kind<RoleBinding> = kind({
   kind: 'RoleBinding',
   plural: 'rolebindings',
   singular: 'rolebinding',
-  shortNames: [],
-  categories: [],
   namespaced: true,
   message: roleBindingMessage,
   verbs: allVerbs,
@@ -38,5 +36,4 @@ export const roleBinding: Kind<RoleBinding> = kind({
   subresources: [],
   nameError: checkPathSegment,
   columns: bindingColumns,
-  selectableFields: {},
 });

@@ -37,8 +37,6 @@ export const role: Kind<Role> = kind({
   kind: 'Role',
   plural: 'roles',
   singular: 'role',
-  shortNames: [],
-  categories: [],
   namespaced: true,
   message: roleMessage,
   verbs: allVerbs,
@@ -48,5 +46,4 @@ export const role: Kind<Role> = kind({
   checkCreate: checkNamespacedRules,
   checkUpdate: (object, _old, errors) => checkNamespacedRules(object, errors),
   columns: [nameColumn, createdColumn],
-  selectableFields: {},
 });

@@ -56,8 +56,6 @@ export const deviceClass: Kind<DeviceClass> = kind({
   kind: 'DeviceClass',
   plural: 'deviceclasses',
   singular: 'deviceclass',
-  shortNames: [],
-  categories: [],
   namespaced: false,
   message: deviceClassMessage,
   verbs: allVerbs,
@@ -67,5 +65,4 @@ export const deviceClass: Kind<DeviceClass> = kind({
   noEffect: 'dynamic resource allocation is not supported yet',
   specChanged: specDiffers,
   columns: [nameColumn, ageColumn],
-  selectableFields: {},
 });

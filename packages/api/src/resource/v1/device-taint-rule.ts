@@ -77,8 +77,6 @@ export const deviceTaintRule: Kind<DeviceTaintRule> = kind({
   kind: 'DeviceTaintRule',
   plural: 'devicetaintrules',
   singular: 'devicetaintrule',
-  shortNames: [],
-  categories: [],
   namespaced: false,
   message: deviceTaintRuleMessage,
   verbs: allVerbs,
@@ -91,5 +89,4 @@ export const deviceTaintRule: Kind<DeviceTaintRule> = kind({
   },
   specChanged: specDiffers,
   columns: [nameColumn, ageColumn],
-  selectableFields: {},
 });

@@ -41,8 +41,6 @@ export const resourceClaimTemplate: Kind<ResourceClaimTemplate> = kind({
   kind: 'ResourceClaimTemplate',
   plural: 'resourceclaimtemplates',
   singular: 'resourceclaimtemplate',
-  shortNames: [],
-  categories: [],
   namespaced: true,
   message: resourceClaimTemplateMessage,
   verbs: allVerbs,
@@ -51,5 +49,4 @@ export const resourceClaimTemplate: Kind<ResourceClaimTemplate> = kind({
   nameError: checkDnsSubdomain,
   noEffect: 'ResourceClaims are not created from templates yet',
   columns: [nameColumn, ageColumn],
-  selectableFields: {},
 });

@@ -125,8 +125,6 @@ export const resourceClaim: Kind<ResourceClaim> = kind({
   kind: 'ResourceClaim',
   plural: 'resourceclaims',
   singular: 'resourceclaim',
-  shortNames: [],
-  categories: [],
   namespaced: true,
   message: resourceClaimMessage,
   verbs: allVerbs,
@@ -142,7 +140,6 @@ export const resourceClaim: Kind<ResourceClaim> = kind({
     textColumn('State', 'The allocation state of the claim.', ({ status }) => stateOf(status)),
     ageColumn,
   ],
-  selectableFields: {},
 });
 
 function stateOf({ allocation, reservedFor = [] }: ResourceClaimStatus): string {

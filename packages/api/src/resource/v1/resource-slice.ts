@@ -111,8 +111,6 @@ export const resourceSlice: Kind<ResourceSlice> = kind({
   kind: 'ResourceSlice',
   plural: 'resourceslices',
   singular: 'resourceslice',
-  shortNames: [],
-  categories: [],
   namespaced: false,
   message: resourceSliceMessage,
   verbs: allVerbs,

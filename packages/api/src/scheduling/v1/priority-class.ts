@@ -46,7 +46,6 @@ export const priorityClass: Kind<PriorityClass> = kind({
   plural: 'priorityclasses',
   singular: 'priorityclass',
   shortNames: ['pc'],
-  categories: [],
   namespaced: false,
   message: priorityClassMessage,
   verbs: allVerbs,
@@ -74,5 +73,4 @@ export const priorityClass: Kind<PriorityClass> = kind({
     ageColumn,
     textColumn('PreemptionPolicy', 'Whether the pods can preempt others.', (object) => object.preemptionPolicy ?? ''),
   ],
-  selectableFields: {},
 });

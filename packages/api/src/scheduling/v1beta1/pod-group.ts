@@ -115,8 +115,6 @@ export const podGroup: Kind<PodGroup> = kind({
   kind: 'PodGroup',
   plural: 'podgroups',
   singular: 'podgroup',
-  shortNames: [],
-  categories: [],
   namespaced: true,
   message: message<PodGroup>({
     name: 'scheduling.v1beta1.PodGroup',
@@ -138,5 +136,4 @@ export const podGroup: Kind<PodGroup> = kind({
     ),
     ageColumn,
   ],
-  selectableFields: {},
 });

@@ -1,15 +1,14 @@
-import { isHostDirectory } from '../../core/v1/host-directories.ts';
-import { isFields, isShortListOf, isText } from '../../core/v1/json-annotation.ts';
 import type { ApiObject } from '../../kind/api-object.ts';
+import { isFields, isShortListOf, isText } from '../../meta/json-annotation.ts';
 import { recordedState } from '../../text/recorded-state.ts';
+import { type HostPathRules, isHostDirectory } from '../../volume/host-directories.ts';
 
 /** A `CloneRecord` as JSON, on a VolumeSnapshotContent or a PersistentVolume. A team can write neither. */
 const cloneAnnotation = 'folder.berth.dev/clone';
 
-/** The claim that a task writes files for. Servers of 0.2.0 omit it. */
+/** The namespace that a task writes files for. Servers of 0.2.0 omit it. */
 export interface TaskOwner {
   readonly namespace: string;
-  readonly claimBytes: number;
   /** The files are for a copy of a stack. */
   readonly isCopy?: boolean;
 }
@@ -25,12 +24,12 @@ export interface CloneTask {
   readonly owner?: TaskOwner;
   /** What a snapshot captures at the same instant as `source`. */
   readonly parts?: readonly SnapshotPart[];
+  readonly hostRules?: HostPathRules;
 }
 
 /** Another volume, or a host directory that is backed up with `claim`. */
 export type SnapshotPart =
-  | { readonly claim: string; readonly directory: string; readonly claimBytes: number }
-  | { readonly claim: string; readonly path: string };
+  { readonly claim: string; readonly directory: string } | { readonly claim: string; readonly path: string };
 
 /** On a VolumeSnapshot: a `SnapshotGroup` as JSON. */
 export const snapshotGroupAnnotation = 'berth.dev/snapshot-group';

@@ -112,8 +112,6 @@ export const csiDriver: Kind<CSIDriver> = kind({
   kind: 'CSIDriver',
   plural: 'csidrivers',
   singular: 'csidriver',
-  shortNames: [],
-  categories: [],
   namespaced: false,
   message: csiDriverMessage,
   verbs: allVerbs,
@@ -147,5 +145,4 @@ export const csiDriver: Kind<CSIDriver> = kind({
     ),
     ageColumn,
   ],
-  selectableFields: {},
 });

@@ -76,8 +76,6 @@ export const csiNode: Kind<CSINode> = kind({
   kind: 'CSINode',
   plural: 'csinodes',
   singular: 'csinode',
-  shortNames: [],
-  categories: [],
   namespaced: false,
   message: csiNodeMessage,
   verbs: allVerbs,
@@ -89,5 +87,4 @@ export const csiNode: Kind<CSINode> = kind({
     numberColumn('Drivers', 'The number of drivers.', ({ spec }) => spec?.drivers.length ?? 0),
     ageColumn,
   ],
-  selectableFields: {},
 });

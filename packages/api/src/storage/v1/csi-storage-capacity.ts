@@ -35,8 +35,6 @@ export const csiStorageCapacity: Kind<CSIStorageCapacity> = kind({
   kind: 'CSIStorageCapacity',
   plural: 'csistoragecapacities',
   singular: 'csistoragecapacity',
-  shortNames: [],
-  categories: [],
   namespaced: true,
   message: csiStorageCapacityMessage,
   verbs: allVerbs,
@@ -47,5 +45,4 @@ export const csiStorageCapacity: Kind<CSIStorageCapacity> = kind({
     textColumn('StorageClassName', 'The name of the StorageClass.', (object) => object.storageClassName),
     textColumn('Capacity', 'The available capacity.', ({ capacity }) => capacity ?? ''),
   ],
-  selectableFields: {},
 });

@@ -1,17 +1,17 @@
-import { isFields, isText } from '../../core/v1/json-annotation.ts';
 import type { PersistentVolume } from '../../core/v1/persistent-volume.ts';
-import { copyStateOf, withAttempt, withCopyState, withoutFailover } from '../../core/v1/standby-state.ts';
-import { conflictOf, volumeAccess } from '../../core/v1/volume-access.ts';
+import type { ApiObject } from '../../kind/api-object.ts';
+import { isFields, isText } from '../../meta/json-annotation.ts';
+import type { Section } from '../../section/section.ts';
+import { checkDnsSubdomain } from '../../text/name-format.ts';
+import { copyStateOf, withAttempt, withCopyState, withoutFailover } from '../../volume/standby-state.ts';
+import { conflictOf, volumeAccess } from '../../volume/volume-access.ts';
 import {
   type CopyLocation,
   isSameLocation,
   type VolumeConflict,
   volumeHistoryOf,
   withVolumeHistory,
-} from '../../core/v1/volume-history.ts';
-import type { ApiObject } from '../../kind/api-object.ts';
-import type { Section } from '../../section/section.ts';
-import { checkDnsSubdomain } from '../../text/name-format.ts';
+} from '../../volume/volume-history.ts';
 import { cloneRecordOf, isSnapshotDirectory, snapshotCheck, withCloneRecord } from './clone-record.ts';
 import { localVolumeLocation } from './local-volume.ts';
 

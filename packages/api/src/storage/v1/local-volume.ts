@@ -1,8 +1,8 @@
 import type { Node } from '../../core/v1/node.ts';
 import type { NodeSelector } from '../../core/v1/node-affinity.ts';
 import type { PersistentVolume } from '../../core/v1/persistent-volume.ts';
-import { copyStateOf, withCopyState } from '../../core/v1/standby-state.ts';
 import { hostnameLabel } from '../../core/v1/topology-labels.ts';
+import { copyStateOf, withCopyState } from '../../volume/standby-state.ts';
 
 /** The provisioner and driver name for local volumes, which are directories in the data directory of a node's agent. */
 export const localVolumeDriver = 'folder.berth.dev';

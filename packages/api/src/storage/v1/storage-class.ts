@@ -106,7 +106,6 @@ export const storageClass: Kind<StorageClass> = kind({
   plural: 'storageclasses',
   singular: 'storageclass',
   shortNames: ['sc'],
-  categories: [],
   namespaced: false,
   message: storageClassMessage,
   verbs: allVerbs,
@@ -131,5 +130,4 @@ export const storageClass: Kind<StorageClass> = kind({
     ),
     ageColumn,
   ],
-  selectableFields: {},
 });

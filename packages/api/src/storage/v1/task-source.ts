@@ -1,9 +1,9 @@
 import type { TaskReport } from '../../berth/v1/task-report.ts';
-import type { LocalSource } from '../../core/v1/backup-annotations.ts';
-import type { HostDirectoryCopy } from '../../core/v1/host-directories.ts';
 import type { ApiObject } from '../../kind/api-object.ts';
 import type { Kind } from '../../kind/kind.ts';
 import type { Section } from '../../section/section.ts';
+import type { LocalSource } from '../../volume/backup-annotations.ts';
+import type { HostDirectoryCopy, HostPathRules, OmittedPath } from '../../volume/host-directories.ts';
 import type { SnapshotTask, TaskOwner } from './clone-record.ts';
 import type { ConversionTask } from './conversion-task.ts';
 import { type VolumeTask, volumeTasksSection } from './volume-tasks.ts';
@@ -28,11 +28,11 @@ interface SavedDirectory<Repository> {
 export interface HostRestore {
   readonly id: string;
   readonly copies: readonly HostDirectoryCopy[];
+  readonly rules?: HostPathRules;
 }
 
-/** Earlier releases ignore the fields for host directories, so a task fails unless its result names them. */
-export const hostDirectoriesIgnored =
-  'host directories need release 0.4.0 on this node and on all servers: run "berth upgrade"';
+/** A task fails unless its result names its host directories, so that none counts as stored or restored by mistake. */
+export const hostDirectoriesIgnored = 'its result does not include all host directories';
 
 /** As `stage`, from a snapshot on the node or from an upload. */
 export interface LocalStageTask {
@@ -57,10 +57,13 @@ export type ResticTask<Repository = RepositoryName> =
       readonly repository: Repository;
       readonly namespace: string;
       readonly tags: readonly string[];
+      readonly hostRules?: HostPathRules;
       readonly volumes: readonly {
         readonly claim: string;
         readonly directory: string;
         readonly hostPaths?: readonly string[];
+        /** The paths that a server has removed from `hostPaths`. */
+        readonly refused?: readonly OmittedPath[];
       }[];
     }
   /** Restores into a temporary directory, compares the files with the snapshot, and removes them. The result is `hostDirectories`. */
@@ -82,6 +85,8 @@ export type ResticTask<Repository = RepositoryName> =
       readonly namespace: string;
       readonly claim: string;
       readonly host?: HostRestore;
+      /** The data comes from another stack, so its project files are those of that stack. */
+      readonly isRefill?: boolean;
       /** Only this restore uses the name, so an existing directory is its result. Otherwise that becomes an orphan. */
       readonly isNew?: boolean;
     }
@@ -97,9 +102,6 @@ export function isResticTask(task: NodeTask): task is ResticTask {
 export const nodeTasksSection: Section<NodeTask, Readonly<Record<string, TaskReport>>> = {
   name: volumeTasksSection.name,
 };
-
-/** Agents report this ID as done for servers of 0.2.0, which would otherwise send each restic task a second time. */
-export const resticSupportId = 'supports-restic';
 
 /** Followed by the ID of a restic task. It returns the task with its credentials, to the node that it is assigned to. */
 export const nodeTaskPath = '/berth/v1/node-tasks/';

@@ -98,8 +98,6 @@ export const volumeAttachment: Kind<VolumeAttachment> = kind({
   kind: 'VolumeAttachment',
   plural: 'volumeattachments',
   singular: 'volumeattachment',
-  shortNames: [],
-  categories: [],
   namespaced: false,
   message: volumeAttachmentMessage,
   verbs: allVerbs,
@@ -117,5 +115,4 @@ export const volumeAttachment: Kind<VolumeAttachment> = kind({
     textColumn('Attached', 'Whether the volume is attached.', ({ status }) => String(status?.attached === true)),
     ageColumn,
   ],
-  selectableFields: {},
 });

@@ -28,7 +28,6 @@ export const volumeAttributesClass: Kind<VolumeAttributesClass> = kind({
   plural: 'volumeattributesclasses',
   singular: 'volumeattributesclass',
   shortNames: ['vac'],
-  categories: [],
   namespaced: false,
   message: volumeAttributesClassMessage,
   verbs: allVerbs,
@@ -41,5 +40,4 @@ export const volumeAttributesClass: Kind<VolumeAttributesClass> = kind({
     textColumn('DriverName', 'The CSI driver that the attributes apply to.', ({ driverName }) => driverName),
     ageColumn,
   ],
-  selectableFields: {},
 });

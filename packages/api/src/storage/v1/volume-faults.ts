@@ -1,6 +1,6 @@
 import type { Node } from '../../core/v1/node.ts';
 import type { PersistentVolumeClaim, PersistentVolumeClaimCondition } from '../../core/v1/persistent-volume-claim.ts';
-import { missingDirectoriesIn } from '../../earlier-releases/reported-texts.ts';
+import { missingDirectoriesIn } from '../../migrations/reported-texts.ts';
 import { recordedState } from '../../text/recorded-state.ts';
 
 /** The reasons of a claim's condition `Waiting` that mean that its local volume cannot be used. */
@@ -37,7 +37,7 @@ export function missingDirectoriesValue(directories: readonly string[]): string 
   return JSON.stringify({ names, omitted: directories.length - names.length } satisfies MissingDirectories);
 }
 
-/** The part of the node's condition `VolumesUnavailable` that servers up to 0.3.0 read, so its format has to stay. */
+/** A part of the node's condition `VolumesUnavailable`. `missingDirectoriesIn` reads its format. */
 export function missingDirectoriesText(missing: readonly MissingDirectory[]): string {
   const names = missing.map(({ claim, directory }) => `${directory} (claim ${claim})`).toSorted();
   const rest = names.length > namedMax ? ` and ${names.length - namedMax} more` : '';

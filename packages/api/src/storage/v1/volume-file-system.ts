@@ -1,8 +1,9 @@
 import type { ConversionAction } from '../../berth/v1/storage-conversion.ts';
 import { isCount } from '../../berth/v1/task-report.ts';
-import { isFields, isText } from '../../core/v1/json-annotation.ts';
+import { isFields, isText } from '../../meta/json-annotation.ts';
 import { formatBytes } from '../../quantity/byte-text.ts';
 import type { Section } from '../../section/section.ts';
+import { reserveBytes } from '../../volume/node-reserves.ts';
 
 const kinds = ['Directory', 'Mount', 'LoopFile', 'Disk'] as const;
 
@@ -26,17 +27,13 @@ export interface VolumeFileSystem {
 /** It has no entries. Agents report their file system in it. */
 export const fileSystemSection: Section<never, VolumeFileSystem> = { name: 'volume-file-system' };
 
-/** On a VolumeSnapshot that a release has taken without being asked. The leader deletes it when its node needs the space. */
-export const automaticSnapshotLabel = 'berth.dev/automatic-snapshot';
-
-/** What an automatic snapshot would cost. `short`: less than twice the reserve that the node keeps for its pods is left. */
-export type SnapshotCost = 'cheap' | 'full copy' | 'short';
-
-export function snapshotCost(facts: VolumeFileSystem | undefined): SnapshotCost {
-  if (!facts?.hasReflinks) return 'full copy';
-  const { freeBytes, growableBytes = 0 } = facts;
-  const totalBytes = facts.totalBytes + growableBytes;
-  return freeBytes + growableBytes < Math.max(totalBytes / 10, Math.min(totalBytes / 5, 2 ** 32)) ? 'short' : 'cheap';
+/** `short`: less than twice the reserve that the node keeps for its pods is left. `full`: less than the reserve. */
+export function spaceState(facts: VolumeFileSystem | undefined): 'enough' | 'short' | 'full' {
+  if (facts === undefined) return 'enough';
+  const { growableBytes = 0 } = facts;
+  const disk = { freeBytes: facts.freeBytes + growableBytes, totalBytes: facts.totalBytes + growableBytes };
+  if (disk.freeBytes < reserveBytes(disk)) return 'full';
+  return disk.freeBytes < 2 * reserveBytes(disk) ? 'short' : 'enough';
 }
 
 /** Services that are not healthy this long after a switch, and the old data that stays for them, are a problem. */

@@ -1,6 +1,8 @@
 import type { TaskReport } from '../../berth/v1/task-report.ts';
-import { isFields, isText } from '../../core/v1/json-annotation.ts';
 import type { PersistentVolume } from '../../core/v1/persistent-volume.ts';
+import { isFields, isText } from '../../meta/json-annotation.ts';
+import { resourceAmount } from '../../quantity/resource-amount.ts';
+import type { Section } from '../../section/section.ts';
 import {
   copyStateOf,
   isSameStandby,
@@ -11,7 +13,7 @@ import {
   withCopyState,
   withFailover,
   withInventory,
-} from '../../core/v1/standby-state.ts';
+} from '../../volume/standby-state.ts';
 import {
   type CopyAttempt,
   type FoundCopy,
@@ -20,10 +22,8 @@ import {
   knownCopies,
   type ObsoleteCopy,
   type VolumeCheck,
-} from '../../core/v1/volume-copies.ts';
-import type { CopyLocation } from '../../core/v1/volume-history.ts';
-import { resourceAmount } from '../../quantity/resource-amount.ts';
-import type { Section } from '../../section/section.ts';
+} from '../../volume/volume-copies.ts';
+import type { CopyLocation } from '../../volume/volume-history.ts';
 import { localVolumeLocation } from './local-volume.ts';
 
 /** The section in which agents receive `VolumeTask`s by ID, and report `TaskReport`s. */
@@ -217,7 +217,6 @@ function directoriesOf({ complete, spare }: Standby): readonly string[] {
 /** A copy with a later time is ignored, because it could not be formatted. */
 const startMsMax = 2 ** 47;
 
-/** Empty for an agent of 0.2.0. */
 function foundCopies(standby: Standby, report: TaskReport): readonly FoundCopy[] {
   const { copies } = report.state === 'done' && isFields(report.result) ? report.result : {};
   return directoriesOf(standby).flatMap((directory) => {

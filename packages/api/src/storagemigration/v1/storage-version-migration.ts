@@ -82,8 +82,6 @@ export const storageVersionMigration: Kind<StorageVersionMigration> = kind({
   kind: 'StorageVersionMigration',
   plural: 'storageversionmigrations',
   singular: 'storageversionmigration',
-  shortNames: [],
-  categories: [],
   namespaced: false,
   message: migrationMessage,
   verbs: allVerbs,
@@ -99,5 +97,4 @@ export const storageVersionMigration: Kind<StorageVersionMigration> = kind({
     textColumn('Status', 'Pending, Running, Succeeded or Failed.', migrationState),
     ageColumn,
   ],
-  selectableFields: {},
 });

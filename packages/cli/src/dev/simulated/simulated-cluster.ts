@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import type { SimulatedTopology, SimulationStatus } from '@berth/rehearsal';
+import type { SimulatedTopology, SimulationStatus } from '@berth/fork';
 import { counted } from '@berth/scenario';
 import { controlSimulation, simulationStatus } from '../../client/simulation.ts';
 import { berthProgram, typed } from '../../installation.ts';

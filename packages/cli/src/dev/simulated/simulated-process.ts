@@ -1,5 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs';
-import { loadForks, serverPlanner } from '@berth/rehearsal';
+import { loadForks, serverPlanner } from '@berth/fork';
 import { stopSignal } from '../../machine/stop-signal.ts';
 import type { DevDirectory } from '../cluster-state.ts';
 import { type SimulatedState, simulatedStateFile } from './simulated-state.ts';

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { SimulatedTopology } from '@berth/rehearsal';
+import type { SimulatedTopology } from '@berth/fork';
 import type { DevDirectory } from '../cluster-state.ts';
 
 /** What `berth dev` stores about a simulated cluster. Its objects are only in the memory of its process. */

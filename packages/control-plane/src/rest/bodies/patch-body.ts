@@ -1,4 +1,5 @@
-import { parseExactJson, patchMediaTypes, unsupportedMediaType } from '@berth/api';
+import { patchMediaTypes, unsupportedMediaType } from '@berth/api';
+import { parseExactJson } from '@berth/api/basics';
 import type { ApplyPatch, ObjectPatch, PatchType, WriteContext } from '@berth/registry';
 import { parseJson } from '../../http/json-text.ts';
 import { parseMediaType } from '../../http/media-type.ts';

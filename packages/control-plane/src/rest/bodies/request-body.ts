@@ -1,4 +1,5 @@
-import { badRequest, decodeProtobufBody, type Message, parseExactJson, unsupportedMediaType } from '@berth/api';
+import { badRequest, decodeProtobufBody, type Message, unsupportedMediaType } from '@berth/api';
+import { parseExactJson } from '@berth/api/basics';
 import { type BodyKind, type RepeatedKeys, readValue, type Strictness } from '@berth/registry';
 import type { FastifyRequest } from 'fastify';
 import { type BodyText, readBodyText, type TextFormat } from '../../http/body-text.ts';

@@ -128,7 +128,7 @@ function checkedRun(node: string, run: EndedRun): EndedRun {
 
 /** Uses POST, so that the permission to get `nodes/proxy`, which monitoring tools have, reads no logs. */
 export async function askForRuns(
-  { outbound }: HandlerDependencies,
+  { outbound }: Pick<HandlerDependencies, 'outbound'>,
   nodeName: string,
   query: RunQuery,
   signal: AbortSignal,
@@ -145,7 +145,5 @@ export async function askForRuns(
   });
   if (message.statusCode === 200) return message;
   if (message.statusCode === 410) throw new ApiError('NotFound', `the node ${nodeName} has no log of this run`);
-  const fault =
-    message.statusCode === 404 ? 'is too old to retain logs: upgrade it' : `responded with ${message.statusCode}`;
-  throw serviceUnavailable(`the agent of ${nodeName} ${fault}`);
+  throw serviceUnavailable(`the agent of ${nodeName} responded with ${message.statusCode}`);
 }

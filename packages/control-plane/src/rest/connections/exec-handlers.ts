@@ -1,4 +1,4 @@
-import { agentLacks, badRequest, resources } from '@berth/api';
+import { badRequest } from '@berth/api';
 import { type Query, queryFlag, queryText } from '@berth/registry';
 import type { ApiResponse } from '../../http/api-response.ts';
 import type { AttachStream, ExecStream } from '../../http/stream-port.ts';
@@ -65,8 +65,6 @@ async function serveProgram(
   const upgrade = upgradeOf(call.request.raw);
   if (upgrade === undefined) throw badRequest('Upgrade request required');
   const settings = options.command && execSettingsOf(call.query, pod, container);
-  if (settings && agentLacks(call.server.cache.of(resources.nodes).get(nodeOf(pod)), 'stackCommands'))
-    throw badRequest(`the agent of the node ${nodeOf(pod)} is too old for this command; upgrade it to 0.4.0`);
   await admitConnection(call, { ...options, container, ...requested, ...settings });
   const request = {
     ...requestOf({ podUid: pod.metadata.uid ?? '', container }, requested),

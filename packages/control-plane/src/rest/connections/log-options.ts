@@ -1,4 +1,5 @@
-import { FieldErrorList, formatTime, invalid, parseTime } from '@berth/api';
+import { FieldErrorList, formatTime, invalid } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { type Query, queryFlag, queryInteger, queryText } from '@berth/registry';
 import type { LogsTunnel } from '../../http/tunnel-port.ts';
 

@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import {
   ApiError,
@@ -17,6 +18,7 @@ import { writeImageRecord } from '../../images/record-writes.ts';
 import { clientPresence } from '../../streams/client-presence.ts';
 import { exchange } from '../../streams/proxy/proxy-exchange.ts';
 import type { HandlerDependencies } from '../handler-dependencies.ts';
+import { nodeFileQuestion } from './node-file-question.ts';
 
 interface Route {
   readonly Params: { readonly namespace: string; readonly name: string };
@@ -49,6 +51,7 @@ export function nodeImageRoutes(app: FastifyInstance, server: HandlerDependencie
     };
   app.get<Route>(`${root}/:name`, serve(list));
   app.post<Route>(`${root}/:name/load`, serve(load));
+  app.post<Route>(`${root}/:name/files`, serve(files));
   app.post<Route>(
     `${root}/:name/inspect`,
     serve(async (call) => {
@@ -91,7 +94,7 @@ async function load(call: Call): Promise<object> {
   } = call;
   await askAgent(call, '/load');
   const { contentId, sizeBytes = 0 } = (await imagesOnNode(call)).find(({ name }) => name === image) ?? {};
-  // Agents before 0.2.0 report no ID of the content.
+  // The image may have been removed meanwhile.
   if (contentId === undefined || !isNamespaceImage(request.params.namespace, image)) return {};
   const loadedAtMs = Math.floor(server.world.clock.wallMs());
   const spec = { image, architecture, contentId, namespaceUid: uid, sizeBytes, loadedAtMs };
@@ -101,12 +104,23 @@ async function load(call: Call): Promise<object> {
   return {};
 }
 
-/** An action gets the body of the client's request. Resolves with undefined if the response has no content. */
-async function askAgent({ query, request, server, signal }: Call, action: string): Promise<string | undefined> {
+/** The response has no `files` if they are on another node. */
+async function files(call: Call): Promise<object> {
+  const question = await nodeFileQuestion(call.server, call.request.params, call.request.raw);
+  const response = question && (await askAgent(call, '/files', Readable.from([Buffer.from(JSON.stringify(question))])));
+  return response ? { files: JSON.parse(response) } : {};
+}
+
+/** By default, an action gets the body of the client's request. Resolves with undefined if the response has no content. */
+async function askAgent(
+  { query, request, server, signal }: Call,
+  action: string,
+  upload: Readable = request.raw,
+): Promise<string | undefined> {
   const { name: nodeName, namespace } = request.params;
   const route = { kind: 'node', nodeName, podUid: '' } as const;
   const connection = await server.outbound.connectToTarget({ port: 0, route }, signal);
-  const body = action === '' ? undefined : request.raw;
+  const body = action === '' ? undefined : upload;
   const unreachable = (error: Error): never => {
     throw serviceUnavailable(`error trying to reach the agent of ${nodeName}: ${error.message}`);
   };
@@ -127,8 +141,6 @@ async function askAgent({ query, request, server, signal }: Call, action: string
       return undefined;
     case 400:
       throw badRequest(response);
-    case 404:
-      throw new ApiError('NotFound', `the agent of ${nodeName} is too old to serve the images of a namespace`);
     default:
       throw new ApiError('InternalError', `${nodeName}: ${response}`);
   }

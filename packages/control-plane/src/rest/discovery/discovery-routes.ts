@@ -1,4 +1,4 @@
-import { features, routeNotFound } from '@berth/api';
+import { features, previousFeatures, routeNotFound } from '@berth/api';
 import { type KindDirectory, type Query, queryFlag } from '@berth/registry';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { ExtensionApis } from '../../aggregation/extension-apis.ts';
@@ -29,7 +29,7 @@ export function discoveryRoutes(
   kinds: KindDirectory,
   serverAddress: string,
   extensions?: ExtensionApis,
-  commonFeatures: () => Promise<readonly string[]> = async () => Object.keys(features),
+  commonFeatures: () => Promise<readonly string[]> = async () => [...previousFeatures, ...Object.keys(features)],
 ): void {
   const documents = kinds.derived((all) => discoveryDocuments(all, () => extensions?.all ?? []));
 

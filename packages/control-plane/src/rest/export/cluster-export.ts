@@ -3,6 +3,8 @@ import { isNotificationSecret } from '@berth/api/health';
 import { decodeStored, parseStorageKey, type Requester, storageRange } from '@berth/registry';
 import { type KeyRange, type KeyValue, prefixRange, type Revision, revision } from '@berth/store';
 import { readServerRecords } from '../../cluster/server-records.ts';
+import type { ControlPlaneMonitor } from '../../health/control-plane-monitor.ts';
+import { downServers } from '../../health/down-servers.ts';
 import type { UsageDirectory } from '../../usage/usage-directory.ts';
 import type { HandlerDependencies } from '../handler-dependencies.ts';
 import { readableResources } from '../readable-resources.ts';
@@ -13,6 +15,7 @@ import { reducedStorage } from './reduced-storage.ts';
 
 export interface ExportSettings extends Pick<ExportHeader, 'settings' | 'schedulers' | 'timings'> {
   readonly usage: Pick<UsageDirectory, 'get'>;
+  readonly monitor: Pick<ControlPlaneMonitor, 'check'>;
   caBundle(): string;
 }
 
@@ -101,7 +104,9 @@ export async function exportCluster(
     schedulers: settings.schedulers,
     timings: settings.timings,
     caBundle: settings.caBundle(),
-    servers: (await allows('/berth/v1/servers')) ? await serversOf(server) : [],
+    servers: (await allows('/berth/v1/servers'))
+      ? await serversOf(server, at === undefined ? await downServers(store, settings.monitor) : [])
+      : [],
     withheld: Object.fromEntries(
       [...readable].flatMap(([resource, scope]) => (scope === 'all' ? [] : [[resource, scope]])),
     ),
@@ -118,12 +123,17 @@ export async function exportCluster(
   };
 }
 
-async function serversOf({ clusterInfo, store }: Server): Promise<ExportHeader['servers']> {
+async function serversOf({ clusterInfo, store }: Server, down: readonly string[]): Promise<ExportHeader['servers']> {
   const { leadership, members } = store.status();
   const leader = leadership.kind === 'follower' ? leadership.leader.name : clusterInfo.serverName;
   const records = await readServerRecords(store);
   return members
-    .map(({ name, role }) => ({ name, role, zone: records.find((record) => record.name === name)?.zone ?? '' }))
+    .map(({ name, role }) => ({
+      name,
+      role,
+      zone: records.find((record) => record.name === name)?.zone ?? '',
+      ...(down.includes(name) && { isDown: true as const }),
+    }))
     .toSorted((a, b) => Number(b.name === leader) - Number(a.name === leader));
 }
 

@@ -16,6 +16,8 @@ export interface ExportedServer {
   readonly name: string;
   readonly zone: string;
   readonly role: 'voter' | 'learner';
+  /** It was not ready when the present state was exported. */
+  readonly isDown?: true;
 }
 
 /** The first line of an export. */

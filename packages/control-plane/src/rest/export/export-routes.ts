@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream';
-import { type Access, badRequest, notImplemented, parseExactJson, tooManyRequests, unauthorized } from '@berth/api';
+import { type Access, badRequest, notImplemented, tooManyRequests, unauthorized } from '@berth/api';
+import { parseExactJson } from '@berth/api/basics';
 import { type Query, queryText, toApiError } from '@berth/registry';
 import {
   type PlanRequest,

@@ -9,6 +9,8 @@ import {
 import { decodeStored, type HistoryChange, parseCause, type StoredObject } from '@berth/registry';
 
 const fieldsMax = 10;
+/** The entry of a write's own manager is at most this much older than its commit. An older one names no client. */
+const writeMsMax = 5_000;
 
 export function changeRecordOf({ cause, event, revision, wallMs }: HistoryChange): ChangeRecord {
   const before = event.previous === undefined ? undefined : decodeStored(event.previous);
@@ -16,7 +18,7 @@ export function changeRecordOf({ cause, event, revision, wallMs }: HistoryChange
   const object = after ?? before;
   if (object === undefined) throw new Error(`the change at revision ${revision} has neither an old nor a new object`);
   const { kind, name, trigger } = parseCause(cause);
-  const client = kind === 'user' && after !== undefined ? clientOf(before, after) : undefined;
+  const client = kind === 'user' && after !== undefined ? clientOf(before, after, wallMs) : undefined;
   const isChange = before !== undefined && after !== undefined;
   const { fields, more } = isChange ? objectDifference(before, after, fieldsMax) : { fields: [], more: 0 };
   const { metadata } = object;
@@ -45,12 +47,13 @@ export function redacted({ by, object, revision, time, type }: ChangeRecord): Ch
 
 /**
  * The field manager of a change is the client whose entry has a new time, or else has gained fields within the same
- * second. The entries of other managers change too, when they lose fields.
+ * second. The entries of other managers change too, when they lose fields. A restore brings back old entries.
  */
-function clientOf(before: StoredObject | undefined, after: StoredObject): string | undefined {
+function clientOf(before: StoredObject | undefined, after: StoredObject, wallMs: number): string | undefined {
   const known = before?.metadata.managedFields ?? [];
   const clients = after.metadata.managedFields?.filter(
-    (entry) => !isOwnEntry(entry) && entry.manager !== unknownManager,
+    (entry) =>
+      !isOwnEntry(entry) && entry.manager !== unknownManager && !(Date.parse(entry.time ?? '') < wallMs - writeMsMax),
   );
   const earlier = (entry: ManagedFieldsEntry): ManagedFieldsEntry | undefined =>
     known.find((other) => deepEqual({ ...other, fieldsV1: {} }, { ...entry, fieldsV1: {} }));

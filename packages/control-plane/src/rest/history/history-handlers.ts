@@ -1,4 +1,5 @@
-import { ApiError, badRequest, type ChangeRecord, parseTime } from '@berth/api';
+import { ApiError, badRequest, type ChangeRecord } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import {
   decodeStored,
   foundBytesMax,

@@ -1,4 +1,5 @@
-import { badRequest, nodeMetrics, parseTime, unauthorized } from '@berth/api';
+import { badRequest, nodeMetrics, unauthorized } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import { usageHistoryPath } from '@berth/api/health';
 import { type KindDirectory, type Query, queryText } from '@berth/registry';
 import type { FastifyInstance, FastifyRequest } from 'fastify';

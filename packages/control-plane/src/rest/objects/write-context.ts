@@ -1,6 +1,5 @@
 import { ApiError, resources } from '@berth/api';
-import type { WriteContext } from '@berth/registry';
-import { queryText } from '@berth/registry';
+import { queryText, type WriteContext } from '@berth/registry';
 import { stateOf } from '../../http/request-state.ts';
 import type { ApiCall } from '../api-call.ts';
 import { bodyBytes } from '../bodies/request-body.ts';

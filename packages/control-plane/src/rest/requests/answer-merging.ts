@@ -18,7 +18,7 @@ import {
   TotalsTable,
   type UsualPage,
   type UsualPageList,
-} from '@berth/api/internal';
+} from '@berth/api/requests';
 
 export interface Merge<Response extends RequestGaps = RequestGaps> {
   questionFor?(node: string): NodeQuestion;

@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import { agentLacks, agentVersion, isNodeReady, type Node, type Stored } from '@berth/api';
+import { isNodeReady, type Node, type Stored } from '@berth/api';
 import {
   addTotals,
   type MissingRecords,
@@ -9,7 +9,7 @@ import {
   noTotals,
   recordText,
   type TotalsByKey,
-} from '@berth/api/internal';
+} from '@berth/api/requests';
 import { messageOf } from '@berth/world';
 import { exchange } from '../../streams/proxy/proxy-exchange.ts';
 import type { HandlerDependencies } from '../handler-dependencies.ts';
@@ -27,8 +27,6 @@ export async function askNode(
   question: NodeQuestion,
   left: AbortSignal,
 ): Promise<NodeAnswer> {
-  if (agentLacks(node, 'requestLog'))
-    throw new Error(`its agent has the version ${agentVersion(node) ?? '0.1.0'}, which records none; upgrade it`);
   const stop = new AbortController();
   const late = Promise.withResolvers<never>();
   const deadline = (limitMs: number, advice = ''): Disposable =>

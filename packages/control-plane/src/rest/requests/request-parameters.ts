@@ -1,11 +1,12 @@
-import { badRequest, parseDurationMs, parseTime } from '@berth/api';
+import { badRequest } from '@berth/api';
+import { parseDurationMs, parseTime } from '@berth/api/basics';
 import {
   type NodeQuestion,
   type RequestView,
   requestRecordsMax,
   requestRetentionMs,
   requestTests,
-} from '@berth/api/internal';
+} from '@berth/api/requests';
 import { type Query, queryFlag, queryInteger, queryText } from '@berth/registry';
 
 const minuteMs = 60_000;
@@ -23,8 +24,10 @@ export function questionOf(view: RequestView, query: Query, nowMs: number): Node
     throw badRequest(`stack: expected the name of a stack, got ${JSON.stringify(stack)}`);
   if (route !== undefined && !/^(?:Ingress|HTTPRoute|GRPCRoute)\/[a-z\d.-]+$/.test(route))
     throw badRequest(`route: expected Ingress/NAME, HTTPRoute/NAME or GRPCRoute/NAME, got ${JSON.stringify(route)}`);
-  const [status, host, path, client] = ['status', 'host', 'path', 'client'].map((name) => queryText(query, name));
-  const filter = { route, status, host, path, client, durationMsMin: queryInteger(query, 'durationMsMin') };
+  const [status, method, host, path, client] = ['status', 'method', 'host', 'path', 'client'].map((name) =>
+    queryText(query, name),
+  );
+  const filter = { route, status, method, host, path, client, durationMsMin: queryInteger(query, 'durationMsMin') };
   requestTests(filter);
   const unsupported = Object.entries(filter).find(
     ([name, value]) => value !== undefined && (view === 'history' || (view === 'pages' && name !== 'route')),

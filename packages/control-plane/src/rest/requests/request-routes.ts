@@ -6,7 +6,7 @@ import {
   type RequestGaps,
   type RequestView,
   requestsPath,
-} from '@berth/api/internal';
+} from '@berth/api/requests';
 import { type Query, queryText } from '@berth/registry';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { stateOf } from '../../http/request-state.ts';

@@ -1,4 +1,5 @@
-import { formatYaml, summarizerFor } from '@berth/api';
+import { summarizerFor } from '@berth/api';
+import { formatYaml } from '@berth/api/basics';
 import {
   decodeStored,
   listBytes,

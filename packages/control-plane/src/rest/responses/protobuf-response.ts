@@ -1,4 +1,5 @@
-import { bodyMessages, type Kind, listMeta, parseExactJson, statusMessage } from '@berth/api';
+import { bodyMessages, type Kind, listMeta, statusMessage } from '@berth/api';
+import { parseExactJson } from '@berth/api/basics';
 import type { ApiResponse } from '../../http/api-response.ts';
 import { negotiateFormat } from '../../http/response-format.ts';
 import type { ApiCall } from '../api-call.ts';

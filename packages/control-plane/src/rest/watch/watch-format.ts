@@ -1,6 +1,5 @@
 import type { Kind } from '@berth/api';
-import type { Transition } from '@berth/registry';
-import { framed } from '@berth/registry';
+import { framed, type Transition } from '@berth/registry';
 import type { World } from '@berth/world';
 import type { MetaVersion, ResponseFormat } from '../../http/response-format.ts';
 import { partialOf, type RowObject, rowOf, tableOf } from '../responses/object-table.ts';

@@ -1,6 +1,5 @@
 import { resourceVersionTooLarge, resourceVersionTooOld } from '@berth/api';
-import type { Selection, WatchOptions } from '@berth/registry';
-import { listObjects } from '@berth/registry';
+import { listObjects, type Selection, type WatchOptions } from '@berth/registry';
 import { type Consistency, type KeyValue, type Revision, type Store, StoreError } from '@berth/store';
 
 /** Where a watch begins. */

@@ -6,7 +6,7 @@ import {
 } from 'node:http';
 import type { Duplex, Readable } from 'node:stream';
 import type { ConnectionOptions } from 'node:tls';
-import { connectTls } from '@berth/world/internal';
+import { connectTls } from '@berth/world';
 import { withoutSession } from '../../http/session-cookie.ts';
 
 export interface ProxiedRequest {

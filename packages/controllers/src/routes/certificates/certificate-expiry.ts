@@ -1,5 +1,5 @@
 import { formatTime, resources } from '@berth/api';
-import type { ExpiringCertificate } from '@berth/api/internal';
+import type { ExpiringCertificate } from '@berth/api/health';
 import { stackLabel } from '@berth/api/stack';
 import { keyPairIn } from '../inputs/key-pair.ts';
 import { type RouteView, servedSecret } from '../inputs/route-inputs.ts';

@@ -3,7 +3,6 @@ import {
   type PathRewrite,
   type ProxyRoute,
   type ProxyRule,
-  parseDurationMs,
   type RouteAction,
   type RouteFilter,
   type RouteTarget,
@@ -11,6 +10,7 @@ import {
   type Stored,
   type ValueMatch,
 } from '@berth/api';
+import { parseDurationMs } from '@berth/api/basics';
 import type {
   GatewayBackendReference,
   GatewayPathModifier,

@@ -29,7 +29,7 @@ import type { StepView } from '../inputs/step-cache.ts';
 import { hostGuardError } from '../nginx/host-neighbours.ts';
 import { type TraefikOptions, traefikOptions, traefikRouter } from '../traefik/traefik-options.ts';
 import { type IngressOptions, ingressOptions } from './ingress-annotations.ts';
-import { type IngressDraft, type RouteSteps, ruleHosts, unavailable } from './ingress-draft.ts';
+import { type IngressDraft, needsTls, type RouteSteps, ruleHosts, unavailable } from './ingress-draft.ts';
 import { atEntrance } from './ingress-entrance.ts';
 import { checkPatterns, type IngressFilters, ingressFilters } from './ingress-filters.ts';
 import { type IngressPath, ingressPaths, serverPaths } from './ingress-paths.ts';
@@ -83,6 +83,8 @@ export interface CompiledIngress {
    * Ingresses also serve the other scheme, as they did before entry points had an effect.
    */
   readonly dependsOnScheme: boolean;
+  /** It has a password, which the proxy asks for only over HTTPS. */
+  readonly needsTls: boolean;
   /** Why the proxy would reject paths or routes. */
   readonly faults: readonly string[];
   readonly parts: readonly Readonly<HostPart>[];
@@ -204,6 +206,7 @@ function finished(draft: Draft): CompiledIngress {
     notes: options.notes,
     entrance,
     traefikTls: traefik.tls,
+    needsTls: needsTls(draft),
     // An Ingress with an error may lack filters.
     dependsOnScheme:
       hasMiddlewares(ingress) && (errors.size > 0 || traefik.filters.some(({ type }) => type !== 'compress')),

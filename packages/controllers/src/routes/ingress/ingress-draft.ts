@@ -1,5 +1,6 @@
 import type { HostPattern, Ingress, ProxyRoute, RouteAction, Stored } from '@berth/api';
 import { ingressClassAnnotation } from '@berth/api/ingress';
+import { previewRouteLabel, stackLabel } from '@berth/api/stack';
 import type { IngressEntrance } from '../entrances/entrances.ts';
 import { everyHost } from '../inputs/host-patterns.ts';
 import type { RouteMeter } from '../inputs/route-meter.ts';
@@ -33,4 +34,10 @@ export function ruleHosts({ spec }: Ingress): readonly HostPattern[] {
 /** Empty if the Ingress names no class. */
 export function className({ metadata, spec }: Ingress): string {
   return spec?.ingressClassName ?? metadata.annotations?.[ingressClassAnnotation] ?? '';
+}
+
+/** The route of a stack or a preview asks for no password without TLS. Other Ingresses do, as with other controllers. */
+export function needsTls({ ingress: { metadata }, options, traefik }: IngressDraft): boolean {
+  const hasPassword = options.basicAuth !== undefined || traefik.filters.some(({ type }) => type === 'basicAuth');
+  return hasPassword && [stackLabel, previewRouteLabel].some((label) => metadata.labels?.[label] !== undefined);
 }

@@ -17,7 +17,7 @@ import { namespaceOf } from '../inputs/route-inputs.ts';
 import type { StepView } from '../inputs/step-cache.ts';
 import { type BasicAuthOptions, signInUrlFor } from '../nginx/nginx-auth.ts';
 import { headerOf } from '../nginx/nginx-snippets.ts';
-import { type IngressDraft, ruleHosts } from './ingress-draft.ts';
+import { type IngressDraft, needsTls, ruleHosts } from './ingress-draft.ts';
 
 export type IngressFilters = (host: HostPattern, action: RouteAction, rewrite?: PathRewrite) => Iterable<RouteFilter>;
 
@@ -26,9 +26,11 @@ const charactersPerStep = 100;
 /** Defines the order of the filters of an Ingress. Its Secrets and ConfigMaps are resolved once for all its routes. */
 export function ingressFilters(view: StepView, draft: IngressDraft): IngressFilters {
   const { basicAuth, cors, customHeaders, filters, sources } = draft.options;
-  const first = [...draft.traefik.filters, ...responseHeaders(view, draft, customHeaders), ...filters];
+  const secured = (filter: RouteFilter): RouteFilter =>
+    filter.type === 'basicAuth' && needsTls(draft) ? { ...filter, needsTls: true } : filter;
+  const first = [...draft.traefik.filters.map(secured), ...responseHeaders(view, draft, customHeaders), ...filters];
   const auth = draft.options.auth && withHeaders(view, draft, draft.options.auth);
-  const password = basicAuth && passwordCheck(view, draft, basicAuth);
+  const password = basicAuth && passwordCheck(view, draft, basicAuth).map(secured);
   return function* (host, action, rewrite) {
     yield* first;
     // A denied client and a preflight request are not asked to authenticate, and no body is read without the password.

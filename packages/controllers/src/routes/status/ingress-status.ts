@@ -1,6 +1,6 @@
 import { given, type Ingress, resources, type Stored, sameValue } from '@berth/api';
+import { expiringCertificateAnnotation } from '@berth/api/health';
 import { acmeObjectNames, acmeSettingsOf, type IngressState, ingressStatusAnnotation } from '@berth/api/ingress';
-import { expiringCertificateAnnotation } from '@berth/api/internal';
 import type { EventDraft, Write } from '../../controller.ts';
 import { requestsCertificates } from '../certificates/secret-issuers.ts';
 import { everyHost, isWildcard } from '../inputs/host-patterns.ts';

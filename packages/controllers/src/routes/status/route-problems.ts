@@ -1,7 +1,7 @@
-import { agentLacks, type Node, resources, type ServicePortReference } from '@berth/api';
+import { type Node, resources, type ServicePortReference } from '@berth/api';
+import { type ExpiringCertificate, expiryMessage } from '@berth/api/health';
 import { proxiesWithoutHolding, proxyNodes, servingProxyOf } from '@berth/api/ingress';
-import { type ExpiringCertificate, expiryMessage } from '@berth/api/internal';
-import { externalFailure, needsNewAgent, tlsFailure } from '@berth/proxy';
+import { externalFailure, tlsFailure } from '@berth/proxy';
 import type { View } from '../../controller.ts';
 import type { ProxyAddresses } from '../../proxy/proxy-addresses.ts';
 import { oncePerVersion } from '../../watch-filters.ts';
@@ -14,10 +14,6 @@ import { backendProblem } from './backend-problems.ts';
 import { entryKeysOf, type RouteNeeds, servicesOf } from './route-needs.ts';
 
 export const endpointsPrefix = '+endpoints/';
-const outdated: RouteProblem = {
-  reason: 'AgentOutdated',
-  message: 'a node refuses its requests, because its agent is too old for its settings; upgrade the agents',
-};
 
 /** Finds why clients do not get through compiled objects, in one state of the cluster and at one time. */
 export class RouteProblems {
@@ -28,21 +24,19 @@ export class RouteProblems {
   readonly #nowMs: number;
   readonly #access: ProxyAccess;
   readonly #faults: ReadonlyMap<string, string>;
-  readonly #hasOldAgent: boolean;
   readonly #isStale: boolean;
   readonly #backends = new Map<string, readonly RouteProblem[]>();
   #ordered: ReadonlySet<string> | undefined;
 
   constructor(view: Pick<View, 'of'>, nowMs: number) {
-    const { faults, hasOldAgent, holds, isStale } = proxySummary(view.of(resources.nodes).list());
+    const { faults, holds, isStale } = proxySummary(view.of(resources.nodes).list());
     this.#view = view;
     this.#entries = compileRoutes(view).entries;
     this.#nowMs = nowMs;
     this.#access = new ProxyAccess(view);
     this.#faults = faults;
-    this.#hasOldAgent = hasOldAgent;
     this.#isStale = isStale;
-    this.identity = `${this.#hasOldAgent} ${holds} ${this.#isStale} ${this.#access.identity}`;
+    this.identity = `${holds} ${this.#isStale} ${this.#access.identity}`;
   }
 
   /** The certain problems come first. */
@@ -100,7 +94,6 @@ export class RouteProblems {
     for (const key of entryKeysOf(needs)) {
       const [entry, fault] = [this.#entries.get(key), this.#faults.get(key)];
       if (entry === undefined) continue;
-      if (this.#hasOldAgent && needsNewAgent(entry)) yield outdated;
       const subject =
         entry.kind === 'certificate' ? secretText(needs, key) : `a ${entry.kind === 'route' ? 'rule' : 'port'}`;
       if (fault === tlsFailure || fault === externalFailure) yield { reason: 'ProxyFault', message: fault };
@@ -150,7 +143,6 @@ const proxySummary = oncePerVersion((all: readonly Node[]) => {
   const proxies = nodes.flatMap((node) => servingProxyOf(node) ?? []);
   return {
     faults: new Map(proxies.flatMap(({ faults = {} }) => Object.entries(faults))),
-    hasOldAgent: nodes.some((node) => servingProxyOf(node) !== undefined && agentLacks(node, 'routeFilters')),
     isStale: proxies.some(({ stale }) => stale !== undefined),
     holds: proxiesWithoutHolding(all).length === 0,
   };

@@ -1,4 +1,5 @@
 import type { HostPattern, ProxyRule, Resumable, RouteTableEntry } from '@berth/api';
+import { isLocalHost } from '@berth/api/ingress';
 import type { CertificateRequest } from '../certificates/certificate-requests.ts';
 import { defaultCovers, type EntranceEffects } from '../entrances/entrance-effects.ts';
 import type { EntranceSettings, IngressEntrance } from '../entrances/entrances.ts';
@@ -84,7 +85,6 @@ function* addSite(site: Site): Resumable<void> {
   // An entry with neither closes the host, which another namespace's wildcard would otherwise serve.
   if (use !== undefined || isRouted)
     entries.set(`tls ${frontends.https} ${host}`, { kind: 'tlsHost', frontend: frontends.https, host, ...use });
-  const isOrdered = uses.some(({ source }) => outcomeOf(site, source).requests.length > 0);
   for (const { part, source } of isPassed ? [] : uses) {
     const outcome = outcomeOf(site, source);
     const isForced = forcesHttps(source, part);
@@ -95,11 +95,35 @@ function* addSite(site: Site): Resumable<void> {
       outcome.warnings.add(
         `host ${host} has no certificate; set secretName in spec.tls, or defaultCertificate or https.acme in the Entrance ${source.entrance.name}`,
       );
-    else if (certificate === undefined && isForced && !isOrdered)
+    else if (certificate === undefined && isForced && !isOrdered(site))
       outcome.warnings.add(
         `host ${host} redirects to HTTPS, but has no certificate; provide one, or list the load balancer that ends TLS in trustedProxies of the Entrance ${source.entrance.name}`,
       );
+    else if (
+      source.needsTls &&
+      certificate === undefined &&
+      !isOrdered(site) &&
+      !isLocalHost(host) &&
+      !hasProxyInFront(source)
+    )
+      outcome.warnings.add(
+        `host ${host} responds with 403, because its password needs HTTPS; give it a certificate, or name the proxy that ends TLS with "berth network trusted-proxies"`,
+      );
   }
+}
+
+function isOrdered(site: Site): boolean {
+  return site.uses.some(({ source }) => outcomeOf(site, source).requests.length > 0);
+}
+
+function hasProxyInFront({ entries }: CompiledIngress): boolean {
+  return Object.keys(entries).some((key) => Object.hasOwn(entries, conditionalRedirectKey(key)));
+}
+
+/** Whether the host is served over HTTPS, at the latest when its certificate is issued. */
+function offersHttps(site: Site, certificate: SiteCertificate | undefined): boolean {
+  const hasCertificate = (certificate !== undefined && certificate.fit !== 'other') || isOrdered(site);
+  return hasCertificate && !isLocalHost(site.host) && site.uses.some(({ source }) => isMeantFor(source, 'https'));
 }
 
 function outcomeOf({ outcomes }: Site, source: CompiledIngress): HostOutcome {
@@ -208,10 +232,10 @@ function isStream({ rule, source }: HostRule): boolean {
   return source.options.isPassthrough && route?.kind === 'route' && route.action.type === 'forward';
 }
 
-function plainRoute(each: HostRule, certificate: SiteCertificate | undefined): string {
+function plainRoute(each: HostRule, certificate: SiteCertificate | undefined, hasHttps: boolean): string {
   const { rule, source } = each;
   if (isStream(each)) return source.redirect;
-  if (!redirects(each, certificate)) return rule.route;
+  if (!(redirects(each, certificate) || (source.needsTls && hasHttps))) return rule.route;
   const copy = conditionalRedirectKey(rule.route);
   return Object.hasOwn(source.entries, copy) ? copy : source.redirect;
 }
@@ -222,6 +246,7 @@ function* addRules(site: Site, certificate: SiteCertificate | undefined): Resuma
   const wildcard = isWildcard(host) && host !== everyHost && { singleLabel: true };
   const addHost = (frontend: string, rules: readonly ProxyRule[]) =>
     entries.set(`host ${frontend} ${host}`, { kind: 'host', frontend, host, ...wildcard, rules });
+  const hasHttps = offersHttps(site, certificate);
   const secure = yield* ordered(site, 'https');
   for (const { rule, source } of secure) addEntry(site, source, rule.route);
   addHost(
@@ -232,7 +257,7 @@ function* addRules(site: Site, certificate: SiteCertificate | undefined): Resuma
     frontends.http,
     (yield* ordered(site, 'http')).map((each) => ({
       ...each.rule,
-      route: addEntry(site, each.source, plainRoute(each, certificate)),
+      route: addEntry(site, each.source, plainRoute(each, certificate, hasHttps)),
     })),
   );
   if (!isWildcard(host)) return secure.find(isStream)?.rule.route;

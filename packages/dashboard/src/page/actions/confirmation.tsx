@@ -1,7 +1,7 @@
 import { type FormEvent, type ReactElement, type ReactNode, useState } from 'react';
-import { messageOf } from '../cluster/api-request.ts';
 import type { Consequence } from '../model/consequences.ts';
 import { Mark } from '../shell/mark.tsx';
+import { useAction } from '../shell/use-action.ts';
 
 interface ConfirmationProps {
   /** The text of the button. */
@@ -24,19 +24,14 @@ export function Confirmation({
   onCancel,
 }: ConfirmationProps): ReactElement {
   const [typed, setTyped] = useState('');
-  const [isBusy, setBusy] = useState(false);
-  const [errorText, setErrorText] = useState('');
+  const { errorText, isBusy, run } = useAction();
   const isAllowed = isReady && (nameToType === undefined || typed.trim() === nameToType);
-  const submit = async (event: FormEvent): Promise<void> => {
+  const submit = (event: FormEvent): void => {
     event.preventDefault();
-    if (!isAllowed || isBusy) return;
-    setBusy(true);
-    setErrorText('');
-    await act().catch((error: unknown) => setErrorText(messageOf(error)));
-    setBusy(false);
+    if (isAllowed) run(act);
   };
   return (
-    <form className="action-form" onSubmit={(event) => void submit(event)}>
+    <form className="action-form" onSubmit={submit}>
       {children}
       {nameToType !== undefined && (
         <label>
@@ -58,7 +53,7 @@ export function Confirmation({
         </p>
       )}
       <div className="together">
-        <button type="submit" className="strong" disabled={!isAllowed} aria-busy={isBusy}>
+        <button type="submit" className="strong" disabled={!isAllowed} aria-disabled={isBusy}>
           {label}
         </button>
         <button type="button" onClick={onCancel}>

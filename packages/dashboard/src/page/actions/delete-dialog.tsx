@@ -1,10 +1,13 @@
 import type { ReactElement } from 'react';
+import { lookUp } from '../cluster/actions.ts';
 import { ApiError, apiRequest } from '../cluster/api-request.ts';
 import { deletionConsequences } from '../cluster/deletion-consequences.ts';
 import { useApiKinds } from '../cluster/discovery.ts';
 import { usePermissions } from '../cluster/permissions.ts';
 import { useTask } from '../cluster/use-task.ts';
-import { objectPath } from '../model/api-kind.ts';
+import { confirmedWrite } from '../cluster/write-result.ts';
+import { objectPath, objectRoute } from '../model/api-kind.ts';
+import { announce } from '../shell/announcement.tsx';
 import { Dialog } from '../shell/dialog.tsx';
 import type { ActionDialogProps } from './action-subject.ts';
 import { Confirmation, ConsequenceList } from './confirmation.tsx';
@@ -23,16 +26,25 @@ export function DeleteDialog({ kind, object, onClose, routing }: ActionDialogPro
   const remove = async (): Promise<void> => {
     const address = location.hash;
     const body = { preconditions: { uid }, propagationPolicy: 'Background' };
-    await apiRequest(objectPath(kind, namespace, name), { method: 'DELETE', body }).catch((error: unknown) => {
-      if (error instanceof ApiError && error.code === 409 && /uid/i.test(error.message))
-        throw new Error(`Nothing was deleted, because ${name} has been replaced by another object of the same name.`);
-      if (!(error instanceof ApiError) || error.code !== 404) throw error;
-    });
+    const path = objectPath(kind, namespace, name);
+    const isGone = async (): Promise<boolean> => {
+      const live = await lookUp(path);
+      return live?.metadata.uid !== uid || live.metadata.deletionTimestamp !== undefined;
+    };
+    await confirmedWrite<unknown>(() => apiRequest(path, { method: 'DELETE', body }), isGone).catch(
+      (error: unknown) => {
+        if (error instanceof ApiError && error.code === 409 && /uid/i.test(error.message))
+          throw new Error(`Nothing was deleted, because ${name} has been replaced by another object of the same name.`);
+        if (!(error instanceof ApiError) || error.code !== 404) throw error;
+      },
+    );
     onClose();
     const { chosen, view } = routing.route;
     // The user can have opened another page while the request was pending.
     if (chosen.includes(name) && location.hash === address)
       routing.go({ chosen: view === 'resources' ? [kind.id] : [] });
+    const href = routing.href({ view: 'resources', chosen: [...objectRoute(kind.id, namespace, name), 'history'] });
+    announce({ text: `${kind.kind} ${name} was deleted.`, link: { text: 'Open its history to restore it', href } });
   };
   return (
     <Dialog title={`Delete ${kind.kind} ${name}`} onClose={onClose}>

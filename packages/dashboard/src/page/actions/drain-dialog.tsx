@@ -1,15 +1,24 @@
-import type { DrainItem, NodeMaintenanceStatus } from '@berth/api/maintenance';
+import {
+  type DrainItem,
+  maintenanceName,
+  type NodeMaintenance,
+  type NodeMaintenanceStatus,
+} from '@berth/api/maintenance';
 import { snapshotText } from '@berth/api/volume-copy';
-import { drainStatus, isUnmanaged, podsToMove, startDrain, stopDrain } from '@berth/client';
+import { drainStatus, found, isUnmanaged, maintenancesPath, podsToMove, startDrain, stopDrain } from '@berth/client';
 import { counted } from '@berth/scenario';
 import { type ReactElement, useState } from 'react';
 import { shownVolumesOn } from '../cluster/deletion-consequences.ts';
 import { jsonClient } from '../cluster/json-client.ts';
+import { useListable } from '../cluster/listable.ts';
 import { usePlan } from '../cluster/plan-request.ts';
 import { pause, useTask } from '../cluster/use-task.ts';
+import { confirmedWrite } from '../cluster/write-result.ts';
 import { type Consequence, podLosses, qualified } from '../model/consequences.ts';
+import { maintenanceKindId, openDrain } from '../model/node-drain.ts';
 import { Dialog } from '../shell/dialog.tsx';
 import { PlanReport } from '../shell/plan-report.tsx';
+import { FailureNote } from '../shell/when-known.tsx';
 import type { ActionDialogProps } from './action-subject.ts';
 import { Confirmation, ConsequenceList } from './confirmation.tsx';
 
@@ -20,12 +29,20 @@ export function DrainDialog({ object, onClose }: ActionDialogProps): ReactElemen
   const { name } = object.metadata;
   // The number of pods on the node when the drain began.
   const [podCount, setPodCount] = useState<number>();
+  const maintenances = useListable<NodeMaintenance>(maintenanceKindId, undefined);
+  const running = maintenances.state === 'known' ? openDrain(maintenances.value, name) : undefined;
+  if (podCount === undefined && running?.isFollowable === true) setPodCount(running.remaining.length);
   return (
     <Dialog title={`Drain node ${name}`} onClose={onClose}>
       {podCount !== undefined ? (
         <Draining name={name} podCount={podCount} onClose={onClose} />
       ) : (
-        <Preview name={name} onClose={onClose} onStart={setPodCount} />
+        maintenances.state !== 'loading' && (
+          <>
+            <FailureNote data={maintenances} what="the running drains" />
+            <Preview name={name} onClose={onClose} onStart={setPodCount} />
+          </>
+        )
       )}
     </Dialog>
   );
@@ -66,7 +83,10 @@ function Preview({ name, onClose, onStart }: DrainProps & { onStart(podCount: nu
   const start = async (): Promise<void> => {
     const pods = check.kind === 'done' ? check.value.pods : [];
     const unmanagedPods = pods.some(isUnmanaged) ? 'Evict' : 'Block';
-    await startDrain(jsonClient({}), name, { moveVolumes: false, unmanagedPods });
+    await confirmedWrite<unknown>(
+      () => startDrain(jsonClient(), name, { moveVolumes: false, unmanagedPods }),
+      async () => (await drainAction(name)) === 'Drain',
+    );
     onStart(pods.length);
   };
   return (
@@ -92,7 +112,12 @@ function Draining({ name, onClose, podCount }: DrainProps & { readonly podCount:
   const [pods, setPods] = useState<readonly DrainItem[]>();
   const [isStopping, setStopping] = useState(false);
   const drain = useTask(isStopping ? undefined : name, (signal) => followDrain(name, setPods, signal));
-  const stop = useTask(isStopping ? name : undefined, () => stopDrain(jsonClient({}), name));
+  const stop = useTask(isStopping ? name : undefined, () =>
+    confirmedWrite<unknown>(
+      () => stopDrain(jsonClient(), name),
+      async () => (await drainAction(name)) !== 'Drain',
+    ),
+  );
   const isRunning = (isStopping ? stop : drain).kind === 'running';
   const remaining = (pods ?? []).map((pod) => ({
     text: `${pod.namespace}/${pod.name}: ${pod.message ?? pod.state.toLowerCase()}`,
@@ -104,7 +129,7 @@ function Draining({ name, onClose, podCount }: DrainProps & { readonly podCount:
     <div className="action-form">
       <p role="status">
         {isRunning && `Draining: ${evicted} removed. The drain continues if you close this dialog.`}
-        {stop.kind === 'failed' && `The drain was not stopped: ${stop.message}`}
+        {stop.kind === 'failed' && `The drain may still be running. ${stop.message}`}
         {stop.kind === 'done' && `The drain was stopped after ${evicted}. The node stays cordoned.`}
         {drain.kind === 'done' && `${name} is drained. Uncordon it to let it run pods again.`}
         {drain.kind === 'failed' && `Cannot follow the drain after ${evicted}: ${drain.message}`}
@@ -124,6 +149,11 @@ function Draining({ name, onClose, podCount }: DrainProps & { readonly podCount:
       </div>
     </div>
   );
+}
+
+async function drainAction(nodeName: string): Promise<string | undefined> {
+  const path = `${maintenancesPath}/${encodeURIComponent(maintenanceName('drain', nodeName))}`;
+  return (await found<NodeMaintenance>(jsonClient(), path))?.spec.action;
 }
 
 async function followDrain(

@@ -1,8 +1,10 @@
-import type { CronJob, Job, Stored } from '@berth/api';
+import type { CronJob, Stored } from '@berth/api';
 import { type ReactElement, useState } from 'react';
+import { lookUp, setSpecField } from '../cluster/actions.ts';
 import { apiRequest } from '../cluster/api-request.ts';
 import { usePermissions } from '../cluster/permissions.ts';
 import { useViewing } from '../cluster/viewing.ts';
+import { confirmedWrite } from '../cluster/write-result.ts';
 import { collectionPath, objectPath, objectRoute } from '../model/api-kind.ts';
 import { ActionButton } from '../shell/action-button.tsx';
 import { onDemand } from '../shell/on-demand.tsx';
@@ -10,7 +12,7 @@ import type { ActionSubject } from './action-subject.ts';
 import '../style/actions.css';
 
 const dialogs = {
-  Scale: onDemand('the dialog', async () => (await import('./workload-dialogs.tsx')).ScaleDialog),
+  Scale: onDemand('the dialog', async () => (await import('./scale-dialog.tsx')).ScaleDialog),
   Restart: onDemand('the dialog', async () => (await import('./workload-dialogs.tsx')).RestartDialog),
   'Roll back': onDemand('the dialog', async () => (await import('./workload-dialogs.tsx')).RollbackDialog),
   Drain: onDemand('the dialog', async () => (await import('./drain-dialog.tsx')).DrainDialog),
@@ -40,11 +42,8 @@ function Actions(subject: ActionSubject): ReactElement | null {
   const path = objectPath(kind, namespace, name);
   const { spec } = object as { readonly spec?: { readonly unschedulable?: boolean; readonly suspend?: boolean } };
   const toggle = (field: 'unschedulable' | 'suspend', on: string, off: string): ReactElement => {
-    const body = { metadata: { uid }, spec: { [field]: spec?.[field] !== true } };
     return (
-      <ActionButton
-        act={() => apiRequest(path, { method: 'PATCH', contentType: 'application/merge-patch+json', body })}
-      >
+      <ActionButton act={() => setSpecField(path, uid, field, spec?.[field] !== true)}>
         {spec?.[field] === true ? off : on}
       </ActionButton>
     );
@@ -79,7 +78,7 @@ function Actions(subject: ActionSubject): ReactElement | null {
           can({ group: 'berth.dev', resource: 'nodemaintenances', verb: 'create' }),
       )}
       {isCronJob && can({ ...jobs, verb: 'create' }) && (
-        <ActionButton act={async () => setCreatedJob(await runNow(path))}>Run now</ActionButton>
+        <ActionButton act={async () => setCreatedJob(await runNow(object as Stored<CronJob>))}>Run now</ActionButton>
       )}
       {isCronJob && may('patch') && toggle('suspend', 'Suspend', 'Resume')}
       {opener('Delete', may('delete') && deletionTimestamp === undefined)}
@@ -100,19 +99,24 @@ function Actions(subject: ActionSubject): ReactElement | null {
 /** Leaves room for the suffix in a Job's name, which has at most 63 characters. */
 const prefixLengthMax = 50;
 
-/** Creates a Job as `kubectl create job --from` does, and returns its name. */
-async function runNow(path: string): Promise<string> {
-  const { metadata, spec } = await apiRequest<Stored<CronJob>>(path);
+/** Creates a Job as `kubectl create job --from` does, and returns its name. The page chooses that, so that it can look the Job up. */
+async function runNow({ metadata, spec }: Stored<CronJob>): Promise<string> {
   const { name, namespace, uid } = metadata;
   const template = spec.jobTemplate;
+  const suffix = crypto.randomUUID().slice(0, 5);
+  const jobName = `${name.slice(0, prefixLengthMax).replace(/\.$/, '')}-manual-${suffix}`;
   const body = {
     metadata: {
-      generateName: `${name.slice(0, prefixLengthMax).replace(/\.$/, '')}-manual-`,
+      name: jobName,
       labels: template.metadata?.labels,
       annotations: { 'cronjob.kubernetes.io/instantiate': 'manual', ...template.metadata?.annotations },
       ownerReferences: [{ apiVersion: 'batch/v1', kind: 'CronJob', name, uid, controller: true }],
     },
     spec: template.spec,
   };
-  return (await apiRequest<Stored<Job>>(collectionPath(jobs, namespace), { method: 'POST', body })).metadata.name;
+  await confirmedWrite<unknown>(
+    () => apiRequest(collectionPath(jobs, namespace), { method: 'POST', body }),
+    () => lookUp(objectPath(jobs, namespace, jobName)),
+  );
+  return jobName;
 }

@@ -1,195 +1,199 @@
-import type { ControllerRevision, ReplicaSet, StatefulSet, Stored } from '@berth/api';
-import { counted } from '@berth/scenario';
-import { type ReactElement, useLayoutEffect, useRef, useState } from 'react';
-import { patchObject, restart } from '../cluster/actions.ts';
-import { apiRequest } from '../cluster/api-request.ts';
-import { useAutoscalerWarning } from '../cluster/autoscaler.ts';
+import type { ObjectList, PodTemplateSpec } from '@berth/api';
+import { canarySteps } from '@berth/api/rollout';
+import { podSelection } from '@berth/client';
+import { type ReactElement, useState } from 'react';
+import { pathOfObject, setTemplate } from '../cluster/actions.ts';
+import { jsonClient } from '../cluster/json-client.ts';
 import { pathOfKind } from '../cluster/kinds.ts';
-import { useApiQuery } from '../cluster/use-api-query.ts';
-import { useClock, useObjectsAt } from '../cluster/viewing.ts';
+import { type TaskState, useTask } from '../cluster/use-task.ts';
+import { useClock } from '../cluster/viewing.ts';
 import { ageText } from '../model/amount-text.ts';
-import { objectPath } from '../model/api-kind.ts';
 import type { Consequence } from '../model/consequences.ts';
-import { type RolledKind, rolloutsOf } from '../model/rollouts.ts';
+import {
+  type Revision,
+  type Rolled,
+  type RolledKind,
+  type Rollout,
+  revisionText,
+  rollbackTarget,
+  rolloutsOf,
+  standingTexts,
+  substituteOf,
+  templateChanges,
+} from '../model/rollouts.ts';
 import { Dialog } from '../shell/dialog.tsx';
 import { FieldChanges } from '../shell/field-changes.tsx';
-import type { ActionDialogProps } from './action-subject.ts';
+import type { ActionDialogProps, ActionSubject } from './action-subject.ts';
 import { Confirmation, ConsequenceList } from './confirmation.tsx';
 
-/** Works for every kind that has the scale subresource. */
-export function ScaleDialog({ kind, object, onClose }: ActionDialogProps): ReactElement {
-  const { name, namespace } = object.metadata;
-  const path = `${objectPath(kind, namespace, name)}/scale`;
-  const { problem, value } = useApiQuery<{ readonly spec?: { readonly replicas?: number } }>(path);
-  const [typed, setTyped] = useState<string>();
-  const field = useRef<HTMLInputElement>(null);
-  const isLoaded = value !== undefined;
-  // Otherwise a digit that is typed as the number appears would be appended to it.
-  useLayoutEffect(() => {
-    if (isLoaded && typed === undefined) field.current?.select();
-  }, [isLoaded, typed]);
-  const current = value?.spec?.replicas ?? 0;
-  const text = typed ?? (isLoaded ? String(current) : '');
-  const replicas = text === '' ? current : Number(text);
-  const autoscaler = useAutoscalerWarning(kind, object);
-  const { spec } = object as Partial<StatefulSet>;
-  const losesClaims =
-    replicas < current &&
-    spec?.persistentVolumeClaimRetentionPolicy?.whenScaled === 'Delete' &&
-    (spec.volumeClaimTemplates ?? []).length > 0;
-  const controller = object.metadata.ownerReferences?.find((owner) => owner.controller);
-  const consequences: readonly Consequence[] = [
-    ...(losesClaims
-      ? [
-          {
-            text: `Deletes the claims of ${counted(current - replicas, 'replica')}, because the retention policy whenScaled is Delete.`,
-            isDataLoss: true,
-          },
-        ]
-      : []),
-    ...(replicas === 0 && current > 0 ? [{ text: 'Stops all replicas.' }] : []),
-    ...(autoscaler === undefined ? [] : [{ text: autoscaler }]),
-    ...(controller === undefined
-      ? []
-      : [{ text: `The ${controller.kind} ${controller.name} controls this object, and may overwrite your number.` }]),
-  ];
-  const scale = async (): Promise<void> => {
-    await apiRequest(path, {
-      method: 'PATCH',
-      contentType: 'application/merge-patch+json',
-      body: { spec: { replicas } },
+/** The workload and its revisions as they are when the dialog opens. The action applies to this state only. */
+function useRolloutSnapshot({ kind, object }: ActionSubject): TaskState<Rollout> {
+  const { name, namespace, uid } = object.metadata;
+  const resource = kind.resource as RolledKind;
+  return useTask(uid, async (signal) => {
+    const client = jsonClient({ signal });
+    const live = await client.json<Rolled>({ path: pathOfObject({ kind: resource, name, namespace }) });
+    const revisionKind = resource === 'deployments' ? 'replicasets' : 'controllerrevisions';
+    const { items } = await client.json<ObjectList<unknown>>({
+      path: pathOfKind(revisionKind, namespace),
+      query: podSelection(live) ?? {},
     });
-    onClose();
-  };
+    const none = {
+      deployments: [],
+      statefulsets: [],
+      daemonsets: [],
+      replicasets: [],
+      controllerrevisions: [],
+      pods: [],
+    };
+    const [rollout] = rolloutsOf({ ...none, [resource]: [live], [revisionKind]: items });
+    if (rollout === undefined || live.metadata.uid !== uid)
+      throw new Error(`${name} has been replaced by another object`);
+    return rollout;
+  });
+}
+
+function SnapshotState({ task }: { readonly task: TaskState<Rollout> }): ReactElement | null {
+  if (task.kind === 'done') return null;
   return (
-    <Dialog title={`Scale ${kind.kind} ${name}`} onClose={onClose}>
-      <Confirmation
-        label="Scale"
-        isReady={isLoaded}
-        nameToType={losesClaims ? name : undefined}
-        act={scale}
-        onCancel={onClose}
-      >
-        <label>
-          Replicas
-          <input
-            ref={field}
-            data-autofocus
-            type="number"
-            min={0}
-            max={10_000}
-            required
-            value={text}
-            onChange={({ target }) => setTyped(target.value)}
-          />
-        </label>
-        {problem !== undefined && <p className="fault">{problem}</p>}
-        {consequences.length > 0 && <ConsequenceList consequences={consequences} />}
-      </Confirmation>
-    </Dialog>
+    <p role="status">
+      {task.kind === 'running' ? 'Loading the revisions…' : `Could not load the revisions: ${task.message}`}
+    </p>
   );
 }
 
-interface Rolled {
-  readonly spec?: Pick<StatefulSet['spec'], 'template' | 'updateStrategy'> & {
-    readonly paused?: boolean;
-    readonly strategy?: { readonly type?: string };
-  };
-}
-
-/** What happens when the pod template changes. */
-function replacement({ spec }: Rolled): readonly Consequence[] {
-  const strategy = (spec?.strategy ?? spec?.updateStrategy)?.type;
-  const names = (spec?.template.spec?.volumes ?? [])
-    .filter(({ emptyDir }) => emptyDir !== undefined)
-    .map(({ name }) => name);
+/** What happens when the workload gets this template. */
+function replacement({ metadata, spec }: Rolled, template: PodTemplateSpec): readonly Consequence[] {
+  const { paused, strategy, updateStrategy } = spec as { readonly paused?: boolean } & Partial<
+    Record<'strategy' | 'updateStrategy', { readonly type?: string }>
+  >;
+  const type = (strategy ?? updateStrategy)?.type;
+  const names = (template.spec?.volumes ?? []).filter(({ emptyDir }) => emptyDir !== undefined).map(({ name }) => name);
   const text =
-    spec?.paused === true
+    paused === true
       ? 'The rollout is paused, so no replica is replaced until it is resumed.'
-      : strategy === 'Recreate'
+      : type === 'Recreate'
         ? 'Stops all replicas before it starts new ones, so the application is down meanwhile.'
-        : strategy === 'OnDelete'
+        : type === 'OnDelete'
           ? 'The update strategy is OnDelete, so a replica is replaced only when you delete it.'
-          : 'Replaces all replicas with a rolling update.';
+          : canarySteps(metadata).length > 0
+            ? 'Replaces the replicas with a rollout, which can stop at the canary steps.'
+            : 'Replaces all replicas with a rolling update.';
   return [
     { text },
     ...(names.length === 0 ? [] : [{ text: 'The new replicas start with empty emptyDir volumes.', names }]),
   ];
 }
 
-export function RestartDialog({ kind, object, onClose }: ActionDialogProps): ReactElement {
-  const { name, namespace } = object.metadata;
-  const act = (): Promise<void> =>
-    restart({ kind: kind.resource as RolledKind, name, namespace }, Date.now()).then(onClose);
+/** Restarts the version that runs. Unlike `kubectl rollout restart`, it does not try a rejected template again. */
+export function RestartDialog({ onClose, ...subject }: ActionDialogProps): ReactElement {
+  const task = useRolloutSnapshot(subject);
+  const rollout = task.kind === 'done' ? task.value : undefined;
+  const restart = async (): Promise<void> => {
+    if (rollout === undefined) return;
+    const template = restartedTemplate(rollout);
+    const annotations = {
+      ...template.metadata?.annotations,
+      'kubectl.kubernetes.io/restartedAt': new Date().toISOString(),
+    };
+    await setTemplate(rollout, { ...template, metadata: { ...template.metadata, annotations } });
+    onClose();
+  };
   return (
-    <Dialog title={`Restart ${kind.kind} ${name}`} onClose={onClose}>
-      <Confirmation label="Restart" act={act} onCancel={onClose}>
-        <ConsequenceList consequences={replacement(object as Rolled)} />
+    <Dialog title={`Restart ${subject.kind.kind} ${subject.object.metadata.name}`} onClose={onClose}>
+      <Confirmation label="Restart" isReady={rollout !== undefined} act={restart} onCancel={onClose}>
+        <SnapshotState task={task} />
+        {rollout && (
+          <ConsequenceList
+            consequences={[...restartNotes(rollout), ...replacement(rollout.object, restartedTemplate(rollout))]}
+          />
+        )}
       </Confirmation>
     </Dialog>
   );
 }
 
-export function RollbackDialog({ kind, object, onClose }: ActionDialogProps): ReactElement {
-  const { name, namespace } = object.metadata;
-  const resource = kind.resource as RolledKind;
-  const isDeployment = resource === 'deployments';
-  const sets = useObjectsAt<Stored<ReplicaSet>>(isDeployment ? pathOfKind('replicasets', namespace) : undefined);
-  const revisions = useObjectsAt<Stored<ControllerRevision>>(
-    isDeployment ? undefined : pathOfKind('controllerrevisions', namespace),
-  );
-  const [number, setNumber] = useState<number>();
-  const nowMs = useClock();
-  const { problem, state } = isDeployment ? sets : revisions;
-  const workloads = { deployments: [], statefulsets: [], daemonsets: [], [resource]: [object] };
-  const [rollout] = rolloutsOf({
-    ...workloads,
-    pods: [],
-    replicasets: sets.items,
-    controllerrevisions: revisions.items,
-  });
-  const { current, earlier = [] } = rollout ?? {};
-  const chosen = earlier.find((revision) => revision.number === number) ?? earlier[0];
+function restartedTemplate(rollout: Rollout): PodTemplateSpec {
+  return substituteOf(rollout)?.template ?? rollout.object.spec.template;
+}
+
+function restartNotes(rollout: Rollout): readonly Consequence[] {
+  const { current, earlier, state } = rollout;
+  const substitute = substituteOf(rollout);
+  if (current === undefined) return [];
+  if (substitute !== undefined)
+    return [{ text: `Restarts ${revisionText(substitute)}. Its template replaces that of ${revisionText(current)}.` }];
+  if (state === 'aborted' || state === 'rolledBack') return [{ text: `Tries ${revisionText(current)} again.` }];
+  const isOpen = state !== 'done' && earlier.some(({ standing }) => standing === 'stable');
+  return isOpen ? [{ text: `Begins the unfinished rollout of ${revisionText(current)} again.` }] : [];
+}
+
+export function RollbackDialog({ onClose, ...subject }: ActionDialogProps): ReactElement {
+  const task = useRolloutSnapshot(subject);
+  const rollout = task.kind === 'done' ? task.value : undefined;
+  const [picked, setPicked] = useState<Revision>();
+  const chosen = picked ?? (rollout && rollbackTarget(rollout));
   const rollBack = async (): Promise<void> => {
-    if (chosen === undefined) return;
-    await patchObject({ kind: resource, name, namespace }, chosen.rollbackPatch.form, chosen.rollbackPatch.body);
+    if (rollout === undefined || chosen === undefined) return;
+    await setTemplate(rollout, chosen.template);
     onClose();
   };
   return (
-    <Dialog title={`Roll back ${kind.kind} ${name}`} onClose={onClose}>
+    <Dialog title={`Roll back ${subject.kind.kind} ${subject.object.metadata.name}`} onClose={onClose}>
       <Confirmation label="Roll back" isReady={chosen !== undefined} act={rollBack} onCancel={onClose}>
-        {chosen === undefined ? (
-          <p role="status">
-            {state === 'loading' ? 'Loading the revisions…' : (problem ?? 'There is no earlier revision.')}
-          </p>
-        ) : (
+        <SnapshotState task={task} />
+        {rollout?.earlier.length === 0 && <p role="status">There is no earlier revision.</p>}
+        {rollout !== undefined && rollout.earlier.length > 0 && (
+          <fieldset>
+            <legend>Roll back to</legend>
+            {rollout.earlier.map((revision) => (
+              <RevisionChoice
+                key={revision.name}
+                revision={revision}
+                isChosen={revision === chosen}
+                onChoose={() => setPicked(revision)}
+              />
+            ))}
+          </fieldset>
+        )}
+        {rollout !== undefined && chosen !== undefined && (
           <>
-            <div>
-              <p>The current revision, {current?.number}, changed:</p>
-              <FieldChanges fields={current?.changes ?? []} />
-            </div>
-            <fieldset>
-              <legend>Roll back to</legend>
-              {earlier.map((revision) => (
-                <label key={revision.name} className="revision-choice">
-                  <input
-                    type="radio"
-                    name="revision"
-                    checked={revision === chosen}
-                    onChange={() => setNumber(revision.number)}
-                  />
-                  <span>
-                    Revision {revision.number} <small>created {ageText(revision.createdAt, nowMs)} ago</small>
-                    <br />
-                    <span className="images">{revision.images.join(', ')}</span>
-                  </span>
-                </label>
-              ))}
-            </fieldset>
-            <ConsequenceList consequences={replacement(object as Rolled)} />
+            <section aria-label="Changes">
+              <p>Rolling back to revision {chosen.number} changes:</p>
+              <FieldChanges fields={templateChanges(rollout.object.spec.template, chosen.template)} />
+            </section>
+            <ConsequenceList consequences={replacement(rollout.object, chosen.template)} />
           </>
         )}
       </Confirmation>
     </Dialog>
+  );
+}
+
+function RevisionChoice({
+  isChosen,
+  onChoose,
+  revision,
+}: {
+  readonly revision: Revision;
+  readonly isChosen: boolean;
+  onChoose(): void;
+}): ReactElement {
+  const { createdAt, images, isBarred, number, standing } = revision;
+  const nowMs = useClock();
+  return (
+    <label className="revision-choice">
+      <input type="radio" name="revision" checked={isChosen} disabled={isBarred} onChange={onChoose} />
+      <span>
+        Revision {number} <small>created {ageText(createdAt, nowMs)} ago</small>{' '}
+        {standing !== undefined && (
+          <small className="standing" data-standing={standing}>
+            {standingTexts[standing]}
+          </small>
+        )}
+        <br />
+        <span className="images">{images.join(', ')}</span>
+      </span>
+    </label>
   );
 }

@@ -1,10 +1,12 @@
 import type { Service, Stored } from '@berth/api';
 import type { ReactElement } from 'react';
 import type { ApplicationUrl } from '../model/application-urls.ts';
+import type { Known } from '../model/known.ts';
 import type { NetworkRoute } from '../model/routes.ts';
 import { ConditionText } from '../shell/mark.tsx';
 import { ObjectLink } from '../shell/object-link.tsx';
 import type { Routing } from '../shell/routing.ts';
+import { UnknownNote } from '../shell/when-known.tsx';
 
 interface AddressSectionProps {
   readonly services: readonly Stored<Service>[];
@@ -45,10 +47,12 @@ export function AddressSection({ routes, routing, services }: AddressSectionProp
   );
 }
 
-export function UrlList({ urls }: { readonly urls: readonly ApplicationUrl[] }): ReactElement {
+export function UrlList({ urls }: { readonly urls: Known<readonly ApplicationUrl[]> }): ReactElement | null {
+  if (urls.state === 'loading') return null;
+  if (urls.state === 'unknown') return <UnknownNote data={urls} what="the URLs" />;
   return (
     <>
-      {urls.map(({ isLink, text }) => (
+      {urls.value.map(({ httpsFault, isLink, text }) => (
         <p className="name url" key={text}>
           {isLink ? (
             <a href={text} target="_blank" rel="noreferrer">
@@ -57,6 +61,7 @@ export function UrlList({ urls }: { readonly urls: readonly ApplicationUrl[] }):
           ) : (
             text
           )}
+          {httpsFault !== undefined && <small> ({httpsFault})</small>}
         </p>
       ))}
     </>

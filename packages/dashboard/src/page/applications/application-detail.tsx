@@ -1,32 +1,27 @@
-import type { Pod, Stored } from '@berth/api';
+import type { ApiObject, Pod, Stored } from '@berth/api';
 import { type ReactElement, useMemo, useState } from 'react';
 import { ObjectActions } from '../actions/object-actions.tsx';
 import { useApiKinds } from '../cluster/discovery.ts';
 import { pathOfKind } from '../cluster/kinds.ts';
 import { useCan } from '../cluster/permissions.ts';
-import { useRoutes } from '../cluster/use-routes.ts';
 import { useObjectsAt, useObjectsIn, useViewing } from '../cluster/viewing.ts';
 import { RouteGraphs, UsageGraphs } from '../graphs/usage-graphs.tsx';
 import { objectRoute } from '../model/api-kind.ts';
-import { type ApplicationUrl, routesTo, urlsOf } from '../model/application-urls.ts';
-import {
-  type Application,
-  claimNamesOf,
-  podSelectionOf,
-  readyText,
-  servicesOf,
-  withWholePods,
-} from '../model/applications.ts';
-import { stackNameOf } from '../model/stacks.ts';
+import type { ApplicationUrl } from '../model/application-urls.ts';
+import { type Application, claimNamesOf, podSelectionOf, readyText, withWholePods } from '../model/applications.ts';
+import { type Known, mapKnown } from '../model/known.ts';
+import { serviceLabelOf, stackNameOf } from '../model/stacks.ts';
 import { EventList } from '../resources/event-list.tsx';
 import { Part } from '../shell/data-table.tsx';
 import { onDemand } from '../shell/on-demand.tsx';
 import type { Routing } from '../shell/routing.ts';
+import { UnknownNote, WhenKnown } from '../shell/when-known.tsx';
 import { AddressSection, UrlList } from './address-section.tsx';
 import { AutoscalerSection } from './autoscaler-section.tsx';
 import { HealthSection } from './health-section.tsx';
 import { LogPanel } from './log-panel.tsx';
 import { ReplicaTable } from './replica-table.tsx';
+import { useAddresses } from './use-addresses.ts';
 import { VolumeSection } from './volume-section.tsx';
 
 const ShellPanel = onDemand('the shell', async () => (await import('./shell-panel.tsx')).ShellPanel);
@@ -43,29 +38,29 @@ interface ApplicationDetailProps {
 export function ApplicationDetail({ podName, routing, summary }: ApplicationDetailProps): ReactElement {
   const { kind, label, name, namespace } = summary;
   const { moment } = useViewing();
-  const wholePods = useObjectsAt<Stored<Pod>>({
-    path: pathOfKind('pods', namespace),
-    ...podSelectionOf(summary),
-  }).items;
-  const application = useMemo(() => withWholePods(summary, wholePods), [summary, wholePods]);
-  const allServices = useObjectsIn('services', namespace).items;
-  const services = useMemo(() => servicesOf(application, allServices), [application, allServices]);
-  const routes = routesTo(services, useRoutes().items);
-  const claimNames = useMemo(() => claimNamesOf(application), [application]);
-  const claims = useObjectsIn('persistentvolumeclaims', namespace).items.filter(({ metadata }) =>
-    claimNames.includes(metadata.name),
+  const wholePods = useObjectsAt<Stored<Pod>>({ path: pathOfKind('pods', namespace), ...podSelectionOf(summary) });
+  const application = useMemo(
+    () => withWholePods(summary, wholePods.state === 'known' ? wholePods.value : []),
+    [summary, wholePods],
   );
-  const autoscalers = useObjectsIn('horizontalpodautoscalers', namespace).items.filter(
-    ({ spec: { scaleTargetRef } }) => scaleTargetRef.kind === label && scaleTargetRef.name === name,
+  const { reach, urls } = useAddresses(namespace, [application]);
+  const claimNames = useMemo(() => claimNamesOf(application), [application]);
+  const claims = mapKnown(useObjectsIn('persistentvolumeclaims', namespace), (all) =>
+    all.filter(({ metadata }) => claimNames.includes(metadata.name)),
+  );
+  const autoscalers = mapKnown(useObjectsIn('horizontalpodautoscalers', namespace), (all) =>
+    all.filter(({ spec: { scaleTargetRef } }) => scaleTargetRef.kind === label && scaleTargetRef.name === name),
   );
   const mayReadLogs = useCan({ verb: 'get', group: '', resource: 'pods', subresource: 'log', namespace });
-  const [shellPod, setShellPod] = useState<string>();
+  // Each press of a button opens a new shell, also in the same pod.
+  const [shell, setShell] = useState<{ readonly pod: string; readonly count: number }>();
   const shown = application.replicas.find((replica) => replica.name === podName);
   const pods = useMemo(
     () => (shown === undefined ? application.replicas : [shown]).map(({ pod }) => pod),
     [application, shown],
   );
-  const related = shown === undefined ? [application.object, ...claims, ...autoscalers] : [];
+  const parts = [claims, autoscalers].flatMap<Stored<ApiObject>>((each) => (each.state === 'known' ? each.value : []));
+  const related = shown === undefined ? [application.object, ...parts] : [];
   const owners = shown === undefined ? pods.flatMap(({ metadata }) => metadata.ownerReferences ?? []) : [];
   const uids = [
     ...new Set([...[...related, ...pods].map(({ metadata }) => metadata), ...owners].map(({ uid }) => uid)),
@@ -73,15 +68,21 @@ export function ApplicationDetail({ podName, routing, summary }: ApplicationDeta
   const isNow = moment.kind === 'now';
   return (
     <article className="application-detail">
-      <Header application={application} urls={urlsOf(services, routes)} routing={routing} />
+      <Header application={application} urls={urls} routing={routing} />
       <HealthSection application={application} claimNames={claimNames} routing={routing} />
       <Part title="Replicas">
-        <ReplicaTable application={application} shown={shown} routing={routing} onShell={setShellPod} />
+        <ReplicaTable
+          application={application}
+          shown={shown}
+          routing={routing}
+          onShell={(pod) => setShell({ pod, count: (shell?.count ?? 0) + 1 })}
+        />
       </Part>
-      {isNow && shellPod !== undefined ? (
-        <ShellPanel key={shellPod} pod={shellPod} namespace={namespace} onClose={() => setShellPod(undefined)} />
+      {isNow && shell !== undefined ? (
+        <ShellPanel key={shell.count} pod={shell.pod} namespace={namespace} onClose={() => setShell(undefined)} />
       ) : null}
-      {isNow && mayReadLogs ? (
+      {wholePods.state === 'unknown' && <UnknownNote data={wholePods} what="the details and logs of the replicas" />}
+      {isNow && mayReadLogs && wholePods.state === 'known' ? (
         <LogPanel
           key={`logs ${shown?.name}`}
           name={shown?.name ?? name}
@@ -91,13 +92,17 @@ export function ApplicationDetail({ podName, routing, summary }: ApplicationDeta
         />
       ) : null}
       <div className="application-parts">
-        {services.length === 0 ? null : <AddressSection services={services} routes={routes} routing={routing} />}
+        <WhenKnown data={reach} what="the Services and routes">
+          {(value) => value.services.length > 0 && <AddressSection {...value} routing={routing} />}
+        </WhenKnown>
         {claimNames.length === 0 ? null : (
           <VolumeSection namespace={namespace} claimNames={claimNames} routing={routing} />
         )}
-        {autoscalers.map((autoscaler) => (
-          <AutoscalerSection key={autoscaler.metadata.uid} autoscaler={autoscaler} routing={routing} />
-        ))}
+        <WhenKnown data={autoscalers} what="the autoscalers">
+          {(all) =>
+            all.map((each) => <AutoscalerSection key={each.metadata.uid} autoscaler={each} routing={routing} />)
+          }
+        </WhenKnown>
       </div>
       <Part title={shown === undefined ? 'Resource usage' : `Resource usage of ${shown.name}`}>
         <UsageGraphs
@@ -108,9 +113,9 @@ export function ApplicationDetail({ podName, routing, summary }: ApplicationDeta
           }
         />
       </Part>
-      {routes.length === 0 ? null : (
+      {reach.state !== 'known' || reach.value.routes.length === 0 ? null : (
         <Part title="Traffic">
-          <RouteGraphs namespace={namespace} services={services.map(({ metadata }) => metadata.name)} />
+          <RouteGraphs namespace={namespace} services={reach.value.services.map(({ metadata }) => metadata.name)} />
         </Part>
       )}
       <Part title={shown === undefined ? 'Events' : `Events of ${shown.name}`}>
@@ -122,7 +127,7 @@ export function ApplicationDetail({ podName, routing, summary }: ApplicationDeta
 
 interface HeaderProps {
   readonly application: Application;
-  readonly urls: readonly ApplicationUrl[];
+  readonly urls: Known<readonly ApplicationUrl[]>;
   readonly routing: Routing;
 }
 
@@ -141,11 +146,12 @@ function Header({ application, routing, urls }: HeaderProps): ReactElement {
         {stack === undefined ? 'All applications' : `Stack ${stack}`}
       </a>
       <h1>
-        {name} <small>{`${label} in ${namespace}, ${readyText(application)}`}</small>
+        {name}{' '}
+        <small>{`${stack === undefined ? label : serviceLabelOf(application)} in ${namespace}, ${readyText(application)}`}</small>
       </h1>
       <div>
         <p className="images">{images.join(', ')}</p>
-        <UrlList urls={urls.slice(0, urlsMax)} />
+        <UrlList urls={mapKnown(urls, (all) => all.slice(0, urlsMax))} />
       </div>
       {apiKind === undefined ? null : (
         <div className="tools">

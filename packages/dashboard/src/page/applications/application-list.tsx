@@ -14,7 +14,7 @@ export function ApplicationList({
   return (
     <ul className="applications">
       {applications.map((application) => (
-        <li key={`${application.kind}/${application.name}`}>
+        <li key={`${application.kind}/${application.namespace}/${application.name}`}>
           <ApplicationRow application={application} routing={routing} />
         </li>
       ))}

@@ -1,13 +1,10 @@
-import type { HealthResponse } from '@berth/api/health';
 import type { ReactElement } from 'react';
-import { useApiQuery } from '../cluster/use-api-query.ts';
-import { useViewing } from '../cluster/viewing.ts';
 import { type Finding, findingsOf } from '../model/application-health.ts';
 import { type Application, readyText } from '../model/applications.ts';
 import { ConditionText, Mark } from '../shell/mark.tsx';
 import type { Routing } from '../shell/routing.ts';
-
-const everyMs = 5_000;
+import { UnknownNote } from '../shell/when-known.tsx';
+import { useHealth } from './use-health.ts';
 
 interface HealthSectionProps {
   readonly application: Application;
@@ -17,16 +14,14 @@ interface HealthSectionProps {
 
 /** Says whether an application is healthy, and if not, why. */
 export function HealthSection({ application, claimNames, routing }: HealthSectionProps): ReactElement {
-  const { moment } = useViewing();
-  const path = `/berth/v1/health?namespace=${encodeURIComponent(application.namespace)}`;
-  const { value } = useApiQuery<HealthResponse>(moment.kind === 'past' ? undefined : path, {
-    everyMs,
-    of: application.health,
-  });
-  const findings = findingsOf(application, claimNames, value?.problems ?? []);
+  const model = useHealth(application);
+  const findings = findingsOf(application, claimNames, model.state === 'known' ? model.value.problems : []);
+  // Without the health model, only the replicas are judged.
+  const good =
+    model.state !== 'known' ? 'The replicas are ready' : findings.length === 0 ? 'Healthy' : 'Healthy, with warnings';
   const health = findings[0]?.health === 'bad' ? 'bad' : application.health;
   const titles = {
-    good: findings.length === 0 ? 'Healthy' : 'Healthy, with warnings',
+    good,
     waiting: 'Not ready',
     bad: 'Unhealthy',
     unknown: 'Unreachable replicas',
@@ -37,6 +32,7 @@ export function HealthSection({ application, claimNames, routing }: HealthSectio
       <h2>
         <Mark health={health} /> <span role="status">{titles[health]}</span> <small>{readyText(application)}</small>
       </h2>
+      {model.state === 'unknown' && <UnknownNote data={model} what="its other problems" />}
       {findings.length === 0 ? null : (
         <ul>
           {findings.map((finding) => (

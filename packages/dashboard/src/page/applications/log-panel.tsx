@@ -62,7 +62,7 @@ export function LogPanel({ name, namespace, owner, pods }: LogPanelProps): React
     omitted === 0 ? '' : 'For older logs, use berth logs with --since.',
     nodes.length === 0
       ? ''
-      : `Logs may be missing from nodes that are unreachable or too old: ${nodes.slice(0, nodesMax).join(', ')}${nodes.length > nodesMax ? ` and ${nodes.length - nodesMax} more` : ''}.`,
+      : `Logs may be missing from nodes that are unreachable: ${nodes.slice(0, nodesMax).join(', ')}${nodes.length > nodesMax ? ` and ${nodes.length - nodesMax} more` : ''}.`,
     failure === undefined ? '' : `The logs of deleted pods cannot be listed: ${failure}`,
   ].filter(Boolean);
   if (pods.length + ended.length + notes.length === 0) return null;

@@ -1,97 +1,104 @@
-import { type Release, releaseCells, releaseSelector, stackReleases } from '@berth/compose';
-import { rehearsalCell } from '@berth/compose/internal';
+import {
+  type Release,
+  rehearsalCell,
+  releaseCells,
+  releaseFailure,
+  replacedRelease,
+  rollbackTargets,
+  servingRelease,
+} from '@berth/stack';
 import { type ReactElement, useState } from 'react';
-import { jsonClient } from '../cluster/json-client.ts';
-import { usePermissions } from '../cluster/permissions.ts';
-import { useTask } from '../cluster/use-task.ts';
-import { useObjectsAt, useViewing } from '../cluster/viewing.ts';
+import type { Known } from '../model/known.ts';
 import { releaseChanges } from '../model/release-changes.ts';
 import type { Stack } from '../model/stacks.ts';
 import { DataTable, Part } from '../shell/data-table.tsx';
 import { ConditionText } from '../shell/mark.tsx';
-import { Loading } from '../shell/notice.tsx';
 import { onDemand } from '../shell/on-demand.tsx';
+import { WhenKnown } from '../shell/when-known.tsx';
+import type { ReleaseHistory } from './use-stack.ts';
 
 const RollbackDialog = onDemand('the rollback', async () => (await import('./rollback-dialog.tsx')).RollbackDialog);
 
 const resultHealths = { pending: 'waiting', served: 'good', failed: 'bad', superseded: 'ended' } as const;
 const columns = ['Release', 'Result', 'Deployed', 'Commit', 'Changes'];
 
-/** The releases of a stack. They are not shown for a past time, because their results follow the present state. */
-export function ReleaseSection({ stack }: { readonly stack: Stack }): ReactElement | null {
-  const { namespace } = stack;
-  const allows = usePermissions(namespace);
-  if (useViewing().moment.kind === 'past' || allows === undefined) return null;
-  const may = (verb: string): boolean => allows({ verb, group: '', resource: 'secrets', namespace });
+/** The releases of a stack, the newest first. */
+export function ReleaseSection({
+  history,
+  stack,
+}: {
+  readonly history: Known<ReleaseHistory>;
+  readonly stack: Stack;
+}): ReactElement {
+  const [chosen, setChosen] = useState<number>();
   return (
     <Part title="Releases">
-      {may('list') ? (
-        <Releases stack={stack} mayRollBack={may('create')} />
-      ) : (
-        <p>Releases are stored in Secrets, which you may not read in this namespace.</p>
+      <WhenKnown data={history} what="the releases">
+        {(value) => <Releases history={value} onRollBack={setChosen} />}
+      </WhenKnown>
+      {chosen !== undefined && (
+        <RollbackDialog
+          stack={stack.name}
+          namespace={stack.namespace}
+          number={chosen}
+          onClose={() => setChosen(undefined)}
+        />
       )}
     </Part>
   );
 }
 
-function Releases({ mayRollBack, stack }: { readonly stack: Stack; readonly mayRollBack: boolean }): ReactElement {
-  const { name, namespace, services } = stack;
-  const path = `/api/v1/namespaces/${encodeURIComponent(namespace)}/secrets`;
-  const records = useObjectsAt({ path, labelSelector: releaseSelector(name) }).items;
-  const versions = [...records, ...services.map(({ object }) => object)].map(
-    ({ metadata }) => metadata.resourceVersion,
-  );
-  // The table stays while it is read again.
-  const [releases, setReleases] = useState<readonly Release[]>();
-  const task = useTask([stack.health, ...versions].join(), async (signal) => {
-    const read = await stackReleases(
-      { client: jsonClient({ signal }), namespace, stack: name },
-      { dryRun: !mayRollBack },
-    );
-    if (!signal.aborted) setReleases(read.toReversed());
-  });
-  const [chosen, setChosen] = useState<number>();
+function Releases({
+  history,
+  onRollBack,
+}: {
+  readonly history: ReleaseHistory;
+  onRollBack(number: number): void;
+}): ReactElement {
+  const { live, mayRollBack, operations, releases } = history;
+  if (releases.length === 0) return <p>No release is recorded yet. The next deploy records one.</p>;
+  const [serving, targets] = [servingRelease(releases, live), mayRollBack ? rollbackTargets(releases, live) : []];
   return (
-    <>
-      {task.kind === 'failed' && (
-        <p className="fault" role="alert">
-          The releases cannot be read: {task.message}
-        </p>
-      )}
-      {task.kind === 'running' && releases === undefined && <Loading what="releases" />}
-      {releases?.length === 0 && <p>No release is recorded yet. The next deploy records one.</p>}
-      {releases !== undefined && releases.length > 0 && (
-        <DataTable label="Releases" columns={[...columns, 'Action']} items={releases}>
-          {(each) => (
-            <tr key={each.number}>
-              <ReleaseCells release={each} />
-              <td className="long changes">
-                <Changes release={each} before={releases[releases.indexOf(each) + 1]} />
-              </td>
-              <td>
-                {mayRollBack && each.result === 'served' && each !== releases[0] && (
-                  <button
-                    type="button"
-                    className="quiet"
-                    aria-label={`Roll back to release ${each.number}`}
-                    onClick={() => setChosen(each.number)}
-                  >
-                    Roll back
-                  </button>
-                )}
-              </td>
-            </tr>
-          )}
-        </DataTable>
-      )}
-      {chosen !== undefined && (
-        <RollbackDialog stack={name} namespace={namespace} number={chosen} onClose={() => setChosen(undefined)} />
-      )}
-    </>
+    <DataTable label="Releases" columns={[...columns, 'Action']} items={releases.toReversed()}>
+      {(each) => {
+        const failure = releaseFailure(each, operations);
+        return (
+          <tr key={each.number}>
+            <ReleaseCells release={each} isServing={each === serving} />
+            <td className="long changes">
+              {failure !== undefined && (
+                <p>
+                  <strong>{failure}</strong>
+                </p>
+              )}
+              <Changes release={each} before={replacedRelease(releases.slice(0, releases.indexOf(each)))} />
+            </td>
+            <td>
+              {targets.includes(each) && (
+                <button
+                  type="button"
+                  className="quiet"
+                  aria-label={`Roll back to release ${each.number}`}
+                  onClick={() => onRollBack(each.number)}
+                >
+                  Roll back
+                </button>
+              )}
+            </td>
+          </tr>
+        );
+      }}
+    </DataTable>
   );
 }
 
-function ReleaseCells({ release }: { readonly release: Release }): ReactElement {
+function ReleaseCells({
+  isServing,
+  release,
+}: {
+  readonly release: Release;
+  readonly isServing: boolean;
+}): ReactElement {
   const cells = releaseCells(release);
   return (
     <>
@@ -100,6 +107,7 @@ function ReleaseCells({ release }: { readonly release: Release }): ReactElement 
       </td>
       <td>
         <ConditionText health={resultHealths[release.result]} label={cells.result} />
+        {isServing && <small>runs now</small>}
         {release.rehearsal && <small className="long">Rehearsal {rehearsalCell(release)}</small>}
       </td>
       <td>
@@ -111,7 +119,7 @@ function ReleaseCells({ release }: { readonly release: Release }): ReactElement 
   );
 }
 
-/** `before` is the newest earlier release that is still stored. */
+/** `before` is the release that it has replaced, which is not one that has failed. */
 function Changes({
   before,
   release,

@@ -26,7 +26,7 @@ export function ReplicaTable({ application, onShell, routing, shown }: ReplicaTa
   const mayExec = useCan({ verb: 'create', group: '', resource: 'pods', subresource: 'exec', namespace });
   const seesNodes = useCan({ verb: 'list', group: '', resource: 'nodes' });
   const [rowsMax, setRowsMax] = useState(firstRows);
-  if (replicas.length === 0) return <p>There are no pods.</p>;
+  if (replicas.length === 0) return <p>There are no replicas.</p>;
   const rows = replicas.filter((replica, index) => index < rowsMax || replica === shown);
   const nodeCell = ({ name: pod, pod: { spec } }: Replica): ReactElement => {
     if (spec.nodeName === undefined)
@@ -44,7 +44,7 @@ export function ReplicaTable({ application, onShell, routing, shown }: ReplicaTa
         <table className="replicas">
           <thead>
             <tr>
-              {['Pod', 'State', 'Node', 'Restarts', 'Age'].map((title) => (
+              {['Replica', 'State', 'Node', 'Restarts', 'Age'].map((title) => (
                 <th key={title} scope="col">
                   {title}
                 </th>

@@ -1,14 +1,13 @@
-import { maskedPair } from '@berth/api';
-import type { DeployContext } from '@berth/compose';
-import { planRollback, type StackReview } from '@berth/compose/internal';
+import { type DeployContext, planRollback } from '@berth/stack';
 import { type ReactElement, useState } from 'react';
 import { Confirmation } from '../actions/confirmation.tsx';
 import { useTask } from '../cluster/use-task.ts';
 import { Change, Warnings } from '../editor/change-review.tsx';
 import { startRelease, validPlan } from '../editor/release-start.ts';
-import { type AppliedStep, titleOf } from '../editor/review.ts';
+import { type AppliedStep, outdatedText, titleOf } from '../editor/review.ts';
 import { needsConfirmation, StackFindings } from '../editor/stack-findings.tsx';
 import { changesOfPlan, deployContext, imageAccess } from '../editor/stack-review.ts';
+import type { ShownPlan } from '../model/reviewed-plan.ts';
 import { Dialog } from '../shell/dialog.tsx';
 import '../style/actions.css';
 import '../style/editor.css';
@@ -25,44 +24,46 @@ async function prepare(context: DeployContext, rollback: Rollback, options: { re
 }
 
 /** What `berth stack rollback --dry-run` shows. */
-async function reviewRollback(rollback: Rollback, signal: AbortSignal) {
+async function reviewRollback(rollback: Rollback, options: { readonly dryRun: boolean }, signal: AbortSignal) {
   const warnings = new Set<string>();
   const context = deployContext(rollback, ({ text }) => warnings.add(text), signal);
-  const prepared = await prepare(context, rollback, { dryRun: true });
-  const changes = (await changesOfPlan(context, prepared.checked)).changes
-    .filter(({ outcome }) => outcome !== 'unchanged')
-    .map((change) => {
-      const [before, after] = maskedPair(change.before, change.after);
-      return { ...change, before, after };
-    });
+  const prepared = await prepare(context, rollback, options);
+  const changes = (await changesOfPlan(context, prepared.checked)).changes.filter(
+    ({ outcome }) => outcome !== 'unchanged',
+  );
   return { changes, stack: prepared, warnings: [...warnings] };
 }
 
-/** What `berth stack rollback --no-wait` does. Returns its warnings. */
+/** What `berth stack rollback --no-wait` does. Returns its warnings, or undefined if it needs another review. */
 async function rollBack(
   rollback: Rollback,
-  shown: StackReview,
+  shown: ShownPlan,
   onProgress: (text: string) => void,
-): Promise<readonly string[]> {
+): Promise<readonly string[] | undefined> {
   const steps: AppliedStep[] = [];
   const context = deployContext(rollback, (step) => {
     steps.push(step);
     onProgress(step.text);
   });
-  if ((await startRelease(context, shown, () => prepare(context, rollback, { dryRun: false }))) === 'outdated')
-    throw new Error('nothing was changed: the stack has changed meanwhile. Open this dialog again to review it');
+  if ((await startRelease(context, { shown }, () => prepare(context, rollback, { dryRun: false }))) === 'outdated')
+    return undefined;
   return [...new Set(steps.flatMap(({ outcome, text }) => (outcome === 'warning' ? text : [])))];
 }
 
 export function RollbackDialog({ onClose, ...rollback }: Rollback & { onClose(): void }): ReactElement {
-  const review = useTask('review', (signal) => reviewRollback(rollback, signal));
+  const [round, setRound] = useState(0);
+  // The pulls of the first attempt may have changed the plan, so a later review has them too.
+  const review = useTask(String(round), (signal) => reviewRollback(rollback, { dryRun: round === 0 }, signal));
   const [isWriting, setWriting] = useState(false);
   const [progress, setProgress] = useState('Starting the rollback…');
   const [warnings, setWarnings] = useState<readonly string[]>();
   const [isAccepted, setAccepted] = useState(false);
-  const act = async (shown: StackReview): Promise<void> => {
+  const act = async (shown: ShownPlan): Promise<void> => {
     setWriting(true);
-    setWarnings(await rollBack(rollback, shown, setProgress).finally(() => setWriting(false)));
+    const result = await rollBack(rollback, shown, setProgress).finally(() => setWriting(false));
+    if (result !== undefined) return setWarnings(result);
+    setAccepted(false);
+    setRound(round + 1);
   };
   // The writes cannot be cancelled, so the dialog stays until their result is known.
   const close = (): void => (isWriting ? undefined : onClose());
@@ -85,6 +86,7 @@ export function RollbackDialog({ onClose, ...rollback }: Rollback & { onClose():
           isReady={isAccepted || needsConfirmation(review.value.stack).length === 0}
           onCancel={close}
         >
+          {round > 0 && <p role="alert">{outdatedText}</p>}
           <p>Services, routes, schedules and configuration return to this release. No data in a volume is changed.</p>
           <StackFindings review={review.value.stack} isAccepted={isAccepted} onAccept={setAccepted} />
           <Warnings texts={review.value.warnings} />

@@ -1,31 +1,43 @@
-import type { CronJob } from '@berth/api';
-import { scheduleState } from '@berth/compose';
+import type { CronJob, Job } from '@berth/api';
+import type { StackCopy } from '@berth/api/stack';
+import { scheduleState } from '@berth/stack';
 import type { ReactElement } from 'react';
-import { useRoutes } from '../cluster/use-routes.ts';
+import { useListable } from '../cluster/listable.ts';
 import { useClock, useObjectsIn, useViewing } from '../cluster/viewing.ts';
-import { routesTo, urlsOf } from '../model/application-urls.ts';
-import { type Application, claimNamesOf, readyText, servicesOf } from '../model/applications.ts';
-import type { Stack } from '../model/stacks.ts';
+import { type Application, claimNamesOf } from '../model/applications.ts';
+import { mapKnown } from '../model/known.ts';
+import { type Stack, serviceLabelOf } from '../model/stacks.ts';
 import { DataTable, Part } from '../shell/data-table.tsx';
 import { ConditionText } from '../shell/mark.tsx';
 import { onDemand } from '../shell/on-demand.tsx';
 import type { Routing } from '../shell/routing.ts';
+import { WhenKnown } from '../shell/when-known.tsx';
+import '../style/stack.css';
 import { UrlList } from './address-section.tsx';
 import { ApplicationList } from './application-list.tsx';
-import { ProofNote } from './proof-note.tsx';
+import { DataReach } from './data-reach.tsx';
 import { ReleaseSection } from './release-section.tsx';
+import { ServingRelease } from './serving-release.tsx';
+import { StackStatus } from './stack-status.tsx';
+import { StackTimeline } from './stack-timeline.tsx';
 import { SurvivalSection } from './survival-section.tsx';
+import { useAddresses } from './use-addresses.ts';
+import { useHealth } from './use-health.ts';
+import { useReleaseHistory } from './use-stack.ts';
 import { VolumeSection } from './volume-section.tsx';
 
 const RequestPanel = onDemand('the requests', async () => (await import('../graphs/request-panel.tsx')).RequestPanel);
 
-/** A Compose stack with its URLs, services, requests, schedules, volumes and releases. */
+/** A Compose stack, beginning with what its owner needs first. A past time has only its state and its parts. */
 export function StackDetail({ routing, stack }: { readonly stack: Stack; readonly routing: Routing }): ReactElement {
-  const { name, namespace } = stack;
-  const allServices = useObjectsIn('services', namespace).items;
-  const services = [...new Set(stack.services.flatMap((each) => servicesOf(each, allServices)))];
-  const routes = routesTo(services, useRoutes().items);
-  const isPast = useViewing().moment.kind === 'past';
+  const { label, name, namespace } = stack;
+  const isNow = useViewing().moment.kind === 'now';
+  const { reach, urls } = useAddresses(namespace, stack.services);
+  const history = useReleaseHistory(stack);
+  const report = useHealth(stack);
+  const copies = mapKnown(useListable<StackCopy>('stackcopies.berth.dev', namespace), (all) =>
+    all.filter(({ spec }) => spec.stack === name),
+  );
   const claimNames = [...new Set(stack.services.flatMap(claimNamesOf))];
   const { others = [], schedules } = Object.groupBy(stack.services, ({ kind }) =>
     kind === 'cronjobs' ? 'schedules' : 'others',
@@ -37,25 +49,39 @@ export function StackDetail({ routing, stack }: { readonly stack: Stack; readonl
           All applications
         </a>
         <h1>
-          {name} <small>{`Stack in ${namespace}, ${readyText(stack)}`}</small>
+          {name} <small>{label}</small>
         </h1>
         <div>
-          <UrlList urls={urlsOf(services, routes)} />
+          <UrlList urls={urls} />
         </div>
       </header>
+      <StackStatus {...{ report, stack }} />
+      {isNow && (
+        <div className="application-parts">
+          <ServingRelease {...{ copies, history }} />
+          <DataReach {...{ claimNames, copies, history, report, stack }} />
+          <SurvivalSection stack={stack} />
+        </div>
+      )}
+      {isNow && <StackTimeline stack={stack} />}
       <Part title="Services">
-        <ApplicationList applications={others} routing={routing} />
+        <ApplicationList
+          applications={others.map((each) => ({ ...each, label: serviceLabelOf(each) }))}
+          routing={routing}
+        />
       </Part>
-      {routes.length === 0 || isPast ? null : (
+      {isNow && reach.state === 'known' && reach.value.routes.length > 0 && (
         <Part title="Requests">
           <RequestPanel key={`${namespace}/${name}`} namespace={namespace} stack={name} />
         </Part>
       )}
-      {schedules === undefined ? null : <Schedules {...{ namespace, routing, schedules }} />}
-      {claimNames.length === 0 ? null : <VolumeSection {...{ claimNames, namespace, routing }} />}
-      {claimNames.length === 0 ? null : <ProofNote stack={stack} />}
-      <SurvivalSection stack={stack} />
-      <ReleaseSection stack={stack} />
+      {schedules !== undefined && (
+        <Part title="Schedules">
+          <Schedules {...{ namespace, routing, schedules }} />
+        </Part>
+      )}
+      {claimNames.length > 0 && <VolumeSection {...{ claimNames, namespace, routing }} />}
+      {isNow && <ReleaseSection {...{ history, stack }} />}
     </article>
   );
 }
@@ -68,39 +94,45 @@ interface SchedulesProps {
 
 const runHealths = { running: 'waiting', succeeded: 'good', failed: 'bad' } as const;
 
-function Schedules({ namespace, routing, schedules }: SchedulesProps): ReactElement {
-  const jobs = useObjectsIn('jobs', namespace).items;
+function Schedules(props: SchedulesProps): ReactElement {
+  return (
+    <WhenKnown data={useObjectsIn('jobs', props.namespace)} what="their runs">
+      {(jobs) => <ScheduleTable {...props} jobs={jobs} />}
+    </WhenKnown>
+  );
+}
+
+function ScheduleTable({
+  jobs,
+  namespace,
+  routing,
+  schedules,
+}: SchedulesProps & { readonly jobs: readonly Job[] }): ReactElement {
   const nowMs = useClock();
   return (
-    <Part title="Schedules">
-      <DataTable label="Schedules" columns={['Service', 'Schedule', 'Last run', 'Next run']} items={schedules}>
-        {({ kind, name, object }) => {
-          const { cron, lastRun, nextRunTime, timeZone } = scheduleState(
-            object as typeof object & CronJob,
-            jobs,
-            nowMs,
-          );
-          return (
-            <tr key={name}>
-              <td className="name">
-                <a href={routing.href({ chosen: [kind, namespace, name] })}>{name}</a>
-              </td>
-              <td className="name">{`${cron} (${timeZone})`}</td>
-              <td>
-                {lastRun === undefined ? (
-                  'None yet'
-                ) : (
-                  <ConditionText
-                    health={runHealths[lastRun.result]}
-                    label={`${lastRun.result}, ${new Date(lastRun.startTime).toLocaleString()}`}
-                  />
-                )}
-              </td>
-              <td>{nextRunTime === undefined ? 'Stopped' : new Date(nextRunTime).toLocaleString()}</td>
-            </tr>
-          );
-        }}
-      </DataTable>
-    </Part>
+    <DataTable label="Schedules" columns={['Service', 'Schedule', 'Last run', 'Next run']} items={schedules}>
+      {({ kind, name, object }) => {
+        const { cron, lastRun, nextRunTime, timeZone } = scheduleState(object as typeof object & CronJob, jobs, nowMs);
+        return (
+          <tr key={name}>
+            <td className="name">
+              <a href={routing.href({ chosen: [kind, namespace, name] })}>{name}</a>
+            </td>
+            <td className="name">{`${cron} (${timeZone})`}</td>
+            <td>
+              {lastRun === undefined ? (
+                'None yet'
+              ) : (
+                <ConditionText
+                  health={runHealths[lastRun.result]}
+                  label={`${lastRun.result}, ${new Date(lastRun.startTime).toLocaleString()}`}
+                />
+              )}
+            </td>
+            <td>{nextRunTime === undefined ? 'Stopped' : new Date(nextRunTime).toLocaleString()}</td>
+          </tr>
+        );
+      }}
+    </DataTable>
   );
 }

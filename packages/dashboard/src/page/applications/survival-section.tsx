@@ -1,12 +1,21 @@
-import { outcomeText, type StackSurvivalList, type SurvivalOutcome, survivalPath } from '@berth/api/internal';
-import { stackCommandLine } from '@berth/compose/internal';
+import {
+  mayBeProtected,
+  needsFailover,
+  outcomeText,
+  type StackSurvival,
+  type StackSurvivalList,
+  type SurvivalOutcome,
+  survivalPath,
+} from '@berth/api/health';
+import { stackCommandLine } from '@berth/stack';
 import type { ReactElement } from 'react';
 import { useApiQuery } from '../cluster/use-api-query.ts';
-import { useViewing } from '../cluster/viewing.ts';
 import type { Health } from '../model/health.ts';
+import { unlessStale } from '../model/known.ts';
 import type { Stack } from '../model/stacks.ts';
-import { DataTable, Part } from '../shell/data-table.tsx';
-import { ConditionText } from '../shell/mark.tsx';
+import { Part } from '../shell/data-table.tsx';
+import { Mark } from '../shell/mark.tsx';
+import { WhenKnown } from '../shell/when-known.tsx';
 
 const refreshMs = 30_000;
 
@@ -18,47 +27,65 @@ const healths: Readonly<Record<SurvivalOutcome, Health>> = {
   StaysDown: 'bad',
   NeedsBackup: 'bad',
 };
-const commands: Partial<Record<SurvivalOutcome, string>> = { NeedsFailover: 'failover', NeedsBackup: 'protect' };
 
 /** What happens to the stack if a server is lost. The server states that only for the present. */
-export function SurvivalSection({ stack }: { readonly stack: Stack }): ReactElement | null {
+export function SurvivalSection({ stack }: { readonly stack: Stack }): ReactElement {
   const { health, name, namespace } = stack;
-  const isPast = useViewing().moment.kind === 'past';
-  const path = isPast ? undefined : `${survivalPath(namespace)}?stack=${encodeURIComponent(name)}`;
-  const { problem, value } = useApiQuery<StackSurvivalList>(path, { of: health, everyMs: refreshMs });
-  const { losses = [], notes = [] } = (problem === undefined && value?.items[0]) || {};
-  if (problem === undefined && losses.length + notes.length === 0) return null;
+  const path = `${survivalPath(namespace)}?stack=${encodeURIComponent(name)}`;
+  const list = unlessStale(useApiQuery<StackSurvivalList>(path, { of: health, everyMs: refreshMs }));
   return (
     <Part title="If a server is lost">
-      {problem !== undefined && <p>The outcome is not known: {problem}</p>}
-      {losses.length > 0 && (
-        <DataTable label="If a server is lost" columns={['Server', 'The stack', 'Reason']} items={losses}>
-          {(loss) => {
-            const command = loss.losesQuorum ? undefined : commands[loss.outcome];
-            return (
-              <tr key={loss.nodes.join()}>
-                <td className="name">{loss.nodes.join(', ')}</td>
-                <td>
-                  <ConditionText health={healths[loss.outcome]} label={outcomeText(loss)} />
-                </td>
-                <td className="long">
-                  <div>{loss.reason}</div>
-                  {loss.losesQuorum && <div>The cluster cannot be managed without this server.</div>}
-                  {command !== undefined && (
-                    <div>
-                      {command === 'protect' ? 'To protect it: ' : 'After the loss: '}
-                      <code>{stackCommandLine(command, { namespace, stack: name })}</code>
-                    </div>
-                  )}
-                </td>
-              </tr>
-            );
-          }}
-        </DataTable>
-      )}
-      {notes.map((note) => (
-        <p key={note}>Note: {note}.</p>
-      ))}
+      <WhenKnown data={list} what="the outcome">
+        {({ items: [survival] }) =>
+          survival === undefined || survival.losses.length + survival.notes.length === 0 ? (
+            <p>The cluster makes no statement about this stack.</p>
+          ) : (
+            <Losses survival={survival} />
+          )
+        }
+      </WhenKnown>
     </Part>
+  );
+}
+
+function Losses({ survival }: { readonly survival: StackSurvival }): ReactElement {
+  const same = Map.groupBy(survival.losses, (loss) =>
+    JSON.stringify([outcomeText(loss), loss.reason, loss.losesQuorum]),
+  );
+  return (
+    <>
+      <ul className="stack-facts">
+        {[...same].map(
+          ([key, [loss, ...others]]) =>
+            loss && (
+              <li key={key}>
+                <Mark health={healths[loss.outcome]} />
+                <div>
+                  <p>
+                    <strong>{`Without ${[loss, ...others].map(({ nodes }) => nodes.join(' and ')).join(' or ')}, the stack ${outcomeText(loss)}`}</strong>
+                  </p>
+                  {loss.reason !== undefined && <p>{loss.reason}.</p>}
+                  {loss.losesQuorum && <p>The cluster cannot be managed without this server.</p>}
+                  {needsFailover(loss) && (
+                    <p>
+                      After the loss, run <code>{stackCommandLine('failover', survival)}</code>
+                    </p>
+                  )}
+                </div>
+              </li>
+            ),
+        )}
+      </ul>
+      {mayBeProtected(survival) && (
+        <p>
+          <code>{stackCommandLine('protect', survival)}</code> keeps standby copies of its data on other servers.
+        </p>
+      )}
+      {survival.notes.map((note) => (
+        <p key={note} className="hint">
+          Note: {note}.
+        </p>
+      ))}
+    </>
   );
 }

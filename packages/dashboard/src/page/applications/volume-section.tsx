@@ -1,6 +1,5 @@
-import type { PersistentVolumeClaim } from '@berth/api';
+import { holdsData, type NamedVolume, namedVolumes, type PersistentVolumeClaim } from '@berth/api';
 import { hostDirectoriesOf } from '@berth/api/backup';
-import { holdsData, type NamedVolume, namedVolumes } from '@berth/api/internal';
 import type { ReactElement } from 'react';
 import { useClock, useObjectsIn } from '../cluster/viewing.ts';
 import { objectRoute } from '../model/api-kind.ts';
@@ -8,6 +7,7 @@ import { standbyCopy, volumeBackup } from '../model/volume-backup.ts';
 import { DataTable, Part } from '../shell/data-table.tsx';
 import { ConditionText } from '../shell/mark.tsx';
 import type { Routing } from '../shell/routing.ts';
+import { WhenKnown } from '../shell/when-known.tsx';
 
 const columns = ['Volume', 'Size', 'Last backup', 'Standby copy'];
 
@@ -18,9 +18,22 @@ interface VolumeSectionProps {
 }
 
 /** The volumes of an application, each with its last backup and its standby copy. */
-export function VolumeSection({ claimNames, namespace, routing }: VolumeSectionProps): ReactElement {
-  const { items, state } = useObjectsIn('persistentvolumeclaims', namespace);
-  const own: readonly PersistentVolumeClaim[] = items.filter(({ metadata }) => claimNames.includes(metadata.name));
+export function VolumeSection({ namespace, ...rest }: VolumeSectionProps): ReactElement {
+  return (
+    <Part title="Volumes">
+      <WhenKnown data={useObjectsIn('persistentvolumeclaims', namespace)} what="the volumes">
+        {(items) => <VolumeTable items={items} {...rest} />}
+      </WhenKnown>
+    </Part>
+  );
+}
+
+function VolumeTable({
+  claimNames,
+  items,
+  routing,
+}: Omit<VolumeSectionProps, 'namespace'> & { readonly items: readonly PersistentVolumeClaim[] }): ReactElement {
+  const own = items.filter(({ metadata }) => claimNames.includes(metadata.name ?? ''));
   const paths = own.flatMap(hostDirectoriesOf);
   // A claim that only keeps a service on its node is shown as its directories, if backups include any.
   const volumes = namedVolumes(items).filter((volume) =>
@@ -30,22 +43,20 @@ export function VolumeSection({ claimNames, namespace, routing }: VolumeSectionP
   );
   const missing = claimNames.filter((name) => !own.some(({ metadata }) => metadata.name === name));
   return (
-    <Part title="Volumes">
-      <DataTable label="Volumes" columns={columns} items={[...volumes, ...missing]} firstRows={20}>
-        {(row) =>
-          typeof row === 'string' ? (
-            <tr key={row}>
-              <td className="name long">{row}</td>
-              <td colSpan={columns.length - 1}>
-                {state === 'current' ? <ConditionText health="bad" label="The claim does not exist" /> : null}
-              </td>
-            </tr>
-          ) : (
-            <VolumeRow key={row.storedName} volume={row} routing={routing} />
-          )
-        }
-      </DataTable>
-    </Part>
+    <DataTable label="Volumes" columns={columns} items={[...volumes, ...missing]} firstRows={20}>
+      {(row) =>
+        typeof row === 'string' ? (
+          <tr key={row}>
+            <td className="name long">{row}</td>
+            <td colSpan={columns.length - 1}>
+              <ConditionText health="bad" label="The volume does not exist" />
+            </td>
+          </tr>
+        ) : (
+          <VolumeRow key={row.storedName} volume={row} routing={routing} />
+        )
+      }
+    </DataTable>
   );
 }
 

@@ -4,26 +4,26 @@ import {
   type BackupSchedule,
   type BackupTarget,
   clusterBackupNamespace,
-  mayUseTarget,
   nextBackupTime,
 } from '@berth/api/backup';
 import type { HealthResponse } from '@berth/api/health';
-import { counted } from '@berth/scenario';
 import { type ReactElement, useState } from 'react';
-import { emptyText, useListable } from '../cluster/listable.ts';
-import type { Objects } from '../cluster/object-source.ts';
+import { useListable } from '../cluster/listable.ts';
 import { useCan } from '../cluster/permissions.ts';
 import { useApiQuery } from '../cluster/use-api-query.ts';
 import { useClock, useViewing } from '../cluster/viewing.ts';
-import { agoText, volumeBackup } from '../model/volume-backup.ts';
+import { allKnown, isForbidden, mapKnown, unlessStale } from '../model/known.ts';
+import { agoText, backupHeading } from '../model/volume-backup.ts';
 import { DataTable, Part } from '../shell/data-table.tsx';
 import { ConditionText } from '../shell/mark.tsx';
 import { ObjectLink } from '../shell/object-link.tsx';
 import type { Routing } from '../shell/routing.ts';
+import { UnknownNote, WhenKnown } from '../shell/when-known.tsx';
 import '../style/backups.css';
 import { ClaimTable } from './claim-table.tsx';
 import { RestoreDialog, type RestoreStart } from './restore-dialog.tsx';
 import { NoTarget, TargetPart } from './target-part.tsx';
+import { useTargetNames } from './use-target-names.ts';
 
 /** Which data has a backup, what the targets hold, and the way to restore a volume. */
 export function BackupsView({ routing }: { readonly routing: Routing }): ReactElement {
@@ -32,120 +32,115 @@ export function BackupsView({ routing }: { readonly routing: Routing }): ReactEl
   const claims = useListable<PersistentVolumeClaim>('persistentvolumeclaims', namespace);
   const targets = useListable<BackupTarget>('backuptargets.berth.dev', undefined);
   const backups = useListable<Backup>('backups.berth.dev', namespace);
-  const own = useListable<BackupSchedule>('backupschedules.berth.dev', namespace);
-  const system = useListable<BackupSchedule>('backupschedules.berth.dev', clusterBackupNamespace);
+  const names = useTargetNames(namespace);
+  const { schedules, seesCluster } = useSchedules(namespace);
   const [restoring, setRestoring] = useState<RestoreStart>();
-  const ofCluster = system.items.filter(({ spec }) => spec.scope === 'Cluster');
-  const schedules = {
-    ...own,
-    items: [
-      ...ofCluster,
-      ...own.items.filter(({ metadata }) => !ofCluster.some((each) => each.metadata.uid === metadata.uid)),
-    ],
-  };
-  const usable = targets.items.filter((target) => namespace === undefined || mayUseTarget(target, namespace));
-  // A namespace's user may not list targets, so only the default one and those that are in use are known.
-  const targetNames =
-    targets.state === 'denied'
-      ? [...new Set(['default', ...[...backups.items, ...own.items].map(({ spec }) => spec.target)])]
-      : usable.map(({ metadata }) => metadata.name);
-  const hasNoTarget = targets.state === 'current' && usable.length === 0;
-  const states = claims.items.map((claim) => volumeBackup(claim, nowMs)).filter(({ state }) => state !== 'skipped');
-  const saved = states.filter(({ last }) => last !== undefined).length;
-  const failed = states.filter(({ state }) => state === 'failed').length;
-  const heading = `${saved} of ${counted(states.length, 'claim')} backed up${failed === 0 ? '' : `, ${failed} failing`}`;
-  const onRestore = moment.kind === 'now' && targetNames.length > 0 ? setRestoring : undefined;
+  const hasNoTarget = names.state === 'known' && names.value.length === 0;
+  const hasTarget = names.state === 'known' && !hasNoTarget;
+  const hasNoSchedule = schedules.state === 'known' && schedules.value.length === 0;
+  const onRestore = moment.kind === 'now' && hasTarget ? setRestoring : undefined;
   return (
     <div className="parts">
       <header className="opening">
-        <h1>{states.length === 0 ? 'Backups' : heading}</h1>
+        <h1>{claims.state === 'known' ? backupHeading(claims.value, nowMs) : 'Backups'}</h1>
       </header>
-      {hasNoTarget ? <NoTarget isRestricted={targets.items.length > 0} /> : null}
-      <ClaimTable
-        claims={claims}
-        schedules={schedules.items}
-        seesCluster={system.state !== 'denied'}
-        routing={routing}
-        onRestore={onRestore}
-      />
-      {targetNames.map((name) => (
-        <TargetPart
-          key={`${namespace} ${name}`}
-          name={name}
-          target={usable.find(({ metadata }) => metadata.name === name)}
-          backups={backups.items.filter(({ spec }) => spec.target === name)}
-          onRestore={onRestore}
-        />
-      ))}
-      {hasNoTarget && schedules.items.length === 0 ? null : <Schedules schedules={schedules} routing={routing} />}
+      {hasNoTarget ? <NoTarget isRestricted={targets.state === 'known' && targets.value.length > 0} /> : null}
+      <Part title="Claims">
+        <WhenKnown data={claims} what="the claims">
+          {(all) => <ClaimTable claims={all} {...{ schedules, seesCluster, routing, onRestore }} />}
+        </WhenKnown>
+      </Part>
+      <WhenKnown data={allKnown({ names, backups })} what="the backups">
+        {(all) =>
+          all.names.map((name) => (
+            <TargetPart
+              key={`${namespace} ${name}`}
+              name={name}
+              target={
+                targets.state === 'known' ? targets.value.find(({ metadata }) => metadata.name === name) : undefined
+              }
+              backups={all.backups.filter(({ spec }) => spec.target === name)}
+              onRestore={onRestore}
+            />
+          ))
+        }
+      </WhenKnown>
+      {hasNoSchedule && !hasTarget ? null : (
+        <Part title="Schedules">
+          <WhenKnown data={schedules} what="the schedules">
+            {(all) => <Schedules schedules={all} routing={routing} />}
+          </WhenKnown>
+        </Part>
+      )}
       {moment.kind === 'now' ? <Snapshots /> : null}
-      {restoring === undefined || onRestore === undefined ? null : (
-        <RestoreDialog start={restoring} targets={targetNames} onClose={() => setRestoring(undefined)} />
+      {restoring === undefined || onRestore === undefined || names.state !== 'known' ? null : (
+        <RestoreDialog start={restoring} targets={names.value} onClose={() => setRestoring(undefined)} />
       )}
     </div>
   );
+}
+
+/** The schedules of the namespace, after those of the whole cluster if the user may list them. */
+function useSchedules(namespace: string | undefined) {
+  const own = useListable<BackupSchedule>('backupschedules.berth.dev', namespace);
+  const system = useListable<BackupSchedule>('backupschedules.berth.dev', clusterBackupNamespace);
+  if (isForbidden(system)) return { schedules: own, seesCluster: false };
+  const schedules = mapKnown(allKnown({ own, system }), (all) => {
+    const both = [...all.system.filter(({ spec }) => spec.scope === 'Cluster'), ...all.own];
+    return [...new Map(both.map((each) => [each.metadata.uid, each])).values()];
+  });
+  return { schedules, seesCluster: true };
 }
 
 function Schedules({
   routing,
   schedules,
 }: {
-  readonly schedules: Objects<Stored<BackupSchedule>>;
+  readonly schedules: readonly Stored<BackupSchedule>[];
   readonly routing: Routing;
 }): ReactElement {
   const nowMs = useClock();
   const { namespace } = useViewing();
-  return (
-    <Part title="Schedules">
-      {schedules.items.length === 0 ? (
-        <p>
-          {emptyText(
-            schedules,
-            namespace === undefined ? 'There is no schedule.' : 'This namespace has no schedule of its own.',
-          )}{' '}
-          To create one, run{' '}
-          <code>
-            berth backup schedule nightly --cron "0 3 * * *"{namespace === undefined ? '' : ` -n ${namespace}`}
-          </code>
-        </p>
-      ) : (
-        <DataTable
-          label="Schedules"
-          columns={['Schedule', 'Covers', 'Times', 'Keeps', 'Target', 'Last success', 'Next']}
-          items={schedules.items}
-        >
-          {(schedule) => {
-            const { metadata, spec, status } = schedule;
-            const nextMs = spec.suspend === true ? undefined : nextBackupTime(schedule, nowMs);
-            return (
-              <tr key={metadata.uid}>
-                <td>
-                  <ObjectLink kindId="backupschedules.berth.dev" metadata={metadata} routing={routing} />
-                </td>
-                <td>{spec.scope === 'Cluster' ? 'the cluster' : metadata.namespace}</td>
-                <td className="name">{`${spec.schedule} (${spec.timeZone ?? 'UTC'})`}</td>
-                <td>
-                  {Object.entries(spec.keep)
-                    .map(([period, count]) => `${count} ${period}`)
-                    .join(', ')}
-                </td>
-                <td>{spec.target}</td>
-                <td>
-                  {status?.lastSuccessfulTime === undefined ? 'never' : agoText(status.lastSuccessfulTime, nowMs)}
-                </td>
-                <td>
-                  {spec.suspend === true
-                    ? 'suspended'
-                    : nextMs === undefined
-                      ? 'never'
-                      : `in ${formatDuration(nextMs - nowMs)}`}
-                </td>
-              </tr>
-            );
-          }}
-        </DataTable>
-      )}
-    </Part>
+  return schedules.length === 0 ? (
+    <p>
+      {namespace === undefined ? 'There is no schedule.' : 'This namespace has no schedule of its own.'} To create one,
+      run{' '}
+      <code>berth backup schedule nightly --cron "0 3 * * *"{namespace === undefined ? '' : ` -n ${namespace}`}</code>
+    </p>
+  ) : (
+    <DataTable
+      label="Schedules"
+      columns={['Schedule', 'Covers', 'Times', 'Keeps', 'Target', 'Last success', 'Next']}
+      items={schedules}
+    >
+      {(schedule) => {
+        const { metadata, spec, status } = schedule;
+        const nextMs = spec.suspend === true ? undefined : nextBackupTime(schedule, nowMs);
+        return (
+          <tr key={metadata.uid}>
+            <td>
+              <ObjectLink kindId="backupschedules.berth.dev" metadata={metadata} routing={routing} />
+            </td>
+            <td>{spec.scope === 'Cluster' ? 'the cluster' : metadata.namespace}</td>
+            <td className="name">{`${spec.schedule} (${spec.timeZone ?? 'UTC'})`}</td>
+            <td>
+              {Object.entries(spec.keep)
+                .map(([period, count]) => `${count} ${period}`)
+                .join(', ')}
+            </td>
+            <td>{spec.target}</td>
+            <td>{status?.lastSuccessfulTime === undefined ? 'never' : agoText(status.lastSuccessfulTime, nowMs)}</td>
+            <td>
+              {spec.suspend === true
+                ? 'suspended'
+                : nextMs === undefined
+                  ? 'never'
+                  : `in ${formatDuration(nextMs - nowMs)}`}
+            </td>
+          </tr>
+        );
+      }}
+    </DataTable>
   );
 }
 
@@ -153,8 +148,10 @@ function Schedules({
 function Snapshots(): ReactElement | null {
   const seesServers = useCan({ verb: 'get', path: '/berth/v1/servers' });
   const path = seesServers ? `/berth/v1/health?namespace=${clusterBackupNamespace}` : undefined;
-  const { value } = useApiQuery<HealthResponse>(path, { everyMs: 15_000 });
-  if (value === undefined) return null;
+  const health = unlessStale(useApiQuery<HealthResponse>(path, { everyMs: 15_000 }));
+  if (!seesServers) return null;
+  if (health.state !== 'known') return <UnknownNote data={health} what="the state of the cluster's snapshots" />;
+  const { value } = health;
   return (
     <Part title="Cluster snapshots">
       <p>

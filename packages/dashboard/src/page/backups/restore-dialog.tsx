@@ -1,4 +1,12 @@
-import type { Namespace, PersistentVolumeClaim, Pod } from '@berth/api';
+import {
+  type Namespace,
+  type PersistentVolumeClaim,
+  type Pod,
+  savedClaims,
+  type VolumeNames,
+  volumeNamesOf,
+  withVolumeNames,
+} from '@berth/api';
 import {
   type BackupContents,
   type CopyCaveats,
@@ -7,24 +15,24 @@ import {
   restoreWarnings,
   type StoredBackup,
 } from '@berth/api/backup';
-import { savedClaims, type VolumeNames, volumeNamesOf, withVolumeNames } from '@berth/api/internal';
 import { type ReactElement, useState } from 'react';
 import { Confirmation, ConsequenceList } from '../actions/confirmation.tsx';
-import { apiRequest } from '../cluster/api-request.ts';
+import { apiRequest, messageOf } from '../cluster/api-request.ts';
 import { type BackupPart, readBackup, restoreAs, restoreOver, storedBackupsPath } from '../cluster/backup-requests.ts';
 import { useListable } from '../cluster/listable.ts';
 import { usePermissions } from '../cluster/permissions.ts';
 import { type TaskState, useTask } from '../cluster/use-task.ts';
 import { useClock, useViewing } from '../cluster/viewing.ts';
+import { type BackupChoice, chosenBackup } from '../model/backup-list.ts';
+import { allKnown } from '../model/known.ts';
 import { agoText } from '../model/volume-backup.ts';
 import { Dialog } from '../shell/dialog.tsx';
+import { UnknownNote, WhenKnown } from '../shell/when-known.tsx';
 import '../style/actions.css';
 
 /** What the user has chosen before the dialog opens. */
-export interface RestoreStart {
+export interface RestoreStart extends BackupChoice {
   readonly namespace: string | undefined;
-  readonly backup: string;
-  readonly target?: string;
   readonly claim?: string;
 }
 
@@ -49,15 +57,15 @@ interface RestoreDialogProps {
 export function RestoreDialog({ onClose, start, targets }: RestoreDialogProps): ReactElement {
   const nowMs = useClock();
   const [chosen, setChosen] = useState(start);
-  const namespaces = useListable<Namespace>(start.namespace === undefined ? 'namespaces' : '', undefined).items;
-  const { namespace, target = targets[0] ?? 'default' } = chosen;
-  const listed = useTask(namespace && `${namespace} ${target}`, (signal) =>
-    apiRequest<{ readonly items: readonly StoredBackup[] }>(storedBackupsPath(namespace, target), { signal }),
-  );
-  const backups = listed.kind === 'done' ? listed.value.items.toSorted((a, b) => b.time.localeCompare(a.time)) : [];
+  const namespaces = useListable<Namespace>(start.namespace === undefined ? 'namespaces' : '', undefined);
+  const { namespace } = chosen;
+  const listed = useTask(namespace, (signal) => readTargets(namespace, targets, signal));
+  const all = listed.kind === 'done' ? listed.value.backups : [];
+  const selected = chosenBackup(all, chosen);
+  const target = selected?.target ?? chosen.target ?? targets[0] ?? 'default';
+  const backups = all.filter((each) => each.target === target);
   const nameOf = (one: StoredBackup): string =>
     backups.some((other) => other !== one && other.name === one.name) ? qualifiedBackupName(one) : one.name;
-  const selected = backups.find((each) => hasBackupName(each, chosen.backup)) ?? backups[0];
   const backup = selected && nameOf(selected);
   const part = namespace === undefined || backup === undefined ? undefined : { namespace, target, backup };
   const contents = useTask(part && JSON.stringify(part), (signal) => readBackup(part as BackupPart, {}, signal));
@@ -67,7 +75,11 @@ export function RestoreDialog({ onClose, start, targets }: RestoreDialogProps): 
   const names = volumeNamesOf(contents.kind === 'done' ? savedClaims(contents.value) : []);
   const labelOf = (name: string): string => names.get(`${namespace}/${name}`) ?? name;
   const obstacle =
-    namespace === undefined ? 'Select the namespace of the claim.' : obstacleOf(listed, backup, contents, claim);
+    namespace === undefined
+      ? 'Select the namespace of the claim.'
+      : backup === undefined
+        ? backupObstacle(listed, chosen)
+        : claimObstacle(contents, claim);
   return (
     <Dialog
       title={start.claim === undefined ? 'Restore a volume' : `Restore ${labelOf(start.claim)}`}
@@ -75,30 +87,34 @@ export function RestoreDialog({ onClose, start, targets }: RestoreDialogProps): 
     >
       <div className="restore-choices">
         {start.namespace === undefined && (
-          <Choice
-            label="Namespace"
-            value={namespace ?? ''}
-            options={['', ...namespaces.map(({ metadata }) => metadata.name)]}
-            onChoose={(name) => setChosen({ ...chosen, namespace: name || undefined })}
-          />
+          <WhenKnown data={namespaces} what="the namespaces">
+            {(list) => (
+              <Choice
+                label="Namespace"
+                value={namespace ?? ''}
+                options={['', ...list.map(({ metadata }) => metadata.name)]}
+                onChoose={(name) => setChosen({ ...chosen, namespace: name || undefined })}
+              />
+            )}
+          </WhenKnown>
         )}
         {targets.length > 1 && (
           <Choice
             label="Target"
             value={target}
             options={targets}
-            onChoose={(name) => setChosen({ ...chosen, target: name })}
+            onChoose={(name) => setChosen({ ...chosen, target: name, backup: undefined })}
           />
         )}
-        {backup !== undefined && (
+        {backups.length > 0 && (
           <Choice
             label="Backup"
-            value={backup}
-            options={[...new Set(backups.map(nameOf))]}
+            value={backup ?? ''}
+            options={[...(backup === undefined ? [''] : []), ...new Set(backups.map(nameOf))]}
             textOf={(name) =>
-              `${name} (${agoText(backups.find((each) => hasBackupName(each, name))?.time ?? '', nowMs)})`
+              name && `${name} (${agoText(backups.find((each) => hasBackupName(each, name))?.time ?? '', nowMs)})`
             }
-            onChoose={(name) => setChosen({ ...chosen, backup: name })}
+            onChoose={(name) => setChosen({ ...chosen, target, backup: name, time: undefined })}
           />
         )}
         {start.claim === undefined && claim !== undefined && (
@@ -134,15 +150,39 @@ export function RestoreDialog({ onClose, start, targets }: RestoreDialogProps): 
   );
 }
 
-function obstacleOf(
-  listed: TaskState<unknown>,
-  backup: string | undefined,
-  contents: TaskState<BackupContents>,
-  claim: string | undefined,
-): string | undefined {
-  if (listed.kind !== 'done')
-    return listed.kind === 'failed' ? `The target could not be read: ${listed.message}` : 'Reading the target…';
-  if (backup === undefined) return 'The target has no backup of this namespace.';
+interface TargetContents {
+  /** The newest first. */
+  readonly backups: readonly StoredBackup[];
+  /** A sentence for each target that could not be read. */
+  readonly failures: readonly string[];
+}
+
+/** A claim does not record the target of its last backup, so all are read. */
+async function readTargets(
+  namespace: string | undefined,
+  targets: readonly string[],
+  signal: AbortSignal,
+): Promise<TargetContents> {
+  const failures: string[] = [];
+  const lists = targets.map((target) =>
+    apiRequest<{ readonly items: readonly StoredBackup[] }>(storedBackupsPath(namespace, target), { signal }).then(
+      ({ items }) => items.map((each) => ({ ...each, target })),
+      (error: unknown) => {
+        failures.push(`The target ${target} could not be read: ${messageOf(error)}.`);
+        return [];
+      },
+    ),
+  );
+  return { backups: (await Promise.all(lists)).flat().toSorted((a, b) => b.time.localeCompare(a.time)), failures };
+}
+
+function backupObstacle(listed: TaskState<TargetContents>, { backup }: BackupChoice): string {
+  if (listed.kind !== 'done') return listed.kind === 'failed' ? listed.message : 'Reading the targets…';
+  const missing = backup === undefined ? [] : [`The backup ${backup} was not found.`];
+  return [...missing, ...listed.value.failures, 'Choose a backup.'].join(' ');
+}
+
+function claimObstacle(contents: TaskState<BackupContents>, claim: string | undefined): string | undefined {
   if (contents.kind !== 'done')
     return contents.kind === 'failed' ? `The backup could not be read: ${contents.message}` : 'Reading the backup…';
   if (claim === undefined) return 'This backup has no volume of the namespace.';
@@ -186,14 +226,20 @@ interface RestoreFormProps {
 
 function RestoreForm({ caveats, claim, names, onClose, part, time }: RestoreFormProps): ReactElement {
   const nowMs = useClock();
-  const claims = useListable<PersistentVolumeClaim>('persistentvolumeclaims', part.namespace);
-  const pods = useListable<Pod>('pods', part.namespace);
-  const [wantsReplace, setReplace] = useState(false);
+  const lists = allKnown({
+    claims: useListable<PersistentVolumeClaim>('persistentvolumeclaims', part.namespace),
+    pods: useListable<Pod>('pods', part.namespace),
+  });
+  // The services of a stack would not use a new claim.
+  const isOfStack = names.has(`${part.namespace}/${claim}`);
+  const [wantsReplace, setReplace] = useState(isOfStack);
   const [typedName, setName] = useState<string>();
-  const present = claims.items.find(({ metadata }) => metadata.name === claim);
+  if (lists.state !== 'known') return <UnknownNote data={lists} what="the claims and their pods" />;
+  const { claims, pods } = lists.value;
+  const present = claims.find(({ metadata }) => metadata.name === claim);
   const replaced = wantsReplace ? present : undefined;
   const name = typedName ?? (present === undefined ? claim : `${claim}-restored`);
-  const users = pods.items
+  const users = pods
     .filter(({ spec }) => spec.volumes?.some(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName === claim))
     .map(({ metadata }) => metadata.name);
   const label = names.get(`${part.namespace}/${claim}`) ?? claim;
@@ -203,8 +249,16 @@ function RestoreForm({ caveats, claim, names, onClose, part, time }: RestoreForm
       ? [
           {
             isDataLoss: false,
-            text: `Nothing is lost. The new claim gets the data of ${when} when its first pod is scheduled.`,
+            text: `Nothing is lost. The new claim gets the data of ${when} when its first pod is scheduled. Until then, backups of the namespace are incomplete.`,
           },
+          ...(isOfStack && name.trim() !== claim
+            ? [
+                {
+                  isDataLoss: false,
+                  text: `The stack keeps its present data. To use the restored data, declare the volume with "external: true" and "name: ${name.trim()}" in the Compose file, and deploy it.`,
+                },
+              ]
+            : []),
         ]
       : [
           { isDataLoss: true, text: `Everything that was written to ${label} since ${when} will be lost.` },
@@ -225,7 +279,7 @@ function RestoreForm({ caveats, claim, names, onClose, part, time }: RestoreForm
   return (
     <Confirmation
       label={replaced === undefined ? 'Create the claim' : 'Replace the data'}
-      isReady={claims.state === 'current' && (replaced !== undefined || name.trim() !== '')}
+      isReady={replaced !== undefined || name.trim() !== ''}
       nameToType={replaced && label}
       onCancel={onClose}
       act={async () => {

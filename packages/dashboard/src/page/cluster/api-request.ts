@@ -1,9 +1,13 @@
-import { ApiFailure, parseExactJson, type Status } from '@berth/api';
+import type { Status } from '@berth/api';
+import { ApiFailure, parseExactJson } from '@berth/api/basics';
 
 /** An error response from the API, with the server's message. */
 export class ApiError extends ApiFailure {
+  readonly retryAfterSeconds: number | undefined;
+
   constructor(code: number, { details, message, reason }: Status) {
     super(code, reason ?? 'Unknown', message ?? `the server responded with ${code}`, details?.causes);
+    this.retryAfterSeconds = details?.retryAfterSeconds;
   }
 }
 
@@ -41,11 +45,15 @@ export async function apiRequest<T>(path: string, options: RequestOptions = {}):
   return await bodyOf<T>(await apiResponse(path, options));
 }
 
+/** Longer than a server works on a request. A write that takes longer counts as unanswered. */
+const writeMsMax = 90_000;
+
 /** Like `apiRequest`, for callers that need the headers or read the body as a stream. */
 export async function apiResponse(
   path: string,
   { accept = 'application/json', body, contentType, method = 'GET', signal }: RequestOptions = {},
 ): Promise<Response> {
+  const isTimed = method !== 'GET' && /^\/apis?\//.test(path);
   const response = await send(method === 'GET' || method === 'DELETE' ? path : withFieldManager(path), {
     method,
     headers: {
@@ -53,7 +61,7 @@ export async function apiResponse(
       ...(body === undefined ? {} : { 'content-type': contentType ?? 'application/json' }),
     },
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
-    ...(signal === undefined ? {} : { signal }),
+    signal: signal ?? (isTimed ? AbortSignal.timeout(writeMsMax) : null),
   });
   if (response.ok) return response;
   if (response.status === 401) for (const leave of sessionListeners) leave();
@@ -85,7 +93,7 @@ async function send(path: string, init: RequestInit): Promise<Response> {
   try {
     return await fetch(path, init);
   } catch (error) {
-    init.signal?.throwIfAborted();
+    if ((error as Error).name !== 'TimeoutError') init.signal?.throwIfAborted();
     throw new ServerUnreachable(error);
   }
 }

@@ -13,14 +13,17 @@ const indexAgeMaxMs = 15_000;
 export class ApiSchemas {
   #index: { readonly atMs: number; readonly paths: Promise<OpenApiIndex['paths']> } | undefined;
   /** By URL, which contains a hash of the document. */
-  readonly #documents = new Map<string, Promise<OpenApiDocument | undefined>>();
+  readonly #documents = new Map<string, Promise<OpenApiDocument>>();
 
-  /** Undefined if the server publishes no schema for the kind, or cannot be reached. */
+  /** Undefined if the server publishes no schema for the kind. Throws if the schemas cannot be read. */
   async ofKind(apiVersion: string, kind: string): Promise<FieldSchema | undefined> {
     if (this.#index === undefined || performance.now() - this.#index.atMs > indexAgeMaxMs) {
       const paths = apiRequest<OpenApiIndex>('/openapi/v3').then(
         (index) => index.paths,
-        () => undefined,
+        (error: unknown) => {
+          this.#index = undefined;
+          throw error;
+        },
       );
       this.#index = { atMs: performance.now(), paths };
     }
@@ -28,14 +31,17 @@ export class ApiSchemas {
       ?.serverRelativeURL;
     if (url === undefined) return undefined;
     const loading =
-      this.#documents.get(url) ?? apiRequest<OpenApiDocument>(url).catch(() => void this.#documents.delete(url));
+      this.#documents.get(url) ??
+      apiRequest<OpenApiDocument>(url).catch((error: unknown) => {
+        this.#documents.delete(url);
+        throw error;
+      });
     this.#documents.set(url, loading);
-    const document = await loading;
-    return document && FieldSchema.ofKind(document, apiVersion, kind);
+    return FieldSchema.ofKind(await loading, apiVersion, kind);
   }
 
-  /** The schema of the map that the cursor is in. */
+  /** The schema of the map that the cursor is in. The check of the text reports a failure. */
   async around({ apiVersion, kind, path }: CursorPlace): Promise<FieldSchema | undefined> {
-    return path.reduce((schema, step) => schema?.at(step), await this.ofKind(apiVersion, kind));
+    return path.reduce((schema, step) => schema?.at(step), await this.ofKind(apiVersion, kind).catch(() => undefined));
   }
 }

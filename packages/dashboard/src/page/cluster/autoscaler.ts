@@ -1,5 +1,6 @@
 import type { ApiObject, Stored } from '@berth/api';
 import type { ApiKind } from '../model/api-kind.ts';
+import { type Known, mapKnown } from '../model/known.ts';
 import { useCan } from './permissions.ts';
 import { useObjectsAt } from './viewing.ts';
 
@@ -26,10 +27,10 @@ export function autoscalerWarning(autoscalers: readonly Autoscaler[], kind: stri
 export function useAutoscalerWarning(
   kind: ApiKind,
   { metadata: { name, namespace } }: Stored<ApiObject>,
-): string | undefined {
+): Known<string | undefined> {
   const mayList = useCan({ verb: 'list', group: 'autoscaling', resource: 'horizontalpodautoscalers', namespace });
-  const { items } = useObjectsAt<Autoscaler>(
+  const autoscalers = useObjectsAt<Autoscaler>(
     mayList && namespace !== undefined ? autoscalersPath(namespace) : undefined,
   );
-  return autoscalerWarning(items, kind.kind, name);
+  return mapKnown(autoscalers, (all) => autoscalerWarning(all, kind.kind, name));
 }

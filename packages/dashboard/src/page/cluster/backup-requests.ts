@@ -1,15 +1,18 @@
-import { formatTime, type PersistentVolumeClaim } from '@berth/api';
+import { type ApiObject, formatTime, type PersistentVolumeClaim } from '@berth/api';
 import {
   type BackupContents,
   clusterBackupNamespace,
-  requestRestore,
+  type Restore,
   restoreFromAnnotation,
   restoreSourceOf,
   withoutVolumeState,
 } from '@berth/api/backup';
+import { found, requestRestore, restoresPath } from '@berth/client';
 import { collectionPath, objectPath } from '../model/api-kind.ts';
 import { apiRequest } from './api-request.ts';
+import { jsonClient } from './json-client.ts';
 import { clientAt } from './restore.ts';
+import { confirmedWrite } from './write-result.ts';
 
 const ofBerth = { group: 'berth.dev', version: 'v1', isNamespaced: true };
 const stored = { ...ofBerth, resource: 'storedbackups' };
@@ -27,7 +30,22 @@ export async function startBackup(namespace: string | undefined, target: string,
     spec: { target, scope: namespace === undefined ? 'Cluster' : 'Namespace' },
   };
   const path = collectionPath({ ...ofBerth, resource: 'backups' }, namespace ?? clusterBackupNamespace);
-  await apiRequest(path, { method: 'POST', body });
+  await create(path, body);
+}
+
+/** `isOwn` tells the created object from an older one with its name. */
+async function create(
+  path: string,
+  body: Pick<ApiObject, 'metadata'>,
+  isOwn = (_stored: ApiObject) => true,
+): Promise<void> {
+  await confirmedWrite(
+    () => apiRequest<ApiObject>(path, { method: 'POST', body }),
+    async () => {
+      const stored = await found<ApiObject>(jsonClient(), `${path}/${encodeURIComponent(body.metadata.name ?? '')}`);
+      return stored !== undefined && isOwn(stored) && stored;
+    },
+  );
 }
 
 /** The part of a stored backup that belongs to one namespace. */
@@ -57,7 +75,16 @@ function sourceOf({ sources }: BackupContents, claim: string): string {
 export async function restoreOver(part: BackupPart, name: string, uid: string): Promise<void> {
   const source = sourceOf(await readBackup(part, { claim: name, replace: 'true' }), name);
   if (restoreSourceOf(source)?.replaces !== uid) throw new Error(`the claim ${name} was deleted meanwhile`);
-  await requestRestore(clientAt(), part.namespace, [{ name, source }]);
+  const client = clientAt();
+  await confirmedWrite(
+    () => requestRestore(client, part.namespace, [{ name, source }]),
+    async () => {
+      const { items } = await client.json<{ readonly items: readonly Restore[] }>({
+        path: restoresPath(part.namespace),
+      });
+      return items.find(({ spec }) => spec.claims.some((each) => each.source === source));
+    },
+  );
 }
 
 /** Creates a claim that is filled with the data of `claim` before its first pod starts. */
@@ -73,7 +100,9 @@ export async function restoreAs(part: BackupPart, claim: string, name: string): 
     [restoreFromAnnotation]: sourceOf(contents, claim),
   };
   // With its old labels, a copy would be selected together with the original.
-  const metadata = { name, annotations, labels: name === claim ? saved.metadata.labels : undefined };
+  const metadata = { name, annotations, labels: (name === claim && saved.metadata.labels) || {} };
   const body = { metadata, spec: { ...saved.spec, volumeName: undefined } };
-  await apiRequest(collectionPath(claims, part.namespace), { method: 'POST', body });
+  const isOwn = (stored: ApiObject): boolean =>
+    stored.metadata.annotations?.[restoreFromAnnotation] === annotations[restoreFromAnnotation];
+  await create(collectionPath(claims, part.namespace), body, isOwn);
 }

@@ -41,7 +41,7 @@ class KnownObjects {
   #pastAt(atMs: number): PastObjects<AnyObject> {
     const known = this.#past.get(atMs);
     if (known !== undefined) return known;
-    const past = new PastObjects<AnyObject>(this.#selection, atMs, this.#latest.read().items);
+    const past = new PastObjects<AnyObject>(this.#selection, atMs, this.#latest.read());
     this.#past.set(atMs, past);
     return past;
   }

@@ -1,5 +1,13 @@
-import type { ApiObject, ObjectList, PersistentVolume, PersistentVolumeClaim, Pod, Stored } from '@berth/api';
-import { volumeNamesOf, withVolumeNames } from '@berth/api/internal';
+import {
+  type ApiObject,
+  type ObjectList,
+  type PersistentVolume,
+  type PersistentVolumeClaim,
+  type Pod,
+  type Stored,
+  volumeNamesOf,
+  withVolumeNames,
+} from '@berth/api';
 import { imagesOnlyOn, inParallel, snapshotsOnlyOn, volumesOnlyOn } from '@berth/client';
 import { counted } from '@berth/scenario';
 import { type ApiKind, collectionPath, objectPath } from '../model/api-kind.ts';

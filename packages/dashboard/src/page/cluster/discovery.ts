@@ -1,5 +1,6 @@
 import { useSyncExternalStore } from 'react';
 import type { ApiKind } from '../model/api-kind.ts';
+import type { Known } from '../model/known.ts';
 import { apiRequest } from './api-request.ts';
 import { SharedQuery } from './shared-query.ts';
 
@@ -48,13 +49,18 @@ const discovery = new SharedQuery<readonly ApiKind[]>(async () => {
   return documents.flatMap(kindsOfDiscovery);
 }, refreshMs);
 
-/** Every kind that the server serves, custom resources included. Undefined while loading. */
-export function useApiKinds(): readonly ApiKind[] | undefined {
+/** Every kind that the server serves, custom resources included. */
+export function useDiscovery(): Known<readonly ApiKind[]> {
   return useSyncExternalStore(discovery.subscribe, discovery.read);
 }
 
+/** For links and controls, which are left out while the kinds are unknown. The page's frame reports a failure. */
+export function useApiKinds(): readonly ApiKind[] | undefined {
+  const kinds = useDiscovery();
+  return kinds.state === 'known' ? kinds.value : undefined;
+}
+
 /** Asks the server again at once, for example after creating a CustomResourceDefinition. */
-export async function refreshApiKinds(): Promise<readonly ApiKind[] | undefined> {
-  await discovery.refresh();
-  return discovery.read();
+export function refreshApiKinds(): Promise<void> {
+  return discovery.refresh();
 }

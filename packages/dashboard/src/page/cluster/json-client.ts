@@ -1,4 +1,4 @@
-import type { JsonClient, JsonRequest } from '@berth/client';
+import type { JsonClient, JsonRequest } from '@berth/api';
 import { apiResponse, bodyOf, ServerUnreachable } from './api-request.ts';
 import { pause } from './use-task.ts';
 

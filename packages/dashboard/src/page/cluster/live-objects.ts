@@ -1,7 +1,10 @@
-import { type ApiObject, nextBackoffDelay, parseExactJson, type Stored } from '@berth/api';
-import { ApiError, messageOf, openSocket } from './api-request.ts';
+import { type ApiObject, nextBackoffDelay, type Stored } from '@berth/api';
+import { parseExactJson } from '@berth/api/basics';
+import { type Known, known, loading } from '../model/known.ts';
+import { openSocket } from './api-request.ts';
 import { listPages, type Selection, selectorQuery } from './object-pages.ts';
-import { type ObjectSource, type Objects, Published } from './object-source.ts';
+import { type ObjectSource, Published } from './object-source.ts';
+import { afterFailure } from './read-failure.ts';
 
 /** Changes within this interval are rendered together. */
 const batchMs = 80;
@@ -17,7 +20,7 @@ interface WatchEvent<T> {
 /** The objects of an API path, kept up to date by list and watch while there are subscribers. */
 export class LiveObjects<T extends Stored<ApiObject>> implements ObjectSource<T> {
   readonly #selection: Selection;
-  readonly #published = new Published<T>({ items: [], state: 'loading' });
+  readonly #published = new Published<T>(loading);
   #objects = new Map<string, T>();
   #revision = '';
   #batchTimer: ReturnType<typeof setTimeout> | undefined;
@@ -32,7 +35,7 @@ export class LiveObjects<T extends Stored<ApiObject>> implements ObjectSource<T>
     return this.#following !== undefined;
   }
 
-  read(): Objects<T> {
+  read(): Known<readonly T[]> {
     return this.#published.read();
   }
 
@@ -66,7 +69,7 @@ export class LiveObjects<T extends Stored<ApiObject>> implements ObjectSource<T>
       } catch (error) {
         if (signal.aborted) return;
         this.#revision = '';
-        this.#publishError(error);
+        this.#published.publish(afterFailure(error, this.read()));
       }
       await paused(wait, signal);
       wait = nextBackoffDelay(wait, pauseMs.max);
@@ -79,10 +82,6 @@ export class LiveObjects<T extends Stored<ApiObject>> implements ObjectSource<T>
     for await (const { items, metadata } of listPages<T>(this.#selection, { resourceVersion: '0' }, signal)) {
       for (const item of items) objects.set(item.metadata.uid, item);
       this.#revision = metadata.resourceVersion ?? '';
-      // On the first load, show partial results instead of waiting for all pages.
-      const isAll = (metadata.continue ?? '') === '';
-      if (this.#objects.size === 0 && !isAll)
-        this.#published.publish({ items: [...objects.values()], state: 'loading' });
     }
     this.#objects = objects;
     this.#show();
@@ -98,8 +97,6 @@ export class LiveObjects<T extends Stored<ApiObject>> implements ObjectSource<T>
     signal.addEventListener('abort', leave, { once: true });
     socket.addEventListener('open', () => {
       wasOpen = true;
-      const before = this.#published.read();
-      if (before.state !== 'current') this.#published.publish({ items: before.items, state: 'current' });
     });
     socket.addEventListener('message', ({ data }) => this.#take(parseExactJson(String(data)) as WatchEvent<T>));
     socket.addEventListener('close', () => {
@@ -125,27 +122,18 @@ export class LiveObjects<T extends Stored<ApiObject>> implements ObjectSource<T>
   #show(): void {
     clearTimeout(this.#batchTimer);
     this.#batchTimer = undefined;
-    this.#published.publish({ items: [...this.#objects.values()], state: 'current' });
-  }
-
-  #publishError(error: unknown): void {
-    const { items } = this.#published.read();
-    const isDenied = error instanceof ApiError && error.code < 500 && error.code !== 429;
-    const problem = messageOf(error);
-    this.#published.publish({ items: isDenied ? [] : items, state: isDenied ? 'denied' : 'stale', problem });
+    this.#published.publish(known([...this.#objects.values()]));
   }
 }
 
 export function paused(ms: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
-    const timer = setTimeout(resolve, ms);
-    signal.addEventListener(
-      'abort',
-      () => {
-        clearTimeout(timer);
-        resolve();
-      },
-      { once: true },
-    );
+    const end = (): void => {
+      clearTimeout(timer);
+      signal.removeEventListener('abort', end);
+      resolve();
+    };
+    const timer = setTimeout(end, ms);
+    signal.addEventListener('abort', end);
   });
 }

@@ -1,8 +1,14 @@
-import { inTimeOrder, type LogLine, type LogSource, lineLengthMax, parseLogLine } from '../model/log-lines.ts';
+import {
+  firstLinesOf,
+  inTimeOrder,
+  type LogLine,
+  type LogSource,
+  lineLengthMax,
+  linesMax,
+  parseLogLine,
+} from '../model/log-lines.ts';
 import { messageOf, openSocket } from './api-request.ts';
 
-/** Older lines are dropped. The existing lines that are loaded first are shared among the replicas. */
-const linesMax = 10_000;
 const batchMs = 100;
 const reconnectMs = { min: 2_000, max: 30_000 } as const;
 const concurrentDownloads = 4;
@@ -53,7 +59,7 @@ export class LogFollower {
       if (this.#following.has(source.key)) continue;
       const following = new AbortController();
       this.#following.set(source.key, following);
-      this.#connect(source, Math.floor(linesMax / 2 / sources.length), following.signal, reconnectMs.min);
+      this.#connect(source, firstLinesOf(sources.length), following.signal, reconnectMs.min);
     }
   }
 

@@ -1,31 +1,18 @@
 import type { ApiObject } from '@berth/api';
-
-/** All objects of a kind, with their loading state. */
-export interface Objects<T> {
-  readonly items: readonly T[];
-  /**
-   * - `loading`: not complete yet.
-   * - `current`: the state now or at the selected time.
-   * - `stale`: the server is not responding; this is the last known state.
-   * - `denied`: the user lacks permission, or the history is no longer kept.
-   */
-  readonly state: 'loading' | 'current' | 'stale' | 'denied';
-  /** The reason if the state is not `current`. */
-  readonly problem?: string;
-}
+import type { Known } from '../model/known.ts';
 
 /** A store that components subscribe to. `read` returns the same object until something changes. */
 export interface ObjectSource<T> {
   subscribe(listener: () => void): () => void;
-  read(): Objects<T>;
+  read(): Known<readonly T[]>;
 }
 
 /** Holds the latest state and notifies listeners. */
 export class Published<T extends ApiObject> implements ObjectSource<T> {
   readonly #listeners = new Set<() => void>();
-  #objects: Objects<T>;
+  #objects: Known<readonly T[]>;
 
-  constructor(first: Objects<T>) {
+  constructor(first: Known<readonly T[]>) {
     this.#objects = first;
   }
 
@@ -38,11 +25,11 @@ export class Published<T extends ApiObject> implements ObjectSource<T> {
     return () => this.#listeners.delete(listener);
   }
 
-  read(): Objects<T> {
+  read(): Known<readonly T[]> {
     return this.#objects;
   }
 
-  publish(objects: Objects<T>): void {
+  publish(objects: Known<readonly T[]>): void {
     this.#objects = objects;
     for (const listener of this.#listeners) listener();
   }

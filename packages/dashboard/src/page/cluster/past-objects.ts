@@ -1,31 +1,33 @@
 import type { ApiObject, Stored } from '@berth/api';
-import { messageOf } from './api-request.ts';
+import { type Known, known, loading } from '../model/known.ts';
 import { listPages, type Selection } from './object-pages.ts';
-import { type ObjectSource, type Objects, Published } from './object-source.ts';
+import { type ObjectSource, Published } from './object-source.ts';
+import { afterFailure } from './read-failure.ts';
 
-/**
- * The objects of an API path at a past time. They are fetched on first subscription; until then the previous objects
- * stay visible.
- */
+/** How long the objects of the previous time stay visible, so that the page does not flicker during a drag. */
+const previousMsMax = 1_000;
+
+/** The objects of an API path at a past time. They are fetched on subscription, until a request has succeeded. */
 export class PastObjects<T extends Stored<ApiObject>> implements ObjectSource<T> {
   readonly #selection: Selection;
   readonly #at: string;
   readonly #published: Published<T>;
+  #isLoaded = false;
   #pending: AbortController | undefined;
 
-  constructor(selection: Selection, atMs: number, before: readonly T[]) {
+  constructor(selection: Selection, atMs: number, previous: Known<readonly T[]>) {
     this.#selection = selection;
     this.#at = new Date(atMs).toISOString();
-    this.#published = new Published<T>({ items: before, state: 'loading' });
+    this.#published = new Published<T>(previous.state === 'known' ? previous : loading);
   }
 
-  read(): Objects<T> {
+  read(): Known<readonly T[]> {
     return this.#published.read();
   }
 
   subscribe(listener: () => void): () => void {
     const leave = this.#published.subscribe(listener);
-    if (this.#published.read().state === 'loading' && this.#pending === undefined) void this.#apiRequest();
+    if (!this.#isLoaded && this.#pending === undefined) void this.#load();
     return () => {
       leave();
       // Dragging the slider passes many times, so cancel requests that are no longer needed.
@@ -35,18 +37,19 @@ export class PastObjects<T extends Stored<ApiObject>> implements ObjectSource<T>
     };
   }
 
-  async #apiRequest(): Promise<void> {
+  async #load(): Promise<void> {
     const pending = new AbortController();
     this.#pending = pending;
+    const overdue = setTimeout(() => this.#published.publish(loading), previousMsMax);
     const items: T[] = [];
     try {
       for await (const page of listPages<T>(this.#selection, { at: this.#at }, pending.signal))
         items.push(...page.items);
-      this.#published.publish({ items, state: 'current' });
+      this.#isLoaded = true;
+      this.#published.publish(known(items));
     } catch (error) {
-      if (pending.signal.aborted) return;
-      const problem = messageOf(error);
-      this.#published.publish({ items: [], state: 'denied', problem });
+      if (!pending.signal.aborted) this.#published.publish(afterFailure(error));
     }
+    clearTimeout(overdue);
   }
 }

@@ -4,12 +4,17 @@ import { useViewing } from './viewing.ts';
 
 /**
  * Tests permissions in one namespace, or with `undefined` those that hold in the whole cluster. The result is undefined
- * until the rules have loaded. It only decides what the page offers: the server authorizes every request.
+ * while the rules load. It only decides what the page offers, and offers everything if the rules cannot be read: the
+ * server authorizes every request.
  */
 export function usePermissions(namespace: string | undefined): ((asked: Permission) => boolean) | undefined {
   const query = useViewing().cluster.rules(namespace);
   const rules = useSyncExternalStore(query.subscribe, query.read);
-  return useMemo(() => (rules === undefined ? undefined : (asked) => rulesAllow(rules, asked)), [rules]);
+  return useMemo(
+    () =>
+      rules.state === 'loading' ? undefined : (asked) => rules.state !== 'known' || rulesAllow(rules.value, asked),
+    [rules],
+  );
 }
 
 /** Whether the user may make a request. False until the rules have loaded. */

@@ -1,10 +1,12 @@
-import { backoffDelay, parseExactJson, type Table } from '@berth/api';
+import { backoffDelay, type Table } from '@berth/api';
+import { parseExactJson } from '@berth/api/basics';
 import { useEffect, useState } from 'react';
+import { type Known, known, loading, mapKnown } from '../model/known.ts';
 import { type Column, type Row, rowKey } from '../model/resource-table.ts';
-import { ApiError, apiResponse, bodyOf, messageOf } from './api-request.ts';
+import { ApiError, apiResponse, bodyOf } from './api-request.ts';
 import { paused } from './live-objects.ts';
 import { type Selection, selectorQuery } from './object-pages.ts';
-import type { Objects } from './object-source.ts';
+import { afterFailure } from './read-failure.ts';
 import { useViewing } from './viewing.ts';
 
 export interface TableRequest extends Selection {
@@ -12,9 +14,12 @@ export interface TableRequest extends Selection {
   readonly canWatch: boolean;
 }
 
-export interface ResourceTable extends Objects<Row> {
+export type ResourceTable = Known<{
   readonly columns: readonly Column[];
-}
+  readonly rows: readonly Row[];
+  /** False while further pages, or the rows of another time or selector, are loading. */
+  readonly isComplete: boolean;
+}>;
 
 const accept = 'application/json;as=Table;v=v1;g=meta.k8s.io';
 /** The first page is short, so that it is shown at once. */
@@ -22,7 +27,6 @@ const pageLengths = { first: 500, later: 2_500 } as const;
 /** Changes are shown together. A long table waits longer, because it is sorted again each time. */
 const batchMs = { min: 200, perRow: 0.1 } as const;
 const pauseMs = { min: 500, poll: 5_000, max: 15_000 } as const;
-const loading: ResourceTable = { columns: [], items: [], state: 'loading' };
 
 /**
  * The server's table for a selection, live or at the selected time. With `detail: 'whole'` the rows have the objects.
@@ -32,19 +36,21 @@ export function useResourceTable(request: TableRequest | undefined): ResourceTab
   const { moment } = useViewing();
   const atMs = moment.kind === 'past' ? moment.atMs : undefined;
   const key = JSON.stringify([request, atMs]);
-  const [known, setKnown] = useState({ key, path: request?.path, table: loading });
+  const [last, setLast] = useState({ key, path: request?.path, table: loading as ResourceTable });
   // biome-ignore lint/correctness/useExhaustiveDependencies: `key` stands for the request and the time.
   useEffect(() => {
     if (request === undefined) return undefined;
     const stop = new AbortController();
     const publish = (table: ResourceTable): void => {
-      if (!stop.signal.aborted) setKnown({ key, path: request.path, table });
+      if (!stop.signal.aborted) setLast({ key, path: request.path, table });
     };
     void new TableFollower(request, atMs, stop.signal, publish).run();
     return () => stop.abort();
   }, [key]);
-  if (known.key === key) return known.table;
-  return known.path === request?.path ? { ...known.table, state: 'loading' } : loading;
+  if (last.key === key) return last.table;
+  // Without rows, the earlier table would claim that there are none.
+  const isKept = last.path === request?.path && last.table.state === 'known' && last.table.value.rows.length > 0;
+  return isKept ? mapKnown(last.table, (table) => ({ ...table, isComplete: false })) : loading;
 }
 
 /** Lists a table and applies its watch. The watch uses `fetch`, because a WebSocket cannot send an Accept header. */
@@ -57,6 +63,7 @@ class TableFollower {
   #rows = new Map<string, Row>();
   /** Empty when the table has to be listed. */
   #revision = '';
+  #table: ResourceTable = loading;
   #batch: ReturnType<typeof setTimeout> | undefined;
 
   constructor(
@@ -108,7 +115,8 @@ class TableFollower {
       this.#revision = table.metadata.resourceVersion ?? '';
       if (!table.metadata.continue) break;
       query = { limit: String(pageLengths.later), continue: table.metadata.continue };
-      if (this.#rows.size === 0) this.#publish({ columns: this.#columns, items: [...rows.values()], state: 'loading' });
+      if (this.#rows.size === 0 && rows.size > 0)
+        this.#publish(known({ columns: this.#columns, rows: [...rows.values()], isComplete: false }));
     }
     this.#rows = rows;
     this.#show();
@@ -151,17 +159,19 @@ class TableFollower {
     return (rows ?? []).map(({ cells, object }) => ({ cells, object: object as Row['object'], printedMs }));
   }
 
-  #show(state: Pick<ResourceTable, 'state' | 'problem'> = { state: 'current' }): void {
+  #show(
+    table: ResourceTable = known({ columns: this.#columns, rows: [...this.#rows.values()], isComplete: true }),
+  ): void {
     clearTimeout(this.#batch);
     this.#batch = undefined;
-    this.#publish({ columns: this.#columns, items: [...this.#rows.values()], ...state });
+    this.#table = table;
+    this.#publish(table);
   }
 
   #showError(error: unknown): void {
-    const code = error instanceof ApiError ? error.code : 503;
-    const isDenied = code < 500 && code !== 429;
-    if (isDenied) this.#rows = new Map();
-    const problem = messageOf(error);
-    this.#show(code === 404 ? { state: 'current' } : { state: isDenied ? 'denied' : 'stale', problem });
+    const isAbsent = error instanceof ApiError && error.code === 404;
+    this.#show(
+      isAbsent ? known({ columns: this.#columns, rows: [], isComplete: true }) : afterFailure(error, this.#table),
+    );
   }
 }

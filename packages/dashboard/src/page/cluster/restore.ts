@@ -1,16 +1,16 @@
-import { ApiFailure } from '@berth/api';
+import { type ComparedObject, restoredState } from '@berth/api/backup';
+import { ApiFailure } from '@berth/api/basics';
 import {
-  type ComparedObject,
-  earlierRestoreWarning,
   findObject,
-  lacksObjectRestores,
   planRestoration,
   type Restoration,
   type RestoreClient,
   restoreObstacle,
   writeRestoration,
-} from '@berth/api/backup';
+} from '@berth/client';
+import { comparedYaml } from '../model/object-yaml.ts';
 import { jsonClient } from './json-client.ts';
+import { confirmedWrite } from './write-result.ts';
 
 export function clientAt(at?: string): RestoreClient {
   return { asOf: clientAt, json: (request) => jsonClient().json({ ...request, query: { ...request.query, at } }) };
@@ -23,9 +23,14 @@ export async function planRestore(path: string, revision: number): Promise<Resto
   const present = await findObject(client, path);
   const obstacle = restoreObstacle(past, present);
   if (obstacle !== undefined) throw new Error(`${past.metadata.name} ${obstacle}.`);
-  const plan = await planRestoration(client, { path, past, present }, { at: String(revision) });
-  if (!(await lacksObjectRestores(client))) return plan;
-  return { ...plan, note: [plan.note ?? [], earlierRestoreWarning].flat().join('; ') };
+  return await planRestoration(client, { path, past, present }, { at: String(revision) });
+}
+
+export function restoreDiff(
+  { desired, present }: Restoration,
+  options: { readonly showSecrets: boolean },
+): ReturnType<typeof comparedYaml> {
+  return comparedYaml(present && restoredState(present), desired, options);
 }
 
 export type RestoreResult =
@@ -35,9 +40,19 @@ export type RestoreResult =
   | { readonly kind: 'changed'; readonly plan: Restoration };
 
 export async function applyRestore(shown: Restoration, revision: number): Promise<RestoreResult> {
-  const source = (await lacksObjectRestores(clientAt())) ? undefined : { restoreAt: String(revision) };
+  const source = { restoreAt: String(revision) };
   try {
-    const { outcome, written } = await writeRestoration(clientAt(), shown, source);
+    const { outcome, written } = await confirmedWrite(
+      () => writeRestoration(clientAt(), shown, source),
+      async () => {
+        const now = await planRestore(shown.path, revision);
+        const { after, before } = restoreDiff(now, { showSecrets: true });
+        return (
+          before === after &&
+          now.present && { written: now.present, outcome: shown.present ? 'restored' : 'created again' }
+        );
+      },
+    );
     const rest = await shown
       .complete?.(written)
       .then((failure) => failure ?? shown.settle?.())

@@ -1,9 +1,12 @@
+import { type Known, known, loading } from '../model/known.ts';
+import { afterFailure } from './read-failure.ts';
+
 /** The result of a request that many components share. It is refreshed while it has subscribers. */
 export class SharedQuery<T> {
   readonly #load: () => Promise<T>;
   readonly #everyMs: number;
   readonly #listeners = new Set<() => void>();
-  #value: T | undefined;
+  #data: Known<T> = loading;
   #text = '';
   #timer: ReturnType<typeof setTimeout> | undefined;
   #isActive = false;
@@ -13,8 +16,8 @@ export class SharedQuery<T> {
     this.#everyMs = everyMs;
   }
 
-  /** Undefined until a request has succeeded. The same object is returned until the content changes. */
-  readonly read = (): T | undefined => this.#value;
+  /** The same object is returned until the content changes. */
+  readonly read = (): Known<T> => this.#data;
 
   readonly subscribe = (listener: () => void): (() => void) => {
     this.#listeners.add(listener);
@@ -25,10 +28,11 @@ export class SharedQuery<T> {
   /** A failed request keeps the last value, and is repeated soon. */
   async refresh(): Promise<void> {
     this.#isActive = true;
-    const value = await this.#load().catch(() => undefined);
-    const text = value === undefined ? this.#text : JSON.stringify(value);
+    const next = await this.#load().then(known<T>, afterFailure<T>);
+    const data = next.state === 'known' || this.#data.state !== 'known' ? next : this.#data;
+    const text = JSON.stringify(data);
     if (text !== this.#text) {
-      this.#value = value;
+      this.#data = data;
       this.#text = text;
       for (const listener of this.#listeners) listener();
     }
@@ -38,7 +42,7 @@ export class SharedQuery<T> {
         this.#isActive = false;
         if (this.#listeners.size > 0) void this.refresh();
       },
-      value === undefined ? retryMs : this.#everyMs,
+      next.state === 'known' ? this.#everyMs : retryMs,
     );
   }
 }

@@ -1,14 +1,7 @@
 import { useEffect, useState } from 'react';
-import { ApiError, apiRequest, messageOf } from './api-request.ts';
-
-export interface QueryResult<T> {
-  /** The last response, which is kept during a refresh. */
-  readonly value: T | undefined;
-  /** Why the last request failed. */
-  readonly problem: string | undefined;
-  /** The request was denied. */
-  readonly isForbidden?: boolean;
-}
+import { type Known, known, loading } from '../model/known.ts';
+import { apiRequest } from './api-request.ts';
+import { afterFailure } from './read-failure.ts';
 
 interface QueryOptions {
   /** The request is repeated when `of` changes, and every `everyMs`. */
@@ -16,12 +9,11 @@ interface QueryOptions {
   readonly everyMs?: number;
 }
 
-/** Fetches a path with GET. No request is sent while the path is undefined. */
-export function useApiQuery<T>(path: string | undefined, { everyMs, of }: QueryOptions = {}): QueryResult<T> {
-  const [answer, setAnswer] = useState<QueryResult<T> & { readonly path: string | undefined }>({
+/** Fetches a path with GET. While the path is undefined, no request is sent, and the result is `loading`. */
+export function useApiQuery<T>(path: string | undefined, { everyMs, of }: QueryOptions = {}): Known<T> {
+  const [answer, setAnswer] = useState<{ readonly path: string | undefined; readonly data: Known<T> }>({
     path,
-    value: undefined,
-    problem: undefined,
+    data: loading,
   });
   // biome-ignore lint/correctness/useExhaustiveDependencies: `of` is not sent, but a change of it triggers a refresh.
   useEffect(() => {
@@ -32,12 +24,10 @@ export function useApiQuery<T>(path: string | undefined, { everyMs, of }: QueryO
     const look = async (): Promise<void> => {
       try {
         const value = await apiRequest<T>(path, { signal });
-        setAnswer({ path, value, problem: undefined });
+        setAnswer({ path, data: known(value) });
       } catch (error) {
         if (signal.aborted) return;
-        const problem = messageOf(error);
-        const isForbidden = error instanceof ApiError && error.code === 403;
-        setAnswer((before) => ({ path, value: before.path === path ? before.value : undefined, problem, isForbidden }));
+        setAnswer((before) => ({ path, data: afterFailure(error, before.path === path ? before.data : undefined) }));
       }
       if (everyMs !== undefined && !signal.aborted) waiting = setTimeout(() => void look(), everyMs);
     };
@@ -47,5 +37,5 @@ export function useApiQuery<T>(path: string | undefined, { everyMs, of }: QueryO
       clearTimeout(waiting);
     };
   }, [path, everyMs, of]);
-  return answer.path === path ? answer : { value: undefined, problem: undefined };
+  return answer.path === path ? answer.data : loading;
 }

@@ -1,4 +1,4 @@
-import { formatYaml } from '@berth/api';
+import { formatYaml } from '@berth/api/basics';
 import { type ReactElement, type ReactNode, useState } from 'react';
 import { Confirmation } from '../actions/confirmation.tsx';
 import type { MergeChoices } from '../model/concurrent-merge.ts';

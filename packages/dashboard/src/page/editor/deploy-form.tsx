@@ -1,12 +1,14 @@
-import { decodeYamlText } from '@berth/api';
-import type { SingleFile } from '@berth/compose';
+import { decodeYamlText } from '@berth/api/basics';
 import { type ChangeEvent, type ReactElement, useCallback, useEffect, useMemo, useRef, useState } from 'react';
 import { messageOf } from '../cluster/api-request.ts';
 import type { ApiSchemas } from '../cluster/api-schemas.ts';
 import { useViewing } from '../cluster/viewing.ts';
+import { noFields } from '../model/deploy-input.ts';
+import type { TextProblem } from '../model/text-problem.ts';
 import { draftAt, keepDraft } from './drafts.ts';
 import { checkManifests, isComposeFile, readManifests } from './manifest-check.ts';
 import type { Reviewer } from './review.ts';
+import type { FindPlace, StackInput, StackPlace, StackSource } from './stack-source.ts';
 import { type EditorProps, Workspace } from './workspace.tsx';
 
 /** A larger file is not opened. */
@@ -14,36 +16,36 @@ const fileBytesMax = 4 * 1024 * 1024;
 
 /** Deploys a manifest or a Compose file. The code that applies them is loaded when it is needed. */
 export function DeployForm({ draftKey, kinds, routing }: EditorProps): ReactElement {
-  const chosenNamespace = useViewing().namespace;
+  const chosenNamespace = useViewing().namespace ?? 'default';
   const [text, setText] = useState(() => draftAt(draftKey)?.text ?? '');
+  const [fields, setFields] = useState(() => draftAt(draftKey)?.fields ?? noFields);
   const [appliedText, setAppliedText] = useState('');
-  const [typedNamespace, setNamespace] = useState('');
-  const [typedStack, setStack] = useState<string>();
-  const [variables, setVariables] = useState<ReadonlyMap<string, string>>(new Map());
-  const [variableNames, setVariableNames] = useState<readonly string[]>([]);
+  const [source, setSource] = useState<StackSource>();
   const isChanged = text !== appliedText && text.trim() !== '';
-  useEffect(() => keepDraft(draftKey, isChanged ? { text } : undefined), [draftKey, isChanged, text]);
+  useEffect(() => keepDraft(draftKey, isChanged ? { text, fields } : undefined), [draftKey, fields, isChanged, text]);
   const isCompose = useMemo(() => isComposeFile(text), [text]);
-  const stack = typedStack ?? /^name: *["']?([\w-]+)/m.exec(text)?.[1] ?? '';
-  const usualNamespace = chosenNamespace ?? (isCompose ? stack : 'default');
-  const namespace = typedNamespace.trim() || usualNamespace;
-  const file = useMemo<SingleFile>(
-    () => ({ text, stack, namespace, variables: new Map([...variables].filter(([, value]) => value !== '')) }),
-    [text, stack, namespace, variables],
-  );
+  const input = useMemo(() => ({ ...fields, text }), [fields, text]);
+  const readStack = useStackReader(setSource);
   const check = useCallback(
-    async (schemas: ApiSchemas) => {
-      if (!isCompose) return await checkManifests(readManifests(file.text), schemas, kinds);
-      const checked = (await import('./stack-review.ts')).checkStack(file);
-      setVariableNames(checked.variableNames);
-      return checked.problems;
-    },
-    [file, isCompose, kinds],
+    async (schemas: ApiSchemas) =>
+      isCompose ? await readStack(input) : await checkManifests(readManifests(input.text), schemas, kinds),
+    [input, isCompose, kinds, readStack],
   );
   const review: Reviewer = async (_choices, signal) =>
     isCompose
-      ? (await import('./stack-review.ts')).reviewStack(file, signal)
-      : (await import('./manifest-review.ts')).reviewManifests(text, namespace, signal);
+      ? (await import('./stack-review.ts')).reviewStack(input, signal)
+      : (await import('./manifest-review.ts')).reviewManifests(
+          text,
+          fields.namespace.trim() || chosenNamespace,
+          signal,
+        );
+  const discard = (): void => {
+    setText('');
+    setFields(noFields);
+  };
+  const { variables } = fields;
+  const variableNames = source?.variableNames ?? [];
+  const stored = source?.place?.stored;
   return (
     <article className="editor">
       <header className="opening">
@@ -56,14 +58,25 @@ export function DeployForm({ draftKey, kinds, routing }: EditorProps): ReactElem
           </small>
         </h1>
         <div className="editor-fields">
-          {isCompose && <TextField label="Stack name" value={stack} onChange={setStack} />}
+          {isCompose && (
+            <TextField
+              label="Stack name"
+              value={fields.stack?.name ?? source?.file.stack ?? ''}
+              onChange={(name) => setFields({ ...fields, stack: { name, text } })}
+            />
+          )}
           <TextField
             label={isCompose ? 'Namespace of the stack' : 'Default namespace'}
-            value={typedNamespace}
-            placeholder={usualNamespace}
-            onChange={setNamespace}
+            value={fields.namespace}
+            placeholder={isCompose ? (source?.file.namespace ?? '') : chosenNamespace}
+            onChange={(namespace) => setFields({ ...fields, namespace })}
           />
         </div>
+        {isCompose && stored !== undefined && (
+          <p>
+            The stack has stored settings (version {stored.version}), which supply its variables and environment files.
+          </p>
+        )}
         {isCompose && variableNames.length > 0 && (
           <fieldset className="editor-fields">
             <legend>Variables of the file</legend>
@@ -73,7 +86,7 @@ export function DeployForm({ draftKey, kinds, routing }: EditorProps): ReactElem
                 label={name}
                 isSecret={/pass|secret|token|key/i.test(name)}
                 value={variables.get(name) ?? ''}
-                onChange={(value) => setVariables(new Map(variables).set(name, value))}
+                onChange={(value) => setFields({ ...fields, variables: new Map(variables).set(name, value) })}
               />
             ))}
           </fieldset>
@@ -83,11 +96,38 @@ export function DeployForm({ draftKey, kinds, routing }: EditorProps): ReactElem
         {...{ text, check, review, kinds, routing }}
         onChange={setText}
         onApplied={() => setAppliedText(text)}
-        onDiscard={isChanged ? () => setText('') : undefined}
+        onDiscard={isChanged ? discard : undefined}
       >
         <FileButton onOpen={setText} />
       </Workspace>
     </article>
+  );
+}
+
+/** The checks of a text ask for its stack's settings again after this time. A review always does. */
+const placeKeptMs = 10_000;
+
+/** Returns the check of a Compose file. `onRead` gets only the result for the latest input. */
+function useStackReader(onRead: (source: StackSource) => void): (input: StackInput) => Promise<readonly TextProblem[]> {
+  const latest = useRef<StackInput>(undefined);
+  const kept = useRef<{ readonly key: string; readonly untilMs: number; readonly place: Promise<StackPlace> }>(
+    undefined,
+  );
+  return useCallback(
+    async (input) => {
+      latest.current = input;
+      const { findPlace, readSource } = await import('./stack-source.ts');
+      const find: FindPlace = (...names) => {
+        const key = names.join('/');
+        if (kept.current?.key !== key || kept.current.untilMs < Date.now())
+          kept.current = { key, untilMs: Date.now() + placeKeptMs, place: findPlace(...names) };
+        return kept.current.place;
+      };
+      const source = await readSource(input, find);
+      if (latest.current === input) onRead(source);
+      return source.problems;
+    },
+    [onRead],
   );
 }
 

@@ -1,9 +1,11 @@
 import type { ManifestObject } from '@berth/client';
+import type { DeployFields } from '../model/deploy-input.ts';
 
 /** Unsaved text, and the object that it was an edit of. */
 export interface Draft {
   readonly text: string;
   readonly base?: ManifestObject;
+  readonly fields?: DeployFields;
 }
 
 /** Drafts may contain Secrets, so they stay in memory. They outlive navigation and an expired session, but not the tab. */

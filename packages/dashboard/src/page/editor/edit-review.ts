@@ -1,7 +1,9 @@
-import { conflictAttemptsMax, deepEqual, objectDifference } from '@berth/api';
-import { ApiFailure, found, type JsonClient, type Manifest, type ManifestObject } from '@berth/client';
+import { conflictAttemptsMax, deepEqual, type JsonClient, objectDifference } from '@berth/api';
+import { ApiFailure } from '@berth/api/basics';
+import { found, type Manifest, type ManifestObject } from '@berth/client';
 import { fieldManager } from '../cluster/api-request.ts';
 import { jsonClient } from '../cluster/json-client.ts';
+import { confirmedWrite } from '../cluster/write-result.ts';
 import { type ApiKind, objectPath } from '../model/api-kind.ts';
 import type { ChangeList } from '../model/change.ts';
 import { type MergeChoices, mergeConcurrent } from '../model/concurrent-merge.ts';
@@ -43,7 +45,7 @@ export function readEdit({ base, text }: Omit<Edit, 'kind'>): {
     'metadata.namespace': object.metadata.namespace,
   });
   const typed = new Map(Object.entries(identity(manifest.object)));
-  const { lostKeys, object } = withHiddenValues(manifest.object, base);
+  const { errors: valueErrors, object } = withHiddenValues(manifest.object, base);
   const errors = [
     ...Object.entries(identity(base)).flatMap(([path, value]) =>
       typed.get(path) === value
@@ -51,13 +53,7 @@ export function readEdit({ base, text }: Omit<Edit, 'kind'>): {
         : fieldProblem(manifest, path, `${path} must stay ${value ?? 'unset'}; to create another object, use Deploy`),
     ),
     ...(second === undefined ? [] : [fieldProblem(second, '', 'expected one object; to apply several, use Deploy')]),
-    ...lostKeys.map((key) =>
-      fieldProblem(
-        manifest,
-        `data[${key}]`,
-        `the key ${key} has no stored value; to rename a key, show the values first`,
-      ),
-    ),
+    ...valueErrors.map(({ message, path }) => fieldProblem(manifest, path, message)),
   ];
   return { manifests, problems: [...problems, ...errors], ...(errors.length === 0 && { object }) };
 }
@@ -94,12 +90,26 @@ export async function reviewEdit(edit: Edit, choices: MergeChoices, signal: Abor
     concurrent: concurrent.fields.length > 0 || concurrent.isRecreated ? concurrent : undefined,
     plan: { namespace, steps: [{ apply: { mode: 'replace', objects: [merged] } }] },
     async apply(report) {
-      const written = await writeEdit(jsonClient(), edit, { choices, typed, uid: metadataField(live, 'uid') });
-      if (written.after === undefined) return 'outdated';
+      const uid = metadataField(live, 'uid');
+      const isWritten = await confirmedWrite(
+        async () => (await writeEdit(jsonClient(), edit, { choices, typed, uid })).after !== undefined,
+        () => hasEdit(edit.kind, live, after),
+      );
+      if (!isWritten) return 'outdated';
       report({ outcome: 'applied', text: `${titleOf(change)} configured` });
       return 'finished';
     },
   };
+}
+
+/** Whether the stored object has every change from `before` to `after`. Others may have changed further fields. */
+async function hasEdit(kind: ApiKind, before: ManifestObject, after: ManifestObject): Promise<boolean> {
+  const live = await jsonClient().json<ManifestObject>({
+    path: objectPath(kind, before.metadata.namespace, before.metadata.name),
+  });
+  const theirs = editablePart(live, kind);
+  const versions = { base: editablePart(before, kind), mine: editablePart(after, kind), theirs };
+  return deepEqual(mergeConcurrent(versions, new Map()).merged, theirs);
 }
 
 interface WriteOptions {

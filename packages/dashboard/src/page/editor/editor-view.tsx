@@ -1,11 +1,12 @@
 import type { ReactElement } from 'react';
-import { useApiKinds } from '../cluster/discovery.ts';
+import { useDiscovery } from '../cluster/discovery.ts';
 import { whoAmI } from '../cluster/session.ts';
 import { useTask } from '../cluster/use-task.ts';
 import { useViewing } from '../cluster/viewing.ts';
 import { noNamespace } from '../model/api-kind.ts';
 import { Empty, Loading } from '../shell/notice.tsx';
 import type { Routing } from '../shell/routing.ts';
+import { UnknownView } from '../shell/when-known.tsx';
 import { DeployForm } from './deploy-form.tsx';
 import { ObjectEditor } from './object-editor.tsx';
 import '../style/actions.css';
@@ -14,7 +15,7 @@ import '../style/editor.css';
 /** Deploys pasted text, or edits the chosen object. */
 export function EditorView({ routing }: { readonly routing: Routing }): ReactElement {
   const { moment } = useViewing();
-  const kinds = useApiKinds();
+  const discovery = useDiscovery();
   const session = useTask('session', whoAmI);
   if (moment.kind === 'past')
     return (
@@ -24,7 +25,9 @@ export function EditorView({ routing }: { readonly routing: Routing }): ReactEle
         </p>
       </Empty>
     );
-  if (kinds === undefined || session.kind === 'running') return <Loading what="the editor" />;
+  if (discovery.state !== 'known') return <UnknownView data={discovery} what="the editor" />;
+  if (session.kind === 'running') return <Loading what="the editor" />;
+  const kinds = discovery.value;
   const [kindId, namespace = noNamespace, name = ''] = routing.route.chosen;
   const draftKey = JSON.stringify([session.kind === 'done' ? session.value?.user : '', ...routing.route.chosen]);
   if (kindId === undefined) return <DeployForm draftKey={draftKey} kinds={kinds} routing={routing} />;

@@ -1,20 +1,21 @@
+import type { JsonClient } from '@berth/api';
+import { ApiFailure } from '@berth/api/basics';
 import {
-  ApiFailure,
   type Applied,
   applyOne,
   definedResources,
-  discover,
   discoverKindOf,
   inApplyOrder,
-  type JsonClient,
   type Manifest,
   type ResourceInfo,
   serves,
   targetOf,
 } from '@berth/client';
+import { discover } from '@berth/client/basics';
 import { messageOf } from '../cluster/api-request.ts';
 import { jsonClient } from '../cluster/json-client.ts';
 import { pause } from '../cluster/use-task.ts';
+import { confirmedWrite, isUnanswered } from '../cluster/write-result.ts';
 import { fieldProblem, rejectionProblems, type TextProblem } from '../model/text-problem.ts';
 import { readManifests } from './manifest-check.ts';
 import {
@@ -134,15 +135,18 @@ async function applyManifests(run: Run, report: (step: AppliedStep) => void): Pr
   for (const manifest of run.manifests) {
     try {
       if (!serves(known, manifest.object)) known = await discoverKindOf(run.client, manifest.object, { sleep: pause });
-      const { outcome } = await write(run, manifest, known, { dryRun: false });
+      const outcome = await confirmedWrite<string>(
+        async () => (await write(run, manifest, known, { dryRun: false })).outcome,
+        async () => (await write(run, manifest, known, { dryRun: true })).outcome === 'unchanged' && 'is stored',
+      );
       report({ outcome: 'applied', text: `${titleOf(namedObject(manifest, known, run.namespace))} ${outcome}` });
     } catch (error) {
       const object = namedObject(manifest, known, run.namespace);
       report({
         outcome: 'failed',
         object,
-        text: `${titleOf(object)} failed: ${messageOf(error)}`,
-        problems: rejectionProblems(manifest, error as Error),
+        text: `${titleOf(object)}${isUnanswered(error) ? '' : ' failed'}: ${messageOf(error)}`,
+        problems: isUnanswered(error) ? [] : rejectionProblems(manifest, error as Error),
       });
     }
   }

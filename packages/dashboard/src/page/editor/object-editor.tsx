@@ -6,7 +6,7 @@ import { usePermissions } from '../cluster/permissions.ts';
 import { useTask } from '../cluster/use-task.ts';
 import { type ApiKind, objectPath, objectRoute } from '../model/api-kind.ts';
 import { editablePart, editorText } from '../model/editable-object.ts';
-import { isSecret } from '../model/object-yaml.ts';
+import { hiddenValue, isSecret } from '../model/object-yaml.ts';
 import { Empty, Loading } from '../shell/notice.tsx';
 import { draftAt, keepDraft } from './drafts.ts';
 import { readEdit, reviewEdit } from './edit-review.ts';
@@ -68,7 +68,13 @@ function ObjectText({
   const [original] = useState(() => editablePart(base, kind));
   const [showSecrets, setShowSecrets] = useState(false);
   const [unchanged, setUnchanged] = useState(() => editorText(original, original, { showSecrets }));
-  const [text, setText] = useState(() => draftAt(draftKey)?.text ?? unchanged);
+  const [text, setText] = useState(() => {
+    const draft = draftAt(draftKey)?.text;
+    const object = draft !== undefined && isSecret(base) ? readEdit({ base, text: draft }).object : undefined;
+    return object === undefined ? (draft ?? unchanged) : editorText(object, original, { showSecrets });
+  });
+  // The values in a draft with errors cannot be found, so all of it is hidden.
+  const [isCovered, setCovered] = useState(() => isSecret(base) && readEdit({ base, text }).object === undefined);
   const [isApplied, setApplied] = useState(false);
   const isChanged = text !== unchanged && !isApplied;
   useEffect(() => keepDraft(draftKey, isChanged ? { text, base } : undefined), [draftKey, isChanged, text, base]);
@@ -83,6 +89,22 @@ function ObjectText({
     setUnchanged(editorText(original, original, options));
     setText(editorText(typed ?? original, original, options));
   };
+  if (isCovered)
+    return (
+      <Empty title="Your unsaved text may show Secret values">
+        <p>
+          <button
+            type="button"
+            onClick={() => {
+              setCovered(false);
+              setShowSecrets(!text.includes(hiddenValue));
+            }}
+          >
+            Show the text
+          </button>
+        </p>
+      </Empty>
+    );
   return (
     <Workspace
       {...{ text, check, kinds, routing }}

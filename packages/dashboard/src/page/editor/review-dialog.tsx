@@ -1,8 +1,8 @@
 import { counted } from '@berth/scenario';
 import { type ReactElement, useEffect, useState } from 'react';
-import { messageOf } from '../cluster/api-request.ts';
 import { refreshApiKinds } from '../cluster/discovery.ts';
 import { useTask } from '../cluster/use-task.ts';
+import { isUnanswered, writeErrorText } from '../cluster/write-result.ts';
 import { type ApiKind, findKind, objectRoute } from '../model/api-kind.ts';
 import type { MergeChoices } from '../model/concurrent-merge.ts';
 import type { TextProblem } from '../model/text-problem.ts';
@@ -11,7 +11,7 @@ import { Mark } from '../shell/mark.tsx';
 import type { Routing } from '../shell/routing.ts';
 import { ChangeReview } from './change-review.tsx';
 import { ConflictForm } from './conflict-form.tsx';
-import { type AppliedStep, type ObjectChange, type ReadyReview, type Reviewer, titleOf } from './review.ts';
+import { type AppliedStep, outdatedText, type ReadyReview, type Reviewer, titleOf } from './review.ts';
 
 interface ReviewDialogProps {
   readonly review: Reviewer;
@@ -25,10 +25,9 @@ interface ReviewDialogProps {
   onClose(problems: readonly TextProblem[]): void;
 }
 
-interface Progress {
-  readonly changes: readonly ObjectChange[];
+interface Progress extends Pick<ReadyReview, 'changes' | 'subject'> {
   readonly steps: readonly AppliedStep[];
-  readonly state: 'applying' | 'applied' | 'partial' | 'stopped';
+  readonly state: 'applying' | 'applied' | 'partial' | 'stopped' | 'unknown';
 }
 
 const titles: Readonly<Record<Progress['state'], string>> = {
@@ -36,6 +35,7 @@ const titles: Readonly<Record<Progress['state'], string>> = {
   applied: 'Applied',
   partial: 'Not everything was applied',
   stopped: 'Applying failed',
+  unknown: 'The result is unknown',
 };
 
 /** Leads from the dry run through conflicts and the plan to the result. */
@@ -45,8 +45,10 @@ export function ReviewDialog({ kinds, onApplied, onClose, onDone, review, routin
     choices: new Map(),
   });
   const [progress, setProgress] = useState<Progress>();
+  const [isOutdated, setOutdated] = useState(false);
   const task = useTask(String(round), (signal) => review(choices, signal));
   const result = task.kind === 'done' ? task.value : undefined;
+  const subject = result?.kind === 'ready' ? result.subject : undefined;
   useEffect(() => {
     if (result?.kind === 'rejected') onClose(result.problems);
   }, [result, onClose]);
@@ -54,20 +56,24 @@ export function ReviewDialog({ kinds, onApplied, onClose, onDone, review, routin
     setAttempt({ round: round + 1, choices: new Map([...choices, ...more]) });
   const apply = async (ready: ReadyReview): Promise<void> => {
     const steps: AppliedStep[] = [];
-    const show = (state: Progress['state']): void => setProgress({ changes: ready.changes, steps: [...steps], state });
+    const show = (state: Progress['state']): void => setProgress({ ...ready, steps: [...steps], state });
     show('applying');
     const outcome = await ready
       .apply((step) => {
         steps.push(step);
         show('applying');
       })
-      .catch((error: unknown) => void steps.push({ outcome: 'failed', text: messageOf(error) }));
+      .catch((error: unknown) => {
+        steps.push({ outcome: 'failed', text: writeErrorText(error) });
+        return isUnanswered(error) ? 'unknown' : 'stopped';
+      });
     if (outcome === 'outdated') {
       setProgress(undefined);
+      setOutdated(true);
       return reviewAgain();
     }
     const state =
-      outcome === undefined ? 'stopped' : steps.some((step) => step.outcome === 'failed') ? 'partial' : 'applied';
+      outcome !== 'finished' ? outcome : steps.some((step) => step.outcome === 'failed') ? 'partial' : 'applied';
     show(state);
     if (state === 'applied') onApplied();
     if (ready.changes.some(({ kind }) => kind === 'CustomResourceDefinition')) await refreshApiKinds();
@@ -79,20 +85,39 @@ export function ReviewDialog({ kinds, onApplied, onClose, onDone, review, routin
   };
   return (
     <Dialog
-      title={progress === undefined ? 'Review changes' : titles[progress.state]}
+      title={
+        progress === undefined
+          ? `Review changes${subject ? ` to the stack ${subject.name}` : ''}`
+          : titles[progress.state]
+      }
       isWide={progress === undefined}
       onClose={close}
     >
       {progress !== undefined && <Outcome {...{ progress, kinds, routing }} onClose={close} />}
       {progress === undefined && task.kind === 'running' && <p role="status">Trying the change on the server…</p>}
       {task.kind === 'failed' && (
-        <p className="fault" role="alert">
-          Nothing was applied: {task.message}
-        </p>
+        <div className="action-form">
+          <p className="fault" role="alert">
+            Nothing was applied: {task.message}
+          </p>
+          <div className="together">
+            <button type="button" onClick={() => reviewAgain()}>
+              Try again
+            </button>
+          </div>
+        </div>
       )}
       {result?.kind === 'conflicts' && <ConflictForm review={result} onChoose={reviewAgain} onCancel={close} />}
       {progress === undefined && result?.kind === 'ready' && (
-        <ChangeReview review={result} onApply={() => void apply(result)} onCancel={close} />
+        <>
+          {isOutdated && <p role="alert">{outdatedText}</p>}
+          {subject && (
+            <p>
+              <strong>{subject.summary}</strong>
+            </p>
+          )}
+          <ChangeReview review={result} onApply={() => void apply(result)} onCancel={close} />
+        </>
       )}
     </Dialog>
   );
@@ -111,7 +136,7 @@ const linksMax = 20;
 function Outcome({
   kinds,
   onClose,
-  progress: { changes, state, steps },
+  progress: { changes, state, steps, subject },
   routing,
 }: Pick<ReviewDialogProps, 'kinds' | 'routing'> & { readonly progress: Progress; onClose(): void }): ReactElement {
   const failed = new Set(steps.flatMap(({ object }) => (object === undefined ? [] : titleOf(object))));
@@ -126,9 +151,16 @@ function Outcome({
     const href = routing.href({ view: isApplication ? 'applications' : 'resources', chosen, namespace: shown });
     return { isApplication, href, text: `Open ${isApplication ? 'application' : change.kind} ${name}` };
   });
-  const offered = links.some(({ isApplication }) => isApplication)
-    ? links.filter(({ isApplication }) => isApplication)
-    : links;
+  const applications = links.filter(({ isApplication }) => isApplication);
+  const ofStack = subject && {
+    text: `Open stack ${subject.name}`,
+    href: routing.href({
+      view: 'applications',
+      chosen: ['stacks', subject.namespace, subject.name],
+      namespace: routing.route.namespace && subject.namespace,
+    }),
+  };
+  const offered = ofStack ? [ofStack] : applications.length > 0 ? applications : links;
   return (
     <div className="action-form">
       <p role="status">
@@ -136,7 +168,9 @@ function Outcome({
         {state === 'applied' && 'The server accepted the change.'}
         {state === 'partial' &&
           `Applied ${changes.length - failed.size} of ${counted(changes.length, 'object')}. Fix the others and apply the text again.`}
-        {state === 'stopped' && 'Only the steps above the error were done. You can apply the text again.'}
+        {state === 'stopped' &&
+          `${steps.some(({ outcome }) => outcome === 'applied') ? 'Berth stopped at the error above.' : 'The change was not applied.'} You can apply the text again.`}
+        {state === 'unknown' && 'The change may have been applied.'}
       </p>
       <ul className="consequences" aria-label="Results">
         {[...new Map(steps.map((step) => [step.text, step])).values()].map(({ outcome, text }) => (

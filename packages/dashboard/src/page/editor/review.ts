@@ -1,6 +1,5 @@
-import { type ChangeRecord, deepEqual, type FieldDifference, type ObjectMeta } from '@berth/api';
-import type { JsonClient } from '@berth/client';
-import type { StackReview } from '@berth/compose/internal';
+import { type ChangeRecord, deepEqual, type FieldDifference, type JsonClient, type ObjectMeta } from '@berth/api';
+import type { StackReview } from '@berth/stack';
 import { type Autoscaler, autoscalersPath, autoscalerWarning } from '../cluster/autoscaler.ts';
 import type { PlanBody } from '../cluster/plan-request.ts';
 import type { MergeChoices, MergeConflict } from '../model/concurrent-merge.ts';
@@ -37,6 +36,7 @@ export interface ReadyReview {
   readonly warnings: readonly string[];
   /** For a Compose file. */
   readonly stack?: StackReview;
+  readonly subject?: { readonly name: string; readonly namespace: string; readonly summary: string };
   readonly concurrent?: ConcurrentChanges | undefined;
   readonly plan: PlanBody;
   /** Reports each write. `outdated`: nothing was written, and a new review is needed. */
@@ -63,6 +63,9 @@ export interface AppliedStep {
 
 /** Runs the dry runs of a text. It writes nothing. */
 export type Reviewer = (choices: MergeChoices, signal: AbortSignal) => Promise<Review>;
+
+export const outdatedText =
+  'Nothing was applied, because the result would have differed from the last review. This is a new review.';
 
 export function titleOf({ kind, name, namespace }: NamedObject): string {
   return `${kind} ${namespace === undefined ? '' : `${namespace}/`}${name}`;

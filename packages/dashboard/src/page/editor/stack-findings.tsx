@@ -1,11 +1,11 @@
-import { decide, type Finding, findingText, type StackReview } from '@berth/compose/internal';
+import { decide, type Finding, findingText, type StackReview } from '@berth/stack';
 import type { ReactElement } from 'react';
 import { Mark } from '../shell/mark.tsx';
 
 const marks = { added: '+', changed: '~', removed: '−' } as const;
 
 export const needsConfirmation = (review: StackReview | undefined): readonly Finding[] =>
-  decide(review?.findings ?? [], { canAsk: true }).ask;
+  review ? decide(review).open : [];
 
 /** The changes and findings that `berth stack deploy` prints, and one confirmation for all that it would ask. */
 export function StackFindings({

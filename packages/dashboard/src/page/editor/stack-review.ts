@@ -1,66 +1,54 @@
-import { type ApiObject, type ImageNode, type InspectedImage, nodeImages } from '@berth/api';
-import { ApiFailure, surplusText } from '@berth/client';
+import {
+  type ApiObject,
+  type ImageNode,
+  type InspectedImage,
+  type IsLiteral,
+  maskedPair,
+  nodeImages,
+} from '@berth/api';
+import { ApiFailure, noneIfForbidden } from '@berth/api/basics';
+import { type HistoryClient, surplusText } from '@berth/client';
 import {
   type CheckedPlan,
-  checkStackName,
   contentKey,
   convertSingleFile,
   type DeployContext,
   type DeployingProgram,
+  deletedData,
+  emptyVariables,
+  type Finding,
   hasNamespace,
   isVersion,
   manifestOf,
+  newStackOf,
   objectsIn,
   objectsWithRetries,
   type PlanOptions,
-  type Problem,
   plannedRestarts,
   planStack,
   prepareInNamespace,
-  problemText,
+  projectNameOf,
   type ReadStack,
+  reviewNewStack,
   type SingleFile,
+  selectorOf,
   stackSurplus,
-} from '@berth/compose';
-import { newStackOf, reviewNewStack, type StackReview, withOtherProfiles } from '@berth/compose/internal';
-import { messageOf } from '../cluster/api-request.ts';
+  storedReleases,
+  withOtherProfiles,
+} from '@berth/stack';
 import { jsonClient } from '../cluster/json-client.ts';
+import { pathOfKind } from '../cluster/kinds.ts';
 import { pause } from '../cluster/use-task.ts';
-import { problemOf, type TextProblem } from '../model/text-problem.ts';
-import { startRelease, type ValidPlan, validPlan } from './release-start.ts';
+import type { ShownPlan } from '../model/reviewed-plan.ts';
+import type { TextProblem } from '../model/text-problem.ts';
+import { patientClient, startRelease, type ValidPlan, validPlan } from './release-start.ts';
 import type { AppliedStep, ObjectChange, ReadyReview, Review } from './review.ts';
+import { findPlace, problemsOf, readSource, type StackInput, type StackPlace } from './stack-source.ts';
 
 /** A node pulls each new image before the deploy, to find its `VOLUME`s. After this time the deploy fails. */
 const pullTimeoutMs = 300_000;
 
-/** The problems and the variables of a Compose file, without asking the cluster. */
-export function checkStack(file: SingleFile): {
-  readonly problems: readonly TextProblem[];
-  readonly variableNames: readonly string[];
-} {
-  const nameProblems: TextProblem[] = [];
-  try {
-    checkStackName(file.stack);
-  } catch (error) {
-    nameProblems.push({ severity: 'error', message: file.stack === '' ? 'enter a stack name' : messageOf(error) });
-  }
-  // A valid name lets the rest of the file be checked.
-  const converted = convertSingleFile(
-    nameProblems.length === 0 ? file : { ...file, stack: 'stack', namespace: 'stack' },
-  );
-  return { problems: [...nameProblems, ...problemsOf(converted)], variableNames: converted.variableNames };
-}
-
-function problemsOf({
-  errors,
-  warnings,
-}: Readonly<Record<'errors' | 'warnings', readonly Problem[]>>): readonly TextProblem[] {
-  return [
-    ...errors.map((each) => problemOf('error', problemText(each))),
-    ...warnings.map((each) => problemOf('warning', problemText(each))),
-  ];
-}
-
+/** With a signal for a review, and without one for a release, which cannot be cancelled. */
 export function deployContext(
   { namespace, stack }: Pick<DeployContext, 'namespace' | 'stack'>,
   report: (step: AppliedStep) => void,
@@ -68,7 +56,7 @@ export function deployContext(
 ): DeployContext {
   const warn = (text: string): void => report({ outcome: 'warning', text: text.replace(/^Warning: /, '') });
   return {
-    client: jsonClient({ onWarning: warn, ...(signal && { signal }) }),
+    client: signal ? jsonClient({ onWarning: warn, signal }) : patientClient(jsonClient({ onWarning: warn })),
     terminal: { line: (text) => report({ outcome: 'applied', text }), error: warn },
     world: { clock: { wallMs: Date.now }, timers: { sleep: pause }, random: { uuid: () => crypto.randomUUID() } },
     stack,
@@ -105,6 +93,8 @@ export async function imageAccess(
 /** One attempt to deploy a file, with the problems of its latest conversion. */
 class StackRun {
   problems: readonly TextProblem[] = [];
+  isLiteral: IsLiteral | undefined;
+  #findings: readonly Finding[] = [];
   readonly context: DeployContext;
   readonly #file: SingleFile;
 
@@ -117,11 +107,35 @@ class StackRun {
     const convert = (...cluster: Partial<Parameters<ReadStack['convertFor']>>) => {
       const converted = convertSingleFile(this.#file, ...cluster);
       // The review has the dangers.
-      this.problems = problemsOf({ ...converted, warnings: converted.warnings.filter(({ isDanger }) => !isDanger) });
+      this.problems = problemsOf({ ...converted, warnings: converted.warnings.filter(({ danger }) => !danger) });
       return converted;
     };
-    const { otherProfiles, stack } = convert();
-    return { ...(stack ?? this.#fail()), otherProfiles, convertFor: (cluster) => convert(cluster).stack };
+    const { isLiteral, otherProfiles, project, stack } = convert();
+    const { settings, sources } = project;
+    this.isLiteral = isLiteral;
+    this.#findings = settings ? emptyVariables(this.context, settings, sources.unsetVariables) : [];
+    const hasStoredSettings = settings !== undefined;
+    return {
+      ...(stack ?? this.#fail()),
+      otherProfiles,
+      hasStoredSettings,
+      convertFor: (cluster) => convert(cluster).stack,
+    };
+  }
+
+  /** The findings that need the stored settings or the history. */
+  async factsFor(created: readonly ApiObject[]): Promise<{ readonly findings: readonly Finding[] }> {
+    const { client, namespace } = this.context;
+    const asOf = (at?: string): HistoryClient => ({
+      asOf,
+      json: (request) => client.json({ ...request, query: { ...request.query, at } }),
+    });
+    const after = (delayMs: number, action: () => void): Disposable => {
+      const timer = setTimeout(action, delayMs);
+      return { [Symbol.dispose]: () => clearTimeout(timer) };
+    };
+    const deleted = await deletedData({ client: asOf(), namespace, world: { timers: { after } } }, created);
+    return { findings: [...this.#findings, ...deleted] };
   }
 
   /** The plan and the review of `berth stack deploy`. Images are pulled only if it is not a dry run. */
@@ -130,7 +144,7 @@ class StackRun {
     const read = await withOtherProfiles(context, this.read());
     const reviewed = await prepareInNamespace(context, read, async () => {
       const plan = await planStack(context, read, { ...(await imageAccess(context, { dryRun })), registryAuth: true });
-      return plan && (await validPlan(context, plan));
+      return plan && (await validPlan(context, plan, { factsFor: (_releases, created) => this.factsFor(created) }));
     });
     return reviewed ?? this.#fail();
   }
@@ -140,28 +154,43 @@ class StackRun {
   }
 }
 
+/** Applying them has pulled their images, which may have changed the plan. The next review does that too. */
+const pulledInputs = new WeakSet<StackInput>();
+
 /** What `berth stack deploy --no-wait` would do. */
-export async function reviewStack(file: SingleFile, signal: AbortSignal): Promise<Review> {
+export async function reviewStack(input: StackInput, signal: AbortSignal): Promise<Review> {
   const hasErrors = (problems: readonly TextProblem[]): boolean =>
     problems.some(({ severity }) => severity === 'error');
-  const { problems } = checkStack(file);
-  if (hasErrors(problems)) return { kind: 'rejected', problems };
+  const { file, place, problems } = await readSource(input, findPlace);
+  if (place === undefined || hasErrors(problems)) return { kind: 'rejected', problems };
   const warnings = new Set<string>();
   const run = new StackRun(file, ({ text }) => warnings.add(text), signal);
+  const { context } = run;
   try {
-    const reviewed = (await hasNamespace(run.context)) ? await run.prepare({ dryRun: true }) : undefined;
+    const reviewed = (await hasNamespace(context))
+      ? await run.prepare({ dryRun: !pulledInputs.has(input) })
+      : undefined;
     const { changes, stack, steps } = reviewed
-      ? { ...(await changesOfPlan(run.context, reviewed.checked)), stack: reviewed }
-      : changesOfNewStack(run);
+      ? { ...(await changesOfPlan(context, reviewed.checked, run.isLiteral)), stack: reviewed }
+      : await changesOfNewStack(run);
     for (const { message, position } of run.problems)
       warnings.add(position === undefined ? message : `Line ${position.line}: ${message}`);
+    const isNew = (reviewed?.checked.plan.live.size ?? 0) === 0;
+    const own = projectNameOf(file) ?? file.stack;
+    if (own !== file.stack) warnings.add(`The file has the name ${own}, but it is deployed as ${file.stack}.`);
+    for (const other of isNew ? await otherNamespaces(context) : [])
+      warnings.add(`A stack ${file.stack} already runs in the namespace ${other}. To update it, enter that namespace.`);
     return {
       kind: 'ready',
       changes,
       stack,
+      subject: { name: file.stack, namespace: file.namespace, summary: await summaryOf(context, place, { isNew }) },
       warnings: [...warnings],
       plan: { namespace: file.namespace, steps },
-      apply: (report) => deployStack(file, stack, report),
+      apply(report) {
+        pulledInputs.add(input);
+        return deployStack(file, place, stack, report);
+      },
     };
   } catch (error) {
     if (hasErrors(run.problems)) return { kind: 'rejected', problems: run.problems };
@@ -169,18 +198,62 @@ export async function reviewStack(file: SingleFile, signal: AbortSignal): Promis
   }
 }
 
-function changeOf(object: ApiObject, rest: Pick<ObjectChange, 'outcome' | 'before' | 'after'>): ObjectChange {
-  const { apiVersion, kind, metadata } = manifestOf(object);
-  return { apiVersion, kind, name: metadata.name, namespace: metadata.namespace, warnings: [], ...rest };
+async function summaryOf(
+  context: DeployContext,
+  { stored }: StackPlace,
+  { isNew }: { readonly isNew: boolean },
+): Promise<string> {
+  const { number, user } = (isNew ? undefined : (await storedReleases(context)).at(-1)) ?? {};
+  return [
+    `This ${isNew ? 'creates' : 'updates'} the stack ${context.stack} in the namespace ${context.namespace}.`,
+    number && `Its last release is ${number}${user ? `, by ${user}` : ''}.`,
+    stored && `It uses version ${stored.version} of the stored settings.`,
+    stored?.settings.rehearses && 'They require a rehearsal, so it is deployed only if that passes.',
+  ]
+    .filter(Boolean)
+    .join(' ');
 }
 
-function changesOfNewStack(run: StackRun) {
+/** Where else a stack of this name runs, if the user may search the cluster. */
+async function otherNamespaces({ client, namespace, stack }: DeployContext): Promise<ReadonlySet<string>> {
+  const list = await client
+    .json<{ readonly items: readonly ApiObject[] }>({
+      path: pathOfKind('deployments', undefined),
+      query: { labelSelector: selectorOf(stack) },
+    })
+    .then(({ items }) => items, noneIfForbidden);
+  return new Set(list.flatMap(({ metadata }) => (metadata.namespace === namespace ? [] : (metadata.namespace ?? []))));
+}
+
+/** As in the command's diff, a value is shown only if it is written in the file. */
+function changeOf(
+  object: ApiObject,
+  shown: Pick<ObjectChange, 'outcome' | 'before' | 'after'>,
+  isLiteral?: IsLiteral,
+): ObjectChange {
+  const { apiVersion, kind, metadata } = manifestOf(object);
+  const [before, after] = maskedPair(shown.before, shown.after, isLiteral);
+  return {
+    apiVersion,
+    kind,
+    name: metadata.name,
+    namespace: metadata.namespace,
+    warnings: [],
+    outcome: shown.outcome,
+    before,
+    after,
+  };
+}
+
+async function changesOfNewStack(run: StackRun) {
   const namespace = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: run.context.namespace } };
   const stack = newStackOf(run.read());
   const objects = objectsIn(stack);
   return {
-    stack: reviewNewStack(stack, run.context),
-    changes: [namespace, ...objects].map((after) => changeOf(after, { outcome: 'created', before: undefined, after })),
+    stack: reviewNewStack(stack, { ...run.context, ...(await run.factsFor(stack.shared)) }),
+    changes: [namespace, ...objects].map((after) =>
+      changeOf(after, { outcome: 'created', before: undefined, after }, run.isLiteral),
+    ),
     steps: [{ apply: { objects: [namespace] } }, { apply: { mode: 'stack', objects } }],
   };
 }
@@ -188,10 +261,11 @@ function changesOfNewStack(run: StackRun) {
 export async function changesOfPlan(
   context: DeployContext,
   { plan, results }: CheckedPlan,
+  isLiteral?: IsLiteral,
 ): Promise<Pick<ReadyReview, 'changes'> & Pick<ReadyReview['plan'], 'steps'>> {
   const changes = objectsIn(plan).flatMap((object) => {
     const result = results.get(contentKey(object));
-    return result === undefined || isVersion(object) ? [] : [changeOf(object, result)];
+    return result === undefined || isVersion(object) ? [] : [changeOf(object, result, isLiteral)];
   });
   for (const line of plannedRestarts(context, plan).values()) context.terminal.error(line);
   const decided = await stackSurplus(context, plan);
@@ -211,12 +285,13 @@ export async function changesOfPlan(
 
 async function deployStack(
   file: SingleFile,
-  shown: StackReview,
+  { stored }: StackPlace,
+  shown: ShownPlan,
   report: (step: AppliedStep) => void,
 ): Promise<'finished' | 'outdated'> {
   const run = new StackRun(file, report);
   const { context } = run;
-  return await startRelease(context, shown, async () => {
+  return await startRelease(context, { shown, stored }, async () => {
     const isNew = !(await hasNamespace(context));
     const reviewed = await run.prepare({ dryRun: false });
     if (isNew) context.terminal.line(`namespace/${context.namespace} created`);

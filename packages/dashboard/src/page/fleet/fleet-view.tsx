@@ -1,13 +1,16 @@
-import { type ReactElement, useMemo, useState } from 'react';
+import { type ReactElement, type ReactNode, useMemo, useState } from 'react';
+import { type ObjectOf, pathOfKind } from '../cluster/kinds.ts';
 import { useApiQuery } from '../cluster/use-api-query.ts';
-import { useObjects, useViewing } from '../cluster/viewing.ts';
-import { type Fleet, type FleetNode, fleetOf, shareInUse, shareOf } from '../model/fleet.ts';
+import { useObjects, useObjectsAt, useViewing } from '../cluster/viewing.ts';
+import { type Fleet, type FleetNode, fleetOf, fleetSummary, requestedShare } from '../model/fleet.ts';
 import { type Health, healths } from '../model/health.ts';
-import { type NodeUsageList, type Usage, usageOf } from '../model/usage.ts';
+import { type Known, mapKnown, unknown, unlessStale } from '../model/known.ts';
+import { type NodeUsageList, type Usage, usageOf, usedShare } from '../model/usage.ts';
 import { Mark } from '../shell/mark.tsx';
-import { Empty, noticeOf } from '../shell/notice.tsx';
+import { Empty } from '../shell/notice.tsx';
 import { onDemand } from '../shell/on-demand.tsx';
 import type { Routing } from '../shell/routing.ts';
+import { FailureNote, StaleNote, UnknownView } from '../shell/when-known.tsx';
 import { SiteChart, type Size } from './site-chart.tsx';
 
 const NodeDetail = onDemand('the node', async () => (await import('./node-detail.tsx')).NodeDetail);
@@ -15,21 +18,16 @@ const NodeDetail = onDemand('the node', async () => (await import('./node-detail
 /** Shows all nodes and their pods. Colour and shape show health; size shows utilization. */
 export function FleetView({ routing }: { readonly routing: Routing }): ReactElement {
   const nodes = useObjects('nodes', 'summary');
-  const pods = useObjects('pods', 'summary');
-  const fleet = useMemo(() => fleetOf(nodes.items, pods.items), [nodes.items, pods.items]);
-  const { moment } = useViewing();
-  const [sizeName, setSizeName] = useState<SizeName>('cpu');
-  const isMeasured = sizeName.endsWith('used') && moment.kind === 'now';
-  const { problem, value: used } = useApiQuery<NodeUsageList>(isMeasured ? nodeUsagePath : undefined, {
-    everyMs: usageEveryMs,
-  });
-  const usage = useMemo(() => usageOf(used), [used]);
-  const size = useMemo(() => sizeOf(sizeName, usage), [sizeName, usage]);
-  const [searchText, setSearchText] = useState('');
-  const found = useMemo(() => foundIn(fleet.nodes, searchText), [fleet.nodes, searchText]);
-  const notice = noticeOf('nodes', nodes);
-  if (notice !== undefined) return notice;
-  if (nodes.items.length === 0)
+  // The load of a node includes the pods of every namespace.
+  const pods = useObjectsAt<ObjectOf<'pods'>>({ path: pathOfKind('pods', undefined), detail: 'summary' });
+  const fleet = useMemo(() => mapKnown(nodes, (all) => fleetOf(all, pods)), [nodes, pods]);
+  if (fleet.state !== 'known')
+    return (
+      <UnknownView data={fleet} what="the nodes">
+        The workloads of your namespace are under Applications.
+      </UnknownView>
+    );
+  if (fleet.value.nodes.length === 0)
     return (
       <Empty title="No node has joined yet">
         <p>
@@ -38,14 +36,41 @@ export function FleetView({ routing }: { readonly routing: Routing }): ReactElem
         </p>
       </Empty>
     );
+  return (
+    <FleetChart fleet={fleet.value} routing={routing}>
+      <StaleNote data={nodes} what="the nodes" />
+      <FailureNote data={pods} what="the pods of all namespaces" />
+    </FleetChart>
+  );
+}
+
+const noUsageHistory = unknown('expired', 'usage is measured only for the present');
+
+function FleetChart({
+  children,
+  fleet,
+  routing,
+}: {
+  readonly fleet: Fleet;
+  readonly routing: Routing;
+  readonly children: ReactNode;
+}): ReactElement {
+  const { moment, namespace } = useViewing();
+  const [sizeName, setSizeName] = useState<SizeName>('cpu');
+  const [isMeasured, isNow] = [sizeName.endsWith('used'), moment.kind === 'now'];
+  const used = useApiQuery<NodeUsageList>(isMeasured && isNow ? nodeUsagePath : undefined, { everyMs: usageEveryMs });
+  const usage = useMemo(() => (isNow ? mapKnown(unlessStale(used), usageOf) : noUsageHistory), [isNow, used]);
+  const size = useMemo(() => sizeOf(sizeName, usage), [sizeName, usage]);
+  const [searchText, setSearchText] = useState('');
+  const found = useMemo(() => foundIn(fleet.nodes, searchText), [fleet.nodes, searchText]);
   const [kind, name] = routing.route.chosen;
   const chosen = kind === 'node' ? fleet.nodes.find((node) => node.name === name) : undefined;
   return (
     <div className="fleet" data-has-detail={chosen !== undefined}>
       <header className="opening">
-        <h1>{summaryOf(fleet)}</h1>
+        <h1>{fleetSummary(fleet)}</h1>
         <div className="tools">
-          <SizeChoice chosen={sizeName} onChoose={setSizeName} problem={problem} />
+          <SizeChoice chosen={sizeName} onChoose={setSizeName} />
           <input
             type="search"
             aria-label="Find nodes and pods"
@@ -55,6 +80,11 @@ export function FleetView({ routing }: { readonly routing: Routing }): ReactElem
           />
           <Legend />
         </div>
+        {namespace !== undefined && (
+          <p className="hint">This view shows all namespaces, because they share the nodes.</p>
+        )}
+        {children}
+        {isMeasured && <FailureNote data={usage} what="the usage of the nodes" />}
       </header>
       <div className="sites" data-density={densityOf(fleet.nodes.length)}>
         {fleet.sites.map((site) => (
@@ -95,20 +125,18 @@ const sizeTexts = {
 type SizeName = keyof typeof sizeTexts;
 const sizeNames = Object.keys(sizeTexts) as SizeName[];
 
-function sizeOf(name: SizeName, usage: Usage): Size {
-  if (name !== 'cpu used' && name !== 'memory used') return { measure: name, of: (node) => shareInUse(node, name) };
+function sizeOf(name: SizeName, usage: Known<Usage>): Size {
+  if (name !== 'cpu used' && name !== 'memory used') return { measure: name, of: (node) => requestedShare(node, name) };
   const measure = name === 'cpu used' ? 'cpu' : 'memory';
-  return { measure, of: ({ name: node, available }) => shareOf(usage.get(node)?.[measure] ?? 0, available[measure]) };
+  return { measure, of: (node) => usedShare(usage, node, measure) };
 }
 
 interface SizeChoiceProps {
   readonly chosen: SizeName;
-  /** Why node usage is unavailable. */
-  readonly problem: string | undefined;
   onChoose(name: SizeName): void;
 }
 
-function SizeChoice({ chosen, onChoose, problem }: SizeChoiceProps): ReactElement {
+function SizeChoice({ chosen, onChoose }: SizeChoiceProps): ReactElement {
   return (
     <label className="together">
       Size by
@@ -122,7 +150,6 @@ function SizeChoice({ chosen, onChoose, problem }: SizeChoiceProps): ReactElemen
           </option>
         ))}
       </select>
-      {problem === undefined ? null : <small role="status">{problem}</small>}
     </label>
   );
 }
@@ -148,30 +175,14 @@ function densityOf(count: number): 'tiles' | 'marks' | 'dots' {
   return count <= 300 ? 'marks' : 'dots';
 }
 
-/** A one-sentence summary of nodes and pods. */
-function summaryOf({ nodes, podHealth }: Fleet): string {
-  const notReady = nodes.filter(({ health }) => health === 'bad' || health === 'unknown').length;
-  const running = podHealth.good + podHealth.waiting;
-  const unhealthy = podHealth.bad + podHealth.unknown;
-  const ready =
-    notReady === 0
-      ? `${counted(nodes.length, 'node')} ready`
-      : `${(nodes.length - notReady).toLocaleString('en')} of ${counted(nodes.length, 'node')} ready`;
-  const pods =
-    unhealthy === 0
-      ? `${counted(running, 'pod')} running`
-      : `${counted(running, 'pod')} running, ${unhealthy} unhealthy`;
-  return `${ready}, ${pods}`;
-}
-
-function counted(count: number, noun: string): string {
-  return `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
-}
-
 /** The names of the nodes that match the search by their own name or a pod's; undefined for an empty search. */
 function foundIn(nodes: readonly FleetNode[], searchText: string): ReadonlySet<string> | undefined {
   const text = searchText.trim().toLowerCase();
   if (text === '') return undefined;
   const fits = ({ name }: { readonly name: string }): boolean => name.toLowerCase().includes(text);
-  return new Set(nodes.filter((node) => fits(node) || node.pods.some(fits)).map(({ name }) => name));
+  return new Set(
+    nodes
+      .filter((node) => fits(node) || (node.load.state === 'known' && node.load.value.pods.some(fits)))
+      .map(({ name }) => name),
+  );
 }

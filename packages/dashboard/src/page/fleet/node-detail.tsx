@@ -1,5 +1,7 @@
 import type { Node } from '@berth/api';
+import type { NodeMaintenance } from '@berth/api/maintenance';
 import { type ReactElement, useEffect } from 'react';
+import { ConsequenceList } from '../actions/confirmation.tsx';
 import { ObjectActions } from '../actions/object-actions.tsx';
 import { useApiKinds } from '../cluster/discovery.ts';
 import { useListable } from '../cluster/listable.ts';
@@ -7,9 +9,12 @@ import { useCan } from '../cluster/permissions.ts';
 import { UsageGraphs } from '../graphs/usage-graphs.tsx';
 import { byteText, coreText } from '../model/amount-text.ts';
 import { objectRoute } from '../model/api-kind.ts';
-import { type FleetNode, type Measure, measures, shareInUse } from '../model/fleet.ts';
+import { type FleetNode, type Measure, measures, type NodeLoad, shareOf } from '../model/fleet.ts';
+import { isForbidden } from '../model/known.ts';
+import { maintenanceKindId, openDrain } from '../model/node-drain.ts';
 import { ConditionText } from '../shell/mark.tsx';
 import type { Routing } from '../shell/routing.ts';
+import { FailureNote, WhenKnown } from '../shell/when-known.tsx';
 
 const amountTexts: Readonly<Record<Measure, readonly [string, (amount: number) => string]>> = {
   cpu: ['CPU', coreText],
@@ -34,7 +39,41 @@ export function NodeDetail({ node, routing }: { readonly node: FleetNode; readon
       <p>
         <ConditionText health={node.health} label={node.label} />
       </p>
+      <DrainState name={node.name} />
       <NodeTools name={node.name} routing={routing} />
+      <WhenKnown data={node.load} what="the pods of this node">
+        {(load) => <Load node={node} load={load} routing={routing} />}
+      </WhenKnown>
+      <UsageGraphs subject={{ kind: 'node', name: node.name }} />
+    </aside>
+  );
+}
+
+function DrainState({ name }: { readonly name: string }): ReactElement | null {
+  const maintenances = useListable<NodeMaintenance>(maintenanceKindId, undefined);
+  if (isForbidden(maintenances)) return null;
+  if (maintenances.state !== 'known') return <FailureNote data={maintenances} what="the drains" />;
+  const drain = openDrain(maintenances.value, name);
+  if (drain === undefined) return null;
+  return (
+    <section aria-label="Drain">
+      <p>{drain.text}</p>
+      {drain.remaining.length > 0 && <ConsequenceList consequences={drain.remaining} />}
+    </section>
+  );
+}
+
+function Load({
+  load: { pods, requested },
+  node,
+  routing,
+}: {
+  readonly node: FleetNode;
+  readonly load: NodeLoad;
+  readonly routing: Routing;
+}): ReactElement {
+  return (
+    <>
       <dl className="amounts">
         {measures.map((measure) => {
           const [title, text] = amountTexts[measure];
@@ -42,16 +81,21 @@ export function NodeDetail({ node, routing }: { readonly node: FleetNode; readon
             <div key={measure}>
               <dt>{title}</dt>
               <dd>
-                <meter min={0} max={1} value={shareInUse(node, measure)} aria-label={`${title} requested`} />
-                {text(node.requested[measure])} of {text(node.available[measure])}
+                <meter
+                  min={0}
+                  max={1}
+                  value={shareOf(requested[measure], node.available[measure])}
+                  aria-label={`${title} requested`}
+                />
+                {text(requested[measure])} of {text(node.available[measure])}
               </dd>
             </div>
           );
         })}
       </dl>
-      <h3>{node.pods.length === 0 ? 'No pods' : 'Pods'}</h3>
+      <h3>{pods.length === 0 ? 'No pods' : 'Pods'}</h3>
       <ul className="pods">
-        {node.pods.map((pod) => (
+        {pods.map((pod) => (
           <li key={pod.uid}>
             <a href={routing.href({ view: 'applications', chosen: ['pods', pod.namespace, pod.name] })}>
               <span className="name">{pod.name}</span>
@@ -61,15 +105,15 @@ export function NodeDetail({ node, routing }: { readonly node: FleetNode; readon
           </li>
         ))}
       </ul>
-      <UsageGraphs subject={{ kind: 'node', name: node.name }} />
-    </aside>
+    </>
   );
 }
 
 /** The links and actions of a node. The actions need the whole object, of which the fleet has only a summary. */
 function NodeTools({ name, routing }: { readonly name: string; readonly routing: Routing }): ReactElement {
   const kind = useApiKinds()?.find(({ id }) => id === 'nodes');
-  const [node] = useListable<Node>('nodes', undefined, `metadata.name=${name}`).items;
+  const nodes = useListable<Node>('nodes', undefined, `metadata.name=${name}`);
+  const node = nodes.state === 'known' ? nodes.value[0] : undefined;
   const mayPlan = useCan({ verb: 'post', path: '/berth/v1/plan' });
   return (
     <>
@@ -81,6 +125,7 @@ function NodeTools({ name, routing }: { readonly name: string; readonly routing:
           {mayPlan ? 'Simulate its loss' : 'Show on the map'}
         </a>
       </p>
+      <FailureNote data={nodes} what="the actions of this node" />
       {kind === undefined || node === undefined ? null : <ObjectActions kind={kind} object={node} routing={routing} />}
     </>
   );
@@ -89,8 +134,8 @@ function NodeTools({ name, routing }: { readonly name: string; readonly routing:
 /** Handles the Escape key, except in input fields and dialogs, where it has its own meaning. */
 function useEscape(act: () => void): void {
   useEffect(() => {
-    const look = ({ key, target }: KeyboardEvent): void => {
-      if (key !== 'Escape' || target instanceof HTMLInputElement) return;
+    const look = ({ defaultPrevented, key, target }: KeyboardEvent): void => {
+      if (key !== 'Escape' || defaultPrevented || target instanceof HTMLInputElement) return;
       if (document.querySelector('dialog[open]') === null) act();
     };
     document.addEventListener('keydown', look);

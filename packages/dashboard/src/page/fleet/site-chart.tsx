@@ -1,12 +1,14 @@
 import { type CSSProperties, memo, type ReactElement } from 'react';
-import { type FleetNode, type Measure, type Site, shareOf } from '../model/fleet.ts';
+import { type FleetNode, type FleetPod, type Measure, type Site, shareOf } from '../model/fleet.ts';
+import type { Known } from '../model/known.ts';
 import { moveFocus } from '../shell/arrow-keys.ts';
+import { ConditionText } from '../shell/mark.tsx';
 import type { Routing } from '../shell/routing.ts';
 
 /** What the size of a node shows. */
 export interface Size {
   readonly measure: Measure;
-  of(node: FleetNode): number;
+  of(node: FleetNode): Known<number>;
 }
 
 interface SiteChartProps {
@@ -73,7 +75,7 @@ interface NodeMarkProps {
   readonly node: FleetNode;
   readonly measure: Measure;
   /** Utilization from 0 to 1. */
-  readonly use: number;
+  readonly use: Known<number>;
   readonly isFaded: boolean;
   readonly isChosen: boolean;
   readonly isTile: boolean;
@@ -85,8 +87,10 @@ interface NodeMarkProps {
 /** A node. It is memoized, because there may be a thousand. */
 const NodeMark = memo(function NodeMark(props: NodeMarkProps): ReactElement {
   const { href, isChosen, isTabStop, isFaded, isTile, measure, node, use } = props;
-  const percent = `${Math.round(use * 100)}%`;
-  const pods = node.pods.length === 1 ? '1 pod' : `${node.pods.length} pods`;
+  const percent = use.state === 'known' ? `${Math.round(use.value * 100)}%` : undefined;
+  const count = podsOf(node)?.length;
+  const pods = count === undefined ? 'pods unknown' : count === 1 ? '1 pod' : `${count} pods`;
+  const useText = percent === undefined ? 'load unknown' : `${percent} in use`;
   return (
     <a
       className="node"
@@ -96,9 +100,10 @@ const NodeMark = memo(function NodeMark(props: NodeMarkProps): ReactElement {
       data-cordoned={node.isCordoned}
       data-faded={isFaded}
       aria-current={isChosen}
-      {...(isTile ? {} : { 'aria-label': `${node.name} ${percent} in use, ${node.label}, ${pods}` })}
-      title={`${node.name} · ${node.label} · ${percent} · ${pods}`}
-      style={{ '--use': use } as CSSProperties}
+      {...(isTile ? {} : { 'aria-label': `${node.name} ${useText}, ${node.label}, ${pods}` })}
+      title={`${node.name} · ${node.label} · ${useText} · ${pods}`}
+      data-measured={use.state === 'known'}
+      style={{ '--use': use.state === 'known' ? use.value : 0.5 } as CSSProperties}
     >
       {isTile ? <NodeLoad node={node} measure={measure} percent={percent} pods={pods} /> : null}
     </a>
@@ -106,7 +111,8 @@ const NodeMark = memo(function NodeMark(props: NodeMarkProps): ReactElement {
 }, isSameMark);
 
 interface NodeLoadProps extends Pick<NodeMarkProps, 'measure' | 'node'> {
-  readonly percent: string;
+  /** Undefined if the load is unknown. */
+  readonly percent: string | undefined;
   readonly pods: string;
 }
 
@@ -116,7 +122,7 @@ function NodeLoad({ measure, node, percent, pods }: NodeLoadProps): ReactElement
     <>
       <span className="name">{node.name}</span>
       <span className="load" aria-hidden="true">
-        {node.pods.map((pod) => (
+        {podsOf(node)?.map((pod) => (
           <i
             key={pod.uid}
             className="mark"
@@ -126,17 +132,26 @@ function NodeLoad({ measure, node, percent, pods }: NodeLoadProps): ReactElement
         ))}
       </span>
       <span className="figure">
-        {percent}
-        <span className="unseen">
-          {' '}
-          in use, {node.label}, {pods}
-        </span>
+        <span>{percent ?? 'Load unknown'}</span>
+        <span className="unseen">{percent === undefined ? ', ' : ' in use, '}</span>
+        {node.health === 'good' ? (
+          <span className="unseen">{node.label}</span>
+        ) : (
+          <ConditionText health={node.health} label={node.label} />
+        )}
+        <span className="unseen">, {pods}</span>
       </span>
     </>
   );
 }
 
+function podsOf({ load }: FleetNode): readonly FleetPod[] | undefined {
+  return load.state === 'known' ? load.value.pods : undefined;
+}
+
 function isSameMark(before: NodeMarkProps, after: NodeMarkProps): boolean {
+  const [oldUse, use] = [before.use, after.use].map((each) => (each.state === 'known' ? each.value : undefined));
+  const [oldPods, pods] = [podsOf(before.node), podsOf(after.node)];
   return (
     before.href === after.href &&
     before.isChosen === after.isChosen &&
@@ -144,11 +159,11 @@ function isSameMark(before: NodeMarkProps, after: NodeMarkProps): boolean {
     before.isTile === after.isTile &&
     before.isTabStop === after.isTabStop &&
     before.measure === after.measure &&
-    before.use === after.use &&
+    oldUse === use &&
     before.node.label === after.node.label &&
     before.node.health === after.node.health &&
     before.node.available === after.node.available &&
-    before.node.pods.length === after.node.pods.length &&
-    before.node.pods.every((pod, place) => pod === after.node.pods[place])
+    oldPods?.length === pods?.length &&
+    oldPods?.every((pod, place) => pod === pods?.[place]) !== false
   );
 }

@@ -7,7 +7,7 @@ import type {
 } from '@berth/api/health';
 import type { CanaryStatus } from '@berth/api/rollout';
 import { type ReactElement, useId, useMemo, useState } from 'react';
-import { type QueryResult, useApiQuery } from '../cluster/use-api-query.ts';
+import { useApiQuery } from '../cluster/use-api-query.ts';
 import { useViewing } from '../cluster/viewing.ts';
 import {
   type Chart,
@@ -22,7 +22,8 @@ import {
   timesOf,
   usageCharts,
 } from '../model/charts.ts';
-import { Loading } from '../shell/notice.tsx';
+import type { Known } from '../model/known.ts';
+import { WhenKnown } from '../shell/when-known.tsx';
 import { ChartFigure } from './chart-figure.tsx';
 
 export const refreshMs = 5_000;
@@ -35,7 +36,7 @@ export function UsagePanel({ subject }: { readonly subject: Subject }): ReactEle
     subject.kind === 'claim'
       ? 'No usage was reported in the last hour. A volume is measured while a running pod mounts it.'
       : 'No usage was reported in the last hour. The first values of a running pod arrive within a minute.';
-  const note = query.value && incompleteText(query.value);
+  const note = query.state === 'known' ? incompleteText(query.value) : undefined;
   return <Panel label="Usage graphs" query={query} chartsOf={usageCharts} empty={empty} note={note} />;
 }
 
@@ -46,7 +47,7 @@ export function RoutePanel(props: { readonly namespace: string; readonly service
   const query = useApiQuery<RouteHistoryResponse>(services?.length === 0 ? undefined : path, { everyMs: refreshMs });
   const empty = 'No Ingress or route of the built-in proxy had traffic figures in the last hour.';
   if (services?.length === 0) return <p className="graphs-note">{empty}</p>;
-  const hasMore = (query.value?.routes.length ?? 0) > routeLinesMax;
+  const hasMore = query.state === 'known' && query.value.routes.length > routeLinesMax;
   const note = hasMore ? `Only the ${routeLinesMax} busiest routes are shown.` : undefined;
   return <Panel label="Route graphs" query={query} chartsOf={routeCharts} empty={empty} note={note} />;
 }
@@ -67,7 +68,7 @@ export function RevisionPanel(props: { readonly namespace: string } & Pick<Canar
 
 interface PanelProps<Response extends HistoryFrame> {
   readonly label: string;
-  readonly query: QueryResult<Response>;
+  readonly query: Known<Response>;
   chartsOf(response: Response): readonly Chart[];
   readonly empty: string;
   readonly note: string | undefined;
@@ -76,24 +77,29 @@ interface PanelProps<Response extends HistoryFrame> {
 }
 
 function Panel<Response extends HistoryFrame>(props: PanelProps<Response>): ReactElement {
-  const { chartsOf, empty, label, note, query } = props;
-  const { isForbidden, problem, value } = query;
+  return (
+    <WhenKnown data={props.query} what="the graphs">
+      {(value) => <Charts {...props} value={value} />}
+    </WhenKnown>
+  );
+}
+
+function Charts<Response extends HistoryFrame>(
+  props: PanelProps<Response> & { readonly value: Response },
+): ReactElement {
+  const { chartsOf, empty, label, note, value } = props;
   const { moment } = useViewing();
   const [chosenMinutes, setMinutes] = useState(props.minutes ?? 60);
   const pastMs = moment.kind === 'past' ? moment.atMs : undefined;
-  const ageMs = value === undefined || pastMs === undefined ? 0 : value.endMs - pastMs;
+  const ageMs = pastMs === undefined ? 0 : value.endMs - pastMs;
   // The range grows until it includes the chosen moment.
   const reaching = rangeMinutes.find((each) => each * 60_000 >= ageMs);
   const minutes = Math.max(chosenMinutes, reaching ?? 0);
   const shown = useMemo(() => {
-    if (value === undefined) return undefined;
     const times = timesOf(value, minutes * 60_000);
     const rollouts = value.rollouts.filter(({ atMs }) => atMs >= (times[0] ?? 0));
     return { times, rollouts, charts: chartsOf(value).map((chart) => lastSteps(chart, times.length)) };
   }, [value, minutes, chartsOf]);
-  if (isForbidden === true) return <p className="graphs-note">You cannot see these graphs: {problem}</p>;
-  if (value === undefined || shown === undefined)
-    return problem === undefined ? <Loading what="the graphs" /> : <Failure problem={problem} />;
   const { charts, rollouts, times } = shown;
   const markedMs = reaching === undefined ? undefined : pastMs;
   const notes = [
@@ -108,7 +114,6 @@ function Panel<Response extends HistoryFrame>(props: PanelProps<Response>): Reac
         {charts.length > 0 && <RangeChoice minutes={minutes} minutesMin={reaching ?? 0} onChoose={setMinutes} />}
         {notes.length > 0 && <p className="graphs-note">{notes.join(' ')}</p>}
       </div>
-      {problem !== undefined && <Failure problem={problem} />}
       <div className="charts">
         {charts.map((chart) => (
           <ChartFigure key={chart.title} chart={chart} times={times} rollouts={rollouts} markedMs={markedMs} />
@@ -123,14 +128,6 @@ function pastText(atMs: number, isReached: boolean): string {
   return isReached
     ? `The solid vertical line marks the chosen moment, ${clockText(atMs)}.`
     : 'The history does not reach the chosen moment, so the graphs show the last hour.';
-}
-
-function Failure({ problem }: { readonly problem: string }): ReactElement {
-  return (
-    <p className="graphs-note" role="alert">
-      The graphs cannot be updated: {problem}
-    </p>
-  );
 }
 
 interface RangeChoiceProps {

@@ -4,8 +4,8 @@ import { useApiQuery } from '../cluster/use-api-query.ts';
 import { useViewing } from '../cluster/viewing.ts';
 import { objectRoute } from '../model/api-kind.ts';
 import { clockText, type Subject, subjectPath, valueText } from '../model/charts.ts';
-import { Empty } from '../shell/notice.tsx';
 import type { Routing } from '../shell/routing.ts';
+import { FailureNote, UnknownView } from '../shell/when-known.tsx';
 import { RoutePanel, refreshMs, UsagePanel } from './history-panels.tsx';
 
 type Order = 'cpuCores' | 'memoryBytes';
@@ -25,17 +25,14 @@ export function MetricsView({ routing }: { readonly routing: Routing }): ReactEl
   // The settled moment of the route is used, so that dragging the time slider sends no requests.
   const at = moment.kind === 'past' ? Date.parse(routing.route.at ?? '') : Number.NaN;
   const search = Number.isNaN(at) ? '' : `?at=${new Date(at).toISOString()}`;
-  const { isForbidden, problem, value } = useApiQuery<ConsumersResponse>(`${subjectPath(subject)}/consumers${search}`, {
+  const consumers = useApiQuery<ConsumersResponse>(`${subjectPath(subject)}/consumers${search}`, {
     everyMs: refreshMs,
   });
   return (
     <div className="metrics">
       <h1>{namespace === undefined ? 'Usage of the cluster' : `Usage of the namespace ${namespace}`}</h1>
-      {isForbidden === true ? (
-        <Empty title="You cannot see metrics here">
-          <p>{problem}</p>
-          <p>If you have access to a single namespace, enter it above.</p>
-        </Empty>
+      {consumers.state === 'unknown' && consumers.cause === 'forbidden' ? (
+        <UnknownView data={consumers} what="metrics" />
       ) : (
         <>
           <UsagePanel subject={subject} />
@@ -45,7 +42,8 @@ export function MetricsView({ routing }: { readonly routing: Routing }): ReactEl
               <RoutePanel namespace={namespace} />
             </section>
           )}
-          {value !== undefined && <Consumers consumers={value} routing={routing} />}
+          <FailureNote data={consumers} what="the largest consumers" />
+          {consumers.state === 'known' && <Consumers consumers={consumers.value} routing={routing} />}
         </>
       )}
     </div>

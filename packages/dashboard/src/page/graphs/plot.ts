@@ -138,7 +138,8 @@ export class Plot {
       ...this.#size(),
       legend: { show: false },
       padding: [8, 16, 0, 0],
-      cursor: { y: false, drag: { x: false, y: false }, sync: { key: cursors.key } },
+      // By default, uPlot swallows a click after which its cursor has moved, as it does when it snaps to an edge.
+      cursor: { y: false, drag: { x: false, y: false, click: () => undefined }, sync: { key: cursors.key } },
       scales: { x: { time: false }, y: { range: (_plot, _low, high) => [0, high > 0 ? high * 1.08 : 1] } },
       axes: [
         {

@@ -1,9 +1,10 @@
 import './graphs.css';
-import { gapTexts, type RequestGaps, type RequestHistory, type RequestList, requestsPath } from '@berth/api/internal';
+import { gapTexts, type RequestGaps, type RequestHistory, type RequestList, requestsPath } from '@berth/api/requests';
 import { type ReactElement, useEffect, useId, useMemo, useRef, useState } from 'react';
 import { useApiQuery } from '../cluster/use-api-query.ts';
 import { byteText } from '../model/amount-text.ts';
 import { valueText } from '../model/charts.ts';
+import { isForbidden, type Known } from '../model/known.ts';
 import {
   dayTimeText,
   pathChoice,
@@ -14,7 +15,7 @@ import {
   troubledPaths,
 } from '../model/request-charts.ts';
 import { DataTable } from '../shell/data-table.tsx';
-import { Loading } from '../shell/notice.tsx';
+import { UnknownNote } from '../shell/when-known.tsx';
 import { ChartFigure } from './chart-figure.tsx';
 
 interface StackName {
@@ -36,10 +37,13 @@ const durationText = (milliseconds: number): string => valueText('seconds', mill
 export function RequestPanel({ namespace, stack }: StackName): ReactElement {
   const id = useId();
   const [since, setSince] = useState('7d');
-  const [choice, setChoice] = useState<RequestChoice>();
+  // Each click reads its requests again.
+  const [chosen, setChosen] = useState<{ readonly choice: RequestChoice; readonly round: number }>();
+  const setChoice = (choice: RequestChoice): void => setChosen({ choice, round: (chosen?.round ?? 0) + 1 });
   const path = `${requestsPath(namespace, 'history')}?${new URLSearchParams({ stack, since })}`;
-  const { isForbidden, problem, value } = useApiQuery<RequestHistory>(path, { everyMs: refreshMs });
-  if (isForbidden === true) return <p>You may not read the logs of this namespace, which include its requests.</p>;
+  const history = useApiQuery<RequestHistory>(path, { everyMs: refreshMs });
+  if (isForbidden(history)) return <p>You may not read the logs of this namespace, which include its requests.</p>;
+  const value = history.state === 'known' ? history.value : undefined;
   const hasRequests = value?.steps.some(({ requests }) => requests > 0) === true;
   return (
     <div className="graphs">
@@ -56,23 +60,32 @@ export function RequestPanel({ namespace, stack }: StackName): ReactElement {
         </div>
         {value !== undefined && (
           <p className="graphs-note">
-            {hasRequests ? 'Click a peak to see its requests.' : 'No request was recorded in this time.'}
+            {hasRequests
+              ? 'Click a peak to see its requests.'
+              : value.unreachable.length === 0 && 'No request was recorded in this time.'}
           </p>
         )}
       </div>
-      <Notes gaps={value} problem={problem} />
-      {value === undefined && problem === undefined && <Loading what="the requests" />}
+      <Notes data={history} />
       {value !== undefined && hasRequests && <Charts history={value} onChoose={setChoice} />}
-      {choice !== undefined && <Records {...{ choice, namespace, stack }} onClose={() => setChoice(undefined)} />}
+      {chosen !== undefined && (
+        <Records
+          key={chosen.round}
+          choice={chosen.choice}
+          {...{ namespace, stack }}
+          onClose={() => setChosen(undefined)}
+        />
+      )}
       {value !== undefined && hasRequests && <Paths history={value} onChoose={setChoice} />}
     </div>
   );
 }
 
-function Notes({ gaps, problem }: { readonly gaps: RequestGaps | undefined; readonly problem: string | undefined }) {
+function Notes({ data }: { readonly data: Known<RequestGaps> }): ReactElement | null {
+  if (data.state !== 'known') return <UnknownNote data={data} what="the requests" />;
   const texts = [
-    ...(problem === undefined ? [] : [`The requests cannot be read: ${problem}`]),
-    ...(gaps === undefined ? [] : gapTexts(gaps, (time) => dayTimeText(Date.parse(time)))),
+    ...(data.staleBecause === undefined ? [] : [`These figures are no longer updated: ${data.staleBecause}.`]),
+    ...gapTexts(data.value, (time) => dayTimeText(Date.parse(time))),
   ];
   return texts.length === 0 ? null : (
     <p className="fault" role="alert">
@@ -169,12 +182,12 @@ interface RecordsProps extends StackName {
 
 function Records({ choice, namespace, onClose, stack }: RecordsProps): ReactElement {
   const search = new URLSearchParams({ stack, ...choice.query, tail: 'true', limit: String(recordsMax) });
-  const { problem, value } = useApiQuery<RequestList>(`${requestsPath(namespace, 'records')}?${search}`);
+  const list = useApiQuery<RequestList>(`${requestsPath(namespace, 'records')}?${search}`);
+  const value = list.state === 'known' ? list.value : undefined;
   const heading = useRef<HTMLHeadingElement>(null);
-  // biome-ignore lint/correctness/useExhaustiveDependencies: each new choice brings the list into view.
   useEffect(() => {
     heading.current?.scrollIntoView({ block: 'center' });
-  }, [choice]);
+  }, []);
   const columns = ['Time', 'Request', 'Status', 'Duration', 'Size', 'Client', 'Answered by', 'Release'];
   return (
     <div className="request-table">
@@ -184,18 +197,11 @@ function Records({ choice, namespace, onClose, stack }: RecordsProps): ReactElem
           Close
         </button>
       </div>
-      <Notes gaps={value} problem={problem} />
-      {value === undefined && problem === undefined && <Loading what="the requests" />}
+      <Notes data={list} />
       {value?.items.length === 0 && <p className="graphs-note">No such request is recorded.</p>}
       {value?.hasMore === true && <p className="graphs-note">These are the last {recordsMax}.</p>}
       {value !== undefined && value.items.length > 0 && (
-        <DataTable
-          key={choice.title}
-          label="Chosen requests"
-          columns={columns}
-          items={value.items.toReversed()}
-          firstRows={10}
-        >
+        <DataTable label="Chosen requests" columns={columns} items={value.items.toReversed()} firstRows={10}>
           {({ bytes, client, durationMs, host, id, method, node, path, reason, release, replica, status, time }) => (
             <tr key={`${node} ${id}`} data-health={status >= 500 ? 'bad' : undefined}>
               <td>{`${dayTimeText(Date.parse(time))}:${time.slice(17, 19)}`}</td>

@@ -9,21 +9,25 @@ import { agoText } from '../model/volume-backup.ts';
 import { DataTable, Part } from '../shell/data-table.tsx';
 import { ConditionText } from '../shell/mark.tsx';
 import type { Routing } from '../shell/routing.ts';
+import { FailureNote, StaleNote } from '../shell/when-known.tsx';
 
 const gradeHealth: Readonly<Record<string, Health>> = { A: 'good', B: 'waiting', C: 'bad', F: 'bad' };
 
 /** The drills that have run on this cluster, the newest first. */
 export function DrillList({ routing }: { readonly routing: Routing }): ReactElement | null {
   const mayList = useCan({ verb: 'list', group: 'berth.dev', resource: 'drills' });
-  const { items, problem, state } = useObjectsAt<Stored<Drill>>(mayList ? '/apis/berth.dev/v1/drills' : undefined);
+  const drills = useObjectsAt<Stored<Drill>>(mayList ? '/apis/berth.dev/v1/drills' : undefined);
   const nowMs = useClock();
-  if (!mayList || state === 'loading') return null;
+  if (!mayList) return null;
+  if (drills.state !== 'known') return <FailureNote data={drills} what="the drills" />;
+  const items = drills.value;
   const startOf = ({ metadata, status }: Drill): string => status?.startedAt ?? metadata.creationTimestamp ?? '';
   return (
     <Part title="Drills">
+      <StaleNote data={drills} what="the drills" />
       {items.length === 0 ? (
         <p>
-          {problem ?? 'No drill has run on this cluster.'} A drill causes real faults and grades the recovery:{' '}
+          No drill has run on this cluster. A drill causes real faults and grades the recovery:{' '}
           <code>berth drill FILE --on cluster</code>
         </p>
       ) : (

@@ -1,9 +1,10 @@
-import { counted, durationText, type PlanRun } from '@berth/scenario';
+import { durationText, type PlanRun } from '@berth/scenario';
 import { type ReactElement, useEffect, useState } from 'react';
 import { useCan } from '../cluster/permissions.ts';
 import { type Plan, usePlan } from '../cluster/plan-request.ts';
 import { useViewing } from '../cluster/viewing.ts';
-import { lossOutcome, quorumText } from '../model/loss.ts';
+import { type Known, type UnknownCause, unknown } from '../model/known.ts';
+import { type LossOutcome, lossOutcome, quorumText, zoneChecksText } from '../model/loss.ts';
 import type { MapSite } from '../model/sites.ts';
 import { DataTable, Part } from '../shell/data-table.tsx';
 import { Dialog } from '../shell/dialog.tsx';
@@ -64,7 +65,7 @@ function LossDialog({ onClose, plan, target }: LossDialogProps & { readonly plan
       )}
       <PlanReport plan={plan} />
       <p>
-        <button type="button" data-autofocus onClick={onClose}>
+        <button type="button" onClick={onClose}>
           {plan.kind === 'running' ? 'Cancel' : 'Done'}
         </button>
       </p>
@@ -76,6 +77,21 @@ function runOf(plan: Plan): PlanRun | undefined {
   return plan.kind === 'done' ? plan.result.runs[0] : undefined;
 }
 
+interface ZoneResult {
+  readonly zone: string;
+  /** Undefined if the check was cancelled. */
+  readonly plan: Plan | undefined;
+}
+
+function outcomeOf({ plan }: ZoneResult): Known<LossOutcome> {
+  if (plan === undefined) return unknown('cancelled', '');
+  const run = runOf(plan);
+  if (run !== undefined) return lossOutcome(run);
+  return plan.kind === 'failed'
+    ? unknown('failed', plan.message)
+    : unknown('forbidden', 'Your role does not allow plans.');
+}
+
 /**
  * Loses every zone in turn, like `berth plan --lose each-zone`. Each zone is a request of its own, so that results
  * appear one by one, and so that the server's CPU limit for a plan applies to one zone.
@@ -83,27 +99,21 @@ function runOf(plan: Plan): PlanRun | undefined {
 export function ZoneChecks({ sites }: { readonly sites: readonly MapSite[] }): ReactElement | null {
   const obstacle = useObstacle();
   const [waiting, setWaiting] = useState<readonly string[]>([]);
-  const [results, setResults] = useState<readonly { readonly zone: string; readonly plan: Plan }[]>([]);
-  const [opened, setOpened] = useState<(typeof results)[number]>();
+  const [results, setResults] = useState<readonly ZoneResult[]>([]);
+  const [opened, setOpened] = useState<ZoneResult>();
   const zones = sites.filter(({ kind, name }) => kind === 'zone' && name !== '').map(({ name }) => name);
   if (obstacle !== undefined || zones.length < 2) return null;
   const [current] = waiting;
   const total = results.length + waiting.length;
-  const failed = results.filter(({ plan }) => plan.kind === 'done' && plan.result.verdict === 'failed').length;
-  const unknown = results.filter(({ plan }) => plan.kind !== 'done' || plan.result.verdict === 'notSettled').length;
-  const summary = [
-    `${results.length} of ${counted(zones.length, 'zone')} checked.`,
-    failed > 0 ? `The cluster does not survive the loss of ${failed} of them.` : '',
-    unknown > 0 ? `${counted(unknown, 'check')} had no result.` : '',
-    failed + unknown === 0 ? 'The cluster survives the loss of each of them.' : '',
-  ].join(' ');
   return (
     <Part title="Loss of each zone">
       <div className="plan-progress">
         <button
           type="button"
           onClick={() => {
-            if (current === undefined) setResults([]);
+            setResults(
+              current === undefined ? [] : [...results, ...waiting.map((zone) => ({ zone, plan: undefined }))],
+            );
             setWaiting(current === undefined ? zones : []);
           }}
         >
@@ -114,7 +124,7 @@ export function ZoneChecks({ sites }: { readonly sites: readonly MapSite[] }): R
           {current !== undefined
             ? `Simulating the loss of ${current} (${results.length + 1} of ${total})…`
             : results.length > 0
-              ? summary
+              ? zoneChecksText(results.map(outcomeOf))
               : 'Simulates the loss of one zone after the other, on copies of the cluster.'}
         </span>
       </div>
@@ -137,7 +147,7 @@ export function ZoneChecks({ sites }: { readonly sites: readonly MapSite[] }): R
           {(result) => <ZoneRow key={result.zone} {...result} onOpen={() => setOpened(result)} />}
         </DataTable>
       )}
-      {opened === undefined ? null : (
+      {opened?.plan === undefined ? null : (
         <LossDialog
           target={{ kind: 'zone', name: opened.zone }}
           plan={opened.plan}
@@ -157,19 +167,23 @@ function ZoneCheck({ onEnd, zone }: { readonly zone: string; onEnd(plan: Plan): 
   return null;
 }
 
-interface ZoneRowProps {
-  readonly zone: string;
-  readonly plan: Plan;
-  onOpen(): void;
+const unknownLabels: Readonly<Partial<Record<UnknownCause, string>>> = {
+  unjudged: 'Not fully judged',
+  cancelled: 'Cancelled',
+};
+
+function rowOf(outcome: Known<LossOutcome>): Omit<LossOutcome, 'recoveredMs'> & { readonly recovered: string } {
+  if (outcome.state === 'known') {
+    const { recoveredMs: ms, ...shown } = outcome.value;
+    return { ...shown, recovered: ms === undefined ? 'never' : ms === 0 ? '' : `after ${durationText(ms)}` };
+  }
+  const [label, problem] = outcome.state === 'unknown' ? [unknownLabels[outcome.cause], outcome.message] : [];
+  return { health: 'unknown', label: label ?? 'Not run', problem, recovered: 'unknown' };
 }
 
-function ZoneRow({ onOpen, plan, zone }: ZoneRowProps): ReactElement {
-  const run = runOf(plan);
-  const message = plan.kind === 'failed' ? plan.message : undefined;
-  const { health, label, problem, recoveredMs } =
-    run === undefined
-      ? ({ health: 'unknown', label: 'Not run', problem: message, recoveredMs: 0 } as const)
-      : lossOutcome(run);
+function ZoneRow({ onOpen, plan, zone }: ZoneResult & { onOpen(): void }): ReactElement {
+  const run = plan && runOf(plan);
+  const { health, label, problem, recovered } = rowOf(outcomeOf({ plan, zone }));
   return (
     <tr data-health={health}>
       <td className="name">{zone}</td>
@@ -177,7 +191,7 @@ function ZoneRow({ onOpen, plan, zone }: ZoneRowProps): ReactElement {
         <ConditionText health={health} label={label} />
       </td>
       <td>{run?.effects.at(-1)?.detail}</td>
-      <td>{recoveredMs === undefined ? 'never' : recoveredMs === 0 ? '' : `after ${durationText(recoveredMs)}`}</td>
+      <td>{recovered}</td>
       <td className="prose">{problem}</td>
       <td>
         {run === undefined ? null : (

@@ -3,8 +3,9 @@ import { type HealthResponse, nodeProblems } from '@berth/api/health';
 import { counted } from '@berth/scenario';
 import { type ReactElement, useMemo } from 'react';
 import { usePermissions } from '../cluster/permissions.ts';
-import { type QueryResult, useApiQuery } from '../cluster/use-api-query.ts';
+import { useApiQuery } from '../cluster/use-api-query.ts';
 import { useObjects, useViewing } from '../cluster/viewing.ts';
+import { type Known, mapKnown, unlessStale } from '../model/known.ts';
 import {
   chosenSite,
   isPathFaulty,
@@ -13,10 +14,12 @@ import {
   pathConditions,
   sitesOf,
   stateCondition,
+  uncheckedSitesOf,
 } from '../model/sites.ts';
 import { ConditionText } from '../shell/mark.tsx';
-import { Empty, noticeOf } from '../shell/notice.tsx';
+import { Empty } from '../shell/notice.tsx';
 import type { Routing } from '../shell/routing.ts';
+import { FailureNote, StaleNote, UnknownView } from '../shell/when-known.tsx';
 import '../style/map.css';
 import { DrillList } from './drill-list.tsx';
 import { ZoneChecks } from './loss-plan.tsx';
@@ -31,18 +34,28 @@ export function MapView({ routing }: { readonly routing: Routing }): ReactElemen
   const isNow = useViewing().moment.kind === 'now';
   const nodes = useObjects('nodes', 'summary');
   const seesPaths = usePermissions(undefined)?.({ verb: 'get', path: siteNetworkPath });
-  const health = useApiQuery<HealthResponse>(isNow ? '/berth/v1/health' : undefined, { everyMs });
-  const network = useApiQuery<SiteNetwork>(isNow && seesPaths === true ? siteNetworkPath : undefined, { everyMs });
-  const { controlPlane, problems } = health.value ?? {};
-  const sites = useMemo(
-    () => sitesOf(nodes.items, controlPlane?.servers ?? [], problems ?? nodeProblems(nodes.items)),
-    [nodes.items, controlPlane, problems],
+  const checked = useApiQuery<HealthResponse>(isNow ? '/berth/v1/health' : undefined, { everyMs });
+  const network = unlessStale(
+    useApiQuery<SiteNetwork>(isNow && seesPaths === true ? siteNetworkPath : undefined, { everyMs }),
   );
-  // Old measurements must not look like present ones.
-  const measured = network.problem === undefined ? network.value : undefined;
-  const paths = useMemo(() => orderedPaths(measured?.paths ?? []), [measured]);
-  const notice = noticeOf('nodes', nodes);
-  if (notice !== undefined) return notice;
+  const health = useMemo(() => unlessStale(checked), [checked]);
+  const allSites = useMemo(
+    () =>
+      mapKnown(nodes, (all) => {
+        if (health.state === 'known') return sitesOf(all, health.value.controlPlane.servers, health.value.problems);
+        return isNow ? uncheckedSitesOf(all) : sitesOf(all, [], nodeProblems(all));
+      }),
+    [nodes, health, isNow],
+  );
+  const measured = network.state === 'known' ? network.value : undefined;
+  const paths = useMemo(() => (measured === undefined ? [] : orderedPaths(measured.paths)), [measured]);
+  if (allSites.state !== 'known')
+    return (
+      <UnknownView data={allSites} what="the nodes">
+        The workloads of your namespace are under Applications.
+      </UnknownView>
+    );
+  const sites = allSites.value;
   if (sites.length === 0) return <Empty title="No node has joined yet">The map shows the zones of the nodes.</Empty>;
   const chosen = chosenSite(sites, routing.route.chosen);
   const withLeader = sites.find(({ servers }) => servers.some(({ role }) => role === 'leader'));
@@ -55,6 +68,7 @@ export function MapView({ routing }: { readonly routing: Routing }): ReactElemen
           {headingOf(sites)}
           {faulty === 0 ? '' : `, ${counted(faulty, 'path')} down or impaired`}
         </h1>
+        <StaleNote data={nodes} what="the nodes" />
         <RollUp health={health} />
       </header>
       <div className="map">
@@ -72,7 +86,7 @@ export function MapView({ routing }: { readonly routing: Routing }): ReactElemen
           {chosen === undefined ? (
             <section className="map-panel" aria-label="Cluster">
               <h2>Cluster</h2>
-              <ProblemList problems={problems ?? []} routing={routing} />
+              {health.state === 'known' && <ProblemList problems={health.value.problems} routing={routing} />}
               <p>Select a site for its details and for the effect of its loss.</p>
             </section>
           ) : (
@@ -89,13 +103,14 @@ export function MapView({ routing }: { readonly routing: Routing }): ReactElemen
 }
 
 function headingOf(sites: readonly MapSite[]): string {
+  if (sites.some(({ health }) => health === 'unknown')) return counted(sites.length, 'site');
   const healthy = sites.filter(({ health }) => health === 'good').length;
   return `${healthy === sites.length ? '' : `${healthy} of `}${counted(sites.length, 'site')} healthy`;
 }
 
-function RollUp({ health: { problem, value } }: { readonly health: QueryResult<HealthResponse> }): ReactElement | null {
-  if (problem !== undefined) return <p role="alert">The health check failed: {problem}</p>;
-  if (value === undefined) return null;
+function RollUp({ health }: { readonly health: Known<HealthResponse> }): ReactElement {
+  if (health.state !== 'known') return <FailureNote data={health} what="the health of the cluster" />;
+  const { value } = health;
   const { servers, state } = value.controlPlane;
   const leader = servers.find(({ role }) => role === 'leader');
   const facts = {
@@ -137,7 +152,7 @@ function PathLegend(): ReactElement {
 
 interface PathNotesProps {
   readonly sites: readonly MapSite[];
-  readonly network: QueryResult<SiteNetwork>;
+  readonly network: Known<SiteNetwork>;
   readonly isNow: boolean;
   readonly seesPaths: boolean | undefined;
 }
@@ -145,14 +160,14 @@ interface PathNotesProps {
 const agentProblemsMax = 3;
 
 /** Says why paths are missing, and how far the ones that are shown can be trusted. */
-function PathNotes({ isNow, network: { problem, value }, seesPaths, sites }: PathNotesProps): ReactElement {
+function PathNotes({ isNow, network, seesPaths, sites }: PathNotesProps): ReactElement {
   const nodeCount = sites.reduce((sum, { readyNodes }) => sum + readyNodes, 0);
-  const { askedNodes = 0, overlay, problems = [], simulated } = value ?? {};
+  const { askedNodes = 0, overlay, problems = [], simulated } = network.state === 'known' ? network.value : {};
   return (
     <>
       {isNow ? null : <p>Paths and servers have no history, so the map shows only the nodes of that moment.</p>}
       {seesPaths === false ? <p>To see the paths between sites, you need the role berth:network-viewer.</p> : null}
-      {problem === undefined ? null : <p role="alert">The paths could not be read: {problem}</p>}
+      <FailureNote data={network} what="the paths" />
       {simulated === true && overlay === 'on' ? <p>This cluster is simulated, and so are its round trips.</p> : null}
       {overlay === 'off' ? (
         <p>

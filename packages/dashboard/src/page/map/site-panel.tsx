@@ -1,5 +1,4 @@
-import { type HealthProblem, subjectText } from '@berth/api/health';
-import { listedProblems } from '@berth/api/internal';
+import { type HealthProblem, listedProblems, subjectText } from '@berth/api/health';
 import { counted } from '@berth/scenario';
 import type { ReactElement } from 'react';
 import { problemTarget } from '../model/problems.ts';

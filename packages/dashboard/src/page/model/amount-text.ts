@@ -1,4 +1,5 @@
-import { formatAge, parseTime } from '@berth/api';
+import { formatAge } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 
 /** Formats millicores as cores: `0.5`, `12`. */
 export function coreText(millis: number): string {

@@ -1,5 +1,4 @@
-import type { HealthProblem } from '@berth/api/health';
-import { problemTexts } from '@berth/api/internal';
+import { type HealthProblem, problemTexts } from '@berth/api/health';
 import type { Application, Replica } from './applications.ts';
 import type { Condition } from './health.ts';
 import { podProblemText } from './pod-problem.ts';

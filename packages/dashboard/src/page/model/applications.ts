@@ -1,5 +1,6 @@
 import type {
   ApiObject,
+  Deployment,
   HorizontalPodAutoscaler,
   LabelSelector,
   Pod,
@@ -7,7 +8,7 @@ import type {
   Service,
   Stored,
 } from '@berth/api';
-import { wakingAutoscaler } from '@berth/api/autoscaling';
+import { wakingAutoscaler } from '@berth/api/basics';
 import type { ObjectOf } from '../cluster/kinds.ts';
 import { byName } from './fleet.ts';
 import { type Condition, type Health, healths, podCondition } from './health.ts';
@@ -115,8 +116,20 @@ function applicationOf(kind: WorkloadKind, object: Stored<ApiObject>, replicas: 
     replicas,
     object,
     health: healthOf(replicas, wanted),
-    images: [...new Set((template.spec?.containers ?? []).map(({ image = '' }) => image))],
+    images: imagesOf(object, template, replicas),
   };
+}
+
+/** After an abort or an automatic rollback, no replica runs the template, so the replicas name the images. */
+function imagesOf(
+  object: Stored<ApiObject>,
+  template: Partial<PodTemplateSpec>,
+  replicas: readonly Replica[],
+): readonly string[] {
+  const { status } = object as Partial<Deployment>;
+  const isRejected = status?.conditions?.some((each) => each.type === 'RolledBack' && each.status === 'True') === true;
+  const specs = isRejected ? replicas.filter(({ isReady }) => isReady).map(({ pod }) => pod.spec) : [template.spec];
+  return [...new Set(specs.flatMap((spec) => spec?.containers ?? []).map(({ image = '' }) => image))];
 }
 
 /** The spec fields that the page reads from any workload kind. */

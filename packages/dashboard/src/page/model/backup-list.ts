@@ -1,6 +1,19 @@
-import { type Backup, type BackupSchedule, type StoredBackup, storedBackupNote } from '@berth/api/backup';
-import { storedBackupPhase } from '@berth/api/internal';
+import type { PersistentVolumeClaim } from '@berth/api';
+import {
+  type Backup,
+  type BackupSchedule,
+  hasBackupName,
+  type Restore,
+  restoreErrorAnnotation,
+  restoreFromAnnotation,
+  restoreProgressAnnotation,
+  restoreSourceOf,
+  type StoredBackup,
+  storedBackupNote,
+  storedBackupPhase,
+} from '@berth/api/backup';
 import type { Condition } from './health.ts';
+import { agoText } from './volume-backup.ts';
 
 /** A backup in a target, or a Backup object that has not stored one. */
 export interface BackupRow extends Condition {
@@ -61,4 +74,52 @@ export function schedulesFor<T extends BackupSchedule>(
   return schedules.filter(
     ({ metadata, spec }) => spec.suspend !== true && (spec.scope === 'Cluster' || metadata.namespace === namespace),
   );
+}
+
+export interface BackupChoice {
+  /** Undefined while the user has chosen none. */
+  readonly backup?: string | undefined;
+  /** Undefined for the last backup of a claim, which records only its name and `time`. */
+  readonly target?: string | undefined;
+  readonly time?: string | undefined;
+}
+
+/** The chosen backup among those of all targets. It is never replaced by another one. */
+export function chosenBackup(
+  all: readonly StoredBackup[],
+  { backup, target, time }: BackupChoice,
+): StoredBackup | undefined {
+  const named = all.filter((each) => hasBackupName(each, backup) && each.target === (target ?? each.target));
+  if (named.length <= 1 || time === undefined) return named[0];
+  return named.find((each) => Date.parse(each.time) === Date.parse(time));
+}
+
+/** The progress or the result of a claim's last restore. `wasRestoring`: the page has seen one in progress. */
+export function restoreState(
+  { metadata, spec }: PersistentVolumeClaim,
+  restores: readonly Restore[],
+  { nowMs, wasRestoring }: { readonly nowMs: number; readonly wasRestoring: boolean },
+): (Condition & { readonly note: string }) | undefined {
+  const {
+    [restoreErrorAnnotation]: error,
+    [restoreFromAnnotation]: source,
+    [restoreProgressAnnotation]: progress = 'starting',
+  } = metadata.annotations ?? {};
+  if (error !== undefined) return { health: 'bad', label: 'Restore failed', note: error };
+  if (source !== undefined)
+    return spec?.volumeName === undefined
+      ? { health: 'waiting', label: 'Waits for a service', note: 'it is filled when a service mounts it' }
+      : { health: 'waiting', label: 'Restoring', note: progress };
+  const sourceIn = (restore: Restore) =>
+    restore.spec.claims.map((each) => restoreSourceOf(each.source)).find((each) => each?.replaces === metadata.uid);
+  const last = restores
+    .filter((each) => sourceIn(each) !== undefined)
+    .toSorted((a, b) => (a.metadata.creationTimestamp ?? '').localeCompare(b.metadata.creationTimestamp ?? ''))
+    .at(-1);
+  if (last === undefined) return wasRestoring ? { health: 'good', label: 'Restored', note: '' } : undefined;
+  const { finishedAt = '', message = 'starting', phase } = last.status ?? {};
+  if (phase === 'Failed') return { health: 'bad', label: 'Restore failed', note: message };
+  if (phase !== 'Completed') return { health: 'waiting', label: 'Restoring', note: message };
+  const { backup, local } = sourceIn(last) ?? {};
+  return { health: 'good', label: `Restored ${agoText(finishedAt, nowMs)}`, note: local ? '' : `from ${backup}` };
 }

@@ -56,3 +56,11 @@ function causeOf(
   if (before === undefined || Date.parse(change.time) - Date.parse(before.time) > togetherMs) return undefined;
   return before;
 }
+
+/** The changes whose kind, namespace or name contain every word. */
+export function matchingChanges(changes: readonly ChangeRecord[], filter: string): readonly ChangeRecord[] {
+  const words = filter.toLowerCase().match(/[^\s/]+/g) ?? [];
+  return changes.filter(({ object: { kind, name = '', namespace = '' } }) =>
+    words.every((word) => `${kind} ${namespace} ${name}`.toLowerCase().includes(word)),
+  );
+}

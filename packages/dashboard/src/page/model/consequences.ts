@@ -1,5 +1,11 @@
-import type { ApiObject, PersistentVolume, PersistentVolumeClaim, Pod, Stored } from '@berth/api';
-import { volumeLabelOf } from '@berth/api/internal';
+import {
+  type ApiObject,
+  type PersistentVolume,
+  type PersistentVolumeClaim,
+  type Pod,
+  type Stored,
+  volumeLabelOf,
+} from '@berth/api';
 import { isUnmanaged } from '@berth/client';
 import { counted } from '@berth/scenario';
 

@@ -1,7 +1,8 @@
-import { base64Decode, base64Encode, formatYaml, repeatsSecret } from '@berth/api';
+import { base64Encode, repeatsSecret } from '@berth/api';
+import { formatYaml } from '@berth/api/basics';
 import type { ManifestObject } from '@berth/client';
 import type { ApiKind } from './api-kind.ts';
-import { fieldsOf, hiddenValue, isSecret } from './object-yaml.ts';
+import { fieldsOf, hiddenValue, isSecret, secretText } from './object-yaml.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -51,7 +52,14 @@ export function withServerPart(
   return { ...edited, ...only(live, subresources.includes('status') ? ['status'] : []), metadata };
 }
 
-/** The editor's text. A Secret's values that still equal those of `base` are hidden; the others are decoded if they are text. */
+/** Stands for a value that cannot be shown as text. */
+const binaryValue = '(binary)';
+const placeholders: readonly unknown[] = [hiddenValue, binaryValue];
+
+/**
+ * The editor's text. All values of a Secret are in `stringData`, so that whatever is typed is plain text. Those that
+ * still equal the values of `base` are hidden.
+ */
 export function editorText(
   object: ManifestObject,
   base: ManifestObject,
@@ -60,72 +68,56 @@ export function editorText(
   if (!isSecret(object)) return formatYaml(object);
   const isHidden = (stored: unknown, key: string, value: unknown): boolean =>
     !showSecrets && fieldsOf(stored)[key] === value;
-  const data: [string, unknown][] = [];
-  const stringData: [string, unknown][] = [];
-  for (const [key, value] of Object.entries(fieldsOf(object['data']))) {
-    const text = decoded(value);
-    if (isHidden(base['data'], key, value)) data.push([key, hiddenValue]);
-    else if (text === undefined) data.push([key, value]);
-    else stringData.push([key, text]);
-  }
+  const stringData = mapped(object['data'], (value, key) => {
+    const text = secretText(value);
+    if (isHidden(base['data'], key, value)) return hiddenValue;
+    return text === undefined || placeholders.includes(text) ? binaryValue : text;
+  });
   const annotations = mapped(object.metadata.annotations, (value, key) =>
     repeatsSecret(key, value) && isHidden(base.metadata.annotations, key, value) ? hiddenValue : value,
   );
   return formatYaml({
     ...without(object, ['data']),
     metadata: { ...object.metadata, ...nonEmpty('annotations', annotations) },
-    ...nonEmpty('data', Object.fromEntries(data)),
-    ...nonEmpty('stringData', Object.fromEntries(stringData)),
+    ...nonEmpty('stringData', stringData),
   });
 }
 
-/** The reverse of `editorText`. `lostKeys` have a hidden value that `base` does not have. */
-export function withHiddenValues(
-  typed: ManifestObject,
-  base: ManifestObject,
-): { readonly object: ManifestObject; readonly lostKeys: readonly string[] } {
-  if (!isSecret(base)) return { object: typed, lostKeys: [] };
-  const lostKeys: string[] = [];
-  const restored = (value: unknown, key: string, stored: unknown): unknown => {
-    if (value !== hiddenValue) return value;
-    if (!Object.hasOwn(fieldsOf(stored), key)) lostKeys.push(key);
-    return fieldsOf(stored)[key];
-  };
-  // A value of another type stays as it is, and the server rejects it.
-  const encoded = (value: unknown): unknown =>
-    typeof value === 'string' && value !== hiddenValue ? base64Encode(new TextEncoder().encode(value)) : value;
-  const data = mapped({ ...fieldsOf(typed['data']), ...mapped(typed['stringData'], encoded) }, (value, key) =>
-    restored(value, key, base['data']),
-  );
-  const annotations = mapped(typed.metadata.annotations, (value, key) =>
-    restored(value, key, base.metadata.annotations),
-  );
-  const isMalformed = ['data', 'stringData'].some(
-    (field) => typeof (typed[field] ?? {}) !== 'object' || Array.isArray(typed[field]),
-  );
-  if (isMalformed) return { object: typed, lostKeys: [] };
-  const metadata = { ...typed.metadata, ...nonEmpty('annotations', annotations) };
-  const { apiVersion, kind } = typed;
-  return {
-    object: {
-      apiVersion,
-      kind,
-      metadata,
-      ...without(typed, ['metadata', 'data', 'stringData']),
-      ...nonEmpty('data', data),
-    },
-    lostKeys,
-  };
+interface TypedSecret {
+  readonly object: ManifestObject;
+  readonly errors: readonly { readonly path: string; readonly message: string }[];
 }
 
-/** Undefined unless the value is base64 of UTF-8 text that encodes to the same value again. */
-function decoded(value: unknown): string | undefined {
-  try {
-    const text = new TextDecoder('utf-8', { fatal: true }).decode(base64Decode(String(value)));
-    return text !== hiddenValue && base64Encode(new TextEncoder().encode(text)) === value ? text : undefined;
-  } catch {
-    return undefined;
-  }
+/** The reverse of `editorText`. */
+export function withHiddenValues(typed: ManifestObject, base: ManifestObject): TypedSecret {
+  if (!isSecret(base)) return { object: typed, errors: [] };
+  const errors: TypedSecret['errors'][number][] = [];
+  const restored = (path: string, stored: unknown, key: string): unknown => {
+    if (!Object.hasOwn(fieldsOf(stored), key))
+      errors.push({ path, message: `the key ${key} has no stored value; to rename a key, show the values first` });
+    return fieldsOf(stored)[key];
+  };
+  if (typed['data'] !== undefined)
+    errors.push({
+      path: 'data',
+      message: 'data would be read as base64; write the values as plain text below stringData',
+    });
+  if (typeof (typed['stringData'] ?? {}) !== 'object' || Array.isArray(typed['stringData']))
+    errors.push({ path: 'stringData', message: 'stringData: expected a map of keys and values' });
+  const data = mapped(typed['stringData'], (value, key) => {
+    const path = `stringData[${key}]`;
+    if (typeof value !== 'string') errors.push({ path, message: `the value of ${key} is not text; put it in quotes` });
+    return placeholders.includes(value)
+      ? restored(path, base['data'], key)
+      : base64Encode(new TextEncoder().encode(String(value)));
+  });
+  const annotations = mapped(typed.metadata.annotations, (value, key) =>
+    value === hiddenValue ? restored(`metadata.annotations[${key}]`, base.metadata.annotations, key) : value,
+  );
+  const metadata = { ...typed.metadata, ...nonEmpty('annotations', annotations) };
+  const { apiVersion, kind } = typed;
+  const rest = without(typed, ['metadata', 'data', 'stringData']);
+  return { object: { apiVersion, kind, metadata, ...rest, ...nonEmpty('data', data) }, errors };
 }
 
 function without(map: unknown, keys: readonly string[]): Fields {

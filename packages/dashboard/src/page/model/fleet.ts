@@ -9,7 +9,9 @@ import {
   type Stored,
   zoneLabel,
 } from '@berth/api';
-import { type Condition, type Health, nodeCondition, podCondition } from './health.ts';
+import { counted } from '@berth/scenario';
+import { type Condition, nodeCondition, podCondition } from './health.ts';
+import { type Known, mapKnown } from './known.ts';
 
 /** The node resources that pods consume. */
 export const measures = ['cpu', 'memory', 'pods'] as const;
@@ -17,22 +19,29 @@ export type Measure = (typeof measures)[number];
 
 export type Shares = Readonly<Record<Measure, number>>;
 
+type PodState = 'running' | 'pending' | 'unhealthy' | 'ended';
+
 export interface FleetPod extends Condition {
   readonly uid: string;
   readonly namespace: string;
   readonly name: string;
+  readonly state: PodState;
   /** Its requests in millicores, bytes and pods. */
   readonly requests: Shares;
+}
+
+export interface NodeLoad {
+  readonly pods: readonly FleetPod[];
+  /** The sum of the pods' requests. */
+  readonly requested: Shares;
 }
 
 export interface FleetNode extends Condition {
   readonly name: string;
   readonly isCordoned: boolean;
-  readonly pods: readonly FleetPod[];
   /** The allocatable resources. */
   readonly available: Shares;
-  /** The sum of its pods' requests. */
-  readonly requested: Shares;
+  readonly load: Known<NodeLoad>;
 }
 
 export interface Rack {
@@ -52,7 +61,7 @@ export interface Fleet {
   readonly sites: readonly Site[];
   readonly nodes: readonly FleetNode[];
   /** Counts all pods, including unscheduled ones. */
-  readonly podHealth: Readonly<Record<Health, number>>;
+  readonly podCounts: Known<Readonly<Record<PodState, number>>>;
 }
 
 /** The first of these labels that a node has is used. */
@@ -60,22 +69,21 @@ const rackLabels = ['topology.kubernetes.io/rack', 'berth.dev/rack', 'rack'];
 
 const nothing: Shares = { cpu: 0, memory: 0, pods: 0 };
 
-/** Groups nodes by their topology labels, each with its pods. */
-export function fleetOf(nodes: readonly Stored<Node>[], pods: readonly Stored<Pod>[]): Fleet {
-  const podHealth: Record<Health, number> = { good: 0, waiting: 0, bad: 0, unknown: 0, ended: 0 };
-  const byNode = new Map<string, FleetPod[]>();
-  for (const pod of pods) {
-    const shown = fleetPod(pod);
-    podHealth[shown.health] += 1;
-    const node = pod.spec.nodeName ?? '';
-    const neighbours = byNode.get(node);
-    if (neighbours === undefined) byNode.set(node, [shown]);
-    else neighbours.push(shown);
-  }
+/** Groups nodes by their topology labels, each with its pods. `pods` are those of all namespaces. */
+export function fleetOf(nodes: readonly Stored<Node>[], pods: Known<readonly Stored<Pod>[]>): Fleet {
+  const byNode = mapKnown(pods, (all) => Map.groupBy(all, ({ spec }) => spec.nodeName));
+  const podCounts = mapKnown(pods, (all) => {
+    const counts = { running: 0, pending: 0, unhealthy: 0, ended: 0 };
+    for (const pod of all) counts[fleetPod(pod).state] += 1;
+    return counts;
+  });
   const sites = new Map<string, { region: string; zone: string; racks: Map<string, FleetNode[]> }>();
   const all: FleetNode[] = [];
   for (const node of nodes.toSorted((left, right) => byName(left.metadata.name, right.metadata.name))) {
-    const shown = fleetNode(node, byNode.get(node.metadata.name) ?? []);
+    const shown = fleetNode(
+      node,
+      mapKnown(byNode, (placed) => loadOf(placed.get(node.metadata.name) ?? [])),
+    );
     all.push(shown);
     const labels = node.metadata.labels ?? {};
     const region = labels[regionLabel] ?? '';
@@ -90,7 +98,7 @@ export function fleetOf(nodes: readonly Stored<Node>[], pods: readonly Stored<Po
   }
   return {
     nodes: all,
-    podHealth,
+    podCounts,
     sites: [...sites.values()]
       .toSorted((left, right) => byName(left.region, right.region) || byName(left.zone, right.zone))
       .map(({ racks, region, zone }) => ({
@@ -107,12 +115,20 @@ export function byName(left: string, right: string): number {
   return collator.compare(left, right);
 }
 
+/** A one-sentence summary of nodes and pods. */
+export function fleetSummary({ nodes, podCounts }: Fleet): string {
+  const ready = nodes.filter(({ health }) => health !== 'bad' && health !== 'unknown').length;
+  const ofNodes = `${ready === nodes.length ? '' : `${ready.toLocaleString('en')} of `}${counted(nodes.length, 'node')} ready`;
+  if (podCounts.state !== 'known') return ofNodes;
+  const others = (['pending', 'unhealthy'] as const).flatMap((state) =>
+    podCounts.value[state] === 0 ? [] : `${podCounts.value[state]} ${state}`,
+  );
+  return [ofNodes, `${counted(podCounts.value.running, 'pod')} running`, ...others].join(', ');
+}
+
 /** The requested share of a node, from 0 to 1; 0 if nothing is allocatable. */
-export function shareInUse(
-  { requested, available }: Pick<FleetNode, 'requested' | 'available'>,
-  measure: Measure,
-): number {
-  return shareOf(requested[measure], available[measure]);
+export function requestedShare({ available, load }: FleetNode, measure: Measure): Known<number> {
+  return mapKnown(load, ({ requested }) => shareOf(requested[measure], available[measure]));
 }
 
 export function shareOf(amount: number, available: number): number {
@@ -127,7 +143,15 @@ function fleetPod(pod: Stored<Pod>): FleetPod {
   const { name, namespace = '', uid } = pod.metadata;
   const condition = podCondition(pod);
   const hasEnded = isFinalPhase(pod.status?.phase);
-  const shown = { ...condition, uid, name, namespace, requests: hasEnded ? nothing : requestsOf(pod) };
+  const states = {
+    good: 'running',
+    waiting: pod.status?.phase === 'Running' ? 'running' : 'pending',
+    bad: 'unhealthy',
+    unknown: 'unhealthy',
+    ended: 'ended',
+  } as const;
+  const state = states[condition.health];
+  const shown = { ...condition, uid, name, namespace, state, requests: hasEnded ? nothing : requestsOf(pod) };
   knownPods.set(pod, shown);
   return shown;
 }
@@ -154,15 +178,19 @@ function allocatableOf(node: Stored<Node>): Shares {
   return available;
 }
 
-function fleetNode(node: Stored<Node>, pods: readonly FleetPod[]): FleetNode {
+function loadOf(placed: readonly Stored<Pod>[]): NodeLoad {
+  const pods = placed.map(fleetPod).sort((left, right) => byName(left.name, right.name));
   const requested: Record<Measure, number> = { ...nothing };
   for (const { requests } of pods) for (const measure of measures) requested[measure] += requests[measure];
+  return { pods, requested };
+}
+
+function fleetNode(node: Stored<Node>, load: Known<NodeLoad>): FleetNode {
   return {
     ...nodeCondition(node),
     name: node.metadata.name,
     isCordoned: node.spec?.unschedulable === true,
-    pods: pods.toSorted((left, right) => byName(left.name, right.name)),
     available: allocatableOf(node),
-    requested,
+    load,
   };
 }

@@ -29,6 +29,16 @@ const timestamp = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d{1,9}))?Z /;
 /** The page cuts longer lines. A download has them whole. */
 export const lineLengthMax = 10_000;
 
+/** The page keeps this many of the last lines, and its search covers them. */
+export const linesMax = 10_000;
+/** With more logs than this, each begins with an equal share of their lines. */
+const wholeLogsMax = 5;
+
+/** How many existing lines of each log are loaded. Any one of them may have written all of the last lines. */
+export function firstLinesOf(logCount: number): number {
+  return Math.floor(linesMax * Math.min(1, wholeLogsMax / logCount));
+}
+
 /** Splits a line of a log that was requested with timestamps. */
 export function parseLogLine(line: string): Pick<LogLine, 'time' | 'text'> {
   const [prefix = '', seconds, fraction = ''] = timestamp.exec(line) ?? [];

@@ -1,4 +1,5 @@
-import { formatYaml, repeatsSecret } from '@berth/api';
+import { base64Decode, base64Encode, repeatsSecret } from '@berth/api';
+import { formatYaml } from '@berth/api/basics';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -30,7 +31,7 @@ export function comparedYaml(
 ): { readonly before: string; readonly after: string } {
   const textOf = (object: Fields | undefined, earlier?: Fields): string => {
     if (object === undefined) return '';
-    const { metadata, ...rest } = showSecrets === true ? object : masked(object, earlier);
+    const { metadata, ...rest } = showSecrets === true ? withPlainValues(object) : masked(object, earlier);
     const { annotations, generation: _generation, resourceVersion: _version, ...kept } = fieldsOf(metadata);
     const { [lastApplied]: _applied, ...others } = fieldsOf(annotations);
     const shown = Object.keys(others).length === 0 ? kept : { ...kept, annotations: others };
@@ -42,6 +43,31 @@ export function comparedYaml(
 export function isSecret(object: object): boolean {
   const { apiVersion = 'v1', kind } = object as Fields;
   return kind === 'Secret' && apiVersion === 'v1';
+}
+
+/** Undefined unless the value is base64 of UTF-8 text that encodes to the same value again. */
+export function secretText(value: unknown): string | undefined {
+  try {
+    const text = new TextDecoder('utf-8', { fatal: true }).decode(base64Decode(String(value)));
+    return base64Encode(new TextEncoder().encode(text)) === value ? text : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Moves the values of a Secret that are text to `stringData`, so that a diff shows what an application will read. */
+function withPlainValues(object: Fields): Fields {
+  if (!isSecret(object)) return object;
+  const entries = Object.entries(fieldsOf(object['data']));
+  const { binary, text = [] } = Object.groupBy(entries, ([, value]) =>
+    secretText(value) === undefined ? 'binary' : 'text',
+  );
+  const stringData = { ...mapValues(Object.fromEntries(text), secretText), ...fieldsOf(object['stringData']) };
+  return {
+    ...object,
+    data: binary && Object.fromEntries(binary),
+    stringData: Object.keys(stringData).length === 0 ? undefined : stringData,
+  };
 }
 
 function masked(object: Fields, earlier?: Fields): Fields {

@@ -1,15 +1,17 @@
-import { isIpv4 } from '@berth/api';
+import type { ReachEnd } from '@berth/client';
+
+const typePattern = /^(?:po|svc|deploy|sts|ds|rs|(?:pod|service|deployment|statefulset|daemonset|replicaset|job)s?)$/;
 
 /**
- * Converts an end of a connection to the form that the API takes. Users write an address, `ingress`, or
- * `[TYPE/][NAMESPACE/]NAME`. The type is `pod` or `service`; a bare source is a pod, and a bare destination a Service.
+ * Reads `[TYPE/][NAMESPACE/]NAME`, or any other form that the command takes. Of two parts, the first is a namespace if
+ * it is not a type, or if it is among `namespaces`.
  */
-export function reachEnd(role: 'source' | 'destination', text: string, namespace: string): string {
-  const trimmed = text.trim();
-  if (isIpv4(trimmed)) return trimmed;
-  if (role === 'source' && trimmed === 'ingress') return 'proxy';
-  const parts = trimmed.split('/');
-  const hasType = parts.length > 1 && ['pod', 'service'].includes(parts[0] ?? '');
-  const type = hasType ? parts.shift() : role === 'source' ? 'pod' : 'service';
-  return [type, ...(parts.length === 1 ? [namespace] : []), ...parts].join('/');
+export function reachEnd(text: string, usual: string, namespaces: readonly string[]): ReachEnd {
+  const name = text.trim();
+  const [first = '', second, third] = name.split('/');
+  if (second === undefined) return { name, namespace: usual };
+  if (third !== undefined) return { name: `${first}/${third}`, namespace: second };
+  return typePattern.test(first) && !namespaces.includes(first)
+    ? { name, namespace: usual }
+    : { name: second, namespace: first };
 }

@@ -1,9 +1,18 @@
 // What a release has changed, in the words of a Compose file. No text contains the value of a variable or a secret.
 
-import { type ApiObject, type Container, deepEqual, type Volume } from '@berth/api';
-import { abbreviatedImage, formatImage, imageBaseName, parseImage } from '@berth/api/internal';
+import {
+  type ApiObject,
+  abbreviatedImage,
+  type Container,
+  deepEqual,
+  formatImage,
+  imageBaseName,
+  parseImage,
+  type Volume,
+} from '@berth/api';
 import { podOf } from '@berth/client';
-import { isVersion, type Release, serviceLabel, templateOf } from '@berth/compose';
+import { serviceLabel, templateOf } from '@berth/compose';
+import { isVersion, type Release } from '@berth/stack';
 
 type Workload = Parameters<typeof templateOf>[0] & ApiObject;
 

@@ -1,4 +1,4 @@
-import type { PathFigures, RequestFigures, RequestHistory } from '@berth/api/internal';
+import type { PathFigures, RequestFigures, RequestHistory } from '@berth/api/requests';
 import { type Chart, valueText } from './charts.ts';
 
 /** A path is slow if a twentieth of its requests wait this long for the response. */
@@ -74,11 +74,11 @@ export function stepChoice({ startMs, stepMs, steps }: RequestHistory, chart: Re
 }
 
 export function pathChoice({ startMs }: RequestHistory, figures: PathFigures): RequestChoice {
-  const { errors, host, path } = figures;
+  const { errors, host, method, path } = figures;
   const { noun, query } = errors > 0 ? failed : slowest(figures);
   return {
-    title: `${noun} for ${host}${path}`,
-    query: { ...query, host, path, since: new Date(startMs).toISOString() },
+    title: `${noun} for ${method} ${host}${path}`,
+    query: { ...query, method, host, path, since: new Date(startMs).toISOString() },
   };
 }
 

@@ -7,20 +7,36 @@ import {
   type Pod,
   type PodTemplateSpec,
   type ReplicaSet,
+  rolloutStateOf,
   type StatefulSet,
   type Stored,
 } from '@berth/api';
-import { rolloutStateOf } from '@berth/api/internal';
-import { type RolloutStatus, rolloutStatusOf } from '@berth/api/rollout';
+import {
+  canaryStateOf,
+  isAborted,
+  isProven,
+  type RolloutStatus,
+  revisionNumber,
+  revisionTemplate,
+  rolloutStatusOf,
+  servingRevisions,
+  verdictOf,
+} from '@berth/api/rollout';
 import { type Replica, replicaOf } from './applications.ts';
 import { byName } from './fleet.ts';
 import { podProblemText } from './pod-problem.ts';
 
 export type RolledKind = 'deployments' | 'statefulsets' | 'daemonsets';
 
-/** A patch that rolls a workload back to a revision. */
-export type RollbackPatch =
-  { readonly form: 'json'; readonly body: readonly object[] } | { readonly form: 'strategic'; readonly body: unknown };
+/** `stable` is the revision that serves while another one is tried. `incomplete` was replaced before its rollout ended. */
+export type Standing = 'stable' | 'aborted' | 'failed' | 'incomplete';
+
+export const standingTexts: Readonly<Record<Standing, string>> = {
+  stable: 'stable',
+  aborted: 'aborted',
+  failed: 'failed',
+  incomplete: 'never completed',
+};
 
 /** One revision of a workload, and the replicas that run it. */
 export interface Revision {
@@ -31,7 +47,11 @@ export interface Revision {
   /** The differences from the previous revision. */
   readonly changes: readonly FieldDifference[];
   readonly replicas: readonly Replica[];
-  readonly rollbackPatch: RollbackPatch;
+  /** As the workload had it. */
+  readonly template: PodTemplateSpec;
+  readonly standing: Standing | undefined;
+  /** The controller would reject this template again without trying it. */
+  readonly isBarred: boolean;
 }
 
 export interface Rollout {
@@ -39,8 +59,9 @@ export interface Rollout {
   readonly label: string;
   readonly namespace: string;
   readonly name: string;
-  /** `stuck`: the progress deadline was exceeded, or the rollout was rolled back. */
-  readonly state: 'done' | 'moving' | 'stuck' | 'paused' | 'manual';
+  /** `stuck`: the progress deadline was exceeded. After `aborted` and `rolledBack`, the stable revision serves. */
+  readonly state: 'done' | 'moving' | 'stuck' | 'paused' | 'manual' | 'aborted' | 'rolledBack';
+  readonly object: Rolled;
   readonly wanted: number;
   readonly current: Revision | undefined;
   /** Newest first; some may still have replicas. */
@@ -58,6 +79,8 @@ export const stateTexts: Readonly<Record<Rollout['state'], string>> = {
   stuck: 'stuck',
   paused: 'paused',
   manual: 'waiting for promotion',
+  aborted: 'aborted',
+  rolledBack: 'failed and rolled back',
 };
 
 export interface RolloutParts {
@@ -69,9 +92,7 @@ export interface RolloutParts {
   readonly pods: readonly Stored<Pod>[];
 }
 
-const revisionAnnotation = 'deployment.kubernetes.io/revision';
 const revisionLabel = 'controller-revision-hash';
-const hashLabel = 'pod-template-hash';
 /** The maximum number of changed fields to list; `berth diff` shows all. */
 const fieldsMax = 8;
 
@@ -80,14 +101,22 @@ export function rolloutsOf(parts: RolloutParts): readonly Rollout[] {
   const podsOf = Map.groupBy(parts.pods, ({ metadata }) => controllerOf(metadata) ?? '');
   const setsOf = Map.groupBy(parts.replicasets, ({ metadata }) => controllerOf(metadata) ?? '');
   const revisionsOf = Map.groupBy(parts.controllerrevisions, ({ metadata }) => controllerOf(metadata) ?? '');
-  const revisionsIn = ({ metadata: { uid } }: Rolled) => revisionsWithPods(revisionsOf.get(uid), podsOf.get(uid));
+  const revisionsIn = (object: Rolled): readonly Revision[] => {
+    const pods = podsOf.get(object.metadata.uid) ?? [];
+    const byRevision = Map.groupBy(pods, ({ metadata }) => metadata.labels?.[revisionLabel] ?? '');
+    const own = revisionsOf.get(object.metadata.uid) ?? [];
+    return revisionsOfWorkload(object, own, pods, ({ metadata }) =>
+      byRevision.get(metadata.labels?.[revisionLabel] ?? metadata.name),
+    );
+  };
   const rollouts = [
     ...parts.deployments.map((deployment) => {
-      const revisions = (setsOf.get(deployment.metadata.uid) ?? []).map((set) =>
-        revisionOfSet(set, podsOf.get(set.metadata.uid) ?? []),
+      const sets = setsOf.get(deployment.metadata.uid) ?? [];
+      const revisions = revisionsOfWorkload(deployment, sets, [], ({ metadata }) => podsOf.get(metadata.uid));
+      return withStatus(
+        rolloutOf('deployments', 'Deployment', deployment, revisions),
+        rolloutStatusOf(deployment, sets),
       );
-      const rollout = rolloutOf('deployments', 'Deployment', deployment, inOrder(revisions));
-      return withStatus(rollout, rolloutStatusOf(deployment, setsOf.get(deployment.metadata.uid) ?? []));
     }),
     ...parts.statefulsets.map((set) => rolloutOf('statefulsets', 'StatefulSet', set, revisionsIn(set))),
     ...parts.daemonsets.map((set) => rolloutOf('daemonsets', 'DaemonSet', set, revisionsIn(set))),
@@ -100,25 +129,60 @@ export function rolloutsOf(parts: RolloutParts): readonly Rollout[] {
   );
 }
 
-const order: Readonly<Record<Rollout['state'], number>> = { stuck: 0, manual: 1, moving: 2, paused: 3, done: 4 };
+const order: Readonly<Record<Rollout['state'], number>> = {
+  stuck: 0,
+  manual: 1,
+  moving: 2,
+  paused: 3,
+  rolledBack: 4,
+  aborted: 5,
+  done: 6,
+};
+
+export function rolloutsSummary(rollouts: readonly Pick<Rollout, 'state'>[]): string {
+  const count = (...states: readonly Rollout['state'][]): number =>
+    rollouts.filter(({ state }) => states.includes(state)).length;
+  if (count('done') === rollouts.length) return 'All rollouts are done';
+  const open = count('moving', 'stuck', 'paused', 'manual');
+  const others = (['stuck', 'rolledBack', 'aborted'] as const).flatMap((state) =>
+    count(state) === 0 ? [] : `${count(state)} ${stateTexts[state]}`,
+  );
+  return [`${open === 0 ? 'No rollout' : counted(open, 'rollout', 'rollouts')} in progress`, ...others].join(', ');
+}
+
+/** The revision that Roll back proposes: the stable one, or else the newest that has nothing against it. */
+export function rollbackTarget({ earlier }: Pick<Rollout, 'earlier'>): Revision | undefined {
+  return (
+    earlier.find(({ standing }) => standing === 'stable') ?? earlier.find(({ standing }) => standing === undefined)
+  );
+}
+
+/** The revision that runs in place of the workload's template, because that was aborted or has failed. */
+export function substituteOf({ earlier, state }: Rollout): Revision | undefined {
+  return state === 'aborted' || state === 'rolledBack'
+    ? earlier.find(({ standing }) => standing === 'stable')
+    : undefined;
+}
+
+/** Such as `revision 3 (web:2, stable)`. */
+export function revisionText({ images, number, standing }: Revision): string {
+  return `revision ${number} (${[...images, ...(standing === undefined ? [] : [standingTexts[standing]])].join(', ')})`;
+}
 
 /** During canary steps, no replica is missing or overdue because the revisions have different sizes. */
 function withStatus(rollout: Rollout, status: RolloutStatus): Rollout {
-  const { canary, message, phase, replicaSet } = status;
+  const { canary, phase, replicaSet } = status;
   if (canary === undefined || canary.state.phase === 'done') return { ...rollout, status };
   return {
     ...rollout,
     status,
     state: phase === 'manual' ? 'manual' : rollout.state,
     wanted: replicaSet?.spec.replicas ?? 0,
-    waitsFor:
-      phase === 'rolledBack'
-        ? [`A new template, because this one was rolled back. ${message}.`]
-        : rollout.waitsFor.slice(0, 1),
+    waitsFor: rollout.waitsFor.slice(0, 1),
   };
 }
 
-type Rolled = Stored<Deployment> | Stored<StatefulSet> | Stored<DaemonSet>;
+export type Rolled = Stored<Deployment> | Stored<StatefulSet> | Stored<DaemonSet>;
 
 function rolloutOf(
   kind: RolledKind,
@@ -132,9 +196,20 @@ function rolloutOf(
   const isPaused = 'paused' in object.spec && object.spec.paused === true;
   const conditions = object.status?.conditions ?? [];
   const waitingMessage = conditions.find(({ status, type }) => type === 'Waiting' && status === 'True')?.message;
+  const common = { kind, label, namespace, name, object, wanted, current, earlier };
+  // An abort is first recorded on the revision, and only then in the workload's conditions.
+  if (phase === 'rolledBack' || (isSeen && current?.isBarred === true)) {
+    const state = current?.standing === 'aborted' ? 'aborted' : 'rolledBack';
+    const reason = state === 'aborted' || cause?.message === undefined ? '' : ` (${cause.message})`;
+    return {
+      ...common,
+      state,
+      waitsFor: [`A new template, because this one was ${state === 'aborted' ? state : 'rolled back'}${reason}.`],
+    };
+  }
   const state = isDone ? 'done' : isPaused ? 'paused' : cause ? 'stuck' : 'moving';
   const waitsFor = isDone ? [] : reasonsToWait({ current, earlier, isPaused, isSeen, waitingMessage, wanted });
-  return { kind, label, namespace, name, wanted, state, current, earlier, waitsFor };
+  return { ...common, state, waitsFor };
 }
 
 interface Waiting extends Pick<Rollout, 'current' | 'earlier' | 'wanted'> {
@@ -166,59 +241,50 @@ function counted(count: number, one: string, several: string): string {
   return `${count} ${count === 1 ? one : several}`;
 }
 
-type Unordered = Omit<Revision, 'changes'> & { readonly template: PodTemplateSpec };
+type StoredRevision = Stored<ReplicaSet> | Stored<ControllerRevision>;
 
-function revisionOfSet(set: Stored<ReplicaSet>, pods: readonly Stored<Pod>[]): Unordered {
-  const { annotations = {}, creationTimestamp, name } = set.metadata;
-  const template = withoutHash(set.spec.template ?? {});
-  return {
-    number: Number(annotations[revisionAnnotation] ?? 0),
-    name,
-    createdAt: creationTimestamp,
-    images: imagesOf(template),
-    template,
-    replicas: replicasOf(pods),
-    rollbackPatch: { form: 'json', body: [{ op: 'replace', path: '/spec/template', value: template }] },
-  };
-}
-
-/** The template as the Deployment had it, without the ReplicaSet's hash label. */
-function withoutHash({ metadata, ...template }: Partial<PodTemplateSpec>): PodTemplateSpec {
-  const { [hashLabel]: _, ...labels } = metadata?.labels ?? {};
-  return { ...template, metadata: { ...metadata, labels } } as PodTemplateSpec;
-}
-
-function revisionsWithPods(
-  revisions: readonly Stored<ControllerRevision>[] = [],
-  pods: readonly Stored<Pod>[] = [],
+/** The current revision first and then the newest, each with what it changed. */
+function revisionsOfWorkload(
+  workload: Rolled,
+  revisions: readonly StoredRevision[],
+  pods: readonly Stored<Pod>[],
+  podsOf: (revision: StoredRevision) => readonly Stored<Pod>[] | undefined,
 ): readonly Revision[] {
-  const byRevision = Map.groupBy(pods, ({ metadata }) => metadata.labels?.[revisionLabel] ?? '');
-  return inOrder(
-    revisions.map(({ data, metadata, revision }) => {
-      const { template } = (data as { readonly spec: { readonly template: PodTemplateSpec } }).spec;
-      return {
-        number: Number(revision),
-        name: metadata.name,
-        createdAt: metadata.creationTimestamp,
-        images: imagesOf(template),
-        template,
-        replicas: replicasOf(byRevision.get(metadata.labels?.[revisionLabel] ?? metadata.name) ?? []),
-        rollbackPatch: { form: 'strategic', body: data },
-      };
-    }),
+  const { barred, current, stable } = servingRevisions(workload, revisions, pods);
+  const standingOf = (revision: StoredRevision): Standing | undefined => {
+    if (verdictOf(revision) !== undefined) return isAborted(revision) ? 'aborted' : 'failed';
+    if (revision === current) return undefined;
+    if (revision === stable) return 'stable';
+    // A missing proof means something only if proofs were recorded already.
+    const lacksProof = revisions.some(
+      (each) => isProven(each) && each.metadata.creationTimestamp <= revision.metadata.creationTimestamp,
+    );
+    return !isProven(revision) && (lacksProof || (canaryStateOf(revision)?.phase ?? 'done') !== 'done')
+      ? 'incomplete'
+      : undefined;
+  };
+  const sorted = revisions.toSorted(
+    (left, right) =>
+      Number(right === current) - Number(left === current) || Number(revisionNumber(right) - revisionNumber(left)),
   );
-}
-
-/** Newest first, each with what it changed. */
-function inOrder(revisions: readonly Unordered[]): readonly Revision[] {
-  const sorted = revisions.toSorted((left, right) => right.number - left.number);
-  return sorted.map(({ template, ...revision }, place) => {
-    const before = sorted[place + 1];
+  return sorted.map((revision, place) => {
+    const [template, before] = [revisionTemplate(revision), sorted[place + 1]];
     return {
-      ...revision,
-      changes: before === undefined ? [] : objectDifference(before.template, template, fieldsMax).fields,
+      number: Number(revisionNumber(revision)),
+      name: revision.metadata.name,
+      createdAt: revision.metadata.creationTimestamp,
+      images: imagesOf(template),
+      template,
+      changes: before === undefined ? [] : templateChanges(revisionTemplate(before), template),
+      replicas: replicasOf(podsOf(revision) ?? []),
+      standing: standingOf(revision),
+      isBarred: barred.includes(revision),
     };
   });
+}
+
+export function templateChanges(before: PodTemplateSpec, after: PodTemplateSpec): readonly FieldDifference[] {
+  return objectDifference(before, after, fieldsMax).fields;
 }
 
 function replicasOf(pods: readonly Stored<Pod>[]): readonly Replica[] {

@@ -12,7 +12,8 @@ export const viewNames = [
   'timeline',
   'editor',
 ] as const;
-export type ViewName = (typeof viewNames)[number];
+/** `home` leads to the first view for this cluster and user. */
+export type ViewName = (typeof viewNames)[number] | 'home';
 
 /** The view state, stored in the URL so that bookmarks, links and the Back button work. */
 export interface Route {
@@ -33,7 +34,7 @@ export function parseRoute(hash: string): Route {
     .map(decoded);
   const parameters = new URLSearchParams(query);
   return {
-    view: viewNames.find((name) => name === first) ?? 'fleet',
+    view: viewNames.find((name) => name === first) ?? 'home',
     chosen,
     namespace: parameters.get('namespace') ?? undefined,
     at: parameters.get('at') ?? undefined,

@@ -1,4 +1,5 @@
-import { formatDuration, type Ingress, type IngressBackend, parseTime, type Service, type Stored } from '@berth/api';
+import { formatDuration, type Ingress, type IngressBackend, type Service, type Stored } from '@berth/api';
+import { parseTime } from '@berth/api/basics';
 import {
   degradedCondition,
   type Gateway,

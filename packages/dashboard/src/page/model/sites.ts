@@ -7,7 +7,7 @@ import {
   type Stored,
   zoneOfNode,
 } from '@berth/api';
-import { type HealthProblem, type HealthState, type ServerHealth, worstState } from '@berth/api/health';
+import { type HealthProblem, type HealthState, nodeProblems, type ServerHealth, worstState } from '@berth/api/health';
 import { byName } from './fleet.ts';
 import { type Condition, type Health, nodeCondition } from './health.ts';
 
@@ -69,6 +69,13 @@ export function sitesOf(
     };
   });
   return sites.sort((a, b) => byName(a.region, b.region) || byName(a.name, b.name));
+}
+
+/** The sites without the server's health check. The nodes can show a problem, but not that there is none. */
+export function uncheckedSitesOf(nodes: readonly Stored<Node>[]): readonly MapSite[] {
+  return sitesOf(nodes, [], nodeProblems(nodes)).map((site) =>
+    site.health === 'good' ? { ...site, health: 'unknown', label: 'Unknown' } : site,
+  );
 }
 
 function siteNode(node: Stored<Node>): SiteNode {

@@ -1,4 +1,4 @@
-import type { Application } from './applications.ts';
+import type { Application, WorkloadKind } from './applications.ts';
 import { byName } from './fleet.ts';
 import { healths } from './health.ts';
 
@@ -28,7 +28,7 @@ export function withStacks(applications: readonly Application[]): readonly (Appl
       const present = services.filter(({ kind }) => kind !== 'cronjobs' && kind !== 'pods');
       return {
         kind: 'stacks',
-        label: 'Stack',
+        label: namespace === name ? 'Stack' : `Stack in ${namespace}`,
         namespace,
         name,
         services,
@@ -39,4 +39,29 @@ export function withStacks(applications: readonly Application[]): readonly (Appl
       };
     })
     .sort((left, right) => byName(left.namespace, right.namespace) || byName(left.name, right.name));
+}
+
+const serviceLabels: Partial<Record<WorkloadKind, string>> = {
+  daemonsets: 'Global service',
+  cronjobs: 'Scheduled service',
+  jobs: 'One-off service',
+  pods: 'One-off container',
+};
+
+/** What a workload of a stack is in the words of its Compose file. */
+export function serviceLabelOf({ kind }: Application): string {
+  return serviceLabels[kind] ?? 'Service';
+}
+
+/** The heading of the list. */
+export function summaryOf(entries: readonly Pick<Application, 'health'>[]): string {
+  const { waiting = [], unhealthy = [] } = Object.groupBy(entries, ({ health }) =>
+    health === 'bad' || health === 'unknown' ? 'unhealthy' : health,
+  );
+  const all = `${entries.length.toLocaleString('en')} application${entries.length === 1 ? '' : 's'}`;
+  const faults = [
+    ...(unhealthy.length > 0 ? [`${unhealthy.length} unhealthy`] : []),
+    ...(waiting.length > 0 ? [`${waiting.length} not ready`] : []),
+  ];
+  return [all, ...(faults.length > 0 ? faults : ['all healthy'])].join(', ');
 }

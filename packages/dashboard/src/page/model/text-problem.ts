@@ -1,5 +1,5 @@
-import type { TextPosition } from '@berth/api';
-import type { FailureCause, Manifest } from '@berth/client';
+import type { FailureCause, TextPosition } from '@berth/api';
+import type { Manifest } from '@berth/client';
 
 /** An error or a warning in the editor's text. */
 export interface TextProblem {

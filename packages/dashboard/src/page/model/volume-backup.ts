@@ -2,7 +2,6 @@ import {
   formatDuration,
   isStandbyOlderThanRestore,
   type PersistentVolumeClaim,
-  parseTime,
   standbyCondition,
   standbyRequestOf,
   standbyTimeMs,
@@ -16,7 +15,11 @@ import {
   lastBackupInconsistencyAnnotation,
   lastBackupOf,
   lastHostBackupOf,
+  restoreFromAnnotation,
+  restoreSourceOf,
 } from '@berth/api/backup';
+import { parseTime } from '@berth/api/basics';
+import { counted } from '@berth/scenario';
 import type { Condition } from './health.ts';
 
 /** The backup state of a claim. Its `label` is a short text such as `3h ago` or `No backup`. */
@@ -36,6 +39,7 @@ export function volumeBackup(claim: PersistentVolumeClaim, nowMs: number): Volum
   const isWhole = hostDirectoriesOf(claim).every((path) => lastHostBackupOf(claim, path) !== undefined);
   const named = isWhole || !isPinClaim(claim) ? lastBackupOf(claim) : undefined;
   const last = named && { ...named, bytes: /^\d+$/.test(size) && !isPinClaim(claim) ? Number(size) : undefined };
+  if (isUnfilled(claim)) return { state: 'none', health: 'bad', label: 'Not filled yet', last, reason: unfilled };
   const skipped = skipReason(claim);
   if (skipped !== undefined) return { state: 'skipped', health: 'ended', last, ...skipped };
   const age = last && agoText(last.time, nowMs);
@@ -49,6 +53,24 @@ export function volumeBackup(claim: PersistentVolumeClaim, nowMs: number): Volum
   return age === undefined
     ? { state: 'none', health: 'bad', label: 'No backup', last, reason: undefined }
     : { state: 'stored', health: 'good', label: age, last, reason: undefined };
+}
+
+const unfilled = 'Backups are incomplete until a service mounts it, or you delete it.';
+
+/** A new claim gets the data of a backup with its first pod. */
+function isUnfilled({ metadata: { annotations = {} }, spec }: PersistentVolumeClaim): boolean {
+  const isCovered = annotations[backupExcludeAnnotation] !== 'true';
+  const source = restoreSourceOf(annotations[restoreFromAnnotation]);
+  return isCovered && spec?.volumeName === undefined && source !== undefined && source.local === undefined;
+}
+
+/** Such as `3 of 4 claims backed up, 1 failing`. */
+export function backupHeading(claims: readonly PersistentVolumeClaim[], nowMs: number): string {
+  const states = claims.map((claim) => volumeBackup(claim, nowMs)).filter(({ state }) => state !== 'skipped');
+  if (states.length === 0) return 'Backups';
+  const saved = states.filter(({ last }) => last !== undefined).length;
+  const failed = states.filter(({ state }) => state === 'failed').length;
+  return `${saved} of ${counted(states.length, 'claim')} backed up${failed === 0 ? '' : `, ${failed} failing`}`;
 }
 
 function skipReason(claim: PersistentVolumeClaim): { label: string; reason: string } | undefined {

@@ -11,14 +11,15 @@ import {
 import { acmeObjectNames, acmeSettingsOf } from '@berth/api/ingress';
 import { counted } from '@berth/scenario';
 import type { ReactElement } from 'react';
-import { emptyText, useListable } from '../cluster/listable.ts';
-import type { Objects } from '../cluster/object-source.ts';
+import { useListable } from '../cluster/listable.ts';
 import { useViewing } from '../cluster/viewing.ts';
+import { allKnown, isForbidden, type Known, mapKnown } from '../model/known.ts';
 import { loadBalancerState, type NetworkRoute } from '../model/routes.ts';
 import { DataTable, Part } from '../shell/data-table.tsx';
 import { ConditionText } from '../shell/mark.tsx';
 import { ObjectLink } from '../shell/object-link.tsx';
 import type { Routing } from '../shell/routing.ts';
+import { WhenKnown } from '../shell/when-known.tsx';
 import '../style/network.css';
 import { useRoutes } from '../cluster/use-routes.ts';
 import { PolicyList } from './policy-list.tsx';
@@ -42,47 +43,52 @@ export function NetworkView({ routing }: { readonly routing: Routing }): ReactEl
   );
 }
 
-function headingOf({ items }: Objects<NetworkRoute>): string {
-  if (items.length === 0) return 'Network';
+function headingOf(routes: Known<readonly NetworkRoute[]>): string {
+  if (routes.state !== 'known' || routes.value.length === 0) return 'Network';
+  const items = routes.value;
   const faulty = items.filter(({ health }) => health === 'bad' || health === 'waiting').length;
   return `${counted(items.length, 'route')}${faulty === 0 ? '' : `, ${faulty} not fully served`}`;
 }
 
 function LoadBalancers({ routing }: { readonly routing: Routing }): ReactElement {
   const services = useListable<Service>('services', useViewing().namespace);
-  const items = services.items.filter(({ spec }) => spec.type === 'LoadBalancer');
+  const balancers = mapKnown(services, (all) => all.filter(({ spec }) => spec.type === 'LoadBalancer'));
   return (
     <Part title="Load balancers">
-      {items.length === 0 ? (
-        <p>{emptyText(services, 'No Service has the type LoadBalancer.')}</p>
-      ) : (
-        <DataTable
-          label="Load balancers"
-          columns={['Service', 'Addresses', 'Ports', 'Requested pool', 'State']}
-          items={items}
-        >
-          {(service) => {
-            const { metadata, spec } = service;
-            const { addresses, health, label, message } = loadBalancerState(service);
-            return (
-              <tr key={metadata.uid} data-health={health}>
-                <td>
-                  <ObjectLink kindId="services" metadata={metadata} routing={routing} />
-                </td>
-                <td className="name">
-                  <Lines texts={addresses} />
-                </td>
-                <td>{spec.ports?.map(({ port, protocol = 'TCP' }) => `${port}/${protocol}`).join(', ')}</td>
-                <td>{metadata.annotations?.[addressPoolAnnotation]}</td>
-                <td className="prose">
-                  <ConditionText health={health} label={label} />
-                  <small>{message}</small>
-                </td>
-              </tr>
-            );
-          }}
-        </DataTable>
-      )}
+      <WhenKnown data={balancers} what="the Services">
+        {(items) =>
+          items.length === 0 ? (
+            <p>No Service has the type LoadBalancer.</p>
+          ) : (
+            <DataTable
+              label="Load balancers"
+              columns={['Service', 'Addresses', 'Ports', 'Requested pool', 'State']}
+              items={items}
+            >
+              {(service) => {
+                const { metadata, spec } = service;
+                const { addresses, health, label, message } = loadBalancerState(service);
+                return (
+                  <tr key={metadata.uid} data-health={health}>
+                    <td>
+                      <ObjectLink kindId="services" metadata={metadata} routing={routing} />
+                    </td>
+                    <td className="name">
+                      <Lines texts={addresses} />
+                    </td>
+                    <td>{spec.ports?.map(({ port, protocol = 'TCP' }) => `${port}/${protocol}`).join(', ')}</td>
+                    <td>{metadata.annotations?.[addressPoolAnnotation]}</td>
+                    <td className="prose">
+                      <ConditionText health={health} label={label} />
+                      <small>{message}</small>
+                    </td>
+                  </tr>
+                );
+              }}
+            </DataTable>
+          )
+        }
+      </WhenKnown>
     </Part>
   );
 }
@@ -104,18 +110,37 @@ const meanings = {
   },
 } as const;
 
-function useSystemConfigMap(key: string): Objects<ConfigMap> {
+/** The value is undefined if the ConfigMap does not exist. */
+function useSystemConfigMap(key: string): Known<ConfigMap | undefined> {
   const [namespace, name] = key.split('/');
-  return useListable<ConfigMap>('configmaps', namespace, `metadata.name=${name}`);
+  return mapKnown(useListable<ConfigMap>('configmaps', namespace, `metadata.name=${name}`), ([first]) => first);
 }
 
 /** Hidden from users who may not read the ConfigMaps of `kube-system`. */
 function Settings(): ReactElement | null {
-  const stored = useSystemConfigMap(networkSettingsKey);
-  const acme = acmeSettingsOf(useSystemConfigMap(`kube-system/${acmeObjectNames.settings}`).items[0]);
-  const pools = loadBalancerPools(useSystemConfigMap(addressPoolsKey).items[0]);
-  if (stored.state === 'loading' || stored.state === 'denied') return null;
-  const { ingress, overlay, policies, publicAddresses } = networkSettings(stored.items[0]);
+  const stored = allKnown({
+    network: useSystemConfigMap(networkSettingsKey),
+    acme: useSystemConfigMap(`kube-system/${acmeObjectNames.settings}`),
+    pools: useSystemConfigMap(addressPoolsKey),
+  });
+  if (stored.state === 'loading' || isForbidden(stored)) return null;
+  return (
+    <Part title="Cluster settings">
+      <WhenKnown data={stored} what="the settings">
+        {(maps) => <SettingsTable maps={maps} />}
+      </WhenKnown>
+    </Part>
+  );
+}
+
+function SettingsTable({
+  maps,
+}: {
+  readonly maps: Readonly<Record<'network' | 'acme' | 'pools', ConfigMap | undefined>>;
+}): ReactElement {
+  const acme = acmeSettingsOf(maps.acme);
+  const pools = loadBalancerPools(maps.pools);
+  const { ingress, overlay, policies, publicAddresses } = networkSettings(maps.network);
   const rows: readonly (readonly [name: string, value: string, meaning: string])[] = [
     ['overlay', overlay, meanings.overlay[overlay]],
     ['policies', policies, meanings.policies[policies]],
@@ -137,7 +162,7 @@ function Settings(): ReactElement | null {
     }),
   ];
   return (
-    <Part title="Cluster settings">
+    <>
       <DataTable label="Cluster settings" columns={['Setting', 'Value', 'Effect']} items={rows}>
         {([name, value, meaning]) => (
           <tr key={name}>
@@ -150,6 +175,6 @@ function Settings(): ReactElement | null {
       <p>
         Change them with <code>berth network set</code> and <code>berth network acme</code>.
       </p>
-    </Part>
+    </>
   );
 }

@@ -2,13 +2,15 @@ import { formatDuration, labelSelectorTerms, type NetworkPolicy, printLabelRequi
 import { type PolicyStatusReport, policyNodeText, policyStatusPath } from '@berth/api/network-policy';
 import { counted } from '@berth/scenario';
 import type { ReactElement } from 'react';
-import { emptyText, useListable } from '../cluster/listable.ts';
+import { useListable } from '../cluster/listable.ts';
 import { useApiQuery } from '../cluster/use-api-query.ts';
 import { useViewing } from '../cluster/viewing.ts';
+import { unlessStale } from '../model/known.ts';
 import { DataTable, Part } from '../shell/data-table.tsx';
 import { ConditionText } from '../shell/mark.tsx';
 import { ObjectLink } from '../shell/object-link.tsx';
 import type { Routing } from '../shell/routing.ts';
+import { StaleNote, UnknownNote, WhenKnown } from '../shell/when-known.tsx';
 
 export const policyKindId = 'networkpolicies.networking.k8s.io';
 
@@ -16,15 +18,24 @@ export const policyKindId = 'networkpolicies.networking.k8s.io';
 export function PolicyList({ routing }: { readonly routing: Routing }): ReactElement {
   const { moment, namespace } = useViewing();
   const policies = useListable<NetworkPolicy>(policyKindId, namespace);
-  if (policies.items.length === 0)
+  if (policies.state !== 'known' || policies.value.length === 0)
     return (
       <Part title="Network policies">
-        <p>{emptyText(policies, 'There are no policies, so every pod accepts and opens all connections.')}</p>
+        <WhenKnown data={policies} what="the policies">
+          {() => (
+            <p>
+              {namespace === undefined
+                ? 'There are no policies, so no policy denies a connection.'
+                : `The namespace ${namespace} has no policies. Those of other namespaces can still deny connections to and from its pods.`}
+            </p>
+          )}
+        </WhenKnown>
       </Part>
     );
   return (
     <Part title="Network policies">
-      <DataTable label="Network policies" columns={['Policy', 'Pods', 'Ingress', 'Egress']} items={policies.items}>
+      <StaleNote data={policies} what="the policies" />
+      <DataTable label="Network policies" columns={['Policy', 'Pods', 'Ingress', 'Egress']} items={policies.value}>
         {({ metadata, spec }) => {
           const rulesText = (type: string, { length }: readonly unknown[] = []): string => {
             if (spec?.policyTypes?.includes(type) !== true) return 'not restricted';
@@ -54,10 +65,9 @@ const everyMs = 30_000;
 
 function Enforcement({ namespace }: { readonly namespace: string | undefined }): ReactElement {
   const query = namespace === undefined ? '' : `?namespace=${encodeURIComponent(namespace)}`;
-  const { problem, value } = useApiQuery<PolicyStatusReport>(`${policyStatusPath}${query}`, { everyMs });
-  if (problem !== undefined) return <p role="alert">The state of the policies could not be read: {problem}</p>;
-  if (value === undefined) return <p>Asking the nodes…</p>;
-  const { denied, mode, nodes } = value;
+  const report = unlessStale(useApiQuery<PolicyStatusReport>(`${policyStatusPath}${query}`, { everyMs }));
+  if (report.state !== 'known') return <UnknownNote data={report} what="the state of the policies" />;
+  const { denied, mode, nodes } = report.value;
   const behind = nodes.filter(({ state }) => state !== 'applied');
   const label = mode === 'audit' ? 'Audit mode' : 'Enforced';
   const flows = denied.map((flow, index) => ({ ...flow, index }));

@@ -1,7 +1,6 @@
 import type { Service } from '@berth/api';
 import {
   attemptTexts,
-  canReachPath,
   isTargetDenied,
   isTargetHidden,
   policyNodeText,
@@ -10,24 +9,25 @@ import {
   reportedEndText,
   verdictTexts,
 } from '@berth/api/network-policy';
+import type { ReachQuestion } from '@berth/client';
 import { type ReactElement, useId, useState } from 'react';
-import { apiRequest } from '../cluster/api-request.ts';
 import { useListable } from '../cluster/listable.ts';
 import { useCan } from '../cluster/permissions.ts';
+import { requestReach } from '../cluster/reach-request.ts';
 import { useTask } from '../cluster/use-task.ts';
 import { useObjects, useViewing } from '../cluster/viewing.ts';
+import { allKnown } from '../model/known.ts';
 import { reachEnd } from '../model/reach.ts';
 import { DataTable, Part } from '../shell/data-table.tsx';
 import { Mark } from '../shell/mark.tsx';
 import { ObjectLink } from '../shell/object-link.tsx';
 import type { Routing } from '../shell/routing.ts';
+import { FailureNote } from '../shell/when-known.tsx';
 import { policyKindId } from './policy-list.tsx';
 
 const title = 'Can A reach B?';
 
-interface Question {
-  readonly method: 'GET' | 'POST';
-  readonly query: string;
+interface Question extends ReachQuestion {
   /** Makes the same question a new one. */
   readonly round: number;
 }
@@ -35,15 +35,17 @@ interface Question {
 /** Asks the server which policy allows or denies a connection, like `berth network can-reach`. */
 export function ReachForm({ routing }: { readonly routing: Routing }): ReactElement {
   const { moment, namespace } = useViewing();
-  const pods = useObjects('pods', 'summary').items;
-  const services = useListable<Service>('services', namespace).items;
+  const named = allKnown({
+    pods: useObjects('pods', 'summary'),
+    services: useListable<Service>('services', namespace),
+  });
+  // These are only suggestions: the server resolves what is typed.
+  const { pods, services } = named.state === 'known' ? named.value : { pods: [], services: [] };
   const mayConnect = useCan({ verb: 'create', group: '', resource: 'pods', subresource: 'exec', namespace });
   const [fields, setFields] = useState({ from: '', to: '', port: '', protocol: 'TCP' });
   const [connects, setConnects] = useState(false);
   const [question, setQuestion] = useState<Question>();
-  const answer = useTask(question && JSON.stringify(question), (signal) =>
-    apiRequest<ReachReport>(`${canReachPath}?${question?.query}`, { method: question?.method ?? 'GET', signal }),
-  );
+  const answer = useTask(question && JSON.stringify(question), (signal) => requestReach(question as Question, signal));
   if (moment.kind === 'past')
     return (
       <Part title={title}>
@@ -62,22 +64,28 @@ export function ReachForm({ routing }: { readonly routing: Routing }): ReactElem
         className="reach-form"
         onSubmit={(event) => {
           event.preventDefault();
-          const from = reachEnd('source', fields.from, namespace ?? 'default');
-          const to = reachEnd('destination', fields.to, namespace ?? 'default');
-          const query = new URLSearchParams({ ...fields, from, to, port: fields.port.trim() }).toString();
-          setQuestion({ method: connects && mayConnect ? 'POST' : 'GET', query, round: (question?.round ?? 0) + 1 });
+          const namespaces =
+            namespace === undefined ? [...pods, ...services].flatMap(({ metadata }) => metadata.namespace ?? []) : [];
+          setQuestion({
+            source: reachEnd(fields.from, namespace ?? 'default', namespaces),
+            destination: reachEnd(fields.to, namespace ?? 'default', namespaces),
+            port: fields.port.trim(),
+            protocol: fields.protocol,
+            connects: connects && mayConnect,
+            round: (question?.round ?? 0) + 1,
+          });
         }}
       >
         <NameField
           label="From"
-          hint="a pod, an address, or ingress"
+          hint="a pod, deployment/NAME, or ingress"
           value={fields.from}
           choices={['ingress', ...pods.map(nameOf)]}
           onChange={(from) => setFields({ ...fields, from })}
         />
         <NameField
           label="To"
-          hint="a Service, pod/NAME, or an address"
+          hint="a Service, a pod, or an address"
           value={fields.to}
           choices={[...services.map(nameOf), ...pods.map((pod) => `pod/${nameOf(pod)}`)]}
           onChange={chooseDestination}
@@ -109,6 +117,7 @@ export function ReachForm({ routing }: { readonly routing: Routing }): ReactElem
           </label>
         ) : null}
       </form>
+      <FailureNote data={named} what="the suggestions" />
       <p role="status">
         {question === undefined ? null : answer.kind === 'running' ? (
           'Checking…'

@@ -1,43 +1,58 @@
 import { type RouteCertificateList, routeCertificatesPath } from '@berth/api/ingress';
 import type { ReactElement } from 'react';
-import { emptyText } from '../cluster/listable.ts';
-import type { Objects } from '../cluster/object-source.ts';
 import { useApiQuery } from '../cluster/use-api-query.ts';
 import { routeKey } from '../cluster/use-routes.ts';
 import { useClock, useViewing } from '../cluster/viewing.ts';
 import { RouteGraphs } from '../graphs/usage-graphs.tsx';
 import { objectRoute } from '../model/api-kind.ts';
+import type { Known } from '../model/known.ts';
 import { certificateCondition, type NetworkRoute } from '../model/routes.ts';
 import { DataTable, Part } from '../shell/data-table.tsx';
 import { Dialog } from '../shell/dialog.tsx';
 import { ConditionText } from '../shell/mark.tsx';
 import { ObjectLink } from '../shell/object-link.tsx';
 import type { Routing } from '../shell/routing.ts';
+import { FailureNote, StaleNote, UnknownNote } from '../shell/when-known.tsx';
 
 export function RouteList({
   routes,
   routing,
 }: {
-  readonly routes: Objects<NetworkRoute>;
+  readonly routes: Known<readonly NetworkRoute[]>;
+  readonly routing: Routing;
+}): ReactElement {
+  return (
+    <Part title="Routes">
+      <StaleNote data={routes} what="the routes" />
+      {routes.state === 'known' ? (
+        <RouteTable routes={routes.value} routing={routing} />
+      ) : (
+        <UnknownNote data={routes} what="the routes" />
+      )}
+    </Part>
+  );
+}
+
+function RouteTable({
+  routes,
+  routing,
+}: {
+  readonly routes: readonly NetworkRoute[];
   readonly routing: Routing;
 }): ReactElement {
   const { moment, namespace } = useViewing();
   const query = namespace === undefined ? '' : `?namespace=${encodeURIComponent(namespace)}`;
-  const secrets = routes.items.flatMap((route) => route.secrets ?? []).join();
+  const secrets = routes.flatMap((route) => route.secrets ?? []).join();
   const path = moment.kind === 'now' && secrets !== '' ? `${routeCertificatesPath}${query}` : undefined;
-  const { value: certificates } = useApiQuery<RouteCertificateList>(path, { of: secrets, everyMs: 15_000 });
-  const chosen = routes.items.find((route) => routeKey(route) === routing.route.chosen.join('/'));
+  const certificates = useApiQuery<RouteCertificateList>(path, { of: secrets, everyMs: 15_000 });
+  const chosen = routes.find((route) => routeKey(route) === routing.route.chosen.join('/'));
   return (
-    <Part title="Routes">
-      {routes.items.length === 0 ? (
-        <p>
-          {emptyText(
-            routes,
-            'There are no routes. An Ingress or an HTTPRoute sends the requests for a host name to a Service.',
-          )}
-        </p>
+    <>
+      <FailureNote data={certificates} what="the certificates" />
+      {routes.length === 0 ? (
+        <p>There are no routes. An Ingress or an HTTPRoute sends the requests for a host name to a Service.</p>
       ) : (
-        <DataTable label="Routes" columns={['Route', 'Hosts', 'Backends', 'Certificate', 'State']} items={routes.items}>
+        <DataTable label="Routes" columns={['Route', 'Hosts', 'Backends', 'Certificate', 'State']} items={routes}>
           {(route) => (
             <tr key={routeKey(route)} data-health={route.health}>
               <td>
@@ -67,7 +82,7 @@ export function RouteList({
         </DataTable>
       )}
       {chosen === undefined ? null : <RouteDialog route={chosen} certificates={certificates} routing={routing} />}
-    </Part>
+    </>
   );
 }
 
@@ -87,8 +102,8 @@ export function Lines({ texts }: { readonly texts: readonly string[] }): ReactEl
 
 interface RouteProps {
   readonly route: NetworkRoute;
-  /** Undefined while loading, and for a past moment. */
-  readonly certificates: RouteCertificateList | undefined;
+  /** Not known for a past moment. */
+  readonly certificates: Known<RouteCertificateList>;
 }
 
 function Certificates({
@@ -104,8 +119,11 @@ function Certificates({
     <ul>
       {secrets.map((key) => {
         const [own, name] = key.split('/');
-        const found = certificates?.items.find((each) => each.namespace === own && each.secret === name);
-        const isKnown = certificates !== undefined && own === (namespace ?? own);
+        const found =
+          certificates.state === 'known'
+            ? certificates.value.items.find((each) => each.namespace === own && each.secret === name)
+            : undefined;
+        const isKnown = certificates.state === 'known' && own === (namespace ?? own);
         return (
           <li key={key}>
             {isKnown ? <ConditionText {...certificateCondition(found, nowMs)} /> : null}

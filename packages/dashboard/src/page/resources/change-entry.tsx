@@ -2,7 +2,9 @@ import type { ApiObject, ChangeRecord } from '@berth/api';
 import { type ReactElement, type ReactNode, useMemo, useState } from 'react';
 import { useApiQuery } from '../cluster/use-api-query.ts';
 import type { CauseList } from '../model/change.ts';
+import { allKnown, known, mapKnown } from '../model/known.ts';
 import { comparedYaml } from '../model/object-yaml.ts';
+import { FailureNote, UnknownNote } from '../shell/when-known.tsx';
 import { ChangeSummary } from '../timeline/change-summary.tsx';
 import { TextDiff } from './text-diff.tsx';
 
@@ -45,17 +47,22 @@ export function ChangeEntry({
 function ChangeDiff({ change: { revision, type }, path, showSecrets }: ChangeProps): ReactElement {
   const before = useApiQuery<ApiObject>(type === 'created' ? undefined : `${path}?at=${revision - 1}`);
   const after = useApiQuery<ApiObject>(type === 'deleted' ? undefined : `${path}?at=${revision}`);
-  const texts = useMemo(
-    () => comparedYaml(before.value, after.value, { showSecrets }),
-    [before.value, after.value, showSecrets],
-  );
-  const problem = before.problem ?? after.problem;
-  if (problem !== undefined) return <p className="hint">The diff is not available: {problem}</p>;
-  if ((type !== 'created' && before.value === undefined) || (type !== 'deleted' && after.value === undefined))
-    return <p className="hint">Loading the diff…</p>;
-  const [oldCause, cause] = [before, after].map(
-    ({ value }) => value?.metadata.annotations?.['kubernetes.io/change-cause'],
-  );
+  const diff = useMemo(() => {
+    const absent = known(undefined);
+    const versions = allKnown<Record<'old' | 'next', ApiObject | undefined>>({
+      old: type === 'created' ? absent : before,
+      next: type === 'deleted' ? absent : after,
+    });
+    return mapKnown(versions, ({ next, old }) => ({
+      texts: comparedYaml(old, next, { showSecrets }),
+      causes: [old, next].map((version) => version?.metadata.annotations?.['kubernetes.io/change-cause']),
+    }));
+  }, [type, before, after, showSecrets]);
+  if (diff.state !== 'known') return <UnknownNote data={diff} what="the diff" />;
+  const {
+    causes: [oldCause, cause],
+    texts,
+  } = diff.value;
   return (
     <>
       {cause === undefined || cause === oldCause ? null : <p>Reason: {cause}</p>}
@@ -73,9 +80,9 @@ const originTexts = {
 
 /** The origin of a change that no user made, as `berth why` finds it. */
 function Cause({ change, path }: ChangeProps): ReactElement | null {
-  const { value } = useApiQuery<CauseList>(`${path}?causes=true&until=${change.revision}`);
-  if (value === undefined) return null;
-  const { items, origin } = value;
+  const causes = useApiQuery<CauseList>(`${path}?causes=true&until=${change.revision}`);
+  if (causes.state !== 'known') return <FailureNote data={causes} what="the cause" />;
+  const { items, origin } = causes.value;
   const first = items.length > 1 ? items.at(-1) : undefined;
   return (
     <div className="followed">

@@ -1,9 +1,9 @@
 import { type Event, formatDuration, type Stored } from '@berth/api';
 import { type ReactElement, useState } from 'react';
 import { pathOfKind } from '../cluster/kinds.ts';
-import { useCan } from '../cluster/permissions.ts';
 import { useClock, useObjectsAt } from '../cluster/viewing.ts';
 import { ConditionText } from '../shell/mark.tsx';
+import { StaleNote, UnknownNote } from '../shell/when-known.tsx';
 import '../style/event-list.css';
 
 interface EventListProps {
@@ -18,24 +18,22 @@ const firstCount = 10;
 export function EventList({ namespace, uids }: EventListProps): ReactElement {
   const nowMs = useClock();
   const [shownCount, setShownCount] = useState(firstCount);
-  const mayList = useCan({ verb: 'list', group: '', resource: 'events', namespace });
   const fieldSelector = uids.length === 1 ? `involvedObject.uid=${uids[0]}` : undefined;
-  const { items, problem, state } = useObjectsAt<Stored<Event>>({
+  const listed = useObjectsAt<Stored<Event>>({
     path: pathOfKind('events', namespace),
     fieldSelector,
   });
+  if (listed.state !== 'known') return <UnknownNote data={listed} what="the events" />;
+  const stale = <StaleNote data={listed} what="the events" />;
   const wanted = new Set(uids);
-  const events = items
+  const events = listed.value
     .filter(({ involvedObject }) => wanted.has(involvedObject.uid ?? ''))
     .sort((a, b) => lastSeenMs(b) - lastSeenMs(a) || +b.metadata.resourceVersion - +a.metadata.resourceVersion);
-  if (events.length === 0) {
-    const whyNot = state === 'denied' && !mayList ? 'Your role does not allow listing these events.' : problem;
-    return (
-      <p className="hint">{whyNot ?? (state === 'loading' ? 'Loading events…' : 'No events in the last hour.')}</p>
-    );
-  }
+  if (events.length === 0)
+    return listed.staleBecause === undefined ? <p className="hint">No events in the last hour.</p> : stale;
   return (
     <>
+      {stale}
       <ul className="event-list" aria-label="Events">
         {events.slice(0, shownCount).map((event) => {
           const { involvedObject, message, metadata, reason = '', type } = event;

@@ -6,9 +6,11 @@ import { useSettled } from '../cluster/use-settled.ts';
 import { useViewing } from '../cluster/viewing.ts';
 import { type ApiKind, collectionPath } from '../model/api-kind.ts';
 import { kindTitle } from '../model/kind-groups.ts';
+import { mapKnown } from '../model/known.ts';
 import { filteredRows, type Order } from '../model/resource-table.ts';
-import { Empty, noticeOf } from '../shell/notice.tsx';
+import { Empty } from '../shell/notice.tsx';
 import type { Routing } from '../shell/routing.ts';
+import { StaleNote, UnknownView } from '../shell/when-known.tsx';
 import { ObjectTable } from './object-table.tsx';
 
 interface Choices {
@@ -42,10 +44,12 @@ export function KindPage({ kind, routing }: { readonly kind: ApiKind; readonly r
     canWatch: kind.verbs.includes('watch'),
   });
   const filter = useDeferredValue(choices.filter);
-  const rows = useMemo(() => filteredRows(table.items, filter), [table.items, filter]);
+  const shown = useMemo(
+    () => mapKnown(table, (all) => ({ ...all, matching: filteredRows(all.rows, filter) })),
+    [table, filter],
+  );
   const title = kindTitle(kind);
   const place = kind.isNamespaced ? (namespace ?? 'all namespaces') : 'the cluster';
-  const [shown, total] = [rows, table.items].map(({ length }) => length.toLocaleString('en'));
   const isFiltered = filter.trim() !== '' || selector !== '';
   return (
     <div className="kind-page">
@@ -55,10 +59,10 @@ export function KindPage({ kind, routing }: { readonly kind: ApiKind; readonly r
         </a>
         <h1>
           {title}
-          {table.state === 'denied' ? null : (
+          {shown.state === 'known' && (
             <small>
-              {shown === total ? total : `${shown} of ${total}`} in {place}
-              {table.state === 'loading' ? ', loading…' : ''}
+              {countText(shown.value.matching.length, shown.value.rows.length)} in {place}
+              {shown.value.isComplete ? '' : ', loading…'}
             </small>
           )}
         </h1>
@@ -81,7 +85,7 @@ export function KindPage({ kind, routing }: { readonly kind: ApiKind; readonly r
             value={choices.selector}
             onChange={(event) => choose({ selector: event.currentTarget.value })}
           />
-          {table.columns.some(({ priority }) => priority > 0) ? (
+          {table.state === 'known' && table.value.columns.some(({ priority }) => priority > 0) ? (
             <label className="together">
               <input type="checkbox" checked={choices.isWide} onChange={() => choose({ isWide: !choices.isWide })} />
               Wide columns
@@ -89,32 +93,39 @@ export function KindPage({ kind, routing }: { readonly kind: ApiKind; readonly r
           ) : null}
         </div>
         <p className="unseen" role="status">
-          {isFiltered && table.state === 'current' ? `${shown} matching` : ''}
+          {isFiltered && shown.state === 'known' && shown.value.isComplete
+            ? `${shown.value.matching.length.toLocaleString('en')} matching`
+            : ''}
         </p>
         {selectorProblem === undefined ? null : (
           <p className="fault" role="alert">
             The label selector is not applied: {selectorProblem}
           </p>
         )}
-        {table.state === 'stale' && rows.length > 0 ? <p className="fault">Not up to date: {table.problem}</p> : null}
+        <StaleNote data={table} what={title} />
       </header>
-      {noticeOf(title, table) ??
-        (rows.length === 0 ? (
-          <Empty title={isFiltered ? `No ${title} match the filters` : `No ${title} in ${place}`} />
-        ) : (
-          <ObjectTable
-            kind={kind}
-            columns={table.columns}
-            rows={rows}
-            isWide={choices.isWide}
-            showsNamespace={kind.isNamespaced && namespace === undefined}
-            order={choices.order}
-            onOrder={(order) => choose({ order })}
-            routing={routing}
-          />
-        ))}
+      {shown.state !== 'known' ? (
+        <UnknownView data={shown} what={title} />
+      ) : shown.value.matching.length === 0 ? (
+        <Empty title={isFiltered ? `No ${title} match the filters` : `No ${title} in ${place}`} />
+      ) : (
+        <ObjectTable
+          kind={kind}
+          columns={shown.value.columns}
+          rows={shown.value.matching}
+          isWide={choices.isWide}
+          showsNamespace={kind.isNamespaced && namespace === undefined}
+          order={choices.order}
+          onOrder={(order) => choose({ order })}
+          routing={routing}
+        />
+      )}
     </div>
   );
+}
+
+function countText(shown: number, total: number): string {
+  return [...new Set([shown, total])].map((count) => count.toLocaleString('en')).join(' of ');
 }
 
 function problemOf(selector: string): string | undefined {

@@ -65,7 +65,7 @@ function Value({ isEncoded, isSecret: needsRequest, name, value }: ValueProps): 
 /** The text is undefined if the bytes are not UTF-8. */
 function decoded(value: string, isEncoded: boolean): { bytes: Uint8Array<ArrayBuffer>; text: string | undefined } {
   if (!isEncoded) return { bytes: new TextEncoder().encode(value), text: value };
-  const bytes = Uint8Array.from(atob(value), (character) => character.charCodeAt(0));
+  const bytes = Uint8Array.fromBase64(value);
   try {
     return { bytes, text: new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes) };
   } catch {

@@ -1,13 +1,15 @@
 import type { ChangeRecord } from '@berth/api';
-import { type ComparedObject, restoreObstacle } from '@berth/api/backup';
+import type { ComparedObject } from '@berth/api/backup';
+import { restoreObstacle } from '@berth/client';
 import { type ReactElement, useMemo, useState } from 'react';
 import { useCan } from '../cluster/permissions.ts';
 import { useViewing } from '../cluster/viewing.ts';
 import { objectPath } from '../model/api-kind.ts';
 import { historyEntries } from '../model/object-history.ts';
 import type { Row } from '../model/resource-table.ts';
-import { Empty, Loading } from '../shell/notice.tsx';
+import { Empty } from '../shell/notice.tsx';
 import type { Routing } from '../shell/routing.ts';
+import { StaleNote, UnknownNote } from '../shell/when-known.tsx';
 import { useChanges } from '../timeline/use-changes.ts';
 import { ChangeEntry } from './change-entry.tsx';
 import { Checkbox } from './detail-parts.tsx';
@@ -29,8 +31,8 @@ export function ObjectHistory({ address, object, routing }: ObjectHistoryProps):
   const { kind, name, namespace } = address;
   const { moment } = useViewing();
   const path = objectPath(kind, namespace, name);
-  const { items, more, problem, state } = useChanges(undefined, path);
-  const entries = useMemo(() => historyEntries(items), [items]);
+  const { changes, more } = useChanges(undefined, path);
+  const entries = useMemo(() => (changes.state === 'known' ? historyEntries(changes.value) : []), [changes]);
   const [showSecrets, setShowSecrets] = useState(false);
   const [restoring, setRestoring] = useState<{ readonly revision: number; readonly time: string }>();
   const [outcome, setOutcome] = useState('');
@@ -53,13 +55,12 @@ export function ObjectHistory({ address, object, routing }: ObjectHistoryProps):
           This {kind.kind} {obstacle}.
         </p>
       ) : null}
-      {problem === undefined ? null : (
-        <p className="fault" role="alert">
-          {problem}
-        </p>
+      <StaleNote data={changes} what="the changes" />
+      {changes.state !== 'known' ? (
+        <UnknownNote data={changes} what="the changes" />
+      ) : (
+        entries.length === 0 && <Empty title="No changes in the retained history" />
       )}
-      {state === 'loading' && problem === undefined ? <Loading what="the history" /> : null}
-      {state === 'current' && items.length === 0 ? <Empty title="No changes in the retained history" /> : null}
       <ol className="object-history" aria-label="Changes">
         {entries.map((entry) =>
           entry.kind === 'status' ? (

@@ -5,8 +5,8 @@ import { type ResourceTable, useResourceTable } from '../cluster/resource-table.
 import { useViewing } from '../cluster/viewing.ts';
 import { type ApiKind, collectionPath, objectPath, objectRoute } from '../model/api-kind.ts';
 import { kindTitle } from '../model/kind-groups.ts';
-import { noticeOf } from '../shell/notice.tsx';
 import type { Routing } from '../shell/routing.ts';
+import { StaleNote, UnknownView } from '../shell/when-known.tsx';
 import { ObjectHistory } from './object-history.tsx';
 import { ObjectOverview } from './object-overview.tsx';
 import { YamlPanel } from './yaml-panel.tsx';
@@ -36,8 +36,8 @@ export function ObjectPage({ address, routing, tab }: ObjectPageProps): ReactEle
   const { kind, name, namespace } = address;
   const { moment } = useViewing();
   const table = useObjectRow(address);
-  const [row] = table.items;
-  const notice = noticeOf(`this ${kind.kind}`, table);
+  const row = table.state === 'known' ? table.value.rows[0] : undefined;
+  const notice = table.state === 'known' ? undefined : <UnknownView data={table} what={`this ${kind.kind}`} />;
   const current = tabs.find(({ route }) => route[0] === tab)?.title ?? 'Overview';
   const history = <ObjectHistory address={address} object={row?.object} routing={routing} />;
   return (
@@ -55,7 +55,7 @@ export function ObjectPage({ address, routing, tab }: ObjectPageProps): ReactEle
           </small>
         </h1>
         {row === undefined ? null : <ObjectActions kind={kind} object={row.object} routing={routing} />}
-        {table.state === 'stale' && row !== undefined ? <p className="fault">Not up to date: {table.problem}</p> : null}
+        <StaleNote data={table} what={`this ${kind.kind}`} />
       </header>
       {notice ??
         (row === undefined ? (
@@ -77,8 +77,14 @@ export function ObjectPage({ address, routing, tab }: ObjectPageProps): ReactEle
         ))}
       {notice === undefined && (row === undefined || current === 'History') ? history : null}
       {row !== undefined && current === 'YAML' ? <YamlPanel object={row.object} /> : null}
-      {row !== undefined && current === 'Overview' ? (
-        <ObjectOverview key={row.object.metadata.uid} kind={kind} row={row} columns={table.columns} routing={routing} />
+      {table.state === 'known' && row !== undefined && current === 'Overview' ? (
+        <ObjectOverview
+          key={row.object.metadata.uid}
+          kind={kind}
+          row={row}
+          columns={table.value.columns}
+          routing={routing}
+        />
       ) : null}
     </article>
   );

@@ -11,6 +11,7 @@ import { collectionPath } from '../model/api-kind.ts';
 import type { Order } from '../model/resource-table.ts';
 import type { FoundObjects } from '../model/search.ts';
 import type { Routing } from '../shell/routing.ts';
+import { WhenKnown } from '../shell/when-known.tsx';
 import { Facts, Section } from './detail-parts.tsx';
 import { ObjectLink } from './object-link.tsx';
 import { ObjectTable } from './object-table.tsx';
@@ -35,11 +36,10 @@ export function RelatedObjects({ object, routing }: RelatedProps): ReactElement 
   });
   // The server does not search the whole past cluster for the dependents of a cluster-scoped object.
   const isSearched = uid !== undefined && (moment.kind === 'now' || namespace !== undefined);
-  const { problem, value } = useApiQuery<FoundObjects>(isSearched ? `/berth/v1/search?${query}` : undefined, {
+  const found = useApiQuery<FoundObjects>(isSearched ? `/berth/v1/search?${query}` : undefined, {
     of: object.metadata.resourceVersion,
     ...(moment.kind === 'now' ? { everyMs: dependentsEveryMs } : {}),
   });
-  const dependents = (value?.items ?? []).map((item) => ({ ...item, group: item.resource.replace(/^[^.]*\.?/, '') }));
   const list = (references: readonly Reference[], total = references.length): ReactElement | undefined =>
     total === 0 ? undefined : (
       <ul>
@@ -51,15 +51,22 @@ export function RelatedObjects({ object, routing }: RelatedProps): ReactElement 
         {total > linksMax ? <li>and {total - linksMax} more</li> : null}
       </ul>
     );
-  const noDependents = isSearched
-    ? (problem ?? (value === undefined ? 'Loading…' : 'None'))
-    : 'Shown only for the present';
+  const dependents = (
+    <WhenKnown key="" data={found} what="the dependents">
+      {({ items, total }) =>
+        list(
+          items.map((item) => ({ ...item, group: item.resource.replace(/^[^.]*\.?/, '') })),
+          total,
+        ) ?? 'None'
+      }
+    </WhenKnown>
+  );
   return (
     <Section title="Related objects">
       <Facts
         facts={[
           ['Owners', list(ownerReferences.map((owner) => referenceOf(owner))) ?? 'None'],
-          ['Dependents', list(dependents, value?.total) ?? noDependents],
+          ['Dependents', isSearched ? dependents : 'Shown only for the present'],
           ['Refers to', list(referencesOf(object))],
         ]}
       />
@@ -74,26 +81,30 @@ export function SelectedPods({ object, routing }: RelatedProps): ReactElement | 
   const mayList = useCan({ verb: 'list', group: '', resource: 'pods', namespace });
   const selection = mayList ? podSelection(object) : undefined;
   const [order, setOrder] = useState<Order>();
-  const { columns, items, problem, state } = useResourceTable(
+  const table = useResourceTable(
     kind && selection && { ...selection, path: collectionPath(kind, namespace), canWatch: true },
   );
   if (kind === undefined || selection === undefined) return null;
   return (
     <Section title="Pods">
-      {items.length === 0 ? (
-        <p className="hint">{problem ?? (state === 'loading' ? 'Loading pods…' : 'No pods.')}</p>
-      ) : (
-        <ObjectTable
-          kind={kind}
-          columns={columns}
-          rows={items}
-          isWide={false}
-          showsNamespace={namespace === undefined}
-          order={order}
-          onOrder={setOrder}
-          routing={routing}
-        />
-      )}
+      <WhenKnown data={table} what="the pods">
+        {({ columns, rows }) =>
+          rows.length === 0 ? (
+            <p className="hint">No pods.</p>
+          ) : (
+            <ObjectTable
+              kind={kind}
+              columns={columns}
+              rows={rows}
+              isWide={false}
+              showsNamespace={namespace === undefined}
+              order={order}
+              onOrder={setOrder}
+              routing={routing}
+            />
+          )
+        }
+      </WhenKnown>
     </Section>
   );
 }

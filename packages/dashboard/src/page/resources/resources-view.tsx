@@ -1,11 +1,12 @@
 import type { ReactElement } from 'react';
-import { useApiKinds } from '../cluster/discovery.ts';
+import { useDiscovery } from '../cluster/discovery.ts';
 import { useListableKinds } from '../cluster/listable-kinds.ts';
 import { useViewing } from '../cluster/viewing.ts';
 import { type ApiKind, noNamespace } from '../model/api-kind.ts';
 import { type KindGroup, kindTitle } from '../model/kind-groups.ts';
 import { Empty, Loading } from '../shell/notice.tsx';
 import type { Routing } from '../shell/routing.ts';
+import { UnknownView } from '../shell/when-known.tsx';
 import { KindPage } from './kind-page.tsx';
 import { ObjectPage } from './object-page.tsx';
 import '../style/resources.css';
@@ -13,11 +14,12 @@ import '../style/resources.css';
 /** Every kind that the server serves: an index, a table for each kind, and a page for each object. */
 export function ResourcesView({ routing }: { readonly routing: Routing }): ReactElement {
   const [kindId, place, name, tab] = routing.route.chosen;
-  const kinds = useApiKinds();
+  const kinds = useDiscovery();
   const groups = useListableKinds();
-  if (kinds === undefined || groups === undefined) return <Loading what="the kinds" />;
+  if (kinds.state !== 'known') return <UnknownView data={kinds} what="the kinds" />;
+  if (groups === undefined) return <Loading what="the kinds" />;
   if (kindId === undefined) return <KindIndex groups={groups} routing={routing} />;
-  const kind = kinds.find(({ id }) => id === kindId);
+  const kind = kinds.value.find(({ id }) => id === kindId);
   if (kind === undefined)
     return (
       <>

@@ -5,9 +5,9 @@ import {
   revisionCells,
   revisionColumns,
 } from '@berth/api/rollout';
-import { actOnRollout, type DeploymentName, type RolloutAction } from '@berth/client';
+import type { DeploymentName, RolloutAction } from '@berth/client';
 import type { ReactElement } from 'react';
-import { jsonClient } from '../cluster/json-client.ts';
+import { changeCanary } from '../cluster/actions.ts';
 import { useCan } from '../cluster/permissions.ts';
 import { ActionButton } from '../shell/action-button.tsx';
 import { onDemand } from '../shell/on-demand.tsx';
@@ -76,7 +76,7 @@ function progressText({ isInSteps, state }: CanaryStatus, step: number): string 
 function Actions({ canary: { isInSteps, state }, name, namespace, status }: CanaryPanelProps): ReactElement | null {
   const mayPatch = useCan({ verb: 'patch', group: 'apps', resource: 'replicasets', namespace });
   if (!mayPatch) return null;
-  const act = (action: RolloutAction) => () => actOnRollout(jsonClient(), { name, namespace }, action, status);
+  const act = (action: RolloutAction) => () => changeCanary({ name, namespace }, action, status);
   const revision = `revision ${status.revision}`;
   return (
     <div className="tools">

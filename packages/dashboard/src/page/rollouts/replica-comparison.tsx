@@ -6,7 +6,7 @@ import '../style/rollout-detail.css';
 
 /** Shows old and new replicas side by side while old ones remain. */
 export function ReplicaComparison({
-  rollout: { current, earlier, name, wanted },
+  rollout: { current, earlier, name, state, wanted },
 }: {
   readonly rollout: Rollout;
 }): ReactElement {
@@ -28,7 +28,7 @@ export function ReplicaComparison({
         of={name}
         images={current?.images ?? []}
         replicas={fresh}
-        missing={Math.max(0, wanted - fresh.length)}
+        missing={state === 'aborted' || state === 'rolledBack' ? 0 : Math.max(0, wanted - fresh.length)}
       />
     </div>
   );

@@ -1,9 +1,16 @@
 import type { ReactElement } from 'react';
-import { patchObject } from '../cluster/actions.ts';
+import { setTemplate } from '../cluster/actions.ts';
 import { useCan } from '../cluster/permissions.ts';
 import { useClock } from '../cluster/viewing.ts';
 import { ageText } from '../model/amount-text.ts';
-import { type Revision, type Rollout, stateTexts } from '../model/rollouts.ts';
+import {
+  type Revision,
+  type Rollout,
+  revisionText,
+  rollbackTarget,
+  standingTexts,
+  stateTexts,
+} from '../model/rollouts.ts';
 import { ActionButton } from '../shell/action-button.tsx';
 import { FieldChanges } from '../shell/field-changes.tsx';
 import type { Routing } from '../shell/routing.ts';
@@ -21,10 +28,9 @@ export function RolloutDetail({
   readonly routing: Routing;
 }): ReactElement {
   const { current, earlier, kind, name, namespace, state, status, waitsFor, label } = rollout;
-  const before = earlier[0];
-  const at = { kind, name, namespace };
+  const before = rollbackTarget(rollout);
   const mayPatch = useCan({ verb: 'patch', group: 'apps', resource: kind, namespace, name });
-  const rollBack = ({ rollbackPatch: { body, form } }: Revision): Promise<void> => patchObject(at, form, body);
+  const rollBack = ({ template }: Revision): Promise<void> => setTemplate(rollout, template);
   return (
     <article className="rollout-detail">
       <header className="opening">
@@ -36,7 +42,7 @@ export function RolloutDetail({
         </h1>
         <div className="tools">
           {before === undefined || !mayPatch ? null : (
-            <ActionButton question={`Roll back to revision ${before.number}?`} act={() => rollBack(before)}>
+            <ActionButton question={`Roll back to ${revisionText(before)}?`} act={() => rollBack(before)}>
               Roll back
             </ActionButton>
           )}
@@ -88,13 +94,18 @@ function RevisionEntry({ rollBack, isCurrent, revision }: RevisionEntryProps): R
       <h3>
         {revision.number}
         <small>{isCurrent ? 'current' : `created ${ageText(revision.createdAt, nowMs)} ago`}</small>
+        {revision.standing !== undefined && (
+          <small className="standing" data-standing={revision.standing}>
+            {standingTexts[revision.standing]}
+          </small>
+        )}
       </h3>
       <div>
         <p className="images">{revision.images.join(', ')}</p>
         <FieldChanges fields={revision.changes} />
       </div>
-      {isCurrent || rollBack === undefined ? null : (
-        <ActionButton question={`Roll back to revision ${revision.number}?`} act={() => rollBack(revision)}>
+      {isCurrent || revision.isBarred || rollBack === undefined ? null : (
+        <ActionButton question={`Roll back to ${revisionText(revision)}?`} act={() => rollBack(revision)}>
           Roll back to this revision
         </ActionButton>
       )}

@@ -98,8 +98,9 @@ function useHits(text: string): { hits: readonly SearchHit[]; isPending: boolean
   const typed = searchWords(text).join(' ');
   const q = useSettled(typed, typingMs);
   const query = new URLSearchParams({ q, namespace, at: printMoment(moment) ?? '' });
-  const { problem, value } = useApiQuery<FoundObjects>(q === '' ? undefined : `/berth/v1/search?${query}`);
-  const isPending = typed !== '' && (q !== typed || (value ?? problem) === undefined);
+  const result = useApiQuery<FoundObjects>(q === '' ? undefined : `/berth/v1/search?${query}`);
+  const value = result.state === 'known' ? result.value : undefined;
+  const isPending = typed !== '' && (q !== typed || result.state === 'loading');
   // The last results stay visible while the next ones load.
   const [found, setFound] = useState(value);
   if (!isPending && found !== value) setFound(value);
@@ -114,5 +115,5 @@ function useHits(text: string): { hits: readonly SearchHit[]; isPending: boolean
   const count = `${hits.length || 'No'} ${hits.length === 1 ? 'result' : 'results'}`;
   const summary = more > 0 ? `${count}, and ${more.toLocaleString('en')} more. Add a kind or namespace.` : count;
   const note = isPending ? 'Searching…' : typed === '' ? 'For example: web, deploy web or shop/web' : summary;
-  return { hits, isPending, note: problem === undefined ? note : `Objects cannot be searched: ${problem}` };
+  return { hits, isPending, note: result.state === 'unknown' ? `Objects cannot be searched: ${result.message}` : note };
 }

@@ -1,77 +1,33 @@
-import { type ReactElement, useCallback, useEffect, useMemo, useState } from 'react';
-import { messageOf, onSessionExpired } from '../cluster/api-request.ts';
+import { type ReactElement, useEffect, useMemo, useState } from 'react';
 import { Cluster, type Moment } from '../cluster/cluster.ts';
 import { parseMoment, printMoment } from '../cluster/moment.ts';
-import { type SessionUser, signIn, signOut, takeLinkCode, whoAmI } from '../cluster/session.ts';
 import { type Viewing, ViewingProvider } from '../cluster/viewing.ts';
+import { unknown } from '../model/known.ts';
 import { TimeSlider } from '../timeline/time-slider.tsx';
 import { ErrorBoundary } from './error-boundary.tsx';
 import { Loading } from './notice.tsx';
 import { PageFrame } from './page-frame.tsx';
 import { useRouting } from './routing.ts';
 import { SignIn } from './sign-in.tsx';
+import { type SignedInAccess, useAccess } from './use-access.ts';
 import { views } from './views.ts';
-
-type Access =
-  | { readonly kind: 'loading' }
-  | { readonly kind: 'signedOut'; readonly problem: string | undefined }
-  | { readonly kind: 'signedIn'; readonly sessionUser: SessionUser };
-
-const retryMs = 2_000;
+import { UnknownNote } from './when-known.tsx';
 
 /** Shows the sign-in form, or the dashboard once the user is signed in. */
 export function App(): ReactElement {
-  const [access, setAccess] = useState<Access>({ kind: 'loading' });
-  useEffect(() => {
-    const pending = new AbortController();
-    void find(pending.signal, setAccess);
-    const forget = onSessionExpired(() =>
-      setAccess((before) =>
-        before.kind === 'signedIn' ? { kind: 'signedOut', problem: 'Your session has expired.' } : before,
-      ),
+  const { access, onSignIn, onSignOut } = useAccess();
+  if (access.kind === 'loading')
+    return access.outage === undefined ? (
+      <Loading what="the cluster" />
+    ) : (
+      <UnknownNote data={unknown('failed', access.outage)} what="your session" />
     );
-    return () => {
-      pending.abort();
-      forget();
-    };
-  }, []);
-  const onSignIn = useCallback((sessionUser: SessionUser) => setAccess({ kind: 'signedIn', sessionUser }), []);
-  const onSignOut = useCallback(() => {
-    void signOut().finally(() => setAccess({ kind: 'signedOut', problem: undefined }));
-  }, []);
-  switch (access.kind) {
-    case 'loading':
-      return <Loading what="the cluster" />;
-    case 'signedOut':
-      return <SignIn problem={access.problem} onSignIn={onSignIn} />;
-    default:
-      return <SignedIn sessionUser={access.sessionUser} onSignOut={onSignOut} />;
-  }
+  if (access.kind === 'signedOut') return <SignIn problem={access.problem} onSignIn={onSignIn} />;
+  // Nothing that one user has loaded may be shown to the next.
+  return <SignedIn key={access.sessionUser.user} access={access} onSignOut={onSignOut} />;
 }
 
-/** Signs in with the link's code or resumes an existing session, retrying while the server is unreachable. */
-async function find(signal: AbortSignal, setAccess: (access: Access) => void): Promise<void> {
-  const code = takeLinkCode();
-  for (;;) {
-    try {
-      const sessionUser = code === undefined ? await whoAmI() : await signIn({ code });
-      if (!signal.aborted)
-        setAccess(
-          sessionUser === undefined ? { kind: 'signedOut', problem: undefined } : { kind: 'signedIn', sessionUser },
-        );
-      return;
-    } catch (error) {
-      if (signal.aborted) return;
-      if (code !== undefined) {
-        setAccess({ kind: 'signedOut', problem: messageOf(error) });
-        return;
-      }
-      await new Promise((resolve) => setTimeout(resolve, retryMs));
-    }
-  }
-}
-
-function SignedIn({ onSignOut, sessionUser }: { readonly sessionUser: SessionUser; onSignOut(): void }): ReactElement {
+function SignedIn({ access, onSignOut }: { readonly access: SignedInAccess; onSignOut(): void }): ReactElement {
   const routing = useRouting();
   const { go, route } = routing;
   const { at, namespace } = route;
@@ -91,7 +47,7 @@ function SignedIn({ onSignOut, sessionUser }: { readonly sessionUser: SessionUse
   }, [selected, title]);
   return (
     <ViewingProvider value={viewing}>
-      <PageFrame routing={routing} sessionUser={sessionUser} onSignOut={onSignOut}>
+      <PageFrame routing={routing} access={access} onSignOut={onSignOut}>
         <ErrorBoundary what="this view">
           <View routing={routing} />
         </ErrorBoundary>

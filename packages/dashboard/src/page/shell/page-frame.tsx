@@ -1,25 +1,28 @@
-import { type ReactElement, type ReactNode, useEffect } from 'react';
+import { type ReactElement, type ReactNode, useEffect, useRef, useState } from 'react';
 import { usePermissions } from '../cluster/permissions.ts';
 import type { SessionUser } from '../cluster/session.ts';
 import { useObjects } from '../cluster/viewing.ts';
 import { byName } from '../model/fleet.ts';
 import { viewNames } from '../model/route.ts';
 import { SearchButton } from '../search/search-button.tsx';
+import { Announcement } from './announcement.tsx';
 import { Outage } from './outage.tsx';
 import type { Routing } from './routing.ts';
+import type { SignedInAccess } from './use-access.ts';
 import { views } from './views.ts';
 import { Wordmark } from './wordmark.tsx';
 
 interface PageFrameProps {
   readonly routing: Routing;
-  readonly sessionUser: SessionUser;
+  readonly access: SignedInAccess;
   readonly children: ReactNode;
   onSignOut(): void;
 }
 
 /** The header and navigation around every view. */
-export function PageFrame({ children, onSignOut, sessionUser, routing }: PageFrameProps): ReactElement {
+export function PageFrame({ access, children, onSignOut, routing }: PageFrameProps): ReactElement {
   const { href } = routing;
+  const { sessionUser, warning } = access;
   const { namespaces = [] } = sessionUser;
   const [, ofAccount] = /^system:serviceaccount:([^:]+):/.exec(sessionUser.user) ?? [];
   const own = namespaces.find((name) => name === ofAccount) ?? namespaces[0] ?? ofAccount;
@@ -29,35 +32,70 @@ export function PageFrame({ children, onSignOut, sessionUser, routing }: PageFra
         Skip to content
       </button>
       <header className="bar">
-        <a href={href({ view: 'fleet', chosen: [] })} aria-label="Berth home">
+        <a href={href({ view: 'home', chosen: [] })} aria-label="Berth home">
           <Wordmark />
         </a>
         <SearchButton routing={routing} />
         <NamespaceChoice routing={routing} bound={namespaces} />
-        <details className="person">
-          <summary>{sessionUser.user}</summary>
-          <div className="menu">
-            <p>
-              Signed in as <strong>{sessionUser.user}</strong>, served by {sessionUser.servedBy}.
-            </p>
-            <p>
-              <a href="/dashboard/manual/" target="_blank" rel="noreferrer">
-                Manual
-              </a>
-            </p>
-            <button type="button" onClick={onSignOut}>
-              Sign out
-            </button>
-          </div>
-        </details>
+        <UserMenu sessionUser={sessionUser} onSignOut={onSignOut} />
         <Navigation routing={routing} />
       </header>
-      <Outage />
+      <Outage access={access} />
+      {warning !== undefined && (
+        <p className="outage" role="alert">
+          {warning}
+        </p>
+      )}
       {own === undefined ? null : <OwnNamespace own={own} routing={routing} />}
       <main id="view" tabIndex={-1}>
+        <Announcement />
         {children}
       </main>
     </>
+  );
+}
+
+/** It closes on Escape, on navigation, and on a click elsewhere. */
+function UserMenu({ onSignOut, sessionUser }: { readonly sessionUser: SessionUser; onSignOut(): void }): ReactElement {
+  const menu = useRef<HTMLDetailsElement>(null);
+  useEffect(() => {
+    const stop = new AbortController();
+    const close = (): void => menu.current?.removeAttribute('open');
+    const onKey = ({ key }: KeyboardEvent): void => {
+      if (key !== 'Escape' || menu.current?.open !== true) return;
+      close();
+      menu.current.querySelector('summary')?.focus();
+    };
+    addEventListener('hashchange', close, stop);
+    addEventListener('keydown', onKey, stop);
+    addEventListener('click', ({ target }) => menu.current?.contains(target as Node) || close(), stop);
+    return () => stop.abort();
+  }, []);
+  return (
+    <details ref={menu} className="person">
+      <summary>{sessionUser.user}</summary>
+      <div className="menu">
+        <p>
+          Signed in as <strong>{sessionUser.user}</strong>, served by {sessionUser.servedBy}.
+        </p>
+        <p>
+          <a href="/dashboard/manual/" target="_blank" rel="noreferrer">
+            Manual
+          </a>
+        </p>
+        <button
+          type="button"
+          onClick={() => {
+            // A failure is reported at the top of the page, which the menu would cover.
+            menu.current?.removeAttribute('open');
+            scrollTo(0, 0);
+            onSignOut();
+          }}
+        >
+          Sign out
+        </button>
+      </div>
+    </details>
   );
 }
 
@@ -95,16 +133,22 @@ interface NamespaceChoiceProps {
   readonly bound: readonly string[];
 }
 
+/** Typing chooses nothing, because one name can be the beginning of another. Enter, a suggestion or leaving the field does. */
 function NamespaceChoice({ bound, routing: { go, route } }: NamespaceChoiceProps): ReactElement {
-  const { items } = useObjects('namespaces');
-  const names = [...new Set([...bound, ...items.map(({ metadata }) => metadata.name)])].toSorted(byName);
+  const namespaces = useObjects('namespaces');
+  const listed = namespaces.state === 'known' ? namespaces.value.map(({ metadata }) => metadata.name) : [];
+  const names = [...new Set([...bound, ...listed])].toSorted(byName);
+  const [typed, setTyped] = useState<string>();
+  const choose = (text: string | undefined): void => {
+    setTyped(undefined);
+    if (text !== undefined) go({ namespace: text.trim() || undefined });
+  };
   return (
     <form
       className="namespace"
       onSubmit={(event) => {
         event.preventDefault();
-        const name = String(new FormData(event.currentTarget).get('namespace') ?? '').trim();
-        go({ namespace: name === '' ? undefined : name });
+        choose(typed);
       }}
     >
       <input
@@ -112,14 +156,17 @@ function NamespaceChoice({ bound, routing: { go, route } }: NamespaceChoiceProps
         aria-label="Namespace"
         placeholder="All namespaces"
         list="namespaces"
-        key={route.namespace ?? ''}
-        defaultValue={route.namespace ?? ''}
+        value={typed ?? route.namespace ?? ''}
         spellCheck={false}
         autoComplete="off"
-        onChange={(event) => {
-          const { value } = event.currentTarget;
-          if (value === '' || names.includes(value)) event.currentTarget.form?.requestSubmit();
+        onChange={({ currentTarget: { value }, nativeEvent }) => {
+          const isSuggestion =
+            !(nativeEvent instanceof InputEvent) || nativeEvent.inputType === 'insertReplacementText';
+          if (isSuggestion && names.includes(value)) choose(value);
+          else setTyped(value);
         }}
+        onBlur={() => document.hasFocus() && choose(typed)}
+        onKeyDown={({ key }) => key === 'Escape' && choose(undefined)}
       />
       <datalist id="namespaces">
         {names.map((name) => (

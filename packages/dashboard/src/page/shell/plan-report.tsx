@@ -1,4 +1,12 @@
-import { counted, durationText, type Finding, type PlanResult, passedText, type WorkloadResult } from '@berth/scenario';
+import {
+  counted,
+  durationText,
+  type Finding,
+  lossVerdictOf,
+  type PlanResult,
+  passedText,
+  type WorkloadResult,
+} from '@berth/scenario';
 import { type ReactElement, useEffect, useState } from 'react';
 import type { Plan } from '../cluster/plan-request.ts';
 import type { Health } from '../model/health.ts';
@@ -44,13 +52,13 @@ function Summary({ plan }: { readonly plan: Plan }): ReactElement | string {
   const { runs, verdict } = plan.result;
   const count = (wanted: Finding['severity']): number =>
     runs.flatMap(({ findings }) => findings).filter(({ severity }) => severity === wanted).length;
-  const passed = runs.some(({ unjudgedChecks }) => unjudgedChecks?.length) ? 'unknown' : 'good';
+  const passed = lossVerdictOf(runs) === 'notJudged' ? 'unknown' : count('warning') > 0 ? 'waiting' : 'good';
   const [health, text]: readonly [Health, string] =
     verdict === 'failed'
       ? ['bad', `${counted(count('failure'), 'check')} failed.`]
       : verdict === 'notSettled'
         ? ['waiting', `The cluster did not settle within ${durationText(runs[0]?.durationMs ?? 0)}.`]
-        : [count('warning') > 0 ? 'waiting' : passed, passedText(runs)];
+        : [passed, passedText(runs)];
   return (
     <>
       <Mark health={health} /> <strong>{text}</strong>

@@ -12,7 +12,7 @@ interface SignInProps {
 /** The sign-in form. */
 export function SignIn({ onSignIn, problem }: SignInProps): ReactElement {
   const field = useId();
-  const [errorText, setErrorText] = useState(problem);
+  const [errorText, setErrorText] = useState<string>();
   const [isBusy, setBusy] = useState(false);
   const submit = async (event: FormEvent<HTMLFormElement>): Promise<void> => {
     event.preventDefault();
@@ -41,7 +41,7 @@ export function SignIn({ onSignIn, problem }: SignInProps): ReactElement {
           </button>
         </div>
         <p className="fault" role="alert">
-          {errorText}
+          {errorText ?? problem}
         </p>
       </form>
     </main>

@@ -1,7 +1,7 @@
 import type { ComponentType } from 'react';
-import { FleetView } from '../fleet/fleet-view.tsx';
 import type { Permission } from '../model/permission.ts';
 import type { ViewName } from '../model/route.ts';
+import { HomeView } from './home-view.tsx';
 import { onDemand } from './on-demand.tsx';
 import type { Routing } from './routing.ts';
 
@@ -17,9 +17,15 @@ export interface View {
 
 const listNodes: Permission = { verb: 'list', group: '', resource: 'nodes' };
 
-/** The fleet view is the start page; the other views are loaded on demand. */
+/** All but the first are loaded on demand. */
 export const views: Readonly<Partial<Record<ViewName, View>>> & { readonly fleet: View } = {
-  fleet: { title: 'Fleet', Component: FleetView, needs: [listNodes] },
+  home: { title: 'Start', Component: HomeView },
+
+  fleet: {
+    title: 'Fleet',
+    Component: onDemand('this view', async () => (await import('../fleet/fleet-view.tsx')).FleetView),
+    needs: [listNodes],
+  },
 
   map: {
     title: 'Map',

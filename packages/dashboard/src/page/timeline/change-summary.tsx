@@ -5,8 +5,14 @@ import { timeText } from './clock-time.ts';
 
 const reportedMax = 3;
 
-/** Who did what to which object. */
-export function ChangeSummary({ change }: { readonly change: ChangeRecord }): ReactElement {
+/** Who did what to which object. `href` makes the name of the object a link. */
+export function ChangeSummary({
+  change,
+  href,
+}: {
+  readonly change: ChangeRecord;
+  readonly href?: string | undefined;
+}): ReactElement {
   const { by, moreFields, object, time, type } = change;
   const isRemoval = requestsDeletion(change);
   const fields = isRemoval ? [] : change.fields;
@@ -18,7 +24,13 @@ export function ChangeSummary({ change }: { readonly change: ChangeRecord }): Re
       <p className="change">
         <time dateTime={time}>{timeText(time)}</time> <strong>{writerText(by)}</strong>{' '}
         {isRemoval ? 'started deleting' : type} {object.kind}{' '}
-        <span className="name">{object.name ?? 'that you do not have permission to view'}</span>
+        {href === undefined ? (
+          <span className="name">{object.name ?? 'that you do not have permission to view'}</span>
+        ) : (
+          <a className="name" href={href}>
+            {object.name}
+          </a>
+        )}
         {object.namespace === undefined ? null : <small> in {object.namespace}</small>}
         {change.valuesDropped === true ? <small> (the values are no longer kept)</small> : null}
       </p>

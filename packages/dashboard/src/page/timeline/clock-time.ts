@@ -5,6 +5,12 @@ const clock = new Intl.DateTimeFormat(undefined, {
   hourCycle: 'h23',
 });
 
+const calendar = new Intl.DateTimeFormat(undefined, { month: 'short', day: 'numeric' });
+
+export function dayText(time: string): string {
+  return calendar.format(new Date(time));
+}
+
 export function timeText(time: string | number): string {
   return clock.format(new Date(time));
 }

@@ -1,8 +1,10 @@
 import { formatDuration } from '@berth/api';
 import { type ReactElement, useEffect, useMemo, useRef, useState } from 'react';
 import { useApiQuery } from '../cluster/use-api-query.ts';
-import { useViewing } from '../cluster/viewing.ts';
+import { useNow, useViewing } from '../cluster/viewing.ts';
 import type { ChangeList } from '../model/change.ts';
+import type { Known } from '../model/known.ts';
+import { UnknownNote } from '../shell/when-known.tsx';
 import { timeText } from './clock-time.ts';
 
 const spans = [
@@ -33,12 +35,14 @@ export function TimeSlider({ onDrag, onSettle }: TimeSliderProps): ReactElement 
   const spanMs = minutes * 60_000;
   const endMs = useEnd(spanMs / steps, place !== undefined || moment.kind === 'past');
   const startMs = endMs - spanMs;
+  const nowMs = Math.max(endMs, useNow({ isPaused: moment.kind === 'now' }));
+  const marks = useUserChanges(startMs, spanMs, namespace);
   const pace = usePace(onDrag);
   const atMs = (step: number): number | undefined => (step >= steps ? undefined : startMs + (step * spanMs) / steps);
   const shownMs = place === undefined ? (moment.kind === 'past' ? moment.atMs : undefined) : atMs(place);
   const shownPlace = shownMs === undefined ? steps : Math.round(((shownMs - startMs) / spanMs) * steps);
   const text =
-    shownMs === undefined ? 'now' : `${timeText(shownMs)}, ${formatDuration(Math.max(0, endMs - shownMs))} ago`;
+    shownMs === undefined ? 'now' : `${timeText(shownMs)}, ${formatDuration(Math.max(0, nowMs - shownMs))} ago`;
   const settle = (): void => {
     if (place === undefined) return;
     pace.stop();
@@ -59,7 +63,7 @@ export function TimeSlider({ onDrag, onSettle }: TimeSliderProps): ReactElement 
         ))}
       </select>
       <div className="line">
-        <UserChangeMarks startMs={startMs} spanMs={spanMs} namespace={namespace} />
+        {marks.state === 'known' && <UserChangeMarks changes={marks.value} startMs={startMs} spanMs={spanMs} />}
         <input
           type="range"
           aria-label="Time shown"
@@ -78,10 +82,12 @@ export function TimeSlider({ onDrag, onSettle }: TimeSliderProps): ReactElement 
         />
       </div>
       <output>{text}</output>
-      {shownMs === undefined ? null : (
-        <button type="button" className="strong" onClick={() => onSettle(undefined)}>
-          Back to now
-        </button>
+      {/* The button keeps its space, so that the track does not change under the pointer. */}
+      <button type="button" className="strong" data-hidden={shownMs === undefined} onClick={() => onSettle(undefined)}>
+        Back to now
+      </button>
+      {marks.state === 'unknown' && marks.cause === 'failed' && (
+        <UnknownNote data={marks} what="the marks of changes" />
       )}
     </footer>
   );
@@ -125,11 +131,10 @@ function usePace(run: (atMs: number | undefined) => void): {
 interface UserChangeMarksProps {
   readonly startMs: number;
   readonly spanMs: number;
-  readonly namespace: string | undefined;
+  readonly changes: ChangeList;
 }
 
-/** Marks changes by users on the slider, because one usually looks for the time just before one. */
-function UserChangeMarks({ namespace, spanMs, startMs }: UserChangeMarksProps): ReactElement {
+function useUserChanges(startMs: number, spanMs: number, namespace: string | undefined): Known<ChangeList> {
   const query = new URLSearchParams({
     by: 'user',
     limit: '500',
@@ -137,14 +142,17 @@ function UserChangeMarks({ namespace, spanMs, startMs }: UserChangeMarksProps): 
     since: new Date(Math.floor(startMs / (spanMs / 20)) * (spanMs / 20)).toISOString(),
     ...(namespace === undefined ? {} : { namespace }),
   });
-  const { value } = useApiQuery<ChangeList>(`/berth/v1/history?${query}`, { everyMs: marksEveryMs });
+  return useApiQuery<ChangeList>(`/berth/v1/history?${query}`, { everyMs: marksEveryMs });
+}
+
+/** Marks changes by users on the slider, because one usually looks for the time just before one. */
+function UserChangeMarks({ changes: { items }, spanMs, startMs }: UserChangeMarksProps): ReactElement {
   const places = useMemo(() => {
-    const items = value?.items ?? [];
     const shares = items
       .map(({ time }) => (Date.parse(time) - startMs) / spanMs)
       .filter((share) => share > 0 && share < 1);
     return [...new Set(shares.map((share) => Math.round(share * steps)))];
-  }, [value, startMs, spanMs]);
+  }, [items, startMs, spanMs]);
   return (
     <svg className="marks" viewBox={`0 0 ${steps} 10`} preserveAspectRatio="none" aria-hidden="true">
       {places.map((place) => (

@@ -1,8 +1,10 @@
 import type { ChangeRecord } from '@berth/api';
 import { useCallback, useEffect, useState } from 'react';
-import { apiRequest, messageOf } from '../cluster/api-request.ts';
+import { apiRequest } from '../cluster/api-request.ts';
+import { afterFailure } from '../cluster/read-failure.ts';
 import { useViewing } from '../cluster/viewing.ts';
 import type { ChangeList } from '../model/change.ts';
+import { type Known, known, loading } from '../model/known.ts';
 
 /** Large enough that related changes usually arrive in one page. */
 const pageLength = 300;
@@ -11,20 +13,21 @@ const everyMs = 2_000;
 const newestMax = 500;
 
 export interface Changes {
-  readonly items: readonly ChangeRecord[];
-  readonly state: 'loading' | 'current';
-  readonly problem: string | undefined;
+  readonly changes: Known<readonly ChangeRecord[]>;
   /** Loads older changes; undefined at the start of the retained history. */
   readonly more: (() => Promise<void>) | undefined;
 }
 
-interface Known {
-  readonly items: readonly ChangeRecord[];
+interface Loaded {
+  /** Stands for the filters, whose changes must not be shown for other filters. */
+  readonly read: Read;
+  readonly changes: Changes['changes'];
   readonly before: number | undefined;
-  readonly isRead: boolean;
 }
 
-const nothing: Known = { items: [], before: undefined, isRead: false };
+type Update = (change: (last: Omit<Loaded, 'read'>) => Omit<Loaded, 'read'>) => void;
+
+const nothing = { changes: loading, before: undefined };
 
 /**
  * The changes up to the selected time, newest first: those of the object at an API path, or else those of the chosen
@@ -33,8 +36,7 @@ const nothing: Known = { items: [], before: undefined, isRead: false };
 export function useChanges(by: string | undefined, objectPath?: string): Changes {
   const { moment, namespace: chosen } = useViewing();
   const namespace = objectPath === undefined ? chosen : undefined;
-  const [known, setKnown] = useState<Known>(nothing);
-  const [problem, setProblem] = useState<string>();
+  const [loaded, setLoaded] = useState<Loaded>();
   const until = moment.kind === 'now' ? undefined : new Date(moment.atMs).toISOString();
   const read = useCallback(
     async (query: Readonly<Record<string, string>>, signal?: AbortSignal): Promise<ChangeList> => {
@@ -53,29 +55,30 @@ export function useChanges(by: string | undefined, objectPath?: string): Changes
     },
     [by, namespace, objectPath],
   );
+  const update = useCallback<Update>(
+    (change) => setLoaded((last) => ({ ...change(last?.read === read ? last : nothing), read })),
+    [read],
+  );
   useEffect(() => {
     const cleanup = new AbortController();
-    const { signal } = cleanup;
-    void follow(read, until, signal, setKnown, setProblem);
+    void follow(read, until, cleanup.signal, update);
     return () => cleanup.abort();
-  }, [read, until]);
-  const { before, isRead, items } = known;
-  return {
-    items,
-    state: isRead ? 'current' : 'loading',
-    problem,
-    more:
-      before === undefined
-        ? undefined
-        : async () => {
-            try {
-              const list = await firstChanges(read, { before: String(before) });
-              setKnown((last) => ({ ...last, items: [...last.items, ...list.items], before: list.before }));
-            } catch (error) {
-              setProblem(messageOf(error));
-            }
-          },
+  }, [read, until, update]);
+  const { before, changes } = loaded?.read === read ? loaded : nothing;
+  const more = async (): Promise<void> => {
+    try {
+      const list = await firstChanges(read, { before: String(before) });
+      // A second request for the same page adds nothing.
+      update((last) =>
+        last.before === before && last.changes.state === 'known'
+          ? { changes: known([...last.changes.value, ...list.items]), before: list.before }
+          : last,
+      );
+    } catch (error) {
+      update((last) => ({ ...last, changes: afterFailure(error, last.changes) }));
+    }
   };
+  return { changes, more: before === undefined || changes.state !== 'known' ? undefined : more };
 }
 
 type Read = (query: Readonly<Record<string, string>>, signal?: AbortSignal) => Promise<ChangeList>;
@@ -88,28 +91,29 @@ async function firstChanges(read: Read, query: Parameters<Read>[0], signal?: Abo
   return list;
 }
 
-async function follow(
-  read: Read,
-  until: string | undefined,
-  signal: AbortSignal,
-  setKnown: (next: Known | ((last: Known) => Known)) => void,
-  setProblem: (problem: string | undefined) => void,
-): Promise<void> {
+async function follow(read: Read, until: string | undefined, signal: AbortSignal, update: Update): Promise<void> {
   let newest: number | undefined;
   while (!signal.aborted) {
     try {
       if (newest === undefined) {
         const { before, items } = await firstChanges(read, until === undefined ? {} : { until }, signal);
-        setKnown({ items, before, isRead: true });
+        update(() => ({ changes: known(items), before }));
         newest = items[0]?.revision;
       } else {
         const { items } = await read({ since: String(newest), limit: String(newestMax) }, signal);
-        if (items.length > 0) setKnown((last) => ({ ...last, items: [...items, ...last.items] }));
+        update((last) =>
+          last.changes.state === 'known' && (items.length > 0 || last.changes.staleBecause !== undefined)
+            ? { ...last, changes: known([...items, ...last.changes.value]) }
+            : last,
+        );
         newest = items[0]?.revision ?? newest;
       }
-      setProblem(undefined);
     } catch (error) {
-      if (!signal.aborted) setProblem(messageOf(error));
+      if (signal.aborted) return;
+      // The changes of another time are no earlier state of these, and after a refusal the list starts again.
+      const isKept = newest !== undefined && afterFailure(error, known([])).state === 'known';
+      if (!isKept) newest = undefined;
+      update((last) => ({ ...last, changes: afterFailure(error, isKept ? last.changes : undefined) }));
     }
     if (until !== undefined) return;
     await new Promise((resolve) => setTimeout(resolve, everyMs));

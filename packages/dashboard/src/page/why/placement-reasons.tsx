@@ -1,8 +1,11 @@
 import type { Pod, Stored } from '@berth/api';
 import { type ReactElement, useMemo } from 'react';
 import { useApiQuery } from '../cluster/use-api-query.ts';
+import { mapKnown } from '../model/known.ts';
 import { type Explanation, type VerdictGroup, verdictTable } from '../model/placement.ts';
+import { StaleNote, UnknownNote } from '../shell/when-known.tsx';
 import { Wide } from '../shell/wide.tsx';
+import '../style/why.css';
 
 /** The number of nodes to request results for, enough for a whole large cluster. */
 const nodesMax = 2_000;
@@ -11,11 +14,17 @@ const nodesMax = 2_000;
 export function PlacementReasons({ pod }: { readonly pod: Stored<Pod> }): ReactElement {
   const { name, namespace = '', resourceVersion } = pod.metadata;
   const path = `/berth/v1/explain/${encodeURIComponent(namespace)}/${encodeURIComponent(name)}?nodes=${nodesMax}`;
-  const { problem, value } = useApiQuery<Explanation>(path, { of: resourceVersion });
-  const table = useMemo(() => verdictTable(value?.nodes ?? []), [value]);
-  if (value === undefined) return <p role="status">{problem ?? 'Querying the scheduler…'}</p>;
+  const explanation = useApiQuery<Explanation>(path, { of: resourceVersion });
+  const shown = useMemo(
+    () => mapKnown(explanation, (value) => ({ value, table: verdictTable(value.nodes) })),
+    [explanation],
+  );
+  const what = `the decision of ${pod.spec.schedulerName ?? 'the scheduler'}`;
+  if (shown.state !== 'known') return <UnknownNote data={shown} what={what} />;
+  const { table, value } = shown.value;
   return (
     <>
+      <StaleNote data={shown} what={what} />
       {value.suggestions.length === 0 ? null : (
         <section aria-labelledby="help-title">
           <h3 id="help-title">Suggestions</h3>

@@ -6,18 +6,20 @@ import { useApiQuery } from '../cluster/use-api-query.ts';
 import { useObjectsAt, useViewing } from '../cluster/viewing.ts';
 import type { CauseList } from '../model/change.ts';
 import { podCondition } from '../model/health.ts';
-import { podProblemText } from '../model/pod-problem.ts';
+import { awaitedScheduler, podProblemText } from '../model/pod-problem.ts';
 import { ConditionText } from '../shell/mark.tsx';
 import type { Routing } from '../shell/routing.ts';
+import { FailureNote } from '../shell/when-known.tsx';
 import { ChangeSummary } from '../timeline/change-summary.tsx';
 import { PlacementReasons } from './placement-reasons.tsx';
+import '../style/why.css';
 
 /** Explains the state of a pod: its problem, scheduling results, causes and events. */
 export function PodReasons({ pod, routing }: { readonly pod: Stored<Pod>; readonly routing: Routing }): ReactElement {
   const { name, namespace = '' } = pod.metadata;
   const { moment } = useViewing();
   const condition = podCondition(pod);
-  const isUnplaced = pod.spec.nodeName === undefined;
+  const isUnplaced = pod.spec.nodeName === undefined && awaitedScheduler(pod) === undefined;
   return (
     <article className="reasons" aria-label={`Pod ${name}`}>
       <header>
@@ -44,9 +46,9 @@ function Causes({ pod }: { readonly pod: Stored<Pod> }): ReactElement | null {
   const { name, namespace, resourceVersion } = pod.metadata;
   const until = moment.kind === 'now' ? '' : `&until=${encodeURIComponent(new Date(moment.atMs).toISOString())}`;
   const path = `${pathOfObject({ kind: 'pods', name, namespace })}?causes=true${until}`;
-  const { value } = useApiQuery<CauseList>(path, { of: resourceVersion });
-  if (value === undefined) return null;
-  const { items, origin } = value;
+  const causes = useApiQuery<CauseList>(path, { of: resourceVersion });
+  if (causes.state !== 'known') return <FailureNote data={causes} what="the chain of causes" />;
+  const { items, origin } = causes.value;
   return (
     <section aria-labelledby="causes-title">
       <h3 id="causes-title">Chain of causes</h3>
@@ -77,11 +79,14 @@ const originTexts: Readonly<Partial<Record<CauseList['origin']['kind'], string>>
 };
 
 function Events({ pod }: { readonly pod: Stored<Pod> }): ReactElement | null {
-  const { items } = useObjectsAt<ObjectOf<'events'>>({
+  const events = useObjectsAt<ObjectOf<'events'>>({
     path: pathOfKind('events', pod.metadata.namespace),
     fieldSelector: `involvedObject.uid=${pod.metadata.uid}`,
   });
-  const own = items.toSorted((left, right) => ((left.lastTimestamp ?? '') < (right.lastTimestamp ?? '') ? 1 : -1));
+  if (events.state !== 'known') return <FailureNote data={events} what="the events" />;
+  const own = events.value.toSorted((left, right) =>
+    (left.lastTimestamp ?? '') < (right.lastTimestamp ?? '') ? 1 : -1,
+  );
   if (own.length === 0) return null;
   return (
     <section aria-labelledby="events-title">

@@ -1,16 +1,17 @@
 import { formatAge } from '@berth/api';
-import { type HealthProblem, type HealthResponse, subjectText } from '@berth/api/health';
-import { listedProblems, problemTexts } from '@berth/api/internal';
+import { type HealthProblem, type HealthResponse, listedProblems, problemTexts, subjectText } from '@berth/api/health';
 import { type ReactElement, useMemo } from 'react';
 import { type ObjectOf, pathOfKind } from '../cluster/kinds.ts';
 import { useApiQuery } from '../cluster/use-api-query.ts';
 import { useClock, useObjectsAt, useViewing } from '../cluster/viewing.ts';
-import { pastProblems, problemTarget } from '../model/problems.ts';
+import { allKnown, isForbidden, type Known, known, mapKnown, unlessStale } from '../model/known.ts';
+import { pastProblems, presentProblems, problemTarget } from '../model/problems.ts';
 import { ConditionText } from '../shell/mark.tsx';
-import { noticeOf } from '../shell/notice.tsx';
 import type { Routing } from '../shell/routing.ts';
+import { FailureNote } from '../shell/when-known.tsx';
 import { ControlPlane } from './control-plane.tsx';
 import { PodReasons } from './pod-reasons.tsx';
+import '../style/why.css';
 
 const everyMs = 2_000;
 /** More problems are only counted, unless they need an action. */
@@ -27,45 +28,54 @@ export function WhyView({ routing }: { readonly routing: Routing }): ReactElemen
   const health = useApiQuery<HealthResponse>(moment.kind === 'past' ? undefined : `/berth/v1/health${query}`, {
     everyMs,
   });
-  const problems = useMemo(
-    () => (moment.kind === 'past' ? pastProblems(nodes.items, pods.items, moment.atMs) : health.value?.problems),
-    [moment, nodes.items, pods.items, health.value],
-  );
+  const problems = useMemo(() => {
+    if (moment.kind === 'now') return presentProblems(unlessStale(health), scope);
+    const past = allKnown({ pods, nodes: isForbidden(nodes) ? known([]) : nodes });
+    return mapKnown(past, (all) => pastProblems(all.nodes, all.pods, moment.atMs));
+  }, [moment, scope, nodes, pods, health]);
   const [namespace, name] = routing.route.chosen;
   const chosen = useObjectsAt<ObjectOf<'pods'>>(
     name === undefined || isPast
       ? undefined
       : { path: pathOfKind('pods', namespace), fieldSelector: `metadata.name=${name}` },
   );
-  const pod = (isPast ? pods : chosen).items.find(
-    ({ metadata }) => metadata.namespace === namespace && metadata.name === name,
-  );
+  const candidates = isPast ? pods : chosen;
+  const pod =
+    candidates.state === 'known'
+      ? candidates.value.find(({ metadata }) => metadata.namespace === namespace && metadata.name === name)
+      : undefined;
   return (
     <div className="why" data-has-detail={pod !== undefined}>
       <header className="opening">
         <h1>{headingOf(problems)}</h1>
       </header>
       <div className="why-list">
-        {noticeOf('pods', isPast ? pods : chosen)}
-        {health.problem === undefined ? null : <p role="alert">The health check failed: {health.problem}</p>}
+        <FailureNote data={problems} what="the problems" />
+        <FailureNote data={chosen} what={`the pod ${name}`} />
+        {isPast && problems.state === 'known' && (
+          <p className="hint">For a past time, only {isForbidden(nodes) ? 'pods' : 'nodes and pods'} are checked.</p>
+        )}
         <ul className="problem-list">
-          {listedProblems(problems ?? [], listedMax).map((problem) => (
-            <li key={`${problem.code} ${subjectText(problem.subject)} ${problem.pod ?? problem.message}`}>
-              <ProblemEntry problem={problem} routing={routing} isShown={pod !== undefined && problem.pod === name} />
-            </li>
-          ))}
+          {problems.state === 'known' &&
+            listedProblems(problems.value, listedMax).map((problem) => (
+              <li key={`${problem.code} ${subjectText(problem.subject)} ${problem.pod ?? problem.message}`}>
+                <ProblemEntry problem={problem} routing={routing} isShown={pod !== undefined && problem.pod === name} />
+              </li>
+            ))}
         </ul>
-        {moment.kind === 'past' ? null : <ControlPlane servers={health.value?.controlPlane.servers ?? []} />}
+        {moment.kind === 'past' ? null : (
+          <ControlPlane servers={mapKnown(unlessStale(health), ({ controlPlane }) => controlPlane.servers)} />
+        )}
       </div>
       {pod === undefined ? null : <PodReasons key={pod.metadata.uid} pod={pod} routing={routing} />}
     </div>
   );
 }
 
-function headingOf(problems: readonly HealthProblem[] | undefined): string {
-  if (problems === undefined) return 'Checking health…';
-  if (problems.length === 0) return 'No problems';
-  return problems.length === 1 ? '1 problem' : `${problems.length} problems`;
+function headingOf(problems: Known<readonly HealthProblem[]>): string {
+  if (problems.state !== 'known') return problems.state === 'loading' ? 'Checking health…' : 'The health is unknown';
+  const { length } = problems.value;
+  return length === 1 ? '1 problem' : `${length || 'No'} problems`;
 }
 
 interface ProblemEntryProps {

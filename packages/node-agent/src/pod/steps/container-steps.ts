@@ -1,3 +1,4 @@
+import { deepEqual } from '@berth/api';
 import type { ContainerSpec } from '../../engine/container-spec.ts';
 import { EngineError, isNotFound, isUnreachable } from '../../engine/engine-error.ts';
 import { label, type MemberIdentity } from '../../pod-model/container-identity.ts';
@@ -6,9 +7,12 @@ import { PodStepError } from '../../pod-model/pod-ports.ts';
 import type { SpecifiedContainer } from '../../pod-model/pod-situation.ts';
 import { lastRunOf, restartedName } from '../../pod-model/restart-record.ts';
 import type { PodAction } from '../../pod-plan/pod-action.ts';
+import { databaseInUse, withReadOnlyPlaces } from '../../pod-plan/second-instance.ts';
+import { readOnlyPlacesOf } from '../data-directories.ts';
 import { emitContainerEvent, failureOf, knownPod, type StepContext } from './step-context.ts';
 
 type Step<K extends PodAction['kind']> = Extract<PodAction, { kind: K }>;
+type Start = Step<'start-container' | 'restart-container'>;
 
 /** The timeout for postStart hooks. Kubernetes has none. */
 const postStartLimitMs = 120_000;
@@ -32,6 +36,7 @@ async function compose(
   context: StepContext,
   container: SpecifiedContainer,
   { attempt, backoffSeconds, sandboxId }: Pick<MemberIdentity, 'attempt' | 'backoffSeconds' | 'sandboxId'>,
+  readOnlyPlaces: readonly string[] = [],
 ): Promise<ContainerSpec> {
   const { ports } = context;
   const pod = knownPod(context);
@@ -50,7 +55,36 @@ async function compose(
     openFilesMax: await ports.openFilesMax?.(sandboxId, context.ending),
     ...(target === undefined ? {} : { targetId: target.id }),
   };
-  return await ports.composer.container(pod, container, placement);
+  if (readOnlyPlaces.length === 0) return await ports.composer.container(pod, container, placement);
+  const volumeMounts = withReadOnlyPlaces({ pod, spec: container.spec }, readOnlyPlaces);
+  const spec = await ports.composer.container(
+    pod,
+    { ...container, spec: { ...container.spec, volumeMounts } },
+    placement,
+  );
+  return { ...spec, labels: { ...spec.labels, [label.readOnlyPlaces]: JSON.stringify(readOnlyPlaces) } };
+}
+
+/** Composes a new container, which gets the data directories of running databases read-only if it has their program. */
+async function composeNew(context: StepContext, step: Step<'create-container'>): Promise<ContainerSpec> {
+  const { container } = step;
+  const spec = await compose(context, container, step);
+  const own = { pod: knownPod(context), spec: container.spec };
+  const wait = await context.guard.wait(own, spec.image);
+  if (wait !== undefined) throw new PodStepError(databaseInUse, wait);
+  const places = await context.guard.directories.readOnlyPlaces(own, spec.image);
+  if (places.length === 0) return spec;
+  const message = `Container ${container.spec.name} can only read the data directory of another container's database, because it has the program of that server`;
+  emitContainerEvent(context, container, { type: 'Warning', reason: databaseInUse, message });
+  return await compose(context, container, step, places);
+}
+
+/** Whether a database has started or gone since the container was created, so that it needs other mounts. */
+async function hasOutdatedMounts(context: StepContext, { container, containerId }: Start): Promise<boolean> {
+  const member = context.ports.containers.get(containerId);
+  if (member === undefined) return false;
+  const [own, earlier] = [{ pod: knownPod(context), spec: container.spec }, readOnlyPlacesOf(member)];
+  return !deepEqual(await context.guard.directories.readOnlyPlaces(own, member.imageId, earlier), earlier);
 }
 
 export async function createContainer(context: StepContext, step: Step<'create-container'>): Promise<void> {
@@ -58,7 +92,7 @@ export async function createContainer(context: StepContext, step: Step<'create-c
   const { container, attempt, podRestarts } = step;
   const { name } = container.spec;
   try {
-    const spec = await compose(context, container, step);
+    const spec = await composeNew(context, step);
     const labels = { ...spec.labels, [label.podRestarts]: String(podRestarts) };
     const id = await ports.engine.create({ ...spec, labels });
     workerState.changeContainer(name, { failure: undefined });
@@ -118,7 +152,7 @@ function recordCreateFailure(context: StepContext, container: SpecifiedContainer
 /** Resolves with the engine's error if it has refused the start. */
 async function start(
   context: StepContext,
-  { container, containerId }: Step<'start-container' | 'restart-container'>,
+  { container, containerId }: Start,
   { isRestart }: { readonly isRestart: boolean },
 ): Promise<EngineError | undefined> {
   const { ports } = context;
@@ -140,12 +174,40 @@ async function start(
   return rejection;
 }
 
+/** Runs a step that starts the container, unless another instance of a database has its files. */
+export async function guarded(
+  context: StepContext,
+  { container, containerId }: Start,
+  step: () => Promise<void>,
+): Promise<void> {
+  const { guard, workerState } = context;
+  const { spec } = container;
+  const before = workerState.container(spec.name).failure;
+  const image = context.ports.containers.get(containerId)?.imageId ?? '';
+  const message = await guard.admit({ pod: knownPod(context), spec }, image, async () => {
+    if (before?.reason === databaseInUse) workerState.changeContainer(spec.name, { failure: undefined });
+    await step();
+  });
+  if (message === undefined) return;
+  workerState.createFailed(spec.name, failureOf(context, new Error(message), databaseInUse));
+  if (before?.message !== message)
+    emitContainerEvent(context, container, { type: 'Warning', reason: databaseInUse, message });
+}
+
 export async function startContainer(context: StepContext, step: Step<'start-container'>): Promise<void> {
   const { ports, workerState } = context;
   const { container, containerId } = step;
   const { name } = container.spec;
-  const isRestart = (ports.containers.get(containerId)?.identity.attempt ?? 0) > 0;
-  const rejection = await start(context, step, { isRestart });
+  const attempt = ports.containers.get(containerId)?.identity.attempt ?? 0;
+  if (await hasOutdatedMounts(context, step)) {
+    // It has never run, so its replacement is no restart. The failure holds that back until the attempt is free again.
+    const cause = new Error('the container gets other mounts, because a database has started or stopped');
+    workerState.createFailed(name, failureOf(context, cause, databaseInUse));
+    await ports.engine.remove(containerId);
+    ports.containers.forget(containerId);
+    return workerState.changeContainer(name, { attempt: attempt - 1, failure: undefined });
+  }
+  const rejection = await start(context, step, { isRestart: attempt > 0 });
   const started = ports.containers.get(containerId);
   // The start failed because of the container's configuration, such as a missing file. Remove it so that it is
   // recreated.
@@ -160,9 +222,10 @@ export async function restartContainer(context: StepContext, step: Step<'restart
   const { container, containerId, count, delayMs } = step;
   const member = ports.containers.get(containerId);
   if (member === undefined || !isMember(member)) return;
+  if (await hasOutdatedMounts(context, step)) return workerState.changeRun(containerId, { restart: 'failed' });
   try {
     // The container has its configuration, but a boot has removed the mounts that this names.
-    await compose(context, container, member.identity);
+    await compose(context, container, member.identity, readOnlyPlacesOf(member));
   } catch (error) {
     if (isUnreachable(error)) throw error;
     return recordCreateFailure(context, container, error);

@@ -4,6 +4,7 @@ import { PodStepError } from '../../pod-model/pod-ports.ts';
 import { lastRunOf } from '../../pod-model/restart-record.ts';
 import type { PodAction } from '../../pod-plan/pod-action.ts';
 import { podCgroupLimits } from '../../pod-spec/resource-settings.ts';
+import { restoreStopCause } from '../stop-cause-records.ts';
 import { emitPodEvent, failureOf, knownPod, type StepContext } from './step-context.ts';
 
 type Step<K extends PodAction['kind']> = Extract<PodAction, { kind: K }>;
@@ -49,6 +50,7 @@ export async function collectTermination(context: StepContext, step: Step<'colle
   ) {
     message = await lastLogLines(context, ended);
   }
+  await restoreStopCause(context, containerId);
   workerState.changeRun(containerId, { terminationMessage: message });
 }
 

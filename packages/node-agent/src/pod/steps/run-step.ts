@@ -1,5 +1,12 @@
 import type { PodAction } from '../../pod-plan/pod-action.ts';
-import { createContainer, ensureImage, restartContainer, runPostStart, startContainer } from './container-steps.ts';
+import {
+  createContainer,
+  ensureImage,
+  guarded,
+  restartContainer,
+  runPostStart,
+  startContainer,
+} from './container-steps.ts';
 import { collectTermination, prepareFiles, releasePod, unmountVolumes } from './file-steps.ts';
 import { limitPod, resizeContainer } from './resize-steps.ts';
 import { attachNetwork, createSandbox, startSandbox } from './sandbox-steps.ts';
@@ -22,9 +29,9 @@ export function runStep(context: StepContext, action: PodAction): Promise<void> 
     case 'create-container':
       return createContainer(context, action);
     case 'start-container':
-      return startContainer(context, action);
+      return guarded(context, action, () => startContainer(context, action));
     case 'restart-container':
-      return restartContainer(context, action);
+      return guarded(context, action, () => restartContainer(context, action));
     case 'limit-pod':
       return limitPod(context, action);
     case 'resize-container':

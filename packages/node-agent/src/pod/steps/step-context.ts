@@ -3,6 +3,7 @@ import { messageOf } from '../../engine/engine-error.ts';
 import { type PodEvent, type PodPorts, PodStepError } from '../../pod-model/pod-ports.ts';
 import type { SpecifiedContainer } from '../../pod-model/pod-situation.ts';
 import type { Failure } from '../../pod-model/pod-worker-state-view.ts';
+import type { DatabaseGuard } from '../database-guard.ts';
 import type { PodWorkerState } from '../pod-worker-state.ts';
 
 /** The context of the steps of one pod worker. */
@@ -12,6 +13,7 @@ export interface StepContext {
   readonly pod: Pod | undefined;
   readonly workerState: PodWorkerState;
   readonly ports: PodPorts;
+  readonly guard: DatabaseGuard;
   /** Aborted when the pod will start no more containers. */
   readonly ending: AbortSignal;
 }

@@ -2,6 +2,7 @@ import { volumeHandoversOf } from '@berth/api';
 import { messageOf } from '../../engine/engine-error.ts';
 import { isBeingDeleted, specifiedContainers } from '../../pod-model/pod-situation.ts';
 import type { PodAction } from '../../pod-plan/pod-action.ts';
+import { recordStopCause } from '../stop-cause-records.ts';
 import { emitContainerEvent, emitPodEvent, failureOf, type StepContext } from './step-context.ts';
 
 type Step<K extends PodAction['kind']> = Extract<PodAction, { kind: K }>;
@@ -14,6 +15,7 @@ export async function beginStop(context: StepContext, step: Step<'begin-stop'>):
   const sinceMs = clock.monotonicMs();
   const container = pod === undefined ? undefined : specifiedContainers(pod).find(({ spec }) => spec.name === name);
   if (container !== undefined) emitContainerEvent(context, container, { type: 'Normal', reason: 'Killing', message });
+  if (step.cause !== undefined) recordStopCause(context, containerId, step.cause, graceMs);
   const fresh = { sinceMs, graceMs, signalledAtMs: undefined, killedAtMs: undefined };
   if (preStop === undefined || pod === undefined) {
     workerState.stops.set(containerId, { ...fresh, hook: { kind: 'ended', atMs: sinceMs } });

@@ -1,9 +1,11 @@
 import { addAbortListener } from 'node:events';
 import type { Pod } from '@berth/api';
 import { messageOf, type World } from '@berth/world';
+import { commandWaitMs } from '../../suspension/pause-gate.ts';
 import type { PodSuspension, Suspension, SuspensionRequest } from '../../suspension/pod-suspension.ts';
 import { SpaceRefusal, type VolumeSpace } from '../space/volume-space.ts';
 import { timestampMarginMs } from './capture-scripts.ts';
+import type { HostSource } from './host-view.ts';
 import type { LocalCopy, Scan } from './local-copy.ts';
 import { PauseAdvice } from './pause-advice.ts';
 import type { Step } from './script-runs.ts';
@@ -19,8 +21,8 @@ interface DirectReader {
 export interface CaptureRequest {
   /** The names of the volumes' directories. */
   readonly directories: readonly string[];
-  /** Host directories that are captured at the same instant. */
-  readonly host?: { readonly paths: readonly string[]; readonly isUser: (pod: Pod) => boolean };
+  /** Host paths that are captured at the same instant. */
+  readonly host?: { readonly sources: readonly HostSource[]; readonly isUser: (pod: Pod) => boolean };
   /** The longest pause. With 0, the capture is consistent only if no file changes. */
   readonly pauseSeconds: number;
   /** What to raise if the pause is too short. The default is the annotation for backups or for standby copies. */
@@ -74,6 +76,7 @@ const filesChanged = 'files changed during the copy';
 const notPaused = `${filesChanged}, and the containers were not paused`;
 const backupPauseSetting = 'berth.dev/backup-pause-seconds on the pod';
 const containersChanged = 'a container started, stopped or was resumed during the pause';
+const commandWasStarting = `the containers were not paused, because a health check or another command needed more than ${commandWaitMs / 1_000} s to start in one of them: try again when the node is less busy`;
 
 /** The passes of one capture. It is consistent if the last pass was inside a pause, or if no file changed during it. */
 export class CaptureRun {
@@ -314,6 +317,8 @@ export class CaptureRun {
       held: hadSameWriters ? undefined : containersChanged,
       interrupted: containersChanged,
       expired: this.#advice.expiry(),
+      unfrozen: this.#advice.slowFreeze(),
+      busy: commandWasStarting,
     }[outcome];
   }
 

@@ -1,5 +1,16 @@
 // Each script runs in the work directory of one volume, with private mounts. `$source` is the volume, and `$name` is both
 // its name and the relative path of its copy.
+import {
+  cloneCommand,
+  cloneProbe,
+  confinedMount,
+  programRoot,
+  remountWithoutLinks,
+  requireRsync,
+  rsyncDirectoryOptions,
+  rsyncTreeOptions,
+} from '../file-system/tree-commands.ts';
+import { type HostSource, hostView } from './host-view.ts';
 
 /** A later write can leave the times of a file unchanged if they are younger than this. Some file systems count seconds. */
 export const timestampMarginMs = 1_100;
@@ -9,7 +20,7 @@ export const timestampMarginMs = 1_100;
  * after `$recent`, and `.stale` has those that the copy may lack.
  */
 const list = (more = ''): string => String.raw`
-[ "$mode" = paused ] || sync -f "$source"
+[ "$mode" = paused ] || sync -f "$content"
 entry='%y %k %i %C@ %P\0'
 complete=1
 find "$source/" -xdev ${more} -fprintf .all "$entry" ! -newerct "$recent" -fprintf .settled "$entry" || complete=0
@@ -36,25 +47,19 @@ const rememberList = 'cp .all .copied-all; cp .settled .copied-settled';
  * Updates the copy with rsync, and prints its exit code. rsync compares only sizes and modification times, so stale files
  * are removed first. Both steps see only the volume and its copy, so no link leads elsewhere.
  */
-const stage = String.raw`
-command -v rsync >/dev/null || { echo 'rsync is not installed: install the package rsync on this node' >&2; exit 127; }
+const stage = `
+${requireRsync}
 if [ "$mode" = paused ]; then ${list()} [ $complete = 1 ]; fi
 ${rememberList}
 mkdir -p .root "$name"
-mount -n -t tmpfs -o size=64m,mode=700 tmpfs .root
-mkdir .root/from .root/to .root/tools
-programs="$(command -v rsync) $(command -v rm)"
-cp -L $programs .root/tools
-cp -L --parents $(ldd $programs 2>/dev/null | grep -o '[[:space:]]/[^ ]*' | sort -u) .root
+${programRoot('.root', ['rsync', 'rm'])}
+mkdir .root/from .root/to
 mount -n -o remount,bind,ro .root
-mount -n --bind "$source" .root/from
-mount -n -o remount,bind,nodev,nosuid,noexec,ro .root/from
-mount -n --bind "$name" .root/to
-mount -n -o remount,bind,nodev,nosuid,noexec .root/to
+${confinedMount('"$source"', '.root/from', 'ro', '$bind')}
+${confinedMount('"$name"', '.root/to', 'rw')}
 sed -z -n -E 's|^[^d] [^ ]+ [^ ]+ [^ ]+ |/to/|p' .stale | xargs -0 -r chroot .root /tools/rm -rf --
 code=0
-chroot .root /tools/rsync --archive --hard-links --acls --xattrs --sparse --numeric-ids --delete-before \
-  --modify-window=-1 '--filter=-x system.*' '--filter=-x trusted.SGI_ACL_*' /from/ /to/ >&2 || code=$?
+chroot .root /tools/rsync ${rsyncTreeOptions} --delete-before /from/ /to/ >&2 || code=$?
 case $code in 0 | 23 | 24) echo $code ;; *) exit $code ;; esac
 `;
 
@@ -64,20 +69,20 @@ work=$(pwd -P) volumes=$(readlink -f "$(dirname "$source")")
 [ "$(stat -c %d:%F "$source")" = "$(stat -c %d:%F .)" ]
 if mountpoint -q "$source"; then exit 1; fi
 mount -n --bind "$volumes" "$volumes"
-mount -n -o remount,bind,nodev,nosymfollow "$volumes"
+${remountWithoutLinks('"$volumes"')}
 cd "$work"
 ln -sfn . .link
 [ ! -e .link/ ]
 `;
 
 /** Fails unless `clone` can work. */
-const probe = `echo >.probe; cp --reflink=always .probe .probe-clone; ${withoutLinks}`;
+const probe = `${cloneProbe}\ncan_clone${withoutLinks}`;
 
 /** Prints what rsync would: 0, or 23 if files are missing. */
 const clone = `${withoutLinks}
 if [ "$mode" != paused ]; then ${rememberList}; fi
 rm -rf --one-file-system "./$name"
-if cp -a -x --reflink=always -T "$volumes/$name" "./$name"; then echo 0; else echo 23; fi
+if ${cloneCommand} -T "$volumes/$name" "./$name"; then echo 0; else echo 23; fi
 `;
 
 /** A volume with more entries is cloned before the pause. A clone of this many takes about 0.1 s. */
@@ -110,7 +115,7 @@ const cloneEarly = `${withoutLinks}
 ${rememberList}
 rm -rf --one-file-system "./$name"
 code=0
-cp -a -x --reflink=always -T "$volumes/$name" "./$name" 2>.errors || code=$?
+${cloneCommand} -T "$volumes/$name" "./$name" 2>.errors || code=$?
 [ $code -le 1 ]
 if ${hasOtherErrors}; then exit 1; fi
 `;
@@ -159,12 +164,11 @@ sort -u -o .looked-up .looked-up .open
  */
 const replace = `
 xargs -0 -r rm -rf --one-file-system -- <.remove
-(cd "$volumes"; xargs -0 -r $single cp -a -x --reflink=always --parents -t "$work" --) <.add
+(cd "$volumes"; xargs -0 -r $single ${cloneCommand} --parents -t "$work" --) <.add
 `;
 
-const copyDirectoryAttributes = String.raw`
-[ ! -s .directories ] || rsync --from0 --files-from=.directories --dirs --perms --owner --group --times --acls --xattrs \
-  --numeric-ids --modify-window=-1 '--filter=-x system.*' '--filter=-x trusted.SGI_ACL_*' "$volumes/" ./ >&2
+const copyDirectoryAttributes = `
+[ ! -s .directories ] || rsync --from0 --files-from=.directories ${rsyncDirectoryOptions} "$volumes/" ./ >&2
 `;
 
 /** Passes on the paths of its input for which the test holds. */
@@ -237,13 +241,11 @@ comm -23 .old .known >.missed
 if [ -s .missed ]; then echo 1; else echo 0; fi
 `;
 
-/** A pod can replace a host directory or a parent with a link. The working directory holds on to it after the check. */
-const hostSource = `
-mkdir -p "$3/.source"
-cd -P "$source"
-[ "$(pwd -P)" = "$source" ] || { echo "$source leads through a symbolic link" >&2; exit 1; }
-mount -n --no-canonicalize --bind . "$3/.source"
-source=$3/.source
+/** The view of a host path consists of several mounts. */
+const hostSource = (host: HostSource): string => `
+view=$3/.source bind=--rbind
+${hostView(host)}
+source=$view
 `;
 
 export type ScriptName =
@@ -257,12 +259,12 @@ const scripts: Readonly<Record<ScriptName, string>> = {
 };
 
 /** The script is the first process of a PID namespace. It exits with all others when the agent's descriptor 3 closes. */
-export function captureScript(name: ScriptName, { isOnHost }: { readonly isOnHost?: true }): string {
+export function captureScript(name: ScriptName, { host }: { readonly host?: HostSource }): string {
   return `
 set -eu
-source=$1 name=$2 mode=$4 recent=$5
+source=$1 content=$1 bind=--bind name=$2 mode=$4 recent=$5
 mkdir -p -m 700 "$(dirname "$3")" "$3"
-${isOnHost ? hostSource : ''}
+${host ? hostSource(host) : ''}
 cd "$3"
 exec 4<&0
 trap 'exit 1' TERM

@@ -38,7 +38,7 @@ export class LocalCopy implements AsyncDisposable {
     this.#cloned = cloned;
     this.method = cloned.length === places.length ? 'Reflink' : 'Staging';
     this.hasClones = cloned.length > 0;
-    this.lacksReflinks = !this.hasClones && places.some(({ isOnHost }) => !isOnHost);
+    this.lacksReflinks = !this.hasClones && places.some(({ host }) => host === undefined);
   }
 
   /** Clones the volumes if reflinks work for all of them. Host directories are always copied. */
@@ -47,7 +47,7 @@ export class LocalCopy implements AsyncDisposable {
     places: readonly CopyPlace[],
     signal: AbortSignal,
   ): Promise<LocalCopy> {
-    const volumes = places.filter(({ isOnHost }) => !isOnHost);
+    const volumes = places.filter(({ host }) => host === undefined);
     const probes = volumes.map((place) => runScript(commands, 'probe', place, { mode: 'urgent', signal }));
     const canClone = (await Promise.allSettled(probes)).every(({ status }) => status === 'fulfilled');
     return new LocalCopy(commands, places, canClone ? volumes : []);

@@ -1,5 +1,5 @@
-import { formatBytes } from '@berth/api';
-import { backupPauseSecondsMax, storageCommand } from '@berth/api/internal';
+import { formatBytes, storageCommand } from '@berth/api';
+import { backupPauseSecondsMax } from '@berth/api/backup';
 
 /** Why a pause is long. */
 export interface PauseCauses {
@@ -53,6 +53,12 @@ export class PauseAdvice {
   expiry(): string {
     const { seconds } = this.#limit;
     return `the last changes could not be copied within the pause of ${seconds} s: ${this.#remedy(seconds)}`;
+  }
+
+  /** The reason if the kernel has not frozen all processes by the limit. */
+  slowFreeze(): string {
+    const { seconds, setting } = this.#limit;
+    return `a process was still waiting for a disk or a CPU, and did not stop within the pause of ${seconds} s: try again, or raise ${setting}`;
   }
 
   /** Undefined unless a pause that has sufficed was near its limit. */

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { realWorld } from '@berth/world';
 import type { HostCommands } from '../../host/host-commands.ts';
 import { captureScript, type ScriptName, timestampMarginMs } from './capture-scripts.ts';
+import type { HostSource } from './host-view.ts';
 
 /** A script that takes longer is killed, and the capture falls back to the live directories. */
 const scriptTimeoutMs = 6 * 3_600_000;
@@ -11,8 +12,8 @@ const errorLengthMax = 500;
 export interface CopyPlace {
   readonly name: string;
   readonly source: string;
-  /** `source` is a host directory, not a volume. */
-  readonly isOnHost?: true;
+  /** Present if `source` is a host path, not a volume. */
+  readonly host?: HostSource;
   /** Receives the copy, under `name`, and the lists of its files. */
   readonly workDirectory: string;
 }

@@ -89,10 +89,10 @@ export class VolumeCaptures implements AsyncDisposable {
       await this.#remove(workDirectory);
       places.push({ name, source, workDirectory });
     }
-    for (const source of request.host?.paths ?? []) {
-      const workDirectory = this.#allocate('host', hash('sha256', source), stack);
+    for (const host of request.host?.sources ?? []) {
+      const workDirectory = this.#allocate('host', hash('sha256', host.path), stack);
       await this.#remove(workDirectory);
-      places.push({ name: savedHostDirectory, source, workDirectory, isOnHost: true });
+      places.push({ name: savedHostDirectory, source: host.real, workDirectory, host });
     }
     await using copy = await LocalCopy.open(commands, places, request.signal);
     const result = await new CaptureRun({
@@ -109,7 +109,7 @@ export class VolumeCaptures implements AsyncDisposable {
     return {
       ...result,
       pathOf(directory) {
-        const place = places.find(({ isOnHost, name, source }) => (isOnHost ? source : name) === directory);
+        const place = places.find(({ host, name }) => (host?.path ?? name) === directory);
         if (place === undefined) throw new Error(`the capture does not contain the directory ${directory}`);
         return kept === undefined ? place.source : join(place.workDirectory, place.name);
       },

@@ -1,6 +1,5 @@
 import { basename, dirname, join } from 'node:path';
 import type { Pod } from '@berth/api';
-import { usesHostDirectory } from '@berth/api/backup';
 import {
   type CloneTask,
   isSnapshotDirectory,
@@ -11,9 +10,11 @@ import {
 import type { HostCommands } from '../../host/host-commands.ts';
 import { exitOf, flush } from '../copy/rsync.ts';
 import type { DirectoryQuota } from '../directory-quota.ts';
+import { copyArguments } from '../file-system/tree-commands.ts';
 import { ignoring, OpenPath } from '../files/open-path.ts';
 import { removeVolumeData } from '../records/data-removal.ts';
 import type { VolumeDisk } from '../volume-disk.ts';
+import { type HostSource, usesHostSource } from './host-view.ts';
 import { type Capture, capturablePath, type VolumeCaptures, type VolumeCapturesOptions } from './volume-captures.ts';
 
 export interface VolumeClonesOptions extends Pick<VolumeCapturesOptions, 'directories' | 'removeTree' | 'space'> {
@@ -21,6 +22,11 @@ export interface VolumeClonesOptions extends Pick<VolumeCapturesOptions, 'direct
   readonly commands: Pick<HostCommands, 'startOnHost'>;
   readonly disk: Pick<VolumeDisk, 'require'>;
   readonly quota: Pick<DirectoryQuota, 'includeFiles'>;
+}
+
+/** The agent adds what the host paths among the parts are. */
+export interface InspectedClone extends CloneTask {
+  readonly hostSources?: readonly HostSource[];
 }
 
 /** Keeps captures as snapshots and as new volumes. Such a directory is complete from the moment that it exists. */
@@ -37,7 +43,8 @@ export class VolumeClones {
     return task.kind === 'clone' ? await this.#clone(task, signal) : await this.#remove(task.directory);
   }
 
-  async #clone({ directory, owner, parts = [], source, takes }: CloneTask, signal: AbortSignal): Promise<number> {
+  async #clone(task: InspectedClone, signal: AbortSignal): Promise<number> {
+    const { directory, hostSources: sources = [], owner, parts = [], source, takes } = task;
     const { captures, commands, directories, quota, space } = this.#options;
     const path = capturablePath(directories, directory);
     // A repeated task changes nothing, because a pod may be using the directory by now.
@@ -54,24 +61,17 @@ export class VolumeClones {
       // The capture asks for the space of its passes.
       bytes: 0,
       isForCopy: owner?.isCopy,
-      files: { path: capturablePath(directories, source.directory), claimBytes: owner?.claimBytes },
       turn: { namespace: owner?.namespace, kind: 'clone' },
       signal,
     } as const;
-    const paths = parts.flatMap((part) => ('path' in part ? part.path : []));
-    const isUser = (pod: Pod) => paths.some((each) => usesHostDirectory(pod, owner?.namespace ?? '', each));
+    const isUser = (pod: Pod) => sources.some((each) => usesHostSource(pod, owner?.namespace ?? '', each));
     const wanted = {
       directories: [source.directory, ...parts.flatMap((part) => ('path' in part ? [] : part.directory))],
-      host: { paths, isUser },
+      host: { sources, isUser },
       isForCopy: owner?.isCopy,
       pauseSeconds: source.pauseSeconds,
       pauseSetting: 'berth.dev/backup-pause-seconds on the pod',
     };
-    // This only measures the other volumes, each against its own claim.
-    for (const part of parts.filter((each) => 'directory' in each)) {
-      const files = { path: capturablePath(directories, part.directory), claimBytes: part.claimBytes };
-      await space.write({ ...request, title: `the snapshot of claim ${part.claim}`, files }, async () => undefined);
-    }
     await using stack = new AsyncDisposableStack();
     const capture = await space.write(request, async (grant) =>
       stack.use(await captures.take({ ...wanted, signal: grant.signal })),
@@ -96,16 +96,18 @@ export class VolumeClones {
     const [from, staging] = [this.#snapshotPath(saved), directories.restoreStaging(directory)];
     const discard = () => removeVolumeData(this.#options, basename(staging), 'discarded');
     await discard();
-    const files = { path: staging, claimBytes: undefined };
-    await space.write({ title: 'the clone', bytes: 0, isForCopy: true, files, discard, signal }, async (grant) => {
-      await using volumes = await OpenPath.trusted(directories.own(directories.persistent));
-      await volumes.makeDirectory(basename(staging), 0o700);
-      const copying = commands.startOnHost('cp', ['-a', '--reflink=auto', '-T', from, join(staging, 'new')]);
-      const { code, errors } = await exitOf(copying, grant.signal);
-      if (code !== 0) throw new Error(errors);
-      // A removal begins with a rename, so a snapshot that still exists was complete throughout the copy.
-      await using _present = await OpenPath.trusted(directories.own(from));
-    });
+    await space.write(
+      { title: 'the clone', bytes: 0, isForCopy: true, path: staging, discard, signal },
+      async (grant) => {
+        await using volumes = await OpenPath.trusted(directories.own(directories.persistent));
+        await volumes.makeDirectory(basename(staging), 0o700);
+        const copying = commands.startOnHost('cp', [...copyArguments, from, join(staging, 'new')]);
+        const { code, errors } = await exitOf(copying, grant.signal);
+        if (code !== 0) throw new Error(errors);
+        // A removal begins with a rename, so a snapshot that still exists was complete throughout the copy.
+        await using _present = await OpenPath.trusted(directories.own(from));
+      },
+    );
     await flush(commands, staging, signal);
     const takenMs = await this.#take(join(staging, 'new'), directory, signal);
     await discard();

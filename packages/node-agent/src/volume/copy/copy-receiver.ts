@@ -54,7 +54,7 @@ export interface CopyReceiverOptions {
   readonly disk: Pick<VolumeDisk, 'forgetClaim' | 'mark' | 'require'>;
   readonly access: VolumeAccess;
   readonly quota: Pick<DirectoryQuota, 'limit'>;
-  readonly space: Pick<VolumeSpace, 'write'>;
+  readonly space: Pick<VolumeSpace, 'measure' | 'write'>;
   /** Connects to the volume's node. Rejects unless the task is the volume's current one. */
   connect(request: SourceRequest, signal: AbortSignal): Promise<ChannelEnd>;
   readonly timers: Timers;
@@ -74,10 +74,10 @@ function isReliable(task: CopyTask, copy: FinishedCopy | undefined): boolean {
 
 /** The size of a volume is known only on its own node, so a copy has no estimate. */
 export function copySpaceRequest(task: CopyTask, path: string): Omit<SpaceRequest, 'discard' | 'signal'> {
-  const { mode, namespace, refresh, sizeBytes } = task;
+  const { mode, namespace, refresh } = task;
   return {
     title: mode === 'standby' ? 'the standby copy' : 'the moved volume',
-    files: { path, claimBytes: sizeBytes },
+    path,
     turn: { namespace, kind: mode === 'standby' ? 'standby' : 'move', group: refresh?.id },
     isUrgent: mode === 'final',
     isResumable: true,
@@ -199,11 +199,13 @@ export class CopyReceiver {
     const peer = await connect({ volume: task.volume, taskId: id, ...source }, signal);
     try {
       if (how.isFirst) await this.#prepare(task);
+      const disk = await this.#options.space.measure();
       const place = {
         commands,
         path: directories.persistentVolume(task.directory),
         mountPoint: copyRecordsPath(directories),
-        sizeBytes: task.sizeBytes,
+        // A volume can outgrow its claim, but not the used space of its disk.
+        sizeBytes: Math.max(task.sizeBytes, disk.totalBytes - disk.freeBytes),
         timers: this.#options.timers,
       };
       if (how.isFirst && clonedFrom !== undefined) await cloneFiles(commands, clonedFrom, place.path, signal);

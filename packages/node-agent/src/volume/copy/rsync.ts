@@ -1,10 +1,19 @@
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import type { Duplex, Readable, Writable } from 'node:stream';
+import { isVersionAtLeast } from '@berth/api';
 import type { TaskProgress } from '@berth/api/backup';
 import { type ChannelEnd, channel, drained } from '@berth/wire';
 import type { Timers } from '@berth/world';
 import type { HostCommands } from '../../host/host-commands.ts';
+import {
+  cloneCommand,
+  cloneProbe,
+  confinedMount,
+  programRoot,
+  remoteRsyncArguments,
+  requireRsync,
+} from '../file-system/tree-commands.ts';
 
 /**
  * Runs rsync in a root file system that has nothing but the program and one volume, without a network and without
@@ -18,7 +27,7 @@ const confinement = `
 set -eu
 role=$1 data=$2 root=$3 since=$4
 shift 4
-command -v rsync >/dev/null || { echo 'rsync is not installed: install the package rsync on this node' >&2; exit 127; }
+${requireRsync}
 # The agent's priority and its protection from the OOM killer are not meant for rsync.
 { echo 1000 >/proc/self/oom_score_adj; } 2>/dev/null || true
 ionice -c 2 -n 7 -p $$ 2>/dev/null || true
@@ -30,15 +39,11 @@ if [ "$role" != send ]; then
   [ "$role" != first ] || find "$data" -xdev ! -type d -links +1 -delete
   [ -z "$since" ] || find "$data" -xdev -type f -newermt "@$since" -exec touch -h -m -d @0 {} +
 fi
-mount -n -t tmpfs -o size=64m,mode=700 tmpfs "$root"
+${programRoot('"$root"', ['rsync', 'sh', 'cat'])}
 cd "$root"
-mkdir data tools dev
+mkdir data dev
 : >dev/null
-programs="$(command -v rsync) $(command -v sh) $(command -v cat)"
-cp -L $programs tools
-cp -L --parents $(ldd $programs 2>/dev/null | grep -o '[[:space:]]/[^ ]*' | sort -u) .
-mount -n --bind "$data" data
-mount -n -o "remount,bind,nodev,nosuid,noexec,$options" data
+${confinedMount('"$data"', 'data', '$options')}
 echo 'exec 4<&0; /tools/cat <&4 >&3 & exec /tools/cat <&3' >connect
 printf '%s\\n' 'log file = /dev/null' 'reverse lookup = no' '[volume]' 'path = /data' 'read only = yes' 'use chroot = yes' \\
   'munge symlinks = no' 'numeric ids = yes' 'uid = 0' 'gid = 0' >daemon.conf
@@ -46,11 +51,7 @@ nice -n $((10 - $(nice))) chroot . /tools/rsync "$@"
 `;
 
 const receiverArguments = [
-  ...['--archive', '--hard-links', '--acls', '--xattrs', '--numeric-ids', '--delete', '--inplace'],
-  // Compares nanoseconds. Otherwise a second change within the same second would be missed.
-  '--modify-window=-1',
-  // ACLs are copied as such, also on XFS, which shows them under a second name. SELinux labels belong to the node.
-  ...['--filter=-x system.*', '--filter=-x trusted.SGI_ACL_*', '--filter=-x security.selinux'],
+  ...[...remoteRsyncArguments, '--delete', '--inplace'],
   ...['--info=progress2', '--no-human-readable', '--out-format=change %i', '--blocking-io', '--rsh=/tools/sh /connect'],
 ];
 
@@ -108,8 +109,7 @@ export interface PassResult {
  */
 export async function updatesSparseFiles(commands: Pick<HostCommands, 'runOnHost'>): Promise<boolean> {
   const output = await commands.runOnHost('rsync', ['--version']).catch(() => '');
-  const [, major = 0, minor = 0] = /version v?(\d+)\.(\d+)/.exec(output)?.map(Number) ?? [];
-  return major > 3 || (major === 3 && minor >= 3);
+  return isVersionAtLeast(/version v?(\S+)/.exec(output)?.[1] ?? '', '3.3');
 }
 
 /** Writes the file system of `path` to disk. This can take longer than `runOnHost` allows. */
@@ -118,13 +118,9 @@ export async function flush(commands: RsyncPlace['commands'], path: string, sign
   if (code !== 0) throw new Error(`${path} could not be written to disk: sync ended with the exit code ${code}`);
 }
 
-const cloning = `
-reflinks=
+const cloning = `${cloneProbe}
 cd "$2"
-echo >.probe
-cp --reflink=always .probe .probe-clone 2>/dev/null && reflinks=yes
-rm -f .probe .probe-clone
-[ -z "$reflinks" ] || exec cp -a -x --reflink=always -T "$1" .
+if can_clone 2>/dev/null; then exec ${cloneCommand} -T "$1" .; fi
 `;
 
 /**

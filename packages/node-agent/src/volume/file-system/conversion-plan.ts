@@ -1,13 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import { lstat } from 'node:fs/promises';
-import { formatBytes } from '@berth/api';
-import { type ConversionTask, oldDataRemedy } from '@berth/api/internal';
+import { type ConversionTask, formatBytes, oldDataRemedy } from '@berth/api';
 import { diskSpace } from '../../node/host-facts.ts';
 import type { PreparedConversion } from './conversion-runner.ts';
 import { requireEmptyDisk } from './empty-disk.ts';
-import { fileSystemType, hasReflinks } from './file-system-facts.ts';
+import { fileSystemType } from './file-system-facts.ts';
 import { describePlace, type FileSystemRecord, isAt, isOwn, type VolumePlace } from './file-system-record.ts';
 import { type HostPlaces, loopSizeFor } from './host-places.ts';
+import { hasReflinks } from './tree-commands.ts';
 import { measureTree, neededBytesOf, type TreeSize } from './tree-copy.ts';
 
 /** Both are slower than what `npm run bench:loop-file` measures, because the disks of rented servers often are. */

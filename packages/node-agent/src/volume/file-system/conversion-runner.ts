@@ -1,5 +1,4 @@
-import type { NodeTask } from '@berth/api';
-import type { ConversionPlan, ConversionTask, SwitchResult } from '@berth/api/internal';
+import type { ConversionPlan, ConversionTask, NodeTask, SwitchResult } from '@berth/api';
 import { KeyedMutex, RetryLoop, type World } from '@berth/world';
 import type { TaskRunnerOptions } from '../../concurrency/task-runner.ts';
 import type { Log } from '../../logging/log.ts';

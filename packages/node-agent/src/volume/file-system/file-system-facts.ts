@@ -1,9 +1,5 @@
-import { constants } from 'node:fs';
-import { copyFile, open, statfs } from 'node:fs/promises';
-import type { VolumeFileSystem } from '@berth/api/internal';
-
-/** O_TMPFILE of Linux without O_DIRECTORY, whose value depends on the architecture. */
-const unnamedFile = 0o20000000 | constants.O_DIRECTORY | constants.O_RDWR;
+import { statfs } from 'node:fs/promises';
+import type { VolumeFileSystem } from '@berth/api';
 
 const ignoredBytes = 16 * 2 ** 20;
 
@@ -21,18 +17,6 @@ const typeNames: Readonly<Record<number, string>> = {
 
 export async function fileSystemType(path: string): Promise<string> {
   return typeNames[(await statfs(path)).type] ?? 'unknown';
-}
-
-/** Clones an empty file without a name, so that nothing is left behind. */
-export async function hasReflinks(directory: string): Promise<boolean> {
-  try {
-    await using from = await open(directory, unnamedFile);
-    await using to = await open(directory, unnamedFile);
-    await copyFile(`/proc/self/fd/${from.fd}`, `/proc/self/fd/${to.fd}`, constants.COPYFILE_FICLONE_FORCE);
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 /** Keeps the last facts until a figure has changed by a share of its value, so that few changes are sent. */

@@ -1,4 +1,4 @@
-import { reserveBytes } from '@berth/api/internal';
+import { reserveBytes } from '@berth/api';
 import type { DiskSpace } from '../../node/host-facts.ts';
 
 // XFS does not shrink, so every growth is permanent. These functions decide about all of them.

@@ -8,10 +8,11 @@ import { listNames } from '../files/agent-files.ts';
 import { PodDirectories } from '../pod-directories.ts';
 import { markerName, VolumeDisk } from '../volume-disk.ts';
 import { checkNewTarget } from './conversion-plan.ts';
-import { fileSystemType, hasReflinks } from './file-system-facts.ts';
+import { fileSystemType } from './file-system-facts.ts';
 import { FileSystemJournal } from './file-system-journal.ts';
 import { describePlace, isAt, isOwn } from './file-system-record.ts';
 import { HostPlaces } from './host-places.ts';
+import { hasReflinks } from './tree-commands.ts';
 
 /** The ID of the conversion with which a new node gets its file system. */
 const setupId = 'setup';

@@ -6,7 +6,7 @@ import {
   oldDataRemedy,
   storageCommand,
   type VolumeFileSystem,
-} from '@berth/api/internal';
+} from '@berth/api';
 import { KeyedMutex, onSharedTick, RetryLoop, WorkStatus, type World } from '@berth/world';
 import type { HostCommands } from '../../host/host-commands.ts';
 import type { Log } from '../../logging/log.ts';
@@ -16,12 +16,13 @@ import { DirectoryQuota } from '../directory-quota.ts';
 import { listNames } from '../files/agent-files.ts';
 import { prepareConversion } from './conversion-plan.ts';
 import type { ConversionCopy, ConversionMachine, PreparedConversion } from './conversion-runner.ts';
-import { fileSystemType, hasReflinks } from './file-system-facts.ts';
+import { fileSystemType } from './file-system-facts.ts';
 import { FileSystemJournal } from './file-system-journal.ts';
 import { describePlace, type FileSystemRecord, isAt, isOwn, type VolumePlace } from './file-system-record.ts';
 import { HostPlaces, type HostPlacesOptions } from './host-places.ts';
 import { LoopFile } from './loop-file.ts';
 import { checkDelayMs, growableBytes, isExhausted, type LoopSpace } from './loop-size.ts';
+import { hasReflinks } from './tree-commands.ts';
 import { TreeCopy } from './tree-copy.ts';
 
 const checkMs = 10_000;

@@ -9,6 +9,7 @@ import type { VolumePlace } from './file-system-record.ts';
 import type { HostPlaces } from './host-places.ts';
 import { outputOf } from './host-script.ts';
 import { LoopFile } from './loop-file.ts';
+import { requireWithoutLinks, rsyncTreeOptions } from './tree-commands.ts';
 
 const program = fileURLToPath(new URL('./block-comparison-program.ts', import.meta.url));
 /** The directory of the lists, in the target. */
@@ -16,14 +17,11 @@ const listsName = '.conversion';
 /** Work in progress that its owner repeats or has given up. */
 const skipped = [listsName, '.captures', '.ending-*', '.verify-*', 'lost+found'];
 
-/** A pod can replace any path with a symbolic link while it is copied, so the mounts follow none. */
+const confine = (path: string, access: 'ro' | 'rw'): string => `mount -n --bind ${path} ${path}
+${requireWithoutLinks(path, 'a conversion', access)}`;
+
 const confined = `
-confine() {
-  mount -n --bind "$1" "$1"
-  mount -n -o "remount,bind,nodev,nosymfollow,$2" "$1" 2>/dev/null && findmnt -n -o OPTIONS -M "$1" | grep -q nosymfollow ||
-    { echo 'a conversion needs Linux 5.10 and util-linux 2.37' >&2; exit 1; }
-}
-confine "$1" ro
+${confine('"$1"', 'ro')}
 walk() { from=$1; shift; (cd "$from" && find . -xdev \\( ${skipped.map((name) => `-path './${name}'`).join(' -o ')} \\) -prune -o "$@"); }
 `;
 
@@ -49,13 +47,11 @@ comm -z -23 all equal >stale
 comm -z -12 all equal >kept; mv kept equal
 : >missing; : >unchecked`;
 
-/** XFS also shows an ACL as the attribute `trusted.SGI_ACL_FILE`. rsync would remove that from the copy, and so the ACL. */
 const rsync = `${confined}
 from=$1 to=$2; shift 2
-confine "$to" rw
+${confine('"$to"', 'rw')}
 copy() {
-  rsync --archive --hard-links --acls --xattrs --sparse --numeric-ids --one-file-system --delete-during --force \\
-    --modify-window=-1 '--filter=-x system.*' '--filter=-x trusted.SGI_ACL_*' \\
+  rsync ${rsyncTreeOptions} --one-file-system --delete-during --force \\
     ${skipped.map((name) => `'--exclude=/${name}'`).join(' ')} "$@" "$from/" "$to/"
 }`;
 const progressOptions = '--info=progress2 --no-human-readable --outbuf=N';

@@ -166,6 +166,21 @@ export class OpenPath implements AsyncDisposable {
     return buffer.toString('utf8', 0, bytesRead);
   }
 
+  /** The content of a regular file. Never opens a pipe or a device. */
+  async *chunks(): AsyncGenerator<Buffer> {
+    if (!(await this.stat()).isFile()) throw new Error('expected a regular file');
+    await using file = await open(this.#self(), constants.O_RDONLY);
+    for await (const chunk of file.createReadStream({ autoClose: false })) {
+      this.#onProgress();
+      yield chunk;
+    }
+  }
+
+  /** For a file that `createFile` has returned. */
+  sync(): Promise<void> {
+    return this.#handle.sync();
+  }
+
   createSymbolicLink(name: EntryName, target: string): Promise<void> {
     return symlink(target, this.#child(name));
   }

@@ -1,7 +1,9 @@
 import { basename, dirname } from 'node:path';
+import type { FileVersions } from '@berth/api/stack';
 import { makeDirectory } from './agent-files.ts';
 import { fillVolume } from './fill-volume.ts';
 import { ignoring, OpenPath, type Stats } from './open-path.ts';
+import { type FileWrites, fileVersions, writeFiles } from './project-files.ts';
 import { removeTree } from './remove-tree.ts';
 import { findSocket, type SocketSearch } from './socket-search.ts';
 import { MissingPathError, openSubPath, type SubPath } from './sub-path.ts';
@@ -27,6 +29,12 @@ interface Signatures {
   readonly fill: { input: { readonly nodeKey: string }; callback: () => Promise<Uint8Array | undefined> };
   /** Undefined when the file is missing. */
   readonly read: { input: Omit<SubPath, 'create'> & { readonly bytesMax: number }; result: string | undefined };
+  /** `identity` changes if the volume's directory is replaced. */
+  readonly versions: {
+    input: Omit<SubPath, 'create'> & { readonly names: readonly string[] };
+    result: { readonly identity: string; readonly versions: FileVersions };
+  };
+  readonly write: { input: Omit<SubPath, 'create'> & FileWrites };
   readonly findSocket: { input: { readonly entriesMax: number }; result: SocketSearch };
   readonly remove: object;
 }
@@ -84,12 +92,19 @@ const operations: { readonly [N in OperationName]: (call: Call<N>) => Promise<Op
   },
   async read({ input, onProgress, path }) {
     await using volume = await OpenPath.trusted(path, onProgress);
-    await using found = await openSubPath(volume, { ...input, create: 'nothing' }).catch(
-      (error: unknown): undefined => {
-        if (!(error instanceof MissingPathError)) throw error;
-      },
-    );
+    await using found = await openSubPath(volume, { ...input, create: 'nothing' }).catch(ifMissing);
     return await found?.readText(input.bytesMax);
+  },
+  async versions({ input, onProgress, path }) {
+    await using volume = await OpenPath.trusted(path, onProgress).catch(ignoring('ENOENT'));
+    await using root = volume && (await openSubPath(volume, { ...input, create: 'nothing' }).catch(ifMissing));
+    const stats = await volume?.stat();
+    return { identity: `${stats?.ino} ${stats?.birthtimeMs}`, versions: await fileVersions(root, input.names) };
+  },
+  async write({ input, onProgress, path }) {
+    await using volume = await OpenPath.trusted(path, onProgress);
+    await using root = await openSubPath(volume, { ...input, create: 'directory' });
+    await writeFiles(root, input);
   },
   async findSocket({ input, onProgress, path }) {
     await using root = await OpenPath.trusted(path, onProgress);
@@ -115,6 +130,10 @@ async function readChunks(next: () => Promise<Uint8Array | undefined>): Promise<
     for (let chunk = first; chunk !== undefined; chunk = await next()) yield chunk;
   }
   return first === undefined ? undefined : chunks();
+}
+
+function ifMissing(error: unknown): undefined {
+  if (!(error instanceof MissingPathError)) throw error;
 }
 
 function kindOf(stats: Stats): FileKind {

@@ -1,4 +1,4 @@
-import { diskReserveShare } from '@berth/api/internal';
+import { diskReserveShare } from '@berth/api';
 import type { DiskSpace } from '../../node/host-facts.ts';
 
 export function lacksInodes({ freeInodes = 0, totalInodes = 0 }: DiskSpace): boolean {

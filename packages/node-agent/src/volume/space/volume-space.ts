@@ -1,5 +1,4 @@
-import { formatBytes, formatDuration, spaceRefusalText } from '@berth/api';
-import { reserveBytes } from '@berth/api/internal';
+import { formatBytes, formatDuration, reserveBytes, spaceRefusalText } from '@berth/api';
 import { KeyedMutex, messageOf, onSharedTick, type World } from '@berth/world';
 import type { Log } from '../../logging/log.ts';
 import type { DiskSpace } from '../../node/host-facts.ts';
@@ -26,8 +25,8 @@ export interface SpaceRequest {
   readonly title: string;
   /** The expected growth. Work without an estimate is stopped first. */
   readonly bytes?: number;
-  /** The files that may not outgrow the claim. Servers of 0.2.0 send its size only for copies. */
-  readonly files?: { readonly path: string; readonly claimBytes: number | undefined };
+  /** Where it writes. The size of these files shows how much of the expected growth remains. */
+  readonly path?: string;
   readonly turn?: Turn;
   /** A pod is suspended or stopped for this work, so it waits neither for its turn nor for the removal of a volume. */
   readonly isUrgent?: boolean;
@@ -43,7 +42,7 @@ export interface SpaceRequest {
 }
 
 export interface SpaceGrant {
-  /** Also aborted when the work reaches the reserve or outgrows its claim. */
+  /** Also aborted when the work reaches the reserve. */
   readonly signal: AbortSignal;
   /** Measures the free space now, for work that can wait between its writes. Never rejects. */
   check(): Promise<void>;
@@ -149,8 +148,6 @@ export class VolumeSpace {
       if (world.clock.monotonicMs() >= stoppedMs + restMs) this.#stopped.delete(key);
     const earlier = this.#stopped.get(retryKey);
     const note = earlier ? `. Otherwise it is tried again ${formatDuration(earlier.restMs)} after it was stopped` : '';
-    const excess = claimRefusal(request, Math.max(bytes, earlier?.sizeBytes ?? 0), note);
-    if (excess !== undefined) throw excess;
     const neededBytes = Math.max(bytes, earlier ? withMargin(earlier.sizeBytes) : 0);
     const missingBytes = neededBytes - this.#availableBytes(await measure());
     if (missingBytes > 0 && !request.isForCopy) {
@@ -177,7 +174,7 @@ export class VolumeSpace {
     const check = (): Promise<void> => this.#checkFree(work).catch((error) => stop.abort(error));
     void this.#repeat(check, () => freeCheckMs, ended.signal);
     void this.#repeat(
-      () => this.#checkSize(work, ended.signal),
+      () => this.#measureFiles(work, ended.signal),
       (tookMs) => Math.max(sizeCheckMs, tookMs * restFactor),
       ended.signal,
     );
@@ -185,8 +182,7 @@ export class VolumeSpace {
     ended.abort();
     // Fast work ends, or fails on a full disk, between two measurements.
     await check();
-    if (outcome.status === 'fulfilled' || stop.signal.aborted)
-      await this.#checkSize(work, request.signal).catch((error) => this.#warn(error));
+    if (stop.signal.aborted) await this.#measureFiles(work, request.signal).catch((error) => this.#warn(error));
     stop.signal.throwIfAborted();
     if (outcome.status === 'rejected') throw outcome.reason;
     return outcome.value;
@@ -214,12 +210,9 @@ export class VolumeSpace {
       stop.abort(this.#diskRefusal(request, disk, sizeBytes));
   }
 
-  async #checkSize(work: RunningWork, signal: AbortSignal): Promise<void> {
-    const { request, stop } = work;
-    if (request.files === undefined) return;
-    work.sizeBytes = await this.#options.sizeOf(request.files.path, signal);
-    const excess = claimRefusal(request, work.sizeBytes);
-    if (excess !== undefined) stop.abort(excess);
+  async #measureFiles(work: RunningWork, signal: AbortSignal): Promise<void> {
+    const { path } = work.request;
+    if (path !== undefined) work.sizeBytes = await this.#options.sizeOf(path, signal);
   }
 
   async #remember({ request: { retryKey }, sizeBytes, startedMs }: RunningWork, stoppedAt: DiskSpace): Promise<void> {
@@ -281,13 +274,6 @@ export class VolumeSpace {
   #warn(error: unknown): void {
     this.#options.log.warn({ error: messageOf(error) }, 'cannot measure or free space on the disk of the volumes');
   }
-}
-
-function claimRefusal(request: SpaceRequest, bytes: number, note = ''): SpaceRefusal | undefined {
-  const { claimBytes } = request.files ?? {};
-  if (claimBytes === undefined || bytes <= withMargin(claimBytes)) return undefined;
-  const found = `its files take at least ${formatBytes(bytes)}, but the claim has ${formatBytes(claimBytes)}`;
-  return refusal(request, `${found}: raise spec.resources.requests.storage of the claim${note}`);
 }
 
 function refusal({ title }: SpaceRequest, reason: string): SpaceRefusal {

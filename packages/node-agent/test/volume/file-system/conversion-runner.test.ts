@@ -1,5 +1,4 @@
-import type { NodeTask } from '@berth/api';
-import type { ConversionTask } from '@berth/api/internal';
+import type { ConversionTask, NodeTask } from '@berth/api';
 import { messageOf, VirtualWorld } from '@berth/world';
 import { describe, expect, test } from 'vitest';
 import { silentLog } from '../../../src/logging/log.ts';

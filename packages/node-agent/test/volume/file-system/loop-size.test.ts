@@ -1,4 +1,4 @@
-import { reserveBytes } from '@berth/api/internal';
+import { reserveBytes } from '@berth/api';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { diskFreeShareMin } from '../../../src/node/node-watch.ts';

@@ -72,6 +72,15 @@ export class NodeEngine {
     return this.#kernel;
   }
 
+  /** The freezer of a container's cgroup. */
+  freezerOf(id: string): Parameters<typeof agentParts.freezeFor>[0][number] {
+    return {
+      canStick: false,
+      state: () => (this.#running(id) === undefined ? 'gone' : this.paused.has(id) ? 'frozen' : 'thawed'),
+      set: (state) => void (state === 'frozen' ? this.paused.add(id) : this.paused.delete(id)),
+    };
+  }
+
   killContainer(id: string): void {
     if (this.#running(id) !== undefined) this.#engine.end(id, 137);
   }
@@ -115,12 +124,6 @@ export class NodeEngine {
         stopping(id, { isKilled: true });
         return engine.remove(id);
       },
-      setPaused: (id, state) =>
-        this.#kernel.later(this.#environment.scenario.settings.engineMs, () => {
-          const changes = this.#running(id) !== undefined && this.paused.has(id) !== (state === 'paused');
-          if (changes) this.paused[state === 'paused' ? 'add' : 'delete'](id);
-          return changes;
-        }),
       exec: async (id, request) => {
         await engine.exec(id, request);
         if (this.paused.has(id)) throw new agentParts.EngineError('conflict', `container ${id} is paused`);

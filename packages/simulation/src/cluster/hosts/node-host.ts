@@ -1,4 +1,5 @@
 import * as api from '@berth/api';
+import { releaseVersion } from '@berth/api/basics';
 import { agentParts } from '@berth/node-agent';
 import { type Host, SimProcess } from '../machine/host.ts';
 import { simulatedRpc } from '../machine/rpc-client.ts';
@@ -104,7 +105,6 @@ export class NodeHost implements ClusterHost {
         process.later(this.#environment.scenario.settings.syncMs, () => {
           this.#savedEpoch = later;
         }),
-      members: () => servers.list.current,
       clock: world.clock,
     });
     const session = new agentParts.SessionClient({
@@ -138,8 +138,9 @@ export class NodeHost implements ClusterHost {
         log,
         pods: () => podManager,
       });
-    const plainChecker = new agentParts.HostHealthChecker(engine, world);
-    const checker = volumes ? agentParts.pauseAwareChecker(plainChecker, volumes.suspension.gate) : plainChecker;
+    const checker = volumes
+      ? agentParts.pauseAwareChecker(engine, volumes.suspension.gate, world)
+      : new agentParts.HostHealthChecker(engine, world);
     const files = modelFiles(config, reports, this.podDirectories, disk);
     const { podManager } = agentParts.openPodRuntime({
       ...{ facts, reports, checker, world },
@@ -203,13 +204,10 @@ export class NodeHost implements ClusterHost {
   #facts(): agentParts.NodeFacts {
     const { ip, name, zone } = this.host;
     const capacity = { cpu: `${this.#environment.scenario.settings.nodeCpuMillis}m`, memory: '16Gi', pods: '110' };
-    const converts = this.#environment.scenario.steps.some(
-      (step) => 'change' in step && step.change.kind === 'convert',
-    );
     return {
       name,
       labels: { [api.hostnameLabel]: name, [api.zoneLabel]: zone },
-      annotations: { [api.buildVersionAnnotation]: converts ? '0.6.0' : '0.3.0' },
+      annotations: { [api.buildVersionAnnotation]: releaseVersion },
       taints: [],
       addresses: [ip],
       capacity,

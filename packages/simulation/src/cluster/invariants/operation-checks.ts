@@ -28,10 +28,7 @@ export class SuspensionChecks {
     const { fail, faults, state } = this.#observer;
     for (const { engine, node, writers } of this.#world.disks.values())
       for (const { id, pod, uid } of writers) {
-        if (
-          this.#durationOf(`pause ${node} ${id}`, engine.paused.has(id) && !faults.hasOccurred('engine-down')) >
-          pauseMsMax
-        )
+        if (this.#durationOf(`pause ${node} ${id}`, engine.paused.has(id)) > pauseMsMax)
           fail(20, `pod ${pod} has been paused for more than ${pauseMsMax / 1000} s`);
         const stored = engine.frozen.get(id) === 'failed' ? state.podWithUid(uid) : undefined;
         const isHidden =

@@ -1,6 +1,12 @@
 import { type ApiObject, isFinalPhase, type Kind, type Pod, parseQuantity, resources, type Stored } from '@berth/api';
-import type { KindCache } from '@berth/registry';
-import { decodeStored, type ObjectChange, ObjectIndex, objectKey, parseStorageKey } from '@berth/registry';
+import {
+  decodeStored,
+  type KindCache,
+  type ObjectChange,
+  ObjectIndex,
+  objectKey,
+  parseStorageKey,
+} from '@berth/registry';
 import type { KeyValue, Revision, StoreEvent } from '@berth/store';
 import { sleeperName } from '../scenario/scenario.ts';
 

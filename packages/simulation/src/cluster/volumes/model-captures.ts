@@ -55,12 +55,35 @@ export async function takeCapture(
   return { ...result, contents, pathOf: (name) => name, [Symbol.asyncDispose]: async () => undefined };
 }
 
-/** Carries out its orders at their deadline, or when the agent dies. */
+/** Runs the product's freeze outside of the agent's process. It ends early when the agent dies. */
+export function modelFreezer({ disk: { engine }, process }: VolumeAgentPorts): agentParts.NodeFreezer {
+  const freeze = (ids: readonly string[], limitMs: number, work: () => Promise<unknown>) =>
+    new Promise<Awaited<ReturnType<typeof agentParts.freezeFor>>>((resolve) => {
+      const release = Promise.withResolvers<unknown>();
+      process.died.addEventListener('abort', release.resolve);
+      const whileFrozen = (): Promise<unknown> => {
+        process.deliver(() => void Promise.allSettled([work()]).then(release.resolve));
+        return release.promise;
+      };
+      const freezers = ids.map((id) => engine.freezerOf(id));
+      void agentParts.freezeFor(freezers, { limitMs, whileFrozen }, engine.kernel.world).then((result) => {
+        process.died.removeEventListener('abort', release.resolve);
+        process.deliver(() => resolve(result));
+      });
+    });
+  return {
+    start: () => process.later(50, () => ({ freeze, [Symbol.dispose]: () => undefined })),
+    stateOf: async (id) => engine.freezerOf(id).state(),
+    thaw: async (id) => await engine.freezerOf(id).set('thawed'),
+  };
+}
+
+/** Runs the post hooks at their deadline, or when the agent dies. */
 export function modelWatchdog({ disk, process }: VolumeAgentPorts): agentParts.Watchdog {
   const { kernel } = disk.engine;
   const engine = disk.engine.connect(kernel);
   const records = new agentParts.PostHookRecords(recordDirectories.hooks, disk.recordsOf(kernel));
-  const waiting = new Map<string, { readonly order: agentParts.WatchdogOrder; readonly timer: Disposable }>();
+  let waiting: { readonly order: agentParts.WatchdogOrder; readonly timer: Disposable } | undefined;
   const life = new DisposableStack();
   const retry = async (action: () => Promise<unknown>): Promise<void> => {
     for (let attempt = 0; attempt < watchdogAttemptsMax && !life.disposed; attempt++) {
@@ -70,20 +93,15 @@ export function modelWatchdog({ disk, process }: VolumeAgentPorts): agentParts.W
     }
   };
   const carryOut = async (order: agentParts.WatchdogOrder): Promise<void> => {
-    waiting.delete(order.kind);
-    if (order.kind === 'hooks')
-      return await retry(() => Promise.all(order.calls.map((call) => records.complete(engine, call))));
-    const resume = () => retry(() => Promise.all(order.containerIds.map((id) => engine.setPaused(id, 'running'))));
-    await resume();
-    await kernel.later(watchdogRetryMs, resume);
+    waiting = undefined;
+    await retry(() => Promise.all(order.calls.map((call) => records.complete(engine, call))));
   };
   const schedule = (order: agentParts.WatchdogOrder, afterMs: number): void => {
-    waiting.get(order.kind)?.timer[Symbol.dispose]();
-    waiting.set(order.kind, { order, timer: life.use(kernel.schedule(afterMs, () => void carryOut(order))) });
+    waiting?.timer[Symbol.dispose]();
+    waiting = { order, timer: life.use(kernel.schedule(afterMs, () => void carryOut(order))) };
   };
   const agentDied = (): void => {
-    for (const { order } of [...waiting.values()])
-      if (order.kind === 'resume' || !order.isPreHookRunning) schedule(order, 0);
+    if (waiting?.order.isPreHookRunning === false) schedule(waiting.order, 0);
   };
   process.died.addEventListener('abort', agentDied);
   life.defer(() => process.died.removeEventListener('abort', agentDied));

@@ -1,7 +1,7 @@
 import { type CheckTask, directorySection, isResticTask, type NodeTask, nodeTasksSection } from '@berth/api';
 import { agentParts } from '@berth/node-agent';
 import type { SimProcess } from '../machine/host.ts';
-import { type ModelCapture, modelWatchdog, takeCapture } from './model-captures.ts';
+import { type ModelCapture, modelFreezer, modelWatchdog, takeCapture } from './model-captures.ts';
 import { confirmTask, ModelRestic } from './model-restic.ts';
 import { receiveCopy, removeCopy } from './model-rsync.ts';
 import { modelSpace, writeDirectory } from './model-space.ts';
@@ -55,6 +55,7 @@ export class VolumeAgent {
       ownerOf: (id) => (containers.get(id)?.state.kind === 'running' ? containers.get(id)?.identity.uid : undefined),
       hookDirectory: recordDirectories.hooks,
       pausedDirectory: recordDirectories.paused,
+      freezer: modelFreezer(ports),
       startWatchdog: () => process.later(50, () => modelWatchdog(ports)),
       onChange: (uid) => pods().containersChanged(uid),
     });

@@ -28,7 +28,6 @@ import {
   SectionApplied,
   SectionChange,
   SectionReport,
-  SectionUpdate,
   StateComplete,
 } from "./section.ts";
 
@@ -100,12 +99,13 @@ export interface AgentMessage {
     | { $case: "nodeStatus"; value: NodeStatus }
     | { $case: "podStatus"; value: PodStatus }
     | { $case: "event"; value: AgentEvent }
-    | { $case: "networkApplied"; value: NetworkApplied }
     | { $case: "usage"; value: NodeUsage }
     | { $case: "folder"; value: FolderReport }
     | { $case: "drivers"; value: NodeDrivers }
     | { $case: "expansion"; value: ExpansionReport }
-    | { $case: "sectionApplied"; value: SectionApplied }
+    | //
+    /** Never sent by itself: a confirmation travels in `Progress`. */
+    { $case: "sectionApplied"; value: SectionApplied }
     | { $case: "sectionReport"; value: SectionReport }
     | { $case: "barrier"; value: NetworkBarrier }
     | undefined;
@@ -122,21 +122,14 @@ export interface Hello {
   agentVersion: string;
   /** core/v1 Node as the agent describes itself: labels, taints to register with, addresses, capacity, allocatable, nodeInfo. */
   node: Buffer;
-  /** The agent supports `OpenTunnel` requests with a `server_address`. Other agents are never sent one. */
-  opensStreams?:
-    | boolean
-    | undefined;
-  /**
-   * The agent also supports a `server_address` with `logs`, and sends the output on channels 1 and 2. Otherwise logs
-   * use a `Tunnel`.
-   */
+  /** Always true. Only servers of 0.6.0 read these two. */
+  opensStreams?: boolean | undefined;
   streamsLogs?:
     | boolean
     | undefined;
   /**
    * True if the agent has a session with an impaired server and is looking for a healthy one. A server that is also
-   * impaired returns UNAVAILABLE. An agent that sets this field to either value supports `Impairment`; other agents are
-   * sent `Goodbye` instead.
+   * impaired returns UNAVAILABLE.
    */
   hasSession?:
     | boolean
@@ -151,13 +144,9 @@ export interface Hello {
     | undefined;
   /**
    * This process was rejected as a duplicate. It is rejected again, and connects only to keep the node's
-   * `DuplicateAgent` condition true. An agent that sets this field to either value is rejected with ALREADY_EXISTS, and
-   * any other with FAILED_PRECONDITION.
+   * `DuplicateAgent` condition true. The code of the rejection is ALREADY_EXISTS.
    */
-  isDuplicate?:
-    | boolean
-    | undefined;
-  /** Absent from older agents. They get no sections, and only complete network tables. */
+  isDuplicate?: boolean | undefined;
   features?:
     | AgentFeatures
     | undefined;
@@ -168,15 +157,9 @@ export interface Hello {
   silencedBy?:
     | string
     | undefined;
-  /**
-   * The latest epoch that the node has seen. A server of an earlier one returns FAILED_PRECONDITION. Servers up to 0.2.0
-   * ignore this field and the next.
-   */
+  /** The latest epoch that the node has seen. A server of an earlier one returns FAILED_PRECONDITION. */
   epoch?: Epoch | undefined;
-  refused?:
-    | RefusedServers
-    | undefined;
-  /** The agent accepts `Part`. Without it, or from a server up to 0.2.0, it gets `NetworkTable` and `SectionUpdate`. */
+  refused?: RefusedServers | undefined;
   state?: KnownState | undefined;
 }
 
@@ -203,8 +186,6 @@ export interface RefusedServers_AgeMsEntry {
 export interface AgentFeatures {
   /** The names of the sections that the agent applies. */
   sections: string[];
-  /** The agent understands `TableDifference.items`. */
-  appliesItemChanges?: boolean | undefined;
 }
 
 /** Sent at the `heartbeat_interval_ms` given in `Welcome`. Never written to the Raft log. */
@@ -215,7 +196,7 @@ export interface Heartbeat {
     | number
     | undefined;
   /**
-   * With `Welcome.sends_parts`. The agent then also responds to the welcome and to parts, with the sequence 0, which the
+   * The agent also responds to the welcome and to parts, with the sequence 0, which the
    * server does not acknowledge. In a large cluster, such a response replaces the next regular heartbeat.
    */
   progress?: Progress | undefined;
@@ -224,10 +205,7 @@ export interface Heartbeat {
 export interface NodeStatus {
   /** core/v1 NodeStatus: conditions, capacity, images. */
   status: Buffer;
-  /**
-   * The value of the Node's annotation berth.dev/missing-directories. Absent if it should have none. Servers before
-   * 0.4.0 ignore it, and read the message of the condition VolumesUnavailable.
-   */
+  /** The value of the Node's annotation berth.dev/missing-directories. Absent if it should have none. */
   missingDirectories?: string | undefined;
 }
 
@@ -254,14 +232,9 @@ export interface AgentEvent {
   message: string;
 }
 
-/** Without `Welcome.sends_parts`: the node has applied the network table with this `NetworkTable.version`. */
-export interface NetworkApplied {
-  version: number;
-}
-
 /**
  * The resource usage of the node and its pods, sent every 5 s. It is kept in memory and never written to the Raft log.
- * Only the latest report matters, so none is resent. Older servers ignore it.
+ * Only the latest report matters, so none is resent.
  */
 export interface NodeUsage {
   /** Milliseconds since the Unix epoch, by the clock of the node. */
@@ -274,7 +247,7 @@ export interface NodeUsage {
   pods: PodUsage[];
   /** Pods with the annotation `prometheus.io/scrape` that were scraped successfully. */
   series: PodSeries[];
-  /** Of the whole machine. Absent from older agents, and dropped by older servers. */
+  /** Of the whole machine. */
   activity?: Activity | undefined;
 }
 
@@ -322,7 +295,6 @@ export interface Series_LabelsEntry {
 export interface PodUsage {
   uid: string;
   containers: ContainerUsage[];
-  /** Absent from older agents, and dropped by older servers. */
   activity?: Activity | undefined;
 }
 
@@ -331,7 +303,7 @@ export interface ContainerUsage {
   usage?:
     | Usage
     | undefined;
-  /** Absent before the first successful probe, and from older agents. Rollouts then do not evaluate probe latency. */
+  /** Absent before the first successful probe. Rollouts then do not evaluate probe latency. */
   probe?: ProbeTimes | undefined;
 }
 
@@ -388,7 +360,7 @@ export interface FolderReport {
 
 /**
  * The result of expanding a claim's volume on this node. Resent in each session. It is accepted only while the claim
- * waits for that size and a pod on the node uses it. Older servers ignore it.
+ * waits for that size and a pod on the node uses it.
  */
 export interface ExpansionReport {
   /** The namespace, name and UID of the PersistentVolumeClaim. */
@@ -412,7 +384,6 @@ export interface ServerMessage {
     | { $case: "configGone"; value: ConfigGone }
     | { $case: "synced"; value: Synced }
     | { $case: "node"; value: NodeObject }
-    | { $case: "network"; value: NetworkTable }
     | { $case: "openTunnel"; value: OpenTunnel }
     | { $case: "heartbeatAck"; value: HeartbeatAck }
     | { $case: "goodbye"; value: Goodbye }
@@ -421,7 +392,6 @@ export interface ServerMessage {
     | { $case: "removeFolder"; value: RemoveFolder }
     | { $case: "impairment"; value: Impairment }
     | { $case: "volumes"; value: NodeVolumes }
-    | { $case: "section"; value: SectionUpdate }
     | { $case: "barrier"; value: NetworkBarrier }
     | { $case: "part"; value: Part }
     | { $case: "sectionChange"; value: SectionChange }
@@ -441,7 +411,7 @@ export interface Welcome {
   confirmsBarriers?:
     | boolean
     | undefined;
-  /** The server has understood `Hello.state`. */
+  /** Always true. An agent refuses a server that does not set it. */
   sendsParts?: boolean | undefined;
 }
 
@@ -453,7 +423,7 @@ export interface Servers {
   servers: ServerAddress[];
   /**
    * The CA certificates (PEM) to trust for servers, replacing the agent's previous ones. The first CA signs node
-   * certificates, so an agent whose certificate is from another CA renews it immediately. Empty from older servers.
+   * certificates, so an agent whose certificate is from another CA renews it immediately.
    */
   authorities: string;
 }
@@ -463,14 +433,14 @@ export interface ServerAddress {
   name: string;
   apiAddress: string;
   gatewayAddress: string;
-  /** From `--public-address`, for nodes that cannot reach the addresses above. Older agents ignore them. */
+  /** From `--public-address`, for nodes that cannot reach the addresses above. */
   publicApiAddress?: string | undefined;
   publicGatewayAddress?: string | undefined;
 }
 
 /**
  * A pod bound to this node, as stored. Resent when its spec, metadata or a readiness gate condition changes, but not
- * for other status changes. Since 0.3.0 its JSON also has the field `origin`, for the node's retained logs.
+ * for other status changes. Its JSON also has the field `origin`, for the node's retained logs.
  */
 export interface Pod {
   pod: Buffer;
@@ -491,7 +461,7 @@ export interface ReportPod {
 
 /**
  * Asks the agent to delete the directory of a local volume. The agent responds with `FolderReport.gone`, even if the
- * directory does not exist. Older agents keep the directory, and the PersistentVolume then remains.
+ * directory does not exist.
  */
 export interface RemoveFolder {
   /** The name and UID of the PersistentVolume. */
@@ -503,10 +473,7 @@ export interface RemoveFolder {
   disposable?: boolean | undefined;
 }
 
-/**
- * All local volumes of this node. Sent before the first `synced` and on each change. Older servers do not send it, and
- * older agents ignore it.
- */
+/** All local volumes of this node. Sent before the first `synced` and on each change. */
 export interface NodeVolumes {
   volumes: NodeVolume[];
 }
@@ -665,7 +632,7 @@ export interface ServiceEntry {
   prefersReady?:
     | boolean
     | undefined;
-  /** On the Services that are names of a stack's service. Agents before 0.4.0 ignore it. */
+  /** On the Services that are names of a stack's service. */
   stack?: StackService | undefined;
 }
 
@@ -706,21 +673,18 @@ export interface ServicePort {
   port: number;
   nodePort: number;
   endpoints: Endpoint[];
-  /**
-   * The node addresses that serve `port` for a LoadBalancer Service; each node serves its own. Older agents ignore this
-   * field.
-   */
+  /** The node addresses that serve `port` for a LoadBalancer Service; each node serves its own. */
   balancerIps: string[];
   /**
    * The nodes serve `port` too, at these of their addresses: `all`, `private`, or one IPv4 address. With the external
-   * traffic policy Local, only nodes with a ready endpoint do. Agents up to 0.2.0 get the result in `balancer_ips`.
+   * traffic policy Local, only nodes with a ready endpoint do. The checkpoint has the result in `balancer_ips`.
    */
   onNodes?:
     | string
     | undefined;
   /**
    * In a Service with many ports: `endpoints` is empty, and the port has those of the earlier port with this number and
-   * the same protocol, at `target_port`. Servers set neither field while an agent up to 0.3.0 is in the cluster.
+   * the same protocol, at `target_port`.
    */
   endpointsOf?: number | undefined;
   targetPort?: number | undefined;
@@ -739,10 +703,7 @@ export interface Endpoint {
   /** Zones and nodes that should use it, see hints in discovery.k8s.io/v1; empty = all. */
   forZones: string[];
   forNodes: string[];
-  /**
-   * During a canary: the Deployment of the pod. Older agents ignore this field and the next, so the share stays 0, and
-   * the new endpoints unready, while the cluster has one.
-   */
+  /** During a canary: the Deployment of the pod. */
   group?:
     | string
     | undefined;
@@ -756,11 +717,11 @@ export interface NodeRoute {
   nodeIp: string;
   podCidr: string;
   zone: string;
-  /** Decides which zones are near while no round trips are measured. Older servers omit it, and older agents ignore it. */
+  /** Decides which zones are near while no round trips are measured. */
   region?:
     | string
     | undefined;
-  /** The node serves this address too where `balancer_ips` has it. Older agents serve only `node_ip`. */
+  /** The node serves this address too where `balancer_ips` has it. */
   publicIp?:
     | string
     | undefined;
@@ -772,7 +733,7 @@ export interface NodeRoute {
   isNameServer?:
     | boolean
     | undefined;
-  /** The network setting `podClients`. Without it, and with older agents, any machine may connect to the node's pods. */
+  /** The network setting `podClients`. Without it, any machine may connect to the node's pods. */
   podClients?: string | undefined;
 }
 
@@ -786,8 +747,8 @@ export interface OpenTunnel {
     | { $case: "volume"; value: VolumeRequest }
     | undefined;
   /**
-   * The API `host:port` of the server that the client is connected to, which need not hold the session. If it is
-   * set, the agent opens a separate TLS connection there with its node certificate, and requests
+   * The API `host:port` of the server that the client is connected to, which need not hold the session.
+   * The agent opens a separate TLS connection there with its node certificate, and requests
    * `GET /berth/v1/streams/TUNNEL_ID` with `Upgrade: berth-stream`. After the 101 response, both sides exchange
    * messages: a 32-bit big-endian length, then that many bytes, the first of which is the channel:
    *   0 stdin, 1 stdout, 2 stderr, 3 a metav1.Status as JSON, 4 the terminal size as JSON {"Width","Height"},
@@ -795,7 +756,7 @@ export interface OpenTunnel {
    * The agent's first message is a Status that says whether the request started, and its last is a Status with the
    * result. Empty messages on channel 1 are keep-alives. A lost connection closes the command's stdin and soon
    * terminates the command. When the client closes cleanly, the server closes channels 0 and 1 and then its side of
-   * the connection, and a command without a terminal is left to finish. Older agents treat that as a lost connection.
+   * the connection, and a command without a terminal is left to finish.
    */
   serverAddress?: string | undefined;
 }
@@ -809,7 +770,6 @@ export interface ExecRequest {
   stdout: boolean;
   stderr: boolean;
   tty: boolean;
-  /** Older agents would ignore it, so servers refuse such a request for them. */
   settings?: ExecSettings | undefined;
 }
 
@@ -843,13 +803,13 @@ export interface AttachRequest {
 export interface ConnectRequest {
   podUid: string;
   port: number;
-  /** Connects to the pod's own address, as the proxy does. Older agents, and pods in the node's network, use `localhost`. */
+  /** Connects to the pod's own address, as the proxy does. Pods in the node's network use `localhost`. */
   atPodAddress: boolean;
 }
 
 /**
  * Serves a local volume, read-only, with an rsync daemon on channels 0 and 1. The server relays the stream to the node
- * that requested `GET /berth/v1/volume-copies/VOLUME/TASK` with `Upgrade: berth-stream`. Older agents do not connect.
+ * that requested `GET /berth/v1/volume-copies/VOLUME/TASK` with `Upgrade: berth-stream`.
  */
 export interface VolumeRequest {
   /** As `folder` in `RemoveFolder`. */
@@ -863,7 +823,7 @@ export interface VolumeRequest {
   pauseSeconds: number;
   /**
    * Serves the volume from a capture. Before any data, the agent describes it on channel 2, as JSON with the fields
-   * `captureId`, `isConsistent`, `inconsistency` and `isLive`. Older agents serve the volume itself, and send nothing there.
+   * `captureId`, `isConsistent`, `inconsistency` and `isLive`.
    */
   capture?: VolumeCapture | undefined;
 }
@@ -892,23 +852,6 @@ export interface LogsRequest {
   /** Seconds since the Unix epoch with fraction, as RFC 3339; absent = from the start. */
   sinceTime?: string | undefined;
   limitBytes?: number | undefined;
-}
-
-export interface TunnelFrame {
-  /** In the first frame of the agent only. */
-  tunnelId: string;
-  frame?: { $case: "data"; value: TunnelData } | { $case: "end"; value: TunnelEnd } | undefined;
-}
-
-export interface TunnelData {
-  /** 0 stdin, 1 stdout, 2 stderr, as Kubernetes numbers its channels. */
-  channel: number;
-  bytes: Buffer;
-}
-
-/** Last frame of a direction. `status` is a metav1.Status as JSON when it failed, empty on success. */
-export interface TunnelEnd {
-  status: Buffer;
 }
 
 /**
@@ -1404,9 +1347,6 @@ export const AgentMessage: MessageFns<AgentMessage> = {
       case "event":
         AgentEvent.encode(message.message.value, writer.uint32(42).fork()).join();
         break;
-      case "networkApplied":
-        NetworkApplied.encode(message.message.value, writer.uint32(50).fork()).join();
-        break;
       case "usage":
         NodeUsage.encode(message.message.value, writer.uint32(58).fork()).join();
         break;
@@ -1483,14 +1423,6 @@ export const AgentMessage: MessageFns<AgentMessage> = {
             }
 
             message.message = { $case: "event", value: AgentEvent.decode(reader, reader.uint32()) };
-            continue;
-          }
-          case 6: {
-            if (tag !== 50) {
-              break;
-            }
-
-            message.message = { $case: "networkApplied", value: NetworkApplied.decode(reader, reader.uint32()) };
             continue;
           }
           case 7: {
@@ -1965,16 +1897,13 @@ export const RefusedServers_AgeMsEntry: MessageFns<RefusedServers_AgeMsEntry> = 
 };
 
 function createBaseAgentFeatures(): AgentFeatures {
-  return { sections: [], appliesItemChanges: undefined };
+  return { sections: [] };
 }
 
 export const AgentFeatures: MessageFns<AgentFeatures> = {
   encode(message: AgentFeatures, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     for (const v of message.sections) {
       writer.uint32(10).string(v!);
-    }
-    if (message.appliesItemChanges !== undefined) {
-      writer.uint32(16).bool(message.appliesItemChanges);
     }
     return writer;
   },
@@ -1998,14 +1927,6 @@ export const AgentFeatures: MessageFns<AgentFeatures> = {
             }
 
             message.sections.push(reader.string());
-            continue;
-          }
-          case 2: {
-            if (tag !== 16) {
-              break;
-            }
-
-            message.appliesItemChanges = reader.bool();
             continue;
           }
         }
@@ -2333,52 +2254,6 @@ export const AgentEvent: MessageFns<AgentEvent> = {
             }
 
             message.message = reader.string();
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-};
-
-function createBaseNetworkApplied(): NetworkApplied {
-  return { version: 0 };
-}
-
-export const NetworkApplied: MessageFns<NetworkApplied> = {
-  encode(message: NetworkApplied, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.version !== 0) {
-      writer.uint32(8).uint64(message.version);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): NetworkApplied {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseNetworkApplied();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 8) {
-              break;
-            }
-
-            message.version = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -3492,9 +3367,6 @@ export const ServerMessage: MessageFns<ServerMessage> = {
       case "node":
         NodeObject.encode(message.message.value, writer.uint32(58).fork()).join();
         break;
-      case "network":
-        NetworkTable.encode(message.message.value, writer.uint32(66).fork()).join();
-        break;
       case "openTunnel":
         OpenTunnel.encode(message.message.value, writer.uint32(74).fork()).join();
         break;
@@ -3518,9 +3390,6 @@ export const ServerMessage: MessageFns<ServerMessage> = {
         break;
       case "volumes":
         NodeVolumes.encode(message.message.value, writer.uint32(130).fork()).join();
-        break;
-      case "section":
-        SectionUpdate.encode(message.message.value, writer.uint32(162).fork()).join();
         break;
       case "barrier":
         NetworkBarrier.encode(message.message.value, writer.uint32(170).fork()).join();
@@ -3607,14 +3476,6 @@ export const ServerMessage: MessageFns<ServerMessage> = {
             message.message = { $case: "node", value: NodeObject.decode(reader, reader.uint32()) };
             continue;
           }
-          case 8: {
-            if (tag !== 66) {
-              break;
-            }
-
-            message.message = { $case: "network", value: NetworkTable.decode(reader, reader.uint32()) };
-            continue;
-          }
           case 9: {
             if (tag !== 74) {
               break;
@@ -3677,14 +3538,6 @@ export const ServerMessage: MessageFns<ServerMessage> = {
             }
 
             message.message = { $case: "volumes", value: NodeVolumes.decode(reader, reader.uint32()) };
-            continue;
-          }
-          case 20: {
-            if (tag !== 162) {
-              break;
-            }
-
-            message.message = { $case: "section", value: SectionUpdate.decode(reader, reader.uint32()) };
             continue;
           }
           case 21: {
@@ -6773,179 +6626,6 @@ export const LogsRequest: MessageFns<LogsRequest> = {
   },
 };
 
-function createBaseTunnelFrame(): TunnelFrame {
-  return { tunnelId: "", frame: undefined };
-}
-
-export const TunnelFrame: MessageFns<TunnelFrame> = {
-  encode(message: TunnelFrame, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.tunnelId !== "") {
-      writer.uint32(10).string(message.tunnelId);
-    }
-    switch (message.frame?.$case) {
-      case "data":
-        TunnelData.encode(message.frame.value, writer.uint32(18).fork()).join();
-        break;
-      case "end":
-        TunnelEnd.encode(message.frame.value, writer.uint32(26).fork()).join();
-        break;
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): TunnelFrame {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseTunnelFrame();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.tunnelId = reader.string();
-            continue;
-          }
-          case 2: {
-            if (tag !== 18) {
-              break;
-            }
-
-            message.frame = { $case: "data", value: TunnelData.decode(reader, reader.uint32()) };
-            continue;
-          }
-          case 3: {
-            if (tag !== 26) {
-              break;
-            }
-
-            message.frame = { $case: "end", value: TunnelEnd.decode(reader, reader.uint32()) };
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-};
-
-function createBaseTunnelData(): TunnelData {
-  return { channel: 0, bytes: Buffer.alloc(0) };
-}
-
-export const TunnelData: MessageFns<TunnelData> = {
-  encode(message: TunnelData, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.channel !== 0) {
-      writer.uint32(8).uint32(message.channel);
-    }
-    if (message.bytes.length !== 0) {
-      writer.uint32(18).bytes(message.bytes);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): TunnelData {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseTunnelData();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 8) {
-              break;
-            }
-
-            message.channel = reader.uint32();
-            continue;
-          }
-          case 2: {
-            if (tag !== 18) {
-              break;
-            }
-
-            message.bytes = Buffer.from(reader.bytes());
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-};
-
-function createBaseTunnelEnd(): TunnelEnd {
-  return { status: Buffer.alloc(0) };
-}
-
-export const TunnelEnd: MessageFns<TunnelEnd> = {
-  encode(message: TunnelEnd, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.status.length !== 0) {
-      writer.uint32(10).bytes(message.status);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): TunnelEnd {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseTunnelEnd();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.status = Buffer.from(reader.bytes());
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-};
-
 function createBaseImpairment(): Impairment {
   return { reason: "" };
 }
@@ -7044,8 +6724,9 @@ export const AgentGatewayService = {
    * One session at a time per agent process. The agent's first message is `hello`, and the server's is `welcome`. The
    * server then sends everything assigned to the node, `synced`, and all later changes. The objects that a pod refers
    * to are sent before the pod. If an object changes faster than the agent reads, only its latest state is sent. Fails
-   * with PERMISSION_DENIED if the certificate is not this node's, and with UNAVAILABLE if the agent should try another
-   * server. The response header `berth-epoch` has the server's `Epoch` as JSON, also if the call fails.
+   * with PERMISSION_DENIED if the certificate is not this node's, with FAILED_PRECONDITION if the agent is older than the
+   * minimum version, and with UNAVAILABLE if the agent should try another server.
+   * The response header `berth-epoch` has the server's `Epoch` as JSON, also if the call fails.
    */
   session: {
     path: "/berth.agent.v1.AgentGateway/Session" as const,
@@ -7057,23 +6738,8 @@ export const AgentGatewayService = {
     responseDeserialize: (value: Buffer): ServerMessage => ServerMessage.decode(value),
   },
   /**
-   * The agent opens this within 10 s for each `open_tunnel` that it receives. Its first frame carries the tunnel ID,
-   * with `end` if the request is rejected (the client then gets that Status), and otherwise with data or nothing. The
-   * agent closes its direction with `end`. The server cancels the call when the client disconnects.
-   */
-  tunnel: {
-    path: "/berth.agent.v1.AgentGateway/Tunnel" as const,
-    requestStream: true as const,
-    responseStream: true as const,
-    requestSerialize: (value: TunnelFrame): Buffer => Buffer.from(TunnelFrame.encode(value).finish()),
-    requestDeserialize: (value: Buffer): TunnelFrame => TunnelFrame.decode(value),
-    responseSerialize: (value: TunnelFrame): Buffer => Buffer.from(TunnelFrame.encode(value).finish()),
-    responseDeserialize: (value: Buffer): TunnelFrame => TunnelFrame.decode(value),
-  },
-  /**
    * Issues a service account token for a pod on the caller's node, if one of the pod's volumes or its CSI driver
-   * requests one. The agent renews it after four fifths of its lifetime. Older servers return UNIMPLEMENTED, and the
-   * volume then waits for a newer server.
+   * requests one. The agent renews it after four fifths of its lifetime.
    */
   issuePodToken: {
     path: "/berth.agent.v1.AgentGateway/IssuePodToken" as const,
@@ -7086,7 +6752,7 @@ export const AgentGatewayService = {
   },
   /**
    * Creates a PodCertificateRequest for a volume of a pod on the caller's node. Signing is asynchronous, and the result
-   * arrives as a `ConfigObject`. Older servers return UNIMPLEMENTED.
+   * arrives as a `ConfigObject`.
    */
   requestPodCertificate: {
     path: "/berth.agent.v1.AgentGateway/RequestPodCertificate" as const,
@@ -7098,10 +6764,7 @@ export const AgentGatewayService = {
       Buffer.from(RequestedPodCertificate.encode(value).finish()),
     responseDeserialize: (value: Buffer): RequestedPodCertificate => RequestedPodCertificate.decode(value),
   },
-  /**
-   * Issues a TLS serving certificate for the kubelet port of the caller's node. Older servers return UNIMPLEMENTED, and
-   * the port then stays closed.
-   */
+  /** Issues a TLS serving certificate for the kubelet port of the caller's node. */
   issueServingCertificate: {
     path: "/berth.agent.v1.AgentGateway/IssueServingCertificate" as const,
     requestStream: false as const,
@@ -7130,31 +6793,22 @@ export interface AgentGatewayServer extends UntypedServiceImplementation {
    * One session at a time per agent process. The agent's first message is `hello`, and the server's is `welcome`. The
    * server then sends everything assigned to the node, `synced`, and all later changes. The objects that a pod refers
    * to are sent before the pod. If an object changes faster than the agent reads, only its latest state is sent. Fails
-   * with PERMISSION_DENIED if the certificate is not this node's, and with UNAVAILABLE if the agent should try another
-   * server. The response header `berth-epoch` has the server's `Epoch` as JSON, also if the call fails.
+   * with PERMISSION_DENIED if the certificate is not this node's, with FAILED_PRECONDITION if the agent is older than the
+   * minimum version, and with UNAVAILABLE if the agent should try another server.
+   * The response header `berth-epoch` has the server's `Epoch` as JSON, also if the call fails.
    */
   session: handleBidiStreamingCall<AgentMessage, ServerMessage>;
   /**
-   * The agent opens this within 10 s for each `open_tunnel` that it receives. Its first frame carries the tunnel ID,
-   * with `end` if the request is rejected (the client then gets that Status), and otherwise with data or nothing. The
-   * agent closes its direction with `end`. The server cancels the call when the client disconnects.
-   */
-  tunnel: handleBidiStreamingCall<TunnelFrame, TunnelFrame>;
-  /**
    * Issues a service account token for a pod on the caller's node, if one of the pod's volumes or its CSI driver
-   * requests one. The agent renews it after four fifths of its lifetime. Older servers return UNIMPLEMENTED, and the
-   * volume then waits for a newer server.
+   * requests one. The agent renews it after four fifths of its lifetime.
    */
   issuePodToken: handleUnaryCall<PodTokenRequest, PodToken>;
   /**
    * Creates a PodCertificateRequest for a volume of a pod on the caller's node. Signing is asynchronous, and the result
-   * arrives as a `ConfigObject`. Older servers return UNIMPLEMENTED.
+   * arrives as a `ConfigObject`.
    */
   requestPodCertificate: handleUnaryCall<PodKeyProof, RequestedPodCertificate>;
-  /**
-   * Issues a TLS serving certificate for the kubelet port of the caller's node. Older servers return UNIMPLEMENTED, and
-   * the port then stays closed.
-   */
+  /** Issues a TLS serving certificate for the kubelet port of the caller's node. */
   issueServingCertificate: handleUnaryCall<ServingCertificateRequest, ServingCertificate>;
   /** Authenticates a client of the caller's kubelet port, and checks that it may `get` a subresource of the caller's Node. */
   reviewKubeletRequest: handleUnaryCall<KubeletRequest, KubeletRequestReview>;
@@ -7165,24 +6819,16 @@ export interface AgentGatewayClient extends Client {
    * One session at a time per agent process. The agent's first message is `hello`, and the server's is `welcome`. The
    * server then sends everything assigned to the node, `synced`, and all later changes. The objects that a pod refers
    * to are sent before the pod. If an object changes faster than the agent reads, only its latest state is sent. Fails
-   * with PERMISSION_DENIED if the certificate is not this node's, and with UNAVAILABLE if the agent should try another
-   * server. The response header `berth-epoch` has the server's `Epoch` as JSON, also if the call fails.
+   * with PERMISSION_DENIED if the certificate is not this node's, with FAILED_PRECONDITION if the agent is older than the
+   * minimum version, and with UNAVAILABLE if the agent should try another server.
+   * The response header `berth-epoch` has the server's `Epoch` as JSON, also if the call fails.
    */
   session(): ClientDuplexStream<AgentMessage, ServerMessage>;
   session(options: Partial<CallOptions>): ClientDuplexStream<AgentMessage, ServerMessage>;
   session(metadata: Metadata, options?: Partial<CallOptions>): ClientDuplexStream<AgentMessage, ServerMessage>;
   /**
-   * The agent opens this within 10 s for each `open_tunnel` that it receives. Its first frame carries the tunnel ID,
-   * with `end` if the request is rejected (the client then gets that Status), and otherwise with data or nothing. The
-   * agent closes its direction with `end`. The server cancels the call when the client disconnects.
-   */
-  tunnel(): ClientDuplexStream<TunnelFrame, TunnelFrame>;
-  tunnel(options: Partial<CallOptions>): ClientDuplexStream<TunnelFrame, TunnelFrame>;
-  tunnel(metadata: Metadata, options?: Partial<CallOptions>): ClientDuplexStream<TunnelFrame, TunnelFrame>;
-  /**
    * Issues a service account token for a pod on the caller's node, if one of the pod's volumes or its CSI driver
-   * requests one. The agent renews it after four fifths of its lifetime. Older servers return UNIMPLEMENTED, and the
-   * volume then waits for a newer server.
+   * requests one. The agent renews it after four fifths of its lifetime.
    */
   issuePodToken(
     request: PodTokenRequest,
@@ -7201,7 +6847,7 @@ export interface AgentGatewayClient extends Client {
   ): ClientUnaryCall;
   /**
    * Creates a PodCertificateRequest for a volume of a pod on the caller's node. Signing is asynchronous, and the result
-   * arrives as a `ConfigObject`. Older servers return UNIMPLEMENTED.
+   * arrives as a `ConfigObject`.
    */
   requestPodCertificate(
     request: PodKeyProof,
@@ -7218,10 +6864,7 @@ export interface AgentGatewayClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RequestedPodCertificate) => void,
   ): ClientUnaryCall;
-  /**
-   * Issues a TLS serving certificate for the kubelet port of the caller's node. Older servers return UNIMPLEMENTED, and
-   * the port then stays closed.
-   */
+  /** Issues a TLS serving certificate for the kubelet port of the caller's node. */
   issueServingCertificate(
     request: ServingCertificateRequest,
     callback: (error: ServiceError | null, response: ServingCertificate) => void,

@@ -65,15 +65,12 @@ export interface AgentSession {
   connected: boolean;
   /** Milliseconds since this server last received a message from the agent. */
   silentMs: number;
-  /**
-   * The agent has not received its state yet, so the node keeps the longer grace period of a large cluster. Servers
-   * before 0.3.0 neither send nor read it.
-   */
+  /** The agent has not received its state yet, so the node keeps the longer grace period of a large cluster. */
   isSyncing?: boolean | undefined;
 }
 
 export interface SessionReportAck {
-  /** The leader's store revision, by which a follower notices that it is behind. Absent from servers of earlier versions. */
+  /** The leader's store revision, by which a follower notices that it is behind. */
   revision?: number | undefined;
 }
 
@@ -102,32 +99,6 @@ export interface ClockReading {
   wallMs: number;
 }
 
-export interface LocateNodeRequest {
-  nodeName: string;
-}
-
-export interface LocateNodeResponse {
-  found: boolean;
-}
-
-export interface RelayFrame {
-  frame?:
-    | //
-    /** First frame of the caller. */
-    { $case: "request"; value: RelayRequest }
-    | { $case: "data"; value: Buffer }
-    | //
-    /** metav1.Status as JSON when it failed, empty on success. */
-    { $case: "end"; value: Buffer }
-    | undefined;
-}
-
-export interface RelayRequest {
-  nodeName: string;
-  /** berth.agent.v1.OpenTunnel without tunnel id, encoded. */
-  openTunnel: Buffer;
-}
-
 export interface AskNodeRequest {
   nodeName: string;
   /** berth.agent.v1.OpenTunnel, encoded, with `server_address`. */
@@ -137,7 +108,7 @@ export interface AskNodeRequest {
 export interface AskNodeResponse {
   /** The node's session is here. */
   found: boolean;
-  /** The request was sent to the agent. False if the agent is too old to support it or its queue is full. */
+  /** The request was sent to the agent. False if its queue is full. */
   asked: boolean;
 }
 
@@ -876,225 +847,6 @@ export const ClockReading: MessageFns<ClockReading> = {
   },
 };
 
-function createBaseLocateNodeRequest(): LocateNodeRequest {
-  return { nodeName: "" };
-}
-
-export const LocateNodeRequest: MessageFns<LocateNodeRequest> = {
-  encode(message: LocateNodeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.nodeName !== "") {
-      writer.uint32(10).string(message.nodeName);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): LocateNodeRequest {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseLocateNodeRequest();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.nodeName = reader.string();
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-};
-
-function createBaseLocateNodeResponse(): LocateNodeResponse {
-  return { found: false };
-}
-
-export const LocateNodeResponse: MessageFns<LocateNodeResponse> = {
-  encode(message: LocateNodeResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.found !== false) {
-      writer.uint32(8).bool(message.found);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): LocateNodeResponse {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseLocateNodeResponse();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 8) {
-              break;
-            }
-
-            message.found = reader.bool();
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-};
-
-function createBaseRelayFrame(): RelayFrame {
-  return { frame: undefined };
-}
-
-export const RelayFrame: MessageFns<RelayFrame> = {
-  encode(message: RelayFrame, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    switch (message.frame?.$case) {
-      case "request":
-        RelayRequest.encode(message.frame.value, writer.uint32(10).fork()).join();
-        break;
-      case "data":
-        writer.uint32(18).bytes(message.frame.value);
-        break;
-      case "end":
-        writer.uint32(26).bytes(message.frame.value);
-        break;
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): RelayFrame {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseRelayFrame();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.frame = { $case: "request", value: RelayRequest.decode(reader, reader.uint32()) };
-            continue;
-          }
-          case 2: {
-            if (tag !== 18) {
-              break;
-            }
-
-            message.frame = { $case: "data", value: Buffer.from(reader.bytes()) };
-            continue;
-          }
-          case 3: {
-            if (tag !== 26) {
-              break;
-            }
-
-            message.frame = { $case: "end", value: Buffer.from(reader.bytes()) };
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-};
-
-function createBaseRelayRequest(): RelayRequest {
-  return { nodeName: "", openTunnel: Buffer.alloc(0) };
-}
-
-export const RelayRequest: MessageFns<RelayRequest> = {
-  encode(message: RelayRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.nodeName !== "") {
-      writer.uint32(10).string(message.nodeName);
-    }
-    if (message.openTunnel.length !== 0) {
-      writer.uint32(18).bytes(message.openTunnel);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): RelayRequest {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseRelayRequest();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.nodeName = reader.string();
-            continue;
-          }
-          case 2: {
-            if (tag !== 18) {
-              break;
-            }
-
-            message.openTunnel = Buffer.from(reader.bytes());
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-};
-
 function createBaseAskNodeRequest(): AskNodeRequest {
   return { nodeName: "", openTunnel: Buffer.alloc(0) };
 }
@@ -1790,19 +1542,9 @@ export const ServerServiceService = {
     responseSerialize: (value: SessionReportAck): Buffer => Buffer.from(SessionReportAck.encode(value).finish()),
     responseDeserialize: (value: Buffer): SessionReportAck => SessionReportAck.decode(value),
   },
-  /** Any server to the one that holds an agent's session: run this request on the node and stream the result. */
-  relayTunnel: {
-    path: "/berth.server.v1.ServerService/RelayTunnel" as const,
-    requestStream: true as const,
-    responseStream: true as const,
-    requestSerialize: (value: RelayFrame): Buffer => Buffer.from(RelayFrame.encode(value).finish()),
-    requestDeserialize: (value: Buffer): RelayFrame => RelayFrame.decode(value),
-    responseSerialize: (value: RelayFrame): Buffer => Buffer.from(RelayFrame.encode(value).finish()),
-    responseDeserialize: (value: Buffer): RelayFrame => RelayFrame.decode(value),
-  },
   /**
    * Any server to all others, before it accepts a new agent process and every 5 s for all its sessions. The response
-   * lists the other processes that have a session for the same nodes. Older servers return UNIMPLEMENTED.
+   * lists the other processes that have a session for the same nodes.
    */
   findRivals: {
     path: "/berth.server.v1.ServerService/FindRivals" as const,
@@ -1813,7 +1555,7 @@ export const ServerServiceService = {
     responseSerialize: (value: AgentProcesses): Buffer => Buffer.from(AgentProcesses.encode(value).finish()),
     responseDeserialize: (value: Buffer): AgentProcesses => AgentProcesses.decode(value),
   },
-  /** Any server to all others, every 2 s. Older servers return UNIMPLEMENTED. */
+  /** Any server to all others, every 2 s. */
   readClock: {
     path: "/berth.server.v1.ServerService/ReadClock" as const,
     requestStream: false as const,
@@ -1823,19 +1565,9 @@ export const ServerServiceService = {
     responseSerialize: (value: ClockReading): Buffer => Buffer.from(ClockReading.encode(value).finish()),
     responseDeserialize: (value: Buffer): ClockReading => ClockReading.decode(value),
   },
-  /** Returns whether the called server has the node's session. */
-  locateNode: {
-    path: "/berth.server.v1.ServerService/LocateNode" as const,
-    requestStream: false as const,
-    responseStream: false as const,
-    requestSerialize: (value: LocateNodeRequest): Buffer => Buffer.from(LocateNodeRequest.encode(value).finish()),
-    requestDeserialize: (value: Buffer): LocateNodeRequest => LocateNodeRequest.decode(value),
-    responseSerialize: (value: LocateNodeResponse): Buffer => Buffer.from(LocateNodeResponse.encode(value).finish()),
-    responseDeserialize: (value: Buffer): LocateNodeResponse => LocateNodeResponse.decode(value),
-  },
   /**
    * Any server to all others. The server with the node's session forwards the request to its agent, which then connects
-   * to the server named in the request. Older servers return UNIMPLEMENTED.
+   * to the server named in the request.
    */
   askNode: {
     path: "/berth.server.v1.ServerService/AskNode" as const,
@@ -1848,8 +1580,7 @@ export const ServerServiceService = {
   },
   /**
    * The server with an agent's session to all others: node usage, so that every server can serve metrics and the leader
-   * can autoscale. It is kept only in memory, and the next report replaces a lost one. Older servers return
-   * UNIMPLEMENTED.
+   * can autoscale. It is kept only in memory, and the next report replaces a lost one.
    */
   shareUsage: {
     path: "/berth.server.v1.ServerService/ShareUsage" as const,
@@ -1860,10 +1591,7 @@ export const ServerServiceService = {
     responseSerialize: (value: UsageShareAck): Buffer => Buffer.from(UsageShareAck.encode(value).finish()),
     responseDeserialize: (value: Buffer): UsageShareAck => UsageShareAck.decode(value),
   },
-  /**
-   * A server that has missed steps of the usage history to another one, page by page. Older servers return
-   * UNIMPLEMENTED.
-   */
+  /** A server that has missed steps of the usage history to another one, page by page. */
   readUsageHistory: {
     path: "/berth.server.v1.ServerService/ReadUsageHistory" as const,
     requestStream: false as const,
@@ -1874,10 +1602,7 @@ export const ServerServiceService = {
       Buffer.from(UsageHistoryResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): UsageHistoryResponse => UsageHistoryResponse.decode(value),
   },
-  /**
-   * Any server to all others, when it evaluates the health model. Returns the called server's own problems. Older
-   * servers return UNIMPLEMENTED.
-   */
+  /** Any server to all others, when it evaluates the health model. Returns the called server's own problems. */
   checkHealth: {
     path: "/berth.server.v1.ServerService/CheckHealth" as const,
     requestStream: false as const,
@@ -1887,10 +1612,7 @@ export const ServerServiceService = {
     responseSerialize: (value: CheckHealthResponse): Buffer => Buffer.from(CheckHealthResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CheckHealthResponse => CheckHealthResponse.decode(value),
   },
-  /**
-   * The server with an agent's session to all others: the agent's section reports, when they change and every 10 s.
-   * Older servers return UNIMPLEMENTED.
-   */
+  /** The server with an agent's session to all others: the agent's section reports, when they change and every 10 s. */
   shareReports: {
     path: "/berth.server.v1.ServerService/ShareReports" as const,
     requestStream: false as const,
@@ -1902,7 +1624,7 @@ export const ServerServiceService = {
   },
   /**
    * Any server to all others. Responds when the nodes that are connected to the called server have applied the state of
-   * a revision to their Service rules and proxies, or after 5 s. Older servers return UNIMPLEMENTED.
+   * a revision to their Service rules and proxies, or after 5 s.
    */
   awaitApplied: {
     path: "/berth.server.v1.ServerService/AwaitApplied" as const,
@@ -1923,46 +1645,32 @@ export interface ServerServiceServer extends UntypedServiceImplementation {
    * leader fails the call with FAILED_PRECONDITION.
    */
   reportSessions: handleBidiStreamingCall<SessionReport, SessionReportAck>;
-  /** Any server to the one that holds an agent's session: run this request on the node and stream the result. */
-  relayTunnel: handleBidiStreamingCall<RelayFrame, RelayFrame>;
   /**
    * Any server to all others, before it accepts a new agent process and every 5 s for all its sessions. The response
-   * lists the other processes that have a session for the same nodes. Older servers return UNIMPLEMENTED.
+   * lists the other processes that have a session for the same nodes.
    */
   findRivals: handleUnaryCall<AgentProcesses, AgentProcesses>;
-  /** Any server to all others, every 2 s. Older servers return UNIMPLEMENTED. */
+  /** Any server to all others, every 2 s. */
   readClock: handleUnaryCall<ReadClockRequest, ClockReading>;
-  /** Returns whether the called server has the node's session. */
-  locateNode: handleUnaryCall<LocateNodeRequest, LocateNodeResponse>;
   /**
    * Any server to all others. The server with the node's session forwards the request to its agent, which then connects
-   * to the server named in the request. Older servers return UNIMPLEMENTED.
+   * to the server named in the request.
    */
   askNode: handleUnaryCall<AskNodeRequest, AskNodeResponse>;
   /**
    * The server with an agent's session to all others: node usage, so that every server can serve metrics and the leader
-   * can autoscale. It is kept only in memory, and the next report replaces a lost one. Older servers return
-   * UNIMPLEMENTED.
+   * can autoscale. It is kept only in memory, and the next report replaces a lost one.
    */
   shareUsage: handleUnaryCall<UsageShare, UsageShareAck>;
-  /**
-   * A server that has missed steps of the usage history to another one, page by page. Older servers return
-   * UNIMPLEMENTED.
-   */
+  /** A server that has missed steps of the usage history to another one, page by page. */
   readUsageHistory: handleUnaryCall<UsageHistoryRequest, UsageHistoryResponse>;
-  /**
-   * Any server to all others, when it evaluates the health model. Returns the called server's own problems. Older
-   * servers return UNIMPLEMENTED.
-   */
+  /** Any server to all others, when it evaluates the health model. Returns the called server's own problems. */
   checkHealth: handleUnaryCall<CheckHealthRequest, CheckHealthResponse>;
-  /**
-   * The server with an agent's session to all others: the agent's section reports, when they change and every 10 s.
-   * Older servers return UNIMPLEMENTED.
-   */
+  /** The server with an agent's session to all others: the agent's section reports, when they change and every 10 s. */
   shareReports: handleUnaryCall<SharedReports, SharedReportsAck>;
   /**
    * Any server to all others. Responds when the nodes that are connected to the called server have applied the state of
-   * a revision to their Service rules and proxies, or after 5 s. Older servers return UNIMPLEMENTED.
+   * a revision to their Service rules and proxies, or after 5 s.
    */
   awaitApplied: handleUnaryCall<AwaitAppliedRequest, AwaitAppliedResponse>;
 }
@@ -1979,13 +1687,9 @@ export interface ServerServiceClient extends Client {
     metadata: Metadata,
     options?: Partial<CallOptions>,
   ): ClientDuplexStream<SessionReport, SessionReportAck>;
-  /** Any server to the one that holds an agent's session: run this request on the node and stream the result. */
-  relayTunnel(): ClientDuplexStream<RelayFrame, RelayFrame>;
-  relayTunnel(options: Partial<CallOptions>): ClientDuplexStream<RelayFrame, RelayFrame>;
-  relayTunnel(metadata: Metadata, options?: Partial<CallOptions>): ClientDuplexStream<RelayFrame, RelayFrame>;
   /**
    * Any server to all others, before it accepts a new agent process and every 5 s for all its sessions. The response
-   * lists the other processes that have a session for the same nodes. Older servers return UNIMPLEMENTED.
+   * lists the other processes that have a session for the same nodes.
    */
   findRivals(
     request: AgentProcesses,
@@ -2002,7 +1706,7 @@ export interface ServerServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: AgentProcesses) => void,
   ): ClientUnaryCall;
-  /** Any server to all others, every 2 s. Older servers return UNIMPLEMENTED. */
+  /** Any server to all others, every 2 s. */
   readClock(
     request: ReadClockRequest,
     callback: (error: ServiceError | null, response: ClockReading) => void,
@@ -2017,26 +1721,10 @@ export interface ServerServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ClockReading) => void,
-  ): ClientUnaryCall;
-  /** Returns whether the called server has the node's session. */
-  locateNode(
-    request: LocateNodeRequest,
-    callback: (error: ServiceError | null, response: LocateNodeResponse) => void,
-  ): ClientUnaryCall;
-  locateNode(
-    request: LocateNodeRequest,
-    metadata: Metadata,
-    callback: (error: ServiceError | null, response: LocateNodeResponse) => void,
-  ): ClientUnaryCall;
-  locateNode(
-    request: LocateNodeRequest,
-    metadata: Metadata,
-    options: Partial<CallOptions>,
-    callback: (error: ServiceError | null, response: LocateNodeResponse) => void,
   ): ClientUnaryCall;
   /**
    * Any server to all others. The server with the node's session forwards the request to its agent, which then connects
-   * to the server named in the request. Older servers return UNIMPLEMENTED.
+   * to the server named in the request.
    */
   askNode(
     request: AskNodeRequest,
@@ -2055,8 +1743,7 @@ export interface ServerServiceClient extends Client {
   ): ClientUnaryCall;
   /**
    * The server with an agent's session to all others: node usage, so that every server can serve metrics and the leader
-   * can autoscale. It is kept only in memory, and the next report replaces a lost one. Older servers return
-   * UNIMPLEMENTED.
+   * can autoscale. It is kept only in memory, and the next report replaces a lost one.
    */
   shareUsage(
     request: UsageShare,
@@ -2073,10 +1760,7 @@ export interface ServerServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: UsageShareAck) => void,
   ): ClientUnaryCall;
-  /**
-   * A server that has missed steps of the usage history to another one, page by page. Older servers return
-   * UNIMPLEMENTED.
-   */
+  /** A server that has missed steps of the usage history to another one, page by page. */
   readUsageHistory(
     request: UsageHistoryRequest,
     callback: (error: ServiceError | null, response: UsageHistoryResponse) => void,
@@ -2092,10 +1776,7 @@ export interface ServerServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: UsageHistoryResponse) => void,
   ): ClientUnaryCall;
-  /**
-   * Any server to all others, when it evaluates the health model. Returns the called server's own problems. Older
-   * servers return UNIMPLEMENTED.
-   */
+  /** Any server to all others, when it evaluates the health model. Returns the called server's own problems. */
   checkHealth(
     request: CheckHealthRequest,
     callback: (error: ServiceError | null, response: CheckHealthResponse) => void,
@@ -2111,10 +1792,7 @@ export interface ServerServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: CheckHealthResponse) => void,
   ): ClientUnaryCall;
-  /**
-   * The server with an agent's session to all others: the agent's section reports, when they change and every 10 s.
-   * Older servers return UNIMPLEMENTED.
-   */
+  /** The server with an agent's session to all others: the agent's section reports, when they change and every 10 s. */
   shareReports(
     request: SharedReports,
     callback: (error: ServiceError | null, response: SharedReportsAck) => void,
@@ -2132,7 +1810,7 @@ export interface ServerServiceClient extends Client {
   ): ClientUnaryCall;
   /**
    * Any server to all others. Responds when the nodes that are connected to the called server have applied the state of
-   * a revision to their Service rules and proxies, or after 5 s. Older servers return UNIMPLEMENTED.
+   * a revision to their Service rules and proxies, or after 5 s.
    */
   awaitApplied(
     request: AwaitAppliedRequest,

@@ -1,0 +1,19 @@
+import { parseDurationMs } from '@berth/api/basics';
+import { type Command, InvalidArgumentError } from 'commander';
+import { pointInTimeFlag } from '../client/point-in-time.ts';
+
+/** The same times select requests, log lines and the entries of a timeline. `things` names them in the help. */
+export function withTimeFlags(command: Command, things: string): Command {
+  return command
+    .option('--since <time>', `only ${things} since this time, e.g. 2h, 02:13 or "2026-03-29 02:13"`, rangeTime)
+    .option('--until <time>', `only ${things} before this time`, rangeTime);
+}
+
+/** A duration stays one, so that a server can subtract it from its own time. */
+function rangeTime(text: string): string {
+  const ago = text.replace(/^-/, '');
+  if (parseDurationMs(ago) !== undefined) return ago;
+  if (/\d:\d/.test(text)) return pointInTimeFlag(text);
+  if (/^\d{4}-\d\d-\d\d$/.test(text)) return pointInTimeFlag(`${text} 00:00`);
+  throw new InvalidArgumentError(`expected a time such as 2h, 02:13 or "2026-03-29 02:13", got "${text}"`);
+}

@@ -1,1 +1,0 @@
-export { releaseVolumes, type SetupResult, setUpVolumes } from './volume/file-system/machine-setup.ts';

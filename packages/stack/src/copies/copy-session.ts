@@ -1,0 +1,207 @@
+// The steps that the purposes of a copy share.
+
+import { startDependencies } from '@berth/api';
+import { isCountedDirectory, isCountedImage } from '@berth/api/databases';
+import type { ActiveCopyPhase, ReportLine } from '@berth/api/stack';
+import { dependencyOf, inStartOrder, templateOf } from '@berth/compose';
+import { liveServices } from '../cluster/stack-view.ts';
+import { type HostAnswer, type HostRoute, requestHosts } from '../releases/host-verdicts.ts';
+import type { CopyData } from './copy-data.ts';
+import { type CopiedRelease, type CopyInputs, runsAlone } from './copy-releases.ts';
+import { type Settled, serviceLines, settle, writeObjects, writeRelease, writeServices } from './copy-rollout.ts';
+import type { CopyChange, CopyRun } from './copy-run.ts';
+import { countAfterStart, workerWatchMs } from './copy-starts.ts';
+import { type CopyPlace, type CopyService, copiedObjects, copiedServices } from './copy-workloads.ts';
+import { type WorkingPages, workingPages } from './page-checks.ts';
+import { listed } from './table-losses.ts';
+import type { ReleaseFailure, Verdict } from './verdicts.ts';
+
+/** What a leader has read about a copy. It is read again by the next one. */
+export interface CopySession extends CopyInputs {
+  readonly run: CopyRun;
+  readonly data: CopyData;
+  servicesOf(release: CopiedRelease): readonly CopyService[];
+}
+
+export type StepResult = CopyChange & { readonly lines?: readonly ReportLine[] };
+/** A new leader repeats the phase in the status, so each step must be safe to repeat. */
+export type CopySteps<Session> = Readonly<Partial<Record<ActiveCopyPhase, (session: Session) => Promise<StepResult>>>>;
+
+/** As in a deploy, a service must stay ready this long. The pages and tables are read meanwhile. */
+export const steadyMs = 5_000;
+/**
+ * A count on which a verdict rests ends after this time, and the report names the tables that it has not reached. It must
+ * suffice for gigabytes, because only a complete count shows a loss: deleted rows remain in the database's estimate.
+ */
+export const countSeconds = 300;
+const pagesAtOnce = 4;
+const pageRetryMs = 500;
+
+export function sessionOf(
+  run: CopyRun,
+  inputs: CopyInputs,
+  data: CopyData,
+  settings: Pick<CopyPlace, 'images' | 'serviceVariables' | 'variables'> = {},
+): CopySession {
+  const { images: _images, ...variables } = settings;
+  const place = { namespace: run.target.namespace, directories: data.directories, ...variables };
+  const imagesOf = (release: CopiedRelease) => (release === inputs.planned ? settings.images : undefined);
+  return {
+    ...inputs,
+    run,
+    data,
+    servicesOf: (release) => copiedServices(release, { ...place, images: imagesOf(release) }),
+  };
+}
+
+/** Starts a release, and calls `inspect` when it is ready. It then waits for the rest of `watchMs`. */
+export async function start<T>(
+  { contents, data, run, servicesOf }: CopySession,
+  release: CopiedRelease,
+  inspect: () => Promise<T>,
+  limits: {
+    readonly steadyMs: number;
+    readonly restartsMax?: number;
+    readonly workers?: readonly string[];
+    readonly timeoutSeconds?: number;
+  } = {
+    steadyMs,
+  },
+): Promise<Settled & { readonly found?: T; readonly lines: readonly ReportLine[] }> {
+  const { clock } = run.target.world;
+  const services = servicesOf(release).filter((each) => !runsAlone(each));
+  const place = { namespace: run.target.namespace, directories: data.directories };
+  await writeRelease(run, copiedObjects(release, contents, place), services);
+  const withLines = (settled: Settled) => ({ ...settled, lines: serviceLines(release.title, services, settled) });
+  const ready = await settle(run, services, { ...limits, steadyMs: () => 0 });
+  if (ready.failures.length > 0) return withLines(ready);
+  const readyMs = clock.wallMs();
+  const found = await inspect();
+  const leftMs = (each: CopyService): number =>
+    Math.max(
+      limits.steadyMs,
+      limits.restartsMax ? 0 : each.monitorMs,
+      limits.workers?.includes(each.name) ? workerWatchMs : 0,
+    ) -
+    (clock.wallMs() - readyMs);
+  const watching = { ...limits, steadyMs: leftMs, awaitsRecovery: limits.restartsMax === undefined };
+  return { ...withLines(await settle(run, services, watching)), found };
+}
+
+/** Requests the pages. One for which `patience` gives a time is requested again until that is over. */
+export async function requestPages(
+  { ports, target }: CopyRun,
+  { routes, wanted }: Readonly<Record<'routes' | 'wanted', readonly HostRoute[]>>,
+  patience: (answer: HostAnswer) => number,
+): Promise<readonly HostAnswer[]> {
+  const { clock, timers } = target.world;
+  const requestPod: Parameters<typeof requestHosts>[0]['requestPod'] = (each) =>
+    ports.requestPod(target.namespace, each);
+  const answers = new Map<string, HostAnswer>();
+  const beginMs = clock.wallMs();
+  for (let open = wanted; ; await timers.sleep(pageRetryMs)) {
+    const live = await liveServices(target);
+    for (let at = 0; at < open.length; at += pagesAtOnce)
+      for (const answer of await requestHosts({ requestPod }, routes, live, {
+        wanted: open.slice(at, at + pagesAtOnce),
+      }))
+        answers.set(answer.route.key, answer);
+    open = [...answers.values()].filter((each) => clock.wallMs() - beginMs < patience(each)).map(({ route }) => route);
+    if (open.length === 0) return [...answers.values()];
+  }
+}
+
+/** The hosts that work in production. Every deploy requests these, but none requests another page. */
+export async function workingHosts({ ports, source }: CopyRun, routes: readonly HostRoute[]): Promise<WorkingPages> {
+  const requestPod: Parameters<typeof requestHosts>[0]['requestPod'] = (each) =>
+    ports.requestPod(source.namespace, each);
+  return workingPages(await requestHosts({ requestPod }, routes, await liveServices(source)));
+}
+
+/** The claims in which a service of the copy seems to run a database server. */
+export function databaseClaims({ role, workload }: CopyService): readonly string[] {
+  const { containers = [], volumes = [] } = templateOf(workload).spec ?? {};
+  const mounts = containers.flatMap(({ image = '', volumeMounts = [] }) =>
+    volumeMounts.filter(
+      ({ mountPath, readOnly }) => !readOnly && (isCountedImage(image) || isCountedDirectory(mountPath)),
+    ),
+  );
+  const mounted = volumes.filter(({ name }) => role === 'serves' && mounts.some((each) => each.name === name));
+  return mounted.flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? []);
+}
+
+/** Starts only the database servers, the services with these names, and what they depend on. */
+export async function startDatabases(
+  { contents, data, planned, run, servicesOf }: CopySession,
+  names: readonly string[] = [],
+): Promise<Settled & { readonly started: readonly CopyService[] }> {
+  const all = servicesOf(planned).filter((each) => !runsAlone(each));
+  const started = new Set(all.filter((each) => names.includes(each.name) || databaseClaims(each).length > 0));
+  for (const { waitsFor } of started)
+    for (const other of all) if (waitsFor.some(({ service }) => service === other.name)) started.add(other);
+  const place = { namespace: run.target.namespace, directories: data.directories };
+  await writeObjects(run, copiedObjects(planned, contents, place));
+  await writeServices(run, [...started]);
+  return { ...(await settle(run, [...started], { steadyMs: () => 0 })), started: [...started] };
+}
+
+/** Runs checks or preparing services to their end. */
+export async function runOnce(run: CopyRun, services: readonly CopyService[]): Promise<Settled> {
+  await writeServices(run, services);
+  return await settle(run, services, { steadyMs: () => 0 });
+}
+
+export function failed(failures: readonly ReleaseFailure[]): Verdict {
+  return {
+    phase: 'Failed',
+    message: listed(
+      failures.map(({ text }) => text),
+      '; ',
+    ),
+  };
+}
+
+/** Runs the preparing services one after another, before any service that they do not need has seen the data. */
+export async function prepareData(session: CopySession, next: ActiveCopyPhase): Promise<StepResult> {
+  const { planned, run, servicesOf } = session;
+  const preparing = inStartOrder(
+    planned.workloads
+      .filter(({ role }) => role === 'prepare')
+      .map(({ workload }) => ({
+        name: workload.metadata.name ?? '',
+        waitsFor: startDependencies(templateOf(workload)).map((each) => dependencyOf(each, each.name)),
+      })),
+  );
+  if (preparing.length === 0) {
+    const text = 'no service has "x-berth-copy: {run: prepare}", so the copy has the real data of production';
+    return { phase: next, lines: [{ subject: 'data', result: 'warning', text }] };
+  }
+  const needed = await startDatabases(
+    session,
+    preparing.flatMap(({ waitsFor }) => waitsFor.map(({ service }) => service)),
+  );
+  const lines = [...serviceLines(planned.title, needed.started, needed)];
+  if (needed.failures.length > 0) return { ...failed(needed.failures), lines };
+  // A database without a health check counts as ready before it accepts connections.
+  await countAfterStart(run, 1);
+  for (const { name } of preparing) {
+    const own = servicesOf(planned).filter((each) => each.name === name);
+    const settled = await runOnce(run, own);
+    lines.push(...serviceLines(name, own, settled));
+    if (settled.failures.length > 0) return { ...failed(settled.failures), lines };
+  }
+  return { phase: next, lines };
+}
+
+/** What the copy lacks of its stack. */
+export function unusedLines({ omitted, planned, servicesOf }: CopySession): readonly ReportLine[] {
+  return [
+    ...(omitted.length > 0 ? [`${listed(omitted)} did not run, because of x-berth-copy`] : []),
+    ...servicesOf(planned)
+      .filter(({ readOnlyPaths }) => readOnlyPaths.length > 0)
+      .map(
+        ({ name, readOnlyPaths }) =>
+          `${name} can only read ${listed(readOnlyPaths)}, and sees the files of production there`,
+      ),
+  ].map((text) => ({ subject: 'services', result: 'unchecked', text }));
+}

@@ -1,0 +1,197 @@
+// Starts a stack on earlier data: to prove a backup, or to let a user look at the data.
+
+import type { CountedDatabase } from '@berth/api';
+import { isPinClaim } from '@berth/api/backup';
+import { type CopiedBackup, lastProof, type ReportLine, snapshotPartAnnotation } from '@berth/api/stack';
+import { errorText, type HostAnswer, hostRoutes, isError, patienceMs } from '../releases/host-verdicts.ts';
+import { placeBackup, restoreCopy, type SavedStack, savedBytes } from './backup-data.ts';
+import { copyObstacle, fillCopy, missingRoom } from './copy-filling.ts';
+import { serviceLines } from './copy-rollout.ts';
+import {
+  type CopySession,
+  type CopySteps,
+  countSeconds,
+  databaseClaims,
+  failed,
+  requestPages,
+  runOnce,
+  type StepResult,
+  start,
+  startDatabases,
+  unusedLines,
+  workingHosts,
+} from './copy-session.ts';
+import { countAfterStart } from './copy-starts.ts';
+import { stackCopies } from './copy-submission.ts';
+import { isBroken } from './page-checks.ts';
+import { dataVerdict, firstCounts, inventoryLines, proofLines } from './proof-verdicts.ts';
+import { listed } from './table-losses.ts';
+import { inconclusive, type ReleaseFailure, releaseVerdict } from './verdicts.ts';
+
+export interface PastSession extends CopySession {
+  /** Undefined unless the data is in a backup. */
+  readonly stack: SavedStack | undefined;
+}
+
+export const proofSteps: CopySteps<PastSession> = {
+  Preparing: prepare,
+  Copying: fill,
+  Counting: judgeData,
+  Starting: judgeServices,
+  Checking: runChecks,
+};
+
+export const inspectionSteps: CopySteps<PastSession> = {
+  Preparing: prepare,
+  Copying: fill,
+  Counting: listData,
+  Starting: startRest,
+};
+
+/** These counts are only shown, or supplement a complete one. */
+const briefCountSeconds = 5;
+/** The user came for the data, so a service that does not start is only a warning. */
+const inspectionLimits = { steadyMs: 0, restartsMax: 2, timeoutSeconds: 60 };
+
+async function prepare(session: PastSession): Promise<StepResult> {
+  const { data, past, planned, run, servicesOf, stack } = session;
+  const services = servicesOf(planned);
+  const obstacle = (await copyObstacle(run, services, data)) ?? (stack ? undefined : await missingRoom(run, data));
+  if (stack === undefined) {
+    const parts = [
+      ...data.sources.filter((each) => !isPinClaim(each)).map(({ metadata }) => metadata.name ?? ''),
+      ...data.directories.keys(),
+    ];
+    const present = parts.filter((part) => !past?.has(part));
+    const text = `there is no earlier data of ${listed(present)}, so the copy has the present data`;
+    const lines = present.length > 0 ? [{ subject: 'data', result: 'warning', text } as const] : [];
+    return obstacle === undefined ? { phase: 'Copying', lines } : inconclusive(obstacle);
+  }
+  const backup = { time: stack.saved.time };
+  await run.save({ backup });
+  if (obstacle !== undefined) return inconclusive(obstacle);
+  const gaps = gapLines(session, stack);
+  const faults = gaps.filter(({ result }) => result === 'failed');
+  if (faults.length > 0 && run.ports.copy.spec.purpose === 'Proof') return { ...failed(faults), lines: gaps };
+  await placeBackup(run, stack, data, services);
+  return { phase: 'Copying', lines: gaps };
+}
+
+/** The volumes of the services whose data is not in the backup, or not from one instant. */
+function gapLines({ data, planned, run, servicesOf }: CopySession, stack: SavedStack): readonly ReportLine[] {
+  const { caveats, failed: reasons, omissions = [] } = stack.saved;
+  const sizes = savedBytes(stack);
+  const ofDatabases = servicesOf(planned).flatMap(databaseClaims);
+  const line = (result: ReportLine['result'], text: string): ReportLine => ({ subject: 'restore', result, text });
+  const omitted = omissions
+    .filter((each) => each.stack === run.source.stack)
+    .map((each) => line('failed', each.message));
+  const gaps = data.claims.flatMap((claim) => {
+    const { annotations, name = '' } = claim.metadata;
+    const title = annotations?.[snapshotPartAnnotation] ?? `claim ${name}`;
+    const { inconsistency } = caveats?.[name] ?? {};
+    if (Object.hasOwn(reasons, name)) return line('failed', `the backup has no data of ${title}: ${reasons[name]}`);
+    if (isPinClaim(claim)) return [];
+    if (ofDatabases.includes(name) && !sizes.get(name))
+      return line('failed', `the backup has no files of the database in ${title}`);
+    if (!sizes.has(name)) return line('unchecked', `backups leave ${title} out, so it starts empty`);
+    return inconsistency === undefined
+      ? []
+      : line('warning', `the copy of ${title} is not consistent: ${inconsistency}`);
+  });
+  const lines = [...omitted, ...gaps];
+  // An application that starts on empty volumes looks healthy.
+  const isEmpty = data.claims.length > 0 && sizes.values().every((bytes) => bytes === 0);
+  return isEmpty ? [...lines, line('failed', 'all volumes in the backup are empty')] : lines;
+}
+
+async function fill({ data, planned, run, servicesOf, stack }: PastSession): Promise<StepResult> {
+  const lines = await (stack ? restoreCopy(run, stack, data, servicesOf(planned)) : fillCopy(run, data));
+  return { phase: 'Counting', lines };
+}
+
+/** Only a connection that the seal has refused excuses a failure. */
+async function verdictOf({ planned, run, servicesOf }: CopySession, failures: readonly ReleaseFailure[]) {
+  return releaseVerdict(failures, {
+    refused: (await run.ports.refusals()).connections,
+    readOnlyPaths: new Map(servicesOf(planned).map(({ name, readOnlyPaths }) => [name, readOnlyPaths])),
+    ...{ refusedInControl: [], newDirectories: [], emptyDirectories: new Map() },
+  });
+}
+
+async function judgeData(session: PastSession): Promise<StepResult> {
+  const { planned, run } = session;
+  const settled = await startDatabases(session);
+  if (settled.failures.length > 0)
+    return {
+      ...(await verdictOf(session, settled.failures)),
+      lines: serviceLines(planned.title, settled.started, settled),
+    };
+  const tables = JSON.stringify(await countAfterStart(run, countSeconds));
+  return { phase: 'Starting', backup: { time: run.status.backup?.time ?? '', tables } };
+}
+
+const tablesIn = (backup: CopiedBackup | undefined) => JSON.parse(backup?.tables ?? '[]') as readonly CountedDatabase[];
+
+async function judgeServices(session: PastSession): Promise<StepResult> {
+  const { planned, run } = session;
+  const { backup } = run.status;
+  const time = backup?.time ?? '';
+  const routes = hostRoutes(planned.objects);
+  const [working, copies] = await Promise.all([workingHosts(run, routes), stackCopies(run.source)]);
+  const isFailing = (each: HostAnswer): boolean => isError(each) || isBroken(each, working, routes);
+  const { failures, found, lines } = await start(session, planned, async () => ({
+    answers: await requestPages(run, { routes, wanted: routes }, (each) => (isFailing(each) ? patienceMs(each, 0) : 0)),
+    // A server that was not recognized has only started now.
+    tables: await countAfterStart(run, briefCountSeconds),
+  }));
+  const tables = firstCounts(tablesIn(backup), found?.tables ?? []);
+  const earlier = lastProof(copies, time)?.status?.backup;
+  const accepted = run.ports.copy.spec.acceptedLosses ?? [];
+  const dataLines = proofLines(tables, earlier && { time: earlier.time, tables: tablesIn(earlier) }, accepted);
+  const { broken = [], good = [] } = Object.groupBy(found?.answers ?? [], (each) =>
+    isFailing(each) ? 'broken' : 'good',
+  );
+  const silent = found ? routes.filter(({ key }) => !found.answers.some(({ route }) => route.key === key)) : [];
+  const page = (result: ReportLine['result'], text: string): ReportLine => ({ subject: 'hosts', result, text });
+  const ofData = dataVerdict(tables, dataLines);
+  const ofServices = await verdictOf(session, [
+    ...failures,
+    ...broken.map((each) => ({ service: each.workload, text: errorText(each) })),
+  ]);
+  return {
+    ...((ofData?.phase === 'Failed' ? ofData : (ofServices ?? ofData)) ?? { phase: 'Checking' }),
+    backup: { time, tables: JSON.stringify(tables) },
+    lines: [
+      ...dataLines,
+      ...lines,
+      ...(good.length > 0 ? [page('passed', listed(good.map(({ route, status }) => `${route.key} ${status}`)))] : []),
+      ...broken.map((each) => page('failed', errorText(each))),
+      ...(silent.length > 0
+        ? [page('unchecked', `no service answers for ${listed(silent.map(({ key }) => key))}`)]
+        : []),
+      ...unusedLines(session),
+    ],
+  };
+}
+
+async function runChecks(session: PastSession): Promise<StepResult> {
+  const { planned, run, servicesOf } = session;
+  const checks = servicesOf(planned).filter(({ role }) => role === 'check');
+  const settled = await runOnce(run, checks);
+  const verdict = await verdictOf(session, settled.failures);
+  return { ...(verdict ?? { phase: 'Passed', services: undefined }), lines: serviceLines('checks', checks, settled) };
+}
+
+async function listData(session: PastSession): Promise<StepResult> {
+  const settled = await startDatabases(session);
+  if (settled.failures.length > 0)
+    return { ...failed(settled.failures), lines: serviceLines(session.planned.title, settled.started, settled) };
+  return { phase: 'Starting', lines: inventoryLines(await countAfterStart(session.run, briefCountSeconds)) };
+}
+
+async function startRest(session: PastSession): Promise<StepResult> {
+  const { lines } = await start(session, session.planned, async () => undefined, inspectionLimits);
+  const shown = lines.map((each): ReportLine => (each.result === 'failed' ? { ...each, result: 'warning' } : each));
+  return { phase: 'Passed', services: undefined, lines: [...shown, ...unusedLines(session)] };
+}

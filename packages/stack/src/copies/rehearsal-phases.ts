@@ -1,0 +1,274 @@
+// Rehearses a release on a copy.
+
+import type { CountedDatabase, RefusedConnection } from '@berth/api';
+import { type UsualPage, usualPages } from '@berth/api/requests';
+import type { ActiveCopyPhase, ReportLine } from '@berth/api/stack';
+import { objectName } from '@berth/compose';
+import { errorText, type HostAnswer, hostRoutes, isError, patienceMs } from '../releases/host-verdicts.ts';
+import { templatesHash } from '../releases/release-gate.ts';
+import type { ReleaseRequest } from '../releases/release-request.ts';
+import { copyObstacle, fillCopy, missingRoom } from './copy-filling.ts';
+import { CopyLimit, serviceLines } from './copy-rollout.ts';
+import type { CopyChange, CopyRun } from './copy-run.ts';
+import {
+  type CopySession,
+  type CopySteps,
+  countSeconds,
+  requestPages,
+  runOnce,
+  type StepResult,
+  start,
+  steadyMs,
+  workingHosts,
+} from './copy-session.ts';
+import { changedServices, countAfterStart, isUnobservable, untilListening, workerWatchMs } from './copy-starts.ts';
+import { isBroken, pageLines, pagesOf, type WorkingPages, workingPages } from './page-checks.ts';
+import { drainingTables, latestCounts, listed, tableLines } from './table-losses.ts';
+import {
+  controlVerdict,
+  inconclusive,
+  isNewPath,
+  outsideDatabase,
+  type ReleaseFailure,
+  releaseVerdict,
+  uncountedVerdict,
+} from './verdicts.ts';
+
+export interface Rehearsal extends CopySession {
+  readonly request: ReleaseRequest;
+}
+
+/** What the serving release has done on the copy. */
+interface Observations {
+  readonly usual: readonly Pick<UsualPage, 'host' | 'path'>[];
+  readonly working: WorkingPages;
+  readonly tables: readonly CountedDatabase[];
+  readonly draining: readonly string[];
+  readonly refused: readonly RefusedConnection[];
+}
+
+export const rehearsalSteps: CopySteps<Rehearsal> = {
+  Preparing: prepare,
+  Copying: async ({ data, run }) => ({ phase: 'StartingControl', lines: await fillCopy(run, data) }),
+  StartingControl: runControl,
+  Releasing: runRelease,
+  Checking: runChecks,
+  RollingBack: runEarlierCode,
+};
+
+/** The earlier code causes only a warning, so it gets less time. */
+const rollbackLimits = { steadyMs: 2_000, restartsMax: 3, patienceMs: 3_000 };
+/** A second count follows at the end of each run. It finds queues, and what a program has changed late in its start. */
+const recountSeconds = 1;
+/** In the control run, a proxy may give 502 to 504 for a usual page this long, while the program behind it starts. */
+const pageStartMs = 20_000;
+
+async function prepare({ data, planned, request, run, servicesOf, serving }: Rehearsal): Promise<StepResult> {
+  const [handover] = request.plan.handovers;
+  if (handover !== undefined)
+    return inconclusive(
+      `this release moves ${handover.path} from a container to a volume, and a copy has only volumes`,
+    );
+  const services = [...(serving ? servicesOf(serving) : []), ...servicesOf(planned)];
+  const obstacle = (await copyObstacle(run, services, data)) ?? (await missingRoom(run, data));
+  return obstacle === undefined ? { phase: 'Copying', templates: templatesHash(request.plan) } : inconclusive(obstacle);
+}
+
+async function runControl(rehearsal: Rehearsal): Promise<StepResult> {
+  const { run, serving } = rehearsal;
+  const { ports, source } = run;
+  const stored = (observations: Observations) => ({ observations: JSON.stringify(observations) });
+  if (serving === undefined) {
+    const control = stored({
+      usual: [],
+      working: {},
+      tables: await ports.countTables(countSeconds),
+      draining: [],
+      refused: [],
+    });
+    const text = 'no release serves yet, so there is nothing to compare with';
+    return { phase: 'Releasing', control, lines: [{ subject: 'control', result: 'unchecked', text }] };
+  }
+  const routes = hostRoutes(serving.objects);
+  const [known, expected] = await Promise.all([
+    usualPages(source.client, source).catch(() => undefined),
+    workingHosts(run, routes),
+  ]);
+  const usual = (known?.items ?? []).flatMap(({ host, isAsset, path }) => (isAsset ? [] : { host, path }));
+  const isMissing = (answer: HostAnswer): boolean => isError(answer) && Object.hasOwn(expected, answer.route.key);
+  const pages = { routes, wanted: pagesOf(routes, usual) };
+  // A usual page has worked in production, but may need something outside the copy.
+  const patience = (each: HostAnswer): number => {
+    if (isMissing(each)) return patienceMs(each, 0);
+    if (!isError(each) || !usual.some(({ host, path }) => host + path === each.route.key)) return 0;
+    return each.status > 500 ? pageStartMs : steadyMs;
+  };
+  const { failures, found, lines } = await start(rehearsal, serving, async () => ({
+    first: await countAfterStart(run, countSeconds),
+    answers: await requestPages(run, pages, patience),
+  }));
+  const { answers = [], first = [] } = found ?? {};
+  const [second, { connections: refused }] = await Promise.all([ports.countTables(recountSeconds), ports.refusals()]);
+  const [failure] = [...failures.map(({ text }) => text), ...answers.filter(isMissing).map(errorText)];
+  if (failure !== undefined) return controlVerdict(serving.title, failure, refused);
+  const control = stored({
+    usual,
+    working: workingPages(answers),
+    tables: latestCounts(first, second),
+    draining: drainingTables(first, second),
+    refused,
+  });
+  const text = 'no usual pages are known yet, so only the hosts are requested';
+  const unknown =
+    routes.length > 0 && usual.length === 0 ? [{ subject: 'pages', result: 'unchecked', text } as const] : [];
+  return outsideDatabase(refused) ?? { phase: 'Releasing', control, lines: [...lines, ...unknown] };
+}
+
+function observationsOf({ status }: CopyRun): Observations {
+  return JSON.parse(status.control?.observations ?? '') as Observations;
+}
+
+/** The verdict of these failures, or else the next phase. */
+async function judged(
+  { data, planned, run, servicesOf, serving }: Rehearsal,
+  failures: readonly ReleaseFailure[],
+  next: ActiveCopyPhase,
+): Promise<CopyChange> {
+  const { connections, silentNodes } = await run.ports.refusals();
+  // A service that the release has removed is not outside, and production would not find it either.
+  const isRemoved = (name: string) =>
+    serving?.workloads.some(({ workload }) => workload.metadata.name === objectName(name));
+  const refused = connections.filter(({ host }) => !isRemoved(host));
+  const services = servicesOf(planned);
+  const readOnlyPaths = new Map(services.map((each) => [each.name, each.readOnlyPaths]));
+  const refusedInControl = observationsOf(run).refused;
+  const emptyDirectories = new Map(
+    services.map(({ directories, name }) => [name, directories.filter((path) => data.emptyDirectories.includes(path))]),
+  );
+  const { newDirectories } = data;
+  const verdict = releaseVerdict(failures, {
+    refused,
+    refusedInControl,
+    readOnlyPaths,
+    newDirectories,
+    emptyDirectories,
+  });
+  if (verdict !== undefined || silentNodes.length === 0) return verdict ?? { phase: next };
+  return inconclusive(`the node ${listed(silentNodes)} has not said which connections it has refused`);
+}
+
+async function runRelease(rehearsal: Rehearsal): Promise<StepResult> {
+  const { planned, run, servicesOf, serving } = rehearsal;
+  const { draining, tables: before, usual, working } = observationsOf(run);
+  const routes = hostRoutes(planned.objects);
+  const patience = (each: HostAnswer): number => (isBroken(each, working, routes) ? patienceMs(each, 0) : 0);
+  const changed = changedServices(servicesOf(planned), serving ? servicesOf(serving) : []);
+  const workers = changed.filter(isUnobservable).map(({ name }) => name);
+  const inspect = async () => {
+    const late = await untilListening(run, changed);
+    const answers = await requestPages(run, { routes, wanted: pagesOf(routes, usual) }, patience);
+    // A program that migrates at its start has done so when it answers.
+    return { answers, late, after: await countAfterStart(run, countSeconds) };
+  };
+  const { failures, found, lines } = await start(rehearsal, planned, inspect, { steadyMs, workers });
+  if (found === undefined) return { ...(await judged(rehearsal, failures, 'Checking')), lines };
+  const after = latestCounts(found.after, await run.ports.countTables(recountSeconds));
+  const tables = tableLines({
+    before,
+    after,
+    draining,
+    accepted: run.ports.copy.spec.acceptedLosses ?? [],
+  });
+  const broken = found.answers.filter((each) => isBroken(each, working, routes));
+  const all = [
+    ...failures,
+    ...broken.map((each) => ({ service: each.workload, text: errorText(each) })),
+    ...tables
+      .filter(({ result }) => result === 'failed')
+      .map(({ text }) => ({ text: text.replace(/\. If that is intended.*/, '') })),
+  ];
+  // The command prints the last lines of the services behind the broken pages.
+  const services = run.status.services?.map((report) => {
+    const own = broken.find(({ workload }) => workload === report.name);
+    return own ? { ...report, evidence: { pod: own.pod, container: own.container, isReady: true } } : report;
+  });
+  return {
+    ...(await judged(rehearsal, all, 'Checking')),
+    ...(all.length === 0 && uncountedVerdict(before, after)),
+    services,
+    lines: [
+      ...lines,
+      ...pageLines(found.answers, working, routes),
+      ...tables,
+      ...found.late,
+      ...omissionLines(rehearsal, workers),
+    ],
+  };
+}
+
+function omissionLines(
+  { data, omitted, planned, request, servicesOf }: Rehearsal,
+  workers: readonly string[],
+): readonly ReportLine[] {
+  const schedules = request.plan.services.filter(({ workload }) => workload.kind === 'CronJob').map(({ name }) => name);
+  const checks = servicesOf(planned).filter(({ role }) => role === 'check');
+  const missing = Object.entries(request.plan.copyRuns ?? {}).filter(
+    ([name, run]) => run === 'check' && !checks.some((each) => each.name === name),
+  );
+  return [
+    ...(omitted.length > 0 ? [`${listed(omitted)} did not run, because of x-berth-copy`] : []),
+    ...(schedules.length > 0 ? [`no schedule ran: ${listed(schedules)}`] : []),
+    ...(workers.length > 0
+      ? [
+          `${listed(workers)} ran for ${workerWatchMs / 1_000} s, and no healthcheck says whether that includes the whole start`,
+        ]
+      : []),
+    ...data.emptyDirectories.map((path) => `${path} is new, so it started empty, whatever files its node has there`),
+    ...missing.map(([name]) => `the check ${name} is not part of this release`),
+    ...servicesOf(planned).flatMap(({ name, readOnlyPaths }) =>
+      [...Map.groupBy(readOnlyPaths, (path) => isNewPath(path, data.newDirectories))].map(
+        ([isNew, paths]) =>
+          `${name} could only read ${listed(paths)}, which ${isNew ? 'this release is the first to keep' : 'backups leave out too'}`,
+      ),
+    ),
+  ].map((text) => ({ subject: 'services', result: 'unchecked', text }));
+}
+
+async function runChecks(rehearsal: Rehearsal): Promise<StepResult> {
+  const { planned, run, servicesOf } = rehearsal;
+  const checks = servicesOf(planned).filter(({ role }) => role === 'check');
+  if (checks.length === 0) return { phase: 'RollingBack' };
+  const settled = await runOnce(run, checks);
+  return {
+    ...(await judged(rehearsal, settled.failures, 'RollingBack')),
+    lines: serviceLines('checks', checks, settled),
+  };
+}
+
+/** The release has passed by now, whatever the earlier code does. */
+async function runEarlierCode(rehearsal: Rehearsal): Promise<StepResult> {
+  const { run, serving } = rehearsal;
+  if (serving === undefined) return { phase: 'Passed' };
+  const { usual, working } = observationsOf(run);
+  const routes = hostRoutes(serving.objects);
+  const isFailing = (each: HostAnswer): boolean => isBroken(each, working, routes);
+  const patience = (each: HostAnswer) =>
+    !isFailing(each) ? 0 : each.status > 500 ? patienceMs(each, 0) : rollbackLimits.patienceMs;
+  const passed = (result: ReportLine['result'], text: string): StepResult => ({
+    phase: 'Passed',
+    services: undefined,
+    lines: [{ subject: 'rollback', result, text }],
+  });
+  try {
+    const inspect = () => requestPages(run, { routes, wanted: pagesOf(routes, usual) }, patience);
+    const { failures, found = [] } = await start(rehearsal, serving, inspect, rollbackLimits);
+    const [failure] = [...failures.map(({ text }) => text), ...found.filter(isFailing).map(errorText)];
+    if (failure === undefined)
+      return { ...passed('passed', `${serving.title} also runs on the migrated data`), rollback: 'works' };
+    const text = `${serving.title} fails on the migrated data, so a rollback will need --data: ${failure}`;
+    return { ...passed('warning', text), rollback: 'fails' };
+  } catch (error) {
+    if (!(error instanceof CopyLimit)) throw error;
+    return passed('unchecked', error.message);
+  }
+}

@@ -1,1 +1,0 @@
-export { resourceUsage, serverStarts, startingServer, type Usage } from './resource-usage.ts';

@@ -1,1 +1,0 @@
-export { connectTls } from './tls-connection.ts';
