@@ -76,7 +76,12 @@ test.each(routes)(`%s reports each failed request, and invents no figure (seed $
   const requested = new Set<string>();
   const pending = new Set<Request>();
   let failing: string | undefined;
-  page.on('request', (request) => nameOf(request) !== undefined && pending.add(request));
+  let sent = 0;
+  page.on('request', (request) => {
+    if (nameOf(request) === undefined) return;
+    pending.add(request);
+    sent++;
+  });
   page.on('requestfinished', (request) => pending.delete(request));
   page.on('requestfailed', (request) => pending.delete(request));
   await page.route(/:\d+\/(?!dashboard\/)/, (intercepted) => {
@@ -85,6 +90,12 @@ test.each(routes)(`%s reports each failed request, and invents no figure (seed $
     if (name === undefined || name !== failing) return intercepted.continue();
     return intercepted.fulfill({ status: 503, json: { reason: 'ServiceUnavailable', message: failure } });
   });
+  // A response can mount a part that sends its own requests, so the page must also stay quiet while it renders.
+  const isAtRest = async (): Promise<boolean> => {
+    const [wasQuiet, sentBefore] = [pending.size === 0, sent];
+    await page.evaluate('new Promise((done) => requestIdleCallback(() => requestAnimationFrame(done)))');
+    return wasQuiet && (await page.locator('.loading').count()) === 0 && sent === sentBefore;
+  };
   const reload = async (): Promise<void> => {
     pending.clear();
     await page.reload();
@@ -95,12 +106,7 @@ test.each(routes)(`%s reports each failed request, and invents no figure (seed $
         .first()
         .waitFor({ timeout: 20_000 })
         .catch(() => expect.unreachable(`${failing} is not reported`));
-    await expect
-      .poll(async () => pending.size + (await page.locator('.loading').count()), {
-        timeout: 60_000,
-        message: `${failing}: loading`,
-      })
-      .toBe(0);
+    await expect.poll(isAtRest, { timeout: 60_000, message: `${failing}: loading` }).toBe(true);
   };
   await reload();
   const truths = new Set(await claimsOf(page));

@@ -129,7 +129,6 @@ function Backups({
   readonly namespace: string;
 }): ReactElement {
   const nowMs = useClock();
-  const targets = useTargetNames(namespace);
   const volumes = claims.map((claim) => ({ name: volumeLabelOf(claim), ...volumeBackup(claim, nowMs) }));
   const lasts = volumes.flatMap(({ last }) => last?.time ?? []);
   const groups = Map.groupBy(volumes, ({ label }) => label);
@@ -142,12 +141,16 @@ function Backups({
           </Fact>
         ))}
       </ul>
-      {lasts.length > 0 && (
-        <WhenKnown data={targets} what="the backup targets">
-          {(names) => names.map((name) => <TargetReach key={name} {...{ name, namespace }} lastTimes={lasts.join()} />)}
-        </WhenKnown>
-      )}
+      {lasts.length > 0 && <Targets namespace={namespace} lastTimes={lasts.join()} />}
     </>
+  );
+}
+
+function Targets(props: Readonly<Record<'lastTimes' | 'namespace', string>>): ReactElement {
+  return (
+    <WhenKnown data={useTargetNames(props.namespace)} what="the backup targets">
+      {(names) => names.map((name) => <TargetReach key={name} name={name} {...props} />)}
+    </WhenKnown>
   );
 }
 

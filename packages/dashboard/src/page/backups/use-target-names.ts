@@ -5,9 +5,10 @@ import { allKnown, isForbidden, type Known, known, mapKnown } from '../model/kno
 /** The targets that a namespace may use. Its user may not list them, and so gets the default one and those in use. */
 export function useTargetNames(namespace: string | undefined): Known<readonly string[]> {
   const targets = useListable<BackupTarget>('backuptargets.berth.dev', undefined);
-  const backups = useListable<Backup>('backups.berth.dev', namespace);
-  const schedules = useListable<BackupSchedule>('backupschedules.berth.dev', namespace);
-  if (!isForbidden(targets))
+  const isHidden = isForbidden(targets);
+  const backups = useListable<Backup>(isHidden ? 'backups.berth.dev' : '', namespace);
+  const schedules = useListable<BackupSchedule>(isHidden ? 'backupschedules.berth.dev' : '', namespace);
+  if (!isHidden)
     return mapKnown(targets, (all) =>
       all
         .filter((each) => namespace === undefined || mayUseTarget(each, namespace))
