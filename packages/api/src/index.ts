@@ -750,14 +750,6 @@ export {
   splitAddress,
 } from './text/server-addresses.ts';
 export { shellWord } from './text/shell-word.ts';
-export {
-  type CountedDatabase,
-  manyRows,
-  parseTableCounts,
-  sqliteTablesPath,
-  tableLine,
-  uncountedRows,
-} from './text/table-counts.ts';
 export { formatMicroTime, formatTime } from './text/time.ts';
 export { compareVersionNumbers, isVersionAtLeast, versionNumbers } from './text/version-number.ts';
 export { lossSinceText, lossText } from './text/write-loss.ts';

@@ -1,24 +1,21 @@
-import { existsSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import {
   databaseKindOfImage,
   databaseKinds,
-  isCountedImage,
   isDatabaseImage,
   isDatabasePort,
   storeAtHostPort,
 } from '../src/databases/database-table.ts';
-import { databaseScriptBase } from '../src/databases/script-directory.ts';
 
 test.each([
-  ['postgres:18', 'postgresql', true],
-  ['registry.test:5000/team/postgis@sha256:0', 'postgresql', true],
-  ['percona/percona-server:8', 'mysql', true],
-  ['percona/percona-server-mongodb', 'mongodb', false],
-  ['valkey/valkey', 'redis', false],
-  ['postgres-exporter', undefined, false],
-])('the image %s suggests the kind %s', (image, name, isCounted) => {
-  expect([databaseKindOfImage(image)?.name, isCountedImage(image)]).toEqual([name, isCounted]);
+  ['postgres:18', 'postgresql'],
+  ['registry.test:5000/team/postgis@sha256:0', 'postgresql'],
+  ['percona/percona-server:8', 'mysql'],
+  ['percona/percona-server-mongodb', 'mongodb'],
+  ['valkey/valkey', 'redis'],
+  ['postgres-exporter', undefined],
+])('the image %s suggests the kind %s', (image, name) => {
+  expect(databaseKindOfImage(image)?.name).toBe(name);
 });
 
 test.each([
@@ -37,8 +34,7 @@ test('the image of every store but a queue is that of a database', () => {
   expect(images.filter(isDatabaseImage)).toEqual(images.slice(0, 2));
 });
 
-test.each(databaseKinds)('$name has a name of its own, and a script if its rows are counted', (kind) => {
+test.each(databaseKinds)('$name has a name of its own', (kind) => {
   expect(kind.name).toMatch(/^[a-z][a-z0-9-]*$/);
   expect(databaseKinds.filter(({ name }) => name === kind.name)).toEqual([kind]);
-  expect(existsSync(new URL(`${kind.name}/count.sh`, databaseScriptBase))).toBe(kind.countsRows);
 });

@@ -36,6 +36,7 @@ export const usedBy: Readonly<Record<Feature, readonly StoredUse[]>> = {
   // An earlier agent would run a health check or a hook without its values.
   privateValues: [use(resources.pods, hasPrivateCommands, 'spec.containers')],
   targetOwners: [],
+  dataComparisons: [],
   stackTimelines: [],
 };
 

@@ -21,6 +21,7 @@ import { addNodeAddress } from './network/node-bridge.ts';
 import { chooseNodeAddress } from './network/own-address.ts';
 import type { NodeFacts } from './node/node-status.ts';
 import { openVolumeTasks } from './node-backups.ts';
+import { openDataTasks } from './node-copy-data.ts';
 import { openCopyGuard } from './node-copy-guard.ts';
 import { nodeEndpoints } from './node-endpoints.ts';
 import { describeNode } from './node-facts.ts';
@@ -48,7 +49,6 @@ import { ServerDiscovery } from './session/server-discovery.ts';
 import { tlsHandshake } from './session/server-handshake.ts';
 import { ServerLocator } from './session/server-locator.ts';
 import { SessionClient } from './session/session-client.ts';
-import { serveSqliteTables } from './sqlite/sqlite-endpoint.ts';
 import { requireLoopFile } from './volume/file-system/machine-setup.ts';
 
 /** A running agent. Disposing of it stops only the agent: the node's containers and services keep running. */
@@ -183,6 +183,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const refusedFlows = (uid: string) => work.network.seals.refusedFlows(uid);
   const policies = { enforcer: { state }, refusedFlows, commands: host.commands, containersOf };
   const volumeTasks = openVolumeTasks(options, work, world, log);
+  const dataTasks = stack.use(openDataTasks(work, world));
   const network = () => work.network.status();
   registerNetworkMetrics(metrics.registry, network);
   registerOfflineMetrics(metrics.registry, offline);
@@ -195,7 +196,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     images,
     endedRuns: (request, response) => void serveEndedRuns(work.retainedLogs, request, response),
     requests: (request, response) => void serveRequests(requestLog, request, response),
-    sqliteTables: (request, response) => void serveSqliteTables(host.directories, request, response),
+    copyData: (request, response) => void dataTasks.serve(request, response),
     eraseDirectory: (directory) => work.storage.localVolumes.erase(directory),
     backups: (request, response) =>
       void work.storage.gate.use(() => serveVolumeTask(volumeTasks, world.timers, request, response)),

@@ -37,12 +37,14 @@ import { specifiedContainers } from './pod-model/pod-situation.ts';
 import { openPodRuntime } from './pod-runtime.ts';
 import { ConfigStore } from './pod-spec/config-store.ts';
 import { commandResolver } from './pod-spec/private-commands.ts';
+import type { DatabaseServer } from './probe/database-servers.ts';
 import type { RetainedLogs } from './retained-logs/retained-logs.ts';
 import { EndpointDrain } from './session/endpoint-drain.ts';
 import { EventReports } from './session/event-reports.ts';
 import { NodeSections } from './session/node-sections.ts';
 import type { ReportQueue } from './session/report-queue.ts';
 import type { PauseGate } from './suspension/pause-gate.ts';
+import type { PodSuspension } from './suspension/pod-suspension.ts';
 import { ActivityMeter } from './usage/activity-meter.ts';
 import { ProbeTiming } from './usage/probe-timing.ts';
 import { type AddressedPod, fetchText, SeriesReader } from './usage/series-reader.ts';
@@ -78,6 +80,8 @@ export interface NodeWork extends AsyncDisposable {
   readonly storage: NodeStorage;
   readonly captures: VolumeCaptures;
   readonly pauses: PauseGate;
+  readonly suspension: Pick<PodSuspension, 'during'>;
+  findDatabases(containerId: string): Promise<readonly DatabaseServer[]>;
   readonly containers: ContainerTable;
   readonly images: EngineImageProvider;
   readonly imageCleaner: ImageCleaner;
@@ -284,6 +288,8 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     storage,
     captures,
     pauses: suspension.gate,
+    suspension,
+    findDatabases: probePorts.evidence.findDatabases,
     containers,
     images,
     imageCleaner,

@@ -144,6 +144,7 @@ export { executeRestore, orderedData, type RestoreOrder } from './restore/restor
 export { filledClaims, planRestore, type RestoreContent, type RestorePlan } from './restore/restore-plan.ts';
 export { carryOutRestore } from './restore/restore-release.ts';
 export { stopCompletedJobs } from './restore/stack-jobs.ts';
+export { acceptedSubjects } from './review/acceptances.ts';
 export type { GitFacts, ReviewFacts } from './review/comparison.ts';
 export { deletedData } from './review/deleted-data.ts';
 export { emptyVariables, serviceFilesOf } from './review/empty-variables.ts';

@@ -1,7 +1,8 @@
 import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { JsonRequest, Pod, Stored } from '@berth/api';
+import { type JsonRequest, type Pod, resources, type Stored } from '@berth/api';
+import { joinedReports } from '@berth/api/databases';
 import {
   type Core,
   openCore,
@@ -93,7 +94,11 @@ export class VirtualCluster implements AsyncDisposable {
     missingRoom: async () => undefined,
     nodeFor: async () => ({ obstacle: 'this cluster has no backups' }),
     refusals: async () => ({ connections: [], silentNodes: [] }),
-    countTables: async () => [],
+    readData: async ({ namespace }) => {
+      const claims = this.core.cache.of(resources.persistentVolumeClaims).list(namespace);
+      const volumes = claims.map(({ metadata }) => ({ claim: metadata.name, files: 0, directories: [] }));
+      return joinedReports([{ volumes }]);
+    },
   };
   protected readonly state: ForkState;
   protected readonly parts: AsyncDisposableStack = new AsyncDisposableStack();

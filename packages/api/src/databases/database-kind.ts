@@ -19,8 +19,6 @@ export interface DatabaseKind extends DataStore {
   readonly images: RegExp;
   /** The common images keep their data in one of these directories, or below it. */
   readonly directories: readonly string[];
-  /** A mount whose path has one of these segments probably has its data, whatever the image is called. */
-  readonly directoryNames?: readonly string[];
   /** The environment variable that moves the data directory, and the directory without it. */
   readonly directoryVariable?: { readonly name: string; readonly default: string };
   /** A directory with one of these files is a data directory. */
@@ -41,6 +39,4 @@ export interface DatabaseKind extends DataStore {
    * directory, which may not have a marker yet.
    */
   readonly evidence: 'working directory' | 'open files' | 'keeps data in memory';
-  /** Whether the directory `NAME` beside this file has a script `count.sh`. `count-prelude.sh` has its contract. */
-  readonly countsRows: boolean;
 }

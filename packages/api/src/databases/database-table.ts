@@ -22,22 +22,6 @@ export function declaredDataDirectory(environment: readonly string[]): { readonl
   return entry === undefined ? {} : { dataDirectory: entry.slice(entry.indexOf('=') + 1) };
 }
 
-/** The kinds whose rows a copy of a stack counts. */
-export function countedKinds(): readonly DatabaseKind[] {
-  return databaseKinds.filter(({ countsRows }) => countsRows);
-}
-
-/** Whether the name is that of a server whose rows are counted. */
-export function isCountedImage(image: string): boolean {
-  return databaseKindOfImage(image)?.countsRows === true;
-}
-
-/** Whether the path of a mount suggests the data of a server whose rows are counted. */
-export function isCountedDirectory(path: string): boolean {
-  const segments = path.split('/');
-  return countedKinds().some(({ directoryNames = [] }) => directoryNames.some((name) => segments.includes(name)));
-}
-
 /** The store that a connection to this port of a host outside the cluster probably reaches. */
 export function storeAtHostPort(port: number): DataStore | undefined {
   return dataStores().find(({ hostedPorts = [], ports }) => ports.includes(port) || hostedPorts.includes(port));

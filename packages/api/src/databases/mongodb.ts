@@ -12,5 +12,4 @@ export const mongodb: DatabaseKind = {
   launchers: [],
   locksFiles: true,
   evidence: 'open files',
-  countsRows: false,
 };

@@ -7,11 +7,9 @@ export const mysql: DatabaseKind = {
   images: /^(?:mysql|mariadb|percona[\w-]*)$/,
   ports: [3306],
   directories: ['/var/lib/mysql', '/bitnami/mysql', '/bitnami/mariadb', '/config/databases'],
-  directoryNames: ['mysql', 'mariadb'],
   markers: ['ibdata1', 'mysql.ibd', 'aria_log_control'],
   programs: ['mysqld', 'mysqld-debug', 'mariadbd'],
   launchers: ['mysqld_safe', 'mariadbd-safe'],
   locksFiles: true,
   evidence: 'working directory',
-  countsRows: true,
 };

@@ -8,7 +8,6 @@ export const postgresql: DatabaseKind = {
   ports: [5432, 5433, 6432],
   hostedPorts: [6543, 25060],
   directories: ['/var/lib/postgresql', '/var/lib/pgsql', '/bitnami/postgresql'],
-  directoryNames: ['postgres', 'postgresql', 'pgdata'],
   directoryVariable: { name: 'PGDATA', default: '/var/lib/postgresql/data' },
   markers: ['PG_VERSION'],
   runMarker: 'postmaster.opts',
@@ -17,5 +16,4 @@ export const postgresql: DatabaseKind = {
   launchers: ['pg_ctl', 'pg_ctlcluster'],
   locksFiles: false,
   evidence: 'working directory',
-  countsRows: true,
 };

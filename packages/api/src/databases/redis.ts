@@ -13,5 +13,4 @@ export const redis: DatabaseKind = {
   launchers: ['redis-stack-server'],
   locksFiles: false,
   evidence: 'keeps data in memory',
-  countsRows: false,
 };

@@ -1,18 +1,31 @@
-// `@berth/api/databases`: the kinds of database servers, and those that run in a pod.
+// `@berth/api/databases`: the kinds of database servers, those that run in a pod, and the reports on the data of a copy.
+export {
+  baselineClaimName,
+  copyDataPath,
+  type DataEvent,
+  type DataGap,
+  type DataLoss,
+  type DataPlace,
+  type DataRename,
+  type DataReport,
+  type DataRequest,
+  type DataStep,
+  type DataTask,
+  joinedReports,
+  type ServerState,
+  type TableLock,
+  type VolumeContent,
+} from '../databases/data-reports.ts';
 export type { DatabaseKind } from '../databases/database-kind.ts';
 export {
-  countedKinds,
   databaseKindOfImage,
   databaseKindOfProgram,
   databaseKinds,
   declaredDataDirectory,
-  isCountedDirectory,
-  isCountedImage,
   isDatabaseImage,
   isDatabasePort,
   storeAtHostPort,
 } from '../databases/database-table.ts';
 export { databaseCondition, type RunningDatabase, runningDatabases } from '../databases/running-databases.ts';
-export { databaseScriptBase } from '../databases/script-directory.ts';
 export { isServerCommand, mayRunSameServer, serverKindOf } from '../databases/server-commands.ts';
 export { mountOf, overlap, type SharedMount, sharedMounts } from '../databases/shared-mounts.ts';

@@ -33,6 +33,7 @@ const rows = {
     earlier: 'harmless',
   },
   stackTimelines: { title: 'the timelines of stacks', since: '0.7.0', needs: 'servers', earlier: 'harmless' },
+  dataComparisons: { title: 'copies of stacks', since: '0.7.0', needs: 'both', earlier: 'harmless' },
   privateValues: {
     title: 'Secrets for the variables of stacks',
     since: '0.7.0',

@@ -104,8 +104,8 @@ function addFileCommands(stack: Command, { terminal }: ObjectCommands, withStack
       .option('--push', 'build the images, whatever their pull_policy, and push them to their registries', false)
       .option('--force-recreate', 'replace the pods of unchanged services too, and run their Jobs again', false)
       .option(
-        '--accept-loss <table>',
-        'let the rehearsal pass although this table loses all or nearly all rows; may be repeated',
+        '--accept-loss <name>',
+        'let the rehearsal pass although this column, table, database, directory or volume loses data; may be repeated',
         collected,
       )
       .option('--keep', 'keep the copy for a day unless the rehearsal passes', false)
@@ -143,9 +143,9 @@ function addFileCommands(stack: Command, { terminal }: ObjectCommands, withStack
     .description(
       'try a deploy on a sealed copy of the stack and its data; exit code 1 if it fails, 6 if it cannot be tried',
     )
+    .option(...acceptFlag)
     // A pipeline can exchange the two commands.
     .addOption(new Option('--yes').hideHelp())
-    .addOption(new Option(acceptFlag[0]).argParser(collected).hideHelp())
     .addOption(new Option('--snapshot').hideHelp())
     .action((name: string, services: readonly string[], flags: DeployFlags) =>
       deploy(name, services, { ...flags, dryRun: 'none', wait: true }, { rehearse: 'only' }),

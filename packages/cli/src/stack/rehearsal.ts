@@ -1,6 +1,6 @@
 // Has the cluster rehearse a planned release on a copy, and prints the report.
 
-import { type ReleaseDetails, type ReleaseRequest, submitCopy } from '@berth/stack';
+import { acceptedSubjects, type ReleaseDetails, type ReleaseRequest, submitCopy } from '@berth/stack';
 import { followCopy, suggestKeeping } from './copy-display.ts';
 import { exitCodes } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';
@@ -8,6 +8,7 @@ import { maskedLines } from './stack-secrets.ts';
 
 export interface RehearsalOptions {
   readonly timeoutSeconds: number;
+  readonly accept?: readonly string[] | undefined;
   readonly acceptLoss?: readonly string[] | undefined;
   readonly keep?: boolean | undefined;
   /** Whether a deploy follows a pass. */
@@ -21,8 +22,14 @@ export async function rehearseRelease(
   options: RehearsalOptions,
 ): Promise<NonNullable<ReleaseDetails['rehearsal']> | number> {
   const { stack, terminal } = context;
-  const { acceptLoss: acceptedLosses = [], deploys, keep = false } = options;
-  const spec = { acceptedLosses, keep, timeoutSeconds: Math.ceil(options.timeoutSeconds) };
+  const { accept = [], acceptLoss = [], deploys, keep = false } = options;
+  const acceptedLosses = [...acceptLoss, ...acceptedSubjects(accept, 'data-loss')];
+  const spec = {
+    acceptedLosses,
+    acceptedLocks: acceptedSubjects(accept, 'long-lock'),
+    keep,
+    timeoutSeconds: Math.ceil(options.timeoutSeconds),
+  };
   const unchanged = deploys ? ' Nothing was deployed.' : '';
   const notRehearsed = (reason: string): number => {
     const remedy = deploys ? ' To deploy without a rehearsal, pass --no-rehearse.' : '';

@@ -2,6 +2,7 @@
 // enforces the same limits.
 
 import {
+  agentVersion,
   type CopySource,
   copyMarginBytes,
   copyMemoryBytesMin,
@@ -16,6 +17,7 @@ import {
   reserveBytes,
   resources,
   storageCommand,
+  supports,
   volumeFileSystemOf,
   wholeAmount,
 } from '@berth/api';
@@ -163,6 +165,8 @@ function sharesOf({ cache }: RoomPorts, copy: StackCopy, claims: readonly string
 
 function missingSupport(node: Node): string | undefined {
   const { name } = node.metadata;
+  if (!supports(agentVersion(node), 'dataComparisons'))
+    return `the agent of node ${name} cannot read the data of a copy yet. Finish the upgrade of the cluster: see "berth upgrade status"`;
   // The condition has no field for the controllers, and the agent refuses the pods whatever its text is.
   const missing = (node.status?.conditions ?? []).filter(({ type }) => type === 'CgroupControllersMissing');
   if (!missing.some(({ message }) => message?.includes('memory limits'))) return undefined;
@@ -224,7 +228,9 @@ function missingSpace(ports: RoomPorts, copy: StackCopy, share: Share): string |
   if (disk === undefined) return undefined;
   const { freeBytes, hasReflinks, keptBytes } = disk;
   const dataBytes = dataBytesOf(ports, copy, share);
-  const neededBytes = dataBytes * (rewrittenShare + (hasReflinks ? 0 : 1));
+  // A rehearsal also keeps the data as it was captured.
+  const fullCopies = (copy.spec.purpose ?? 'Rehearsal') === 'Rehearsal' ? 2 : 1;
+  const neededBytes = dataBytes * (rewrittenShare + (hasReflinks ? 0 : fullCopies));
   if (freeBytes >= neededBytes + keptBytes) return undefined;
   const need =
     dataBytes > 0 ? `a copy of ${formatBytes(dataBytes)} of data needs ${formatBytes(neededBytes)}, and ` : '';

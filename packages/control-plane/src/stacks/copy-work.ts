@@ -61,8 +61,8 @@ async function continueCopy(task: StackTask, first: Stored<StackCopy>): Promise<
       placesOf: async (place) => claimPlaces(cache, place),
       certificatesFor: async (host) => previewCertificates(cache, host, world.clock.wallMs()),
       refusals: () => nodes.refusals(copyNamespace(copy)),
-      countTables: (limitSeconds) =>
-        nodes.countTables({ author, namespace: copyNamespace(copy), limitSeconds, signal }),
+      readData: (request, progress) =>
+        nodes.readData({ ...request, author, namespace: copyNamespace(copy), progress, signal }),
     },
     plan,
   );

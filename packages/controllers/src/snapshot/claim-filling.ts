@@ -6,7 +6,6 @@ import {
   type StorageClass,
   volumePlacementOf,
 } from '@berth/api';
-import { snapshotPartAnnotation } from '@berth/api/stack';
 import {
   type CloneRecord,
   cloneRecordOf,
@@ -82,7 +81,7 @@ function fillingPlan(claim: Claim, storageClass: StorageClass, view: View, now: 
       ? record.outcome.error
       : `volume ${volume.metadata.name} was changed or deleted`;
   // The StackCopy of such a claim ends with this reason.
-  if (claim.metadata.annotations?.[snapshotPartAnnotation] !== undefined)
+  if (belongsToCopy(claim, view))
     return { writes: waiting(claim, { type: 'Warning', reason: 'CopyFailed', message: error }, now) };
   return { writes: failed(`${error}. To try again, delete the claim and create it again`) };
 }

@@ -1,6 +1,6 @@
 import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { sqliteTablesPath } from '@berth/api';
+import { copyDataPath } from '@berth/api/databases';
 import { nodeRequestsPath } from '@berth/api/requests';
 import { archiveRequest, volumeTaskRequest } from '@berth/restic';
 import type { Registry } from 'prom-client';
@@ -23,8 +23,8 @@ export interface AgentEndpointsOptions {
   readonly eraseDirectory?: (directory: string) => Promise<string | undefined>;
   /** Also absent on those listeners, because these endpoints describe the node's pods. */
   readonly kubelet?: KubeletEndpoints;
-  /** Counts rows for a rehearsal. Also absent on those listeners. */
-  readonly sqliteTables?: RequestListener;
+  /** Reads the data of copies. Also absent on those listeners. */
+  readonly copyData?: RequestListener;
   /** For the servers' network status. Also absent on those listeners. */
   readonly network?: () => object;
 }
@@ -37,6 +37,7 @@ export interface MetricsServerOptions extends AgentEndpointsOptions {
 /** Creates the HTTP server for the agent's own endpoints. It is not listening yet. */
 export function agentEndpoints({
   backups,
+  copyData,
   endedRuns,
   eraseDirectory,
   images,
@@ -46,7 +47,6 @@ export function agentEndpoints({
   policies,
   registry,
   requests,
-  sqliteTables,
 }: AgentEndpointsOptions): Server {
   return createServer((request, response) => {
     if (images !== undefined && /^\/images(?:[/?]|$)/.test(request.url ?? '')) {
@@ -62,8 +62,8 @@ export function agentEndpoints({
       return endedRuns(request, response);
     if (requests !== undefined && request.method === 'POST' && request.url === nodeRequestsPath)
       return requests(request, response);
-    if (sqliteTables !== undefined && request.method === 'POST' && request.url?.startsWith(`${sqliteTablesPath}?`))
-      return sqliteTables(request, response);
+    if (copyData !== undefined && request.method === 'POST' && request.url === copyDataPath)
+      return copyData(request, response);
     if (eraseDirectory !== undefined && request.method === 'DELETE' && request.url?.startsWith('/volumes/'))
       return void eraseDirectory(request.url.replaceAll(/^\/volumes\/|\?.*/g, '')).then(
         (refusal) => response.end(JSON.stringify({ refusal })),

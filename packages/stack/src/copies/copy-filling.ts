@@ -88,13 +88,9 @@ export function elapsedText({ source }: CopyRun, beginMs: number): string {
   return ms < 120_000 ? `${(ms / 1_000).toFixed(1)} s` : formatDuration(ms);
 }
 
-export async function fillCopy(run: CopyRun, data: CopyData): Promise<readonly ReportLine[]> {
+/** Data that is not taken over is copied, which takes as long as it needs. */
+export async function untilFilled(run: CopyRun): Promise<void> {
   const { source, target } = run;
-  const beginMs = source.world.clock.wallMs();
-  await untilNamespace(run);
-  await captureData(run, source, data.snapshots);
-  await createClaims(run, data.claims);
-  // Earlier data is copied instead of taken over, which takes as long as it needs.
   for (let isCopying = true; isCopying; await source.world.timers.sleep(isCopying ? pollMs : 0))
     await until(run, 'the volumes of the copy were not created', async () => {
       const waiting = (await claimsOf(target)).find(
@@ -106,6 +102,15 @@ export async function fillCopy(run: CopyRun, data: CopyData): Promise<readonly R
       isCopying = reason === 'Provisioning';
       return waiting === undefined || isCopying || message;
     });
+}
+
+export async function fillCopy(run: CopyRun, data: CopyData): Promise<readonly ReportLine[]> {
+  const { source } = run;
+  const beginMs = source.world.clock.wallMs();
+  await untilNamespace(run);
+  await captureData(run, source, data.snapshots);
+  await createClaims(run, data.claims);
+  await untilFilled(run);
   if (data.sources.length === 0) return [{ subject: 'copy', result: 'note', text: 'the stack has no data yet' }];
   const directories = [...data.directories.keys()].filter((path) => !data.emptyDirectories.includes(path));
   const names = dataNames(data.sources, { directories });

@@ -38,7 +38,6 @@ interface Watching {
 }
 
 const pollMs = 250;
-const defaultTimeoutSeconds = 600;
 /** A pod can be unschedulable while its predecessor stops. */
 const schedulingMs = 20_000;
 /** A container that has crashed has recovered when it has run this long. */
@@ -73,9 +72,9 @@ export async function writeServices(
 
 /** Waits until all services are ready, one has failed, or the time is over. Throws `CopyLimit`. */
 export async function settle(run: CopyRun, services: readonly CopyService[], watching: Watching): Promise<Settled> {
-  const { ports, target } = run;
+  const { target } = run;
   const { clock } = target.world;
-  const { timeoutSeconds = ports.copy.spec.timeoutSeconds ?? defaultTimeoutSeconds } = watching;
+  const { timeoutSeconds = run.timeoutSeconds } = watching;
   const mustEnd = ({ role }: CopyService): boolean => role === 'completes' || runsAlone({ role });
   const steadyMs = (each: CopyService) =>
     mustEnd(each) ? Infinity : each.role === 'skipped' ? 0 : watching.steadyMs(each);

@@ -1,4 +1,5 @@
-import type { CountedDatabase, RefusedConnection } from '@berth/api';
+import type { RefusedConnection } from '@berth/api';
+import type { DataReport, DataRequest, DataStep } from '@berth/api/databases';
 import { copyNamespace, type ReportLine, type StackCopy, type StackCopyStatus } from '@berth/api/stack';
 import type { DeployContext } from '../cluster/deploy-context.ts';
 import type { PodRequest, PodResponse } from '../releases/release-run.ts';
@@ -43,12 +44,14 @@ export interface CopyPorts extends Omit<DeployContext, 'terminal'>, StatusPorts<
   /** It has the rights of a server, which alone may write routes into a sealed namespace. */
   readonly routeClient: DeployContext['client'];
   refusals(): Promise<RefusalReport>;
-  countTables(limitSeconds: number): Promise<readonly CountedDatabase[]>;
+  /** Rejects if a node does not answer. */
+  readData(request: DataRequest, progress: (text: string) => void): Promise<DataReport>;
 }
 
 export type CopyChange = ChangeOf<StackCopyStatus>;
 
 const limits = { linesMax: 200, lengthMax: 2_000 };
+const defaultTimeoutSeconds = 600;
 const silent = { line: () => undefined, error: () => undefined };
 
 export class CopyRun extends StatusRun<StackCopyStatus, CopyPorts> {
@@ -59,6 +62,21 @@ export class CopyRun extends StatusRun<StackCopyStatus, CopyPorts> {
     super(ports, ports.copy.status ?? {});
     this.source = { ...ports, terminal: silent };
     this.target = { ...this.source, namespace: copyNamespace(ports.copy) };
+  }
+
+  get timeoutSeconds(): number {
+    return this.ports.copy.spec.timeoutSeconds ?? defaultTimeoutSeconds;
+  }
+
+  /** Shows the nodes' progress in the status meanwhile. */
+  async readData(step: DataStep, limits: Pick<DataRequest, 'limitSeconds'> = {}): Promise<DataReport> {
+    let saving = Promise.resolve();
+    const report = await this.ports.readData({ step, patienceSeconds: this.timeoutSeconds, ...limits }, (text) => {
+      // A status that cannot be stored also fails the next save, which ends the run.
+      if (text !== '') saving = saving.then(() => this.save({ message: text })).catch(() => undefined);
+    });
+    await saving;
+    return report;
   }
 
   /** `lines` are added to the report. A phase stores them with its end, so that a repeated phase adds none twice. */

@@ -1,19 +1,19 @@
 // The steps that the purposes of a copy share.
 
 import { startDependencies } from '@berth/api';
-import { isCountedDirectory, isCountedImage } from '@berth/api/databases';
 import type { ActiveCopyPhase, ReportLine } from '@berth/api/stack';
 import { dependencyOf, inStartOrder, templateOf } from '@berth/compose';
 import { liveServices } from '../cluster/stack-view.ts';
 import { type HostAnswer, type HostRoute, requestHosts } from '../releases/host-verdicts.ts';
 import type { CopyData } from './copy-data.ts';
+import { type DatabaseSigns, databaseSigns, runsDatabase, untilDatabases } from './copy-databases.ts';
 import { type CopiedRelease, type CopyInputs, runsAlone } from './copy-releases.ts';
 import { type Settled, serviceLines, settle, writeObjects, writeRelease, writeServices } from './copy-rollout.ts';
 import type { CopyChange, CopyRun } from './copy-run.ts';
-import { countAfterStart, workerWatchMs } from './copy-starts.ts';
+import { workerWatchMs } from './copy-starts.ts';
 import { type CopyPlace, type CopyService, copiedObjects, copiedServices } from './copy-workloads.ts';
 import { type WorkingPages, workingPages } from './page-checks.ts';
-import { listed } from './table-losses.ts';
+import { listed } from './report-words.ts';
 import type { ReleaseFailure, Verdict } from './verdicts.ts';
 
 /** What a leader has read about a copy. It is read again by the next one. */
@@ -21,19 +21,16 @@ export interface CopySession extends CopyInputs {
   readonly run: CopyRun;
   readonly data: CopyData;
   servicesOf(release: CopiedRelease): readonly CopyService[];
+  /** Those of its services that run a database server. The copy must have its data. */
+  databasesOf(release: CopiedRelease): Promise<readonly CopyService[]>;
 }
 
 export type StepResult = CopyChange & { readonly lines?: readonly ReportLine[] };
 /** A new leader repeats the phase in the status, so each step must be safe to repeat. */
 export type CopySteps<Session> = Readonly<Partial<Record<ActiveCopyPhase, (session: Session) => Promise<StepResult>>>>;
 
-/** As in a deploy, a service must stay ready this long. The pages and tables are read meanwhile. */
+/** As in a deploy, a service must stay ready this long. The pages are requested meanwhile. */
 export const steadyMs = 5_000;
-/**
- * A count on which a verdict rests ends after this time, and the report names the tables that it has not reached. It must
- * suffice for gigabytes, because only a complete count shows a loss: deleted rows remain in the database's estimate.
- */
-export const countSeconds = 300;
 const pagesAtOnce = 4;
 const pageRetryMs = 500;
 
@@ -46,17 +43,19 @@ export function sessionOf(
   const { images: _images, ...variables } = settings;
   const place = { namespace: run.target.namespace, directories: data.directories, ...variables };
   const imagesOf = (release: CopiedRelease) => (release === inputs.planned ? settings.images : undefined);
-  return {
-    ...inputs,
-    run,
-    data,
-    servicesOf: (release) => copiedServices(release, { ...place, images: imagesOf(release) }),
+  const servicesOf = (release: CopiedRelease) => copiedServices(release, { ...place, images: imagesOf(release) });
+  let signs: DatabaseSigns | undefined;
+  const databasesOf = async (release: CopiedRelease): Promise<readonly CopyService[]> => {
+    const known = signs ?? (await databaseSigns(run));
+    signs = known;
+    return servicesOf(release).filter((each) => runsDatabase(each, known));
   };
+  return { ...inputs, run, data, servicesOf, databasesOf };
 }
 
-/** Starts a release, and calls `inspect` when it is ready. It then waits for the rest of `watchMs`. */
+/** Starts a release, and calls `inspect` when it is ready and its databases answer. It then waits for the rest of its steady time. */
 export async function start<T>(
-  { contents, data, run, servicesOf }: CopySession,
+  { contents, data, databasesOf, run, servicesOf }: CopySession,
   release: CopiedRelease,
   inspect: () => Promise<T>,
   limits: {
@@ -76,6 +75,8 @@ export async function start<T>(
   const ready = await settle(run, services, { ...limits, steadyMs: () => 0 });
   if (ready.failures.length > 0) return withLines(ready);
   const readyMs = clock.wallMs();
+  const failures = await untilDatabases(run, services, await databasesOf(release));
+  if (failures.length > 0) return withLines({ ...ready, failures });
   const found = await inspect();
   const leftMs = (each: CopyService): number =>
     Math.max(
@@ -118,31 +119,31 @@ export async function workingHosts({ ports, source }: CopyRun, routes: readonly 
   return workingPages(await requestHosts({ requestPod }, routes, await liveServices(source)));
 }
 
-/** The claims in which a service of the copy seems to run a database server. */
-export function databaseClaims({ role, workload }: CopyService): readonly string[] {
-  const { containers = [], volumes = [] } = templateOf(workload).spec ?? {};
-  const mounts = containers.flatMap(({ image = '', volumeMounts = [] }) =>
-    volumeMounts.filter(
-      ({ mountPath, readOnly }) => !readOnly && (isCountedImage(image) || isCountedDirectory(mountPath)),
-    ),
-  );
-  const mounted = volumes.filter(({ name }) => role === 'serves' && mounts.some((each) => each.name === name));
-  return mounted.flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? []);
+interface DatabaseStart {
+  /** Default: the planned one. */
+  readonly release?: CopiedRelease | undefined;
+  /** The names of the database services. Default: all of them. */
+  readonly only?: readonly string[];
+  /** The names of further services. */
+  readonly also?: readonly string[];
 }
 
-/** Starts only the database servers, the services with these names, and what they depend on. */
+/** Starts only the database servers and what they depend on, and waits until they answer. */
 export async function startDatabases(
-  { contents, data, planned, run, servicesOf }: CopySession,
-  names: readonly string[] = [],
+  { contents, data, databasesOf, planned, run, servicesOf }: CopySession,
+  { also = [], only, release = planned }: DatabaseStart = {},
 ): Promise<Settled & { readonly started: readonly CopyService[] }> {
-  const all = servicesOf(planned).filter((each) => !runsAlone(each));
-  const started = new Set(all.filter((each) => names.includes(each.name) || databaseClaims(each).length > 0));
-  for (const { waitsFor } of started)
-    for (const other of all) if (waitsFor.some(({ service }) => service === other.name)) started.add(other);
-  const place = { namespace: run.target.namespace, directories: data.directories };
-  await writeObjects(run, copiedObjects(planned, contents, place));
-  await writeServices(run, [...started]);
-  return { ...(await settle(run, [...started], { steadyMs: () => 0 })), started: [...started] };
+  const all = servicesOf(release).filter((each) => !runsAlone(each));
+  const names = only ?? (await databasesOf(release)).map(({ name }) => name);
+  const wanted = all.filter(({ name }) => names.includes(name));
+  const chosen = new Set([...wanted, ...all.filter(({ name }) => also.includes(name))]);
+  for (const { waitsFor } of chosen)
+    for (const other of all) if (waitsFor.some(({ service }) => service === other.name)) chosen.add(other);
+  const [started, place] = [[...chosen], { namespace: run.target.namespace, directories: data.directories }];
+  await writeObjects(run, copiedObjects(release, contents, place));
+  await writeServices(run, started);
+  const { failures, live } = await settle(run, started, { steadyMs: () => 0 });
+  return { live, started, failures: failures.length > 0 ? failures : await untilDatabases(run, started, wanted) };
 }
 
 /** Runs checks or preparing services to their end. */
@@ -176,14 +177,10 @@ export async function prepareData(session: CopySession, next: ActiveCopyPhase): 
     const text = 'no service has "x-berth-copy: {run: prepare}", so the copy has the real data of production';
     return { phase: next, lines: [{ subject: 'data', result: 'warning', text }] };
   }
-  const needed = await startDatabases(
-    session,
-    preparing.flatMap(({ waitsFor }) => waitsFor.map(({ service }) => service)),
-  );
+  const also = preparing.flatMap(({ waitsFor }) => waitsFor.map(({ service }) => service));
+  const needed = await startDatabases(session, { also });
   const lines = [...serviceLines(planned.title, needed.started, needed)];
   if (needed.failures.length > 0) return { ...failed(needed.failures), lines };
-  // A database without a health check counts as ready before it accepts connections.
-  await countAfterStart(run, 1);
   for (const { name } of preparing) {
     const own = servicesOf(planned).filter((each) => each.name === name);
     const settled = await runOnce(run, own);

@@ -1,5 +1,5 @@
 // A service without a health check is ready as soon as its container runs. These functions wait for its program.
-import { type CountedDatabase, deepEqual } from '@berth/api';
+import { deepEqual } from '@berth/api';
 import type { ReportLine } from '@berth/api/stack';
 import { templateOf } from '@berth/compose';
 import { liveServices } from '../cluster/stack-view.ts';
@@ -7,24 +7,9 @@ import type { CopyRun } from './copy-run.ts';
 import type { CopyService } from './copy-workloads.ts';
 
 const retryMs = 500;
-const databaseStartMs = 30_000;
 const portSeconds = 60;
 /** Nothing shows when a program without a health check and a port has started, and a framework can take ten seconds. */
 export const workerWatchMs = 15_000;
-/** What the count says about a server that starts, or that recovers from the capture, and about a lost connection to its node. */
-const startingServer =
-  /starting up|not yet accepting|in recovery mode|on socket .* (?:No such file|Connection refused)|ERROR 200[23]|Premature close/;
-
-export async function countAfterStart(
-  { ports, target }: CopyRun,
-  limitSeconds: number,
-): Promise<readonly CountedDatabase[]> {
-  const { clock, timers } = target.world;
-  for (const endMs = clock.wallMs() + databaseStartMs; ; await timers.sleep(retryMs)) {
-    const counted = await ports.countTables(limitSeconds);
-    if (clock.wallMs() >= endMs || !counted.some(({ problem = '' }) => startingServer.test(problem))) return counted;
-  }
-}
 
 function uncheckedPorts({ role, workload }: CopyService): readonly number[] {
   const { containers = [] } = templateOf(workload).spec ?? {};

@@ -3,7 +3,7 @@
 import type { UsualPage } from '@berth/api/requests';
 import type { ReportLine } from '@berth/api/stack';
 import { errorText, type HostAnswer, type HostRoute, isError, routeFor } from '../releases/host-verdicts.ts';
-import { listed } from './table-losses.ts';
+import { listed } from './report-words.ts';
 
 /** By `HOST/PATH`, the final status of each page that has worked in the control run. */
 export type WorkingPages = Readonly<Record<string, number>>;

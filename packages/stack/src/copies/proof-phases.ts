@@ -1,8 +1,7 @@
 // Starts a stack on earlier data: to prove a backup, or to let a user look at the data.
 
-import type { CountedDatabase } from '@berth/api';
 import { isPinClaim } from '@berth/api/backup';
-import { type CopiedBackup, lastProof, type ReportLine, snapshotPartAnnotation } from '@berth/api/stack';
+import { type ReportLine, snapshotPartAnnotation } from '@berth/api/stack';
 import { errorText, type HostAnswer, hostRoutes, isError, patienceMs } from '../releases/host-verdicts.ts';
 import { placeBackup, restoreCopy, type SavedStack, savedBytes } from './backup-data.ts';
 import { copyObstacle, fillCopy, missingRoom } from './copy-filling.ts';
@@ -10,8 +9,6 @@ import { serviceLines } from './copy-rollout.ts';
 import {
   type CopySession,
   type CopySteps,
-  countSeconds,
-  databaseClaims,
   failed,
   requestPages,
   runOnce,
@@ -21,11 +18,9 @@ import {
   unusedLines,
   workingHosts,
 } from './copy-session.ts';
-import { countAfterStart } from './copy-starts.ts';
-import { stackCopies } from './copy-submission.ts';
 import { isBroken } from './page-checks.ts';
-import { dataVerdict, firstCounts, inventoryLines, proofLines } from './proof-verdicts.ts';
-import { listed } from './table-losses.ts';
+import { dataVerdict, inventoryLines } from './proof-verdicts.ts';
+import { listed, volumeNames } from './report-words.ts';
 import { inconclusive, type ReleaseFailure, releaseVerdict } from './verdicts.ts';
 
 export interface PastSession extends CopySession {
@@ -48,8 +43,8 @@ export const inspectionSteps: CopySteps<PastSession> = {
   Starting: startRest,
 };
 
-/** These counts are only shown, or supplement a complete one. */
-const briefCountSeconds = 5;
+/** These counts are only shown. */
+const briefCount = { limitSeconds: 10 };
 /** The user came for the data, so a service that does not start is only a warning. */
 const inspectionLimits = { steadyMs: 0, restartsMax: 2, timeoutSeconds: 60 };
 
@@ -78,10 +73,9 @@ async function prepare(session: PastSession): Promise<StepResult> {
 }
 
 /** The volumes of the services whose data is not in the backup, or not from one instant. */
-function gapLines({ data, planned, run, servicesOf }: CopySession, stack: SavedStack): readonly ReportLine[] {
+function gapLines({ data, run }: CopySession, stack: SavedStack): readonly ReportLine[] {
   const { caveats, failed: reasons, omissions = [] } = stack.saved;
   const sizes = savedBytes(stack);
-  const ofDatabases = servicesOf(planned).flatMap(databaseClaims);
   const line = (result: ReportLine['result'], text: string): ReportLine => ({ subject: 'restore', result, text });
   const omitted = omissions
     .filter((each) => each.stack === run.source.stack)
@@ -92,8 +86,6 @@ function gapLines({ data, planned, run, servicesOf }: CopySession, stack: SavedS
     const { inconsistency } = caveats?.[name] ?? {};
     if (Object.hasOwn(reasons, name)) return line('failed', `the backup has no data of ${title}: ${reasons[name]}`);
     if (isPinClaim(claim)) return [];
-    if (ofDatabases.includes(name) && !sizes.get(name))
-      return line('failed', `the backup has no files of the database in ${title}`);
     if (!sizes.has(name)) return line('unchecked', `backups leave ${title} out, so it starts empty`);
     return inconsistency === undefined
       ? []
@@ -127,43 +119,30 @@ async function judgeData(session: PastSession): Promise<StepResult> {
       ...(await verdictOf(session, settled.failures)),
       lines: serviceLines(planned.title, settled.started, settled),
     };
-  const tables = JSON.stringify(await countAfterStart(run, countSeconds));
-  return { phase: 'Starting', backup: { time: run.status.backup?.time ?? '', tables } };
+  const [report, names] = [await run.readData('inventory'), volumeNames(session.data)];
+  return { ...(dataVerdict(report, names) ?? { phase: 'Starting' }), lines: inventoryLines(report, names) };
 }
-
-const tablesIn = (backup: CopiedBackup | undefined) => JSON.parse(backup?.tables ?? '[]') as readonly CountedDatabase[];
 
 async function judgeServices(session: PastSession): Promise<StepResult> {
   const { planned, run } = session;
-  const { backup } = run.status;
-  const time = backup?.time ?? '';
   const routes = hostRoutes(planned.objects);
-  const [working, copies] = await Promise.all([workingHosts(run, routes), stackCopies(run.source)]);
+  const working = await workingHosts(run, routes);
   const isFailing = (each: HostAnswer): boolean => isError(each) || isBroken(each, working, routes);
   const { failures, found, lines } = await start(session, planned, async () => ({
     answers: await requestPages(run, { routes, wanted: routes }, (each) => (isFailing(each) ? patienceMs(each, 0) : 0)),
-    // A server that was not recognized has only started now.
-    tables: await countAfterStart(run, briefCountSeconds),
   }));
-  const tables = firstCounts(tablesIn(backup), found?.tables ?? []);
-  const earlier = lastProof(copies, time)?.status?.backup;
-  const accepted = run.ports.copy.spec.acceptedLosses ?? [];
-  const dataLines = proofLines(tables, earlier && { time: earlier.time, tables: tablesIn(earlier) }, accepted);
   const { broken = [], good = [] } = Object.groupBy(found?.answers ?? [], (each) =>
     isFailing(each) ? 'broken' : 'good',
   );
   const silent = found ? routes.filter(({ key }) => !found.answers.some(({ route }) => route.key === key)) : [];
   const page = (result: ReportLine['result'], text: string): ReportLine => ({ subject: 'hosts', result, text });
-  const ofData = dataVerdict(tables, dataLines);
   const ofServices = await verdictOf(session, [
     ...failures,
     ...broken.map((each) => ({ service: each.workload, text: errorText(each) })),
   ]);
   return {
-    ...((ofData?.phase === 'Failed' ? ofData : (ofServices ?? ofData)) ?? { phase: 'Checking' }),
-    backup: { time, tables: JSON.stringify(tables) },
+    ...(ofServices ?? { phase: 'Checking' }),
     lines: [
-      ...dataLines,
       ...lines,
       ...(good.length > 0 ? [page('passed', listed(good.map(({ route, status }) => `${route.key} ${status}`)))] : []),
       ...broken.map((each) => page('failed', errorText(each))),
@@ -187,7 +166,8 @@ async function listData(session: PastSession): Promise<StepResult> {
   const settled = await startDatabases(session);
   if (settled.failures.length > 0)
     return { ...failed(settled.failures), lines: serviceLines(session.planned.title, settled.started, settled) };
-  return { phase: 'Starting', lines: inventoryLines(await countAfterStart(session.run, briefCountSeconds)) };
+  const report = await session.run.readData('inventory', briefCount);
+  return { phase: 'Starting', lines: inventoryLines(report, volumeNames(session.data)) };
 }
 
 async function startRest(session: PastSession): Promise<StepResult> {

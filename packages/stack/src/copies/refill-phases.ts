@@ -36,7 +36,7 @@ import { captureData, copyObstacle, fillCopy, missingRoom } from './copy-filling
 import { writeRelease } from './copy-rollout.ts';
 import type { CopyRun } from './copy-run.ts';
 import { type CopySession, type CopySteps, prepareData, type StepResult } from './copy-session.ts';
-import { listed } from './table-losses.ts';
+import { listed } from './report-words.ts';
 import { inconclusive } from './verdicts.ts';
 
 export const refillSteps: CopySteps<CopySession> = {

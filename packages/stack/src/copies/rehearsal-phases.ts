@@ -1,29 +1,31 @@
 // Rehearses a release on a copy.
 
-import type { CountedDatabase, RefusedConnection } from '@berth/api';
+import type { RefusedConnection } from '@berth/api';
 import { type UsualPage, usualPages } from '@berth/api/requests';
 import type { ActiveCopyPhase, ReportLine } from '@berth/api/stack';
 import { objectName } from '@berth/compose';
 import { errorText, type HostAnswer, hostRoutes, isError, patienceMs } from '../releases/host-verdicts.ts';
 import { templatesHash } from '../releases/release-gate.ts';
 import type { ReleaseRequest } from '../releases/release-request.ts';
+import { createBaseline } from './baseline.ts';
+import { compareData } from './comparison-phase.ts';
 import { copyObstacle, fillCopy, missingRoom } from './copy-filling.ts';
 import { CopyLimit, serviceLines } from './copy-rollout.ts';
 import type { CopyChange, CopyRun } from './copy-run.ts';
 import {
   type CopySession,
   type CopySteps,
-  countSeconds,
   requestPages,
   runOnce,
   type StepResult,
   start,
+  startDatabases,
   steadyMs,
   workingHosts,
 } from './copy-session.ts';
-import { changedServices, countAfterStart, isUnobservable, untilListening, workerWatchMs } from './copy-starts.ts';
+import { changedServices, isUnobservable, untilListening, workerWatchMs } from './copy-starts.ts';
 import { isBroken, pageLines, pagesOf, type WorkingPages, workingPages } from './page-checks.ts';
-import { drainingTables, latestCounts, listed, tableLines } from './table-losses.ts';
+import { listed } from './report-words.ts';
 import {
   controlVerdict,
   inconclusive,
@@ -31,7 +33,6 @@ import {
   outsideDatabase,
   type ReleaseFailure,
   releaseVerdict,
-  uncountedVerdict,
 } from './verdicts.ts';
 
 export interface Rehearsal extends CopySession {
@@ -42,24 +43,31 @@ export interface Rehearsal extends CopySession {
 interface Observations {
   readonly usual: readonly Pick<UsualPage, 'host' | 'path'>[];
   readonly working: WorkingPages;
-  readonly tables: readonly CountedDatabase[];
-  readonly draining: readonly string[];
   readonly refused: readonly RefusedConnection[];
+  /** When the first service started, and when the data of the new release was read. */
+  readonly startedMs: number;
+  readonly readMs?: number;
 }
 
 export const rehearsalSteps: CopySteps<Rehearsal> = {
   Preparing: prepare,
-  Copying: async ({ data, run }) => ({ phase: 'StartingControl', lines: await fillCopy(run, data) }),
+  async Copying({ data, run }) {
+    const lines = await fillCopy(run, data);
+    await createBaseline(run, data);
+    return { phase: 'StartingControl', lines };
+  },
   StartingControl: runControl,
   Releasing: runRelease,
   Checking: runChecks,
   RollingBack: runEarlierCode,
+  Comparing(rehearsal) {
+    const { readMs = 0, startedMs, usual } = observationsOf(rehearsal.run);
+    return compareData(rehearsal, { request: rehearsal.request, usual, ranMs: readMs - startedMs });
+  },
 };
 
 /** The earlier code causes only a warning, so it gets less time. */
 const rollbackLimits = { steadyMs: 2_000, restartsMax: 3, patienceMs: 3_000 };
-/** A second count follows at the end of each run. It finds queues, and what a program has changed late in its start. */
-const recountSeconds = 1;
 /** In the control run, a proxy may give 502 to 504 for a usual page this long, while the program behind it starts. */
 const pageStartMs = 20_000;
 
@@ -77,16 +85,14 @@ async function prepare({ data, planned, request, run, servicesOf, serving }: Reh
 async function runControl(rehearsal: Rehearsal): Promise<StepResult> {
   const { run, serving } = rehearsal;
   const { ports, source } = run;
-  const stored = (observations: Observations) => ({ observations: JSON.stringify(observations) });
+  const startedMs = source.world.clock.wallMs();
   if (serving === undefined) {
-    const control = stored({
-      usual: [],
-      working: {},
-      tables: await ports.countTables(countSeconds),
-      draining: [],
-      refused: [],
-    });
-    const text = 'no release serves yet, so there is nothing to compare with';
+    // Imported data is real before any release has served.
+    const [failure] = (await startDatabases(rehearsal)).failures;
+    if (failure !== undefined) return inconclusive(`the earlier data cannot be read: ${failure.text}`);
+    await run.readData('mark');
+    const control = stored({ usual: [], working: {}, refused: [], startedMs });
+    const text = 'no release serves yet, so there are no pages to compare with';
     return { phase: 'Releasing', control, lines: [{ subject: 'control', result: 'unchecked', text }] };
   }
   const routes = hostRoutes(serving.objects);
@@ -103,26 +109,23 @@ async function runControl(rehearsal: Rehearsal): Promise<StepResult> {
     if (!isError(each) || !usual.some(({ host, path }) => host + path === each.route.key)) return 0;
     return each.status > 500 ? pageStartMs : steadyMs;
   };
-  const { failures, found, lines } = await start(rehearsal, serving, async () => ({
-    first: await countAfterStart(run, countSeconds),
-    answers: await requestPages(run, pages, patience),
-  }));
-  const { answers = [], first = [] } = found ?? {};
-  const [second, { connections: refused }] = await Promise.all([ports.countTables(recountSeconds), ports.refusals()]);
+  const {
+    failures,
+    found: answers = [],
+    lines,
+  } = await start(rehearsal, serving, () => requestPages(run, pages, patience));
+  const { connections: refused } = await ports.refusals();
   const [failure] = [...failures.map(({ text }) => text), ...answers.filter(isMissing).map(errorText)];
   if (failure !== undefined) return controlVerdict(serving.title, failure, refused);
-  const control = stored({
-    usual,
-    working: workingPages(answers),
-    tables: latestCounts(first, second),
-    draining: drainingTables(first, second),
-    refused,
-  });
+  await run.readData('mark');
+  const control = stored({ usual, working: workingPages(answers), refused, startedMs });
   const text = 'no usual pages are known yet, so only the hosts are requested';
   const unknown =
     routes.length > 0 && usual.length === 0 ? [{ subject: 'pages', result: 'unchecked', text } as const] : [];
   return outsideDatabase(refused) ?? { phase: 'Releasing', control, lines: [...lines, ...unknown] };
 }
+
+const stored = (observations: Observations) => ({ observations: JSON.stringify(observations) });
 
 function observationsOf({ status }: CopyRun): Observations {
   return JSON.parse(status.control?.observations ?? '') as Observations;
@@ -159,7 +162,8 @@ async function judged(
 
 async function runRelease(rehearsal: Rehearsal): Promise<StepResult> {
   const { planned, run, servicesOf, serving } = rehearsal;
-  const { draining, tables: before, usual, working } = observationsOf(run);
+  const observations = observationsOf(run);
+  const { usual, working } = observations;
   const routes = hostRoutes(planned.objects);
   const patience = (each: HostAnswer): number => (isBroken(each, working, routes) ? patienceMs(each, 0) : 0);
   const changed = changedServices(servicesOf(planned), serving ? servicesOf(serving) : []);
@@ -167,26 +171,14 @@ async function runRelease(rehearsal: Rehearsal): Promise<StepResult> {
   const inspect = async () => {
     const late = await untilListening(run, changed);
     const answers = await requestPages(run, { routes, wanted: pagesOf(routes, usual) }, patience);
-    // A program that migrates at its start has done so when it answers.
-    return { answers, late, after: await countAfterStart(run, countSeconds) };
+    return { answers, late };
   };
   const { failures, found, lines } = await start(rehearsal, planned, inspect, { steadyMs, workers });
   if (found === undefined) return { ...(await judged(rehearsal, failures, 'Checking')), lines };
-  const after = latestCounts(found.after, await run.ports.countTables(recountSeconds));
-  const tables = tableLines({
-    before,
-    after,
-    draining,
-    accepted: run.ports.copy.spec.acceptedLosses ?? [],
-  });
   const broken = found.answers.filter((each) => isBroken(each, working, routes));
-  const all = [
-    ...failures,
-    ...broken.map((each) => ({ service: each.workload, text: errorText(each) })),
-    ...tables
-      .filter(({ result }) => result === 'failed')
-      .map(({ text }) => ({ text: text.replace(/\. If that is intended.*/, '') })),
-  ];
+  const all = [...failures, ...broken.map((each) => ({ service: each.workload, text: errorText(each) }))];
+  // The checks and the earlier code write too, so the data is read before they run.
+  if (all.length === 0) await run.readData('after');
   // The command prints the last lines of the services behind the broken pages.
   const services = run.status.services?.map((report) => {
     const own = broken.find(({ workload }) => workload === report.name);
@@ -194,12 +186,11 @@ async function runRelease(rehearsal: Rehearsal): Promise<StepResult> {
   });
   return {
     ...(await judged(rehearsal, all, 'Checking')),
-    ...(all.length === 0 && uncountedVerdict(before, after)),
+    control: stored({ ...observations, readMs: run.source.world.clock.wallMs() }),
     services,
     lines: [
       ...lines,
       ...pageLines(found.answers, working, routes),
-      ...tables,
       ...found.late,
       ...omissionLines(rehearsal, workers),
     ],
@@ -245,17 +236,17 @@ async function runChecks(rehearsal: Rehearsal): Promise<StepResult> {
   };
 }
 
-/** The release has passed by now, whatever the earlier code does. */
+/** Whatever the earlier code does, it does not change the verdict. */
 async function runEarlierCode(rehearsal: Rehearsal): Promise<StepResult> {
   const { run, serving } = rehearsal;
-  if (serving === undefined) return { phase: 'Passed' };
+  if (serving === undefined) return { phase: 'Comparing' };
   const { usual, working } = observationsOf(run);
   const routes = hostRoutes(serving.objects);
   const isFailing = (each: HostAnswer): boolean => isBroken(each, working, routes);
   const patience = (each: HostAnswer) =>
     !isFailing(each) ? 0 : each.status > 500 ? patienceMs(each, 0) : rollbackLimits.patienceMs;
   const passed = (result: ReportLine['result'], text: string): StepResult => ({
-    phase: 'Passed',
+    phase: 'Comparing',
     services: undefined,
     lines: [{ subject: 'rollback', result, text }],
   });

@@ -1,10 +1,10 @@
 // Whether a failure in a copy is the fault of the release.
 
-import type { CountedDatabase, RefusedConnection } from '@berth/api';
+import type { RefusedConnection } from '@berth/api';
 import { isWithin } from '@berth/api';
 import { storeAtHostPort } from '@berth/api/databases';
 import type { CopyVerdict, ReportLine } from '@berth/api/stack';
-import { listed, noLongerCounted } from './table-losses.ts';
+import { listed } from './report-words.ts';
 
 export interface Verdict {
   readonly phase: CopyVerdict;
@@ -49,20 +49,6 @@ export function refusalLines(refused: readonly RefusedConnection[]): readonly Re
 export function outsideDatabase(refused: readonly RefusedConnection[]): Verdict | undefined {
   const attempt = refused.find(({ port }) => storeAtHostPort(port)?.role === 'primary');
   return attempt && inconclusive(`${attemptText(attempt)}, and a database outside the stack cannot be copied`);
-}
-
-/** A database whose tables were counted before the release must not pass because they cannot be counted after it. */
-export function uncountedVerdict(
-  before: readonly CountedDatabase[],
-  after: readonly CountedDatabase[],
-): Verdict | undefined {
-  const wasCounted = (place: string): boolean =>
-    before.some((each) => each.place === place && Object.keys(each.tables).length > 0);
-  const lost = after.find(({ name, place, problem }) => problem !== undefined && name === '' && wasCounted(place));
-  if (lost) return inconclusive(`the tables of ${lost.place} cannot be counted after the release: ${lost.problem}`);
-  const late = noLongerCounted(before, after);
-  if (late.length === 0) return undefined;
-  return inconclusive(`the rows of ${listed(late)} were counted in time before the release, but not after it`);
 }
 
 /** The application may need something outside, so the new release cannot be judged. */

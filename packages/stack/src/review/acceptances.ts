@@ -1,7 +1,16 @@
 // The acceptances that need no flag, and what a release remembers of them.
 import { replacedRelease } from '../records/release-inputs.ts';
 import type { ReleaseSummary, RememberedAcceptances } from '../records/release-records.ts';
-import { acceptanceFault, acceptanceOf, type Finding, type Findings, finding, isLasting } from './findings.ts';
+import {
+  acceptanceFault,
+  acceptanceOf,
+  type Finding,
+  type Findings,
+  finding,
+  isLasting,
+  isOfRehearsal,
+  type rehearsalCodes,
+} from './findings.ts';
 
 type Recorded = Pick<ReleaseSummary, 'lasting' | 'result' | 'spent'>;
 
@@ -32,6 +41,13 @@ export function withStanding(
   return { findings: [...explained, ...faults], standing };
 }
 
+export function acceptedSubjects(
+  acceptances: readonly string[],
+  code: (typeof rehearsalCodes)[number],
+): readonly string[] {
+  return acceptances.flatMap((each) => (each.startsWith(`${code}:`) ? each.slice(code.length + 1) : []));
+}
+
 interface NextRelease {
   /** The findings of its review that are accepted. */
   readonly accepted: readonly string[];
@@ -50,7 +66,9 @@ export function rememberedAcceptances(
   const earlier = committed === undefined || isPartial ? (releases.at(-1)?.lasting ?? []) : [];
   const lasting = [...new Set([...earlier, ...accepted.filter(isLasting)])];
   const used = [...((returnsTo ?? replacedRelease(releases))?.spent ?? [])];
-  if (committed !== undefined) used.push(...accepted.filter((each) => !isLasting(each)));
+  // No review finds the subject of a rehearsal's entry, so the first release with that entry uses it up.
+  if (committed !== undefined)
+    used.push(...accepted.filter((each) => !isLasting(each)), ...committed.filter(isOfRehearsal));
   const spent = committed === undefined ? used : without(committed, without(committed, used));
   return { lasting: lasting.length > 0 ? lasting : undefined, spent: spent.length > 0 ? spent : undefined };
 }

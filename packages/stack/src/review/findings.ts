@@ -76,9 +76,16 @@ const codeOf = (acceptance: string): string => acceptance.replace(/:.*/s, '');
 export const isLasting = (acceptance: string): boolean =>
   findingEffects[codeOf(acceptance) as FindingCode] === 'stops once';
 
+/** What only a rehearsal finds. Each needs a subject, and `--yes` accepts none. */
+export const rehearsalCodes = ['data-loss', 'long-lock'] as const;
+
+export const isOfRehearsal = (acceptance: string): boolean =>
+  rehearsalCodes.some((code) => code === codeOf(acceptance));
+
 /** Why this is not `CODE` or `CODE:SUBJECT`. */
 export function acceptanceFault(text: string): string | undefined {
   const code = codeOf(text);
+  if (isOfRehearsal(text)) return /:./.test(text) ? undefined : `expected ${code}:NAME, got ${JSON.stringify(text)}`;
   const known = Object.entries(findingEffects).flatMap(([name, effect]) => (effect.startsWith('stops') ? name : []));
   if (known.includes(code)) return undefined;
   return `${code} is no finding that needs a confirmation${nameSuggestion(code, known) || `; expected one of ${known.join(', ')}`}`;

@@ -16,6 +16,7 @@ export const copyActivities = {
   Releasing: 'applying the new release to the copy',
   Checking: 'running the check services',
   RollingBack: 'starting the earlier code on the migrated data',
+  Comparing: 'comparing the data with its earlier state',
   OpeningRoutes: 'opening the routes',
   Moving: 'taking the prepared data to the nodes of the other stack',
   Delivering: 'replacing the data of the other stack',
@@ -103,7 +104,7 @@ const line: Message<ReportLine> = message({
 const control: Message<NonNullable<StackCopyStatus['control']>> = message({
   name: 'berth.v1.ControlRun',
   description: 'The run of the serving release, with which the new one is compared.',
-  fields: { observations: required(text(1, 'Its pages, tables and refused connections, in an internal format.')) },
+  fields: { observations: required(text(1, 'Its pages and refused connections, in an internal format.')) },
 });
 
 export const stackCopyStatus: Message<StackCopyStatus> = message({

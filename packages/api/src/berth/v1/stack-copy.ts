@@ -38,6 +38,7 @@ export interface StackCopySpec {
   readonly planSha256?: string;
   readonly timeoutSeconds?: number;
   readonly acceptedLosses?: readonly string[];
+  readonly acceptedLocks?: readonly string[];
   readonly keep?: boolean;
   readonly author?: ReleaseAuthor;
   readonly data?: PastData;
@@ -104,7 +105,8 @@ const spec: Message<StackCopySpec> = message({
     ),
     planSha256: text(3, 'The digest of the plan, which contains a random value.', { bytesMax: 64 }),
     timeoutSeconds: int32(4, 'How long each start of the services may take. The default is 600.', { min: 0 }),
-    acceptedLosses: texts(5, 'The tables that may be empty or missing.', atomicList),
+    acceptedLosses: texts(5, 'The columns, tables, databases, directories and volumes that may lose data.', atomicList),
+    acceptedLocks: texts(12, 'The tables that a release may lock for more than ten seconds.', atomicList),
     keep: flag(6, 'Keeps the services and the data for a day unless the copy passes.'),
     author: nested(7, 'The user who has last written the spec. The server sets it.', releaseAuthor),
     data: nested(9, 'The data of a proof or an inspection. Other copies get the present data.', pastData),

@@ -38,7 +38,7 @@ export interface VolumeCapturesOptions extends Pick<CaptureRunOptions, 'nodeName
 /** A stopping agent waits this long for hooks, and then leaves them to the watchdog. */
 const closingMs = 5_000;
 /** No volume has a name that begins with a dot. */
-const capturesName = '.captures';
+export const capturesName = '.captures';
 
 /** The path of a volume or a snapshot on the host. Throws if the name could lead elsewhere. */
 export function capturablePath(directories: PodDirectories, name: string): string {

@@ -1,3 +1,0 @@
-select encode(convert_to(datname, 'UTF8'), 'hex') || ' ' || datname
-  from pg_database
-  where datallowconn and not datistemplate

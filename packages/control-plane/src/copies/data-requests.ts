@@ -1,0 +1,109 @@
+// Has the nodes of a copy read its data.
+import { createInterface } from 'node:readline';
+import { Readable } from 'node:stream';
+import { localVolumeLocation, resources } from '@berth/api';
+import {
+  baselineClaimName,
+  copyDataPath,
+  type DataEvent,
+  type DataReport,
+  type DataRequest,
+  type DataTask,
+  joinedReports,
+} from '@berth/api/databases';
+import type { ObjectCache, Requester } from '@berth/registry';
+import { messageOf, type World } from '@berth/world';
+import type { Authorize } from '../authz/access.ts';
+import type { OpenStream } from '../http/stream-port.ts';
+import { exchange } from '../streams/proxy/proxy-exchange.ts';
+import { connectToTarget } from '../streams/proxy/target-connection.ts';
+
+export interface DataPorts {
+  readonly cache: ObjectCache;
+  readonly authorize: Authorize;
+  readonly openStream: OpenStream;
+  readonly world: World;
+}
+
+export interface CopyDataRequest extends DataRequest {
+  readonly author: Requester;
+  readonly namespace: string;
+  readonly signal: AbortSignal;
+  progress(text: string): void;
+}
+
+/** An agent reports its progress each second. One that is silent for this long is given up. */
+const silenceMs = 120_000;
+
+/** Rejects if a node does not answer. */
+export async function readData(ports: DataPorts, request: CopyDataRequest): Promise<DataReport> {
+  const { author, progress: _progress, signal: _signal, ...fields } = request;
+  const resource = { group: '', version: 'v1', plural: 'pods', subresource: 'exec', namespace: request.namespace };
+  if (!(await ports.authorize(author, { verb: 'create', path: '', resource })).allowed)
+    throw new Error('the data cannot be read, because you may not run commands in the containers of the stack');
+  const reports = [...volumesByNode(ports.cache, request.namespace)].map(([nodeName, volumes]) =>
+    askNode(ports, request, nodeName, { ...fields, volumes }).catch((cause: unknown) => {
+      throw new Error(`node ${nodeName} cannot read the data of the copy: ${messageOf(cause)}`, { cause });
+    }),
+  );
+  return joinedReports(await Promise.all(reports));
+}
+
+/** A node without volumes can still have a server. */
+function volumesByNode(cache: ObjectCache, namespace: string): ReadonlyMap<string, DataTask['volumes']> {
+  const locations = new Map(
+    cache
+      .of(resources.persistentVolumeClaims)
+      .list(namespace)
+      .flatMap(({ metadata, spec }) => {
+        const volume = cache.of(resources.persistentVolumes).get(spec?.volumeName ?? '');
+        const location = volume && localVolumeLocation(volume);
+        return location === undefined ? [] : [[metadata.name, location] as const];
+      }),
+  );
+  const baselines = new Set(locations.keys().map(baselineClaimName));
+  const pods = cache.of(resources.pods).list(namespace);
+  const all = new Map<string, DataTask['volumes']>(
+    pods.flatMap(({ spec }) => (spec.nodeName ? [[spec.nodeName, []]] : [])),
+  );
+  for (const [claim, { directory, nodeName }] of locations) {
+    const baseline = locations.get(baselineClaimName(claim))?.directory;
+    const volume = { claim, directory, ...(baseline !== undefined && { baseline }) };
+    if (!baselines.has(claim)) all.set(nodeName, [...(all.get(nodeName) ?? []), volume]);
+  }
+  return all;
+}
+
+async function askNode(
+  { openStream, world }: DataPorts,
+  request: CopyDataRequest,
+  nodeName: string,
+  task: DataTask,
+): Promise<DataReport> {
+  const stop = new AbortController();
+  const signal = AbortSignal.any([request.signal, stop.signal]);
+  const wait = () => world.timers.after(silenceMs, () => stop.abort(new Error('it has stopped answering')));
+  let silence = wait();
+  try {
+    const route = { kind: 'node', nodeName, podUid: '' } as const;
+    const connection = await connectToTarget(openStream, { port: 0, route }, signal);
+    signal.addEventListener('abort', () => connection.destroy());
+    const call = { method: 'POST', path: copyDataPath, headers: {}, body: Readable.from([JSON.stringify(task)]) };
+    const { message } = await exchange(connection, 'localhost', call);
+    if (message.statusCode !== 200) throw new Error(`its agent has answered with the status ${message.statusCode}`);
+    for await (const line of createInterface({ input: message })) {
+      const event = JSON.parse(line) as DataEvent;
+      if (event.kind === 'done') return event.report;
+      if (event.kind === 'failed') throw new Error(event.message);
+      request.progress(event.text);
+      silence[Symbol.dispose]();
+      silence = wait();
+    }
+    throw new Error('the connection was lost');
+  } catch (error) {
+    throw signal.aborted ? signal.reason : error;
+  } finally {
+    silence[Symbol.dispose]();
+    stop.abort();
+  }
+}

@@ -1,0 +1,152 @@
+// Finds the rows and values of a table that a later state lacks. SQLite sorts on the disk, so no table needs to fit into
+// the memory.
+import type { DatabaseSync } from 'node:sqlite';
+import { sameColumn, type Table } from './catalog.ts';
+
+/** A table in the store. Its columns are `c0`, `c1` and so on. */
+export interface StoredTable {
+  readonly sql: string;
+  readonly table: Table;
+  readonly rows: number;
+}
+
+/** A column, and the later one that has its values. `before` and `after` give the expressions to compare. */
+interface ColumnPair {
+  readonly index: number;
+  readonly laterIndex: number;
+  before(alias?: string): string;
+  after(alias?: string): string;
+}
+
+export interface Differences {
+  /** By the index of each earlier column, the name of its successor. */
+  readonly successors: readonly (string | null)[];
+  readonly isKeyed: boolean;
+}
+
+/** A new type can write the same number or time in another way: `1.50` as `1.5000`, or a date with a time of day. */
+export function plainValue(value: unknown): string | null {
+  if (typeof value !== 'string') return null;
+  if (!/^v-?\d+(?:\.\d+|-\d\d-\d\d[ T][\d:.]+(?:\+00)?|:\d\d:\d\d\.\d+)$/.test(value)) return value;
+  return value
+    .replace(/\+00$/, '')
+    .replace(/(\.\d*?)0+$/, '$1')
+    .replace(/\.$/, '')
+    .replace(/[ T]00:00:00$/, '');
+}
+
+function pairOf(before: StoredTable, index: number, after: StoredTable, laterIndex: number): ColumnPair {
+  const isSameType = before.table.columns[index]?.type === after.table.columns[laterIndex]?.type;
+  const expression =
+    (at: number) =>
+    (alias = ''): string =>
+      isSameType ? `${alias}c${at}` : `plain_value(${alias}c${at})`;
+  return { index, laterIndex, before: expression(index), after: expression(laterIndex) };
+}
+
+/** Selects the rows of `before` whose values in these columns occur less often in `after`. */
+function missingRows(before: StoredTable, after: StoredTable, pairs: readonly ColumnPair[], filter = '1'): string {
+  const list = (texts: readonly string[]): string => ['0 + 0', ...texts].join();
+  const [own, later] = [list(pairs.map((each) => each.before())), list(pairs.map((each) => each.after()))];
+  const named = (side: 'before' | 'after'): string => list(pairs.map((each, at) => `${each[side]()} as v${at}`));
+  const matches = ['1', ...pairs.map((_, at) => `a.v${at} is b.v${at}`)].join(' and ');
+  return `select b.id
+    from (select rowid as id, row_number() over (partition by ${own} order by rowid) as n, ${named('before')}
+      from ${before.sql} where ${filter}) b
+    left join (select count(*) as n, ${named('after')} from ${after.sql} group by ${later}) a on ${matches}
+    where b.n > ifnull(a.n, 0)`;
+}
+
+const isEmpty = (store: DatabaseSync, query: string): boolean => store.prepare(`${query} limit 1`).get() === undefined;
+
+/** A column whose name is gone was renamed if a new column has all its values. */
+function columnPairs(store: DatabaseSync, before: StoredTable, after: StoredTable): readonly ColumnPair[] {
+  const [earlier, later] = [before.table, after.table];
+  const named = earlier.columns.map((column) => sameColumn(column, earlier, later));
+  const unused = new Set(later.columns.flatMap((column, index) => (named.includes(column) ? [] : index)));
+  return named.flatMap((column, index) => {
+    if (column !== undefined) return pairOf(before, index, after, later.columns.indexOf(column));
+    const hasValues = `c${index} is not null`;
+    if (isEmpty(store, `select 1 from ${before.sql} where ${hasValues}`)) return [];
+    const found = [...unused]
+      .toSorted((one, other) => Math.abs(one - index) - Math.abs(other - index))
+      .map((laterIndex) => pairOf(before, index, after, laterIndex))
+      .find((pair) => isEmpty(store, missingRows(before, after, [pair], hasValues)));
+    if (found !== undefined) unused.delete(found.laterIndex);
+    return found ?? [];
+  });
+}
+
+/** The `from` clause, and the conditions for a row that is gone and for a value that differs. */
+interface Matching {
+  readonly from: string;
+  readonly gone: string;
+  differs(pair: ColumnPair): string;
+}
+
+function byKey(store: DatabaseSync, before: StoredTable, after: StoredTable, key: readonly ColumnPair[]): Matching {
+  store.exec(
+    `drop index if exists later_key; create index later_key on ${after.sql} (${key.map((each) => each.after())})`,
+  );
+  const matches = key.map((each) => `${each.after('a.')} is ${each.before('b.')}`).join(' and ');
+  return {
+    from: `${before.sql} b left join ${after.sql} a on ${matches}`,
+    gone: 'a.rowid is null',
+    differs: (pair) => `${pair.before('b.')} is not ${pair.after('a.')}`,
+  };
+}
+
+/** Without a primary key, the columns that have kept all their values identify a row. */
+function byValues(
+  store: DatabaseSync,
+  before: StoredTable,
+  after: StoredTable,
+  pairs: readonly ColumnPair[],
+): Matching {
+  const missing = (columns: readonly ColumnPair[]): string => missingRows(before, after, columns);
+  const from = `${before.sql} b`;
+  const mayBeOverwritten = after.rows >= before.rows && pairs.length > 1;
+  if (mayBeOverwritten && isEmpty(store, missing(pairs))) return { from, gone: '0', differs: () => '0' };
+  const intact = mayBeOverwritten ? pairs.filter((pair) => isEmpty(store, missing([pair]))) : [];
+  const key = intact.length > 0 ? intact : pairs;
+  return {
+    from,
+    gone: `b.rowid in (${missing(key)})`,
+    differs: (pair) => (key.includes(pair) ? '0' : `b.rowid in (${missing([...key, pair])})`),
+  };
+}
+
+/**
+ * Creates the table `name` with a row for each row of `before` that has lost something. Its column `gone` is 1 if the
+ * row is missing, and otherwise `c0`, `c1` and so on are 1 for each value that is. A null that has got a value is no loss.
+ */
+export function markDifferences(
+  store: DatabaseSync,
+  name: string,
+  before: StoredTable,
+  after: StoredTable | undefined,
+): Differences {
+  const { columns, key: keyNames } = before.table;
+  const flags = columns.map((_, index) => `c${index}`);
+  store.exec(`drop table if exists ${name}; create table ${name} (id integer primary key, ${['gone', ...flags]})`);
+  const pairs = after === undefined ? [] : columnPairs(store, before, after);
+  const pairAt = (index: number): ColumnPair | undefined => pairs.find((each) => each.index === index);
+  const key = pairs.filter(({ index }) => keyNames.includes(columns[index]?.name ?? ''));
+  const isKeyed = key.length > 0 && key.length === keyNames.length;
+  const { differs, from, gone }: Matching =
+    after === undefined
+      ? { from: `${before.sql} b`, gone: '1', differs: () => '0' }
+      : isKeyed
+        ? byKey(store, before, after, key)
+        : byValues(store, before, after, pairs);
+  const lost = columns.map((_, index) => {
+    const pair = pairAt(index);
+    return `b.c${index} is not null and ${pair === undefined ? 1 : differs(pair)} as c${index}`;
+  });
+  // The limit keeps SQLite from evaluating each condition twice.
+  store.exec(`insert or ignore into ${name} select ${['id', 'gone', ...flags.map((each) => `${each} and not gone`)]}
+    from (select ${['b.rowid as id', `${gone} as gone`, ...lost]} from ${from} limit -1 offset 0)
+    where 1 in (${['gone', ...flags]})`);
+  const successors = columns.map((_, index) => after?.table.columns[pairAt(index)?.laterIndex ?? -1]?.name ?? null);
+  return { successors, isKeyed };
+}
