@@ -91,7 +91,8 @@ async function askNode(
     const call = { method: 'POST', path: copyDataPath, headers: {}, body: Readable.from([JSON.stringify(task)]) };
     const { message } = await exchange(connection, 'localhost', call);
     if (message.statusCode !== 200) throw new Error(`its agent has answered with the status ${message.statusCode}`);
-    for await (const line of createInterface({ input: message })) {
+    // The loop gets an error too, but the connection is closed after it.
+    for await (const line of createInterface({ input: message }).on('error', () => undefined)) {
       const event = JSON.parse(line) as DataEvent;
       if (event.kind === 'done') return event.report;
       if (event.kind === 'failed') throw new Error(event.message);

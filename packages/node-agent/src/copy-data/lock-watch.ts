@@ -79,6 +79,8 @@ while read -r _; do
 done`;
   const client = await shell.start(script);
   const lines = createInterface({ input: Readable.from(clientOutput(client, undefined, limits)) });
+  // The loop gets an error too, but the client ends after it.
+  lines.on('error', () => undefined);
   // The script ends by itself, so that no signal can reach a process of the server's container.
   using _end = { [Symbol.dispose]: () => client.endInput() };
   await client.write(Buffer.from(`${`${probe.statements}\nselect 'done';`.replaceAll('\n', '\x01')}\n\n`));
