@@ -35,7 +35,7 @@ export function openDataTasks(work: NodeWork, world: World): DataTasks {
   });
 }
 
-async function serversOf(work: NodeWork, pod: Pod): Promise<readonly FoundServer[]> {
+export async function serversOf(work: NodeWork, pod: Pod): Promise<readonly FoundServer[]> {
   const { config, containers, findDatabases, host, pauses } = work;
   const running = containers
     .ofPod(pod.metadata.uid ?? '')

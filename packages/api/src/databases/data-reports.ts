@@ -100,6 +100,8 @@ export interface TableLock extends DataPlace {
 export interface DataGap extends DataPlace {
   readonly cause: 'error' | 'timeout';
   readonly problem: string;
+  /** Only an inventory says this: the data itself has caused the error, and no permission or missing program. */
+  readonly isDamage?: boolean;
 }
 
 /** Each step fills the lists that concern it. */

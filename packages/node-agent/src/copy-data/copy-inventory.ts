@@ -1,6 +1,7 @@
 // The steps that read the data of a copy without comparing it.
 import { posix } from 'node:path';
 import {
+  type DataGap,
   type DataReport,
   type DataTask,
   databaseKinds,
@@ -58,6 +59,19 @@ export async function reach(places: CopyPlaces, task: DataTask, { signal }: Work
   return joinedReports([{ servers: await Promise.all(states) }]);
 }
 
+/** The login has worked, but may not read this database or table. */
+const missingPermission = /permission denied|command denied|row-level security/;
+/** The other errors of SQLite come from the node, or from a function that only the application has. */
+const sqliteDamage = /malformed|not a database/;
+
+/** An error that concerns a whole server says nothing about its data. */
+function withDamage(parts: readonly Partial<DataReport>[], isDamage: (problem: string) => boolean): DataReport {
+  const report = joinedReports(parts);
+  const judged = (gap: DataGap): DataGap =>
+    gap.cause === 'error' && gap.database !== undefined && isDamage(gap.problem) ? { ...gap, isDamage: true } : gap;
+  return { ...report, gaps: report.gaps.map(judged) };
+}
+
 export async function inventory(places: CopyPlaces, task: DataTask, work: WorkPlace): Promise<DataReport> {
   const { limitSeconds } = task;
   const late = new AbortController();
@@ -68,11 +82,15 @@ export async function inventory(places: CopyPlaces, task: DataTask, work: WorkPl
   const parts: Partial<DataReport>[] = [{ volumes: volumes.map(({ content }) => content) }];
   for (const server of (await places.serversIn(task.namespace)).filter(({ storage }) => storage !== undefined)) {
     const source = serverSource(shellOf(server, limits), readerOf(server));
-    parts.push({ servers: [{ service: server.service }] }, ...(await inventoryOf(work, source, placeOf(server))));
+    const isDamage = (problem: string) => !readerOf(server).refusal.test(problem) && !missingPermission.test(problem);
+    const own = withDamage(await inventoryOf(work, source, placeOf(server)), isDamage);
+    parts.push({ ...own, servers: [{ service: server.service }] });
   }
   for (const { content, root, sqlite } of volumes) {
-    await using source = await openSqliteFiles(work, root, sqlite, limits);
-    parts.push(...(await inventoryOf(work, source, { claim: content.claim, kind: 'sqlite' })));
+    // An inventory with a limit is only shown, and should list the tables of a damaged file too.
+    await using source = await openSqliteFiles(work, root, sqlite, limits, { isChecked: limitSeconds === undefined });
+    const own = await inventoryOf(work, source, { claim: content.claim, kind: 'sqlite' });
+    parts.push(withDamage(own, (problem) => sqliteDamage.test(problem)));
   }
   return joinedReports(parts);
 }

@@ -3,6 +3,7 @@ import type { DataLoss } from '@berth/api/databases';
 export type FileLoss = Pick<DataLoss, 'change' | 'count' | 'examples' | 'excused' | 'table' | 'total'>;
 
 export interface FileSurvey {
+  /** Without links, as restic counts them. */
   readonly files: number;
   /** The paths of the files that have one of the names in `markers`. */
   readonly marked: readonly string[];

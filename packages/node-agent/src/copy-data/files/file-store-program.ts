@@ -12,10 +12,10 @@ const commands: { readonly [Name in keyof FileCommands]: (input: FileCommands[Na
   survey({ markers, root }) {
     using tree = new VolumeTree(root);
     const survey = { files: 0, marked: [] as string[], sqlite: [] as string[] };
-    tree.walk((path, { size }) => {
-      survey.files += 1;
+    tree.walk((path, facts) => {
+      if (facts.isFile()) survey.files += 1;
       if (markers.includes(basename(path))) survey.marked.push(textOfPath(path));
-      if (mayBeSqlite(size) && tree.isSqlite(path)) survey.sqlite.push(textOfPath(path));
+      if (mayBeSqlite(facts.size) && tree.isSqlite(path)) survey.sqlite.push(textOfPath(path));
     });
     return survey;
   },

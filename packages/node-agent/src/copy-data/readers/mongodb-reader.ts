@@ -1,6 +1,6 @@
 // Reads the IDs of the documents of MongoDB. The scripts run in `mongosh`, and in the `mongo` of images before 6.0.
 import type { Database } from '../rows/catalog.ts';
-import { optionIn, type ServerReader } from './server-reader.ts';
+import { type DatabaseListing, optionIn, type ServerReader } from './server-reader.ts';
 
 const connect = `
 shell=$(program mongosh mongo) || exit
@@ -32,6 +32,23 @@ for (const { name } of listed.databases.filter((each) => !['admin', 'config', 'l
   print('v' + JSON.stringify({ name, tables }));
 }`;
 
+/** The server of a copy deletes expired documents, so a collection that has any such rule need not keep one. */
+const listingScript = `${listDatabases}
+for (const { name } of listed.databases.filter((each) => !['admin', 'config', 'local'].includes(each.name))) {
+  const tables = [];
+  for (const { info, name: table } of db.getSiblingDB(name).getCollectionInfos({ type: 'collection' })) {
+    if (table.startsWith('system.')) continue;
+    const collection = db.getSiblingDB(name).getCollection(table);
+    let row;
+    try {
+      const [first] = collection.find({}, { _id: 1 }).limit(1).maxTimeMS(500).toArray();
+      if (first && collection.getIndexes().every((each) => each.expireAfterSeconds === undefined)) row = JSON.stringify(first._id);
+    } catch (error) {}
+    tables.push({ name: table, id: String(info.uuid), row });
+  }
+  print('v' + JSON.stringify({ name, tables }));
+}`;
+
 const idsScript = (database: string, names: readonly string[]): string => `
 for (const name of ${JSON.stringify(names)}) {
   print('T');
@@ -59,6 +76,9 @@ export const mongodbReader: ServerReader = {
       const { name, tables } = JSON.parse(line.slice(1)) as Database;
       return { name, tables: tables.map((each) => ({ ...each, reference: each.name, columns: [id], key: [id.name] })) };
     });
+  },
+  async listing(shell) {
+    return (await shell.lines('client', listingScript)).map((line) => JSON.parse(line.slice(1)) as DatabaseListing);
   },
   rows: (shell, database, tables) =>
     shell.output(

@@ -1,7 +1,13 @@
 import { messageOf } from '@berth/world';
 import { type Database, type Table, valueLengthMax } from '../rows/catalog.ts';
 import { ReadTimeout } from './client-run.ts';
-import { flushedFiles, type HeldLock, type ServerReader, type ServerShell } from './server-reader.ts';
+import {
+  type DatabaseListing,
+  flushedFiles,
+  type HeldLock,
+  type ServerReader,
+  type ServerShell,
+} from './server-reader.ts';
 
 /** `postmaster.pid` has the port and the directory of the socket. */
 const connect = `
@@ -24,9 +30,14 @@ set bytea_output = 'hex'; set jit = off;`;
 const databasesQuery =
   'select to_json(datname) from pg_database where datallowconn and not datistemplate order by datname';
 
+const tableName = "case when n.nspname = 'public' then '' else n.nspname || '.' end || c.relname";
+const isOwnTable = `c.relkind in ('r', 'p') and not c.relispartition
+  and not exists (select from pg_depend where classid = 'pg_class'::regclass and objid = c.oid and deptype = 'e')`;
+const isOwnSchema = "n.nspname !~ '^(pg_|information_schema$)'";
+
 /** A checkpoint does not write an unlogged table, so it has no file that could show a change. */
 const tablesQuery = `select jsonb_build_object(
-  'name', case when n.nspname = 'public' then '' else n.nspname || '.' end || c.relname,
+  'name', ${tableName},
   'reference', case when c.relkind = 'p' then '' else 'only ' end || format('%I.%I', n.nspname, c.relname),
   'columns', array(
     select jsonb_build_object('name', attname, 'id', c.oid || '.' || attnum, 'type', format_type(atttypid, atttypmod))
@@ -42,11 +53,22 @@ const tablesQuery = `select jsonb_build_object(
     from (select unnest(parts) union select indexrelid from pg_index where indrelid = any(parts)) ids (id)))
 from pg_class c join pg_namespace n on n.oid = c.relnamespace,
   lateral (select array(select c.oid union select relid::oid from pg_partition_tree(c.oid))) tree (parts)
-where c.relkind in ('r', 'p') and not c.relispartition
-  and (n.nspname !~ '^(pg_|information_schema$)'
-    or c.oid = 'pg_largeobject'::regclass and exists (select from pg_largeobject_metadata))
-  and not exists (select from pg_depend where classid = 'pg_class'::regclass and objid = c.oid and deptype = 'e')
+where ${isOwnTable}
+  and (${isOwnSchema} or c.oid = 'pg_largeobject'::regclass and exists (select from pg_largeobject_metadata))
 order by c.relpages, c.oid`;
+
+const listingSettings = `set default_transaction_read_only = on; set lock_timeout = '100ms'; set statement_timeout = '5s';`;
+const ownTables = `pg_class c join pg_namespace n on n.oid = c.relnamespace where ${isOwnTable} and ${isOwnSchema}`;
+
+/** Each table has a statement of its own, whose failure ends nothing else. `ctid` and `xmin` identify the version of a row. */
+const listingScript = String.raw`${settings} ${listingSettings} set synchronize_seqscans = off;
+select jsonb_build_object('name', ${tableName}, 'id', c.oid::text) from ${ownTables};
+\set ON_ERROR_STOP off
+select $$set statement_timeout = '500ms'$$ union all select format($$
+  select jsonb_build_object('id', %L, 'row', concat_ws(' ', part, place, writer))
+  from (select tableoid, ctid, xmin from %s %I.%I limit 1) one (part, place, writer)
+  join pg_class on oid = part and relpersistence = 'p' and relkind = 'r'$$,
+  c.oid, case when c.relkind = 'r' then 'only' end, n.nspname, c.relname) from ${ownTables} \gexec`;
 
 const locksQuery = `select database || ' ' || relation, mode = 'AccessExclusiveLock', virtualtransaction from pg_locks
 where locktype = 'relation' and granted
@@ -76,6 +98,19 @@ async function listedTables(shell: ServerShell, database: string): Promise<Datab
   }
 }
 
+async function listingOf(shell: ServerShell, database: string): Promise<DatabaseListing> {
+  try {
+    const lines = await shell.lines('client', listingScript, { database });
+    const found = lines.map((line) => JSON.parse(line) as { id: string; name?: string; row?: string });
+    const rows = new Map(found.flatMap(({ id, row }) => (row === undefined ? [] : [[id, row]])));
+    const tables = found.flatMap(({ id, name }) => (name === undefined ? [] : { name, id, row: rows.get(id) }));
+    return { name: database, tables };
+  } catch (error) {
+    if (error instanceof ReadTimeout) throw error;
+    return { name: database, tables: [], problem: messageOf(error) };
+  }
+}
+
 export const postgresqlReader: ServerReader = {
   connect,
   ping: "client -c 'select'",
@@ -90,6 +125,12 @@ export const postgresqlReader: ServerReader = {
       return { ...table, version: own.length === 0 || own.includes(undefined) ? undefined : own.toSorted().join() };
     };
     return listed.map((database) => ({ ...database, tables: database.tables.map(withVersion) }));
+  },
+  async listing(shell) {
+    const listed: DatabaseListing[] = [];
+    for (const line of await shell.lines('client', `${listingSettings} ${databasesQuery}`))
+      listed.push(await listingOf(shell, JSON.parse(line)));
+    return listed;
   },
   rows: (shell, database, tables) =>
     shell.output('client', [settings, ...tables.map(copyStatement), "select 'E';"].join('\n'), { database }),

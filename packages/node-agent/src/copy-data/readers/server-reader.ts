@@ -38,6 +38,22 @@ export interface LockProbe {
   locksIn(lines: readonly string[]): readonly HeldLock[];
 }
 
+/** What shows that a table, and a row of it, have existed throughout the time between two listings. */
+export interface TableSign {
+  readonly name: string;
+  /** Changes when the table is created again, as far as the database shows that. */
+  readonly id: string;
+  /** Identifies one row. Absent if none was found in time, or if the rows do not survive a crash. */
+  readonly row?: string | undefined;
+}
+
+export interface DatabaseListing {
+  readonly name: string;
+  readonly tables: readonly TableSign[];
+  /** Why its tables are not known. */
+  readonly problem?: string;
+}
+
 export interface ServerReader {
   /** Defines the shell function `client`. It gets `$directory`, the function `setting`, and `variables`. */
   readonly connect: string;
@@ -47,6 +63,8 @@ export interface ServerReader {
   /** Matches the error of a login that will not succeed later either. */
   readonly refusal: RegExp;
   catalog(shell: ServerShell): Promise<readonly Database[]>;
+  /** For a server in production: it writes nothing, reads one row of each table, and waits only briefly for a lock. */
+  listing(shell: ServerShell): Promise<readonly DatabaseListing[]>;
   rows(shell: ServerShell, database: string, tables: readonly Table[]): AsyncIterable<Uint8Array>;
   lockProbe?(databases: readonly Database[]): LockProbe;
 }

@@ -11,9 +11,12 @@ import { type Database, type Table, valueLengthMax } from '../rows/catalog.ts';
 export interface SqliteRequest {
   readonly files: readonly string[];
   readonly tables?: readonly Table[];
+  /** A file has a problem unless all its pages are intact. */
+  readonly isChecked?: boolean;
 }
 
 const nobody = 65_534;
+const corruptCode = 11;
 const printedLength = 2 ** 16;
 
 /** The machine's files end up below a directory that only root can enter. */
@@ -31,9 +34,23 @@ const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`;
 /** It is opened for writing, because SQLite must first recover a file that was captured during a write. */
 const open = (file: string): DatabaseSync => new DatabaseSync(`/files/${file}`);
 
+/** Reading the rows passes over the pages of indexes, and the free ones. */
+function checkPages(database: DatabaseSync): void {
+  let result = 'ok';
+  try {
+    database.exec('pragma ignore_check_constraints = on');
+    result = String(database.prepare('pragma quick_check(1)').get()?.['quick_check']);
+  } catch (error) {
+    // The check can need a collation or a function that only the application has.
+    if ((error as { errcode?: number }).errcode === corruptCode) throw error;
+  }
+  if (result !== 'ok') throw new Error(`database disk image is malformed: ${result.split('\n').at(-1)}`);
+}
+
 function catalogOf(file: string): Database {
   try {
     using database = open(file);
+    if (isChecked) checkPages(database);
     const tables = database
       .prepare(tablesQuery)
       .all()
@@ -76,7 +93,7 @@ function printRows(file: string, tables: readonly Table[]): void {
   writeFileSync(1, 'E\n');
 }
 
-const { files, tables } = JSON.parse(readFileSync(0, 'utf8')) as SqliteRequest;
+const { files, isChecked, tables } = JSON.parse(readFileSync(0, 'utf8')) as SqliteRequest;
 execFileSync('sh', ['-ec', confinement, process.argv[2] ?? '']);
 process.chdir('/');
 process.setgroups?.([]);

@@ -22,6 +22,7 @@ export async function openSqliteFiles(
   root: VolumeRoot,
   paths: readonly string[],
   limits: ClientLimits,
+  checks: Pick<SqliteRequest, 'isChecked'> = {},
 ): Promise<DatabaseSource & AsyncDisposable> {
   await using stack = new AsyncDisposableStack();
   const { path: to } = stack.use(await mkdtempDisposable(`${place.directory}/sqlite-`));
@@ -31,7 +32,7 @@ export async function openSqliteFiles(
   const ask = (request: SqliteRequest): AsyncIterable<Uint8Array> => {
     const command = ['unshare', ...isolated, 'nice', process.execPath, '--no-warnings', program, to];
     const client = startClient(command, { PATH: `${process.env['PATH']}:/usr/sbin:/sbin` });
-    return clientOutput(client, JSON.stringify(request), limits);
+    return clientOutput(client, JSON.stringify({ ...request, ...checks }), limits);
   };
   const kept = stack.move();
   return {
