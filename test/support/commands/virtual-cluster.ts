@@ -94,6 +94,7 @@ export class VirtualCluster implements AsyncDisposable {
     missingRoom: async () => undefined,
     nodeFor: async () => ({ obstacle: 'this cluster has no backups' }),
     refusals: async () => ({ connections: [], silentNodes: [] }),
+    usedCores: () => new Map(),
     readData: async ({ namespace }) => {
       const claims = this.core.cache.of(resources.persistentVolumeClaims).list(namespace);
       const volumes = claims.map(({ metadata }) => ({ claim: metadata.name, files: 0, directories: [] }));

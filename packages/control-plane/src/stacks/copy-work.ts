@@ -61,6 +61,7 @@ async function continueCopy(task: StackTask, first: Stored<StackCopy>): Promise<
       placesOf: async (place) => claimPlaces(cache, place),
       certificatesFor: async (host) => previewCertificates(cache, host, world.clock.wallMs()),
       refusals: () => nodes.refusals(copyNamespace(copy)),
+      usedCores: async () => nodes.usedCores(copyNamespace(copy)),
       readData: (request, progress) =>
         nodes.readData({ ...request, author, namespace: copyNamespace(copy), progress, signal }),
     },

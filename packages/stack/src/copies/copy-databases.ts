@@ -85,7 +85,7 @@ export async function untilDatabases(
     if (problem === undefined) break;
     if (clock.wallMs() >= endMs)
       throw new CopyLimit(`after ${run.timeoutSeconds} s, ${problem}. To wait longer, pass --timeout`);
-    const { failures } = await settle(run, services, { steadyMs: () => 0 });
+    const { failures } = await settle(run, services, { steadyMs: () => 0, databases: wanted });
     if (failures.length > 0) return failures;
   }
   return [];

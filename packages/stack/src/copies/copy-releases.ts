@@ -1,15 +1,16 @@
 // The releases that a copy runs, as their objects are in the source's namespace.
 
 import { type ApiObject, isStopped, type PersistentVolumeClaim, resources } from '@berth/api';
-import { copyRunOf, isIdle, type Workload, withoutRevisionPorts } from '@berth/compose';
+import { copyRunOf, isIdle, type Workload, withoutRevisionPorts, withPodAnnotations } from '@berth/compose';
 import { contentKey, isVersion } from '../cluster/content-versions.ts';
 import type { DeployContext } from '../cluster/deploy-context.ts';
-import { serviceState } from '../cluster/service-state.ts';
 import { objectsOf } from '../cluster/stack-objects.ts';
 import { objectsIn } from '../planning/stack-plan.ts';
 import { surplusObjects } from '../planning/stack-pruning.ts';
-import { asApplied, isAwaited, isWorkload } from '../records/release-content.ts';
+import { isRetried, restartAnnotations } from '../planning/unchanged-services.ts';
+import { asApplied, isWorkload } from '../records/release-content.ts';
 import { type Release, storedReleases } from '../records/release-records.ts';
+import { isOneOff, type Lifetime, lifetimeOf } from '../releases/one-off-services.ts';
 import type { ReleaseRequest } from '../releases/release-request.ts';
 import { isStartedBy } from '../releases/safe-reverts.ts';
 import { claimsOf } from '../releases/stack-data.ts';
@@ -25,7 +26,14 @@ export interface CopiedRelease {
   readonly title: string;
   /** Without workloads. */
   readonly objects: readonly ApiObject[];
-  readonly workloads: readonly { readonly workload: Workload; readonly role: CopyRole }[];
+  readonly workloads: readonly CopiedWorkload[];
+}
+
+interface CopiedWorkload {
+  readonly workload: Workload;
+  readonly role: CopyRole;
+  /** Of a service that the release starts. */
+  readonly lifetime?: Lifetime;
 }
 
 /** A VolumeSnapshot, the directory that a claim has left, or the path to which a host directory was renamed. */
@@ -64,7 +72,7 @@ export async function copyInputs(context: DeployContext, request: ReleaseRequest
   );
   return {
     serving: plan.live.size === 0 ? undefined : servingRelease(request, served),
-    planned: plannedRelease(request, planned, served),
+    planned: plannedRelease(context, request, planned, served),
     contents: [...plan.shared, ...configs, ...secrets],
     claims,
     plannedClaims: plan.shared.filter((each): each is PersistentVolumeClaim => each.kind === 'PersistentVolumeClaim'),
@@ -75,14 +83,6 @@ export async function copyInputs(context: DeployContext, request: ReleaseRequest
   };
 }
 
-/** Whether the service is known to run to completion. */
-function isOneOff({ plan }: ReleaseRequest, name: string, served: Release | undefined): boolean {
-  const live = plan.live.get(name);
-  const state = live && serviceState(live.workload, live.pods);
-  if (served?.oneOff.includes(name) || state?.isCompleted) return true;
-  return live?.workload.kind === 'Job' && state?.phase !== 'ready';
-}
-
 function isStoppedNow({ plan }: ReleaseRequest, name: string): boolean {
   const live = plan.live.get(name);
   return live !== undefined && isStopped(live.workload);
@@ -90,32 +90,38 @@ function isStoppedNow({ plan }: ReleaseRequest, name: string): boolean {
 
 /** As in a rollback, no one-off service runs, because the data already has its result. */
 function servingRelease(request: ReleaseRequest, served: Release | undefined): CopiedRelease {
-  const { copyRuns, members } = request.plan;
+  const { copyRuns, live, members } = request.plan;
   const objects = served?.content ? withoutRevisionPorts(served.content.objects) : asApplied(members);
   return releaseOf(served ? `release ${served.number}` : 'deployed release', objects, (workload) => {
     const name = nameOf(workload);
     if (copyRuns?.[name] !== undefined || isIdle(workload) || workload.kind === 'CronJob') return undefined;
-    return isOneOff(request, name, served) || isStoppedNow(request, name) ? 'skipped' : 'serves';
+    const past = { release: served, stored: live.get(name), workloads: objects.filter(isWorkload) };
+    return { role: isOneOff(workload, past) || isStoppedNow(request, name) ? 'skipped' : 'serves' };
   });
 }
 
-/** It runs the one-off services that the deploy would run, and no others. */
+/** It starts the services that the deploy would start, and no other one-off service. */
 function plannedRelease(
+  context: DeployContext,
   request: ReleaseRequest,
   objects: readonly ApiObject[],
   served: Release | undefined,
 ): CopiedRelease {
-  const { copyRuns, services } = request.plan;
+  const { copyRuns, live, plannedMs, services } = request.plan;
   return releaseOf('new release', objects, (workload) => {
     const name = nameOf(workload);
     const run = copyRuns?.[name];
-    if (run === 'check' || run === 'prepare') return run;
+    if (run === 'check' || run === 'prepare') return { role: run };
     if (run === 'never' || isIdle(workload) || workload.kind === 'CronJob') return undefined;
     const service = services.find((each) => each.workload === workload);
-    const ends =
-      isOneOff(request, name, served) || (workload.kind === 'Job' && isAwaited(workload, objects.filter(isWorkload)));
-    if (ends) return service !== undefined && isStartedBy(request, service) ? 'completes' : 'skipped';
-    return service === undefined && isStoppedNow(request, name) ? 'skipped' : 'serves';
+    if (service === undefined || !isStartedBy(request, service)) {
+      const past = { release: served, stored: live.get(name), workloads: objects.filter(isWorkload) };
+      return { role: isOneOff(workload, past) || (!service && isStoppedNow(request, name)) ? 'skipped' : 'serves' };
+    }
+    const lifetime = lifetimeOf(request, service);
+    const restarted =
+      isRetried(request, service) && withPodAnnotations(workload, restartAnnotations(context, plannedMs));
+    return { role: lifetime === 'ends' ? 'completes' : 'serves', lifetime, workload: restarted || workload };
   });
 }
 
@@ -133,10 +139,11 @@ export function storedInputs(
   const workloads = objects.filter(isWorkload);
   const planned = releaseOf(title, objects, (workload) => {
     const run = copyRunOf(workload);
-    if (run === 'check' || run === 'prepare') return run;
+    if (run === 'check' || run === 'prepare') return { role: run };
     if (run === 'never' || isIdle(workload) || workload.kind === 'CronJob') return undefined;
-    const ends = release?.oneOff.includes(nameOf(workload)) || isAwaited(workload, workloads);
-    return ends ? 'skipped' : 'serves';
+    const member = members.filter(isWorkload).find((each) => nameOf(each) === nameOf(workload));
+    const stored = member && { workload: member, pods: [] };
+    return { role: isOneOff(workload, { release, stored, workloads }) ? 'skipped' : 'serves' };
   });
   const omitted = workloads.filter((each) => copyRunOf(each) === 'never').map(nameOf);
   return { ...source, serving: undefined, planned, plannedClaims: [], omitted };
@@ -150,14 +157,14 @@ export function runsAlone({ role }: { readonly role: CopyRole }): boolean {
 function releaseOf(
   title: string,
   objects: readonly ApiObject[],
-  roleOf: (workload: Workload) => CopyRole | undefined,
+  partOf: (workload: Workload) => (Partial<CopiedWorkload> & Pick<CopiedWorkload, 'role'>) | undefined,
 ): CopiedRelease {
   return {
     title,
     objects: objects.filter((each) => !isWorkload(each)),
     workloads: objects.filter(isWorkload).flatMap((workload) => {
-      const role = roleOf(workload);
-      return role === undefined ? [] : { workload, role };
+      const part = partOf(workload);
+      return part === undefined ? [] : { workload, ...part };
     }),
   };
 }

@@ -3,7 +3,14 @@
 import { type ApiObject, type Pod, stopCauseText } from '@berth/api';
 import { parseTime } from '@berth/api/basics';
 import { memoryKillReason } from '@berth/api/health';
-import { podCondition, type ReportLine, type ServiceReport, worksAgain } from '@berth/api/stack';
+import {
+  hasPendingRestart,
+  podCondition,
+  type ReportLine,
+  requestedRestartCount,
+  type ServiceReport,
+  worksAgain,
+} from '@berth/api/stack';
 import { inStartOrder } from '@berth/compose';
 import { contentKey, isContent } from '../cluster/content-versions.ts';
 import { serviceState } from '../cluster/service-state.ts';
@@ -11,6 +18,7 @@ import { stackMembers } from '../cluster/stack-kinds.ts';
 import { applyObject, manifestOf, removeObject, targetOfObject } from '../cluster/stack-objects.ts';
 import { type LiveService, liveServices } from '../cluster/stack-view.ts';
 import { RolloutProgress, verdictOf } from '../releases/rollout-progress.ts';
+import { HealthTimes } from './copy-patience.ts';
 import { runsAlone } from './copy-releases.ts';
 import type { CopyRun } from './copy-run.ts';
 import type { CopyService } from './copy-workloads.ts';
@@ -33,8 +41,10 @@ interface Watching {
   readonly restartsMax?: number;
   /** A service that has crashed must show that it has recovered. */
   readonly awaitsRecovery?: boolean;
-  /** Default: that of the copy. */
+  /** A service that is not ready after this time fails. By default, the time of the copy applies, and fails none. */
   readonly timeoutSeconds?: number | undefined;
+  /** No health check fails a service while one of these does not answer. */
+  readonly databases?: readonly CopyService[];
 }
 
 const pollMs = 250;
@@ -82,45 +92,63 @@ export async function settle(run: CopyRun, services: readonly CopyService[], wat
   const progress = new RolloutProgress(
     services.map((each) => ({ ...each, steadyMs: steadyMs(each), mayBeReverted: true })),
   );
+  const health = new HealthTimes(run, watching.databases?.map(({ name }) => name) ?? []);
   for (const beginMs = clock.wallMs(); ; await run.untilChange(pollMs)) {
     const live = await liveServices(target, services);
     const nowMs = clock.wallMs();
     for (const [name, { allPods }] of live) for (const pod of allPods) rejectLimit(name, pod, nowMs);
     progress.advance(({ name }) => live.get(name), nowMs);
     const { reports } = progress;
+    await health.advance(live, nowMs);
     await run.save({ services: reports });
     const hasFailed = ({ name, step }: ServiceReport): boolean =>
-      step === 'failed' || restartsOf(live.get(name)) >= (watching.restartsMax ?? Infinity);
+      step === 'failed' ||
+      restartsOf(live.get(name)) >= (watching.restartsMax ?? Infinity) ||
+      services.some((each) => each.name === name && health.failingMs(name, nowMs) >= each.healthMs);
     const failed = reports.filter(hasFailed);
-    if (failed.length > 0) return { live, failures: failed.map((each) => failureOf(each, live)) };
+    if (failed.length > 0) {
+      // The command prints the last lines of a container that has only failed its health check too.
+      const shown = reports.map((each) =>
+        failed.includes(each) && each.unready ? { evidence: each.unready, ...each } : each,
+      );
+      await run.save({ services: shown });
+      return { live, failures: failed.map((each) => failureOf(each, live)) };
+    }
     const crashed = watching.awaitsRecovery ? services.filter(({ name }) => lastCrashMs(live.get(name)) > 0) : [];
     const crashing = crashed.filter(({ name }) => lastCrashMs(live.get(name)) - beginMs >= crashingMs);
     if (crashing.length > 0) return { live, failures: crashing.map(({ name }) => crashFailure(name, live)) };
     const hasRecovered = crashed
       .map(({ name }) => live.get(name))
       .every((own) => worksAgain(own?.pods ?? [], { sinceMs: lastCrashMs(own), steadyMs: recoveryMs, nowMs }));
-    if (verdictOf(reports) === 'ready' && hasRecovered) return { live, failures: [] };
+    const isRestarting = live.values().some(({ pods }) => pods.some(hasPendingRestart));
+    if (verdictOf(reports) === 'ready' && hasRecovered && !isRestarting) return { live, failures: [] };
     if (nowMs - beginMs < timeoutSeconds * 1_000) continue;
-    if (verdictOf(reports) === 'ready') return { live, failures: crashed.map(({ name }) => crashFailure(name, live)) };
-    const late = reports.filter(({ step }) => step === 'starting');
-    const running = late.find(({ name }) => services.some((each) => each.name === name && mustEnd(each)));
-    if (running)
-      throw new CopyLimit(`${running.name} has not ended within ${timeoutSeconds} s. To wait longer, pass --timeout`);
-    const failures = (late.length > 0 ? late : reports.filter(({ step }) => step !== 'ready')).map(
-      ({ name, note }) => ({
-        service: name,
-        text: `${name} is not ready after ${timeoutSeconds} s: ${note}`,
-      }),
-    );
-    return { live, failures };
+    if (verdictOf(reports) === 'ready' && !hasRecovered)
+      return { live, failures: crashed.map(({ name }) => crashFailure(name, live)) };
+    const late = reports
+      .filter(({ step }) => step === 'starting')
+      .map(({ name, note }) => {
+        const what = services.some((each) => each.name === name && mustEnd(each)) ? 'has not ended' : 'is not ready';
+        return { service: name, text: `${name} ${what} after ${timeoutSeconds} s: ${note}` };
+      });
+    const failures = late.filter(({ service }) => watching.timeoutSeconds ?? restartsOf(live.get(service)) > 0);
+    if (failures.length > 0) return { live, failures };
+    const text = late[0]?.text ?? `the services are not ready after ${timeoutSeconds} s`;
+    throw new CopyLimit(`${text}. To wait longer, pass --timeout`);
   }
 }
 
+/** Their counts leave out the restarts up to the last one that `depends_on.restart` has caused. */
 const statusesOf = (live: LiveService | undefined) =>
-  live?.pods.flatMap(({ status }) => status?.containerStatuses ?? []) ?? [];
+  (live?.pods ?? []).flatMap((pod) =>
+    (pod.status?.containerStatuses ?? []).map((each) => ({
+      ...each,
+      restartCount: Math.max(0, each.restartCount - requestedRestartCount(pod, each.name)),
+    })),
+  );
 
-function restartsOf(live: LiveService | undefined): number {
-  return statusesOf(live).reduce((sum, { restartCount = 0 }) => sum + restartCount, 0);
+export function restartsOf(live: LiveService | undefined): number {
+  return statusesOf(live).reduce((sum, { restartCount }) => sum + restartCount, 0);
 }
 
 /** When a running container of the service has last started after a crash, or else 0. */

@@ -44,6 +44,8 @@ export interface CopyPorts extends Omit<DeployContext, 'terminal'>, StatusPorts<
   /** It has the rights of a server, which alone may write routes into a sealed namespace. */
   readonly routeClient: DeployContext['client'];
   refusals(): Promise<RefusalReport>;
+  /** By the name of each measured pod of the copy. */
+  usedCores(): Promise<ReadonlyMap<string, number>>;
   /** Rejects if a node does not answer. */
   readData(request: DataRequest, progress: (text: string) => void): Promise<DataReport>;
 }

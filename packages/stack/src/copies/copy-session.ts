@@ -4,13 +4,14 @@ import { startDependencies } from '@berth/api';
 import type { ActiveCopyPhase, ReportLine } from '@berth/api/stack';
 import { dependencyOf, inStartOrder, templateOf } from '@berth/compose';
 import { liveServices } from '../cluster/stack-view.ts';
+import { beginRestart, restartDependents } from '../releases/dependent-restarts.ts';
 import { type HostAnswer, type HostRoute, requestHosts } from '../releases/host-verdicts.ts';
 import type { CopyData } from './copy-data.ts';
 import { type DatabaseSigns, databaseSigns, runsDatabase, untilDatabases } from './copy-databases.ts';
 import { type CopiedRelease, type CopyInputs, runsAlone } from './copy-releases.ts';
 import { type Settled, serviceLines, settle, writeObjects, writeRelease, writeServices } from './copy-rollout.ts';
 import type { CopyChange, CopyRun } from './copy-run.ts';
-import { workerWatchMs } from './copy-starts.ts';
+import { isUnobservable, workerWatchMs } from './copy-starts.ts';
 import { type CopyPlace, type CopyService, copiedObjects, copiedServices } from './copy-workloads.ts';
 import { type WorkingPages, workingPages } from './page-checks.ts';
 import { listed } from './report-words.ts';
@@ -55,7 +56,7 @@ export function sessionOf(
 
 /** Starts a release, and calls `inspect` when it is ready and its databases answer. It then waits for the rest of its steady time. */
 export async function start<T>(
-  { contents, data, databasesOf, run, servicesOf }: CopySession,
+  session: CopySession,
   release: CopiedRelease,
   inspect: () => Promise<T>,
   limits: {
@@ -67,25 +68,41 @@ export async function start<T>(
     steadyMs,
   },
 ): Promise<Settled & { readonly found?: T; readonly lines: readonly ReportLine[] }> {
+  const { contents, data, databasesOf, run, servicesOf } = session;
   const { clock } = run.target.world;
   const services = servicesOf(release).filter((each) => !runsAlone(each));
   const place = { namespace: run.target.namespace, directories: data.directories };
-  await writeRelease(run, copiedObjects(release, contents, place), services);
   const withLines = (settled: Settled) => ({ ...settled, lines: serviceLines(release.title, services, settled) });
-  const ready = await settle(run, services, { ...limits, steadyMs: () => 0 });
+  const [before, databases] = await Promise.all([liveServices(run.target), databasesOf(release)]);
+  // The first start of a copied database is a recovery from a crash, for which no service of production has to wait.
+  const recovered = before.size === 0 ? await startDatabases(session, { release }) : undefined;
+  if (recovered?.failures.length) return withLines(recovered);
+  await writeRelease(run, copiedObjects(release, contents, place), services);
+  const untilReady = async (): Promise<Settled> => {
+    const settled = await settle(run, services, { ...limits, databases, steadyMs: () => 0 });
+    return settled.failures.length > 0
+      ? settled
+      : { ...settled, failures: await untilDatabases(run, services, databases) };
+  };
+  let ready = await untilReady();
+  const restarted = new Set<string | undefined>();
+  if (ready.failures.length === 0)
+    await restartDependents(run.target, { services, live: before }, async (dependent, pods) => {
+      restarted.add(dependent.workload.metadata.name);
+      await beginRestart(run.target, dependent, pods, { wait: false });
+      ready = await untilReady();
+      return ready.failures.length === 0;
+    });
   if (ready.failures.length > 0) return withLines(ready);
   const readyMs = clock.wallMs();
-  const failures = await untilDatabases(run, services, await databasesOf(release));
-  if (failures.length > 0) return withLines({ ...ready, failures });
   const found = await inspect();
+  const isWorker = (each: CopyService): boolean =>
+    limits.workers !== undefined &&
+    (limits.workers.includes(each.name) || (restarted.has(each.name) && isUnobservable(each)));
   const leftMs = (each: CopyService): number =>
-    Math.max(
-      limits.steadyMs,
-      limits.restartsMax ? 0 : each.monitorMs,
-      limits.workers?.includes(each.name) ? workerWatchMs : 0,
-    ) -
+    Math.max(limits.steadyMs, limits.restartsMax ? 0 : each.monitorMs, isWorker(each) ? workerWatchMs : 0) -
     (clock.wallMs() - readyMs);
-  const watching = { ...limits, steadyMs: leftMs, awaitsRecovery: limits.restartsMax === undefined };
+  const watching = { ...limits, databases, steadyMs: leftMs, awaitsRecovery: limits.restartsMax === undefined };
   return { ...withLines(await settle(run, services, watching)), found };
 }
 
@@ -142,7 +159,7 @@ export async function startDatabases(
   const [started, place] = [[...chosen], { namespace: run.target.namespace, directories: data.directories }];
   await writeObjects(run, copiedObjects(release, contents, place));
   await writeServices(run, started);
-  const { failures, live } = await settle(run, started, { steadyMs: () => 0 });
+  const { failures, live } = await settle(run, started, { steadyMs: () => 0, databases: wanted });
   return { live, started, failures: failures.length > 0 ? failures : await untilDatabases(run, started, wanted) };
 }
 

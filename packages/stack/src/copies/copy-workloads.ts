@@ -14,12 +14,13 @@ import {
   withDigest,
 } from '@berth/api';
 import { isHostDirectory, normalHostPath } from '@berth/api/backup';
-import { startPeriodAnnotation } from '@berth/api/stack';
+import { restartWithAnnotation, startPeriodAnnotation } from '@berth/api/stack';
 import { dependencyOf, idleLabel, templateOf, type Workload } from '@berth/compose';
 import { contentKey, contentsOf } from '../cluster/content-versions.ts';
 import { isPolicy } from '../cluster/stack-kinds.ts';
 import { writtenData } from '../planning/stack-transition.ts';
 import type { FollowedService } from '../releases/rollout-progress.ts';
+import { healthLimitMs, unlimitedSeconds, withPatientProbes } from './copy-patience.ts';
 import type { CopiedRelease, CopyRole } from './copy-releases.ts';
 import { runsAlone } from './copy-releases.ts';
 
@@ -40,6 +41,8 @@ export interface CopyService extends FollowedService {
   readonly role: CopyRole;
   /** How long the file wants a replica to be watched. */
   readonly monitorMs: number;
+  /** How long it may fail its health check without an excuse. */
+  readonly healthMs: number;
   /** The host paths that it may write in production, but only read in the copy. */
   readonly readOnlyPaths: readonly string[];
   /** The host directories of which it mounts a copy. */
@@ -100,7 +103,7 @@ export function copiedServices({ workloads }: CopiedRelease, place: CopyPlace): 
       name,
       namespace: place.namespace,
       labels: only(labels, (key) => key !== idleLabel),
-      annotations: only(annotations, (key) => key === startPeriodAnnotation),
+      annotations: only(annotations, (key) => key === startPeriodAnnotation || key === restartWithAnnotation),
     };
     return {
       ...{ name, role, readOnlyPaths },
@@ -109,6 +112,7 @@ export function copiedServices({ workloads }: CopiedRelease, place: CopyPlace): 
       ),
       workload: runsAlone({ role }) ? singleRun(metadata, template) : singleReplica(workload, role, metadata, template),
       waitsFor: dependencies.map((each) => dependencyOf(each, each.name)),
+      healthMs: healthLimitMs(templateOf(workload).spec?.containers ?? []),
       monitorMs: 'minReadySeconds' in workload.spec ? (workload.spec.minReadySeconds ?? 0) * 1_000 : 0,
     };
   });
@@ -125,13 +129,12 @@ function singleReplica(
   if (workload.kind === 'Job')
     return { ...workload, metadata, spec: { ...workload.spec, completions: count, parallelism: count, template } };
   const selector = 'selector' in workload.spec ? workload.spec.selector : {};
-  const deadline = workload.kind === 'Deployment' ? workload.spec.progressDeadlineSeconds : undefined;
   const spec = { replicas: count, selector, strategy: { type: 'Recreate' }, template };
   return {
     apiVersion: 'apps/v1',
     kind: 'Deployment',
     metadata,
-    spec: { ...spec, ...(deadline && { progressDeadlineSeconds: deadline }) },
+    spec: { ...spec, progressDeadlineSeconds: unlimitedSeconds },
   };
 }
 
@@ -140,9 +143,7 @@ function singleRun(metadata: Workload['metadata'], template: PodTemplateSpec): W
   const { containers = [], ...rest } = template.spec ?? {};
   const restarts = containers.map(({ name }) => restartAnnotationKey(name));
   const annotations = only(template.metadata?.annotations, (key) => !restarts.includes(key));
-  const unchecked = containers.map(
-    ({ livenessProbe: _liveness, readinessProbe: _readiness, startupProbe: _startup, ...container }) => container,
-  );
+  const unchecked = containers.map(({ readinessProbe: _readiness, startupProbe: _startup, ...container }) => container);
   const spec = { ...rest, containers: unchecked, restartPolicy: 'Never' };
   const once = { completions: 1, parallelism: 1, backoffLimit: 0 };
   return {
@@ -170,7 +171,7 @@ function copiedTemplate(
     template: {
       metadata: { labels, annotations },
       spec: {
-        ...withEachContainer(spec, (each) => withSettings(withoutNodeResources(each), place)),
+        ...withEachContainer(spec, (each) => withSettings(withPatientProbes(withoutNodeResources(each)), place)),
         ...(writtenData(workload).length === 0 && { terminationGracePeriodSeconds: quickStopSeconds }),
       },
     },

@@ -10,8 +10,9 @@ import type { ReleaseRequest } from '../releases/release-request.ts';
 import { createBaseline } from './baseline.ts';
 import { compareData } from './comparison-phase.ts';
 import { copyObstacle, fillCopy, missingRoom } from './copy-filling.ts';
-import { CopyLimit, serviceLines } from './copy-rollout.ts';
+import { CopyLimit, restartsOf, serviceLines } from './copy-rollout.ts';
 import type { CopyChange, CopyRun } from './copy-run.ts';
+import { untilScriptsEnd } from './copy-scripts.ts';
 import {
   type CopySession,
   type CopySteps,
@@ -24,6 +25,7 @@ import {
   workingHosts,
 } from './copy-session.ts';
 import { changedServices, isUnobservable, untilListening, workerWatchMs } from './copy-starts.ts';
+import { databaseOutage } from './database-outages.ts';
 import { isBroken, pageLines, pagesOf, type WorkingPages, workingPages } from './page-checks.ts';
 import { listed } from './report-words.ts';
 import {
@@ -44,6 +46,8 @@ interface Observations {
   readonly usual: readonly Pick<UsualPage, 'host' | 'path'>[];
   readonly working: WorkingPages;
   readonly refused: readonly RefusedConnection[];
+  /** By service. */
+  readonly restarts?: Readonly<Record<string, number>>;
   /** When the first service started, and when the data of the new release was read. */
   readonly startedMs: number;
   readonly readMs?: number;
@@ -113,12 +117,14 @@ async function runControl(rehearsal: Rehearsal): Promise<StepResult> {
     failures,
     found: answers = [],
     lines,
+    live,
   } = await start(rehearsal, serving, () => requestPages(run, pages, patience));
   const { connections: refused } = await ports.refusals();
   const [failure] = [...failures.map(({ text }) => text), ...answers.filter(isMissing).map(errorText)];
   if (failure !== undefined) return controlVerdict(serving.title, failure, refused);
   await run.readData('mark');
-  const control = stored({ usual, working: workingPages(answers), refused, startedMs });
+  const restarts = Object.fromEntries([...live].map(([name, own]) => [name, restartsOf(own)]));
+  const control = stored({ usual, working: workingPages(answers), refused, restarts, startedMs });
   const text = 'no usual pages are known yet, so only the hosts are requested';
   const unknown =
     routes.length > 0 && usual.length === 0 ? [{ subject: 'pages', result: 'unchecked', text } as const] : [];
@@ -133,10 +139,11 @@ function observationsOf({ status }: CopyRun): Observations {
 
 /** The verdict of these failures, or else the next phase. */
 async function judged(
-  { data, planned, run, servicesOf, serving }: Rehearsal,
+  rehearsal: Rehearsal,
   failures: readonly ReleaseFailure[],
   next: ActiveCopyPhase,
 ): Promise<CopyChange> {
+  const { data, planned, run, servicesOf, serving } = rehearsal;
   const { connections, silentNodes } = await run.ports.refusals();
   // A service that the release has removed is not outside, and production would not find it either.
   const isRemoved = (name: string) =>
@@ -155,6 +162,7 @@ async function judged(
     readOnlyPaths,
     newDirectories,
     emptyDirectories,
+    outage: failures.length > 0 ? await databaseOutage(rehearsal, observationsOf(run).restarts ?? {}) : undefined,
   });
   if (verdict !== undefined || silentNodes.length === 0) return verdict ?? { phase: next };
   return inconclusive(`the node ${listed(silentNodes)} has not said which connections it has refused`);
@@ -169,6 +177,7 @@ async function runRelease(rehearsal: Rehearsal): Promise<StepResult> {
   const changed = changedServices(servicesOf(planned), serving ? servicesOf(serving) : []);
   const workers = changed.filter(isUnobservable).map(({ name }) => name);
   const inspect = async () => {
+    await untilScriptsEnd(rehearsal);
     const late = await untilListening(run, changed);
     const answers = await requestPages(run, { routes, wanted: pagesOf(routes, usual) }, patience);
     return { answers, late };

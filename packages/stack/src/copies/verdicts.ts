@@ -25,6 +25,8 @@ export interface Circumstances {
   readonly newDirectories: readonly string[];
   /** By service, the new directories that have started empty. */
   readonly emptyDirectories: ReadonlyMap<string, readonly string[]>;
+  /** A failure of a database that the release has not caused. Any service may have failed because of it. */
+  readonly outage?: string | undefined;
 }
 
 /** Programs report their errors to these, so such a connection follows from a failure instead of causing it. */
@@ -81,8 +83,9 @@ export function releaseVerdict(failures: readonly ReleaseFailure[], circumstance
 
 function excuseOf(
   { service = '' }: ReleaseFailure,
-  { emptyDirectories, newDirectories, readOnlyPaths, refused, refusedInControl }: Circumstances,
+  { emptyDirectories, newDirectories, outage, readOnlyPaths, refused, refusedInControl }: Circumstances,
 ): string | undefined {
+  if (outage !== undefined) return outage;
   const attempt = refused.find(
     (each) =>
       each.service === service &&

@@ -81,7 +81,10 @@ export async function planAgain(
     images: { ...release.images, ...Object.fromEntries(updates.map((each) => [withDigest(each, undefined), ''])) },
   };
   const { returnsTo: _returnsTo, ...plan } = await planOfRelease(context, target, { ...access, withData });
-  return { plan, details: { commit, git, inputs, origin, settingsVersion } };
+  const services = plan.services.map((each) =>
+    again.includes(each.name) && release.oneOff.includes(each.name) ? { ...each, runsOnce: true } : each,
+  );
+  return { plan: { ...plan, services }, details: { commit, git, inputs, origin, settingsVersion } };
 }
 
 /** The template keeps the tag, so the next deploy of the same files changes nothing. */

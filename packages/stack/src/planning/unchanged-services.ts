@@ -32,6 +32,14 @@ export function restartReason(
   return isCompleted && hasInputs ? 'runs again, because the files in its bind mounts may have changed' : undefined;
 }
 
+/** Whether a release replaces the pods of the service although it does not change its workload. */
+export function isRetried(
+  { plan, unchanged }: { readonly plan: StackPlan; readonly unchanged: ReadonlySet<string> },
+  service: StackService,
+): boolean {
+  return unchanged.has(service.workload.metadata.name ?? '') && restartReason(plan, service) !== undefined;
+}
+
 /** The script has completed in a pod that is gone, perhaps on other data. Only a new revision runs it. */
 function hasEarlierCompletion({ allPods, workload }: LiveService): boolean {
   const hasRun = allPods.some(({ status }) => status?.containerStatuses?.every(({ containerID }) => containerID));

@@ -1,13 +1,21 @@
 import { type Pod, podTemplateHash, startDependencies } from '@berth/api';
 import { parseTime } from '@berth/api/basics';
 import { restartedForAnnotation, restartWithAnnotation } from '@berth/api/stack';
-import { appliedTemplate, inStartOrder, templateOf, type Workload } from '@berth/compose';
+import { appliedTemplate, inStartOrder, type StackService, templateOf, type Workload } from '@berth/compose';
 import type { DeployContext } from '../cluster/deploy-context.ts';
 import { isRolledOut, serviceState } from '../cluster/service-state.ts';
 import { type LiveService, liveServices } from '../cluster/stack-view.ts';
-import type { StackPlan } from '../planning/stack-plan.ts';
 import { canRestartInPlace, replacePods, restartInPlace } from './service-restart.ts';
 import { patchWorkload } from './stack-writes.ts';
+
+interface Rollout {
+  readonly services: readonly Pick<StackService, 'name' | 'waitsFor' | 'workload'>[];
+  /** The state before the release. */
+  readonly live: ReadonlyMap<string, LiveService>;
+}
+
+/** Restarts these pods of a service, and waits for it. With false, no further service is restarted. */
+type Restart = (dependent: LiveService, pods: readonly Pod[]) => Promise<boolean>;
 
 const pollIntervalMs = 500;
 /** The progress deadline of a stack's Deployments. After it, the deploy fails, and the next one continues. */
@@ -19,7 +27,7 @@ export function restartsWith({ metadata }: Workload): readonly string[] {
 }
 
 /** Whether a service will have to be restarted once the rollout of one of its dependencies has succeeded. */
-export async function hasDueRestarts(context: DeployContext, plan: StackPlan): Promise<boolean> {
+export async function hasDueRestarts(context: DeployContext, plan: Rollout): Promise<boolean> {
   if (dependentsIn(plan).length === 0) return false;
   const live = await liveServices(context, plan.services);
   return dependentsIn(plan).some((name) =>
@@ -31,7 +39,11 @@ export async function hasDueRestarts(context: DeployContext, plan: StackPlan): P
  * Restarts the services whose dependencies have a new pod template. Each records the templates that it was last
  * restarted for, so a later deploy makes up for one that was interrupted. Throws if a service does not recover.
  */
-export async function restartDependents(context: DeployContext, plan: StackPlan): Promise<void> {
+export async function restartDependents(
+  context: DeployContext,
+  plan: Rollout,
+  restart: Restart = (dependent, pods) => restartReplicas(context, plan, dependent, pods),
+): Promise<void> {
   for (const name of dependentsIn(plan)) {
     const live = await liveServices(context, plan.services);
     const dependent = live.get(name);
@@ -50,7 +62,7 @@ export async function restartDependents(context: DeployContext, plan: StackPlan)
     if (pods.length > 0) {
       await record([]);
       context.terminal.line(`restarting ${name} after the update of ${updated.map((each) => each.name).join(', ')}`);
-      await restart(context, plan, dependent, pods);
+      if (!(await restart(dependent, pods))) return;
     }
     await record(updated);
     if (updated.length < due.length)
@@ -60,7 +72,7 @@ export async function restartDependents(context: DeployContext, plan: StackPlan)
   }
 }
 
-function dependentsIn({ services }: StackPlan): readonly string[] {
+function dependentsIn({ services }: Rollout): readonly string[] {
   return inStartOrder(services).flatMap(({ workload }) =>
     restartsWith(workload).length === 0 ? [] : (workload.metadata.name ?? ''),
   );
@@ -75,7 +87,7 @@ interface Dependency {
 }
 
 /** Without a record, only what the present deploy has changed counts. */
-function dependenciesOf(dependent: string, plan: StackPlan, live: ReadonlyMap<string, LiveService>): Dependency[] {
+function dependenciesOf(dependent: string, plan: Rollout, live: ReadonlyMap<string, LiveService>): Dependency[] {
   const workload = live.get(dependent)?.workload;
   const recorded = workload?.metadata.annotations?.[restartedForAnnotation]?.split(',') ?? [];
   const hashOf = (service: LiveService): string => podTemplateHash(appliedTemplate(service.workload) ?? {});
@@ -104,23 +116,33 @@ function predates({ status }: Pod, { pods }: LiveService): boolean {
   return updates.length > 0 && Math.min(...starts) < Math.min(...updates);
 }
 
-async function restart(
+/** It waits for all replicas but the last one, unless `wait` is set. */
+export async function beginRestart(
   context: DeployContext,
-  plan: StackPlan,
   dependent: LiveService,
   pods: readonly Pod[],
+  { wait }: { readonly wait: boolean },
 ): Promise<void> {
-  const { clock, timers } = context.world;
   const { workload } = dependent;
-  const { name = '' } = workload.metadata;
+  if (!canRestartInPlace(dependent)) return await replacePods(context, workload);
+  const deadlineMs = context.world.clock.wallMs() + restartLimitMs;
+  const failure = await restartInPlace(context, { workload, pods }, { deadlineMs, wait });
+  if (failure !== undefined) throw new Error(`${workload.metadata.name}: ${failure.message}`);
+}
+
+async function restartReplicas(
+  context: DeployContext,
+  plan: Rollout,
+  dependent: LiveService,
+  pods: readonly Pod[],
+): Promise<true> {
+  const { clock, timers } = context.world;
+  const { name = '' } = dependent.workload.metadata;
   const deadlineMs = clock.wallMs() + restartLimitMs;
-  if (canRestartInPlace(dependent)) {
-    const failure = await restartInPlace(context, { workload, pods }, { deadlineMs, wait: true });
-    if (failure !== undefined) throw new Error(`${name}: ${failure.message}`);
-  } else await replacePods(context, workload);
+  await beginRestart(context, dependent, pods, { wait: true });
   for (; ; await timers.sleep(pollIntervalMs)) {
     const live = (await liveServices(context, plan.services)).get(name);
-    if (live === undefined || isRolledOut(live)) return;
+    if (live === undefined || isRolledOut(live)) return true;
     const { isRolledBack, note, phase } = serviceState(live.workload, live.pods, live.autoscaler);
     if (isRolledBack || phase === 'failed' || clock.wallMs() >= deadlineMs)
       throw new Error(`${name} is not ready after its restart: ${note}`);

@@ -14,7 +14,7 @@ import { hasLogins } from '../planning/registry-auth.ts';
 import { objectsIn, type StackPlan } from '../planning/stack-plan.ts';
 import { planRemoval, pruneStack, releaseExternal, surplusObjects } from '../planning/stack-pruning.ts';
 import { earlierCopies, startsBeside, widened } from '../planning/stack-transition.ts';
-import { restartAnnotations, restartReason } from '../planning/unchanged-services.ts';
+import { isRetried, restartAnnotations, restartReason } from '../planning/unchanged-services.ts';
 import { deferredChanges, type HeldRoute, heldRoutes, interimObjects } from './held-routes.ts';
 import { isHeldSchedule } from './held-schedules.ts';
 
@@ -140,12 +140,11 @@ async function applyWorkloads(
     await client.json({ method: 'PATCH', path, contentType: 'application/merge-patch+json', body }).catch(unlessGone);
     terminal.line(`pod/${pod} hands ${own.map((each) => each.path).join(', ')} over to a claim when it stops`);
   }
-  const isRetried = (service: StackService): boolean =>
-    unchanged.has(service.workload.metadata.name ?? '') && restartReason(plan, service) !== undefined;
+  const retries = (service: StackService): boolean => isRetried({ plan, unchanged }, service);
   // The slow part comes first, so that an interruption is unlikely to fall between the writes below.
   const replaced = plan.services.filter(
     (service) =>
-      service.workload.kind === 'Job' && (isRetried(service) || !unchanged.has(service.workload.metadata.name ?? '')),
+      service.workload.kind === 'Job' && (retries(service) || !unchanged.has(service.workload.metadata.name ?? '')),
   );
   await Promise.all(
     replaced.map(({ workload }) => {
@@ -164,8 +163,8 @@ async function applyWorkloads(
     const outcome = await applyStarted(context, workload);
     const release = autoscalerOf(workload, plan.shared) && replicasRelease(workload, namespace);
     if (release !== undefined) await patchWorkload(context, workload, '', release);
-    if (isRetried(service) && workload.kind !== 'Job') await restartPods(context, workload, plan.plannedMs);
-    if (isRetried(service)) printDetail(context, `${nameOf(workload, context)} ${restartReason(plan, service)}`);
+    if (retries(service) && workload.kind !== 'Job') await restartPods(context, workload, plan.plannedMs);
+    if (retries(service)) printDetail(context, `${nameOf(workload, context)} ${restartReason(plan, service)}`);
     else if (!wait || (workload.kind === 'CronJob' && outcome !== 'unchanged'))
       printDetail(context, `${nameOf(workload, context)} ${outcome}`);
   }
