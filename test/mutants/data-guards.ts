@@ -18,6 +18,25 @@ export const dataGuards: readonly GuardGroup[] = [
     tests: ['compose/test/file-comparison.test.ts', 'node-agent/test/volume/delivery-rules.test.ts'],
   },
   {
+    name: 'verdict on the data of a rehearsal',
+    code: { 'stack/src/copies/data-verdicts.ts': {}, 'stack/src/copies/report-words.ts': { only: ['acceptingNames'] } },
+    tests: ['stack/test/data-verdicts.test.ts'],
+  },
+  {
+    name: 'rows that a release has lost',
+    code: {
+      'node-agent/src/copy-data/rows/catalog.ts': {},
+      'node-agent/src/copy-data/rows/row-differences.ts': {},
+      'node-agent/src/copy-data/rows/row-store.ts': {},
+    },
+    tests: ['node-agent/test/copy-data/row-store.test.ts'],
+  },
+  {
+    name: 'files that a release has lost',
+    code: { 'node-agent/src/copy-data/files/file-store.ts': {} },
+    tests: ['node-agent/test/copy-data/file-store.test.ts'],
+  },
+  {
     name: 'data without a backup',
     code: {
       'api/src/health/missing-backups.ts': { except: ['actionOf', 'more', 'age', 'cause'] },

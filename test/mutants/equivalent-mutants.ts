@@ -114,13 +114,6 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
   'control-plane/src/admission/pod-certificates.ts': {
     'checkTimes: time === undefined -> false': 'Narrows the type: undefined does not parse as a time.',
   },
-  'stack/src/copies/table-losses.ts': {
-    'rowsText: rows < 0 -> <=': 'No line describes a table that had no rows.',
-    'hasFewer: earlier < uncountedRows -> <=': 'A table that is empty at the second count is not compared.',
-    'mayBeEqual: Math.min(one, other) < 0 -> <=': 'An empty table is not a large one.',
-    'changeOf: rows > 0 -> >=': 'The function has returned for an empty table.',
-    'changeOf: rows > 0 -> >= (2)': 'The function has returned for an empty table.',
-  },
   'control-plane/src/backup/backup-removal.ts': {
     'unusedImages: images.length === 0 -> false': 'It only saves a call of restic.',
   },

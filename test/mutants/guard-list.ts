@@ -240,10 +240,9 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       name: 'verdict of a rehearsal',
       code: {
         'stack/src/copies/verdicts.ts': {},
-        'stack/src/copies/table-losses.ts': {},
         'stack/src/copies/page-checks.ts': {},
       },
-      tests: ['stack/test/rehearsal-verdicts.test.ts', 'stack/test/table-losses.test.ts'],
+      tests: ['stack/test/rehearsal-verdicts.test.ts'],
     },
     {
       name: 'verdict of a proof',

@@ -3,6 +3,7 @@ import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type ApiObject, copySourceOf, type Kind, type Namespace, type Node, resources, type Stored } from '@berth/api';
+import { type DataReport, type DataStep, joinedReports } from '@berth/api/databases';
 import { proxyStatusAnnotation } from '@berth/api/ingress';
 import { cloneRecordOf, snapshotResources, withCloneRecord } from '@berth/api/volume-copy';
 import { expect, onTestFinished } from 'vitest';
@@ -29,6 +30,21 @@ export function shop(version: number, more: object = {}): object {
     nightly: { image: `app:${version}`, 'x-berth-schedule': '* * * * *', profiles: ['never'] },
   };
   return { services: { ...services, ...more }, volumes: { data: {} }, secrets: { key: { file: 'compose.json' } } };
+}
+
+/** Plays the nodes that read the data of a copy. What `found` gives is added to a report of intact volumes. */
+export function reportData(
+  { copyObservers }: VirtualCluster,
+  found: (step: DataStep, namespace: string) => Partial<DataReport>,
+): void {
+  const { readData } = copyObservers;
+  copyObservers.readData = async (request) =>
+    joinedReports([await readData(request), found(request.step, request.namespace)]);
+}
+
+export function deletedOrders(count: number, total = 5): Partial<DataReport> {
+  const place = { claim: 'data', kind: 'postgresql', service: 'db', database: 'shop', table: 'orders' };
+  return { losses: [{ ...place, change: 'deleted', count, excused: total - count, total }] };
 }
 
 interface Outcome {

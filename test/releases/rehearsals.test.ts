@@ -4,9 +4,7 @@ import { stackReleases } from '@berth/stack';
 import { describe, expect, test } from 'vitest';
 import { rollBackStack } from '../../packages/cli/src/stack/stack-rollback.ts';
 import type { VirtualCluster } from '../support/commands/virtual-cluster.ts';
-import { openShop, shop, waiting } from './copied-shop.ts';
-
-const orders = (rows: number) => [{ place: 'db', name: 'shop', tables: { orders: rows } }];
+import { deletedOrders, openShop, reportData, shop, waiting } from './copied-shop.ts';
 
 test('a copy runs one replica of each release without ports or routes, and only the new one migrates', async () => {
   const { cluster, copies, list, production, run, untilClean } = await openShop();
@@ -40,14 +38,12 @@ test('a copy runs one replica of each release without ports or routes, and only 
 test('a deploy follows only a pass, and a rollback asks about code that has failed on the data', async () => {
   const { cluster, context, printed, production, run } = await openShop();
   const before = production();
-  let counts = [5, 5, 0];
-  cluster.copyObservers.countTables = async () => orders(counts.shift() ?? 0);
+  reportData(cluster, (step) => (step === 'mark' ? {} : deletedOrders(5)));
   expect(await run(shop(2), { rehearse: true })).toMatchObject({
     code: 1,
-    output: expect.stringContaining('orders: 5 rows before, 0 after. Nothing was deployed.'),
+    output: expect.stringContaining('5 deleted. If that is intended, pass --accept-loss orders. Nothing was deployed.'),
   });
   expect(production()).toEqual(before);
-  counts = [5, 5, 0];
   cluster.responseOf = (_request, namespace) => {
     const phase = cluster.core.cache
       .of(resources.stackCopies)
@@ -60,18 +56,6 @@ test('a deploy follows only a pass, and a rollback asks about code that has fail
   expect((await run(shop(2), { rehearse: true })).output).toContain('nothing to rehearse');
   await expect(rollBackStack(context, waiting)).rejects.toThrow('--accept migrated-data:2');
   expect(printed()).toContain('in the rehearsal of release 2, the earlier code failed on the migrated data');
-});
-
-test('the services of each run stay ready for five seconds before the second count', async () => {
-  const { cluster, run } = await openShop();
-  const timesMs: number[] = [];
-  cluster.copyObservers.countTables = async () => {
-    timesMs.push(cluster.world.clock.wallMs());
-    return orders(5);
-  };
-  await run(shop(2), { rehearse: 'only' });
-  const [first = 0, second = 0, third = 0, fourth = 0] = timesMs;
-  expect([second - first, fourth - third].map((ms) => Math.round(ms / 1_000))).toEqual([5, 5]);
 });
 
 test.each([
@@ -132,40 +116,27 @@ describe('without a health check, a rehearsal waits for', () => {
     });
     return { ...opened, ageMs };
   }
-  const loss = { code: 1, output: expect.stringContaining('orders: 5 rows before, 0 after') };
-
-  test('a database that starts', async () => {
-    const { ageMs, cluster, run } = await openTimed();
-    const starting = [{ place: 'db', name: '', tables: {}, problem: 'FATAL:  the database system is starting up' }];
-    cluster.copyObservers.countTables = async () =>
-      ageMs('db:1') < 25_000 ? starting : orders(ageMs('app:2') >= 0 ? 0 : 5);
-    expect(await run(shop(2), { rehearse: 'only' })).toMatchObject(loss);
-  });
-
-  test('a table that takes minutes to count, and whose estimate does not show the loss', async () => {
-    const { ageMs, cluster, run } = await openTimed();
-    cluster.copyObservers.countTables = async ({ limitSeconds }) => {
-      const rows = ageMs('app:2') >= 0 ? 600_000 : 12_000_000;
-      await cluster.world.timers.sleep(Math.min(limitSeconds, 120) * 1_000);
-      return orders(limitSeconds < 120 ? -12_000_000 : rows);
-    };
-    expect(await run(shop(2), { rehearse: 'only' })).toMatchObject({
-      code: 1,
-      output: expect.stringContaining('orders: 12,000,000 rows before, 600,000 after'),
+  const loss = { code: 1, output: expect.stringContaining('5 rows before, 5 deleted') };
+  /** The comparison finds the loss only if it begins when `hasLost` holds. */
+  function loseOrders(cluster: VirtualCluster, hasLost: () => boolean): void {
+    let found: object | undefined;
+    reportData(cluster, (step) => {
+      if (step === 'after') found ??= hasLost() ? deletedOrders(5) : {};
+      return found ?? {};
     });
-  });
+  }
 
   test('a program that migrates before it opens its port', async () => {
     const { ageMs, cluster, run } = await openTimed();
     cluster.responseOf = ({ port }) =>
       port === 9000 && ageMs('api:2') < 40_000 ? { status: 502, isClosed: true } : 200;
-    cluster.copyObservers.countTables = async () => orders(ageMs('api:2') < 39_000 ? 5 : 0);
+    loseOrders(cluster, () => ageMs('api:2') >= 39_000);
     expect(await run(shop(1, api(2)), { rehearse: 'only' })).toMatchObject(loss);
   });
 
   test('a worker that changes data in its first seconds', async () => {
     const { ageMs, cluster, run } = await openTimed();
-    cluster.copyObservers.countTables = async () => orders(ageMs('worker:2') < 4_000 ? 5 : 0);
+    loseOrders(cluster, () => ageMs('worker:2') >= 4_000);
     const worker = { image: 'worker:2', restart: 'always' };
     expect(await run(shop(1, { worker }), { rehearse: 'only' })).toMatchObject(loss);
   });

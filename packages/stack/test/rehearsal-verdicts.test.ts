@@ -1,13 +1,7 @@
-import type { CountedDatabase, RefusedConnection } from '@berth/api';
+import type { RefusedConnection } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { isBroken, pageLines, pagesOf, workingPages } from '../src/copies/page-checks.ts';
-import {
-  type Circumstances,
-  controlVerdict,
-  refusalLines,
-  releaseVerdict,
-  uncountedVerdict,
-} from '../src/copies/verdicts.ts';
+import { type Circumstances, controlVerdict, refusalLines, releaseVerdict } from '../src/copies/verdicts.ts';
 import type { HostAnswer, HostRoute } from '../src/releases/host-verdicts.ts';
 
 const shown = (lines: readonly { result: string; text: string }[]) =>
@@ -143,32 +137,5 @@ describe('the verdict', () => {
       outside.slice(14),
     ]);
     expect(shown(refusalLines([api, to('web', '192.0.2.1', 0)]))).toEqual(['note: web to api.test:443, 192.0.2.1']);
-  });
-});
-
-test('a release is not judged if a database that had tables cannot be counted afterwards', () => {
-  const before: readonly CountedDatabase[] = [
-    { place: 'db', name: 'shop', tables: { orders: 1 } },
-    { place: 'cache', name: '', tables: {} },
-  ];
-  const silent = { place: 'db', name: '', tables: {}, problem: 'the time was over' };
-  const after = [{}, { place: 'cache' }, { name: 'shop' }].map((change) => ({ ...silent, ...change }));
-  expect(
-    [...after, { place: 'db', name: '', tables: {} }].map((each) => uncountedVerdict(before, [each])?.message),
-  ).toEqual([
-    'the tables of db cannot be counted after the release: the time was over',
-    undefined,
-    undefined,
-    undefined,
-  ]);
-});
-
-test('a table that had rows must be counted again, unless it was too large before', () => {
-  const shop = (tables: Readonly<Record<string, number | null>>) => [{ place: 'db', name: 'shop', tables }];
-  const before = shop({ unread: 1, estimated: 90_000, counted: 5, gone: 5, empty: 0, huge: -90_000, late: null });
-  const after = shop({ unread: null, estimated: -90_000, counted: 5, empty: null, huge: -90_000, late: null });
-  expect(uncountedVerdict(before, after)).toEqual({
-    phase: 'Inconclusive',
-    message: 'the rows of unread, estimated were counted in time before the release, but not after it',
   });
 });

@@ -2,7 +2,7 @@
 import { baselineClaimName, type DataReport, type DataTask, joinedReports } from '@berth/api/databases';
 import { type CopyPlaces, type FoundServer, limitsOf, pathsOf, placeOf, readerOf, shellOf } from './copy-places.ts';
 import { DatabaseComparison } from './database-comparison.ts';
-import { type LockSamples, LockWatch, serverLocks, sqliteFileLocks } from './lock-watch.ts';
+import { type LockSamples, LockWatch, serverLocks, sqliteLockSamples } from './lock-watch.ts';
 import type { ClientLimits } from './readers/client-run.ts';
 import { serverSource } from './readers/server-reader.ts';
 import type { Database, DatabaseSource } from './rows/catalog.ts';
@@ -66,8 +66,8 @@ export class CopyComparison implements AsyncDisposable {
     for (const { claim, directory } of this.#task.volumes.filter((each) => this.#volumes.has(each.claim))) {
       const { path: root } = rootOf(directory);
       const { sqlite } = await onFiles(work, '', 'survey', { root, markers: [] });
-      if (sqlite.length > 0)
-        this.#watches.push(new LockWatch({ claim, kind: 'sqlite' }, () => sqliteFileLocks(root, sqlite), world));
+      const open = await sqliteLockSamples(root, sqlite, world.timers);
+      if (sqlite.length > 0) this.#watches.push(new LockWatch({ claim, kind: 'sqlite' }, open, world));
     }
     return this.#report();
   }

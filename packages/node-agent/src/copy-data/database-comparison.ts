@@ -102,8 +102,11 @@ export class DatabaseComparison {
       const all = earlier.find(({ name }) => name === place.database)?.tables ?? [];
       pair.seen = all.filter(({ name }) => changed.includes(name));
       this.#gaps.push(...(await readTables(work, { source, place, tables: pair.seen, store, side: 'before' })).gaps);
+      const renamed = this.#renames.flatMap(({ column, table, to }) =>
+        table && !column ? [[table, to] as const] : [],
+      );
       work.progress(`comparing the rows of ${place.database || place.service}`);
-      const { losses, renames } = await onRows(work, store, 'compare', { added });
+      const { losses, renames } = await onRows(work, store, 'compare', { added, renamed });
       pair.losses = losses;
       this.#renames.push(...renames.map((each) => ({ ...place, ...each })));
     }

@@ -3,7 +3,7 @@ import { lstat, readFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import type { DataPlace, DataReport, TableLock } from '@berth/api/databases';
-import type { World } from '@berth/world';
+import type { Timers, World } from '@berth/world';
 import { type ClientLimits, clientOutput } from './readers/client-run.ts';
 import type { HeldLock, LockProbe, ServerShell } from './readers/server-reader.ts';
 import { gapOf } from './table-reading.ts';
@@ -12,6 +12,7 @@ import { gapOf } from './table-reading.ts';
 export type LockSamples = AsyncGenerator<readonly HeldLock[]>;
 
 const intervalMs = 250;
+const exclusiveSamples = 8;
 
 export class LockWatch {
   readonly #place: DataPlace;
@@ -104,23 +105,34 @@ const sqliteLocks = [
   { suffix: '-shm', byte: 120, blocks: 'writes' },
 ] as const;
 
-/** A file that the serving release holds from the start is left out, because exclusive locking mode never unlocks it. */
-export async function* sqliteFileLocks(root: string, paths: readonly string[]): LockSamples {
-  const ignored = new Set<string>();
-  for (let isFirst = true; ; isFirst = false) {
-    const held = [
-      ...(await readFile('/proc/locks', 'utf8')).matchAll(/^\d+: POSIX +\w+ +WRITE (\S+) \S+:(\d+) (\d+) (\d+)$/gm),
-    ];
-    const locks: HeldLock[] = [];
-    for (const database of held.length === 0 ? [] : paths)
-      for (const { blocks, byte, suffix } of sqliteLocks) {
-        const inode = (await lstat(`${root}/${database}${suffix}`, { bigint: true }).catch(() => undefined))?.ino;
-        const own = held.find(
-          ([, , number, from, to]) => number === `${inode}` && Number(from) <= byte && byte <= Number(to),
-        );
-        if (own !== undefined) locks.push({ database, blocks, holder: own[1] ?? '' });
-      }
-    if (isFirst) for (const { database } of locks.filter(({ blocks }) => blocks === 'reads')) ignored.add(database);
-    yield locks.filter(({ database }) => !ignored.has(database));
+async function heldFiles(root: string, paths: readonly string[]): Promise<readonly HeldLock[]> {
+  const table = await readFile('/proc/locks', 'utf8');
+  const held = [...table.matchAll(/^\d+: POSIX +\w+ +WRITE (\S+) \S+:(\d+) (\d+) (\d+)$/gm)];
+  const locks: HeldLock[] = [];
+  for (const database of held.length === 0 ? [] : paths)
+    for (const { blocks, byte, suffix } of sqliteLocks) {
+      const inode = (await lstat(`${root}/${database}${suffix}`, { bigint: true }).catch(() => undefined))?.ino;
+      const own = held.find(
+        ([, , number, from, to]) => number === `${inode}` && Number(from) <= byte && byte <= Number(to),
+      );
+      if (own !== undefined) locks.push({ database, blocks, holder: own[1] ?? '' });
+    }
+  return locks;
+}
+
+/** Call it while the serving release runs. A file that it never unlocks, as in exclusive locking mode, is left out. */
+export async function sqliteLockSamples(
+  root: string,
+  paths: readonly string[],
+  timers: Timers,
+): Promise<() => LockSamples> {
+  let kept = paths;
+  for (let count = 0; count < exclusiveSamples && kept.length > 0; count++) {
+    if (count > 0) await timers.sleep(intervalMs);
+    kept = (await heldFiles(root, kept)).flatMap(({ blocks, database }) => (blocks === 'reads' ? database : []));
   }
+  const watched = paths.filter((path) => !kept.includes(path));
+  return async function* () {
+    for (;;) yield await heldFiles(root, watched);
+  };
 }

@@ -51,7 +51,7 @@ export function runsDatabase({ role, workload }: CopyService, { running, volumes
       if (claim === undefined || readOnly) return false;
       if (running.get(container.name)?.some((directory) => isWithin(mountPath, directory))) return true;
       const isServed = ({ kind, path }: VolumeContent['directories'][number]): boolean => {
-        if (!isWithin(`/${subPath}`, `/${path}`) || !isServerCommand(container)) return false;
+        if ((subPath !== '' && !isWithin(subPath, path)) || !isServerCommand(container)) return false;
         const usual = databaseKinds.find((each) => each.name === kind)?.directories ?? [];
         return (
           serverKindOf(container)?.name === kind ||

@@ -5,7 +5,7 @@ import type { Side, TableLoss, TableRename } from './row-store.ts';
 export interface RowCommands {
   readonly load: [{ readonly side: Side; readonly tables: readonly Table[] }, readonly (number | null)[]];
   readonly compare: [
-    { readonly added: readonly string[] },
+    { readonly added: readonly string[]; readonly renamed: readonly (readonly [string, string])[] },
     { readonly renames: readonly TableRename[]; readonly losses: readonly TableLoss[] },
   ];
   readonly excuse: [{ readonly names: readonly string[] }, readonly TableLoss[]];

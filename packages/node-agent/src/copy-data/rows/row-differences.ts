@@ -35,6 +35,16 @@ export function plainValue(value: unknown): string | null {
     .replace(/[ T]00:00:00$/, '');
 }
 
+/** A value that names a table is renamed with it, as Django does with the content type of a model. */
+export function followsRename(
+  renames: readonly (readonly [string, string])[],
+  earlier: unknown,
+  later: unknown,
+): boolean {
+  const [from, to] = [String(earlier).slice(1), String(later).slice(1)];
+  return later !== null && from !== '' && renames.some(([one, other]) => one.replace(from, () => to) === other);
+}
+
 function pairOf(before: StoredTable, index: number, after: StoredTable, laterIndex: number): ColumnPair {
   const isSameType = before.table.columns[index]?.type === after.table.columns[laterIndex]?.type;
   const expression =
@@ -92,7 +102,10 @@ function byKey(store: DatabaseSync, before: StoredTable, after: StoredTable, key
   return {
     from: `${before.sql} b left join ${after.sql} a on ${matches}`,
     gone: 'a.rowid is null',
-    differs: (pair) => `${pair.before('b.')} is not ${pair.after('a.')}`,
+    differs(pair) {
+      const [earlier, later] = [pair.before('b.'), pair.after('a.')];
+      return `${earlier} is not ${later} and not follows_rename(${earlier}, ${later})`;
+    },
   };
 }
 

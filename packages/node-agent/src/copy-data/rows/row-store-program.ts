@@ -27,7 +27,7 @@ const commands: {
   readonly [Name in keyof RowCommands]: (input: RowCommands[Name][0]) => Promise<RowCommands[Name][1]>;
 } = {
   load: ({ side, tables }) => store.load(side, tables, rows()),
-  compare: async ({ added }) => ({ renames: store.compare(added), losses: store.losses() }),
+  compare: async ({ added, renamed }) => ({ renames: store.compare(added, renamed), losses: store.losses() }),
   async excuse({ names }) {
     store.excuse(names);
     return store.losses();

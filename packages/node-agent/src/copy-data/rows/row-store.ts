@@ -2,7 +2,7 @@
 import { DatabaseSync } from 'node:sqlite';
 import type { DataLoss, DataRename } from '@berth/api/databases';
 import type { Table } from './catalog.ts';
-import { type Differences, markDifferences, plainValue, type StoredTable } from './row-differences.ts';
+import { type Differences, followsRename, markDifferences, plainValue, type StoredTable } from './row-differences.ts';
 
 /** `control` is the state in which the serving release has left the data. The rows of `counted` are not kept. */
 export type Side = 'before' | 'after' | 'control' | 'counted';
@@ -32,10 +32,12 @@ const flagsOf = ({ table }: StoredTable): readonly string[] => table.columns.map
 
 export class RowStore implements Disposable {
   readonly #store: DatabaseSync;
+  readonly #renamed: (readonly [string, string])[] = [];
 
   constructor(path: string) {
     this.#store = new DatabaseSync(path);
     this.#store.function('plain_value', { deterministic: true }, plainValue);
+    this.#store.function('follows_rename', (earlier, later) => Number(followsRename(this.#renamed, earlier, later)));
     this.#store.exec(`pragma journal_mode = off; pragma synchronous = off; pragma temp_store = file;
       pragma cache_size = -32768;
       create table if not exists entries (id integer primary key autoincrement, side, name, definition, rows, outcome)`);
@@ -72,11 +74,17 @@ export class RowStore implements Disposable {
     return counts;
   }
 
-  /** `added` names the later tables that did not exist before. One that has lost nothing of a gone table is its successor. */
-  compare(added: readonly string[]): readonly TableRename[] {
+  /**
+   * `added` names the later tables that did not exist before. One that has lost nothing of a gone table is its successor.
+   * `renamed` has the earlier and later names of the tables that were not read.
+   */
+  compare(added: readonly string[], renamed: readonly (readonly [string, string])[]): readonly TableRename[] {
     const later = this.#entries('after');
+    const remains = ({ table }: Entry): number => Number(later.some((each) => each.table.name === table.name));
+    const goneFirst = this.#entries('before').toSorted((one, other) => remains(one) - remains(other));
+    this.#renamed.push(...renamed);
     const unused = new Set(later.filter(({ table }) => added.includes(table.name)));
-    return this.#entries('before').flatMap((entry) => {
+    return goneFirst.flatMap((entry) => {
       const { columns, name: table } = entry.table;
       const mark = (other: StoredTable | undefined) => markDifferences(this.#store, lossesOf(entry), entry, other);
       const keepsAll = (other: StoredTable): boolean => {
@@ -85,7 +93,7 @@ export class RowStore implements Disposable {
         return this.#store.prepare(`select 1 from ${lossesOf(entry)} limit 1`).get() === undefined;
       };
       const own = later.find((each) => each.table.name === table) ?? unused.values().find(keepsAll);
-      if (own !== undefined) unused.delete(own);
+      if (own !== undefined && unused.delete(own)) this.#renamed.push([table, own.table.name]);
       const outcome: Outcome = { ...mark(own), isGone: own === undefined };
       this.#store.prepare("update entries set outcome = ? where 't' || id = ?").run(JSON.stringify(outcome), entry.sql);
       return [

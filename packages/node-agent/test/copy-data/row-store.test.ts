@@ -1,0 +1,222 @@
+import { describe, expect, test } from 'vitest';
+import { type Database, databasePairs, readingPlan, type Table } from '../../src/copy-data/rows/catalog.ts';
+import { plainValue } from '../../src/copy-data/rows/row-differences.ts';
+import { RowStore, type Side } from '../../src/copy-data/rows/row-store.ts';
+
+/** By table, a header and rows with spaces between their fields. `*` marks the key, `:` a type, and `-` is null. */
+type Tables = Readonly<Record<string, readonly string[]>>;
+
+function tableOf(name: string, header: string, version?: string): Table {
+  const columns = header.split(' ').map((text) => {
+    const [, own = '', id = own, type = ''] = /^\*?(\w+)(?:#(\d))?(?::(\w+))?$/.exec(text) ?? [];
+    return { name: own, id, type, isKey: text.startsWith('*') };
+  });
+  return {
+    name,
+    reference: name,
+    columns,
+    version,
+    key: columns.filter(({ isKey }) => isKey).map((each) => each.name),
+  };
+}
+
+async function* batches(...lines: readonly string[]) {
+  yield lines;
+}
+
+async function load(store: RowStore, side: Side, tables: Tables) {
+  const field = (text: string): string => (text === '-' ? 'NULL' : `v${text}`);
+  const rows = Object.values(tables).flatMap(([, ...own]) => [
+    'T',
+    ...own.map((row) => row.split(' ').map(field).join('\t')),
+  ]);
+  const definitions = Object.entries(tables).map(([name, [header = '']]) => tableOf(name, header));
+  return await store.load(side, definitions, batches(...rows, 'E'));
+}
+
+async function compare(before: Tables, after: Tables, ...controls: readonly Tables[]): Promise<readonly string[]> {
+  using store = new RowStore(':memory:');
+  await load(store, 'after', after);
+  await load(store, 'before', before);
+  const added = Object.keys(after).filter((name) => !(name in before));
+  const renames = store.compare(added, [['shop_unread', 'shop_moved']]);
+  for (const control of controls) {
+    await load(store, 'control', control);
+    store.excuse(Object.keys(before));
+  }
+  const title = ({ column, table }: { column?: string; table?: string }) => (column ? `${table}.${column}` : table);
+  return [
+    ...store
+      .losses()
+      .map(
+        (each) =>
+          `${title(each)} ${each.change} ${each.count}${each.excused ? `+${each.excused}` : ''} of ${each.total}`,
+      ),
+    ...renames.map((each) => `${title(each)} to ${each.to}`),
+  ];
+}
+
+describe('with a primary key', () => {
+  const t = ['*id a b', '1 x p', '2 y -', '3 z q'];
+  test.each<[string, Tables, readonly string[]]>([
+    ['new rows, columns and values', { t: ['*id c a b', '4 n n n', '3 n z q', '2 n y n', '1 n x p'] }, []],
+    ['a deleted row beside a new one', { t: ['*id a b', '1 x p', '2 y -', '4 z q'] }, ['t deleted 1 of 3']],
+    [
+      'exchanged and blanked values',
+      { t: ['*id a b', '1 y -', '2 x -', '3 z q'] },
+      ['t.a overwritten 2 of 3', 't.b overwritten 1 of 3'],
+    ],
+    ['a dropped column', { t: ['*id a', '1 x', '2 y'] }, ['t deleted 1 of 3', 't.b removed 1 of 3']],
+    ['a dropped column beside a new one', { t: ['*id a c', '1 x p', '2 y p', '3 z p'] }, ['t.b removed 2 of 3']],
+    ['a renamed column', { t: ['*id a d c', '1 x n p', '2 y n n', '3 z n q'] }, ['t.b to c']],
+    [
+      'a renamed column whose values have moved',
+      { t: ['*id a c', '1 x q', '2 y -', '3 z p'] },
+      ['t.b overwritten 2 of 3', 't.b to c'],
+    ],
+    ['a dropped key', { t: ['a b', 'x p', 'y -', 'z q'] }, ['t.id removed 3 of 3']],
+    ['a renamed table', { other: ['*id a b', '1 n n', '2 n n', '3 n n'], u: t }, ['t to u']],
+    ['a table that gives way to one of its size', { u: ['*id a b', '1 x p', '2 y -', '3 z n'] }, ['t removed 3 of 3']],
+    ['an emptied table beside its copy', { t: ['*id a b'], u: t }, ['t deleted 3 of 3']],
+  ])('%s', async (_, after, expected) => {
+    expect(await compare({ t }, after)).toEqual(expected);
+  });
+
+  test('the whole key identifies a row', async () => {
+    expect(await compare({ t: ['*a *b c', '1 1 x', '1 2 y'] }, { t: ['*a *b c', '1 2 y', '1 3 x'] })).toEqual([
+      't deleted 1 of 2',
+    ]);
+    expect(await compare({ t: ['*a *b c', '1 1 x', '1 2 y'] }, { t: ['a c', '1 y', '1 x'] })).toEqual([
+      't.b removed 2 of 2',
+    ]);
+  });
+
+  test('one new table or column explains one that is gone, and an empty one needs none', async () => {
+    expect(await compare({ s: t, t, empty: ['id'] }, { u: t, v: ['id'] })).toEqual(['t removed 3 of 3', 's to u']);
+    expect(await compare({ t: ['*id none a b', '1 - x x'] }, { t: ['*id c', '1 x'] })).toEqual([
+      't.b removed 1 of 1',
+      't.a to c',
+    ]);
+  });
+
+  test('renamed columns with the same values keep their order', async () => {
+    const renamed = await compare({ t: ['*id a b', '1 x y', '2 y x'] }, { t: ['*id c d', '1 x y', '2 y x'] });
+    expect(renamed).toEqual(['t.a to c', 't.b to d']);
+  });
+
+  test('the ID of a column shows its rename although rows are gone', async () => {
+    expect(await compare({ t: ['*id a#2', '1 x', '2 y'] }, { t: ['*id b#2', '1 x'] })).toEqual([
+      't deleted 1 of 2',
+      't.a to b',
+    ]);
+  });
+
+  test('a value that names a renamed table is renamed with it', async () => {
+    const before = { types: ['*id model', '1 user', '2 unread', '3 tag', '4 user', '5 '], shop_user: ['*id', '1'] };
+    const after = { types: ['*id model', '1 client', '2 moved', '3 client', '4 -', '5 x'], shop_client: ['*id', '1'] };
+    expect(await compare(before, after)).toEqual(['types.model overwritten 3 of 5', 'shop_user to shop_client']);
+  });
+
+  test('only a new type may write a value in another way', async () => {
+    const before = { t: ['*id:int a:short b:text', '1 1.5 1.10'] };
+    expect(await compare(before, { t: ['*id:decimal a:long b:text', '1.0 1.500 1.1'] })).toEqual([
+      't.b overwritten 1 of 1',
+    ]);
+  });
+
+  test('the serving release excuses the same rows and values, over several rounds', async () => {
+    const after = { t: ['*id a b', '3 n n'] };
+    const [first, second] = [{ t: ['*id a b', '2 n -', '3 n q'] }, { t: ['*id a b', '1 x p', '3 z q'] }];
+    expect(await compare({ t }, after, first)).toEqual([
+      't deleted 1+1 of 3',
+      't.a overwritten 0+1 of 3',
+      't.b overwritten 1 of 3',
+    ]);
+    expect(await compare({ t }, after, first, second)).toContain('t deleted 0+2 of 3');
+    expect(await compare({ t }, after, {})).toEqual([
+      't deleted 0+2 of 3',
+      't.a overwritten 0+1 of 3',
+      't.b overwritten 0+1 of 3',
+    ]);
+  });
+});
+
+describe('without a primary key', () => {
+  const t = ['a b', '1 x', '1 x', '2 -', '3 y'];
+  test.each<[string, readonly string[], readonly string[]]>([
+    ['new rows', ['a b', '3 y', '2 -', '1 x', '1 x', '1 x'], []],
+    ['a filled null', ['a b', '1 x', '1 x', '2 n', '3 y'], []],
+    ['one of two equal rows', ['a b', '1 x', '2 -', '3 y'], ['t changed 1 of 4']],
+    ['an overwritten value', ['a b', '1 x', '1 n', '2 -', '3 y'], ['t.b overwritten 1 of 4']],
+    ['exchanged values', ['a b', '1 x', '1 y', '2 -', '3 x'], ['t changed 2 of 4']],
+    ['a replaced row', ['a b', '1 x', '1 x', '2 -', '4 n'], ['t changed 1 of 4']],
+    ['a dropped column', ['a', '1', '1', '2', '3'], ['t.b removed 3 of 4']],
+  ])('%s', async (_, after, expected) => {
+    expect(await compare({ t }, { t: after })).toEqual(expected);
+  });
+
+  test('any change of a row by the serving release excuses its loss', async () => {
+    const control = { t: ['a b', '1 x', '1 x', '2 -', '3 n'] };
+    expect(await compare({ t }, { t: ['a b', '1 x', '1 x'] }, control)).toEqual(['t changed 1+1 of 4']);
+  });
+});
+
+test('a table counts only if the next marker follows it', async () => {
+  using store = new RowStore(':memory:');
+  const tables = ['a', 'b', 'c'].map((name) => tableOf(name, 'id'));
+  for (const side of ['before', 'counted'] as const)
+    expect(await store.load(side, tables, batches('a warning', 'T', 'v1', 'v2', 'T', 'v3'))).toEqual([2, null]);
+  store.compare([], []);
+  expect(store.losses().map(({ table }) => table)).toEqual(['a']);
+  await expect(store.load('after', tables, batches('T', 'v1\tv2'))).rejects.toThrow('has 2 fields, expected 1');
+});
+
+test.each([
+  ['v10.500', 'v10.5'],
+  ['v100', 'v100'],
+  ['v100.0', 'v100'],
+  ['v2020-01-10 00:00:00+00', 'v2020-01-10'],
+  ['v2020-01-10 10:20:30.000000', 'v2020-01-10 10:20:30'],
+  ['vversion 1.0', 'vversion 1.0'],
+  [null, null],
+])('%s is compared as %s after a change of its type', (value, plain) => {
+  expect(plainValue(value)).toBe(plain);
+});
+
+describe('the catalog decides what is read', () => {
+  const database = (name: string, ...tables: readonly Table[]): Database => ({ name, tables });
+  const earlier = database('shop', tableOf('t', 'a#1 b#2', 'one'), tableOf('s', 'a', 'two'));
+  test.each<[string, Table, string]>([
+    ['an added column', tableOf('t', 'a#1 b#2 c#3', 'one'), ' / '],
+    ['renames', tableOf('u', 'a#1 c#2', 'one'), ' / '],
+    ['a write', tableOf('t', 'a#1 b#2', 'other'), 't / t'],
+    ['a dropped column', tableOf('t', 'a#1', 'one'), 't / t'],
+    ['a new column under the old name', tableOf('t', 'a#1 c#2 b#3', 'one'), 't / t'],
+    ['a column that takes the name of another', tableOf('t', 'b#1', 'one'), 't / t'],
+    ['a rename with a write', tableOf('u', 'a#1 b#2', 'other'), 't / u,new'],
+  ])('%s', (_, table, expected) => {
+    const { changed, wanted } = readingPlan(
+      earlier,
+      database('shop', table, tableOf('s', 'a', 'two'), tableOf('new', 'a')),
+    );
+    expect([changed, wanted].map((all) => all.map(({ name }) => name).join()).join(' / ')).toBe(expected);
+  });
+
+  test('a table without a version is always read', () => {
+    const same = database('shop', tableOf('t', 'a'));
+    expect(readingPlan(same, same).changed).toEqual(same.tables);
+  });
+
+  test('a database is paired with its name, with its successor, and with a new one that has all its tables', () => {
+    const pairs = (...later: readonly Database[]) =>
+      databasePairs([database('empty'), earlier], later).map(
+        ([one, other]) => `${one.name} ${other.name} ${other.tables.length}`,
+      );
+    const [part, twin] = [database('part', tableOf('t', 'a')), { ...earlier, name: 'twin' }];
+    expect(pairs(earlier, part)).toEqual(['empty empty 0', 'shop shop 2']);
+    expect(pairs(part, earlier, twin)).toEqual(['empty empty 0', 'shop shop 2', 'shop twin 2']);
+    expect(pairs(part, twin)).toEqual(['empty empty 0', 'shop twin 2']);
+    expect(pairs(part)).toEqual(['empty empty 0', 'shop part 1']);
+    expect(pairs(database('other', tableOf('x', 'a')))).toEqual(['empty empty 0', 'shop shop 0']);
+  });
+});
