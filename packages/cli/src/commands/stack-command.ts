@@ -43,6 +43,7 @@ interface DeployFlags extends DiffFlags, WaitFlags {
   readonly dryRun: DryRun;
   readonly push: boolean;
   readonly forceRecreate: boolean;
+  readonly rehearse?: boolean;
   readonly yes: boolean;
 }
 
@@ -58,18 +59,23 @@ export function stackCommand(stack: Command, commands: ObjectCommands): void {
   stack.description('deploy and manage applications defined in Compose files');
   const withStack: WithStack = (name, flags, work, options) =>
     withClient(async (client) => {
-      const { namespaceOf } = await import('../stack/stack-context.ts');
-      const finding = namespaceOf(client, name, flags.namespace);
-      const dockerVolumes = async () => (await import('../volume/docker-volumes.ts')).dockerVolumes();
-      const likely = { client, dockerVolumes, terminal, world, stack: name, namespace: flags.namespace ?? name };
-      const [namespace, own, { webClient: web }] = await Promise.all([
-        finding,
-        options?.readsAhead ? import('../stack/shared-client.ts').then((each) => each.readingAhead(likely)) : likely,
-        import('../stack/web-client.ts'),
-      ]);
-      const context = { ...own, namespace, web };
-      if (flags.copy === undefined) return work(context);
-      return work(await (await import('../stack/stack-copies.ts')).inCopy(context, flags.copy));
+      try {
+        const { namespaceOf } = await import('../stack/stack-context.ts');
+        const finding = namespaceOf(client, name, flags.namespace);
+        const dockerVolumes = async () => (await import('../volume/docker-volumes.ts')).dockerVolumes();
+        const likely = { client, dockerVolumes, terminal, world, stack: name, namespace: flags.namespace ?? name };
+        const [namespace, own, { webClient: web }] = await Promise.all([
+          finding,
+          options?.readsAhead ? import('../stack/shared-client.ts').then((each) => each.readingAhead(likely)) : likely,
+          import('../stack/web-client.ts'),
+        ]);
+        const context = { ...own, namespace, web };
+        if (flags.copy === undefined) return await work(context);
+        return await work(await (await import('../stack/stack-copies.ts')).inCopy(context, flags.copy));
+      } catch (error) {
+        if (options?.exitCodeOf === undefined) throw error;
+        return await options.exitCodeOf(error);
+      }
     });
   addFileCommands(stack, commands, withStack);
   withListFlags(stack.command('ls'))
@@ -115,8 +121,13 @@ function addFileCommands(stack: Command, { terminal }: ObjectCommands, withStack
     services: readonly string[],
     flags: DeployFlags,
     more: { readonly rehearse?: 'only' } = {},
-  ) =>
-    withStack(
+  ) => {
+    let isRehearsalDue = Boolean(more.rehearse ?? flags.rehearse);
+    const exitCodeOf = async (error: unknown): Promise<number> => {
+      if (!isRehearsalDue) throw error;
+      return (await import('../stack/rehearsal.ts')).reportOutage(terminal, error, { deploys: !more.rehearse });
+    };
+    return withStack(
       name,
       flags,
       async (context) =>
@@ -126,9 +137,13 @@ function addFileCommands(stack: Command, { terminal }: ObjectCommands, withStack
           services,
           dryRun: dryRunOf(flags.dryRun),
           timeoutSeconds: flags.timeout,
+          onRehearsalDue(isDue) {
+            isRehearsalDue = isDue;
+          },
         }),
-      { readsAhead: true },
+      { readsAhead: true, exitCodeOf },
     );
+  };
   withDeployFlags(
     withDryRunFlag(withWaitFlags(withBuildFlags(withProjectFlags(stack.command('deploy <name> [services...]'))))),
   )

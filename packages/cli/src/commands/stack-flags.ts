@@ -21,7 +21,7 @@ export type WithStack = (
   name: string,
   flags: NamespaceFlags,
   work: (context: StackContext) => Promise<number>,
-  options?: { readonly readsAhead: boolean },
+  options?: { readonly readsAhead: boolean; readonly exitCodeOf?: (error: unknown) => Promise<number> },
 ) => Promise<void>;
 
 const defaultTimeoutSeconds = 600;

@@ -60,6 +60,8 @@ export interface DeployOptions
   readonly snapshot?: boolean;
   /** Rehearse the release on a copy first. With `only`, nothing is deployed. */
   readonly rehearse?: boolean | 'only' | undefined;
+  /** Called when it is known whether a rehearsal is due, and again when it has passed. */
+  readonly onRehearsalDue?: (isDue: boolean) => void;
   /** The stored settings ask for a rehearsal, so the cluster needs an acceptance for a release without one. */
   readonly requiresRehearsal?: boolean | undefined;
   /** Of an earlier attempt of the same command. */
@@ -84,6 +86,7 @@ export async function deploy(own: StackContext, whole: ReadStack, options: Deplo
   };
   if (options.dryRun)
     return await dryRun(context, await select(), await withConversions(shared, { ...options, factsFor }), dialogue);
+  options.onRehearsalDue?.(Boolean(options.rehearse));
   if (options.rehearse === 'only')
     return await rehearseOnly(context, shared, await select(), { ...options, factsFor }, dialogue);
   if (!options.rehearse && (options.keep || options.acceptLoss))
@@ -93,9 +96,12 @@ export async function deploy(own: StackContext, whole: ReadStack, options: Deplo
   const code = await release(given, options, async () => {
     isPlanned = false;
     readPlanAhead(shared);
-    const prepared = await preparePlan(context, shared, await select(), { ...options, factsFor }, dialogue);
+    const prepared = await preparePlan(context, shared, await select(), { ...options, factsFor }, dialogue).catch(
+      (error: unknown) => unplanned(context, options, error),
+    );
+    if (typeof prepared === 'number') return prepared;
     const { checked, conversions = 0 } = prepared;
-    if (checked === undefined) return exitCodes.failed;
+    if (checked === undefined) return await unplanned(context, options);
     const changesNothing = await isUnchanged(shared, checked);
     if (options.rehearse && changesNothing) context.terminal.line('Nothing changes, so there is nothing to rehearse.');
     const skipped = unrehearsed(context);
@@ -106,6 +112,7 @@ export async function deploy(own: StackContext, whole: ReadStack, options: Deplo
         ? await (await import('./rehearsal.ts')).rehearseRelease(context, checked, { ...options, deploys: true })
         : undefined;
     if (typeof rehearsal === 'number') return rehearsal;
+    options.onRehearsalDue?.(false);
     await options.onConfirmed?.();
     // An import can take hours, and touches only claims that no service uses yet.
     const imports = conversions + (await offerImports(context, checked.plan, questioner(context.terminal)));
@@ -114,6 +121,14 @@ export async function deploy(own: StackContext, whole: ReadStack, options: Deplo
   });
   if (isPlanned) await suggestRollbacks(context, code);
   return code;
+}
+
+/** The exit code of a release that could not be planned. */
+async function unplanned(context: StackContext, { rehearse }: DeployOptions, error?: unknown): Promise<number> {
+  if (rehearse)
+    return await (await import('./rehearsal.ts')).reportUnplanned(context, error, { deploys: rehearse === true });
+  if (error !== undefined) throw error;
+  return exitCodes.failed;
 }
 
 /** Plans and reviews the release, and sends its files. After a conversion of directories, it plans again with their claims. */
@@ -172,7 +187,7 @@ async function rehearseOnly(
   options: DeployOptions,
   dialogue: ReviewDialogue,
 ): Promise<number> {
-  let code: number = exitCodes.failed;
+  let code: number | undefined;
   // A namespace that was created for this is deleted again.
   await prepareInNamespace(shared, read, async () => {
     const plan = await planWithImages(shared, read, options);
@@ -186,8 +201,10 @@ async function rehearseOnly(
     });
     code = typeof result === 'number' ? result : exitCodes.ready;
     return options.keep && code !== exitCodes.ready ? code : undefined;
+  }).catch(async (error: unknown) => {
+    code ??= await unplanned(context, options, error);
   });
-  return code;
+  return code ?? (await unplanned(context, options));
 }
 
 /** An accident costs no build and no pull. */

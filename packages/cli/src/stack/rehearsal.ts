@@ -1,7 +1,10 @@
 // Has the cluster rehearse a planned release on a copy, and prints the report.
 
-import { acceptedSubjects, type ReleaseDetails, type ReleaseRequest, submitCopy } from '@berth/stack';
+import { acceptedSubjects, liveServices, type ReleaseDetails, type ReleaseRequest, submitCopy } from '@berth/stack';
+import { isTransient } from '../client/api-client.ts';
+import type { Terminal } from '../terminal/terminal.ts';
 import { followCopy, suggestKeeping } from './copy-display.ts';
+import { knownNodes } from './local-plan.ts';
 import { exitCodes } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';
 import { maskedLines } from './stack-secrets.ts';
@@ -13,6 +16,39 @@ export interface RehearsalOptions {
   readonly keep?: boolean | undefined;
   /** Whether a deploy follows a pass. */
   readonly deploys: boolean;
+}
+
+const unchangedText = (deploys: boolean): string => (deploys ? ' Nothing was deployed.' : '');
+
+/** Gives the exit code of "not rehearsed" if the cluster has not answered, and throws any other error. */
+export function reportOutage(
+  terminal: Terminal,
+  error: unknown,
+  { deploys }: Pick<RehearsalOptions, 'deploys'>,
+): number {
+  if (!isTransient(error)) throw error;
+  terminal.error(`Not rehearsed: ${error.message}.${unchangedText(deploys)}`);
+  return exitCodes.notRehearsed;
+}
+
+/** The exit code after a plan has failed, with or without an `error`. Without a node of the stack, that says nothing about the release. */
+export async function reportUnplanned(
+  context: StackContext,
+  error: unknown,
+  { deploys }: Pick<RehearsalOptions, 'deploys'>,
+): Promise<number> {
+  if (isTransient(error)) throw error;
+  const [nodes = [], live] = await Promise.all([knownNodes(context), liveServices(context)]);
+  const used = [...live.values()].flatMap(({ allPods }) => allPods.map(({ spec }) => spec.nodeName));
+  const hasNone = nodes.every(({ ready }) => !ready);
+  const down = nodes.find(({ name, ready }) => !ready && (hasNone || used.includes(name)));
+  if (down === undefined && error !== undefined) throw error;
+  if (down === undefined) return exitCodes.failed;
+  if (error instanceof Error) context.terminal.error(`berth: ${error.message}`);
+  context.terminal.error(
+    `Not rehearsed: the node ${down.name} is not ready. "berth status" shows its problems.${unchangedText(deploys)}`,
+  );
+  return exitCodes.notRehearsed;
 }
 
 /** The exit code unless the release has passed. */
@@ -30,7 +66,7 @@ export async function rehearseRelease(
     keep,
     timeoutSeconds: Math.ceil(options.timeoutSeconds),
   };
-  const unchanged = deploys ? ' Nothing was deployed.' : '';
+  const unchanged = unchangedText(deploys);
   const notRehearsed = (reason: string): number => {
     const remedy = deploys ? ' To deploy without a rehearsal, pass --no-rehearse.' : '';
     terminal.error(`Not rehearsed: ${reason}.${unchanged}${remedy}`);
