@@ -3,10 +3,17 @@ import type { ImageUpdate, ImageWatch, ImageWatchStatus } from '@berth/api/stack
 import { expect, test } from 'vitest';
 import type { Release } from '../src/records/release-records.ts';
 import {
+  havePassed,
+  knownDigest,
   nextCheckMs,
-  nextUpdate,
+  nextUpdates,
+  type UpdateChange,
   watchedImages,
+  withChange,
   withCheck,
+  withContents,
+  withPassed,
+  withRetries,
   withServing,
   withUpdate,
 } from '../src/updates/update-rules.ts';
@@ -122,11 +129,11 @@ test('an update ends when it serves, or when its image is no longer watched', ()
 test('a passed update is deployed only within its window, which can span midnight', () => {
   const window = { start: '23:30', end: '01:00', timeZone: 'Europe/Berlin' };
   const isDue = (spec: ImageWatch['spec'], hour: number) =>
-    nextUpdate(watch(spec, { updates: [other] }), Date.UTC(2027, 0, 5) + hour * hourMs) !== undefined;
+    nextUpdates(watch(spec, { updates: [other] }), Date.UTC(2027, 0, 5) + hour * hourMs).length > 0;
   expect([22.4, 22.5, 23.9, 24, 12].map((hour) => isDue({ window }, hour))).toEqual([false, true, true, false, false]);
   expect([isDue({}, 23), isDue({ window, suspend: true }, 23)]).toEqual([false, false]);
   const updates = (['Failed', 'Found', 'Rehearsing', 'Deploying'] as const).map((state) => update(state));
-  expect([1, 2, 3, 4].map((count) => nextUpdate(watch({}, { updates: updates.slice(0, count) }), 0)?.state)).toEqual([
+  expect([1, 2, 3, 4].map((count) => nextUpdates(watch({}, { updates: updates.slice(0, count) }), 0)[0]?.state)).toEqual([
     undefined,
     'Found',
     'Rehearsing',
@@ -136,5 +143,79 @@ test('a passed update is deployed only within its window, which can span midnigh
 
 test('updates in the same state are taken in the order of their names', () => {
   const status = withUpdate({ updates: [update('Found', { image: 'redis:7' })] }, update('Found'));
-  expect(nextUpdate(watch({}, status), 0)?.image).toBe(image);
+  expect(nextUpdates(watch({}, status), 0).map((each) => each.image)).toEqual([image, 'redis:7']);
+});
+
+const named = (name: string, state: ImageUpdate['state'], more: Partial<ImageUpdate> = {}) =>
+  update(state, { image: name, ...more });
+const shown = ({ updates = [] }: ImageWatchStatus) =>
+  updates.map((each) => `${each.image} ${each.state}${each.separate ? ' separately' : ''}`).join(', ');
+
+/** Takes new images through their rehearsals, which pass for the sets that `works` accepts. */
+function rehearsed(names: readonly string[], works: (tried: string) => boolean) {
+  let status: ImageWatchStatus = { updates: names.map((name) => named(name, 'Found')) };
+  const sets: string[] = [];
+  for (let own; (own = nextUpdates(watch({}, status), 0)).length > 0 && sets.length < 10; ) {
+    const templates = withPassed(status, own).map((each) => each.image).join('');
+    sets.push(templates);
+    status = withChange(status, own, { state: 'Rehearsing' }, 'now');
+    const verdict: UpdateChange = works(templates) ? { state: 'Passed' } : { state: 'Failed', separates: true };
+    status = withChange(status, nextUpdates(watch({}, status), 0), { ...verdict, release: 1, templates }, 'now');
+  }
+  return { sets, status, passed: withPassed(status, []) };
+}
+
+test('images that work only together pass together', () => {
+  const { passed, sets, status } = rehearsed(['a', 'b'], (tried) => tried === 'ab');
+  expect([sets, shown(status), havePassed(passed, 1, 'ab')]).toEqual([['ab'], 'a Passed, b Passed', true]);
+});
+
+test('after a failure, each image is tried beside those that have passed, and only the cause is rejected', () => {
+  const { passed, sets, status } = rehearsed(['a', 'b', 'c'], (tried) => !tried.includes('b'));
+  expect([sets, shown(status), status.rejected]).toEqual([
+    ['abc', 'a', 'ab', 'ac'],
+    'a Passed, b Failed, c Passed',
+    [`b@${next}`],
+  ]);
+  expect([havePassed(passed, 1, 'ac'), havePassed(passed, 2, 'ac'), havePassed(passed, 1, 'a')]).toEqual([true, false, false]);
+  expect(havePassed([...passed, named('b', 'Failed', { release: 1, templates: 'ac' })], 1, 'ac')).toBe(false);
+});
+
+test('a failure rejects no image while another one of its rehearsal has been replaced', () => {
+  const failed = { state: 'Failed', separates: true } as const;
+  const [own, found] = [named('a', 'Rehearsing'), named('b', 'Found')];
+  const status = withChange({ updates: [own, found, named('c', 'Found', { separate: true })] }, [own], failed, 'now');
+  expect(shown(status)).toBe('a Found separately, b Found, c Found separately');
+  expect(nextUpdates(watch({}, status), 0)).toHaveLength(3);
+  expect(shown(withChange({ updates: [found] }, [found], failed, 'now'))).toBe('b Failed');
+});
+
+test('a failed rehearsal is repeated for another release, and with another new image', () => {
+  const updates = [named('a', 'Failed', { release: 1 }), named('b', 'Failed'), named('c', 'Passed', { release: 1 })];
+  const after = (serving: number, more: readonly ImageUpdate[] = []) =>
+    shown(withRetries({ updates: [...updates, ...more] }, serving, 'now'));
+  expect([after(1), after(2), after(1, [named('d', 'Found')])]).toEqual([
+    'a Failed, b Failed, c Passed',
+    'a Found, b Failed, c Passed',
+    'a Found, b Failed, c Passed, d Found',
+  ]);
+});
+
+test.each<[string, ImageWatchStatus, Readonly<Record<string, string>>, string]>([
+  ['that runs', { rejected: [reference] }, { [old]: 'x', [next]: 'x', [third]: 'x' }, old],
+  ['that has passed', { updates: [update('Passed')] }, { [old]: 'y', [next]: 'x', [third]: 'x' }, next],
+  ['that was rejected', { rejected: [reference] }, { [old]: 'y', [next]: 'x', [third]: 'x' }, next],
+  ['that was rolled back', { deployed: [reference] }, { [old]: 'y', [next]: 'x', [third]: 'x' }, next],
+  ['that is new', { rejected: [reference] }, { [old]: 'y', [next]: 'z', [third]: 'x' }, third],
+  ['that is unknown', {}, {}, third],
+])('the digest of an index with an image %s', (_title, status, contents, expected) => {
+  const foreign = withContents({ ...status, rejected: [`redis:7@${old}`, ...(status.rejected ?? [])] }, `redis:7@${old}`, ['x']);
+  const known = Object.entries(contents).reduce((all, [digest, id]) => withContents(all, `${image}@${digest}`, [id]), foreign);
+  expect(knownDigest(known, watched, third)).toBe(expected);
+});
+
+test('the contents of the latest digests are remembered once', () => {
+  const references = [...Array.from({ length: 51 }, (_, at) => String(at)), '7'];
+  const { contents = [] } = references.reduce<ImageWatchStatus>((all, each) => withContents(all, each, []), {});
+  expect(contents.map((each) => each.reference)).toEqual([...references.slice(1, -1).filter((each) => each !== '7'), '7']);
 });

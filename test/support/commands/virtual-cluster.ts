@@ -117,7 +117,7 @@ export class VirtualCluster implements AsyncDisposable {
     initialStates.set(modelledNodes, state);
     const cluster = new VirtualCluster(await state);
     await cluster.untilLoaded();
-    if (modelledNodes > 0) cluster.startLoops({ sessions: cluster.startMachines(() => podTimes).nodes.sessions });
+    if (modelledNodes > 0) cluster.startLoops({ sessions: cluster.startMachines((pod) => cluster.timesOf(pod)).nodes.sessions });
     else cluster.startLoops({ timings: { newLeaderGraceMs: 86_400_000 } });
     await cluster.world.runFor(1_000);
     return cluster;
@@ -220,6 +220,11 @@ export class VirtualCluster implements AsyncDisposable {
       .get(spec.nodeName ?? '')
       ?.pods.get(metadata.uid)
       ?.restart();
+  }
+
+  /** How long a new pod on a modelled node takes. */
+  timesOf(_pod: Stored<Pod>): PodTimes {
+    return podTimes;
   }
 
   /** How a pod answers the request of a release. A number is a status. */

@@ -4,6 +4,7 @@ import { given } from '@berth/api';
 import type { ImageUpdate, ImageWatch, ImageWatchSpec, StackCopy } from '@berth/api/stack';
 import { found } from '@berth/client';
 import {
+  havePassed,
   imageWatchOf,
   imageWatchPath,
   notPrepared,
@@ -13,6 +14,7 @@ import {
   settledRelease,
   stackCommandLine,
   stackCopyPath,
+  templatesHash,
   watchedImages,
   withServing,
 } from '@berth/stack';
@@ -102,8 +104,9 @@ export async function checkImages(own: StackContext): Promise<number> {
     terminal.status(open === undefined ? 'asking the registries' : `preparing the rehearsal of ${open.image}`);
     if (open?.operation === undefined || followed.has(open.operation)) continue;
     followed.add(open.operation);
+    const tried = updates.filter(({ state }) => state === 'Rehearsing' || state === 'Passed').map(({ image }) => image);
     terminal.line(
-      `Rehearsing the new image of ${open.image} on ${open.operation}, a sealed copy of ${context.stack} and its data`,
+      `Rehearsing the new image${tried.length > 1 ? 's' : ''} of ${tried.join(', ')} on ${open.operation}, a sealed copy of ${context.stack} and its data`,
     );
     const copy = await found<StackCopy>(context.client, stackCopyPath(context, open.operation));
     if (copy !== undefined) await followCopy(context, copy);
@@ -168,7 +171,7 @@ export async function deployUpdates(own: StackContext, options: WaitOptions): Pr
     const planned = await planUpdates(context, served, access, passed);
     for (const update of passed) context.terminal.line(`Updating ${update.image} to ${update.digest}`);
     const rehearsal =
-      passed.length === 1 && first.release === served.number
+      havePassed(passed, served.number, templatesHash(planned.plan))
         ? { copy: first.operation ?? '' }
         : await rehearseRelease(context, planned, { ...options, deploys: false });
     if (typeof rehearsal === 'number') return rehearsal;

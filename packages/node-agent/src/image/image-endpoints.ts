@@ -216,6 +216,7 @@ function fieldsOf(text: string): Readonly<Record<string, unknown>> {
 }
 
 function inspected({
+  contentId,
   environment = [],
   healthcheck,
   id,
@@ -227,6 +228,7 @@ function inspected({
   const digests = digestsOf(names);
   return {
     id,
+    ...(contentId && { contentId }),
     digests,
     volumes,
     ...(healthcheck && { healthcheck }),

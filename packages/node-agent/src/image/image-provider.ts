@@ -264,19 +264,19 @@ export class EngineImageProvider implements ImageProvider {
     if (named === undefined) await engine.tagImage(reference, shortImageName(tag));
   }
 
-  /** The record has only a name with the digest. */
+  /** The record has only a name with the digest. Some registries refuse even public images to an expired login. */
   async #resolve(name: string, credentials: readonly RegistryCredentials[]): Promise<ImageRecord> {
     const { engine } = this.#options;
-    let failure: unknown = new EngineError('invalid', 'this engine cannot ask a registry');
-    for (const one of credentials.length === 0 ? [undefined] : credentials)
+    let failure: unknown;
+    for (const one of [...credentials, undefined])
       try {
         const digest = await engine.resolveImage?.(name, one);
         if (digest !== undefined)
           return { id: '', names: [withDigest(repositoryOf(name), digest)], sizeBytes: 0, user: '' };
       } catch (error) {
-        failure = error;
+        failure ??= error;
       }
-    throw failure;
+    throw failure ?? new EngineError('invalid', 'this engine cannot ask a registry');
   }
 
   async #hasCredentialsFor({ id }: ImageRecord, credentials: readonly RegistryCredentials[]): Promise<boolean> {

@@ -55,18 +55,18 @@ export class ImagePulls {
     return { cancel, waiters: 0, done: this.#limiter.run(() => this.#tryEach(image, credentials, cancel.signal)) };
   }
 
-  /** A secret that the registry no longer accepts must not keep a valid one from being tried. */
+  /** A secret that the registry no longer accepts must keep neither a valid one nor an anonymous pull from being tried. */
   async #tryEach(image: string, credentials: readonly RegistryCredentials[], signal: AbortSignal): Promise<void> {
     const errors = new Set<string>();
     const stalled = new AbortController();
-    for (const one of credentials.length === 0 ? [undefined] : credentials) {
+    for (const one of [...credentials, undefined]) {
       signal.throwIfAborted();
       try {
         const pull = () => this.#pullOnce(image, one, signal, stalled);
         return await (this.#options.privateImages?.recording(image, one, pull) ?? pull());
       } catch (error) {
         if (!(error instanceof EngineError) || error.code !== 'registry' || stalled.signal.aborted) throw error;
-        errors.add(error.message);
+        if (one !== undefined || errors.size === 0) errors.add(error.message);
       }
     }
     throw new EngineError('registry', [...errors].join('; '));

@@ -45,6 +45,8 @@ export interface ImageInspections {
   readonly newer: ReadonlyMap<string, string>;
   /** By workload name and image name: the digests that the image has in registries. Built and pinned images are absent. */
   readonly digests: ReadonlyMap<string, ReadonlyMap<string, readonly string[]>>;
+  /** By digest, the `contentId` of the image. */
+  readonly contents: ReadonlyMap<string, string | undefined>;
   /** Nodes that could not be queried. */
   readonly unreachableNodes: ReadonlySet<string>;
   /** The images that no node has or could pull, also if their facts are recorded. Keyed like `images`. */
@@ -77,6 +79,7 @@ export async function inspectImages(program: DeployingProgram, request: Inspecti
   const faults = new Map<string, ImageFault>();
   const newer = new Map<string, string>();
   const digests = new Map<string, Map<string, readonly string[]>>();
+  const contents = new Map<string, string | undefined>();
   const uses = request.services.flatMap(({ images: own, workload }) =>
     own.map((image) => ({ image, workload: workload.metadata.name ?? '' })),
   );
@@ -103,6 +106,7 @@ export async function inspectImages(program: DeployingProgram, request: Inspecti
       const mayMove = !isPinnedImage(referenced(image).name);
       if (!('kind' in result) && mayMove && referenced(image).name === name)
         digests.set(workload, (digests.get(workload) ?? new Map()).set(name, result.digests));
+      if (!('kind' in result)) for (const digest of result.digests) contents.set(digest, result.contentId);
       if ('kind' in result && !faults.has(name)) faults.set(name, result);
       const facts =
         'kind' in result ? (images.get(name) ?? (live && recordedImageFacts(live.workload).get(name))) : result;
@@ -117,6 +121,7 @@ export async function inspectImages(program: DeployingProgram, request: Inspecti
     failures: new Map([...faults].flatMap(([name, fault]) => (images.has(name) ? [] : [[name, faultText(fault)]]))),
     newer,
     digests,
+    contents,
     unreachableNodes: inspector.unreachableNodes,
     faults,
     wasPulled: (name) => inspector.pulled.has(name),
@@ -219,7 +224,8 @@ class Inspector {
     if (named.digests.some((digest) => digests.includes(digest))) return named;
     const name = withDigest(repositoryOf(image.name), digests[0]);
     const found = await this.find({ ...image, name, pull: 'never' }, pods, digests);
-    return { ...('kind' in found ? named : found), digests };
+    const { contentId: _other, ...facts } = named;
+    return { ...('kind' in found ? facts : found), digests } as InspectedImage;
   }
 
   async faultOn(node: string, image: ServiceImage, { isPulled }: { readonly isPulled: boolean }) {

@@ -35,11 +35,15 @@ export async function withoutRejectedImages(
     [...images].map(([image, digests]) => ({ name, image, digests, running: runningDigests(live.get(name), image) })),
   );
   const isDeployed = ({ digests, running }: (typeof uses)[number]) => digests.every((each) => running.includes(each));
-  const { rejected = [] } = (uses.every(isDeployed) ? undefined : await imageWatchOf(context))?.status ?? {};
+  const { contents = [], rejected = [] } = (uses.every(isDeployed) ? undefined : await imageWatchOf(context))?.status ?? {};
   const digests = new Map([...inspections.digests].map(([name, images]) => [name, new Map(images)]));
   const obstacles: string[] = [];
   for (const { digests: found, image, name, running } of uses) {
-    const isRejected = (digest: string): boolean => rejected.includes(withDigest(image, digest));
+    const rejectedIds = contents
+      .filter(({ reference }) => rejected.includes(reference) && withDigest(reference, undefined) === image)
+      .flatMap(({ ids }) => ids);
+    const isRejected = (digest: string): boolean =>
+      rejected.includes(withDigest(image, digest)) || rejectedIds.includes(inspections.contents.get(digest) ?? '');
     const bad = found.find(isRejected);
     if (bad === undefined) continue;
     const kept = running.find((each) => !isRejected(each));

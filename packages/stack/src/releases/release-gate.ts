@@ -1,5 +1,5 @@
 // The leader's own review of a release, so that no client can leave a finding or a rehearsal out.
-import { podTemplateHash, resources, withDigest } from '@berth/api';
+import { podTemplateHash, resources } from '@berth/api';
 import type { StackCopy } from '@berth/api/stack';
 import { found } from '@berth/client';
 import { pathOf } from '@berth/client/basics';
@@ -52,5 +52,5 @@ async function lacksRehearsal(context: DeployContext, { details, plan }: Release
   // An update may wait for its window longer than its copy is kept.
   const watch = await imageWatchOf(context);
   const passed = (watch?.status?.updates ?? []).filter(({ state }) => state === 'Passed' || state === 'Deploying');
-  return !passed.some(({ digest, image }) => String(details?.imageUpdates) === withDigest(image, digest));
+  return !passed.some(({ templates }) => templates === templatesHash(plan));
 }

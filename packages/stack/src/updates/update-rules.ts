@@ -1,6 +1,6 @@
 // The pure decisions about the updates of a stack's images.
 
-import { imageNamespace, isPinnedImage, parseImage, withDigest } from '@berth/api';
+import { deepEqual, imageNamespace, isPinnedImage, parseImage, withDigest } from '@berth/api';
 import { parseTime } from '@berth/api/basics';
 import {
   deployedDigests,
@@ -94,6 +94,25 @@ export function withServing(status: ImageWatchStatus, images: readonly WatchedIm
   return { ...status, updates: open, deployed: remembered([...deployed, ...serving.map(referenceOf)]) };
 }
 
+export function contentsOf({ contents = [] }: ImageWatchStatus, reference: string): readonly string[] | undefined {
+  return contents.find((each) => each.reference === reference)?.ids;
+}
+
+export function withContents(status: ImageWatchStatus, reference: string, ids: readonly string[]): ImageWatchStatus {
+  const others = (status.contents ?? []).filter((each) => each.reference !== reference);
+  return { ...status, contents: [...others, { reference, ids }].slice(-rememberedMax) };
+}
+
+/** The digest under which the watch knows the same image. An index also gets a new one for the build of another platform. */
+export function knownDigest(status: ImageWatchStatus, { digests, image }: WatchedImage, digest: string): string {
+  const { deployed = [], rejected = [], updates = [] } = status;
+  const ids = contentsOf(status, withDigest(image, digest));
+  const same = [...digests.map((each) => withDigest(image, each)), ...updates.map(referenceOf), ...rejected, ...deployed].find(
+    (each) => withDigest(each, undefined) === image && ids !== undefined && deepEqual(contentsOf(status, each), ids),
+  );
+  return parseImage(same ?? image).digest ?? digest;
+}
+
 interface Check {
   readonly watched: WatchedImage;
   /** What the tag names in the registry. */
@@ -122,9 +141,58 @@ export function withCheck(status: ImageWatchStatus, { digest, isRequested, now, 
   return withUpdate(status, { ...update, state: 'Failed', message });
 }
 
-/** The update to work on. One that has begun comes first, so that only one copy runs at a time. */
-export function nextUpdate({ spec, status = {} }: ImageWatch, nowMs: number): ImageUpdate | undefined {
+/** The verdict of a rehearsal holds only for the release and the other new images of that time. */
+export function withRetries(status: ImageWatchStatus, serving: number | undefined, now: string): ImageWatchStatus {
+  const { updates = [] } = status;
+  const hasNew = updates.some(({ state }) => state === 'Found');
+  return updates
+    .filter(({ release, state }) => state === 'Failed' && release !== undefined && (hasNew || release !== serving))
+    .reduce((all, { digest, image }) => withUpdate(all, { image, digest, since: now, state: 'Found' }), status);
+}
+
+const inState = ({ updates = [] }: ImageWatchStatus, wanted: ImageUpdate['state']): readonly ImageUpdate[] =>
+  updates.filter(({ state }) => state === wanted);
+
+/** The updates to work on together. Those that have begun come first, so that only one copy runs at a time. */
+export function nextUpdates({ spec, status = {} }: ImageWatch, nowMs: number): readonly ImageUpdate[] {
   const isOpen = spec.suspend !== true && spec.window !== undefined && windowStartMs(spec.window, nowMs) === nowMs;
-  const states = ['Deploying', 'Rehearsing', 'Found', ...(isOpen ? ['Passed'] : [])];
-  return states.flatMap((state) => status.updates?.find((each) => each.state === state) ?? [])[0];
+  const found = inState(status, 'Found');
+  const groups = [
+    inState(status, 'Deploying'),
+    inState(status, 'Rehearsing'),
+    found.every(({ separate }) => separate) ? found.slice(0, 1) : found,
+    isOpen ? inState(status, 'Passed') : [],
+  ];
+  return groups.find(({ length }) => length > 0) ?? [];
+}
+
+/** Those that have passed are deployed together with these, so they are part of their rehearsal. */
+export function withPassed({ updates = [] }: ImageWatchStatus, own: readonly ImageUpdate[]): readonly ImageUpdate[] {
+  return updates.filter((each) => own.includes(each) || each.state === 'Passed');
+}
+
+/** Whether one rehearsal has passed with exactly these images, beside the release that serves now. */
+export function havePassed(updates: readonly ImageUpdate[], serving: number, templates: string): boolean {
+  return updates.every((each) => each.state === 'Passed' && each.release === serving && each.templates === templates);
+}
+
+export interface UpdateChange extends Omit<ImageUpdate, 'digest' | 'image' | 'since'> {
+  /** One of the images may be the cause of this verdict. */
+  readonly separates?: boolean;
+}
+
+/** A failure of several images is no verdict on any of them. */
+export function withChange(
+  status: ImageWatchStatus,
+  own: readonly ImageUpdate[],
+  { separates, ...change }: UpdateChange,
+  since: string,
+): ImageWatchStatus {
+  // A check may have replaced one of the images during their rehearsal.
+  const hasOthers = own.length > 1 || inState(status, 'Found').some((each) => !each.separate && !own.includes(each));
+  const fields = separates && hasOthers ? ({ state: 'Found', separate: true } as const) : change;
+  return (change.state === 'Passed' ? withPassed(status, own) : own).reduce(
+    (all, { digest, image }) => withUpdate(all, { image, digest, since, ...fields }),
+    status,
+  );
 }

@@ -1,6 +1,6 @@
 // The leader's work for an ImageWatch. Each step ends with one write of the status, from which the next one continues.
 
-import { formatTime, given, podTemplateHash } from '@berth/api';
+import { formatTime, given, podTemplateHash, withDigest } from '@berth/api';
 import {
   type CopyVerdict,
   hasVerdict,
@@ -16,17 +16,26 @@ import { found } from '@berth/client';
 import type { DeployContext } from '../cluster/deploy-context.ts';
 import { liveServices } from '../cluster/stack-view.ts';
 import { stackCopyPath, submitCopy } from '../copies/copy-submission.ts';
+import { NotPrepared } from '../planning/plan-checks.ts';
 import { nodeAccess, servedRelease, settledRelease } from '../planning/repeated-release.ts';
+import { templatesHash } from '../releases/release-gate.ts';
 import { awaitTurn, releaseObjects, releaseStartedBy, submitRelease } from '../releases/release-submission.ts';
 import { planUpdates, pullSecretsOf, pullUpdates } from './update-release.ts';
 import {
+  contentsOf,
+  havePassed,
+  knownDigest,
   nextCheckMs,
-  nextUpdate,
+  nextUpdates,
+  type UpdateChange,
   type WatchedImage,
   watchedImages,
+  withChange,
   withCheck,
+  withContents,
+  withPassed,
+  withRetries,
   withServing,
-  withUpdate,
 } from './update-rules.ts';
 
 /** A stack that is being deployed, or is stopped, is looked at again after this time. */
@@ -48,17 +57,19 @@ export async function watchStep(context: DeployContext, watch: ImageWatch): Prom
   const served = await servedRelease(context);
   const images = served === undefined ? [] : watchedImages(served, spec);
   const status = withServing(stored, images);
-  if (nextCheckMs(watch) <= nowMs) return { status: await check(context, { ...watch, status }, images), dueMs: nowMs };
-  const update = nextUpdate({ ...watch, status }, nowMs);
+  const now = formatTime(nowMs);
+  if (nextCheckMs(watch) <= nowMs)
+    return { status: withRetries(await check(context, { ...watch, status }, images), served?.number, now), dueMs: nowMs };
+  const updates = nextUpdates({ ...watch, status }, nowMs);
   const waits = spec.window && spec.suspend !== true && status.updates?.some(({ state }) => state === 'Passed');
   const restMs = Math.min(nextCheckMs(watch), waits && spec.window ? windowStartMs(spec.window, nowMs) : Infinity);
-  if (update === undefined) return { status, dueMs: restMs };
-  const change = await advance(context, update, releases).catch(
-    (error: Error) => ({ state: 'Inconclusive', message: error.message }) as const,
+  const [first] = updates;
+  if (first === undefined) return { status, dueMs: restMs };
+  const change = await advance(context, first, withPassed(status, updates), releases).catch(
+    (error: Error): UpdateChange => ({ state: 'Inconclusive', message: error.message, separates: first.state === 'Found' && error instanceof NotPrepared }),
   );
   if (change === undefined) return { status, dueMs: nowMs + busyMs };
-  const { digest, image } = update;
-  return { status: withUpdate(status, { image, digest, since: formatTime(nowMs), ...change }), dueMs: nowMs };
+  return { status: withChange(status, updates, change, now), dueMs: nowMs };
 }
 
 /** Records the end of a check. It also fails if it cannot begin, as for a revoked author. */
@@ -95,12 +106,29 @@ async function check(
     // The node of a service is known to reach its registry.
     const own = watched.services.flatMap((name) => live.get(name)?.allPods ?? []).map(({ spec }) => spec.nodeName);
     const ready = nodes.filter((each) => each.ready);
-    const node = ready.find(({ name }) => own.includes(name)) ?? ready[0];
+    const used = ready.filter(({ name }) => own.includes(name));
+    const platforms = Map.groupBy(used.length > 0 ? used : ready.slice(0, 1), ({ architecture }) => architecture);
+    const asked = [...platforms.values()].flatMap((same) => same.slice(0, 1));
+    const [node] = asked;
+    const idsOf = async (name: string): Promise<readonly string[]> => {
+      const all = asked.map((each) => program.inspectImage(each.name, { name, pull: 'missing', pullSecrets }));
+      return (await Promise.all(all)).map((image) => image?.contentId ?? image?.id ?? name).toSorted();
+    };
     try {
       if (node === undefined) throw new Error('no node is ready');
       const answer = await program.inspectImage(node.name, { name: watched.image, pull: 'resolve', pullSecrets });
-      const [digest] = answer?.digests ?? [];
-      if (digest === undefined) throw new Error('the registry has not given a digest');
+      const [named] = answer?.digests ?? [];
+      if (named === undefined) throw new Error('the registry has not given a digest');
+      // Only a pull shows which image of an index the engine selects. It downloads no layer that the node has.
+      for (const each of watched.digests.includes(named) ? [] : [named, ...watched.digests]) {
+        const reference = withDigest(watched.image, each);
+        // The registry may have lost a digest that runs.
+        const ids = contentsOf(status, reference) ?? (await idsOf(reference).catch((error: unknown) => {
+          if (each === named) throw error;
+        }));
+        if (ids) status = withContents(status, reference, ids);
+      }
+      const digest = knownDigest(status, watched, named);
       status = withCheck(status, { watched, digest, isRequested, now: formatTime(nowMs) });
       resolved.push(watched.image);
     } catch (error) {
@@ -110,14 +138,13 @@ async function check(
   return withCheckResult({ ...watch, status: { ...status, images: resolved } }, errors.join('; ') || undefined, nowMs);
 }
 
-type Change = Omit<ImageUpdate, 'digest' | 'image' | 'since'>;
-
-/** Undefined while the update waits. */
+/** `update` has the state of those that advance, and `all` are the images of their release. Undefined while they wait. */
 async function advance(
   context: DeployContext,
   update: ImageUpdate,
+  all: readonly ImageUpdate[],
   releases: readonly StackRelease[],
-): Promise<Change | undefined> {
+): Promise<UpdateChange | undefined> {
   if (update.state === 'Rehearsing') return await rehearsalResult(context, update);
   const startedBy = podTemplateHash([update.digest, update.since]);
   const started =
@@ -130,37 +157,37 @@ async function advance(
   const release = await settledRelease(context);
   if (typeof release === 'string') return { state: 'Inconclusive', message: release };
   const access = await nodeAccess(context);
-  const planned = { ...(await planUpdates(context, release, access, [update])), wait: true };
-  // A verdict holds only for the release that served during its rehearsal.
-  if (update.state === 'Found' || update.release !== release.number) {
+  const planned = { ...(await planUpdates(context, release, access, all)), wait: true };
+  const templates = templatesHash(planned.plan);
+  if (!havePassed(all, release.number, templates)) {
     const copy = await submitCopy(context, planned, { timeoutSeconds });
     if (typeof copy === 'string') return { state: 'Inconclusive', message: copy };
     return { state: 'Rehearsing', release: release.number, operation: copy.metadata.name ?? '' };
   }
-  await pullUpdates(context, access, [update]);
+  await pullUpdates(context, access, all);
   const request = { ...planned, details: { ...planned.details, rehearsal: { copy: update.operation ?? '' } } };
   const result = await submitRelease(context, request, { ...turn, timeoutSeconds, startedBy });
   if (result === 'outdated') return undefined;
-  return { state: 'Deploying', release: release.number, operation: result.metadata.name ?? '' };
+  return { state: 'Deploying', release: release.number, operation: result.metadata.name ?? '', templates };
 }
 
 async function rehearsalResult(
   context: DeployContext,
   { operation = '', release = 0 }: ImageUpdate,
-): Promise<Change | undefined> {
+): Promise<UpdateChange | undefined> {
   const copy = await found<StackCopy>(context.client, stackCopyPath(context, operation));
   if (copy === undefined) return { state: 'Inconclusive', message: 'its copy was deleted' };
   if (!hasVerdict(copy)) return undefined;
-  const { message, phase } = copy.status ?? {};
-  return given({ state: phase as CopyVerdict, message, release, operation });
+  const { message, phase, templates } = copy.status ?? {};
+  return given({ state: phase as CopyVerdict, message, release, operation, templates, separates: phase === 'Failed' });
 }
 
 /** After a success, the next step finds that the image serves. */
-function deployResult(started: StackRelease, { release = 0, state }: ImageUpdate): Change | undefined {
+function deployResult(started: StackRelease, { release = 0, state, templates = '' }: ImageUpdate): UpdateChange | undefined {
   const { error, message = error, phase } = started.status ?? {};
   const operation = started.metadata.name ?? '';
   if (!isReleaseFinished(started))
-    return state === 'Deploying' ? undefined : { state: 'Deploying', release, operation };
+    return state === 'Deploying' ? undefined : { state: 'Deploying', release, operation, templates };
   const text =
     phase === 'Succeeded' ? 'it was deployed, and then rolled back' : `its deploy has not succeeded: ${message}`;
   return { state: 'Failed', message: text, operation };

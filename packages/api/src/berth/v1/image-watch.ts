@@ -39,6 +39,13 @@ export interface ImageUpdate {
   readonly message?: string;
   readonly release?: number;
   readonly operation?: string;
+  readonly templates?: string;
+  readonly separate?: boolean;
+}
+
+export interface ImageContents {
+  readonly reference: string;
+  readonly ids: readonly string[];
 }
 
 export interface ImageWatchStatus {
@@ -50,6 +57,7 @@ export interface ImageWatchStatus {
   readonly updates?: readonly ImageUpdate[];
   readonly rejected?: readonly string[];
   readonly deployed?: readonly string[];
+  readonly contents?: readonly ImageContents[];
 }
 
 /** It has the name of its stack. */
@@ -91,6 +99,17 @@ const update: Message<ImageUpdate> = message({
     message: text(5, 'Why it has not passed.'),
     release: int32(6, 'The release that served during its rehearsal.'),
     operation: text(7, 'The StackCopy that rehearses it, or the StackRelease that deploys it.'),
+    templates: text(8, 'The hash of the pod templates with which it has passed.'),
+    separate: flag(9, 'It has failed together with other new images, so it is tried without them.'),
+  },
+});
+
+const contents: Message<ImageContents> = message({
+  name: 'berth.v1.ImageContents',
+  description: 'What a digest gives the nodes. The digest of an index also changes with the images of other platforms.',
+  fields: {
+    reference: required(text(1, 'As TAG@DIGEST.')),
+    ids: required(texts(2, 'The hash of the image for each architecture on which it runs.', atomicList)),
   },
 });
 
@@ -106,6 +125,7 @@ const status: Message<ImageWatchStatus> = message({
     updates: list(6, 'The updates that are not deployed.', update, atomicList),
     rejected: texts(7, 'The latest images that no deploy may start, as TAG@DIGEST.', atomicList),
     deployed: texts(8, 'The latest updates that were deployed, so that a rollback is not undone.', atomicList),
+    contents: list(9, 'The images of the latest digests.', contents, atomicList),
   },
 });
 

@@ -151,6 +151,8 @@ export interface ImageHealthcheck {
 /** The response of `nodeimages/inspect`. */
 export interface InspectedImage {
   readonly id: string;
+  /** The same for all digests that give this node the same image. With the containerd image store, `id` is not. */
+  readonly contentId?: string;
   /** The digests that the engine lists for it, as `sha256:…`. A registry may lack them. */
   readonly digests: readonly string[];
   /** No user has moved the tag since Berth has set it, or has pulled another image for it. */
