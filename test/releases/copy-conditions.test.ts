@@ -32,7 +32,7 @@ async function openCopies(services?: object) {
     const volumes = list(resources.persistentVolumeClaims, namespace).map(({ metadata }) => ({
       claim: metadata.name,
       files: 0,
-      directories: step === 'survey' ? [{ kind: 'postgres', path: '' }] : [],
+      directories: step === 'survey' ? [{ kind: 'postgresql', path: '' }] : [],
     }));
     const servers = [{ service: 'db', ...(!state.answers() && { problem: 'it is in recovery' }) }];
     return joinedReports([{ volumes, servers: step === 'reach' ? servers : [] }]);
@@ -193,6 +193,7 @@ describe('a preview gets no route and starts no application', () => {
   const scrub = (name: string, more: object = {}) => ({
     [name]: { image: `${name}:1`, profiles: ['copy'], 'x-berth-copy': { run: 'prepare' }, ...more },
   });
+  const site = { ...worker, 'x-berth-host': { host: 'www.localhost', port: 80 } };
   const helper = { image: 'helper:1', restart: 'no' };
   const needs = (name: string) => ({ depends_on: { [name]: { condition: 'service_completed_successfully' } } });
 
@@ -214,12 +215,12 @@ describe('a preview gets no route and starts no application', () => {
 
   test.each([
     ['without room', 'pr', 'localhost', 'node-1 is full'],
-    ['under a host of the stack', 'shop', 'test', 'shop.test is a host of the stack itself'],
+    ['under a host of the stack', 'www', 'localhost', 'www.localhost is a host of the stack itself'],
     ['without certificates', 'pr', 'example.com', 'a preview needs HTTPS'],
   ])('%s', async (_title, name, domain, text) => {
     const { cluster, podsOf, preview } = await openCopies();
     cluster.copyObservers.missingRoom = async () => 'node-1 is full';
-    const { code, output } = await preview(name, shop(2, scrub('scrub')), { domain });
+    const { code, output } = await preview(name, shop(2, { ...scrub('scrub'), site }), { domain });
     expect([code === 0, output, podsOf('app:2')]).toEqual([false, expect.stringContaining(text), []]);
   });
 });
