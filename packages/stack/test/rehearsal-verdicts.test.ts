@@ -105,6 +105,12 @@ describe('the verdict', () => {
       { readOnlyPaths: new Map([['web', ['/srv/a']]]), newDirectories: ['/srv/b'] },
       'Add ":ro"',
     ],
+    [
+      'a crash of a database',
+      [web, worker],
+      { outage: 'db has crashed' },
+      'Inconclusive: web crashed, but db has crashed',
+    ],
     ['a database outside, after a success', [], { refused: [api, database] }, outside],
     ['a database outside, after a crash', [worker], { refused: [database] }, outside],
     ['lost rows, whatever was refused', [loss], { refused: [database] }, 'Failed: rows lost'],
