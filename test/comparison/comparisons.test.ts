@@ -171,7 +171,7 @@ test('Redis loses the keys that are deleted, unless the serving release deletes 
   expect(await rehearse('redis', keys, 'get a\n')).toMatchObject({ phase: 'Passed', hasRead: false });
   expect(await rehearse('redis', keys, 'mset a 5 e 6\n')).toMatchObject({ phase: 'Passed' });
   const { message } = await rehearse('redis', keys, 'flushall\n', 'del a\n');
-  expect(message).toBe(
+  expect(message).toContain(
     'db0 in redis: 3 keys before, 2 deleted; db2 in redis: 1 key before, 1 deleted. If that is intended, pass --accept-loss redis/db0 --accept-loss redis/db2',
   );
 });

@@ -41,7 +41,7 @@ test('a deploy follows only a pass, and a rollback asks about code that has fail
   reportData(cluster, (step) => (step === 'mark' ? {} : deletedOrders(5)));
   expect(await run(shop(2), { rehearse: true })).toMatchObject({
     code: 1,
-    output: expect.stringContaining('5 deleted. If that is intended, pass --accept-loss orders. Nothing was deployed.'),
+    output: expect.stringContaining('["data-loss:orders"]` to the Compose file. Nothing was deployed.'),
   });
   expect(production()).toEqual(before);
   cluster.responseOf = (_request, namespace) => {

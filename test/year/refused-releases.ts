@@ -35,7 +35,7 @@ export function migrateRealRows(scene: Scene): Promise<void> {
 }
 
 export function emptyTable(scene: Scene): Promise<void> {
-  return deployBadCommit(scene, { bug: 'empty' }, /orders: [\d,]+ rows before, 0 after/);
+  return deployBadCommit(scene, { bug: 'empty' }, /orders of .*: [\d,]+ rows before, [\d,]+ deleted/);
 }
 
 export function crashAtStart(scene: Scene): Promise<void> {

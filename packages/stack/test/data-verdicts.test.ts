@@ -26,6 +26,8 @@ const loss = (fields: Partial<DataLoss> & Pick<DataLoss, 'claim'>): DataLoss => 
   ...fields,
 });
 
+const orEntry = (entry: string): string => `, or add \`x-berth-accept: ["${entry}"]\` to the Compose file`;
+
 function judge(found: Partial<DataReport>, losses: readonly string[] = [], locks: readonly string[] = []) {
   const { lines, ...verdict } = judgeData({
     report: joinedReports([intact, found]),
@@ -113,10 +115,13 @@ test.each<[DataLoss, string, string]>([
     'uploads/css',
   ],
 ])('a loss fails until the name in its message accepts it: %#', (each, text, name) => {
-  const { lines, ...verdict } = judge({ losses: [each] });
-  expect(verdict).toEqual({ phase: 'Failed', message: `${text}. If that is intended, pass --accept-loss ${name}` });
-  expect(lines.filter((line) => line.includes('has lost nothing'))).toHaveLength(1);
   const bare = name.replaceAll("'", '');
+  const { lines, ...verdict } = judge({ losses: [each] });
+  expect(verdict).toEqual({
+    phase: 'Failed',
+    message: `${text}. If that is intended, pass --accept-loss ${name}${orEntry(`data-loss:${bare}`)}`,
+  });
+  expect(lines.filter((line) => line.includes('has lost nothing'))).toHaveLength(1);
   const accepted = judge({ losses: [each] }, [bare]);
   expect([accepted.phase, accepted.lines.slice(2, -1)]).toEqual(['Passed', [`warning: ${text}; accepted as ${bare}`]]);
 });
@@ -136,7 +141,7 @@ test('an acceptance covers what is inside its name, and nothing else', () => {
 
 test('with several databases, the message names the database too', () => {
   const { message } = judge({ losses: [loss(orders)], databases: [{ ...shop, database: 'blog', tables: 1 }] });
-  expect(message).toMatch(/--accept-loss shop\/orders$/);
+  expect(message).toMatch(/--accept-loss shop\/orders,/);
 });
 
 test('only a loss that the serving release has excused completely passes', () => {
@@ -156,8 +161,7 @@ test('an error and a timeout are no pass, and each has its remedy', () => {
   const timeout = { ...shop, table: 'events', cause: 'timeout', problem: 'no answer for 9 s' } as const;
   expect(judge({ gaps: [error] })).toEqual({
     phase: 'Inconclusive',
-    message:
-      'reading orders of shop in db has failed: invalid page. To go on without that comparison, pass --accept-loss orders',
+    message: `reading orders of shop in db has failed: invalid page. To go on without that comparison, pass --accept-loss orders${orEntry('data-loss:orders')}`,
     lines: [
       'unchecked: a part of db_data was not compared',
       'passed: uploads has lost nothing: 1,200 files',
@@ -169,7 +173,7 @@ test('an error and a timeout are no pass, and each has its remedy', () => {
   );
   expect(
     judge({ gaps: [{ claim: 'db-data', kind: 'redis', service: 'db', cause: 'error', problem: 'NOAUTH' }] }).message,
-  ).toMatch(/^reading db has.*--accept-loss db$/);
+  ).toMatch(/^reading db has.*--accept-loss db,/);
   expect(judge({ gaps: [error] }, ['orders'])).toMatchObject({ phase: 'Passed', lines: { length: 3 } });
   expect(judge({ gaps: [timeout], losses: [loss(orders)] }).phase).toBe('Failed');
 });
@@ -186,8 +190,7 @@ test('a lock of more than ten seconds fails until it is accepted as a lock', () 
   const locks = [lock(9_900), lock(10_100, 'writes')];
   expect(judge({ locks }, ['orders'])).toMatchObject({
     phase: 'Failed',
-    message:
-      'orders of shop in db could not be written for 10.1 s. If that is intended, pass --accept long-lock:orders',
+    message: `orders of shop in db could not be written for 10.1 s. If that is intended, pass --accept long-lock:orders${orEntry('long-lock:orders')}`,
   });
   expect(judge({ locks }, [], ['orders'])).toMatchObject({
     phase: 'Passed',

@@ -101,12 +101,12 @@ test('the rehearsal fails for an upgrade that loses the rows', async () => {
   await save('compose.yaml', block('Prepare', 'yaml'));
   await save('upgrade/Dockerfile', block('Prepare', 'dockerfile'));
   await save('upgrade/upgrade.sh', block('Prepare', 'sh').replace('pg_dumpall', 'pg_dumpall --schema-only'));
-  expect(await shell(block('Rehearse', 'sh'), 1)).toMatch(/customers.*: 50,000 rows before, 0 after/);
+  expect(await shell(block('Rehearse', 'sh'), 1)).toMatch(/customers.*: 50,000 rows before, 50,000 deleted/);
 });
 
 test('the rehearsal of the recipe passes, and leaves production at the old version', async () => {
   await save('upgrade/upgrade.sh', block('Prepare', 'sh'));
-  expect(await shell(block('Rehearse', 'sh'))).toMatch(/✓ data +no table was emptied or lost: 2 with 50,\d+ rows/);
+  expect(await shell(block('Rehearse', 'sh'))).toMatch(/✓ data +data has lost nothing: 2 tables of db/);
   expect(await sql('show data_directory')).toBe(oldData);
 });
 

@@ -130,7 +130,7 @@ export const badReleases: readonly Case[] = [
   {
     title: 'a cascading delete',
     postgres: "delete from customers where email like '%@example.com'; insert into customers values (1, 'a')",
-    says: /order_items of postgres in db: 20,000 rows before, 0 after/,
+    says: /order_items of postgres in db: 20,000 rows before, 20,000 deleted/,
   },
   {
     title: 'a renamed table that a page still reads',
@@ -164,18 +164,28 @@ export const badReleases: readonly Case[] = [
   {
     title: 'an emptied table of MariaDB',
     mariadb: 'truncate posts',
-    says: /posts of blog in blog: 3 rows before, 0 after/,
+    says: /posts of blog in blog: 3 rows before, 3 deleted/,
   },
   {
     title: 'a rebuilt table of SQLite that empties its children',
     sqlite:
       'create table new_pages (id integer primary key); insert into new_pages select * from pages; drop table pages; alter table new_pages rename to pages',
-    says: /visits of stats.db in volume .*files: 2 rows before, 0 after/,
+    says: /visits of stats.db in .*files: 2 rows before, 2 deleted/,
   },
   {
     title: 'a database whose volume is mounted elsewhere',
     services: { db: { environment: { PGHOST: '/tmp', PGDATA: '/tmp/data' } }, worker: null },
     says: /customers .*1,000 rows before, and the table is gone/,
+  },
+  {
+    title: 'a blanked column',
+    postgres: "update customers set email = '' where id > 3",
+    says: /✗ data +customers.email of postgres in db: 997 values overwritten/,
+  },
+  {
+    title: 'a long lock',
+    postgres: 'lock coupons in share mode; select pg_sleep(14)',
+    says: /✗ locks +coupons of postgres in db could not be written for 1\d\.\d s/,
   },
   {
     title: "a wrong result that the user's check finds",
@@ -191,23 +201,24 @@ export const goodReleases: readonly Case[] = [
     title: 'a renamed table with the code for it',
     postgres: 'alter table orders rename to purchases',
     orders: 'select sum(total) from purchases',
-    says: /orders .* is gone, and the new purchases has 5,000 rows too.*! rollback +release 2 fails on the migrated data/s,
+    says: /! rollback +release 2 fails on the migrated data.*renamed without a loss: orders .* to purchases/s,
   },
   {
     title: 'removed duplicates and a constraint',
     postgres: 'delete from customers where id > 900; alter table customers add unique (email)',
-    says: /! data +customers .*1,000 rows before, 900 after/,
+    flags: ['customers', 'orders', 'order_items'].flatMap((table) => ['--accept-loss', table]),
+    says: /! data +customers .*1,000 rows before, 100 deleted/,
   },
   {
     title: 'an accepted loss',
     postgres: 'drop table coupons',
     flags: ['--accept-loss', 'coupons'],
-    says: /accepted with --accept-loss coupons/,
+    says: /accepted as coupons/,
   },
   {
     title: 'new code without a migration',
     orders: 'select count(*) from orders',
-    says: /orders 200.*no table was emptied or lost: 8 with/s,
+    says: /orders 200.*data has lost nothing: 5 tables of db/s,
   },
   { title: 'a check that passes', services: smokeTest('50000'), says: /✓ smoke +exit code 0/ },
   {

@@ -40,7 +40,7 @@ function objectsOf([name, setting]: [string, NodeSetting]) {
   return {
     [resources.nodes.resource]: [
       {
-        metadata: { name, annotations: { 'berth.dev/version': '0.6.0' } },
+        metadata: { name, annotations: { 'berth.dev/version': '0.7.0' } },
         spec,
         status: { capacity: { memory: '2Gi' }, conditions, nodeInfo: { architecture } },
       },

@@ -37,6 +37,8 @@ interface Setting {
   /** The index of the copy that has the other pod of 700 MiB. */
   readonly copyOfOther?: number;
   readonly isPreview?: true;
+  /** Default: `Refill`, which has no baseline. */
+  readonly purpose?: StackCopy['spec']['purpose'];
   readonly leaving?: 'pod' | 'namespace';
 }
 
@@ -72,7 +74,7 @@ function refusal(setting: Setting): string | undefined {
   > = {
     [resources.nodes.resource]: [
       {
-        metadata: { name: 'n1', annotations: { 'berth.dev/version': setting.version ?? '0.6.0' } },
+        metadata: { name: 'n1', annotations: { 'berth.dev/version': setting.version ?? '0.7.0' } },
         spec: { unschedulable: setting.isCordoned },
         status: { capacity: setting.capacity ?? { memory: '2Gi' }, conditions },
       },
@@ -114,7 +116,8 @@ function refusal(setting: Setting): string | undefined {
     usage: { get: () => (isMeasured ? usage : undefined) },
     reports: { get: () => (isMeasured ? { report: disk } : undefined) },
   };
-  return missingRoom(ports as unknown as RoomPorts, copy, setting.claims ?? ['data']);
+  const spec = { ...copy.spec, purpose: setting.purpose ?? 'Refill' };
+  return missingRoom(ports as unknown as RoomPorts, { ...copy, spec }, setting.claims ?? ['data']);
 }
 
 test.each<[string, Setting]>([
@@ -189,6 +192,15 @@ test('the memory of a copy counts as free once it is being deleted, and a refusa
     undefined,
   ]);
   expect(refusal({ ...full, isPreview: true })).toMatch(/The preview 1 runs there.* --copy 1 /);
+});
+
+test('without reflinks, a rehearsal also needs space for its baseline', () => {
+  const [fitting, larger] = [6, 7].map((size) => refusal({ purpose: 'Rehearsal', dataBytes: size * GiB }));
+  expect([fitting, larger]).toEqual([undefined, expect.stringContaining('a copy of 7.0 GiB of data needs 18 GiB')]);
+});
+
+test('a copy waits for the upgrade of its node', () => {
+  expect(refusal({ version: '0.6.0' })).toContain('the agent of node n1 cannot read the data of a copy yet');
 });
 
 test('reflinks are suggested only if the copy would fit with them', () => {

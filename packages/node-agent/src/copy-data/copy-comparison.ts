@@ -18,12 +18,14 @@ interface MarkedServer {
 const sourceOf = (server: FoundServer, limits: ClientLimits): DatabaseSource =>
   serverSource(shellOf(server, limits), readerOf(server));
 
+function hasSameFiles({ storage: one }: FoundServer, { storage: other }: FoundServer): boolean {
+  return one?.claim === other?.claim && one?.path === other?.path;
+}
+
 /** A server that the release has renamed is found by its directory, and one that it has moved by its service. */
-function successorOf({ kind, service, storage }: FoundServer, found: readonly FoundServer[]): FoundServer | undefined {
-  const same = found.filter((each) => each.kind === kind);
-  const hasSameFiles = (each: FoundServer): boolean =>
-    each.storage?.claim === storage?.claim && each.storage?.path === storage?.path;
-  return same.find(hasSameFiles) ?? same.find((each) => each.service === service);
+function successorOf(server: FoundServer, found: readonly FoundServer[]): FoundServer | undefined {
+  const same = found.filter(({ kind }) => kind === server.kind);
+  return same.find((each) => hasSameFiles(server, each)) ?? same.find(({ service }) => service === server.service);
 }
 
 export class CopyComparison implements AsyncDisposable {
@@ -120,6 +122,8 @@ export class CopyComparison implements AsyncDisposable {
   async *#locksOf(server: FoundServer, databases: readonly Database[], limits: ClientLimits): LockSamples {
     const [own, probe] = [successorOf(server, await this.#found()), readerOf(server).lockProbe?.(databases)];
     if (own === undefined || probe === undefined) throw new Error('its server does not run');
+    // A server on other files has other tables, which the serving release does not use.
+    while (!hasSameFiles(server, own)) yield [];
     yield* serverLocks(shellOf(own, limits), probe, limits);
   }
 

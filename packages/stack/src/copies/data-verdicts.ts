@@ -90,7 +90,7 @@ function volumeLines(evidence: DataEvidence): readonly ReportLine[] {
 }
 
 /** A lock against reads also blocks writes, so it stands for a lock against writes that is not longer. */
-function lockLines(evidence: DataEvidence): readonly (ReportLine & { readonly flag?: string })[] {
+function lockLines(evidence: DataEvidence): readonly (ReportLine & { readonly name?: string })[] {
   const { accepted, names, report } = evidence;
   const covers = (one: TableLock, other: TableLock): boolean =>
     one !== other &&
@@ -111,18 +111,26 @@ function lockLines(evidence: DataEvidence): readonly (ReportLine & { readonly fl
     if (each.ms <= lockMsMax) return lock('note', text);
     const name = acceptanceOf(each, names, accepted.locks);
     if (name !== undefined) return lock('warning', `${text}; accepted as ${name}`);
-    return { ...lock('failed', text), flag: `--accept ${shellWord(`long-lock:${suggestedName(each, evidence)}`)}` };
+    return { ...lock('failed', text), name: suggestedName(each, evidence) };
   });
 }
 
-function lossFlags(places: readonly DataPlace[], evidence: DataEvidence): readonly string[] {
-  return places.map((each) => `--accept-loss ${shellWord(suggestedName(each, evidence))}`);
+/** How to accept these losses and the locks with these names. */
+function remedyText(losses: readonly DataPlace[], locks: readonly string[], evidence: DataEvidence): string {
+  const names = [...new Set(losses.map((each) => suggestedName(each, evidence)))];
+  const lockEntries = [...new Set(locks)].map((name) => `long-lock:${name}`);
+  const flags = [
+    ...names.map((name) => `--accept-loss ${shellWord(name)}`),
+    ...lockEntries.map((each) => `--accept ${shellWord(each)}`),
+  ];
+  const entries = JSON.stringify([...names.map((name) => `data-loss:${name}`), ...lockEntries]);
+  return `pass ${flags.join(' ')}, or add \`x-berth-accept: ${entries}\` to the Compose file`;
 }
 
 function gapVerdict(gaps: readonly DataGap[], evidence: DataEvidence): Verdict {
   const remedy = gaps.some(({ cause }) => cause === 'timeout')
     ? 'To wait longer, pass --timeout'
-    : `To go on without that comparison, pass ${listed([...new Set(lossFlags(gaps, evidence))], ' ')}`;
+    : `To go on without that comparison, ${remedyText(gaps, [], evidence)}`;
   return inconclusive(`${listed(gapTexts(gaps, evidence.names), '; ')}. ${remedy}`);
 }
 
@@ -136,18 +144,18 @@ export function judgeData(evidence: DataEvidence): Verdict & { readonly lines: r
     ...volumeLines(evidence),
     ...lossLines(evidence),
     ...gapTexts(report.gaps, names).map((text) => line('unchecked', text)),
-    ...locks.map(({ flag: _flag, ...each }) => each),
+    ...locks.map(({ name: _name, ...each }) => each),
     ...(renames.length > 0 ? [line('note', `renamed without a loss: ${listed(renames)}`)] : []),
     ...unused.map((name) => line('note', `the acceptance of ${name} matches no loss`)),
   ];
   const faults = lines.filter(({ result }) => result === 'failed').map(({ text }) => text);
   if (faults.length > 0) {
-    const flags = new Set([...lossFlags(openLosses(evidence), evidence), ...locks.flatMap(({ flag }) => flag ?? [])]);
-    return {
-      phase: 'Failed',
-      message: `${listed(faults, '; ')}. If that is intended, pass ${[...flags].join(' ')}`,
-      lines,
-    };
+    const remedy = remedyText(
+      openLosses(evidence),
+      locks.flatMap(({ name }) => name ?? []),
+      evidence,
+    );
+    return { phase: 'Failed', message: `${listed(faults, '; ')}. If that is intended, ${remedy}`, lines };
   }
   const gaps = report.gaps.filter((each) => acceptanceOf(each, names, accepted.losses) === undefined);
   if (gaps.length > 0) return { ...gapVerdict(gaps, evidence), lines };
