@@ -685,6 +685,7 @@ export {
 export type { VolumeAttachment } from './storage/v1/volume-attachment.ts';
 export { type Departure, departuresOf, overtakingText } from './storage/v1/volume-departures.ts';
 export {
+  backupDamageText,
   missingDirectoriesAnnotation,
   missingDirectoriesText,
   missingDirectoriesValue,

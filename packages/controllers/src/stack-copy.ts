@@ -82,10 +82,10 @@ export const stackCopyController: Controller = {
   },
 };
 
-/** The next proof compares its tables with those of the last one that has passed. */
+/** The last proof that has passed stays, because it says when the stack was last proven. */
 function isDisplaced(copy: Copy, all: readonly Copy[]): boolean {
-  const baseline = lastProof(all.filter(({ spec }) => spec.stack === copy.spec.stack));
-  return copy !== baseline && laterVerdicts(copy, all).length >= verdictsKept;
+  const proven = lastProof(all.filter(({ spec }) => spec.stack === copy.spec.stack));
+  return copy !== proven && laterVerdicts(copy, all).length >= verdictsKept;
 }
 
 /** A stack keeps the data of one failed copy. Any copy ends when a node has stopped one of its pods for lack of resources. */

@@ -5,6 +5,7 @@ import { isOnOtherDisk } from './backup/disk-identity.ts';
 import type { RunningPod } from './backup/volume-tasks.ts';
 import { VolumeTasks } from './backup/volume-tasks.ts';
 import type { Log } from './logging/log.ts';
+import { serversOf } from './node-copy-data.ts';
 import type { NodeWork } from './node-work.ts';
 import { isMember, isRunningMember } from './pod-model/observed-container.ts';
 import { DirectoryQuota } from './volume/directory-quota.ts';
@@ -31,6 +32,7 @@ export function openVolumeTasks(options: AgentOptions, work: NodeWork, world: Wo
     disk: work.storage.disk,
     runningPods: () => runningPods(work),
     mounts: disks.mounts,
+    servers: { serversOf: (pod) => serversOf(work, pod), timers: world.timers },
     isOnOtherDisk: (target, path) => isOnOtherDisk(disks, target, path),
     removeTree: (path) => work.storage.access.run('remove', path),
     sync: (path) => commands.runOnHost('sync', ['-f', path]),

@@ -1,3 +1,5 @@
+import { backupDamageText } from '@berth/api';
+
 export type ResticFailure =
   | 'not-installed'
   | 'too-old'
@@ -130,8 +132,8 @@ export function resticError(url: string, written: string, { isRestore }: { reado
     locked: `the repository ${url} is locked by ${holder}: try again when it has finished. If it was killed, its lock expires after 30 minutes; while nothing else uses the repository, "${resticCommand(url, 'unlock --remove-all')}" removes it at once`,
     'no-repository': `there is no repository at ${url}`,
     damaged: /no matching ID/i.test(detail)
-      ? `the backup was deleted, or the repository ${url} is damaged (${detail}): if "berth backup list" shows the backup, run "${check}"`
-      : `the repository ${url} is damaged (${detail}): examine it with "${check}", or use a new target`,
+      ? `the backup was deleted, or the repository ${url} ${backupDamageText} (${detail}): if "berth backup list" shows the backup, run "${check}"`
+      : `the repository ${url} ${backupDamageText} (${detail}): examine it with "${check}", or use a new target`,
     other: `restic failed for ${url}: ${detail}`,
   };
   return new ResticError(failure, messages[failure]);

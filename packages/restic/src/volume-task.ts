@@ -33,6 +33,8 @@ export interface CopiedVolume extends StoredCopy {
   readonly inconsistency?: string;
   /** Present if the pause has sufficed, but was near its limit. */
   readonly pauseWarning?: string;
+  /** The `SavedServer`s of the volume and its host directories, as JSON. Absent before 0.7.0. */
+  readonly servers?: string;
 }
 
 export type TaskEvent =

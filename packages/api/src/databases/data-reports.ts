@@ -60,6 +60,8 @@ export interface ServerState {
   readonly isRefused?: boolean;
   /** A comparison needs it to run on the baseline. */
   readonly isNeeded?: boolean;
+  /** Only an inventory has it. */
+  readonly place?: DataPlace;
 }
 
 export interface DatabaseContent extends DataPlace {

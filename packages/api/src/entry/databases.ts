@@ -27,5 +27,13 @@ export {
   storeAtHostPort,
 } from '../databases/database-table.ts';
 export { databaseCondition, type RunningDatabase, runningDatabases } from '../databases/running-databases.ts';
+export {
+  fittingServers,
+  parseSavedServers,
+  type SavedContent,
+  type SavedDatabase,
+  type SavedServer,
+  savedServersLengthMax,
+} from '../databases/saved-servers.ts';
 export { isServerCommand, mayRunSameServer, serverKindOf } from '../databases/server-commands.ts';
 export { mountOf, overlap, type SharedMount, sharedMounts } from '../databases/shared-mounts.ts';

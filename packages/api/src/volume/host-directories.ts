@@ -36,6 +36,8 @@ export interface HostDirectoryCopy {
   readonly path: string;
   readonly snapshot: string;
   readonly bytes: number;
+  /** Absent before 0.7.0. */
+  readonly files?: number;
   readonly isFile?: boolean;
 }
 

@@ -15,8 +15,8 @@ const backups = () => import('../backup/backups.ts');
 const targets = () => import('../backup/targets.ts');
 
 const acceptLossFlag = [
-  '--accept-loss <table>',
-  'with --start: pass although this table has lost its rows; may be repeated',
+  '--accept-loss <name>',
+  'with --start: pass although this table, database, service or volume is empty, missing or damaged; may be repeated',
   collected,
 ] as const;
 
@@ -41,7 +41,10 @@ export function backupCommand(backup: Command, commands: ObjectCommands): void {
     .requiredOption('--cron <schedule>', 'when to back up, as in a CronJob, e.g. "0 3 * * *"')
     .option('--time-zone <name>', 'time zone of the schedule; default: UTC')
     .option('--verify', 'verify each backup before older ones expire')
-    .option('--start', 'prove each backup: start every stack with data from it, in a sealed copy')
+    .option(
+      '--start',
+      'prove each backup: compare its data with what production had, and start every stack from it in a sealed copy',
+    )
     .option(...acceptLossFlag)
     .option('--keep-last <count>', 'keep the newest backups', wholeNumber)
     .option(
@@ -72,10 +75,17 @@ export function backupCommand(backup: Command, commands: ObjectCommands): void {
       },
     );
   selecting('verify <name>', 'restore a backup into temporary directories and compare every file')
-    .option('--start', 'start the stack of -n from it in a sealed copy instead; exit code 6 if that cannot be tried')
+    .option(
+      '--start',
+      'prove it instead: read its tables and start the stack of -n in a sealed copy; exit code 6 if that cannot be tried',
+    )
     .option(...acceptLossFlag)
     .option('--keep', 'with --start: keep the copy for a day unless it passes')
-    .option('--timeout <time>', 'with --start: how long the services may take to start (default 10m)', seconds)
+    .option(
+      '--timeout <time>',
+      'with --start: how long the services may take to start, or a database to answer (default 10m)',
+      seconds,
+    )
     .action((name: string, flags: ProofFlags & { readonly start?: boolean }) =>
       withClient(async (client) => {
         if (flags.start)

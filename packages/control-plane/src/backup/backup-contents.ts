@@ -43,6 +43,7 @@ import {
   withOwnHostDirectories,
   withoutKeptDirectories,
 } from './host-directory-copies.ts';
+import { savedContents } from './manifest-volumes.ts';
 import type { OpenedTarget } from './opened-target.ts';
 import { deniedStatuses } from './saved-status.ts';
 
@@ -122,6 +123,7 @@ export async function backupContents(request: ContentsRequest): Promise<BackupCo
       [...manifest.failed, ...lost].filter(isWanted).map((volume) => [volume.claim, volume.reason]),
     ),
     omissions: storedOmissions(manifest, namespace, saved.objects),
+    contents: savedContents(data.volumes),
   };
 }
 

@@ -1,5 +1,6 @@
 import { given } from '@berth/api';
 import { type BackupVolume, distinctCopies } from '@berth/api/backup';
+import { parseSavedServers, type SavedContent } from '@berth/api/databases';
 import type { Manifest, SavedVolume } from './backup-catalog.ts';
 import { omissionsOf } from './backup-omissions.ts';
 import type { ObjectFiles } from './saved-objects.ts';
@@ -36,6 +37,7 @@ function savedVolume(volume: BackupVolume): SavedVolume {
     hostDirectories: volume.hostDirectories,
     omittedPaths: volume.omittedPaths,
     isPin: volume.isPin,
+    servers: volume.servers,
   });
   return { namespace, claim, claimUid, node, directory, snapshot, files, bytes, ...host, ...verdicts[consistency] };
 }
@@ -51,6 +53,19 @@ export function resultsIn({ failed, volumes }: Manifest): readonly BackupVolume[
       claimUid === undefined ? [] : [{ ...claim, claimUid, state: 'Failed', message: reason }],
     ),
   ];
+}
+
+/** By claim or host path, what production had there. A volume without a record of its servers is left out. */
+export function savedContents(volumes: readonly SavedVolume[]): Readonly<Record<string, SavedContent>> {
+  return Object.fromEntries(
+    volumes.flatMap(({ hostDirectories = [], ...volume }) => {
+      const all = parseSavedServers(volume.servers);
+      return [{ ...volume, path: undefined }, ...hostDirectories].flatMap(({ bytes, files, path }) => {
+        const servers = all?.filter(({ hostPath }) => hostPath === path);
+        return servers === undefined || files === undefined ? [] : [[path ?? volume.claim, { files, bytes, servers }]];
+      });
+    }),
+  );
 }
 
 /** What counts as data: a shared directory once, and no claim that only pins a service. */

@@ -12,16 +12,21 @@ import {
   type Backup,
   type BackupVolume,
   distinctCopies,
+  isCount,
   isHostDirectoryCopy,
   type OmittedPath,
   type TaskReport,
 } from '@berth/api/backup';
+import { fittingServers, parseSavedServers, savedServersLengthMax } from '@berth/api/databases';
 import { inState, stepOf, volumesOf, withProgress, withState } from './backup-status.ts';
 
 /** A longer reason from a node is truncated, because it is stored. */
 const reasonLengthMax = 300;
 /** Further omitted paths inside the host paths of a claim are not named. */
 const innerOmissionsMax = 10;
+
+/** Each claim may use this much for its servers, so that those without their tables always fit. */
+const serversLengthMin = 1_024;
 
 /** What nodes do for a Backup: they copy groups of volumes, and verify the copies. */
 export const backupTaskSource: TaskSource<Backup, ResticTask> = {
@@ -35,11 +40,27 @@ export const backupTaskSource: TaskSource<Backup, ResticTask> = {
       const after = report === undefined ? group : withReport(group, report, assigned.task);
       for (const [index, volume] of group.entries()) changed.set(volume, after[index]);
     }
-    const volumes = volumesOf(backup).map((volume) => changed.get(volume) ?? volume);
+    const volumes = withFittingServers(volumesOf(backup), changed);
     if (sameValue(volumes, volumesOf(backup))) return undefined;
     return { ...backup, status: withProgress({ ...backup.status, volumes }) };
   },
 };
+
+/** The records that the status already has keep their room. */
+function withFittingServers(
+  volumes: readonly BackupVolume[],
+  changed: ReadonlyMap<BackupVolume, BackupVolume | undefined>,
+): readonly BackupVolume[] {
+  let room = volumes.reduce((left, { servers = '' }) => left - servers.length, savedServersLengthMax);
+  return volumes.map((earlier) => {
+    const volume = changed.get(earlier) ?? earlier;
+    if (volume.servers === earlier.servers) return volume;
+    const parsed = parseSavedServers(volume.servers);
+    const servers = parsed && fittingServers(parsed, Math.max(room, serversLengthMin));
+    room -= servers?.length ?? 0;
+    return given({ ...volume, servers });
+  });
+}
 
 interface Work {
   readonly assigned: AssignedTask<ResticTask>;
@@ -102,9 +123,8 @@ function withReport(group: readonly BackupVolume[], report: TaskReport, task: Re
 }
 
 function uploaded(volume: BackupVolume, result: unknown): BackupVolume | undefined {
-  const { bytes, files, inconsistency, isConsistent, onOtherDisk, pauseWarning, snapshot } = (result ?? {}) as Readonly<
-    Record<string, unknown>
-  >;
+  const { bytes, files, inconsistency, isConsistent, onOtherDisk, pauseWarning, servers, snapshot } = (result ??
+    {}) as Readonly<Record<string, unknown>>;
   if (typeof snapshot !== 'string' || !/^[\da-f]{8,64}$/.test(snapshot)) return undefined;
   const count = (value: unknown) => (Number.isSafeInteger(value) && Number(value) > 0 ? Number(value) : undefined);
   const safe = [ownVolume, ...(volume.hostPaths ?? [])].filter((part) => [onOtherDisk].flat().includes(part));
@@ -113,6 +133,7 @@ function uploaded(volume: BackupVolume, result: unknown): BackupVolume | undefin
     ...withState(volume, 'Uploaded'),
     snapshot,
     ...sizes,
+    servers: typeof servers === 'string' ? servers : undefined,
     onOtherDisk: safe.length > 0 ? safe : undefined,
   });
   const warning = typeof pauseWarning === 'string' && { pauseWarning: pauseWarning.slice(0, reasonLengthMax) };
@@ -128,7 +149,13 @@ function withHostCopies(volume: BackupVolume, result: unknown): BackupVolume {
   const copies = Array.isArray(reported) ? reported.filter(isHostDirectoryCopy) : [];
   const hostDirectories = hostPaths
     .flatMap((path) => copies.find((copy) => copy.path === path) ?? [])
-    .map(({ bytes, isFile, path, snapshot }) => ({ path, snapshot, bytes, ...(isFile === true && { isFile }) }));
+    .map(({ bytes, files, isFile, path, snapshot }) => ({
+      path,
+      snapshot,
+      bytes,
+      ...(isCount(files) && { files }),
+      ...(isFile === true && { isFile }),
+    }));
   if (!Array.isArray(failed))
     return hostDirectories.length < hostPaths.length
       ? withState(volume, 'Failed', `node ${node}: ${hostDirectoriesIgnored}`)

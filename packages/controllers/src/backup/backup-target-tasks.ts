@@ -1,4 +1,4 @@
-import { formatTime, unreachable } from '@berth/api';
+import { formatTime, given, unreachable } from '@berth/api';
 import type { Backup, BackupBatches, BackupStatus, BackupVolume } from '@berth/api/backup';
 import { firstProblems } from './backup-batches.ts';
 import {
@@ -72,7 +72,10 @@ export function withTargetResult(backup: Backup, id: string, result: TargetResul
 function statusAfter(backup: Backup, task: TargetTask, result: TargetResult, nowMs: number): BackupStatus {
   const { batches, error } = result;
   const byUid = new Map([...volumesOf(backup), ...(result.volumes ?? [])].map((each) => [each.claimUid, each]));
-  const status = { ...backup.status, ...(batches && { batches }), volumes: [...byUid.values()] };
+  // From then on, only the target keeps the tables of the servers.
+  const isStored = task.kind === 'store' || task.kind === 'verify';
+  const known = [...byUid.values()].map((each) => (isStored ? given({ ...each, servers: undefined }) : each));
+  const status = { ...backup.status, ...(batches && { batches }), volumes: known };
   switch (task.kind) {
     case 'open':
       return error === undefined ? { ...status, step: 'Copying' } : finished({ ...status, message: error }, nowMs);

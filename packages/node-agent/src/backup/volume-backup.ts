@@ -8,6 +8,7 @@ import {
   savedHostDirectory,
   targetLocation,
 } from '@berth/api/backup';
+import { fittingServers, savedServersLengthMax } from '@berth/api/databases';
 import { type CopiedVolume, type Repository, ResticError, type VolumeTask } from '@berth/restic';
 import { messageOf } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
@@ -18,12 +19,14 @@ import { withMargin } from '../volume/space/space-limits.ts';
 import type { VolumeSpace } from '../volume/space/volume-space.ts';
 import { hostOutput } from './host-output.ts';
 import { type HostSourcePorts, HostSources } from './host-sources.ts';
+import { beginServerRecords, type ServerRecord, type ServerRecordPorts } from './server-records.ts';
 
 export interface VolumeBackupPorts extends HostSourcePorts {
   readonly captures: Pick<VolumeCaptures, 'take'>;
   readonly space: Pick<VolumeSpace, 'usableBytes'>;
   readonly commands: Pick<HostCommands, 'startOnHost'>;
   readonly isOnOtherDisk?: (target: string, path: string) => Promise<boolean>;
+  readonly servers?: ServerRecordPorts;
 }
 
 type BackupTask = Extract<VolumeTask, { readonly kind: 'backup' }>;
@@ -57,7 +60,7 @@ export class VolumeBackup {
 
   /** `otherCaptures` resolves when the backups of the namespace to other targets have removed their captures. */
   async run(otherCaptures: Promise<unknown> | undefined): Promise<readonly CopiedVolume[]> {
-    const { captures, runningPods } = this.#ports;
+    const { captures, runningPods, servers } = this.#ports;
     const { namespace, volumes } = this.#task;
     const { progress, repository, signal } = this.#context;
     await this.#inspect();
@@ -70,6 +73,7 @@ export class VolumeBackup {
     const hasPostHook = users.flatMap(backupHooksOf).some(({ post }) => post !== undefined);
     const oversized = hasPostHook ? [] : await this.#oversized();
     const sources = this.#sources.filter((each) => !oversized.includes(each));
+    const endRecords = servers && (await beginServerRecords(servers, { pods: users, claims, sources: this.#sources }));
     let direct: readonly CopiedVolume[] | undefined;
     await using capture = await captures.take({
       ...{ progress, signal, otherCaptures, hooks: true },
@@ -86,7 +90,11 @@ export class VolumeBackup {
     const { consistency, method, pauseWarning, takenAtMs } = capture;
     const copyOf = (name: string) =>
       method === 'Live' || oversized.some(({ path }) => path === name) ? undefined : capture.pathOf(name);
-    const copies = direct ?? (await this.#upload({ signal, copyOf, isUrgent: false }));
+    // The second listing must follow the last read of the servers' own files.
+    const early = method !== 'Live' && oversized.length === 0 ? endRecords?.() : undefined;
+    const uploaded = direct ?? (await this.#upload({ signal, copyOf, isUrgent: false }));
+    const records = await (early ?? endRecords?.());
+    const copies = records === undefined ? uploaded : uploaded.map((copy) => withServers(copy, records));
     const changed = await this.#firstChanged(oversized, takenAtMs);
     progress('removing the temporary copy on the node');
     return copies.map((copy) => {
@@ -157,13 +165,13 @@ export class VolumeBackup {
       const { kind, path } = source;
       progress(`copying ${path}`);
       try {
-        const { bytes, snapshot } = await repository.backup(copyOf(path) ?? source.real, {
+        const { bytes, files, snapshot } = await repository.backup(copyOf(path) ?? source.real, {
           ...options,
           // restic splits a tag at each comma.
           tags: [...tags, `path=${path.replaceAll(',', '%2C')}`],
           ...(copyOf(path) === undefined && { view: { name: savedHostDirectory, script: hostView(source) } }),
         });
-        hostCopies.push({ path, snapshot, bytes, ...(kind === 'file' && { isFile: true }) });
+        hostCopies.push({ path, snapshot, bytes, files, ...(kind === 'file' && { isFile: true }) });
       } catch (error) {
         // The other failures are those of the target.
         if (!(error instanceof ResticError) || error.failure !== 'other') throw error;
@@ -184,6 +192,16 @@ export class VolumeBackup {
     }
     return copied;
   }
+}
+
+function withServers(copy: CopiedVolume, records: readonly ServerRecord[]): CopiedVolume {
+  const own = records
+    .filter(
+      ({ claim, hostPath }) => claim === copy.claim || copy.hostDirectories?.some(({ path }) => path === hostPath),
+    )
+    .map(({ claim: _claim, ...server }) => server);
+  const servers = fittingServers(own, savedServersLengthMax);
+  return servers === undefined ? copy : { ...copy, servers };
 }
 
 /** Prints KiB. */

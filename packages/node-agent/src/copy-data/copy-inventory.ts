@@ -84,7 +84,7 @@ export async function inventory(places: CopyPlaces, task: DataTask, work: WorkPl
     const source = serverSource(shellOf(server, limits), readerOf(server));
     const isDamage = (problem: string) => !readerOf(server).refusal.test(problem) && !missingPermission.test(problem);
     const own = withDamage(await inventoryOf(work, source, placeOf(server)), isDamage);
-    parts.push({ ...own, servers: [{ service: server.service }] });
+    parts.push({ ...own, servers: [{ service: server.service, place: placeOf(server) }] });
   }
   for (const { content, root, sqlite } of volumes) {
     // An inventory with a limit is only shown, and should list the tables of a damaged file too.

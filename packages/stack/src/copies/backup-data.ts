@@ -2,13 +2,13 @@
 
 import {
   type ApiObject,
+  backupDamageText,
   formatBytes,
   isTimeZoneFile,
   type PersistentVolumeClaim,
   type PodSpec,
   resources,
   type Secret,
-  spaceRefusalText,
 } from '@berth/api';
 import {
   awaitsRestore,
@@ -19,6 +19,7 @@ import {
   restoreSourceOf,
   storedBackups,
 } from '@berth/api/backup';
+import type { SavedContent } from '@berth/api/databases';
 import { copiedPartName, type ReportLine, stackLabel } from '@berth/api/stack';
 import { templateOf } from '@berth/compose';
 import { contentKey, contentsOf } from '../cluster/content-versions.ts';
@@ -109,6 +110,18 @@ export function savedBytes({ saved }: SavedStack): ReadonlyMap<string, number> {
   );
 }
 
+/** By the name of a claim of the copy, what production had at the time of the backup. */
+export function savedContents({ saved }: SavedStack): ReadonlyMap<string, SavedContent> {
+  return new Map(Object.entries(saved.contents ?? {}).map(([part, content]) => [copiedPartName(part), content]));
+}
+
+/** By service, the data directories of the servers that it ran at the time of the backup. */
+export function savedDirectories(stack: SavedStack): ReadonlyMap<string, readonly string[]> {
+  const servers = [...savedContents(stack).values()].flatMap((each) => each.servers);
+  const byService = [...Map.groupBy(servers, ({ service }) => service)];
+  return new Map(byService.map(([service, own]) => [service, own.map(({ directory }) => directory)]));
+}
+
 /** By claim of the copy, its node. Services that need nothing of their present node go to another one together. */
 export async function placeBackup(
   { ports }: CopyRun,
@@ -179,7 +192,7 @@ async function untilRestored(run: CopyRun): Promise<void> {
     const { error, name } = states.find((each) => each.error !== undefined) ?? {};
     if (error !== undefined) {
       const text = `claim ${name} cannot be restored: ${error}`;
-      throw error.includes(spaceRefusalText) ? new Error(text) : new BackupFault(text);
+      throw error.includes(backupDamageText) ? new BackupFault(text) : new Error(text);
     }
     if (!claims.some((claim) => awaitsRestore(claim))) return;
     const progress = states.flatMap((each) => (each.progress ? `${each.name}: ${each.progress}` : []));

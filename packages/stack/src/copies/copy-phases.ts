@@ -10,7 +10,7 @@ import { type CopyPorts, CopyRun } from './copy-run.ts';
 import { type CopySteps, type StepResult, sessionOf } from './copy-session.ts';
 import { deployedInputs } from './past-data.ts';
 import { openPreview, previewSteps } from './preview-phases.ts';
-import { inspectionSteps, proofSteps } from './proof-phases.ts';
+import { inspectionSteps, pastSession, proofSteps } from './proof-phases.ts';
 import { refillSteps } from './refill-phases.ts';
 import { rehearsalSteps } from './rehearsal-phases.ts';
 import { inconclusive, refusalLines } from './verdicts.ts';
@@ -69,7 +69,7 @@ async function open(run: CopyRun, plan: () => Promise<ReleaseRequest>): Promise<
     case 'Inspection': {
       const stack = data?.backup === undefined ? undefined : await savedStack(run);
       const inputs = stack ?? (await deployedInputs(run));
-      const session = { ...sessionOf(run, inputs, stack ? backupData(stack) : copyData(inputs, copy)), stack };
+      const session = pastSession(sessionOf(run, inputs, stack ? backupData(stack) : copyData(inputs, copy)), stack);
       return stepOf(purpose === 'Proof' ? proofSteps : inspectionSteps, session);
     }
     case 'Refill': {

@@ -1,9 +1,18 @@
 // Starts a stack on earlier data: to prove a backup, or to let a user look at the data.
 
 import { isPinClaim } from '@berth/api/backup';
-import { type ReportLine, snapshotPartAnnotation } from '@berth/api/stack';
+import type { DataReport } from '@berth/api/databases';
+import { type ActiveCopyPhase, type ReportLine, snapshotPartAnnotation } from '@berth/api/stack';
 import { errorText, type HostAnswer, hostRoutes, isError, patienceMs } from '../releases/host-verdicts.ts';
-import { placeBackup, restoreCopy, type SavedStack, savedBytes } from './backup-data.ts';
+import {
+  placeBackup,
+  restoreCopy,
+  type SavedStack,
+  savedBytes,
+  savedContents,
+  savedDirectories,
+} from './backup-data.ts';
+import { type DatabaseSigns, runsDatabase } from './copy-databases.ts';
 import { copyObstacle, fillCopy, missingRoom } from './copy-filling.ts';
 import { serviceLines } from './copy-rollout.ts';
 import {
@@ -19,7 +28,14 @@ import {
   workingHosts,
 } from './copy-session.ts';
 import { isBroken } from './page-checks.ts';
-import { dataVerdict, inventoryLines } from './proof-verdicts.ts';
+import {
+  inventoryLines,
+  type Judgement,
+  judgeFiles,
+  judgeTables,
+  missingRecord,
+  type ProofEvidence,
+} from './proof-verdicts.ts';
 import { listed, volumeNames } from './report-words.ts';
 import { inconclusive, type ReleaseFailure, releaseVerdict } from './verdicts.ts';
 
@@ -30,7 +46,7 @@ export interface PastSession extends CopySession {
 
 export const proofSteps: CopySteps<PastSession> = {
   Preparing: prepare,
-  Copying: fill,
+  Copying: restoreFiles,
   Counting: judgeData,
   Starting: judgeServices,
   Checking: runChecks,
@@ -47,6 +63,21 @@ export const inspectionSteps: CopySteps<PastSession> = {
 const briefCount = { limitSeconds: 10 };
 /** The user came for the data, so a service that does not start is only a warning. */
 const inspectionLimits = { steadyMs: 0, restartsMax: 2, timeoutSeconds: 60 };
+
+/** The record of a backup names its servers, so production need not exist any more, or may run other ones. */
+export function pastSession(session: CopySession, stack: SavedStack | undefined): PastSession {
+  if (stack === undefined) return { ...session, stack };
+  let signs: DatabaseSigns | undefined;
+  const databasesOf: CopySession['databasesOf'] = async (release) => {
+    const known = signs ?? {
+      running: savedDirectories(stack),
+      volumes: (await session.run.readData('survey')).volumes,
+    };
+    signs = known;
+    return session.servicesOf(release).filter((each) => runsDatabase(each, known));
+  };
+  return { ...session, databasesOf, stack };
+}
 
 async function prepare(session: PastSession): Promise<StepResult> {
   const { data, past, planned, run, servicesOf, stack } = session;
@@ -67,7 +98,8 @@ async function prepare(session: PastSession): Promise<StepResult> {
   if (obstacle !== undefined) return inconclusive(obstacle);
   const gaps = gapLines(session, stack);
   const faults = gaps.filter(({ result }) => result === 'failed');
-  if (faults.length > 0 && run.ports.copy.spec.purpose === 'Proof') return { ...failed(faults), lines: gaps };
+  const verdict = faults.length > 0 ? failed(faults) : missingRecord(expectationOf(session));
+  if (verdict !== undefined && run.ports.copy.spec.purpose === 'Proof') return { ...verdict, lines: gaps };
   await placeBackup(run, stack, data, services);
   return { phase: 'Copying', lines: gaps };
 }
@@ -91,15 +123,27 @@ function gapLines({ data, run }: CopySession, stack: SavedStack): readonly Repor
       ? []
       : line('warning', `the copy of ${title} is not consistent: ${inconsistency}`);
   });
-  const lines = [...omitted, ...gaps];
-  // An application that starts on empty volumes looks healthy.
-  const isEmpty = data.claims.length > 0 && sizes.values().every((bytes) => bytes === 0);
-  return isEmpty ? [...lines, line('failed', 'all volumes in the backup are empty')] : lines;
+  return [...omitted, ...gaps];
 }
+
+function expectationOf({ data, run, stack }: PastSession): Omit<ProofEvidence, 'report'> {
+  const accepted = run.ports.copy.spec.acceptedLosses ?? [];
+  return { accepted, names: volumeNames(data), saved: stack ? savedContents(stack) : new Map() };
+}
+
+const evidenceOf = (session: PastSession, report: DataReport): ProofEvidence => ({ ...expectationOf(session), report });
+const unlessStopped = (judgement: Judgement, next: ActiveCopyPhase): StepResult =>
+  judgement.phase === 'Passed' ? { phase: next, lines: judgement.lines } : judgement;
 
 async function fill({ data, planned, run, servicesOf, stack }: PastSession): Promise<StepResult> {
   const lines = await (stack ? restoreCopy(run, stack, data, servicesOf(planned)) : fillCopy(run, data));
   return { phase: 'Counting', lines };
+}
+
+async function restoreFiles(session: PastSession): Promise<StepResult> {
+  const { lines = [] } = await fill(session);
+  const judgement = judgeFiles(evidenceOf(session, await session.run.readData('survey')));
+  return unlessStopped({ ...judgement, lines: [...lines, ...judgement.lines] }, 'Counting');
 }
 
 /** Only a connection that the seal has refused excuses a failure. */
@@ -119,8 +163,8 @@ async function judgeData(session: PastSession): Promise<StepResult> {
       ...(await verdictOf(session, settled.failures)),
       lines: serviceLines(planned.title, settled.started, settled),
     };
-  const [report, names] = [await run.readData('inventory'), volumeNames(session.data)];
-  return { ...(dataVerdict(report, names) ?? { phase: 'Starting' }), lines: inventoryLines(report, names) };
+  const started = settled.started.map(({ name }) => name);
+  return unlessStopped(judgeTables(evidenceOf(session, await run.readData('inventory')), started), 'Starting');
 }
 
 async function judgeServices(session: PastSession): Promise<StepResult> {

@@ -60,7 +60,11 @@ const start: Message<NonNullable<BackupScheduleSpec['start']>> = message({
   name: 'berth.v1.ScheduledProofs',
   description: 'How the stacks are started from each backup.',
   fields: {
-    acceptedLosses: texts(1, 'The tables that may be empty or missing.', atomicList),
+    acceptedLosses: texts(
+      1,
+      'The tables, databases, services and volumes that may be empty, missing or damaged.',
+      atomicList,
+    ),
     author: nested(2, 'The user who has last written the spec. The server sets it.', releaseAuthor),
   },
 });

@@ -46,6 +46,8 @@ export interface BackupVolume {
   readonly hostDirectories?: readonly HostDirectoryCopy[];
   readonly omittedPaths?: readonly OmittedPath[];
   readonly onOtherDisk?: readonly string[];
+  /** The `SavedServer`s as JSON. */
+  readonly servers?: string;
 }
 
 const hostDirectory: Message<HostDirectoryCopy> = message({
@@ -56,6 +58,7 @@ const hostDirectory: Message<HostDirectoryCopy> = message({
     snapshot: required(text(2, 'The ID of the restic snapshot.')),
     bytes: required(int64<number>(3, 'The size of its files.', { min: 0 })),
     isFile: flag(4, 'The path is a single file.'),
+    files: int64<number>(5, 'The number of its files.', { min: 0 }),
   },
 });
 
@@ -98,5 +101,6 @@ export const backupVolume: Message<BackupVolume> = message({
     pauseWarning: text(20, 'Present if the pause of the pods has sufficed, but was near its limit.'),
     omittedPaths: list(21, 'Those paths, or paths inside them, that could not be copied.', omittedPath),
     onOtherDisk: texts(22, 'The paths that are on another disk than a target directory. A dot stands for the volume.'),
+    servers: text(23, 'Until the backup is stored, its database servers and their tables, in an internal format.'),
   },
 });

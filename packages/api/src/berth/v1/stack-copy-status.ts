@@ -51,8 +51,6 @@ export interface PreviewStatus {
 
 export interface CopiedBackup {
   readonly time: string;
-  /** The `CountedDatabase`s as JSON. */
-  readonly tables?: string;
 }
 
 export interface StackCopyStatus {
@@ -87,7 +85,6 @@ const backup: Message<CopiedBackup> = message({
   description: 'The backup from which a copy has its data.',
   fields: {
     time: required(time(1, 'When the backup began.')),
-    tables: text(2, 'Its tables and their rows, in an internal format.'),
   },
 });
 

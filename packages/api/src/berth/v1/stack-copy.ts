@@ -182,12 +182,11 @@ export function copyDataExpiryMs(copy: StackCopy): number {
   return Math.min(finishedMs + (copy.spec.keep ? dayMs : logReadingMs), copyExpiryMs(copy));
 }
 
-/** Of the copies of one stack, the passed proof of the newest backup that is not later than `backupTime`. */
-export function lastProof<T extends StackCopy>(copies: readonly T[], backupTime?: string): T | undefined {
+/** Of the copies of one stack, the passed proof of the newest backup. */
+export function lastProof<T extends StackCopy>(copies: readonly T[]): T | undefined {
   const keyOf = ({ status }: T): string => `${status?.backup?.time} ${status?.finishedAt}`;
   return copies
     .filter(({ spec, status }) => spec.purpose === 'Proof' && status?.phase === 'Passed')
-    .filter(({ status }) => backupTime === undefined || (status?.backup?.time ?? '') <= backupTime)
     .toSorted((one, other) => keyOf(one).localeCompare(keyOf(other)))
     .at(-1);
 }

@@ -1,3 +1,4 @@
+import type { SavedContent } from '../../databases/saved-servers.ts';
 import type { ApiObject } from '../../kind/api-object.ts';
 import type { CopyCaveats } from '../../volume/backup-annotations.ts';
 import { type BackupStatus, inconsistencyOf } from './backup.ts';
@@ -89,6 +90,8 @@ export interface BackupContents {
   readonly failed: Readonly<Record<string, string>>;
   /** Servers before 0.7.0 omit it. */
   readonly omissions?: readonly BackupOmission[];
+  /** By claim or host path. Backups before 0.7.0 have none. */
+  readonly contents?: Readonly<Record<string, SavedContent>>;
 }
 
 /** One line of the response of `storedbackups/verify`. The last one is `finished`. */

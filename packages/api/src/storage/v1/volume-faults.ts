@@ -68,3 +68,6 @@ export function volumeFaultOf({ status }: PersistentVolumeClaim): PersistentVolu
 
 /** Part of every message with which a node refuses to write a copy. The health model finds refusals by it. */
 export const spaceRefusalText = 'does not fit:';
+
+/** Part of every error in which restic has found the data of a backup wrong or missing. */
+export const backupDamageText = 'is damaged';
