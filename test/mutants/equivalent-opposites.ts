@@ -210,7 +210,7 @@ export const equivalentOpposites: Readonly<Record<string, Readonly<Record<string
     'proofWrites: [serving.stable].find -> findLast': oneElement,
   },
   'stack/src/copies/proof-verdicts.ts': {
-    'dataVerdict: databases.find -> findLast': anyCause,
+    'judgeFiles: report.volumes.find -> findLast': uniqueKey,
   },
   'stack/src/copies/verdicts.ts': {
     'uncountedVerdict: after.find -> findLast': anyCause,

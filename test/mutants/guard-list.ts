@@ -250,6 +250,11 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: ['stack/test/proof-verdicts.test.ts'],
     },
     {
+      name: 'tables that a backup must have',
+      code: { 'node-agent/src/backup/server-records.ts': { only: ['lastingDatabases'] } },
+      tests: ['node-agent/test/server-records.test.ts'],
+    },
+    {
       name: 'deploy of an image update',
       code: { 'stack/src/updates/update-rules.ts': {} },
       tests: ['stack/test/update-rules.test.ts'],

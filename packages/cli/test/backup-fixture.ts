@@ -167,6 +167,7 @@ export class BackupNodes implements AsyncDisposable {
         runningPods: () => this.running,
         removeTree: (path) => rm(path, { recursive: true }),
         mounts: async () => [],
+        servers: { serversOf: async () => [], timers: realWorld.timers },
         sync: done,
         applyQuota: done,
       });

@@ -140,6 +140,13 @@ test('a backup stores a shared directory once, between the hooks of all its pods
   await writeFile(join(data, 'orders'), 'later');
 });
 
+test('the backup records the files of each volume and host directory, without links', async () => {
+  const path = '/apis/berth.dev/v1/namespaces/shop/storedbackups/all/restore';
+  expect(await admin.json({ method: 'POST', path, query: { target: 'default' } })).toMatchObject({
+    contents: { [web]: { files: 1, bytes: 0, servers: [] }, [data]: { files: 3, bytes: 3 * 2 ** 20 + 5, servers: [] } },
+  });
+});
+
 test('a namespace whose pods may not mount the directory can neither back it up nor restore it', async () => {
   const enforce = (level: string) =>
     patchForRestore(admin, '/api/v1/namespaces/shop', {

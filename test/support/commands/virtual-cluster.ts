@@ -89,6 +89,8 @@ export class VirtualCluster implements AsyncDisposable {
   readonly background: { readonly client: RegistryClient; readonly timers: Timers };
   /** Called after each request that the leader makes for a release. */
   afterReleaseRequest: ((request: JsonRequest) => void) | undefined;
+  /** Answers a request of the leader in place of the registry, unless it gives undefined. */
+  releaseResponseOf: ((request: JsonRequest) => unknown) | undefined;
   /** What the nodes say about a copy. A test may replace the members. */
   readonly copyObservers: CopyObservers = {
     missingRoom: async () => undefined,
@@ -253,6 +255,8 @@ export class VirtualCluster implements AsyncDisposable {
     return {
       json: async <T>(request: JsonRequest): Promise<T> => {
         signal.throwIfAborted();
+        const given = this.releaseResponseOf?.(request);
+        if (given !== undefined) return given as T;
         return await client.json<T>(request).finally(() => this.afterReleaseRequest?.(request));
       },
       requestPod: async (request) => {

@@ -23,6 +23,8 @@ let loops: Loops;
 let reports: Record<string, TaskReport>;
 let targetErrors: Partial<Record<TargetTask['kind'], string>>;
 let done: string[];
+/** The volumes of the last entry in the target. */
+let offered: readonly BackupVolume[];
 
 beforeEach(() => {
   cluster = new FakeCluster();
@@ -80,6 +82,7 @@ function targetResult(backup: Backup, { kind }: TargetTask): TargetResult {
   }
   if (kind !== 'store' && kind !== 'interim') return {};
   const copied = (backup.status?.volumes ?? []).filter(({ state }) => state === 'Copied');
+  offered = copied;
   return { stored: 'stored', volumes: copied.map((each) => ({ ...each, state: 'Stored' })) };
 }
 
@@ -107,6 +110,18 @@ function pass(ms: number): void {
   if (changed.length > 0) pass(0);
   else expect(loops.resyncWrites()).toEqual([]);
 }
+
+test('the tables of the servers reach the target as far as they fit, and then leave the status', () => {
+  for (const name of ['a', 'b', 'c']) claim('shop', name);
+  const volumes = ['a', 'b', 'c'].map((name) => ({ name, persistentVolumeClaim: { claimName: name } }));
+  cluster.create('pods', { metadata: { name: 'db', namespace: 'shop' }, spec: { nodeName: 'n1', volumes } });
+  const databases = [{ name: 'shop', filled: ['x'.repeat(300_000)], others: [] }];
+  const servers = JSON.stringify([{ service: 'db', kind: 'mysql', directory: '/data', path: '', databases }]);
+  reports['backup shop'] = { state: 'done', result: [servers, servers, '[1]'].map((each) => ({ ...copy, servers: each })) };
+  create('shop', 'one');
+  expect(offered.map((each) => each.servers)).toEqual([servers, expect.stringContaining('too many tables'), undefined]);
+  expect([states(), JSON.stringify(first()).includes('"servers"')]).toEqual([['Stored', 'Stored', 'Stored'], false]);
+});
 
 test('the claims of a pod are one task, which keeps its ID under a new leader', () => {
   for (const name of ['data', 'wal']) claim('shop', name);
